@@ -103,7 +103,7 @@ process.stderr.write("building ...\n");
 const compiler = spawnSync(
   process.execPath,
   [
-    join(ROOT, "node_modules/typescript/bin/tsc"),
+    join(ROOT, "node_modules/typescript-native/bin/tsc"),
     "-p",
     join(ROOT, ".config/tsconfig.build.json"),
     ...process.argv.slice(2),
