@@ -31,5 +31,5 @@ export const VOLUME_BLOCKS_MAX = 262_144;
 export const RELEASES = ["received", "compared"] as const;
 export const MISMATCHES = ["keep-active", "stop"] as const;
 
-/** One way: beyond it the hosts' table of times (node/core/timing.ts) has no lease that outlives its beats. Unit: milliseconds. */
-export const LINK_DELAY_MAX = 80;
+/** Longest round trip between any two sites, above that of any terrestrial route. */
+export const RTT_MAX_MS = 500;

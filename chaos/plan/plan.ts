@@ -28,6 +28,7 @@ import {
   nameSchema,
   type Scenario,
 } from "./scenario.ts";
+import { geographyEntries } from "./sites.ts";
 import { countSchema, PROTECTIONS, type Protection, planStepsSchema } from "./steps.ts";
 import { workloadFor } from "./workloads.ts";
 
@@ -55,7 +56,8 @@ const planSchema = v.strictObject({
     mismatch: v.optional(v.picklist(MISMATCHES), "keep-active"),
     level: v.optional(v.picklist(PROTECTIONS), 2),
     bootDelayMs: countSchema,
-    linkDelayMs: countSchema,
+    linkDelayMs: v.pipe(v.number(), v.minValue(0)),
+    ...geographyEntries,
     stallMs: v.optional(countSchema, 0),
   }),
   workload: v.strictObject({

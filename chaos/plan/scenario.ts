@@ -4,24 +4,22 @@ import { isSilentOnDisk } from "../faults/fault.ts";
 import {
   BEDS,
   CHECKS,
-  LINK_DELAY_MAX,
   MISMATCHES,
   QUORUMS,
   RELEASES,
-  SWITCHES,
   VOLUME_BLOCKS,
   VOLUME_BLOCKS_MAX,
   WORKLOADS,
 } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
 import { expectationsSchema } from "./expectations-schema.ts";
+import { resolveSites, siteEntries } from "./sites.ts";
 import { countSchema, PROTECTIONS, scenarioStepsSchema, spanSchema } from "./steps.ts";
 import { missingTargets } from "./targets.ts";
 
-export const topologySchema = v.strictObject({
+const topologyFields = v.strictObject({
   quorum: v.picklist(QUORUMS),
-  /** `two`: host a at site a with switch s1, host b at site b with s2, and a trunk between them. */
-  switches: v.optional(v.picklist(SWITCHES), "one"),
+  ...siteEntries,
   /** A quorum service that started anew grants nothing until both hosts confirmed. */
   confirmAfterRestart: v.optional(v.boolean(), false),
   /** Host that runs the VM first; `any`: the seed draws it. */
@@ -36,10 +34,9 @@ export const topologySchema = v.strictObject({
   peerLoss: v.optional(v.picklist(["preferred", "continue"]), "preferred"),
   release: v.optional(v.picklist(RELEASES), "received"),
   mismatch: v.optional(v.picklist(MISMATCHES), "keep-active"),
-  /** One-way delay of every link that leaves a site. Unit: milliseconds. */
-  linkDelayMs: v.optional(v.pipe(countSchema, v.maxValue(LINK_DELAY_MAX)), 0),
   stallMs: v.optional(v.pipe(countSchema, v.maxValue(1_000)), 0),
 });
+export const topologySchema = v.pipe(topologyFields, resolveSites());
 
 /** Where the clients are, and whether the sites use the same keys. */
 export const clientsEntries = {

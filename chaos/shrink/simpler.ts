@@ -90,8 +90,10 @@ export function simplerTopologies(plan: Plan): readonly Plan[] {
   if (topology.stallMs > 0) change({ stallMs: 0 });
   if (topology.volumeBlocks !== VOLUME_BLOCKS) change({ volumeBlocks: VOLUME_BLOCKS });
   if (topology.release === "compared") change({ release: "received" });
-  if (topology.switches === "two") change({ switches: "one" }, { sites: ["a"] });
-  if (topology.quorum === "two") change({ quorum: "one" });
+  // A placed quorum service needs both sites, and a site for each service.
+  const isPlaced = topology.quorumSite !== undefined;
+  if (topology.switches === "two" && !isPlaced) change({ switches: "one" }, { sites: ["a"] });
+  if (topology.quorum === "two" && !isPlaced) change({ quorum: "one" });
   if (topology.confirmAfterRestart) change({ confirmAfterRestart: false });
   return found.map(completePlan);
 }

@@ -3,19 +3,14 @@ import { randomInt } from "node:crypto";
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
-import {
-  type BedName,
-  CHECKS,
-  LINK_DELAY_MAX,
-  VOLUME_BLOCKS,
-  type WorkloadName,
-} from "../plan/choices.ts";
+import { type BedName, CHECKS, VOLUME_BLOCKS, type WorkloadName } from "../plan/choices.ts";
 import type { Plan } from "../plan/plan.ts";
 import { nameSchema } from "../plan/scenario.ts";
+import { parseSites, type SiteOptions } from "../plan/sites.ts";
 import type { Protection } from "../plan/steps.ts";
 import { workloadFor } from "../plan/workloads.ts";
 
-export interface ClusterOptions {
+export interface ClusterOptions extends SiteOptions {
   /** For the record; words of a-z, 0-9 and -, divided by /. Default `suite`. */
   readonly name?: string;
   /** `local`: real processes behind proxies. `sim`: the same hosts in simulated time. Default `local`. */
@@ -36,8 +31,6 @@ export interface ClusterOptions {
   readonly release?: ClusterSpec["release"];
   /** What follows when the machines of both hosts differ. Default `keep-active`. */
   readonly mismatch?: ClusterSpec["mismatch"];
-  /** One-way delay of every link that leaves a site; of every link, where there is one site. Unit: milliseconds, whole, at most 80. Default 0. */
-  readonly linkDelayMs?: number;
   /** Models a guest that boots so much longer. Unit: milliseconds. Default 0. */
   readonly bootDelayMs?: number;
   /** Program in place of the built host, `["node", "my-host.js"]`; `--file <path>` is appended. Bed `local` alone. */
@@ -59,12 +52,7 @@ const DEADLINE_MS = 20_000;
 
 /** @throws HarnessError BAD_SCENARIO for a name that no record takes, or a distance that the hosts have no times for */
 export function planOf(options: ClusterOptions): Plan {
-  const { bed = "local", seed = randomInt(SEEDS), level = 2, linkDelayMs = 0 } = options;
-  if (linkDelayMs > LINK_DELAY_MAX) {
-    throw new HarnessError("BAD_SCENARIO", `linkDelayMs is ${linkDelayMs}`, {
-      hint: `Use 0 to ${LINK_DELAY_MAX}: the hosts have no times for a longer way.`,
-    });
-  }
+  const { bed = "local", seed = randomInt(SEEDS), level = 2 } = options;
   const name = v.safeParse(nameSchema, options.name ?? "suite");
   if (!name.success) {
     throw new HarnessError("BAD_SCENARIO", `name: "${options.name}" ${name.issues[0].message}`, {
@@ -73,8 +61,7 @@ export function planOf(options: ClusterOptions): Plan {
   }
   const topology: ClusterSpec = {
     seed,
-    quorum: options.quorum ?? "one",
-    switches: options.sites ?? "one",
+    ...parseSites({ ...options, switches: options.sites }),
     confirmAfterRestart: false,
     preferred: options.preferred ?? "a",
     memoryPages: 64,
@@ -84,7 +71,6 @@ export function planOf(options: ClusterOptions): Plan {
     release: options.release ?? "received",
     mismatch: options.mismatch ?? "keep-active",
     bootDelayMs: options.bootDelayMs ?? 0,
-    linkDelayMs,
     stallMs: 0,
   };
   return {

@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "../../chaos/plan/choices.ts";
 import type { Shell } from "./shell.ts";
+import { SITE_FLAGS } from "./site-options.ts";
 import { OUT_FOLDER, parseDuration, parseLevel, parseRate, parseSpan } from "./values.ts";
 
 type End = (status: number) => void;
@@ -45,8 +46,17 @@ function addUp(program: Command, shell: Shell, end: End): void {
       new Option("--quorum <n>", "quorum services").choices(QUORUMS).default("one" as const),
     )
     .addOption(
-      new Option("--sites <n>", "switches, one a site").choices(SWITCHES).default("one" as const),
+      new Option("--sites <n>", "sites (default: two with a distance, else one)").choices(SWITCHES),
     )
+    .option(...SITE_FLAGS.distance)
+    .option(...SITE_FLAGS.rtt)
+    .option(...SITE_FLAGS.routeFactor)
+    .option(...SITE_FLAGS.quorumSite)
+    .option(...SITE_FLAGS.quorumDistance)
+    .option(...SITE_FLAGS.quorumRtt)
+    .option(...SITE_FLAGS.failureTimeout)
+    .option(...SITE_FLAGS.lease)
+    .option(...SITE_FLAGS.assumedRtt)
     .addOption(
       new Option("--preferred <host>", "runs the VM first")
         .choices(["a", "b"] as const)

@@ -4,7 +4,9 @@ import { randomInt } from "node:crypto";
 import { join, resolve } from "node:path";
 import { isRedundant } from "../../chaos/converge.ts";
 import { VOLUME_BLOCKS } from "../../chaos/plan/choices.ts";
+import { parseSites, type SiteOptions } from "../../chaos/plan/sites.ts";
 import type { Protection } from "../../chaos/plan/steps.ts";
+import { redundantWithinMs } from "../../chaos/spans.ts";
 import { checkName, clusterFolder, refuseTaken } from "../cluster/cluster-file.ts";
 import { startLocal } from "../local/start-local.ts";
 import { copyEvents } from "../record/event-copy.ts";
@@ -17,11 +19,11 @@ import { progressTo } from "./progress.ts";
 import { shortPath } from "./scenario-runs.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
-export interface UpOptions {
+export interface UpOptions extends SiteOptions {
   readonly name: string;
   readonly level: Protection;
   readonly quorum: "one" | "two" | "none";
-  readonly sites: "one" | "two";
+  readonly sites?: "one" | "two";
   readonly preferred: "a" | "b";
   /** Without a quorum service: only the preferred host goes on alone, or both do. */
   readonly peerLoss: "preferred" | "continue";
@@ -31,7 +33,6 @@ export interface UpOptions {
   readonly out: string;
 }
 
-const REDUNDANT_WITHIN_US = 10_000_000;
 const SEEDS = 1_000_000;
 
 /**
@@ -44,9 +45,9 @@ export async function upCommand(options: UpOptions, shell: Shell): Promise<numbe
   checkName(options.name);
   refuseTaken(folder, options.name);
   const seed = randomInt(SEEDS);
+  const spec = specOf(options, seed);
   const scenario = `up/${options.name}`;
   const { path: runDir } = createRunFolder({ root, startedAt: new Date(), scenario, seed });
-  const spec = specOf(options, seed);
   const progress = progressTo(shell, { isQuiet: false });
   const { env, signal } = shell;
   const bed = { runDir, scenario, env, signal, isKept: true, onProgress: progress };
@@ -66,7 +67,7 @@ export async function upCommand(options: UpOptions, shell: Shell): Promise<numbe
   try {
     const isUp = await rig.waitFor(
       () => shell.signal.aborted || isRedundant(rig.hosts(), spec),
-      rig.now() + REDUNDANT_WITHIN_US,
+      rig.now() + 1_000 * redundantWithinMs(spec),
     );
     if (!isUp) progress("the pair is not redundant yet");
     if (shell.signal.aborted) return STATUS.interrupted;
@@ -97,13 +98,12 @@ async function unlessInterrupted<Value>(
 }
 
 function specOf(
-  { level, quorum, sites, preferred, peerLoss, release, mismatch }: UpOptions,
+  { level, sites, preferred, peerLoss, release, mismatch, ...rest }: UpOptions,
   seed: number,
 ): ClusterSpec {
   return {
     seed,
-    quorum,
-    switches: sites,
+    ...parseSites({ ...rest, switches: sites }),
     confirmAfterRestart: false,
     preferred,
     memoryPages: 64,
@@ -113,7 +113,6 @@ function specOf(
     release,
     mismatch,
     bootDelayMs: 0,
-    linkDelayMs: 0,
     stallMs: 0,
   };
 }

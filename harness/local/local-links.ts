@@ -40,7 +40,7 @@ export class LocalLinks {
     this.#links = new Map(
       run.plan.links.map((plan) => [
         plan.id,
-        newState(plan, distanceOf(plan, run.plan.topology, run.spec.linkDelayMs)),
+        newState(plan, distanceOf(plan, run.plan.topology, run.spec)),
       ]),
     );
   }

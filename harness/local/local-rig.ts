@@ -61,7 +61,7 @@ export class LocalRig implements Rig {
 
   constructor(run: LocalRun) {
     this.#run = run;
-    this.topology = run.plan.topology;
+    this.topology = { ...run.plan.topology, quorumSite: run.spec.quorumSite };
     this.proxy = run.proxyName;
     this.#links = new LocalLinks(run);
     this.#random = forkRandom(run.spec.seed, "targets");

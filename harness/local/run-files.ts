@@ -2,7 +2,6 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { invariant } from "../../node/core/invariant.ts";
-import { timingFor } from "../../node/core/timing.ts";
 import type {
   HostFile,
   ProcessFile,
@@ -11,6 +10,7 @@ import type {
 } from "../../node/ports/process-file.ts";
 import { HarnessError } from "../errors.ts";
 import type { ClusterSpec } from "../rig/rig.ts";
+import { timingOf } from "../rig/sites.ts";
 import { forkRandom } from "../workload/forked-random.ts";
 import type { AddressPlan, LinkPlan, Members } from "./address-plan.ts";
 
@@ -108,7 +108,6 @@ function hostFile(
   const [lower = "", higher = ""] = members.hosts;
   const diskFile = disks.get(name);
   invariant(diskFile !== undefined, "every host has a disk");
-  const roundTripMs = 2 * spec.linkDelayMs;
   const dials = (channel: string): readonly LinkPlan[] =>
     plan.links.filter((link) => link.dialler === name && link.channel === channel);
   return {
@@ -117,7 +116,7 @@ function hostFile(
     host: name,
     diskFile,
     destageSeed: forkRandom(spec.seed, `destage ${name}`).below(SEEDS),
-    timing: timingFor({ peer: roundTripMs, quorum: roundTripMs }),
+    timing: timingOf(spec),
     vms: members.vms.map((vm) => ({
       vm,
       hosts: [lower, higher],

@@ -115,7 +115,7 @@ async function startLinks(run: LocalRun, source: ProxySource): Promise<void> {
   run.useProxy(proxy);
   run.proxyName = await proxy.ready();
   const links = run.plan.links.map((plan) => {
-    const delayMs = distanceOf(plan, run.plan.topology, run.spec.linkDelayMs);
+    const delayMs = distanceOf(plan, run.plan.topology, run.spec);
     return { name: proxyNameOf(plan), listen: plan.listen, upstream: plan.upstream, delayMs };
   });
   await proxy.links.create(links);

@@ -25,6 +25,7 @@ export interface Topology {
   readonly hosts: readonly string[];
   readonly services: readonly string[];
   readonly switches: readonly string[];
+  readonly quorumSite?: Geography["quorumSite"];
   /** Every proxied channel; `id` is `dialler>listener/channel`, e.g. `a>b/alink0`, `b>a/mgmt`, `a>q1/quorum`, `a>s1/lan`. */
   readonly links: readonly LinkName[];
 }
@@ -241,8 +242,24 @@ export interface MachineFaults {
   isPaused(host: string): boolean;
 }
 
+/** Distances and timeouts of a cluster (sites.ts). Times are milliseconds and may be fractional. */
+export interface Geography {
+  /** One-way delay between the sites; of every link in a cluster with one switch. */
+  readonly linkDelayMs: number;
+  /** The site of each quorum service. Default: `third`. */
+  readonly quorumSite?: readonly (SiteName | "third")[] | undefined;
+  /** Round trip from either site to the third. Default: the one between the sites. */
+  readonly quorumRtt?: number | undefined;
+  /** The round trip that timeouts are sized for. Default: the real one. */
+  readonly assumedRtt?: number | undefined;
+  /** Silence after which a host suspects its peer. */
+  readonly failureTimeout?: number | undefined;
+  /** How long an acknowledged heartbeat lets the active host serve. */
+  readonly lease?: number | undefined;
+}
+
 /** What a bed needs to come up. Its hosts are `a` and `b`. */
-export interface ClusterSpec {
+export interface ClusterSpec extends Geography {
   readonly seed: number;
   /** Quorum services: `q1`, preferred by both hosts, and `q2`. */
   readonly quorum: "one" | "two" | "none";
@@ -262,8 +279,6 @@ export interface ClusterSpec {
   /** Level of protection that is wanted at the start. */
   readonly level: 2 | 3;
   readonly bootDelayMs: number;
-  /** One-way delay put on every link but those inside a site (sites.ts). Unit: milliseconds; 0: none. */
-  readonly linkDelayMs: number;
   /** Longest time for which a guest's thread gets no core now and then; only in `sim`. Unit: milliseconds; 0: never. */
   readonly stallMs: number;
 }

@@ -1,27 +1,46 @@
-/** Which links lead from one site to the other. Where there are two switches, host and switch number one stand at site a, number two at site b; quorum services stand at neither. */
-import type { LinkName, Topology } from "./rig.ts";
+/**
+ * Where the processes of a cluster are, and the link delays and timeouts that follow.
+ * With two switches, the first host and switch are at site a and the second ones at site b.
+ */
+import { type Distance, type Timing, timingFor } from "../../node/core/timing.ts";
+import type { Geography, LinkName, SiteName, Topology } from "./rig.ts";
 
 type Ends = Pick<LinkName, "dialler" | "listener">;
-type Places = Pick<Topology, "hosts" | "switches">;
+type Places = Omit<Topology, "links">;
 
-/** Null where no site is told from another: one switch, or a quorum service at an end. */
-function sitesOf(
-  { dialler, listener }: Ends,
-  { hosts, switches }: Places,
-): readonly number[] | null {
-  const siteOf = (process: string): number =>
-    Math.max(hosts.indexOf(process), switches.indexOf(process));
-  const sites = [dialler, listener].map(siteOf);
-  return switches.length < 2 || sites.includes(-1) ? null : sites;
+const SITES = ["a", "b"] as const;
+
+/** Null for a quorum service at a third site, and for everything in a cluster with one switch. */
+export function siteOf(process: string, places: Places): SiteName | null {
+  const { hosts, switches, services, quorumSite } = places;
+  if (switches.length < 2) return null;
+  const site = services.includes(process)
+    ? quorumSite?.[services.indexOf(process)]
+    : SITES[Math.max(hosts.indexOf(process), switches.indexOf(process))];
+  return site === undefined || site === "third" ? null : site;
 }
 
-export function isBetweenSites(link: Ends, places: Places): boolean {
-  const [one, other] = sitesOf(link, places) ?? [];
-  return one !== other;
+/** True for a link between site a and site b. */
+export function isBetweenSites({ dialler, listener }: Ends, places: Places): boolean {
+  const [from, to] = [siteOf(dialler, places), siteOf(listener, places)];
+  return from !== null && to !== null && from !== to;
 }
 
-/** What a link has of the distance that a cluster is made with. One way, in milliseconds; 0 inside a site. */
-export function distanceOf(link: Ends, places: Places, linkDelayMs: number): number {
-  const [one, other] = sitesOf(link, places) ?? [0, 1];
-  return one === other ? 0 : linkDelayMs;
+/** One-way delay of a link in milliseconds: 0 inside a site. */
+export function distanceOf(link: Ends, topology: Places, geography: Geography): number {
+  const { linkDelayMs, quorumSite, quorumRtt = 2 * linkDelayMs } = geography;
+  const places = { ...topology, quorumSite };
+  if (siteOf(link.listener, places) !== null) return isBetweenSites(link, places) ? linkDelayMs : 0;
+  return places.services.includes(link.listener) ? quorumRtt / 2 : linkDelayMs;
+}
+
+/** The round trips that the hosts' timeouts are sized for, in whole milliseconds. */
+export function assumedDistance(geography: Geography): Distance {
+  const { linkDelayMs, assumedRtt = 2 * linkDelayMs, quorumRtt = 0 } = geography;
+  return { peer: Math.ceil(assumedRtt), quorum: Math.ceil(Math.max(assumedRtt, quorumRtt)) };
+}
+
+export function timingOf(geography: Geography): Timing {
+  const { failureTimeout: silence, lease } = geography;
+  return timingFor(assumedDistance(geography), { silence, lease });
 }

@@ -4,14 +4,14 @@ import { invariant } from "../../node/core/invariant.ts";
 import type { PeerFrame } from "../../node/core/pair/frames.ts";
 import type { QuorumAnswer, QuorumFrame, QuorumRequest } from "../../node/core/quorum/messages.ts";
 import type { FromSwitch, ToSwitch, TrunkFrame } from "../../node/core/switch/frames.ts";
-import { type Timing, timingFor } from "../../node/core/timing.ts";
+import type { Timing } from "../../node/core/timing.ts";
 import { ABI_VERSION } from "../../node/machine/abi.ts";
 import type { MachineFactory } from "../../node/ports/machine.ts";
 import { encodePeerFrame, parsePeerFrame } from "../../node/wire/peer.ts";
 import { encodeQuorumRequest, parseQuorumRequest } from "../../node/wire/quorum.ts";
 import { encodeToSwitch, parseToSwitch } from "../../node/wire/switch.ts";
 import type { ClusterSpec, LinkName, Topology } from "../rig/rig.ts";
-import { distanceOf } from "../rig/sites.ts";
+import { distanceOf, timingOf } from "../rig/sites.ts";
 import type { MakeCore } from "./core.ts";
 import { type AnyLink, createLink, type LinkEnd, type SimLink } from "./link.ts";
 import { createSimHost, type Outlet, type SimHost } from "./sim-host.ts";
@@ -56,8 +56,7 @@ const SWITCHES = { one: ["s1"], two: ["s1", "s2"] } as const;
 export function buildCluster(world: World, options: ClusterOptions): Cluster {
   const { spec, factory, makeCore, watch, exited } = options;
   const topology = topologyOf(spec);
-  const roundTripMs = 2 * spec.linkDelayMs;
-  const timing = timingFor({ peer: roundTripMs, quorum: roundTripMs });
+  const timing = timingOf(spec);
   const links = new Map<string, AnyLink>();
   const hosts = new Map(
     HOSTS.map((name): [string, SimHost] => {
@@ -103,7 +102,7 @@ export function buildCluster(world: World, options: ClusterOptions): Cluster {
   };
 }
 
-function topologyOf({ quorum, switches: count }: ClusterSpec): Topology {
+function topologyOf({ quorum, switches: count, quorumSite }: ClusterSpec): Topology {
   const services = SERVICES[quorum];
   const switches = SWITCHES[count];
   const [lower, higher] = HOSTS;
@@ -118,6 +117,7 @@ function topologyOf({ quorum, switches: count }: ClusterSpec): Topology {
     hosts: HOSTS,
     services,
     switches,
+    quorumSite,
     links: [
       ...ALINKS.map((channel) => link(lower, higher, channel)),
       link(higher, lower, "mgmt"),
@@ -219,7 +219,7 @@ function linkMaker(
       listener,
       clock: world.clock,
       draws: drawsOf(world, `link ${id}`),
-      delayUs: millis(distanceOf({ dialler, listener }, topology, spec.linkDelayMs)),
+      delayUs: millis(distanceOf({ dialler, listener }, topology, spec)),
       redialUs: millis(timing.redial),
       nextConn,
     });

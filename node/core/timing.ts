@@ -36,27 +36,63 @@ export interface Distance {
   readonly quorum: Milliseconds;
 }
 
-/** Derives the table for a distance; 0 is one machine or a LAN. Source of the constants: docs/ARCHITECTURE.md, "Time". */
-export function timingFor(distance: Distance): Timing {
+/** Timeouts that the user chose. One that is missing follows from the other, or from the distance. */
+export interface ChosenTimeouts {
+  readonly silence?: Milliseconds | undefined;
+  readonly lease?: Milliseconds | undefined;
+}
+
+const RATE_BOUND = 0.01;
+const LATE_TICK = 50;
+/** By default a peer is suspected this long after its lease has ended on any legal clock. */
+const SUSPICION_MARGIN = 16;
+/** A stalled disk or a lost quorum service is declared at least this long after a silent peer. */
+const AFTER_SILENCE = 400;
+
+const beatFor = (roundTrip: Milliseconds): Milliseconds => Math.max(25, roundTrip / 2);
+const claimWaitFor = (lease: Milliseconds): Milliseconds =>
+  Math.ceil((lease * (1 + RATE_BOUND)) / (1 - RATE_BOUND));
+
+/** A lease must outlast three heartbeats, a round trip and two late ticks. */
+export function shortestLease(roundTrip: Milliseconds): Milliseconds {
+  return Math.ceil(3 * beatFor(roundTrip) + roundTrip + 2 * LATE_TICK);
+}
+
+/** A peer may be suspected only after its lease has ended, and never for a few late ticks. */
+export function shortestSilence(lease: Milliseconds): Milliseconds {
+  return Math.max(claimWaitFor(lease), 4 * LATE_TICK);
+}
+
+function leaseFor(roundTrip: Milliseconds, silence: Milliseconds | undefined): Milliseconds {
+  const wanted =
+    silence === undefined
+      ? 180 + 2 * roundTrip
+      : Math.floor(((silence - SUSPICION_MARGIN) * (1 - RATE_BOUND)) / (1 + RATE_BOUND));
+  return Math.max(wanted, shortestLease(roundTrip));
+}
+
+/** Derives all timeouts for a distance; 0 is one machine or a LAN. */
+export function timingFor(distance: Distance, chosen: ChosenTimeouts = {}): Timing {
   const r = distance.peer;
   const q = distance.quorum;
-  const rateBound = 0.01;
-  const lease = 180 + 2 * r;
-  const claimWait = Math.ceil((lease * (1 + rateBound)) / (1 - rateBound));
+  const lease = chosen.lease ?? leaseFor(r, chosen.silence);
+  const claimWait = claimWaitFor(lease);
+  const silence = chosen.silence ?? Math.max(claimWait + SUSPICION_MARGIN, shortestSilence(lease));
+  const diskStall = Math.max(1_000, silence + AFTER_SILENCE);
   return checkTiming(
     {
-      beat: Math.max(25, r / 2),
+      beat: beatFor(r),
       lease,
-      rateBound,
+      rateBound: RATE_BOUND,
       claimWait,
-      silence: claimWait + 16,
+      silence,
       tick: 10,
-      lateTick: 50,
-      stepTimeout: 2_000 + 10 * r,
+      lateTick: LATE_TICK,
+      stepTimeout: 1_000 + diskStall + Math.max(10 * r, 4 * q),
       quorumBeat: Math.max(100, q / 2),
-      quorumLost: 1_000 + 4 * q,
+      quorumLost: Math.max(1_000 + 4 * q, silence + AFTER_SILENCE),
       claimRetry: Math.max(100, 2 * q),
-      diskStall: 1_000,
+      diskStall,
       redial: Math.max(20, 2 * r + 10),
       rejoin: 1_000,
       quorumBack: 10_000,

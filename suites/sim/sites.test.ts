@@ -314,7 +314,9 @@ await t.test("a distance lies between the sites, and not inside one", async (t) 
       { ...SPEC, switches, seed: 81 },
       { runDir: null, scenario: "t" },
     );
-    return Object.fromEntries(topology.links.map((it) => [it.id, distanceOf(it, topology, 5)]));
+    return Object.fromEntries(
+      topology.links.map((it) => [it.id, distanceOf(it, topology, { linkDelayMs: 5 })]),
+    );
   };
   t.match(await ways("two"), {
     ...{ "a>s1/lan": 0, "b>s2/lan": 0, "a>s2/lan": 5, "b>s1/lan": 5, "s1>s2/trunk": 5 },
