@@ -1,16 +1,8 @@
 import { HarnessError, type HarnessErrorCode } from "../errors.ts";
+import { UsageError } from "../usage-error.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
-/** What a person typed or wrote is wrong; nothing was started. */
-export class UsageError extends Error {
-  override readonly name = "UsageError";
-  readonly hint: string;
-
-  constructor(message: string, hint: string) {
-    super(message);
-    this.hint = hint;
-  }
-}
+export { UsageError };
 
 /** Mistakes in a file that was named on the command line, found before anything is started. */
 const USAGE_CODES: ReadonlySet<HarnessErrorCode> = new Set(["BAD_SCENARIO"]);

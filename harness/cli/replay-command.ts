@@ -1,6 +1,7 @@
 /** Runs the plan of a recorded run again: in simulated time it must come out the same to the byte, in real time to the same verdict. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { planRunner, type RunPlan } from "../../chaos/batch/plan-runs.ts";
 import type { Plan } from "../../chaos/plan/plan.ts";
 import type { RunOutcome } from "../../chaos/run.ts";
 import { isSameReason, reasonOf } from "../../chaos/shrink/reason.ts";
@@ -8,17 +9,16 @@ import { SUITE_REPLAY } from "../../chaos/suite/options.ts";
 import { renderVerdict } from "../../reports/line.ts";
 import { painter } from "../../reports/screen.ts";
 import { EXIT_STATUS } from "../check/verdict.ts";
+import { FAULTLINE, quoted, shortPath } from "../command-line.ts";
 import { type Difference, firstDifference } from "../record/first-difference.ts";
 import { canonicalJson } from "../record/json.ts";
 import { commitOf } from "../record/origin.ts";
 import { RUN_FILES } from "../record/run-folder.ts";
 import { RECORD_SCHEMA } from "../record/types.ts";
 import { UsageError } from "./failure.ts";
-import { planRunner, type RunPlan } from "./plan-runs.ts";
 import { progressTo } from "./progress.ts";
 import { stopAt } from "./replay-until.ts";
 import { row } from "./rows.ts";
-import { quoted, shortPath } from "./scenario-runs.ts";
 import { type Shell, STATUS } from "./shell.ts";
 import { openStoredRun, type StoredRun } from "./stored-run.ts";
 
@@ -92,7 +92,7 @@ interface By {
 
 const runOnce = ({ runPlan, shell }: By, { plan }: StoredRun, progress: (line: string) => void) =>
   runPlan(plan, {
-    replayOf: (folder) => `npx faultline replay ${quoted(shortPath(folder, shell.cwd))}`,
+    replayOf: (folder) => `${FAULTLINE} replay ${quoted(shortPath(folder, shell.cwd))}`,
     onProgress: progress,
   });
 

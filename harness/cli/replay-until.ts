@@ -1,10 +1,12 @@
 /** Runs a simulated plan up to an event or an instant and shows how things stand there. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { planRunner } from "../../chaos/batch/plan-runs.ts";
 import type { StartBed } from "../../chaos/run.ts";
 import { renderTrace } from "../../reports/trace/render.ts";
 import { traceOf } from "../../reports/trace/trace.ts";
 import { EXIT_STATUS } from "../check/verdict.ts";
+import { shortPath } from "../command-line.ts";
 import { differenceOf } from "../record/first-difference.ts";
 import { canonicalJson, encodeEvent } from "../record/json.ts";
 import { RUN_FILES } from "../record/run-folder.ts";
@@ -12,9 +14,7 @@ import { type Micros, RECORD_SCHEMA, type RunEvent } from "../record/types.ts";
 import type { SimRigMore } from "../sim/sim-rig.ts";
 import { startSim } from "../sim/start-sim.ts";
 import { UsageError } from "./failure.ts";
-import { planRunner } from "./plan-runs.ts";
 import { row } from "./rows.ts";
-import { shortPath } from "./scenario-runs.ts";
 import { type Shell, STATUS } from "./shell.ts";
 import type { StoredRun } from "./stored-run.ts";
 

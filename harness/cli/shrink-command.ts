@@ -1,12 +1,14 @@
 /** Reduces the plan of a simulated run that failed to a small one that fails for the same reason, and writes it where people can read it. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { planRunner } from "../../chaos/batch/plan-runs.ts";
 import { loadScenario } from "../../chaos/plan/catalogue.ts";
 import { type Plan, planRun } from "../../chaos/plan/plan.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../../chaos/plan/steps.ts";
 import { planText, scenarioText } from "../../chaos/shrink/scenario-text.ts";
 import { type Failure, type Shrunk, shrinkPlan } from "../../chaos/shrink/shrink-plan.ts";
 import { painter } from "../../reports/screen.ts";
+import { FAULTLINE, quoted, shortPath } from "../command-line.ts";
 import { HarnessError } from "../errors.ts";
 import { canonicalJson } from "../record/json.ts";
 import { commitOf } from "../record/origin.ts";
@@ -14,10 +16,8 @@ import { RUN_FILES } from "../record/run-folder.ts";
 import { RECORD_SCHEMA } from "../record/types.ts";
 import { writeDocument } from "../record/writer.ts";
 import { UsageError } from "./failure.ts";
-import { planRunner } from "./plan-runs.ts";
 import { progressTo } from "./progress.ts";
 import { row } from "./rows.ts";
-import { quoted, shortPath } from "./scenario-runs.ts";
 import { type Shell, STATUS } from "./shell.ts";
 import { failsFor } from "./shrink-runs.ts";
 import { openStoredRun, type StoredRun } from "./stored-run.ts";
@@ -159,8 +159,8 @@ async function write(
   const short = (path: string): string => shortPath(path, shell.cwd);
   const { scenario: origin, seed, topology } = plan;
   const boot = topology.bootDelayMs === 0 ? "" : ` --boot-ms ${topology.bootDelayMs}`;
-  const bySeed = `npx faultline run ${quoted(short(scenarioPath))} --seed ${seed} --bed sim${boot}`;
-  const byPlan = `npx faultline replay ${quoted(short(planPath))}`;
+  const bySeed = `${FAULTLINE} run ${quoted(short(scenarioPath))} --seed ${seed} --bed sim${boot}`;
+  const byPlan = `${FAULTLINE} replay ${quoted(short(planPath))}`;
   const head = [`Reduced from ${origin}, seed ${seed}. Fails: ${reason.join(", ")}`];
   const { text, unsaid } = scenarioText(plan, scenarioName(plan), [...head, `Again: ${bySeed}`]);
   saving(folder, () => {

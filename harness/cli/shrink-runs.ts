@@ -1,5 +1,6 @@
 /** Runs of ever smaller plans in simulated time, and whether they fail for the reason that is looked for. */
 import { setImmediate } from "node:timers/promises";
+import type { RunPlan } from "../../chaos/batch/plan-runs.ts";
 import type { Plan } from "../../chaos/plan/plan.ts";
 import type { StartBed } from "../../chaos/run.ts";
 import { isSameReason, reasonOf } from "../../chaos/shrink/reason.ts";
@@ -7,7 +8,6 @@ import type { Failure } from "../../chaos/shrink/shrink-plan.ts";
 import type { Micros } from "../record/types.ts";
 import type { SimRigMore } from "../sim/sim-rig.ts";
 import { startSim } from "../sim/start-sim.ts";
-import type { RunPlan } from "./plan-runs.ts";
 
 /**
  * A rule that was broken ends a run at once. A smaller plan, whose steps come no later, breaks it about then or not at all: nobody waits for a run that went on

@@ -1,6 +1,8 @@
 /** Seeds of a profile in simulated time, as many as there are cores at once, until they are through, time is up, or one fails. */
 import { availableParallelism } from "node:os";
 import { join, resolve } from "node:path";
+import { Campaign } from "../../chaos/batch/campaign.ts";
+import { openJobs } from "../../chaos/batch/jobs.ts";
 import type { Protection } from "../../chaos/plan/steps.ts";
 import type { ProfileName } from "../../chaos/swarm/profiles.ts";
 import { renderCampaign, summarizeCampaign } from "../../reports/campaign.ts";
@@ -9,8 +11,6 @@ import { canonicalJson } from "../record/json.ts";
 import { commitOf } from "../record/origin.ts";
 import { listedMarks } from "../sim/marks.ts";
 import type { RunSeed } from "./batch.ts";
-import { Campaign } from "./campaign.ts";
-import { openJobs } from "./jobs.ts";
 import { progressTo } from "./progress.ts";
 import { type Shell, STATUS } from "./shell.ts";
 import type { SeedRange } from "./values.ts";

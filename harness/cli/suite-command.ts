@@ -4,11 +4,11 @@ import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { execa } from "execa";
 import { OUT_VARIABLE } from "../../chaos/suite/options.ts";
+import { shortPath } from "../command-line.ts";
 import { HarnessError } from "../errors.ts";
 import { readDocument } from "../record/reader.ts";
 import { RUN_FILES } from "../record/run-folder.ts";
 import { UsageError } from "./failure.ts";
-import { shortPath } from "./scenario-runs.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
 /**

@@ -87,7 +87,7 @@ await t.test("a run that was just made is traced, from its scenario to its repla
   t.match(out, /left out: \d+ outputs/);
   t.match(
     out,
-    /\n {2}replay +npx faultline run level2\/kill-active --seed 3 --bed sim --workload short\n$/,
+    /\n {2}replay +npx --no-install faultline run level2\/kill-active --seed 3 --bed sim --workload short\n$/,
   );
 
   const all = here("run", { all: true, json: true });

@@ -59,7 +59,7 @@ await t.test("a failing plan of 40 faults is reduced to a few that fail again", 
     `${found.steps.after} steps, ${found.tries} tries, ${found.seconds} s`,
   );
   t.ok(found.reason.some((word) => word.startsWith("invariants: ")));
-  t.match(found.replay, `npx faultline run ${found.scenario} --seed 70 --bed sim`);
+  t.match(found.replay, `npx --no-install faultline run ${found.scenario} --seed 70 --bed sim`);
   const plan = (name: string) => parsePlan(readFileSync(join(cwd, name), "utf8"), name);
   t.same(plan(found.plan.replace(/json$/, "yaml")), plan(found.plan), "the same plan twice");
   const again = await faultline(root, "run", found.scenario, ...seed);

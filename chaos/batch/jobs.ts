@@ -1,10 +1,10 @@
 /** Threads that run seeds side by side: a simulated run is one flow of control and fills one core. */
 import { Worker } from "node:worker_threads";
-import { HarnessError, type HarnessErrorCode } from "../errors.ts";
-import { builtFile } from "../package-paths.ts";
-import type { RunSeed, SeedResult } from "./batch.ts";
+import { HarnessError, type HarnessErrorCode } from "../../harness/errors.ts";
+import { builtFile } from "../../harness/package-paths.ts";
+import type { RunOutcome } from "../run.ts";
 import type { RunsAsked } from "./scenario-runs.ts";
-import type { Shell } from "./shell.ts";
+import type { Place } from "./types.ts";
 
 export interface JobSetting {
   readonly asked: RunsAsked;
@@ -18,7 +18,7 @@ export type JobRequest =
   | { readonly kind: "stop" };
 
 export type JobAnswer =
-  | { readonly kind: "result"; readonly seed: number; readonly result: SeedResult }
+  | { readonly kind: "result"; readonly seed: number; readonly result: RunOutcome }
   | {
       readonly kind: "refused";
       readonly seed: number;
@@ -34,12 +34,8 @@ export interface Jobs {
 }
 
 /** @throws HarnessError NOT_BUILT */
-export function openJobs(
-  count: number,
-  asked: RunsAsked,
-  shell: Pick<Shell, "cwd" | "env" | "signal">,
-): Jobs {
-  const file = builtFile("harness/cli/batch-worker.js");
+export function openJobs(count: number, asked: RunsAsked, shell: Place): Jobs {
+  const file = builtFile("chaos/batch/worker.js");
   const setting: JobSetting = { asked, cwd: shell.cwd, env: { ...shell.env } };
   const threads = Array.from({ length: count }, () => new Worker(file, { workerData: setting }));
   const stop = (): void => {
@@ -83,3 +79,5 @@ function runnerOf(thread: Worker): RunSeed {
     throw new HarnessError(code, message, { hint });
   };
 }
+
+type RunSeed = (seed: number) => Promise<RunOutcome>;

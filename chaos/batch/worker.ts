@@ -1,7 +1,7 @@
 /** A thread that runs seeds of one scenario for a batch. */
 import { parentPort, workerData } from "node:worker_threads";
+import { HarnessError } from "../../harness/errors.ts";
 import { invariant } from "../../node/core/invariant.ts";
-import { HarnessError } from "../errors.ts";
 import type { JobAnswer, JobRequest, JobSetting } from "./jobs.ts";
 import { prepareRuns } from "./scenario-runs.ts";
 

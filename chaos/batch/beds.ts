@@ -1,7 +1,7 @@
-import type { BedName } from "../../chaos/plan/choices.ts";
-import type { StartBed } from "../../chaos/run.ts";
-import { builtFile } from "../package-paths.ts";
-import type { Shell } from "./shell.ts";
+import { builtFile } from "../../harness/package-paths.ts";
+import type { BedName } from "../plan/choices.ts";
+import type { StartBed } from "../run.ts";
+import type { Place } from "./types.ts";
 
 /** A host in place of the built one runs the same guest. */
 const GUEST = "node/guests/kv.wasm";
@@ -12,18 +12,18 @@ export function bedStarter(
   {
     env,
     hostCommand: host,
-  }: Pick<Shell, "env"> & { readonly hostCommand?: readonly string[] | undefined },
+  }: Pick<Place, "env"> & { readonly hostCommand?: readonly string[] | undefined },
 ): StartBed {
   switch (bed) {
     case "local":
       return async (spec, { runDir, scenario, onProgress, signal }) => {
-        const { startLocal } = await import("../local/start-local.ts");
+        const { startLocal } = await import("../../harness/local/start-local.ts");
         const commands = host === undefined ? {} : { commands: { host }, guest: builtFile(GUEST) };
         return startLocal(spec, { runDir, scenario, env, onProgress, signal, ...commands });
       };
     case "sim":
       return async (spec, { runDir, scenario, plan }) => {
-        const { startSim } = await import("../sim/start-sim.ts");
+        const { startSim } = await import("../../harness/sim/start-sim.ts");
         const { probePeriodMs } = plan.workload;
         return startSim(spec, { runDir: runDir === "" ? null : runDir, scenario, probePeriodMs });
       };

@@ -1,10 +1,10 @@
 /** Runs of a plan that is there already, whatever drew it. */
 import { resolve } from "node:path";
-import type { Plan } from "../../chaos/plan/plan.ts";
-import { type RunOptions, type RunOutcome, runScenario } from "../../chaos/run.ts";
-import { factsOfMachine } from "../record/origin.ts";
+import { factsOfMachine } from "../../harness/record/origin.ts";
+import type { Plan } from "../plan/plan.ts";
+import { type RunOptions, type RunOutcome, runScenario } from "../run.ts";
 import { bedStarter } from "./beds.ts";
-import type { Shell } from "./shell.ts";
+import type { Place } from "./types.ts";
 
 export interface PlanRunsAsked {
   /** Folder for run folders. */
@@ -22,10 +22,7 @@ export type RunPlan = (
 ) => Promise<RunOutcome>;
 
 /** The run rejects with HarnessError RUN_FOLDER; anything else becomes a verdict. */
-export function planRunner(
-  asked: PlanRunsAsked,
-  place: Pick<Shell, "cwd" | "env" | "signal">,
-): RunPlan {
+export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
   const environment = factsOfMachine();
   return (plan, how) =>
     runScenario(plan, {

@@ -1,13 +1,17 @@
 /** What a campaign came to so far, in a file, so that it can be stopped and gone on with at any time. */
 import { dirname } from "node:path";
-import type { Protection } from "../../chaos/plan/steps.ts";
-import { type CampaignFailure, type CampaignState, readCampaign } from "../record/campaign-file.ts";
-import { makeFolder } from "../record/make-folder.ts";
-import { writeDocument } from "../record/writer.ts";
-import { listedMarks } from "../sim/marks.ts";
-import type { SeedResult } from "./batch.ts";
-import { UsageError } from "./failure.ts";
-import type { SeedRange } from "./values.ts";
+import {
+  type CampaignFailure,
+  type CampaignState,
+  readCampaign,
+} from "../../harness/record/campaign-file.ts";
+import { makeFolder } from "../../harness/record/make-folder.ts";
+import { writeDocument } from "../../harness/record/writer.ts";
+import { listedMarks } from "../../harness/sim/marks.ts";
+import { UsageError } from "../../harness/usage-error.ts";
+import type { Protection } from "../plan/steps.ts";
+import type { RunOutcome } from "../run.ts";
+import type { SeedRange } from "./types.ts";
 
 export class Campaign {
   readonly #file: string;
@@ -64,7 +68,7 @@ export class Campaign {
   /** @returns what is to be told at once; null: it passed */
   add(
     seed: number,
-    { verdict, folder, covered }: SeedResult,
+    { verdict, folder, covered }: RunOutcome,
     busyMs: number,
   ): CampaignFailure | null {
     this.#running.delete(seed);
@@ -118,7 +122,7 @@ function advance(state: CampaignState, seed: number): Pick<CampaignState, "next"
 
 function failureOf(
   seed: number,
-  { verdict, checks, broken, replay }: SeedResult["verdict"],
+  { verdict, checks, broken, replay }: RunOutcome["verdict"],
   record: string,
 ): CampaignFailure | null {
   if (verdict === "pass") return null;

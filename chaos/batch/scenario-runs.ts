@@ -1,0 +1,143 @@
+/** Runs of one scenario as a command line asks for them: from a seed or a plan to its outcome. */
+import { resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { FAULTLINE, quoted, shortPath } from "../../harness/command-line.ts";
+import { UsageError } from "../../harness/usage-error.ts";
+import { loadScenario } from "../plan/catalogue.ts";
+import type { BedName, WorkloadName } from "../plan/choices.ts";
+import { type Plan, planRun } from "../plan/plan.ts";
+import type { Scenario } from "../plan/scenario.ts";
+import type { Protection } from "../plan/steps.ts";
+import type { RunOptions, RunOutcome } from "../run.ts";
+import { planSwarm, profileNamed } from "../swarm/draw-plan.ts";
+import { planRunner } from "./plan-runs.ts";
+import type { Place } from "./types.ts";
+
+/** What a person asked for. Goes from thread to thread. */
+export interface RunsAsked {
+  /** Of a scenario, or path of its file. */
+  readonly name: string;
+  readonly bed?: BedName | undefined;
+  /** Undefined: the scenario's own; of a profile: 2. */
+  readonly level?: Protection | undefined;
+  readonly workload?: WorkloadName | undefined;
+  /** Unit: milliseconds. */
+  readonly bootMs: number;
+  /** Folder for run folders. */
+  readonly out: string;
+  /** Program in place of the built host; absent: none. */
+  readonly hostCommand?: readonly string[] | undefined;
+  /** Of the program, for the record. */
+  readonly commit: string;
+  /** Only a run that does not pass leaves a record: it is run once more. Bed `sim` alone. Absent: each does. */
+  readonly isLean?: boolean;
+}
+
+export interface ScenarioRuns {
+  /** Name of the scenario, or of the profile that draws the plans. */
+  readonly name: string;
+  readonly bed: BedName;
+  planFor(seed: number): Plan;
+  /** Rejects with HarnessError RUN_FOLDER; anything else becomes a verdict. */
+  run(
+    plan: Plan,
+    onProgress: (line: string) => void,
+    keep?: RunOptions["keep"],
+  ): Promise<RunOutcome>;
+}
+
+/** @throws UsageError, HarnessError BAD_SCENARIO */
+export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
+  const { cwd } = place;
+  const runPlan = planRunner(asked, place);
+  return {
+    ...plansOf(asked, cwd),
+    run: (plan, onProgress, keep) => {
+      const run = (isRecorded: boolean): Promise<RunOutcome> =>
+        runPlan(plan, {
+          ...(keep === undefined ? {} : { keep }),
+          isRecorded,
+          replayOf: (folder) => replayCommand(asked, plan, shortPath(folder, cwd)),
+          onProgress,
+        });
+      return asked.isLean === true ? runLean(run) : run(true);
+    },
+  };
+}
+
+/** The second run of a seed is the first one again, to the byte: where it is not, neither can be believed. */
+async function runLean(run: (isRecorded: boolean) => Promise<RunOutcome>): Promise<RunOutcome> {
+  const first = await run(false);
+  if (first.verdict.verdict === "pass" || first.isInterrupted) return first;
+  const second = await run(true);
+  if (second.isInterrupted || isDeepStrictEqual(first.verdict.checks, second.verdict.checks)) {
+    return second;
+  }
+  const message = "the same seed came to two verdicts in one process";
+  const broken = { code: "INTERNAL", message, hint: "Please report it, with the seed and commit." };
+  return { ...second, verdict: { ...second.verdict, verdict: "broken", broken } };
+}
+
+/** A scenario's plans, or those that a profile draws. */
+function plansOf(
+  { name, bed: asked, level, workload, bootMs }: RunsAsked,
+  cwd: string,
+): Pick<ScenarioRuns, "name" | "bed" | "planFor"> {
+  const profile = profileNamed(name);
+  if (profile !== null) {
+    if (workload !== undefined || bootMs !== 0) {
+      throw new UsageError(
+        "a profile draws the workload and the boot delay itself",
+        "Leave --workload and --boot-ms out.",
+      );
+    }
+    const bed = asked ?? "sim";
+    return { name, bed, planFor: (seed) => planSwarm(profile, { seed, bed, level: level ?? 2 }) };
+  }
+  const scenario = loadScenario(/\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name);
+  const bed = bedOf(scenario, asked);
+  refuseLower(scenario, level);
+  const options = {
+    ...(level === undefined ? {} : { level }),
+    ...(workload === undefined ? {} : { workload }),
+  };
+  return {
+    name: scenario.name,
+    bed,
+    planFor: (seed) => planRun(scenario, { seed, bed, bootDelayMs: bootMs, ...options }),
+  };
+}
+
+function bedOf({ name, beds }: Scenario, bed: BedName | undefined): BedName {
+  const chosen = bed ?? beds[0];
+  if (chosen !== undefined && beds.includes(chosen)) return chosen;
+  throw new UsageError(
+    `${name} does not run in bed ${String(chosen)}`,
+    `Use --bed ${beds.join(" or --bed ")}.`,
+  );
+}
+
+/** A scenario says what its own level must bear; a higher one bears it too. */
+function refuseLower({ name, level: own }: Scenario, level: Protection | undefined): void {
+  if (level === undefined || level >= own) return;
+  throw new UsageError(
+    `${name} is of Level ${own}, and asks for more than Level ${level} promises`,
+    "Leave --level out.",
+  );
+}
+
+/** In `sim` seed and commit are enough. In real time the plan is what can be repeated, even after what draws it has changed. */
+function replayCommand(asked: RunsAsked, { seed, bed }: Plan, folder: string): string {
+  const words = ["run", asked.name, "--seed", String(seed), "--bed", bed];
+  if (bed === "local") {
+    words.push("--plan", `${folder}/plan.json`);
+    if (asked.hostCommand !== undefined) words.push("--host-command", asked.hostCommand.join(" "));
+  } else {
+    const isOwn =
+      asked.level === undefined || (profileNamed(asked.name) !== null && asked.level === 2);
+    if (!isOwn) words.push("--level", String(asked.level));
+    if (asked.workload !== undefined) words.push("--workload", asked.workload);
+    if (asked.bootMs !== 0) words.push("--boot-ms", String(asked.bootMs));
+  }
+  return [FAULTLINE, ...words.map(quoted)].join(" ");
+}

@@ -1,0 +1,13 @@
+/** What a batch uses of the process that runs it. */
+export interface Place {
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Aborted by Ctrl-C. */
+  readonly signal: AbortSignal;
+}
+
+/** Both ends are included. */
+export interface SeedRange {
+  readonly first: number;
+  readonly last: number;
+}
