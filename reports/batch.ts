@@ -1,4 +1,4 @@
-/** What many runs of one scenario come to. */
+/** The summary of many seeds of one scenario. */
 import { type Summary, summarize } from "../harness/check/stats.ts";
 import {
   RECORD_SCHEMA,
@@ -13,10 +13,24 @@ export interface BatchResult {
   readonly verdict: VerdictDocument;
   /** Path of the run's folder. */
   readonly record: string;
+  /** The site that ran the VM first. Absent unless the hosts are a distance apart. */
+  readonly activeSite?: string;
+}
+
+interface Timings {
+  /** Each run's longest downtime at any site; see `spanOf`. JSON writes infinity as `null`. */
+  readonly interruptionMs: Summary;
+  /** The stages of the same downtimes. */
+  readonly stages: Readonly<Record<keyof Stages, Summary>>;
+  /**
+   * Write latency before the first fault, over `n` runs. `p50` is the median run's. `p95`, `p99`
+   * and `max` are the worst run's, so they never understate the tail of all writes together.
+   */
+  readonly calmWriteMs: Summary;
 }
 
 /** What `run --seeds --json` prints. Spans in milliseconds; percentiles are nearest-rank. */
-export interface BatchSummary {
+export interface BatchSummary extends Timings {
   readonly schema: number;
   readonly scenario: string;
   readonly bed: string;
@@ -25,16 +39,12 @@ export interface BatchSummary {
   readonly verdict: Verdict;
   readonly n: number;
   readonly counts: Readonly<Record<Verdict, number>>;
-  /** Of each run that was interrupted the longest, at whatever site, as `spanOf` counts it. Infinite (in JSON `null`, with `n` above 0): it had no end. */
-  readonly interruptionMs: Summary;
-  /** Of these, how many nobody saw end. */
+  /** A remote active host adds a round trip, so its runs are summarized separately. */
+  readonly byActiveSite: readonly (Timings & { readonly site: string })[];
+  /** Runs in which the service did not return. */
   readonly endless: number;
-  /** Of these, how many have an end and a resolution that makes them unknown. */
+  /** Runs whose downtime ended but was measured at a coarse resolution. */
   readonly coarse: number;
-  /** Of each run the median that a durable write took before the first fault. */
-  readonly calmWriteMs: Summary;
-  /** Of the same interruptions. */
-  readonly stages: Readonly<Record<keyof Stages, Summary>>;
   readonly lost: number;
   readonly silentBlocks: number;
   /** In how many runs these two were judged: what nobody looked for is not known to be there. */
@@ -62,28 +72,22 @@ export function summarizeBatch(results: readonly BatchResult[]): BatchSummary {
   const spans = recovery.map(spanOf);
   const endless = spans.filter((span) => span === Number.POSITIVE_INFINITY).length;
   const unknown = recovery.filter(({ interruptionMs }) => interruptionMs === null).length;
-  const stage = (name: keyof Stages): Summary =>
-    summarize(recovery.flatMap(({ stages }) => stages[name] ?? []));
+  const sites = new Set(results.flatMap(({ activeSite }) => activeSite ?? []));
   return {
     schema: RECORD_SCHEMA,
     scenario: first?.scenario ?? "",
     bed: first?.bed ?? "",
     commit: first?.commit ?? "",
     proxy: first?.proxy ?? "",
-    // Nothing that ran shows nothing.
-    verdict: WORST_FIRST.find((word) => counts[word] > 0) ?? "unknown",
+    verdict: worstVerdict(verdicts.map(({ verdict }) => verdict)),
     n: results.length,
     counts,
-    interruptionMs: summarize(spans),
+    ...timingsOf(results),
+    byActiveSite: [...sites].sort().map((site) => {
+      return { site, ...timingsOf(results.filter(({ activeSite }) => activeSite === site)) };
+    }),
     endless,
     coarse: unknown - endless,
-    calmWriteMs: summarize(verdicts.flatMap(({ calmWriteMs }) => calmWriteMs?.p50 ?? [])),
-    stages: {
-      detectMs: stage("detectMs"),
-      arbitrateMs: stage("arbitrateMs"),
-      startMs: stage("startMs"),
-      serveMs: stage("serveMs"),
-    },
     lost: sum(verdicts.map(({ lost }) => lost.acknowledged)),
     silentBlocks: sum(verdicts.map(({ divergence }) => divergence.silentBlocks)),
     judged: {
@@ -91,6 +95,34 @@ export function summarizeBatch(results: readonly BatchResult[]): BatchSummary {
       silentBlocks: verdicts.filter((verdict) => isJudged(verdict, "divergence")).length,
     },
     results: results.map(describeRun),
+  };
+}
+
+/** `unknown` if there is no verdict at all: nothing ran, so nothing is proven. */
+export function worstVerdict(statuses: readonly string[]): Verdict {
+  return WORST_FIRST.find((verdict) => statuses.includes(verdict)) ?? "unknown";
+}
+
+function timingsOf(results: readonly BatchResult[]): Timings {
+  const recovery = results.flatMap(({ verdict }) => longestOf(verdict.recovery) ?? []);
+  const stage = (name: keyof Stages): Summary =>
+    summarize(recovery.flatMap(({ stages }) => stages[name] ?? []));
+  const writes = (statistic: keyof Summary): Summary =>
+    summarize(results.flatMap(({ verdict }) => verdict.calmWriteMs?.[statistic] ?? []));
+  return {
+    interruptionMs: summarize(recovery.map(spanOf)),
+    stages: {
+      detectMs: stage("detectMs"),
+      arbitrateMs: stage("arbitrateMs"),
+      startMs: stage("startMs"),
+      serveMs: stage("serveMs"),
+    },
+    calmWriteMs: {
+      ...writes("p50"),
+      p95: writes("p95").max,
+      p99: writes("p99").max,
+      max: writes("max").max,
+    },
   };
 }
 
@@ -105,14 +137,9 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
   const lines = [
     `${word}  ${scenario}, bed ${bed}: n = ${n}: ${numbers}`,
     "",
-    `  ms                         n      p50      p95      max`,
-    tableRow("interruption", summary.interruptionMs),
-    tableRow("  detect", summary.stages.detectMs),
-    tableRow("  arbitrate", summary.stages.arbitrateMs),
-    tableRow("  guest boot, this guest", summary.stages.startMs),
-    tableRow("  serve", summary.stages.serveMs),
-    tableRow("write, before a fault", summary.calmWriteMs),
-    "",
+    ...(summary.byActiveSite.length === 0 ? timingTable("ms", summary) : []),
+    ...summary.byActiveSite.flatMap((part) => timingTable(`ms, active site ${part.site}`, part)),
+    "  write latency: p50 of the median run, p95 and max of the worst run",
     `  lost ${counted(summary.lost, "acknowledged writes", summary.judged.lost)}`,
     `  diverged silently ${counted(summary.silentBlocks, "blocks", summary.judged.silentBlocks)}`,
     `  the longest interruption of each run: ${summary.endless} without an end count as infinite,`,
@@ -133,7 +160,20 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
   return `${lines.join("\n")}\n`;
 }
 
-function isJudged({ checks }: VerdictDocument, name: string): boolean {
+function timingTable(heading: string, timings: Timings): readonly string[] {
+  return [
+    `  ${heading.padEnd(24)}runs      p50      p95      max`,
+    tableRow("interruption", timings.interruptionMs),
+    tableRow("  detect", timings.stages.detectMs),
+    tableRow("  arbitrate", timings.stages.arbitrateMs),
+    tableRow("  guest boot, this guest", timings.stages.startMs),
+    tableRow("  serve", timings.stages.serveMs),
+    tableRow("write, before a fault", timings.calmWriteMs),
+    "",
+  ];
+}
+
+export function isJudged({ checks }: VerdictDocument, name: string): boolean {
   return checks.some((check) => check.name === name && check.verdict !== "unknown");
 }
 
@@ -141,16 +181,20 @@ function counted(found: number, what: string, judged: number): string {
   return judged === 0 ? "unknown: judged in no run" : `${found} ${what} (judged in n = ${judged})`;
 }
 
+/** Why a run did not pass; empty if it did. */
+export function reasonsOf({ checks, broken }: VerdictDocument): readonly string[] {
+  const failed = checks.filter(({ verdict }) => verdict !== "pass");
+  if (broken !== null) return [`${broken.code}: ${broken.message}`];
+  return failed.map(({ name, why }) => `${name}: ${why}`);
+}
+
 function describeRun({ verdict, record }: BatchResult): BatchSummary["results"][number] {
-  const { seed, recovery, checks, broken, replay } = verdict;
-  const why = checks
-    .filter((check) => check.verdict !== "pass")
-    .map((check) => `${check.name}: ${check.why}`);
+  const { seed, recovery, replay } = verdict;
   return {
     seed,
     verdict: verdict.verdict,
     interruptionMs: recovery.map(({ interruptionMs }) => interruptionMs),
-    why: broken === null ? why : [`${broken.code}: ${broken.message}`],
+    why: reasonsOf(verdict),
     replay,
     record,
   };

@@ -42,12 +42,21 @@ export interface CampaignSummary {
 const SEEDS_FOR_MARKS = 2_000;
 const SHOWN_MAX = 5;
 
+export function needsFullCoverage(
+  { done, profile }: Pick<CampaignState, "done" | "profile">,
+  requireMarks: boolean,
+): boolean {
+  return requireMarks || (done >= SEEDS_FOR_MARKS && profile === "everything");
+}
+
 export function summarizeCampaign(
   state: CampaignState,
   by: {
     readonly listed: readonly string[];
     readonly jobs: number;
     readonly requireMarks: boolean;
+    /** The coverage of a shard is checked by `merge`, over all shards. */
+    readonly isShard?: boolean;
   },
 ): CampaignSummary {
   const { profile, level, commit, first, last, next, done, failures } = state;
@@ -56,7 +65,7 @@ export function summarizeCampaign(
     failures.filter((failure) => failure.verdict === verdict);
   const marks = Object.fromEntries(by.listed.map((mark) => [mark, state.marks[mark] ?? 0]));
   const marksMissed = by.listed.filter((mark) => marks[mark] === 0);
-  const mustReachAll = by.requireMarks || (done >= SEEDS_FOR_MARKS && profile === "everything");
+  const mustReachAll = by.isShard !== true && needsFullCoverage(state, by.requireMarks);
   const isUncovered = mustReachAll && marksMissed.length > 0;
   const [failed, broken, unknown] = [of("fail"), of("broken"), of("unknown")];
   const isUnknown = unknown.length > 0 || isUncovered || done === 0;

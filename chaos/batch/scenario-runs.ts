@@ -36,6 +36,8 @@ export interface RunsAsked {
 export interface ScenarioRuns {
   /** Name of the scenario, or of the profile that draws the plans. */
   readonly name: string;
+  readonly title: string;
+  readonly asked: RunsAsked;
   readonly bed: BedName;
   planFor(seed: number): Plan;
   /** Rejects with HarnessError RUN_FOLDER; anything else becomes a verdict. */
@@ -46,11 +48,22 @@ export interface ScenarioRuns {
   ): Promise<RunOutcome>;
 }
 
+/** The scenario is valid, but not for the chosen bed or level. A batch skips it. */
+export class NotRunnable extends UsageError {
+  readonly scenario: string;
+
+  constructor(scenario: string, message: string, hint: string) {
+    super(message, hint);
+    this.scenario = scenario;
+  }
+}
+
 /** @throws UsageError, HarnessError BAD_SCENARIO */
 export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
   const { cwd } = place;
   const runPlan = planRunner(asked, place);
   return {
+    asked,
     ...plansOf(asked, cwd),
     run: (plan, onProgress, keep) => {
       const run = (isRecorded: boolean): Promise<RunOutcome> =>
@@ -82,7 +95,7 @@ async function runLean(run: (isRecorded: boolean) => Promise<RunOutcome>): Promi
 function plansOf(
   { name, bed: asked, level, workload, bootMs }: RunsAsked,
   cwd: string,
-): Pick<ScenarioRuns, "name" | "bed" | "planFor"> {
+): Pick<ScenarioRuns, "name" | "title" | "bed" | "planFor"> {
   const profile = profileNamed(name);
   if (profile !== null) {
     if (workload !== undefined || bootMs !== 0) {
@@ -92,7 +105,12 @@ function plansOf(
       );
     }
     const bed = asked ?? "sim";
-    return { name, bed, planFor: (seed) => planSwarm(profile, { seed, bed, level: level ?? 2 }) };
+    return {
+      name,
+      title: "Random faults",
+      bed,
+      planFor: (seed) => planSwarm(profile, { seed, bed, level: level ?? 2 }),
+    };
   }
   const scenario = loadScenario(/\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name);
   const bed = bedOf(scenario, asked);
@@ -103,6 +121,7 @@ function plansOf(
   };
   return {
     name: scenario.name,
+    title: scenario.title,
     bed,
     planFor: (seed) => planRun(scenario, { seed, bed, bootDelayMs: bootMs, ...options }),
   };
@@ -111,7 +130,8 @@ function plansOf(
 function bedOf({ name, beds }: Scenario, bed: BedName | undefined): BedName {
   const chosen = bed ?? beds[0];
   if (chosen !== undefined && beds.includes(chosen)) return chosen;
-  throw new UsageError(
+  throw new NotRunnable(
+    name,
     `${name} does not run in bed ${String(chosen)}`,
     `Use --bed ${beds.join(" or --bed ")}.`,
   );
@@ -120,7 +140,8 @@ function bedOf({ name, beds }: Scenario, bed: BedName | undefined): BedName {
 /** A scenario says what its own level must bear; a higher one bears it too. */
 function refuseLower({ name, level: own }: Scenario, level: Protection | undefined): void {
   if (level === undefined || level >= own) return;
-  throw new UsageError(
+  throw new NotRunnable(
+    name,
     `${name} is of Level ${own}, and asks for more than Level ${level} promises`,
     "Leave --level out.",
   );

@@ -1,20 +1,24 @@
-/** A thread that runs seeds of one scenario for a batch. */
+/** Entry point of a worker thread that runs one seed at a time. */
 import { parentPort, workerData } from "node:worker_threads";
 import { HarnessError } from "../../harness/errors.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import type { JobAnswer, JobRequest, JobSetting } from "./jobs.ts";
-import { prepareRuns } from "./scenario-runs.ts";
+import { prepareRuns, type RunsAsked, type ScenarioRuns } from "./scenario-runs.ts";
 
 const port = parentPort;
 invariant(port !== null, "this file runs as a thread");
 
 // The one who starts this thread is of the same program.
-const { asked, cwd, env } = workerData as JobSetting;
+const { cwd, env } = workerData as JobSetting;
 const interruption = new AbortController();
-const runs = prepareRuns(asked, { cwd, env, signal: interruption.signal });
+/** The last scenario loaded. Within a batch, requests differ only in name and seed. */
+let runs: ScenarioRuns | undefined;
 
-async function answer(seed: number): Promise<JobAnswer> {
+async function answer(asked: RunsAsked, seed: number): Promise<JobAnswer> {
   try {
+    if (runs?.asked.name !== asked.name) {
+      runs = prepareRuns(asked, { cwd, env, signal: interruption.signal });
+    }
     return { kind: "result", seed, result: await runs.run(runs.planFor(seed), () => undefined) };
   } catch (error: unknown) {
     if (!(error instanceof HarnessError)) throw error;
@@ -29,5 +33,5 @@ port.on("message", (request: JobRequest) => {
     return;
   }
   // What else is thrown ends the thread, and the batch with it.
-  void answer(request.seed).then((told) => port.postMessage(told));
+  void answer(request.asked, request.seed).then((told) => port.postMessage(told));
 });

@@ -5,7 +5,7 @@ import { type End, EXIT_HELP } from "./exit-status.ts";
 import { reportFailure } from "./failure.ts";
 import { addAudit, addCheck, addTrace } from "./inspect-program.ts";
 import { addPlanCommands } from "./plan-program.ts";
-import { addRun, addSim, addSuite } from "./run-program.ts";
+import { addMerge, addRun, addSim, addSuite } from "./run-program.ts";
 import { type Shell, STATUS } from "./shell.ts";
 import { OUT_FOLDER } from "./values.ts";
 
@@ -49,6 +49,7 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
   // Settings are handed down only to commands that are made by their parent.
   addRun(program, shell, end);
   addSim(program, shell, end);
+  addMerge(program, shell, end);
   addList(program, shell, end);
   addDoctor(program, shell, end);
   addCheck(program, shell, end);

@@ -1,29 +1,38 @@
 import { randomInt } from "node:crypto";
-import { availableParallelism } from "node:os";
 import { join, resolve } from "node:path";
-import { setImmediate } from "node:timers/promises";
-import { openJobs } from "../../chaos/batch/jobs.ts";
-import { prepareRuns, type RunsAsked, type ScenarioRuns } from "../../chaos/batch/scenario-runs.ts";
+import { type Baseline, compareWithBaseline } from "../../chaos/batch/baseline.ts";
+import { loadSelection, planBatch, type Selection } from "../../chaos/batch/plan-batch.ts";
+import { prepareReports, type ReportOptions } from "../../chaos/batch/reporters.ts";
+import { entryOf, runBatch } from "../../chaos/batch/run-batch.ts";
+import { prepareRuns, type ScenarioRuns } from "../../chaos/batch/scenario-runs.ts";
+import { expandPattern } from "../../chaos/batch/select.ts";
+import { readSummary } from "../../chaos/batch/summary-file.ts";
+import { scenarioNames } from "../../chaos/plan/catalogue.ts";
 import type { BedName, WorkloadName } from "../../chaos/plan/choices.ts";
 import { readDataFile } from "../../chaos/plan/data-file.ts";
 import { type Plan, parsePlan } from "../../chaos/plan/plan.ts";
 import type { Protection } from "../../chaos/plan/steps.ts";
-import type { LeftBehind, RunOutcome } from "../../chaos/run.ts";
+import type { LeftBehind } from "../../chaos/run.ts";
+import { renderBatch, summarizeBatch } from "../../reports/batch.ts";
+import { summarizeResults } from "../../reports/ci/cases.ts";
+import type { Comparison, RunEntry, RunSummary } from "../../reports/ci/summary.ts";
+import { describeRun, renderComparison } from "../../reports/ci/text.ts";
 import { renderReason, renderVerdict } from "../../reports/line.ts";
-import { EXIT_STATUS } from "../check/verdict.ts";
 import { clusterFolder } from "../cluster/cluster-file.ts";
 import { shortPath } from "../command-line.ts";
 import { canonicalJson } from "../record/json.ts";
 import { commitOf } from "../record/origin.ts";
 import type { Rig } from "../rig/rig.ts";
-import { type RunSeed, runBatch } from "./batch.ts";
 import { renderCluster } from "./cluster-text.ts";
 import { UsageError } from "./failure.ts";
 import { progressTo } from "./progress.ts";
-import { type Shell, STATUS } from "./shell.ts";
+import { publish } from "./publish.ts";
+import type { Shell } from "./shell.ts";
 import type { SeedRange } from "./values.ts";
 
-export interface RunCommandOptions {
+export interface RunCommandOptions extends ReportOptions {
+  readonly all?: boolean;
+  readonly baseline?: string | undefined;
   readonly seed?: number | undefined;
   readonly seeds?: SeedRange | undefined;
   /** Threads of a simulated batch; undefined: one for each core. */
@@ -35,11 +44,22 @@ export interface RunCommandOptions {
   readonly plan?: string | undefined;
   readonly hostCommand?: string | undefined;
   readonly keep: boolean;
-  readonly out: string;
   readonly json: boolean;
 }
 
-/** A seed that nobody asked for is easy to type again. */
+/** A validated command line. */
+interface Request extends Selection {
+  /** One scenario was named, so the output is that scenario's and not the summary table. */
+  readonly isSingle: boolean;
+  readonly commit: string;
+  readonly baseline: Baseline | null;
+  readonly options: RunCommandOptions;
+  readonly progress: (line: string) => void;
+}
+
+/** Fixed, so that shards and baselines run the same plans. */
+const BATCH_SEED = 1;
+/** A random seed stays short enough to type. */
 const DRAWN_SEED_BELOW = 1_000_000;
 
 /**
@@ -47,27 +67,130 @@ const DRAWN_SEED_BELOW = 1_000_000;
  * @throws UsageError, HarnessError BAD_SCENARIO before anything is started; HarnessError RUN_FOLDER
  */
 export async function runCommand(
-  name: string,
+  patterns: readonly string[],
   options: RunCommandOptions,
   shell: Shell,
 ): Promise<number> {
-  refuseConflicts(options);
+  const request = readRequest(patterns, options, shell);
+  const [first] = request.scenarios;
+  const isOneRun = request.isSingle && options.seeds === undefined && first !== undefined;
+  return isOneRun ? runOne(first, request, shell) : runMany(request, shell);
+}
+
+function readRequest(
+  patterns: readonly string[],
+  options: RunCommandOptions,
+  shell: Shell,
+): Request {
+  const names = patterns.flatMap((pattern) => expandPattern(pattern, shell.cwd));
+  if (options.all === true) names.push(...scenarioNames());
+  const [name] = names;
+  if (name === undefined) {
+    throw new UsageError(
+      "name a scenario, or use --all",
+      "Example: faultline run level2/kill-active",
+    );
+  }
+  const isSingle = names.length === 1 && name === patterns[0] && options.shard === undefined;
+  refuseConflicts(options, isSingle);
   const { bed, level, workload, bootMs, out } = options;
   const hostCommand = options.hostCommand?.split(" ").filter((word) => word !== "");
   const commit = commitOf(shell.packageRoot);
-  const asked = { name, bed, level, workload, bootMs, out, commit, hostCommand };
-  const runs = prepareRuns(asked, shell);
-  refuseJobs(runs, options);
-  refuseOutsideLocal(runs, options);
-  const planned = options.plan === undefined ? null : readPlan(options.plan, runs, options, shell);
-  if (options.seeds !== undefined) return runSeeds(options.seeds, runs, asked, options, shell);
-  const plan = planned ?? runs.planFor(options.seed ?? randomInt(DRAWN_SEED_BELOW));
+  const settings = { bed, level, workload, bootMs, out, commit, hostCommand };
+  const selection = isSingle
+    ? { scenarios: [prepareRuns({ ...settings, name }, shell)], skipped: [] }
+    : loadSelection(names, settings, shell);
+  for (const scenario of selection.scenarios) {
+    if (isSingle) refuseJobs(scenario, options);
+    refuseOutsideLocal(scenario, options);
+  }
+  const file = options.baseline;
+  const baseline = file === undefined ? null : readSummary(resolve(shell.cwd, file)).summary;
   const progress = progressTo(shell, { isQuiet: options.json });
+  return { ...selection, isSingle, commit, baseline, options, progress };
+}
+
+async function runOne(scenario: ScenarioRuns, request: Request, shell: Shell): Promise<number> {
+  const { options, commit, progress } = request;
+  const { out, json } = options;
+  const earlier = request.baseline?.runs.find(({ verdict }) => verdict.scenario === scenario.name);
+  const plan =
+    options.plan === undefined
+      ? scenario.planFor(options.seed ?? earlier?.verdict.seed ?? randomInt(DRAWN_SEED_BELOW))
+      : readPlan(options.plan, scenario, options, shell);
+  const files = prepareReports(options, shell);
   progress(`${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}`);
   const keep = options.keep
     ? (rig: Rig, left: LeftBehind) => keepFailed(rig, left, { plan, out, shell })
     : undefined;
-  return print(await runs.run(plan, progress, keep), options, shell);
+  const began = performance.now();
+  const run = entryOf(scenario.title, plan, await scenario.run(plan, progress, keep), began);
+  const scenarios = [{ ...scenario, planFor: () => plan }];
+  const baseline = await compare([run], { ...request, scenarios }, shell);
+  const summary = summarizeResults({ command: "run", commit, runs: [run], baseline });
+  const text = renderVerdict(run.verdict, shell.outScreen);
+  const own = { document: run.verdict, text, folder: run.record };
+  return publish(summary, { files, json, text: singleOutput(own, summary, json, shell) }, shell);
+}
+
+async function runMany(request: Request, shell: Shell): Promise<number> {
+  const { options, commit, progress, skipped } = request;
+  const { seed = BATCH_SEED, seeds = { first: seed, last: seed }, jobs, json } = options;
+  const { tasks, shard } = planBatch(request.scenarios, seeds, options.shard);
+  const files = prepareReports(options, shell);
+  progress(`starting ${tasks.length} ${tasks.length === 1 ? "run" : "runs"}`);
+  const onResult = (run: RunEntry, done: number): void =>
+    progress(`[${done}/${tasks.length}] ${describeRun(run)}`);
+  const runs = await runBatch(tasks, { jobs, onResult }, shell);
+  const problems = tasks.length === 0 ? ["every scenario was skipped"] : [];
+  if (shell.signal.aborted)
+    problems.push(`interrupted after ${runs.length} of ${tasks.length} runs`);
+  const baseline = await compare(runs, request, shell);
+  const summary = summarizeResults({
+    command: "run",
+    commit,
+    runs,
+    skipped,
+    problems,
+    baseline,
+    shard,
+  });
+  if (!request.isSingle) return publish(summary, { files, json }, shell);
+  const document = summarizeBatch(runs);
+  const folder = join(resolve(shell.cwd, options.out), "runs");
+  const own = { document, text: renderBatch(document, shell.outScreen), folder };
+  return publish(summary, { files, json, text: singleOutput(own, summary, json, shell) }, shell);
+}
+
+async function compare(
+  runs: readonly RunEntry[],
+  { baseline, scenarios, progress }: Request,
+  shell: Shell,
+): Promise<Comparison | null> {
+  if (baseline === null || shell.signal.aborted) return null;
+  const onResult = (run: RunEntry): void => progress(`[repeat] ${describeRun(run)}`);
+  return compareWithBaseline(runs, baseline, (suspects) => {
+    const tasks = suspects.flatMap(({ verdict }) => {
+      const scenario = scenarios.find(({ name }) => name === verdict.scenario);
+      return scenario === undefined ? [] : { scenario, seed: verdict.seed };
+    });
+    return runBatch(tasks, { onResult }, shell);
+  });
+}
+
+/** A single scenario's JSON has no field for the baseline, so the comparison goes to stderr. */
+function singleOutput(
+  own: { readonly document: unknown; readonly text: string; readonly folder: string },
+  summary: RunSummary,
+  json: boolean,
+  shell: Shell,
+): string {
+  if (json) {
+    shell.err(renderComparison(summary, shell.errScreen));
+    return `${canonicalJson(own.document, 2)}\n`;
+  }
+  const comparison = renderComparison(summary, shell.outScreen);
+  return `${own.text}\n${comparison}${shortPath(own.folder, shell.cwd)}\n`;
 }
 
 /** Until Ctrl-C, or `faultline down`. */
@@ -99,50 +222,13 @@ async function keepFailed(
   }
 }
 
-async function runSeeds(
-  seeds: SeedRange,
-  runs: ScenarioRuns,
-  asked: RunsAsked,
-  { jobs, json, out }: RunCommandOptions,
-  shell: Shell,
-): Promise<number> {
-  const runsFolder = shortPath(join(resolve(shell.cwd, out), "runs"), shell.cwd);
-  const wanted = runs.bed === "sim" ? (jobs ?? availableParallelism()) : 1;
-  const count = Math.min(wanted, seeds.last - seeds.first + 1);
-  if (count === 1) {
-    return runBatch({ seeds, runners: [runHere(runs)], json, runsFolder, shell });
-  }
-  const threads = openJobs(count, asked, shell);
-  try {
-    return await runBatch({ seeds, runners: threads.runners, json, runsFolder, shell });
-  } finally {
-    await threads.close();
-  }
-}
-
-function runHere(runs: ScenarioRuns): RunSeed {
-  return async (seed) => {
-    const outcome = await runs.run(runs.planFor(seed), () => undefined);
-    // A simulated run never waits for the machine: without this no Ctrl-C is heard.
-    await setImmediate();
-    return outcome;
-  };
-}
-
-function print(outcome: RunOutcome, { json }: RunCommandOptions, shell: Shell): number {
-  const { verdict, folder, isInterrupted } = outcome;
-  if (json) shell.out(`${canonicalJson(verdict, 2)}\n`);
-  else shell.out(`${renderVerdict(verdict, shell.outScreen)}\n${shortPath(folder, shell.cwd)}\n`);
-  return isInterrupted ? STATUS.interrupted : EXIT_STATUS[verdict.verdict];
-}
-
-function refuseConflicts(options: RunCommandOptions): void {
+function refuseConflicts(options: RunCommandOptions, isSingle: boolean): void {
   const { seed, seeds, plan, level, workload, bootMs } = options;
+  if (!isSingle && (plan !== undefined || options.keep)) {
+    throw new UsageError("--plan and --keep need a single scenario", "Name one, without --shard.");
+  }
   if (seeds !== undefined && (seed !== undefined || plan !== undefined)) {
-    throw new UsageError(
-      "--seeds runs many plans, --seed and --plan name one",
-      "Give one of them.",
-    );
+    throw new UsageError("--seeds cannot be combined with --seed or --plan", "Give one of them.");
   }
   if (plan !== undefined && (level !== undefined || workload !== undefined || bootMs !== 0)) {
     throw new UsageError(
@@ -163,7 +249,7 @@ function refuseOutsideLocal(
     );
   }
   if (keep && seeds !== undefined) {
-    throw new UsageError("--keep waits for you, --seeds for nobody", "Give one of them.");
+    throw new UsageError("--keep cannot be combined with --seeds", "Give one of them.");
   }
 }
 
@@ -171,7 +257,7 @@ function refuseJobs({ bed }: ScenarioRuns, { jobs, seeds }: RunCommandOptions): 
   if (jobs === undefined || (seeds !== undefined && bed === "sim")) return;
   throw new UsageError(
     "--jobs is for many seeds in bed sim",
-    "Leave it out: runs in real time need the machine for themselves.",
+    "Leave it out: parallel real-time runs would distort the timings.",
   );
 }
 

@@ -1,8 +1,9 @@
-/** Options and help of the commands that run tests: `run`, `sim` and `suite`. */
+/** Options and help of the commands that run tests: `run`, `sim`, `suite` and `merge`. */
 import { type Command, Option } from "@commander-js/extra-typings";
-import { WORKLOADS } from "../../chaos/plan/choices.ts";
+import { BEDS, WORKLOADS } from "../../chaos/plan/choices.ts";
 import { PROFILES } from "../../chaos/swarm/profiles.ts";
 import { type End, EXIT_HELP } from "./exit-status.ts";
+import { BASELINE, REPORTER, SHARD } from "./report-options.ts";
 import type { Shell } from "./shell.ts";
 import {
   OUT_FOLDER,
@@ -15,19 +16,20 @@ import {
 } from "./values.ts";
 
 const RUN_HELP = `
-A run leaves a folder with its plan, history, events, verdict and logs
-(docs/record.md); its path is the last line printed.
+Each run writes its plan, history, events, verdict and logs to <out>/runs/.
+The results of all runs go to <out>/summary.json. See docs/guides/ci.md.
 
 Examples:
   faultline run level2/kill-active
   faultline run level2/kill-active --bed sim --seeds 1..200
   faultline run ./my-scenario.yaml --seed 7 --json
+  faultline run 'level2/*' --max-downtime 2s --reporter junit:junit.xml
+  faultline run --all --bed sim --baseline last/summary.json
 ${EXIT_HELP}`;
 
 const SIM_HELP = `
-A seed is a plan: equal seeds of one commit are equal runs, to the byte. Only
-seeds that do not pass leave a record; each is printed with the command that
-repeats it. Profiles: docs/simulation.md.
+The same seed and commit always give the same run. Only seeds that do not pass
+leave a run folder; each is printed with its replay command.
 
 Examples:
   faultline sim --seeds 1..500
@@ -35,32 +37,40 @@ Examples:
   faultline sim --seeds 1..20000 --keep-going --resume
 ${EXIT_HELP}`;
 
+const MERGE_HELP = `
+A missing, repeated or damaged shard is named, and the merge does not pass.
+
+Example:
+  faultline run --all --bed sim --shard 1/2 --out shards
+  faultline run --all --bed sim --shard 2/2 --out shards
+  faultline merge shards --reporter junit:junit.xml
+${EXIT_HELP}`;
+
 export function addRun(program: Command, shell: Shell, end: End): void {
   program
     .command("run")
-    .description("Run a scenario and print its verdict.")
-    .argument("<scenario>", "name of a scenario (faultline list), or path of a YAML file")
-    .option("--seed <n>", "draws the plan and the clients' choices (default: drawn)", parseSeed)
-    .option("--seeds <first..last>", "run each of these seeds and print a summary", parseSeeds)
-    .option("--jobs <n>", "of --seeds in sim, so many at a time (default: all cores)", parseJobs)
-    .addOption(
-      new Option("--bed <bed>", "where to run (default: the scenario's first)").choices([
-        "sim",
-        "local",
-      ] as const),
-    )
-    .option("--level <n>", "protection in place of the scenario's own: 2 or 3", parseLevel)
-    .addOption(new Option("--workload <load>", "in place of the scenario's own").choices(WORKLOADS))
-    .option("--boot-ms <ms>", "models a guest that boots so much longer", parseSpan, 0)
-    .option("--plan <file>", "take what was drawn from this plan.json of an earlier run")
-    .option("--host-command <command>", "program in place of the built host (bed local)")
-    .option("--keep", "after a failure leave the cluster up, and say how to look", false)
-    .option("--out <dir>", "folder for run folders, which go to <dir>/runs/", OUT_FOLDER)
-    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .description("Run scenarios and print their verdicts.")
+    .argument("[scenarios...]", "names (see `list`), globs, files or folders")
+    .option("--all", "run every built-in scenario")
+    .option("--seed <n>", "seed (default: random; 1 for many scenarios)", parseSeed)
+    .option("--seeds <first..last>", "run each of these seeds", parseSeeds)
+    .option("--jobs <n>", "parallel simulated runs (default: all cores)", parseJobs)
+    .addOption(new Option("--bed <bed>", "test bed (default: the scenario's first)").choices(BEDS))
+    .option("--level <n>", "override the protection level: 2 or 3", parseLevel)
+    .addOption(new Option("--workload <load>", "override the workload").choices(WORKLOADS))
+    .option("--boot-ms <ms>", "extra boot time of the guest", parseSpan, 0)
+    .option("--plan <file>", "reuse the plan.json of an earlier run")
+    .option("--host-command <command>", "run this program as the host (bed local)")
+    .option("--keep", "leave the cluster up after a failure", false)
+    .option(...BASELINE)
+    .option(...SHARD)
+    .option(...REPORTER)
+    .option("--out <dir>", "output folder", OUT_FOLDER)
+    .option("--json", "print only JSON on stdout", false)
     .addHelpText("after", RUN_HELP)
-    .action(async (scenario, options) => {
+    .action(async (scenarios, options) => {
       const { runCommand } = await import("./run-command.ts");
-      end(await runCommand(scenario, options, shell));
+      end(await runCommand(scenarios, options, shell));
     });
 }
 
@@ -68,20 +78,22 @@ export function addSim(program: Command, shell: Shell, end: End): void {
   program
     .command("sim")
     .description("Run seeds of random plans in simulated time until one fails.")
-    .requiredOption("--seeds <first..last>", "each draws a plan of its own", parseSeeds)
+    .requiredOption("--seeds <first..last>", "one random plan for each seed", parseSeeds)
     .addOption(
       new Option("--profile <profile>", "mixture of faults")
         .choices(PROFILES)
         .default("everything"),
     )
     .option("--level <n>", "protection: 2 or 3", parseLevel, 2 as const)
-    .option("--jobs <n>", "so many at a time (default: all cores)", parseJobs)
-    .option("--minutes <n>", "begin no seed after so long (default: no limit)", parseMinutes)
-    .option("--keep-going", "go on after a seed that did not pass", false)
-    .option("--resume", "go on where the same command of this commit was stopped", false)
-    .option("--require-marks", "without every listed rare branch the verdict is unknown", false)
-    .option("--out <dir>", "folder for the records of seeds that do not pass", OUT_FOLDER)
-    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .option("--jobs <n>", "parallel runs (default: all cores)", parseJobs)
+    .option("--minutes <n>", "start no seed after this time (default: no limit)", parseMinutes)
+    .option("--keep-going", "continue after a seed that did not pass", false)
+    .option("--resume", "continue the same command where it stopped", false)
+    .option("--require-marks", "require every coverage point to be reached", false)
+    .option(...SHARD)
+    .option(...REPORTER)
+    .option("--out <dir>", "output folder", OUT_FOLDER)
+    .option("--json", "print only JSON on stdout", false)
     .addHelpText("after", SIM_HELP)
     .action(async (options) => {
       const { simCommand } = await import("./sim-command.ts");
@@ -92,12 +104,29 @@ export function addSim(program: Command, shell: Shell, end: End): void {
 export function addSuite(program: Command, shell: Shell, end: End): void {
   program
     .command("suite")
-    .description("Run your own tap files and list the records that they leave.")
+    .description("Run your own tap files and list their run folders.")
     .argument("[files...]", "tap files (default: what tap finds)")
-    .option("--out <dir>", "folder for run folders, which go to <dir>/runs/", OUT_FOLDER)
-    .addHelpText("after", "\nHow to write one: docs/writing-a-suite.md")
+    .option(...REPORTER)
+    .option("--out <dir>", "output folder", OUT_FOLDER)
+    .addHelpText("after", "\nHow to write one: docs/guides/suites.md")
     .action(async (files, options) => {
       const { suiteCommand } = await import("./suite-command.ts");
       end(await suiteCommand(files, options, shell));
+    });
+}
+
+export function addMerge(program: Command, shell: Shell, end: End): void {
+  program
+    .command("merge")
+    .description("Join the shards of `run` or `sim` into one result.")
+    .argument("<shards...>", "summary files, or folders to search for them")
+    .option(...BASELINE)
+    .option(...REPORTER)
+    .option("--out <dir>", "output folder", OUT_FOLDER)
+    .option("--json", "print only JSON on stdout", false)
+    .addHelpText("after", MERGE_HELP)
+    .action(async (shards, options) => {
+      const { mergeCommand } = await import("./merge-command.ts");
+      end(await mergeCommand(shards, options, shell));
     });
 }

@@ -1,21 +1,28 @@
-/** Seeds of a profile in simulated time, as many as there are cores at once, until they are through, time is up, or one fails. */
+/** `faultline sim`: random plans in simulated time. */
 import { availableParallelism } from "node:os";
 import { join, resolve } from "node:path";
 import { Campaign } from "../../chaos/batch/campaign.ts";
-import { openJobs } from "../../chaos/batch/jobs.ts";
+import { coverageProblems } from "../../chaos/batch/coverage.ts";
+import { prepareReports, type ReportOptions } from "../../chaos/batch/reporters.ts";
+import { runCampaign } from "../../chaos/batch/run-campaign.ts";
+import { shardOfSeeds } from "../../chaos/batch/shard.ts";
+import { storedEntry } from "../../chaos/batch/stored-entry.ts";
+import { hashOf } from "../../chaos/batch/summary-file.ts";
 import type { Protection } from "../../chaos/plan/steps.ts";
 import type { ProfileName } from "../../chaos/swarm/profiles.ts";
 import { renderCampaign, summarizeCampaign } from "../../reports/campaign.ts";
-import { EXIT_STATUS } from "../check/verdict.ts";
+import { summarizeResults } from "../../reports/ci/cases.ts";
+import type { RunSummary } from "../../reports/ci/summary.ts";
+import type { CampaignFailure, CampaignState } from "../record/campaign-file.ts";
 import { canonicalJson } from "../record/json.ts";
 import { commitOf } from "../record/origin.ts";
 import { listedMarks } from "../sim/marks.ts";
-import type { RunSeed } from "./batch.ts";
 import { progressTo } from "./progress.ts";
-import { type Shell, STATUS } from "./shell.ts";
+import { publish } from "./publish.ts";
+import type { Shell } from "./shell.ts";
 import type { SeedRange } from "./values.ts";
 
-export interface SimCommandOptions {
+export interface SimCommandOptions extends ReportOptions {
   readonly seeds: SeedRange;
   readonly profile: ProfileName;
   readonly level: Protection;
@@ -26,21 +33,20 @@ export interface SimCommandOptions {
   readonly resume: boolean;
   /** Every mark must be reached, however few seeds there are. */
   readonly requireMarks: boolean;
-  readonly out: string;
   readonly json: boolean;
 }
 
 /** How often progress is told: on a terminal, and where lines are kept. Unit: milliseconds. */
 const TELL_EVERY = { tty: 2_000, log: 30_000 } as const;
-/** What an interrupted campaign can lose. Unit: milliseconds. */
-const SAVE_EVERY = 5_000;
 
 /**
  * @returns the exit status
  * @throws UsageError when there is nothing to resume; HarnessError RUN_FOLDER, NOT_BUILT
  */
 export async function simCommand(options: SimCommandOptions, shell: Shell): Promise<number> {
-  const { seeds, profile, level, out, json } = options;
+  const { profile, level, out, json, shard, requireMarks } = options;
+  const seeds = shardOfSeeds(options.seeds, shard);
+  const files = prepareReports(options, shell);
   const commit = commitOf(shell.packageRoot);
   const folder = resolve(shell.cwd, out);
   const words = [profile, ...(level === 2 ? [] : [`level${level}`]), seeds.first, seeds.last];
@@ -48,58 +54,46 @@ export async function simCommand(options: SimCommandOptions, shell: Shell): Prom
   const isResumed = options.resume;
   const campaign = Campaign.open({ file, profile, level, seeds, commit, isResumed });
   const asked = { name: `swarm/${profile}`, level, bootMs: 0, out, commit, isLean: true };
-  const count = Math.min(options.jobs ?? availableParallelism(), campaign.left());
+  const jobs = Math.min(options.jobs ?? availableParallelism(), campaign.left());
   const progress = progressTo(shell, { isQuiet: json });
-  progress(`${asked.name}, seeds ${seeds.first}..${seeds.last}, ${count} at a time`);
+  progress(`${asked.name}, seeds ${seeds.first}..${seeds.last}, ${jobs} at a time`);
   const every = shell.errScreen.isTty ? TELL_EVERY.tty : TELL_EVERY.log;
   const telling = setInterval(() => progress(campaign.progress()), every);
-  const saving = setInterval(() => campaign.save(), SAVE_EVERY);
-  const threads = openJobs(count, asked, shell);
+  const onFailure = ({ seed, verdict, why, replay }: CampaignFailure): void => {
+    progress(`seed ${seed} ${verdict}: ${why[0] ?? ""}`);
+    progress(`  ${replay}`);
+  };
   try {
-    await runAll(campaign, threads.runners, { options, shell, progress });
+    await runCampaign(campaign, { ...options, asked, jobs, onFailure }, shell);
   } finally {
     clearInterval(telling);
-    clearInterval(saving);
-    await threads.close();
-    campaign.save();
   }
-  const summary = summarizeCampaign(campaign.state(), {
-    listed: listedMarks(level),
-    jobs: count,
-    requireMarks: options.requireMarks,
-  });
-  if (json) shell.out(`${canonicalJson(summary, 2)}\n`);
-  else shell.out(`${renderCampaign(summary, shell.outScreen)}\n`);
-  return shell.signal.aborted ? STATUS.interrupted : EXIT_STATUS[summary.verdict];
+  const state = campaign.state();
+  const isShard = shard !== undefined;
+  const own = summarizeCampaign(state, { listed: listedMarks(level), jobs, requireMarks, isShard });
+  const text = `${json ? canonicalJson(own, 2) : renderCampaign(own, shell.outScreen)}\n`;
+  // The JSON of a shard is its summary, which `merge` can read.
+  const output = { files, json, text: json && isShard ? undefined : text };
+  return publish(summaryOf(state, options, shell.signal.aborted), output, shell);
 }
 
-async function runAll(
-  campaign: Campaign,
-  runners: readonly RunSeed[],
-  by: {
-    readonly options: SimCommandOptions;
-    readonly shell: Shell;
-    readonly progress: (line: string) => void;
-  },
-): Promise<void> {
-  const { options, shell, progress } = by;
-  const until = performance.now() + (options.minutes ?? Number.POSITIVE_INFINITY) * 60_000;
-  let isOver = false;
-  const runOut = async (runSeed: RunSeed): Promise<void> => {
-    while (!isOver && !shell.signal.aborted && performance.now() < until) {
-      const seed = campaign.take();
-      if (seed === null) return;
-      const began = performance.now();
-      const result = await runSeed(seed);
-      if (result.isInterrupted) return;
-      const failure = campaign.add(seed, result, performance.now() - began);
-      if (failure === null) continue;
-      progress(`seed ${seed} ${failure.verdict}: ${failure.why[0] ?? ""}`);
-      progress(`  ${failure.replay}`);
-      isOver ||= !options.keepGoing;
-    }
-  };
-  const ends = await Promise.allSettled(runners.map(runOut));
-  const broken = ends.find((end) => end.status === "rejected");
-  if (broken !== undefined) throw broken.reason;
+function summaryOf(
+  state: CampaignState,
+  options: SimCommandOptions,
+  isInterrupted: boolean,
+): RunSummary {
+  const { seeds, profile, level, shard, requireMarks } = options;
+  const campaign = { parts: [state], requireMarks };
+  const batch = hashOf([seeds, profile, level, requireMarks]);
+  return summarizeResults({
+    command: "sim",
+    commit: state.commit,
+    runs: state.failures.flatMap(({ record }) => storedEntry(record) ?? []),
+    campaign,
+    problems: [
+      ...(isInterrupted ? [`interrupted after ${state.done} seeds`] : []),
+      ...(shard === undefined ? coverageProblems(campaign) : []),
+    ],
+    shard: shard === undefined ? null : { ...shard, batch },
+  });
 }

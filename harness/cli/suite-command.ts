@@ -1,14 +1,17 @@
-/** Runs somebody's own tap files, and says what records they left. */
-import { existsSync, readdirSync } from "node:fs";
+/** `faultline suite`: runs the user's tap files and reports their assertions and run folders. */
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { execa } from "execa";
+import { prepareReports, type ReportOptions } from "../../chaos/batch/reporters.ts";
+import { storedEntry } from "../../chaos/batch/stored-entry.ts";
+import { casesFromTap } from "../../chaos/batch/tap-results.ts";
 import { OUT_VARIABLE } from "../../chaos/suite/options.ts";
+import { isTrouble, summarizeResults } from "../../reports/ci/cases.ts";
 import { shortPath } from "../command-line.ts";
-import { HarnessError } from "../errors.ts";
-import { readDocument } from "../record/reader.ts";
-import { RUN_FILES } from "../record/run-folder.ts";
+import { commitOf } from "../record/origin.ts";
 import { UsageError } from "./failure.ts";
+import { publish } from "./publish.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
 /**
@@ -17,14 +20,18 @@ import { type Shell, STATUS } from "./shell.ts";
  */
 export async function suiteCommand(
   files: readonly string[],
-  options: { readonly out: string },
+  options: ReportOptions,
   shell: Shell,
 ): Promise<number> {
+  const tap = tapIn(shell.cwd);
+  const reports = prepareReports(options, shell);
   const out = resolve(shell.cwd, options.out);
   const runs = join(out, "runs");
   const before = new Set(runsIn(runs));
   const { NODE_OPTIONS: _hooks, ...env } = shell.env;
-  const result = await execa(process.execPath, [tapIn(shell.cwd), "--disable-coverage", ...files], {
+  const log = join(out, `.suite-${process.pid}.tap`);
+  const args = [tap, "--disable-coverage", `--output-file=${log}`, ...files];
+  const result = await execa(process.execPath, args, {
     cwd: shell.cwd,
     env: { ...env, [OUT_VARIABLE]: out },
     extendEnv: false,
@@ -33,14 +40,26 @@ export async function suiteCommand(
     cancelSignal: shell.signal,
     forceKillAfterDelay: 5_000,
   });
-  const fresh = runsIn(runs).filter((name) => !before.has(name));
-  if (fresh.length > 0) shell.out("\nRecords:\n");
-  for (const name of fresh) {
-    const folder = join(runs, name);
-    shell.out(`  ${verdictOf(folder).padEnd(9)}${shortPath(folder, shell.cwd)}\n`);
-  }
-  if (shell.signal.aborted) return STATUS.interrupted;
-  return result.exitCode ?? STATUS.crashed;
+  const status = shell.signal.aborted ? STATUS.interrupted : (result.exitCode ?? STATUS.crashed);
+  const tests = existsSync(log) ? casesFromTap(readFileSync(log, "utf8")) : [];
+  rmSync(log, { force: true });
+  const fresh = runsIn(runs)
+    .filter((name) => !before.has(name))
+    .map((name) => join(runs, name));
+  const summary = summarizeResults({
+    command: "suite",
+    commit: commitOf(shell.packageRoot),
+    runs: fresh.flatMap((folder) => storedEntry(folder) ?? []),
+    tests,
+    problems: status === 0 || tests.some(isTrouble) ? [] : [`tap exited with status ${status}`],
+  });
+  const lines = fresh.map((folder) => {
+    const verdict = summary.runs.find(({ record }) => record === folder)?.verdict.verdict;
+    return `  ${(verdict ?? "unjudged").toUpperCase().padEnd(9)}${shortPath(folder, shell.cwd)}\n`;
+  });
+  const text = lines.length === 0 ? "" : `\nRecords:\n${lines.join("")}`;
+  await publish(summary, { files: reports, json: false, text }, shell);
+  return status;
 }
 
 function tapIn(cwd: string): string {
@@ -48,7 +67,7 @@ function tapIn(cwd: string): string {
     const find = createRequire(join(cwd, "package.json"));
     return find.resolve("tap/package.json").replace(/package\.json$/, "dist/esm/run.mjs");
   } catch {
-    // It is a peer, not a dependency: who has suites has it.
+    // tap is an optional peer dependency.
     throw new UsageError("tap is not installed here", "Run: npm install --save-dev tap");
   }
 }
@@ -58,13 +77,4 @@ function runsIn(folder: string): readonly string[] {
   return readdirSync(folder)
     .filter((name) => name !== "latest" && !name.startsWith("."))
     .sort();
-}
-
-function verdictOf(folder: string): string {
-  try {
-    return String(readDocument(join(folder, RUN_FILES.verdict))["verdict"]).toUpperCase();
-  } catch (error: unknown) {
-    if (error instanceof HarnessError) return "UNJUDGED";
-    throw error;
-  }
 }

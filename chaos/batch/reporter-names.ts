@@ -1,0 +1,8 @@
+/** The values of `--reporter`. Kept apart from the reporters so that `--help` loads none of them. */
+export const REPORTERS = ["junit", "tap", "csv", "github", "json"] as const;
+
+export interface ReporterChoice {
+  readonly name: (typeof REPORTERS)[number];
+  /** Undefined selects the reporter's default file. */
+  readonly path: string | undefined;
+}

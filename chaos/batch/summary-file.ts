@@ -1,0 +1,80 @@
+/** Encodes and validates `summary.json`. */
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import * as v from "valibot";
+import { canonicalJson } from "../../harness/record/json.ts";
+import { RECORD_SCHEMA } from "../../harness/record/types.ts";
+import { UsageError } from "../../harness/usage-error.ts";
+import { plainText } from "../../reports/ci/escape.ts";
+import type { RunSummary, Shard } from "../../reports/ci/summary.ts";
+
+export const SHARD_FILE = /^summary-\d+-of-\d+\.json$/;
+
+const figure = v.nullable(v.number());
+const verdictSchema = v.object({
+  verdict: v.picklist(["pass", "fail", "unknown", "broken"]),
+  scenario: v.string(),
+  seed: v.number(),
+  bed: v.string(),
+  level: v.number(),
+  recovery: v.array(
+    v.object({
+      interruptionMs: figure,
+      measuredMs: figure,
+      resolutionMs: figure,
+      redundantMs: figure,
+    }),
+  ),
+  calmWriteMs: v.optional(v.object({ p50: figure })),
+});
+/** The fields that a comparison reads. A merge reads all fields, and verifies the checksum first. */
+const summarySchema = v.object({
+  schema: v.literal(RECORD_SCHEMA),
+  command: v.picklist(["run", "sim", "suite"]),
+  commit: v.string(),
+  runs: v.array(v.object({ verdict: verdictSchema })),
+});
+
+export function summaryFileName(shard: Shard | null | undefined): string {
+  return shard ? `summary-${shard.index}-of-${shard.count}.json` : "summary.json";
+}
+
+/** Independent of key order and white space. */
+export function hashOf(value: unknown): string {
+  return createHash("sha256").update(canonicalJson(value)).digest("hex");
+}
+
+export function encodeSummary(summary: RunSummary): string {
+  return `${canonicalJson({ ...summary, checksum: hashOf(summary) }, 2)}\n`;
+}
+
+/** @throws UsageError if the file cannot be read or is not a summary */
+export function readSummary(path: string): { summary: RunSummary; isIntact: boolean } {
+  const content = readJson(path);
+  const [issue] = v.safeParse(summarySchema, content, { abortEarly: true }).issues ?? [];
+  if (issue !== undefined) {
+    const field = v.getDotPath(issue) ?? "schema";
+    throw badSummary(path, `is not a run summary: "${field}" is missing or invalid`);
+  }
+  const { checksum, ...summary } = content as RunSummary & { checksum?: unknown };
+  return { summary, isIntact: checksum === hashOf(summary) };
+}
+
+function readJson(path: string): unknown {
+  try {
+    const bytes = readFileSync(path);
+    // PowerShell redirects output as UTF-16. The decoder drops a byte order mark.
+    return JSON.parse(new TextDecoder(bytes[0] === 0xff ? "utf-16le" : "utf-8").decode(bytes));
+  } catch (error: unknown) {
+    if (error instanceof SyntaxError) throw badSummary(path, "is damaged: it is not valid JSON");
+    const { code } = error as NodeJS.ErrnoException;
+    throw badSummary(path, code === "ENOENT" ? "does not exist" : `cannot be read (${code})`);
+  }
+}
+
+function badSummary(path: string, why: string): UsageError {
+  return new UsageError(
+    plainText(`${path} ${why}`),
+    "Name the summary of an earlier run: --out last writes last/summary.json.",
+  );
+}

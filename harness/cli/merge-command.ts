@@ -1,0 +1,29 @@
+import { resolve } from "node:path";
+import { compareWithBaseline } from "../../chaos/batch/baseline.ts";
+import { mergeShards } from "../../chaos/batch/merge.ts";
+import { prepareReports, type ReportOptions } from "../../chaos/batch/reporters.ts";
+import { readSummary } from "../../chaos/batch/summary-file.ts";
+import { summarizeResults } from "../../reports/ci/cases.ts";
+import { publish } from "./publish.ts";
+import type { Shell } from "./shell.ts";
+
+interface MergeOptions extends ReportOptions {
+  readonly baseline?: string | undefined;
+  readonly json: boolean;
+}
+
+/** @returns the exit status */
+export async function mergeCommand(
+  paths: readonly string[],
+  options: MergeOptions,
+  shell: Shell,
+): Promise<number> {
+  const merged = mergeShards(paths, shell.cwd);
+  let { baseline } = merged;
+  if (options.baseline !== undefined) {
+    const { summary } = readSummary(resolve(shell.cwd, options.baseline));
+    baseline = await compareWithBaseline(merged.runs, summary);
+  }
+  const files = prepareReports(options, shell);
+  return publish(summarizeResults({ ...merged, baseline }), { files, json: options.json }, shell);
+}

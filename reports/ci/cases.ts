@@ -1,0 +1,76 @@
+/** Flattens results into test cases, so that all reporters and the exit status agree. */
+import type { CampaignState } from "../../harness/record/campaign-file.ts";
+import { RECORD_SCHEMA } from "../../harness/record/types.ts";
+import { reasonsOf, worstVerdict } from "../batch.ts";
+import type { Results, RunEntry, RunSummary, TestCase } from "./summary.ts";
+
+const NOTHING_COMPARED = "no scenario passed both here and in the baseline, in the same bed";
+
+/** Adds the totals and the overall verdict. */
+export function summarizeResults(
+  given: Pick<Results, "command" | "commit"> & Partial<Results>,
+): RunSummary {
+  const results: Results = {
+    ...{ runs: [], tests: [], skipped: [], problems: [] },
+    ...{ campaign: null, baseline: null, shard: null },
+    ...given,
+  };
+  const counts = { pass: 0, fail: 0, unknown: 0, broken: 0, skipped: 0 };
+  for (const { status } of plannedCases(results)) counts[status] += 1;
+  const verdict = worstVerdict(casesOf(results).map(({ status }) => status));
+  return { ...results, schema: RECORD_SCHEMA, verdict, counts };
+}
+
+export function casesOf(results: Results): readonly TestCase[] {
+  return [...plannedCases(results), ...batchCases(results)];
+}
+
+/** Findings about the batch as a whole. They decide the verdict but are not counted as runs. */
+export function batchCases({ baseline, problems, shard }: Results): readonly TestCase[] {
+  // A shard may hold only new scenarios, but a whole batch must have something to compare.
+  const isEmptyComparison = shard === null && baseline?.compared.length === 0;
+  return [
+    ...(baseline?.regressions ?? []).map(({ scenario, why }): TestCase => {
+      return { group: scenario, name: "regression", status: "fail", why: [why] };
+    }),
+    ...[...problems, ...(isEmptyComparison ? [NOTHING_COMPARED] : [])].map((why): TestCase => {
+      return { group: "results", name: "incomplete", status: "unknown", why: [why] };
+    }),
+  ];
+}
+
+export function isTrouble({ status }: TestCase): boolean {
+  return status !== "pass" && status !== "skipped";
+}
+
+function plannedCases({ command, runs, tests, campaign, skipped }: Results): readonly TestCase[] {
+  // A suite may expect a run to fail, so only its assertions count.
+  if (command === "suite") return tests;
+  if (campaign !== null) return campaign.parts.flatMap((part) => seedCases(part, runs));
+  return [
+    ...runs.map(runCase),
+    ...skipped.map(({ scenario, why }): TestCase => {
+      return { group: scenario, name: "all seeds", status: "skipped", why: [why] };
+    }),
+  ];
+}
+
+function runCase(run: RunEntry): TestCase {
+  const { scenario: group, seed, verdict: status, replay } = run.verdict;
+  return { group, name: `seed ${seed}`, status, why: reasonsOf(run.verdict), replay, run };
+}
+
+function seedCases(state: CampaignState, runs: readonly RunEntry[]): readonly TestCase[] {
+  const { profile, first, next, early } = state;
+  const failures = new Map(state.failures.map((failure) => [failure.seed, failure]));
+  const recorded = new Map(runs.map((run) => [run.verdict.seed, run]));
+  const seeds = Array.from({ length: next - first }, (_, offset) => first + offset);
+  return [...seeds, ...early].map((seed): TestCase => {
+    const label = { group: `swarm/${profile}`, name: `seed ${seed}` };
+    const failure = failures.get(seed);
+    if (failure === undefined) return { ...label, status: "pass", why: [] };
+    const { verdict: status, why, replay } = failure;
+    const run = recorded.get(seed);
+    return { ...label, status, why, replay, ...(run === undefined ? {} : { run }) };
+  });
+}

@@ -1,0 +1,34 @@
+/** GitHub-flavoured Markdown, for a job's step summary. */
+import { casesOf, isTrouble } from "./cases.ts";
+import { markdownText, plainText } from "./escape.ts";
+import { headline, overviewNotes, overviewTable, TEXT_COLUMNS } from "./overview.ts";
+import type { RunSummary, TestCase } from "./summary.ts";
+
+/** GitHub drops a step summary that is larger than 1 MiB. */
+const FAILURES_MAX = 50;
+const REASON_LENGTH_MAX = 2_000;
+
+export function renderMarkdown(summary: RunSummary): string {
+  const [header = [], ...rows] = overviewTable(summary).map((row) => row.map(markdownText));
+  const rule = header.map((_, column) => (column < TEXT_COLUMNS ? "---" : "---:"));
+  const failures = casesOf(summary).filter(isTrouble);
+  const hidden = failures.length - FAILURES_MAX;
+  const blocks = [
+    `## faultline ${summary.command}: ${summary.verdict.toUpperCase()}`,
+    headline(summary),
+    ...failures.slice(0, FAILURES_MAX).flatMap(failureBlocks),
+    ...(hidden > 0 ? [`${hidden} more did not pass.`] : []),
+    [header, rule, ...rows].map((row) => `| ${row.join(" | ")} |`).join("\n"),
+    ...overviewNotes(summary).map(markdownText),
+  ];
+  return `${blocks.join("\n\n")}\n\n`;
+}
+
+function failureBlocks({ group, name, status, why, replay }: TestCase): readonly string[] {
+  const text = `${group}, ${name}: ${why.join("; ")}`.slice(0, REASON_LENGTH_MAX);
+  return [
+    `**${status.toUpperCase()}** ${markdownText(text)}`,
+    // An indented code block has no closing fence that the command could contain.
+    ...(replay === undefined ? [] : [`    ${plainText(replay)}`]),
+  ];
+}

@@ -1,0 +1,71 @@
+/** The headline, table and notes that the terminal and the Markdown summary share. */
+import { worstVerdict } from "../batch.ts";
+import { casesOf } from "./cases.ts";
+import { downtimeMs, formatMs, groupBy, largest, lostWrites, redundancyMs } from "./figures.ts";
+import type { RunSummary, TestCase } from "./summary.ts";
+
+const HEADER = ["result", "scenario", "passed", "downtime", "redundant", "lost"];
+/** The leading columns hold text; the rest are figures, aligned right. */
+export const TEXT_COLUMNS = 2;
+
+export function headline({ counts, baseline, shard }: RunSummary): string {
+  const { pass, fail: failed, broken, unknown, skipped } = counts;
+  const regressed = baseline?.regressions.length ?? 0;
+  const others = Object.entries({ failed, broken, unknown, skipped, regressed })
+    .filter(([, count]) => count > 0)
+    .map(([word, count]) => `, ${count} ${word}`);
+  const part = shard === null ? "" : ` (shard ${shard.index}/${shard.count})`;
+  return `${pass} passed${others.join("")}${part}`;
+}
+
+/** A header, then one row for each scenario or tap file. Times are the worst of all its runs. */
+export function overviewTable(summary: RunSummary): readonly (readonly string[])[] {
+  const regressed = new Set(summary.baseline?.regressions.map(({ scenario }) => scenario));
+  const cases = casesOf({ ...summary, baseline: null, problems: [] });
+  const rows = [...groupBy(cases, ({ group }) => group)].map(([name, group]) =>
+    overviewRow(name, group, regressed.has(name)),
+  );
+  if (summary.command === "run") return [HEADER, ...rows];
+  return [["result", "name", "passed"], ...rows.map((row) => row.slice(0, TEXT_COLUMNS + 1))];
+}
+
+function overviewRow(name: string, cases: readonly TestCase[], isSlower: boolean): string[] {
+  const statuses = cases.map(({ status }) => status).filter((status) => status !== "skipped");
+  if (statuses.length === 0) return ["skipped", name, "-", "-", "-", "-"];
+  const verdicts = cases.flatMap(({ run }) => run?.verdict ?? []);
+  const lost = verdicts.flatMap((verdict) => lostWrites(verdict) ?? []);
+  const worst = worstVerdict(statuses);
+  return [
+    worst === "pass" && isSlower ? "slower" : worst,
+    name,
+    `${statuses.filter((status) => status === "pass").length}/${statuses.length}`,
+    formatMs(largest(verdicts.map(downtimeMs))),
+    formatMs(largest(verdicts.map(redundancyMs))),
+    lost.length === 0 ? "-" : String(lost.reduce((sum, count) => sum + count)),
+  ];
+}
+
+/** What a reader needs to know to interpret the table. */
+export function overviewNotes(summary: RunSummary): readonly string[] {
+  const { runs, skipped } = summary;
+  const beds = [...new Set(runs.map(({ verdict }) => verdict.bed))].join(" and ");
+  const hasFigures = summary.command === "run" && runs.length > 0;
+  return [
+    ...(hasFigures ? [`Bed ${beds}. Times are each scenario's worst; "-" is not measured.`] : []),
+    ...skipped.map(({ why }) => `Skipped: ${why}.`),
+    ...baselineNotes(summary),
+  ];
+}
+
+export function baselineNotes({ baseline }: RunSummary): readonly string[] {
+  if (baseline === null) return [];
+  const { commit, compared, unmatched, regressions } = baseline;
+  return [
+    `Baseline ${commit}: ${compared.length} compared, ${regressions.length} regressed.`,
+    ...listNote("No passing runs to compare", unmatched),
+  ];
+}
+
+function listNote(label: string, names: readonly string[]): readonly string[] {
+  return names.length === 0 ? [] : [`${label}: ${[...new Set(names)].join(", ")}.`];
+}

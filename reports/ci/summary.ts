@@ -1,0 +1,69 @@
+/** The result of one `run`, `sim` or `suite` command: `summary.json`, and every reporter's input. */
+import type { CampaignState } from "../../harness/record/campaign-file.ts";
+import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
+
+export interface RunEntry {
+  readonly title: string;
+  /** The run folder. It may not exist on the machine that reads the summary. */
+  readonly record: string;
+  readonly tookMs: number;
+  /** The site that ran the VM first. Absent unless the hosts are a distance apart. */
+  readonly activeSite?: string;
+  readonly verdict: VerdictDocument;
+}
+
+export interface ScenarioNote {
+  readonly scenario: string;
+  readonly why: string;
+}
+
+/** One line of a report: a run, a seed, a tap assertion, a regression or a skipped scenario. */
+export interface TestCase {
+  readonly group: string;
+  readonly name: string;
+  readonly status: Verdict | "skipped";
+  readonly why: readonly string[];
+  readonly replay?: string;
+  readonly run?: RunEntry;
+}
+
+export interface Comparison {
+  /** The baseline's commit. */
+  readonly commit: string;
+  readonly compared: readonly string[];
+  /** Scenarios with no passing baseline run in the same bed and at the same level. */
+  readonly unmatched: readonly string[];
+  readonly regressions: readonly ScenarioNote[];
+}
+
+export interface Shard {
+  /** From 1 to `count`. */
+  readonly index: number;
+  readonly count: number;
+}
+
+export interface Results {
+  readonly command: "run" | "sim" | "suite";
+  readonly commit: string;
+  /** For `sim`, only the seeds that did not pass. */
+  readonly runs: readonly RunEntry[];
+  /** The assertions of a `suite`. */
+  readonly tests: readonly TestCase[];
+  /** The seeds of `sim`, with one part for each shard. */
+  readonly campaign: {
+    readonly parts: readonly CampaignState[];
+    readonly requireMarks: boolean;
+  } | null;
+  readonly skipped: readonly ScenarioNote[];
+  /** Reasons why the results are incomplete. With any of them the verdict is not `pass`. */
+  readonly problems: readonly string[];
+  readonly baseline: Comparison | null;
+  /** `batch` is a hash of the work that was split; it is equal in all shards. */
+  readonly shard: (Shard & { readonly batch: string }) | null;
+}
+
+export interface RunSummary extends Results {
+  readonly schema: number;
+  readonly verdict: Verdict;
+  readonly counts: Readonly<Record<TestCase["status"], number>>;
+}
