@@ -24,6 +24,7 @@ const DIST = join(ROOT, "dist");
 const ASSETS = [
   { folder: "node/guests", name: /\.wasm$/ },
   { folder: "chaos/scenarios", name: /\.(json|yaml)$/ },
+  { folder: "reports/html/assets", name: /\.(css|js)$/ },
 ];
 
 /** Paths relative to the root; empty when the folder does not exist. */
@@ -42,9 +43,10 @@ const assetsIn = (prefix) =>
 function isStale(path) {
   const source = relative("dist", path);
   if (source.startsWith("bin/")) return !BUNDLED.has(source);
+  if (existsSync(join(ROOT, source))) return false;
   const compiled = /^(.*)\.(?:js|js\.map|d\.ts)$/.exec(source);
   if (compiled !== null) return !existsSync(join(ROOT, `${compiled[1]}.ts`));
-  return assetsIn("dist").includes(path) && !existsSync(join(ROOT, source));
+  return assetsIn("dist").includes(path);
 }
 
 function copyIfNewer(path) {

@@ -1,0 +1,35 @@
+// Adds search and copy buttons. Everything else in a report works without scripts.
+document.body.classList.add("scripted");
+
+for (const box of document.querySelectorAll(".searchable")) {
+  const input = box.querySelector("input");
+  const rows = [...box.querySelectorAll("tbody tr")];
+  const texts = rows.map((row) =>
+    Array.from(row.cells, (cell) => cell.textContent.toLowerCase()).join(" "),
+  );
+  const filter = () => {
+    const words = input.value.toLowerCase().split(/\s+/);
+    for (const [index, row] of rows.entries()) {
+      row.hidden = !words.every((word) => texts[index].includes(word));
+    }
+    const shown = rows.filter((row) => !row.hidden).length;
+    box.querySelector("output").value = `${shown} of ${rows.length}`;
+  };
+  input.addEventListener("input", filter);
+  filter();
+}
+
+for (const box of document.querySelectorAll(".command")) {
+  const button = box.querySelector("button");
+  const code = box.querySelector("code");
+  button.addEventListener("click", async () => {
+    try {
+      await navigator.clipboard.writeText(code.textContent);
+      button.textContent = "Copied";
+    } catch {
+      // Pages served over plain HTTP have no clipboard access.
+      getSelection().selectAllChildren(code);
+      button.textContent = "Selected";
+    }
+  });
+}

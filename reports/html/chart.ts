@@ -1,0 +1,27 @@
+/** Renders Observable Plot charts to static SVG, so a report needs no chart library to open. */
+import { type PlotOptions, plot } from "@observablehq/plot";
+import { parseHTML } from "linkedom";
+import { Html, html } from "./template.ts";
+
+/** Scaling one drawing to every screen would make its text unreadable. Unit: CSS pixels. */
+const WIDTHS = { wide: 1_120, narrow: 340 } as const;
+
+/**
+ * Draws a chart once for each screen width; the stylesheet shows the one that fits.
+ *
+ * @param description read out by screen readers
+ */
+export function chart(description: string, optionsFor: (width: number) => PlotOptions): Html {
+  const drawings = Object.entries(WIDTHS).map(
+    ([name, width]) => html`<div class="${name}">${svg({ width, ...optionsFor(width) })}</div>`,
+  );
+  return html`<figure role="img" aria-label="${description}">${drawings}</figure>`;
+}
+
+/** Draws a chart at one size. */
+export function svg(options: PlotOptions): Html {
+  // The project compiles without DOM types, so the two values that cross into the DOM are cast.
+  const { document } = parseHTML("<html></html>") as { document: unknown };
+  const drawing = plot({ className: "plot", document, ...options }) as { outerHTML: string };
+  return new Html(drawing.outerHTML);
+}

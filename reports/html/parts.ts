@@ -1,0 +1,68 @@
+/** Building blocks shared by all report pages. Their styles are in assets/page.css. */
+import type { Verdict } from "../../harness/record/types.ts";
+import { type Content, type Html, html } from "./template.ts";
+
+export function badge(verdict: Verdict, text: string = verdict.toUpperCase()): Html {
+  return html`<span class="badge ${verdict}">${text}</span>`;
+}
+
+export function header(title: Content, subtitle: Content): Html {
+  return html`<header><h1>${title}</h1><p class="muted">${subtitle}</p></header>`;
+}
+
+export function section(title: string, ...body: readonly Content[]): Html {
+  return html`<section aria-label="${title}"><h2>${title}</h2>${body}</section>`;
+}
+
+export function note(text: Content): Html {
+  return html`<p class="muted">${text}</p>`;
+}
+
+export function callout(tone: Verdict, title: string, text: Content): Html {
+  return html`<p class="callout ${tone}"><strong>${title}</strong> ${text}</p>`;
+}
+
+export interface Card {
+  readonly label: string;
+  readonly value: string;
+  readonly detail?: string;
+  readonly tone?: Verdict | undefined;
+}
+
+/** A row of headline figures. */
+export function cards(figures: readonly Card[]): Html {
+  const items = figures.map(
+    ({ label, value, detail, tone }) =>
+      html`<div><dt>${label}</dt><dd class="value ${tone}">${value}</dd><dd>${detail}</dd></div>`,
+  );
+  return html`<dl class="cards">${items}</dl>`;
+}
+
+/** A table that scrolls sideways on a narrow screen. */
+export function table(head: readonly Content[], rows: readonly (readonly Content[])[]): Html {
+  const body = rows.map((row) => html`<tr>${row.map((cell) => html`<td>${cell}</td>`)}</tr>\n`);
+  return html`<div class="scroll" tabindex="0"><table>
+<thead><tr>${head.map((cell) => html`<th>${cell}</th>`)}</tr></thead>
+<tbody>${body}</tbody></table></div>`;
+}
+
+/** Adds a search box that filters the rows of a table. */
+export function searchable(label: string, rows: Html): Html {
+  return html`<div class="searchable"><p class="needs-script">
+<input type="search" aria-label="${label}" placeholder="${label}"> <output class="muted"></output>
+</p>${rows}</div>`;
+}
+
+/** A shell command with a copy button. */
+export function command(label: string, text: string): Html {
+  return html`<div class="command"><span class="muted">${label}</span><code>${text}</code>
+<button type="button" class="needs-script">Copy</button></div>`;
+}
+
+/** `colour` is a CSS colour, such as `var(--blue)`. */
+export function legend(entries: readonly { label: string; colour: string }[]): Html {
+  const items = entries.map(
+    ({ label, colour }) => html`<li><i style="background:${colour}"></i>${label}</li>`,
+  );
+  return html`<ul class="legend">${items}</ul>`;
+}
