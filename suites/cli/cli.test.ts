@@ -174,7 +174,7 @@ await t.test("wrong usage ends with 4, a reason and a hint, and starts nothing",
     [
       "an unknown bed",
       ["run", "level2/kill-active", "--bed", "cloud"],
-      /Allowed choices are sim, local/,
+      /Allowed choices are local, sim/,
     ],
     ["an unknown scenario", ["run", "level2/nope"], /\[BAD_SCENARIO\].*\nhint: .*faultline list/],
     [
