@@ -1,0 +1,97 @@
+# A smoke test on every push, and every scenario in four shards each night.
+# To use it in your project, install Faultline as a dev dependency and copy this file.
+name: chaos
+
+on:
+  push:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  smoke:
+    if: github.event_name == 'push'
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24, cache: npm }
+      # Faultline builds Toxiproxy with Go.
+      - uses: actions/setup-go@v6
+        with: { go-version: stable, cache: false }
+      - run: go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+      - run: npm ci && npm run build --if-present
+      - run: >-
+          npx --no-install faultline run 'level?/kill-active' split/with-quorum
+          --max-downtime 2s --out results
+          --reporter github --reporter junit --reporter html
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v6
+        with:
+          name: smoke-report
+          # runs/latest is a link to a run that is uploaded already.
+          path: |
+            results
+            !results/runs/latest
+
+  nightly:
+    if: github.event_name != 'push'
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4]
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24, cache: npm }
+      - uses: actions/setup-go@v6
+        with: { go-version: stable, cache: false }
+      - run: npm ci && npm run build --if-present
+      # The summary of the last night that passed. The first night has none.
+      - uses: actions/cache/restore@v5
+        with:
+          path: report/summary.json
+          key: faultline-baseline-${{ github.run_id }}
+          restore-keys: faultline-baseline-
+      - run: >-
+          npx --no-install faultline run --all --seeds 1..3 --out results
+          --shard ${{ matrix.shard }}/${{ strategy.job-total }}
+          ${{ hashFiles('report/summary.json') && '--baseline report/summary.json' || '' }}
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v6
+        with:
+          name: shard-${{ matrix.shard }}
+          overwrite: true
+          retention-days: 7
+          path: |
+            results
+            !results/runs/latest
+
+  report:
+    needs: nightly
+    if: ${{ !cancelled() && github.event_name != 'push' }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24, cache: npm }
+      - run: npm ci && npm run build --if-present
+      - uses: actions/download-artifact@v7
+        with: { pattern: shard-*, path: shards }
+      - run: >-
+          npx --no-install faultline merge shards --out report
+          --reporter github --reporter junit --reporter html
+      - uses: actions/cache/save@v5
+        with:
+          path: report/summary.json
+          key: faultline-baseline-${{ github.run_id }}
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v6
+        with: { name: nightly-report, path: report, overwrite: true }
