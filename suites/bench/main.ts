@@ -7,6 +7,7 @@ import { cpus, loadavg, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 import { locateProxy } from "../../harness/proxy/find-proxy.ts";
 import { bareKills } from "./bare-kill.ts";
+import { batches, localBaseline } from "./batches.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { commands } from "./commands.ts";
@@ -57,6 +58,8 @@ const GROUPS: Readonly<Record<string, Group>> = {
     measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),
   },
   runs: { title: "Whole runs", measure: runs },
+  batches: { title: "Batches and baselines, `sim`", measure: batches },
+  baseline: { title: "Baselines, `local`", measure: localBaseline },
   commands: { title: "Clusters by hand", measure: commands },
   simulator: { title: "Speed of the simulator", measure: simulator },
   planted: { title: "Planted mistakes", measure: planted },
