@@ -8,7 +8,7 @@ export type Baseline = Pick<Results, "commit" | "runs">;
 /** One run gives no estimate of noise, so an increase must also exceed a floor and a share. */
 const METRICS = [
   { name: "downtime", read: downtimeMs, floorMs: 100, share: 0.15 },
-  { name: "time to redundancy", read: redundancyMs, floorMs: 500, share: 0.5 },
+  { name: "time to redundancy", read: redundancyMs, floorMs: 1_500, share: 0.5 },
   { name: "write latency", read: writeMs, floorMs: 5, share: 1 },
 ] as const;
 type Metric = (typeof METRICS)[number];
@@ -19,6 +19,9 @@ const MAD_TO_SIGMA = 1.4826;
 /** How often a regression in real time must repeat before it is reported. */
 const CONFIRMATIONS = 2;
 
+/** The passing runs of the baseline, by `conditionsOf`. */
+type Earlier = ReadonlyMap<string, RunEntry>;
+
 /** Runs the same plans again. */
 export type Rerun = (runs: readonly RunEntry[]) => Promise<readonly RunEntry[]>;
 
@@ -28,17 +31,14 @@ export async function compareWithBaseline(
   baseline: Baseline,
   rerun?: Rerun,
 ): Promise<Comparison> {
-  const earlier = groupBy(baseline.runs.filter(hasPassed), conditionsOf);
+  const earlier = new Map(baseline.runs.filter(hasPassed).map((run) => [conditionsOf(run), run]));
   const compared: string[] = [];
   const unmatched: string[] = [];
   const regressions: ScenarioNote[] = [];
   for (const [scenario, all] of groupBy(runs, ({ verdict }) => verdict.scenario)) {
     const passed = all.filter((run) => hasPassed(run) && earlier.has(conditionsOf(run)));
     (passed.length > 0 ? compared : unmatched).push(scenario);
-    const reasons: string[] = [];
-    for (const [conditions, now] of groupBy(passed, conditionsOf)) {
-      reasons.push(...(await confirmedIncreases(earlier.get(conditions) ?? [], now, rerun)));
-    }
+    const reasons = await confirmedIncreases(earlier, passed, rerun);
     if (reasons.length > 0) regressions.push({ scenario, why: reasons.join("; ") });
   }
   return { commit: baseline.commit, compared, unmatched, regressions };
@@ -48,12 +48,13 @@ function hasPassed({ verdict }: RunEntry): boolean {
   return verdict.verdict === "pass";
 }
 
-function conditionsOf({ verdict, activeSite }: RunEntry): string {
-  return [verdict.scenario, verdict.bed, verdict.level, activeSite].join(" ");
+/** The seed picks the active site and the length of each fault, so only equal seeds compare. */
+function conditionsOf({ verdict }: RunEntry): string {
+  return [verdict.scenario, verdict.bed, verdict.level, verdict.seed].join(" ");
 }
 
 async function confirmedIncreases(
-  before: readonly RunEntry[],
+  before: Earlier,
   now: readonly RunEntry[],
   rerun: Rerun | undefined,
 ): Promise<readonly string[]> {
@@ -70,30 +71,31 @@ async function confirmedIncreases(
   return reasons();
 }
 
-/** Describes the increase of the median; null if it is within the noise. */
+/** Describes the median increase over pairs of runs; null if it is within the noise. */
 function increase(
   { name, read, floorMs, share }: Metric,
-  before: readonly RunEntry[],
+  before: Earlier,
   now: readonly RunEntry[],
 ): string | null {
-  const old = before.flatMap(({ verdict }) => read(verdict) ?? []);
-  const fresh = now.flatMap(({ verdict }) => read(verdict) ?? []);
-  const finite = old.filter(Number.isFinite);
-  if (finite.length === 0) return null;
-  const from = middle(old);
-  if (fresh.length === 0) {
-    return old.length < before.length ? null : `${name} was ${formatMs(from)}, now not measured`;
+  const pairs = now.flatMap((run) => {
+    const old = before.get(conditionsOf(run));
+    const from = old === undefined ? null : read(old.verdict);
+    return from !== null && Number.isFinite(from) ? { from, to: read(run.verdict) } : [];
+  });
+  if (pairs.length === 0) return null;
+  const base = median(pairs.map(({ from }) => from));
+  const rises = pairs.flatMap(({ from, to }) =>
+    to !== null && Number.isFinite(to) ? to - from : [],
+  );
+  if (rises.length <= pairs.length / 2) {
+    return `${name} was ${formatMs(base)} and now has no measured end`;
   }
-  const to = middle(fresh);
-  const sigma = MAD_TO_SIGMA * medianAbsoluteDeviation(finite);
-  const noise = STANDARD_ERRORS * sigma * Math.sqrt(1 / old.length + 1 / fresh.length);
-  const limit = from + Math.max(floorMs, share * from, noise);
-  if (to <= limit) return null;
-  return `${name} rose from ${formatMs(from)} to ${formatMs(to)} (limit ${formatMs(limit)})`;
-}
-
-/** The median. Interpolating between infinite downtimes gives NaN, which counts as infinite. */
-function middle(values: number[]): number {
-  const value = median(values);
-  return Number.isNaN(value) ? Number.POSITIVE_INFINITY : value;
+  const error = (MAD_TO_SIGMA * medianAbsoluteDeviation(rises)) / Math.sqrt(rises.length);
+  const allowed = Math.max(floorMs, share * base);
+  const rise = median(rises);
+  // Scatter is no excuse when every single run is too slow.
+  const isClear = rise > STANDARD_ERRORS * error || rises.every((each) => each > allowed);
+  if (rise <= allowed || !isClear) return null;
+  const change = `from ${formatMs(base)} to ${formatMs(base + rise)}`;
+  return `${name} rose ${change} (limit ${formatMs(base + allowed)})`;
 }

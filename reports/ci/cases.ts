@@ -4,7 +4,7 @@ import { RECORD_SCHEMA } from "../../harness/record/types.ts";
 import { reasonsOf, worstVerdict } from "../batch.ts";
 import type { Results, RunEntry, RunSummary, TestCase } from "./summary.ts";
 
-const NOTHING_COMPARED = "no scenario passed both here and in the baseline, in the same bed";
+const NOTHING_COMPARED = "no passing run has a baseline run of the same scenario, bed and seed";
 
 /** Adds the totals and the overall verdict. */
 export function summarizeResults(

@@ -31,7 +31,7 @@ export interface Comparison {
   /** The baseline's commit. */
   readonly commit: string;
   readonly compared: readonly string[];
-  /** Scenarios with no passing baseline run in the same bed and at the same level. */
+  /** Scenarios with no passing baseline run of the same bed, level and seed. */
   readonly unmatched: readonly string[];
   readonly regressions: readonly ScenarioNote[];
 }

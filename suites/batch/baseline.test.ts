@@ -1,17 +1,18 @@
 import t from "tap";
 import { compareWithBaseline, type Rerun } from "../../chaos/batch/baseline.ts";
 import { summarizeResults } from "../../reports/ci/cases.ts";
+import type { RunEntry } from "../../reports/ci/summary.ts";
 import { entry } from "./entries.ts";
 
 type Times = readonly (number | null)[];
 
+function runsOf(times: Times): readonly RunEntry[] {
+  return times.map((ms, seed) => entry(ms, { seed }));
+}
+
 async function regression(before: Times, now: Times, rerun?: Rerun): Promise<string | undefined> {
-  const baseline = { commit: "old", runs: before.map((ms) => entry(ms)) };
-  const found = await compareWithBaseline(
-    now.map((ms) => entry(ms)),
-    baseline,
-    rerun,
-  );
+  const baseline = { commit: "old", runs: runsOf(before) };
+  const found = await compareWithBaseline(runsOf(now), baseline, rerun);
   return found.regressions[0]?.why;
 }
 
@@ -19,10 +20,12 @@ await t.test("only an increase beyond the noise is a regression", async (t) => {
   t.equal(await regression([220], [420]), "downtime rose from 220 ms to 420 ms (limit 320 ms)");
   t.notOk(await regression([220], [310]), "below the floor");
   t.notOk(await regression([3_000], [3_300]), "below the share");
-  t.notOk(await regression([100, 300, 500], [500]), "within the baseline's spread");
-  t.ok(await regression([299, 300, 301], [500]), "the same median without spread");
-  t.notOk(await regression([220], [220, 230, 900]), "one outlier");
-  t.match(await regression([220], [null, null]), /to no end/);
+  t.notOk(await regression([300, 300, 300], [200, 450, 700]), "within the scatter");
+  t.ok(await regression([300, 300, 300], [900, 3_000, 9_000]), "scattered, but all slower");
+  t.ok(await regression([100, 500, 900], [300, 700, 1_100]), "each seed is paired with itself");
+  t.notOk(await regression([900, 20, 20], [900]), "a shard that holds the slowest seed");
+  t.notOk(await regression([220, 220, 220], [220, 230, 900]), "one outlier");
+  t.match(await regression([220], [null]), /no measured end/);
   t.notOk(await regression([null], [null]), "an outage that was permanent before");
 });
 
@@ -30,7 +33,7 @@ await t.test("a regression in real time has to repeat", async (t) => {
   const repeats =
     (...times: number[]): Rerun =>
     async () =>
-      times.splice(0, 1).map((ms) => entry(ms));
+      runsOf(times.splice(0, 1));
   t.notOk(await regression([220], [500], repeats(500, 230)));
   t.ok(await regression([220], [500], repeats(500, 480)));
   t.ok(await regression([220], [500], repeats()), "an interrupted repeat clears nothing");

@@ -11,7 +11,7 @@ import { withRecords } from "./scenario-batch.ts";
 const COMPARISONS = 20;
 const CATALOGUE_SECONDS_MAX = 60;
 
-export function batches(bench: Bench): Promise<readonly Row[]> {
+export function batches(): Promise<readonly Row[]> {
   return withRecords(async (out) => {
     const began = performance.now();
     const { verdict, runs } = await run(["--all", "--bed", "sim", "--jobs", "2"], out);
@@ -25,30 +25,24 @@ export function batches(bench: Bench): Promise<readonly Row[]> {
           isMet: verdict === "pass" && seconds <= CATALOGUE_SECONDS_MAX,
         },
       ),
-      ...(await baselineRows("sim", out, bench)),
     ];
   });
 }
 
+/** Only real time is measured: an unchanged build repeats a simulated seed exactly. */
 export function localBaseline(bench: Bench): Promise<readonly Row[]> {
-  return withRecords((out) => baselineRows("local", out, bench));
+  return withRecords((out) => baselineRows(out, bench));
 }
 
-async function baselineRows(bed: string, out: string, bench: Bench): Promise<readonly Row[]> {
-  const args = ["level2/kill-active", "--bed", bed, "--workload", "short"];
-  await run([...args, "--seed", "0"], join(out, "baseline"));
+async function baselineRows(out: string, bench: Bench): Promise<readonly Row[]> {
+  const args = ["level2/kill-active", "--bed", "local", "--seed", "1", "--workload", "short"];
+  await run(args, join(out, "baseline"));
   args.push("--baseline", join(out, "baseline", "summary.json"));
-  // Each comparison has its own seed; with the baseline's, `sim` would have no noise at all.
   const compare = async (count: number, extra: readonly string[]): Promise<RunSummary[]> => {
     const summaries: RunSummary[] = [];
-    for (let seed = 1; seed <= count; seed += 1) {
-      bench.say(`baseline in ${bed}: ${seed} of ${count} ${extra.join(" ")}`);
-      summaries.push(
-        await run(
-          [...args, ...extra, "--seed", String(seed)],
-          join(out, `${extra.length}-${seed}`),
-        ),
-      );
+    for (let round = 1; round <= count; round += 1) {
+      bench.say(`baseline in local: ${round} of ${count} ${extra.join(" ")}`);
+      summaries.push(await run([...args, ...extra], join(out, `${extra.length}-${round}`)));
     }
     return summaries;
   };
@@ -57,7 +51,7 @@ async function baselineRows(bed: string, out: string, bench: Bench): Promise<rea
   const flagged = slower.filter(({ baseline }) => baseline?.regressions.length === 1);
   return [
     fact(
-      `\`level2/kill-active\` against its own baseline, \`${bed}\``,
+      `\`level2/kill-active\` against its own baseline, \`local\``,
       `${alarms.length} alarms in ${COMPARISONS}`,
       {
         target: "≤ 1",

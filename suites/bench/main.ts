@@ -58,7 +58,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),
   },
   runs: { title: "Whole runs", measure: runs },
-  batches: { title: "Batches and baselines, `sim`", measure: batches },
+  batches: { title: "All scenarios, `sim`", measure: batches },
   baseline: { title: "Baselines, `local`", measure: localBaseline },
   commands: { title: "Clusters by hand", measure: commands },
   simulator: { title: "Speed of the simulator", measure: simulator },
