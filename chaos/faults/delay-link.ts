@@ -5,36 +5,42 @@ import type { Fault, Proof } from "./fault.ts";
 import { type LinkTargetSpec, linkTargetEntries, resolveLinks } from "./link-target.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 
-const milliseconds = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(10_000));
+const milliseconds = v.pipe(v.number(), v.minValue(0), v.maxValue(10_000));
 
 /** Plain data of the fault. */
 export const delayLinkEntries = {
   fault: v.literal("delay-link"),
   ...linkTargetEntries,
   /** Added to each frame's way. Unit: milliseconds. */
-  latencyMs: v.pipe(milliseconds, v.minValue(1)),
+  latencyMs: v.optional(milliseconds, 0),
   /** Each frame takes so much more or less, at most the latency; drawn uniformly. Unit: milliseconds. */
   jitterMs: v.optional(milliseconds, 0),
   /** What each connection carries in one direction. Unit: 1,000 bytes a second. 0: no limit. */
   rateKBps: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0),
+  /** Share of the messages that stall as if they were retransmitted. */
+  lossPercent: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(100))),
 };
 
 export interface DelayLinkSpec extends LinkTargetSpec, LinkDelay {}
 
 /** Links become slow; nothing on them is lost, and bytes keep their order. Of two such faults on one link the newer one counts; when it is healed, the older one does. */
 export const delayLink: Fault<DelayLinkSpec> = {
-  summary:
-    "bytes on the links of a host, or on one link, take longer, with jitter, and no more than a rate; one way or both",
+  summary: "adds latency, jitter, packet loss or a bandwidth limit to links, one way or both",
   effect: {
     local:
-      "toxic `latency` in each direction, in whole milliseconds; with a rate also `bandwidth`, for each connection",
-    sim: "each frame waits, never overtaking another; with a rate also until those before it are through",
+      "`latency` toxics, with the round trip rounded to whole milliseconds, and `bandwidth` per connection. Loss is a model: that share of the messages stalls for 0 to 400 ms",
+    sim: "the same, with exact delays. Messages keep their order",
   },
   proves:
-    "probes from outside took at least as much longer, on every link; they are too short to feel a rate",
+    "on every link a probe took at least the added latency, or timed out behind a long delay. Probes do not detect a bandwidth limit or loss",
   async inject(spec, rig) {
     const { name, links } = resolveLinks(spec, rig);
-    const { latencyMs, jitterMs, rateKBps } = spec;
+    const { latencyMs, jitterMs, rateKBps, lossPercent } = spec;
+    if (latencyMs + rateKBps + (lossPercent ?? 0) === 0) {
+      throw new HarnessError("BAD_SCENARIO", "delay-link would change nothing", {
+        hint: "Give it a latency, a rate or a loss.",
+      });
+    }
     if (jitterMs > latencyMs) {
       const message = `delay-link: the jitter (${jitterMs} ms) is above the latency (${latencyMs} ms)`;
       throw new HarnessError("BAD_SCENARIO", message, {
@@ -42,7 +48,12 @@ export const delayLink: Fault<DelayLinkSpec> = {
       });
     }
     const before = new Map(links.map(({ id }) => [id, rig.delayed(id)]));
-    const by = { latencyMs, jitterMs, rateKBps };
+    const by = {
+      latencyMs,
+      jitterMs,
+      rateKBps,
+      ...(lossPercent === undefined ? {} : { lossPercent }),
+    };
     const own = links.map(({ id, direction }) => ({ id, delay: { by, direction } }));
     const heal = async (): Promise<void> => {
       for (const { id, delay } of own) {

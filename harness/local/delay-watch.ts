@@ -18,6 +18,8 @@ export function watchDelay(
     /** What the added delays of both ways surely take. Unit: milliseconds. */
     readonly leastMs: number;
     readonly silentAfterMs: number;
+    /** The link answered before, and the delay is longer than `silentAfterMs`. */
+    readonly isSilenceProof: boolean;
     readonly onHeld: () => void;
   },
 ): DelayWatch {
@@ -29,7 +31,8 @@ export function watchDelay(
     void probeLink(link, options.silentAfterMs).then((result) => {
       if (isOver) return;
       timer = setTimeout(probe, PROBE_EVERY_MS);
-      if (result !== "answered" || performance.now() - begin < options.leastMs) return;
+      const isLate = result === "answered" && performance.now() - begin >= options.leastMs;
+      if (!isLate && !(result === "silent" && options.isSilenceProof)) return;
       held += 1;
       options.onHeld();
     });

@@ -9,6 +9,7 @@ import { type DelayWatch, watchDelay } from "./delay-watch.ts";
 import { proxyNameOf } from "./link-names.ts";
 import { probeLink } from "./link-probe.ts";
 import type { LocalRun } from "./local-run.ts";
+import { measureRoundTrips } from "./round-trips.ts";
 
 /** Ten round trips through a proxy take 5 ms. */
 const SILENT_AFTER_MS = 200;
@@ -84,6 +85,9 @@ export class LocalLinks {
   async delay(links: readonly string[], by: LinkDelay, direction: Direction): Promise<Micros> {
     this.#run.throwIfBroken();
     const states = links.map((id) => this.#link(id));
+    // A long delay may be healed before any probe returns. Silence then proves it, as for a cut.
+    const isLong = leastOf(by) > SILENT_AFTER_MS;
+    if (isLong) await Promise.all(states.map((state) => this.#probeWhole(state)));
     const at = this.#run.clock.now();
     for (const state of states) {
       if (direction !== "backward") state.forward = by;
@@ -92,9 +96,13 @@ export class LocalLinks {
     await Promise.all(states.map((state) => this.#applyDelay(state)));
     for (const state of states) {
       endDelayWatch(state);
+      const isSilenceProof = isLong && state.answered && state.watch === null;
       state.delayWatch = watchDelay(state.plan.listen, {
-        leastMs: leastOf(state.forward) + leastOf(state.backward),
-        silentAfterMs: this.#silentAfterMs(state),
+        leastMs: Math.floor(leastOf(state.forward) + leastOf(state.backward)),
+        isSilenceProof,
+        silentAfterMs: isSilenceProof
+          ? SILENT_AFTER_MS + 2 * state.ownMs
+          : this.#silentAfterMs(state),
         onHeld: () => this.#run.log.wake(),
       });
     }
@@ -109,6 +117,10 @@ export class LocalLinks {
       state.backward = NO_DELAY;
     }
     await Promise.all(states.map((state) => this.#applyDelay(state)));
+  }
+
+  roundTrips(link: string, count: number): Promise<readonly number[]> {
+    return measureRoundTrips(this.#link(link).plan.listen, count);
   }
 
   delayed(link: string): number {

@@ -203,6 +203,10 @@ export class LocalRig implements Rig {
     return this.#links.undelay(links);
   }
 
+  roundTrips(link: string, count: number): Promise<readonly number[]> {
+    return this.#links.roundTrips(link, count);
+  }
+
   delayed(link: string): number {
     return this.#links.delayed(link);
   }

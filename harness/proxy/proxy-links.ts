@@ -1,8 +1,10 @@
-import { type Proxy as LinkProxy, type Toxic, Toxiproxy } from "toxiproxy-node-client";
+import { Toxiproxy } from "toxiproxy-node-client";
 import { invariant } from "../../node/core/invariant.ts";
 import type { Endpoint } from "../../node/ports/process-file.ts";
 import type { CutKind, Direction, LinkDelay } from "../rig/rig.ts";
 import { ProxyHttp } from "./proxy-http.ts";
+import { ToxicChain } from "./toxic-chain.ts";
+import { cutToxics, delayToxics } from "./toxics.ts";
 
 /** One proxied channel. */
 export interface ProxyLink {
@@ -41,40 +43,17 @@ export interface ProxyLinks {
   remove(): Promise<void>;
 }
 
-type Stream = "upstream" | "downstream";
-
-interface LinkState {
-  proxy: LinkProxy;
-  isEnabled: boolean;
-  /** By name; what the server is known to have. */
-  readonly toxics: Map<string, Toxic<unknown>>;
-}
-
-/** The toxic of each kind. `timeout` 0 drops and never closes; `bandwidth` 0 never sends. */
-const CUT_TOXIC = {
-  blackhole: { type: "timeout", attributes: { timeout: 0 } },
-  jam: { type: "bandwidth", attributes: { rate: 0 } },
-} as const;
-
-const STREAMS = {
-  forward: ["upstream"],
-  backward: ["downstream"],
-  both: ["upstream", "downstream"],
-} as const satisfies Record<Direction, readonly Stream[]>;
-
 /**
- * The only place that knows Toxiproxy's words and units.
- *
  * @param url of the server's API
  * @param logFile of a server of ours, for the hints of errors. Default: somebody else runs it
  */
 export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
   const server = connect(url, logFile);
-  const states = new Map<string, LinkState>();
-  const stateOf = (name: string): LinkState => {
-    const state = states.get(name);
-    invariant(state !== undefined, "a link is created before it is used");
-    return state;
+  const chains = new Map<string, ToxicChain>();
+  const chainOf = (name: string): ToxicChain => {
+    const chain = chains.get(name);
+    invariant(chain !== undefined, "a link is created before it is used");
+    return chain;
   };
   return {
     async names() {
@@ -87,47 +66,27 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
     },
     async create(links) {
       const made = await server.populate(links.map((link) => bodyOf(link, link.delayMs === 0)));
-      for (const { name, delayMs } of links) {
-        const proxy = made[name];
-        invariant(proxy !== undefined, "a populated proxy is in the answer");
-        states.set(name, { proxy, isEnabled: delayMs === 0, toxics: new Map() });
-      }
-      const delayed = links.filter(({ delayMs }) => delayMs > 0);
       await Promise.all(
-        delayed.map(async ({ name, delayMs }) => {
-          const state = stateOf(name);
+        links.map(({ name, delayMs }) => {
+          const proxy = made[name];
+          invariant(proxy !== undefined, "a populated proxy is in the answer");
+          chains.set(name, new ToxicChain(server, proxy));
           const by = { latencyMs: delayMs, jitterMs: 0, rateKBps: 0 };
-          await setDelay(state, "upstream", by);
-          await setDelay(state, "downstream", by);
-          await enable(state, true);
+          return chainOf(name).change({ isEnabled: true, delays: delayToxics(by, by) });
         }),
       );
     },
-    async cut(name, kind, direction) {
-      const state = stateOf(name);
-      if (kind === "refuse") {
-        await enable(state, false);
-        await keepCuts(server, state, new Set());
-        return;
-      }
-      const streams = STREAMS[direction];
-      await Promise.all(streams.map((stream) => addCut(state, kind, stream)));
-      await keepCuts(server, state, new Set(streams.map((stream) => cutName(kind, stream))));
-      await enable(state, true);
-    },
-    async mend(name) {
-      const state = stateOf(name);
-      await keepCuts(server, state, new Set());
-      await enable(state, true);
-    },
-    async delay(name, forward, backward) {
-      const state = stateOf(name);
-      await setDelay(state, "upstream", forward);
-      await setDelay(state, "downstream", backward);
-    },
+    cut: (name, kind, direction) =>
+      chainOf(name).change({
+        isEnabled: kind !== "refuse",
+        cuts: kind === "refuse" ? [] : cutToxics(kind, direction),
+      }),
+    mend: (name) => chainOf(name).change({ isEnabled: true, cuts: [] }),
+    delay: (name, forward, backward) =>
+      chainOf(name).change({ delays: delayToxics(forward, backward) }),
     async remove() {
-      await Promise.all([...states.values()].map(({ proxy }) => proxy.remove()));
-      states.clear();
+      await Promise.all([...chains.values()].map((chain) => chain.remove()));
+      chains.clear();
     },
   };
 }
@@ -156,100 +115,4 @@ function bodyOf(link: ProxyLink, enabled: boolean) {
 
 function textOf({ address, port }: Endpoint): string {
   return `${address}:${port}`;
-}
-
-async function enable(state: LinkState, enabled: boolean): Promise<void> {
-  if (state.isEnabled === enabled) return;
-  const { listen, upstream } = state.proxy;
-  await state.proxy.update({ listen, upstream, enabled });
-  state.isEnabled = enabled;
-}
-
-function cutName(kind: keyof typeof CUT_TOXIC, stream: Stream): string {
-  return `cut-${kind}-${stream}`;
-}
-
-async function addCut(
-  state: LinkState,
-  kind: keyof typeof CUT_TOXIC,
-  stream: Stream,
-): Promise<void> {
-  const name = cutName(kind, stream);
-  if (state.toxics.has(name)) return;
-  const body = { name, stream, toxicity: 1, ...CUT_TOXIC[kind] };
-  state.toxics.set(name, await state.proxy.addToxic<unknown>(body));
-}
-
-/** Removes every cut but these: after the new one is there, so that nothing slips through between two kinds. */
-async function keepCuts(
-  server: Toxiproxy,
-  state: LinkState,
-  kept: ReadonlySet<string>,
-): Promise<void> {
-  const surplus = [...state.toxics].filter(([name]) => name.startsWith("cut-") && !kept.has(name));
-  const removed = await Promise.all(surplus.map(([name, toxic]) => takeOff(name, toxic)));
-  for (const [name] of surplus) state.toxics.delete(name);
-  if (removed.includes(false)) await renew(server, state);
-}
-
-/** A jam that can be taken off is, within milliseconds. The call must have ended before the link can be removed. */
-const impatient = new ProxyHttp("", 1_000);
-
-/** @returns false: it is a jam that cannot be taken off */
-async function takeOff(name: string, toxic: Toxic<unknown>): Promise<boolean> {
-  if (!name.startsWith("cut-jam-")) {
-    await toxic.remove();
-    return true;
-  }
-  // Where the server itself is gone the next call says so.
-  return impatient.delete(toxic.getPath()).then(
-    () => true,
-    () => false,
-  );
-}
-
-/**
- * Toxiproxy 2.12 never answers who takes a jam off a connection that one of its ends has closed meanwhile. Nobody waits for what that one held: the link is made
- * anew, with the toxics that are left.
- */
-async function renew(server: Toxiproxy, state: LinkState): Promise<void> {
-  const { name, listen, upstream } = state.proxy;
-  await state.proxy.remove();
-  state.proxy = await server.createProxy({ name, listen, upstream, enabled: false });
-  for (const [id, { type, stream, toxicity, attributes }] of [...state.toxics]) {
-    const body = { name: id, type, stream, toxicity, attributes };
-    state.toxics.set(id, await state.proxy.addToxic<unknown>(body));
-  }
-  const isEnabled = state.isEnabled;
-  state.isEnabled = false;
-  await enable(state, isEnabled);
-}
-
-async function setDelay(state: LinkState, stream: Stream, by: LinkDelay): Promise<void> {
-  const { latencyMs: latency, jitterMs: jitter, rateKBps: rate } = by;
-  invariant(Number.isSafeInteger(latency) && latency >= 0, "a delay is whole milliseconds");
-  invariant(Number.isSafeInteger(jitter) && jitter >= 0, "a jitter is whole milliseconds");
-  invariant(jitter <= latency, "no byte arrives before it was sent");
-  invariant(Number.isSafeInteger(rate) && rate >= 0, "a rate is whole kilobytes a second");
-  await setToxic(state, { stream, type: "latency" }, latency === 0 ? null : { latency, jitter });
-  await setToxic(state, { stream, type: "bandwidth" }, rate === 0 ? null : { rate });
-}
-
-/** @param attributes null: it is not there */
-async function setToxic(
-  state: LinkState,
-  { stream, type }: { readonly stream: Stream; readonly type: "latency" | "bandwidth" },
-  attributes: object | null,
-): Promise<void> {
-  const name = `${type}-${stream}`;
-  const toxic = state.toxics.get(name);
-  if (attributes !== null) {
-    const body = { name, stream, toxicity: 1, type, attributes };
-    if (toxic === undefined) state.toxics.set(name, await state.proxy.addToxic<unknown>(body));
-    else await toxic.update(body);
-    return;
-  }
-  if (toxic === undefined) return;
-  await toxic.remove();
-  state.toxics.delete(name);
 }

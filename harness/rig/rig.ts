@@ -62,13 +62,18 @@ export type OperatorCommand = WithoutWall<HostCommand>;
 
 /** Added to what a link takes by itself: each frame waits latency ± jitter, drawn uniformly. */
 export interface LinkDelay {
-  /** Unit: milliseconds, whole. */
+  /** Unit: milliseconds. */
   readonly latencyMs: number;
-  /** At most the latency. Unit: milliseconds, whole. 0: none. */
+  /** Unit: milliseconds. The total delay never falls below zero. */
   readonly jitterMs: number;
   /** What a connection carries in one direction. Unit: 1,000 bytes a second, whole. 0: no limit. */
   readonly rateKBps: number;
+  /** Share of the messages that stall, as for a retransmission. Later messages wait behind them. */
+  readonly lossPercent?: number | undefined;
 }
+
+/** A lost message stalls uniformly up to this long: on average Linux's minimum TCP timeout. */
+export const LOSS_STALL_MAX_MS = 400;
 
 /** What a host's disk held at an instant. Belongs to the rig that made it. */
 export interface SavedDisk {
@@ -153,6 +158,8 @@ export interface Rig {
   readonly marks?: ReadonlyMap<string, number>;
   /** Absent where the bed has no addresses. */
   clients?(): readonly ClientAddress[];
+  /** Measures round trips through a link's proxy, in milliseconds. Absent without a proxy. */
+  roundTrips?(link: string, count: number): Promise<readonly number[]>;
   now(): Micros;
   /** Lets the bed run until the run clock reads `at`. */
   until(at: Micros): Promise<void>;

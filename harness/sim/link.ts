@@ -44,6 +44,8 @@ export interface AnyLink {
   undelay(): void;
   /** Items that waited for the added delay. */
   delayed(): number;
+  /** Draws the time that a ping would take now. */
+  roundTrip(): Micros;
   /** That process is dead from now on. */
   died(process: string): void;
   /** That process takes in and makes connections from now on. */
@@ -114,7 +116,7 @@ class Link<Forward, Backward> implements SimLink<Forward, Backward> {
     this.#options = options;
     this.#clock = options.clock;
     this.#draws = options.draws;
-    this.#slow = createSlowness(options.draws);
+    this.#slow = createSlowness(options.draws, options.delayUs);
     this.#baseUs = options.delayUs + options.draws.between(BASE_US.min, BASE_US.max);
   }
 
@@ -174,6 +176,10 @@ class Link<Forward, Backward> implements SimLink<Forward, Backward> {
 
   delayed(): number {
     return this.#slow.felt();
+  }
+
+  roundTrip(): Micros {
+    return this.#delay("forward") + this.#delay("backward");
   }
 
   died(process: string): void {

@@ -1,6 +1,6 @@
 /** What was put on a link to make it slower, by direction. */
 import type { Micros } from "../record/types.ts";
-import type { Direction, LinkDelay } from "../rig/rig.ts";
+import { type Direction, type LinkDelay, LOSS_STALL_MAX_MS } from "../rig/rig.ts";
 import type { Draws } from "./draws.ts";
 import type { Item } from "./lane.ts";
 
@@ -18,7 +18,11 @@ export interface Slowness {
   sending(way: Way, item: Item<unknown>): Micros;
 }
 
-export function createSlowness(draws: Draws): Slowness {
+/** Resolution of the loss draw. */
+const PER_PERCENT = 1_000_000;
+
+/** @param distanceUs the link's own one-way delay, which jitter can shorten to zero */
+export function createSlowness(draws: Draws, distanceUs: Micros): Slowness {
   const put = new Map<Way, LinkDelay>();
   let felt = 0;
   return {
@@ -32,9 +36,12 @@ export function createSlowness(draws: Draws): Slowness {
       const by = put.get(way);
       if (by === undefined) return 0;
       felt += 1;
-      const { latencyMs, jitterMs } = by;
-      const jitter = jitterMs === 0 ? 0 : draws.between(-1_000 * jitterMs, 1_000 * jitterMs);
-      return Math.max(0, 1_000 * latencyMs + jitter);
+      const { latencyMs, jitterMs, lossPercent = 0 } = by;
+      const jitterUs = Math.round(1_000 * jitterMs);
+      const jitter = jitterUs === 0 ? 0 : draws.between(-jitterUs, jitterUs);
+      const isLost = lossPercent > 0 && draws.below(100 * PER_PERCENT) < lossPercent * PER_PERCENT;
+      const stall = isLost ? draws.below(1_000 * LOSS_STALL_MAX_MS) : 0;
+      return Math.max(-distanceUs, Math.round(1_000 * latencyMs) + jitter) + stall;
     },
     sending(way, item) {
       const { rateKBps = 0 } = put.get(way) ?? {};

@@ -62,6 +62,8 @@ export function startDialler(options: DiallerOptions): Dialler {
       carrier = response.socket;
     });
     socket.once("open", () => {
+      // The upgrade and the hello each take a round trip, so each gets the full time.
+      deadline.refresh();
       socket.send(encodeHello({ ...options.self, path: options.peer.path }));
     });
     socket.once("message", (data: Buffer, isBinary: boolean) => {

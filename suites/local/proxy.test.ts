@@ -223,6 +223,59 @@ for (const [title, source] of SOURCES) {
     t.ok(performance.now() - start >= 19, "with its delay");
   });
 
+  await t.test(`${title}: delays change behind a jam, and its bytes keep waiting`, async (t) => {
+    const { links, name, open } = await setUp(t, source, 1);
+    const live = await open();
+    t.ok(await echoes(live, "before"));
+    await links.cut(name, "jam", "forward");
+    for (const latencyMs of [5, 7, 0, 1.2]) {
+      live.send(`+${latencyMs}`);
+      t.ok(await isSilent(live));
+      await links.delay(name, by(latencyMs), by(latencyMs));
+    }
+    t.ok(await isSilent(live));
+    t.equal(live.received(), "before");
+    await links.mend(name);
+    t.ok(await eventually(() => live.received() === "before+5+7+0+1.2"));
+  });
+
+  await t.test(`${title}: a backed-up thin link heals and loses nothing`, async (t) => {
+    const { links, name, open } = await setUp(t, source, 1);
+    const live = await open();
+    await links.delay(name, { ...by(1), rateKBps: 1 }, by(0));
+    live.send("x".repeat(500_000));
+    t.ok(await eventually(() => live.received() !== ""));
+    await links.delay(name, by(0), by(0));
+    t.ok(await eventually(() => live.received().length === 500_000));
+  });
+
+  await t.test(`${title}: a long delay heals though its receiver has gone`, async (t) => {
+    const { links, name, open } = await setUp(t, source, 1);
+    const [gone, live] = [await open(), await open()];
+    await links.delay(name, by(0), by(10_000));
+    for (const text of ["1", "2", "3", "4"]) {
+      gone.send(text);
+      t.ok(await isSilent(gone));
+    }
+    gone.close();
+    t.ok(await isSilent(live));
+    await links.delay(name, by(0), by(0));
+    t.ok(await echoes(live, "after"), "other connections survive");
+  });
+
+  await t.test(`${title}: loss stalls some messages and drops none`, async (t) => {
+    const { links, name, open } = await setUp(t, source, 1);
+    await links.delay(name, { ...by(0), lossPercent: 30 }, by(0));
+    const live = await open();
+    const seen = new Set<string>();
+    for (let nth = 0; nth < 200 && seen.size < 2; nth += 1) {
+      const start = performance.now();
+      if (!(await echoes(live, `message ${nth}`))) seen.add("dropped");
+      seen.add(performance.now() - start > 100 ? "stalled" : "prompt");
+    }
+    t.same([...seen].sort(), ["prompt", "stalled"]);
+  });
+
   await t.test(`${title}: a cut of another kind replaces the first`, async (t) => {
     const { links, name, open, echo } = await setUp(t, source, 101);
     await links.cut(name, "refuse", "both");

@@ -132,7 +132,7 @@ function paced(next: Sink, pace: Pace): Stage {
 function latency(latencyMs: number, jitterMs: number): Pace {
   return ({ data, at }, now) => {
     const drawn = jitterMs > 0 ? Math.floor(Math.random() * 2 * jitterMs) - jitterMs : 0;
-    const due = at + latencyMs + drawn;
+    const due = at + Math.max(0, latencyMs + drawn);
     return { waitMs: due - now, bytes: data.length, at: due };
   };
 }
