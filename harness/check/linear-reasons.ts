@@ -9,7 +9,17 @@ import type { Operation } from "./operations.ts";
 /** Comparing every read with every pair of writes of a longer key would take longer than the search did. */
 const STEPS_MAX = 5_000;
 
-export function explainRegister(steps: readonly Step[]): string | null {
+/** Operations that no order can reconcile. The first is the one whose result is impossible. */
+export interface Conflict {
+  readonly reason: string;
+  readonly operations: readonly Operation[];
+}
+
+function conflict(steps: readonly (Step | undefined)[], reason: string): Conflict {
+  return { reason, operations: steps.flatMap((step) => step?.operation ?? []) };
+}
+
+export function explainRegister(steps: readonly Step[]): Conflict | null {
   if (steps.length > STEPS_MAX) return null;
   const writes = steps.filter((step) => !step.isRead);
   for (const read of readsByEnd(steps)) {
@@ -20,7 +30,7 @@ export function explainRegister(steps: readonly Step[]): string | null {
       const [late] = writers;
       const why =
         late === undefined ? "nobody wrote it" : `it was written only later, ${named(late)}`;
-      return `${returned(read, value)}, but ${why}`;
+      return conflict([read, late], `${returned(read, value)}, but ${why}`);
     }
     // The latest writer first: it explains almost every read at once.
     const origins = early.map((writer) => writer.endedAt).reverse();
@@ -28,12 +38,15 @@ export function explainRegister(steps: readonly Step[]): string | null {
     if (origins.some((writtenBy) => overwriterOf(writtenBy, read, writes) === null)) continue;
     const killer = overwriterOf(origins[0] ?? Number.NEGATIVE_INFINITY, read, writes);
     if (killer === null) continue;
-    return `${returned(read, value)}, but that was overwritten before it began, by ${named(killer)}`;
+    return conflict(
+      [read, early.at(-1), killer],
+      `${returned(read, value)}, but that was overwritten before it began, by ${named(killer)}`,
+    );
   }
   return null;
 }
 
-export function explainList(steps: readonly Step[]): string | null {
+export function explainList(steps: readonly Step[]): Conflict | null {
   if (steps.length > STEPS_MAX) return null;
   const reads = readsByEnd(steps);
   const appends = steps.filter((step) => !step.isRead && !step.isReset);
@@ -47,7 +60,10 @@ export function explainList(steps: readonly Step[]): string | null {
         ),
     );
     if (foreign !== undefined) {
-      return `${returned(read, elements)}, but nobody had appended ${JSON.stringify(foreign)} by then`;
+      return conflict(
+        [read],
+        `${returned(read, elements)}, but nobody had appended ${JSON.stringify(foreign)} by then`,
+      );
     }
     const missing = appends.find(
       (append) =>
@@ -56,14 +72,17 @@ export function explainList(steps: readonly Step[]): string | null {
         !deletes.some((gone) => gone.invokedAt <= read.endedAt && gone.endedAt >= append.invokedAt),
     );
     if (missing !== undefined) {
-      return `${returned(read, elements)}, but it lacks what was appended before, ${named(missing)}`;
+      return conflict(
+        [read, missing],
+        `${returned(read, elements)}, but it lacks what was appended before, ${named(missing)}`,
+      );
     }
   }
   return deletes.length === 0 ? explainOrder(reads) : null;
 }
 
 /** Without deletes, of two lists one begins with the other. */
-function explainOrder(reads: readonly Step[]): string | null {
+function explainOrder(reads: readonly Step[]): Conflict | null {
   let longest: Step | undefined;
   for (const read of reads) {
     if (longest === undefined) {
@@ -75,7 +94,10 @@ function explainOrder(reads: readonly Step[]): string | null {
     const shared = Math.min(known.length, found.length);
     for (let index = 0; index < shared; index += 1) {
       if (known[index] === found[index]) continue;
-      return `${returned(read, found)}, but ${returned(longest, known)}: they differ at element ${index}`;
+      return conflict(
+        [read, longest],
+        `${returned(read, found)}, but ${returned(longest, known)}: they differ at element ${index}`,
+      );
     }
     if (found.length >= known.length) longest = read;
   }

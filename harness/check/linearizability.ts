@@ -5,7 +5,7 @@
  */
 import type { CheckResult, HistoryLine } from "../record/types.ts";
 import { listModel, registerModel } from "./linear-models.ts";
-import { explainList, explainRegister } from "./linear-reasons.ts";
+import { type Conflict, explainList, explainRegister } from "./linear-reasons.ts";
 import { isPlainlyLinearizable } from "./linear-replay.ts";
 import { search } from "./linear-search.ts";
 import type { Step } from "./linear-step.ts";
@@ -20,13 +20,17 @@ export interface LinearizabilityOptions {
   readonly now?: () => number;
 }
 
+export interface Violation extends Conflict {
+  readonly key: string;
+}
+
 export interface LinearizabilityFigures {
   readonly check: CheckResult;
   /** Keys that were judged, and the operations on them. */
   readonly keys: number;
   readonly operations: number;
   /** The first ones, at most `VIOLATIONS_MAX`. */
-  readonly violations: readonly { readonly key: string; readonly reason: string }[];
+  readonly violations: readonly Violation[];
   /** Keys that ran out of budget or cannot be judged. */
   readonly undecided: readonly { readonly key: string; readonly reason: string }[];
 }
@@ -37,7 +41,8 @@ const VIOLATIONS_MAX = 5;
 /** The check's answer on one key. */
 type KeyAnswer =
   | { readonly kind: "linearizable" }
-  | { readonly kind: "violation" | "undecided"; readonly reason: string };
+  | { readonly kind: "violation"; readonly conflict: Conflict }
+  | { readonly kind: "undecided"; readonly reason: string };
 
 /** @throws HarnessError BAD_RECORD for a history that is malformed */
 export function checkLinearizability(
@@ -55,7 +60,7 @@ export function judgeLinearizability(
   const { budgetMs = 30_000, statesMax = 1_000_000 } = options;
   const budget = { now, budgetMs, statesMax, deadline: now() + budgetMs };
   const keys = operationsByKey(all);
-  const violations: { key: string; reason: string }[] = [];
+  const violations: Violation[] = [];
   const undecided: { key: string; reason: string }[] = [];
   let operations = 0;
   let judged = 0;
@@ -64,7 +69,7 @@ export function judgeLinearizability(
     operations += ofKey.length;
     judged += 1;
     const answer = judgeKey(ofKey, budget);
-    if (answer.kind === "violation") violations.push({ key, reason: answer.reason });
+    if (answer.kind === "violation") violations.push({ key, ...answer.conflict });
     if (answer.kind === "undecided") undecided.push({ key, reason: answer.reason });
   }
   const figures = { keys: judged, operations, violations, undecided };
@@ -123,7 +128,7 @@ function judgeKey(operations: readonly Operation[], budget: Budget): KeyAnswer {
       const explain = isList ? explainList : explainRegister;
       return {
         kind: "violation",
-        reason: explain(model.steps) ?? explainSearch(result.blocked, states),
+        conflict: explain(model.steps) ?? explainSearch(result.blocked, states),
       };
     }
     default:
@@ -137,12 +142,13 @@ function nameSpent(isMemory: boolean, states: number, { budgetMs, statesMax }: B
   return `the budget of ${budgetMs} ms for all keys`;
 }
 
-function explainSearch(blocked: Step | null, states: number): string {
+function explainSearch(blocked: Step | null, states: number): Conflict {
   const where =
     blocked === null
       ? ""
       : `; the furthest one stops at the ${blocked.operation.f} of operation ${blocked.operation.op}`;
-  return `no order of its operations explains what the reads returned (${states} tried)${where}`;
+  const reason = `no order of its operations explains what the reads returned (${states} tried)${where}`;
+  return { reason, operations: blocked === null ? [] : [blocked.operation] };
 }
 
 function summarize(figures: Omit<LinearizabilityFigures, "check">): CheckResult {
