@@ -26,7 +26,11 @@ module.exports = {
       "^harness/cli/",
     ),
     only("chaos-sits-on-the-rig", "^chaos/", "^(chaos/|harness/(?!cli/)|node/core/)"),
-    only("reports-read-records", "^reports/", "^(reports/|harness/(record|check)/)"),
+    only(
+      "reports-read-records",
+      "^reports/",
+      "^(reports/|harness/(record/|check/|errors|command-line))",
+    ),
     only("cli-is-the-root", "^harness/cli/", "^(node|harness|chaos|reports)/"),
     {
       name: "audit-is-a-second-reader",

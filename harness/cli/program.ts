@@ -5,6 +5,7 @@ import { type End, EXIT_HELP } from "./exit-status.ts";
 import { reportFailure } from "./failure.ts";
 import { addAudit, addCheck, addTrace } from "./inspect-program.ts";
 import { addPlanCommands } from "./plan-program.ts";
+import { addReport } from "./report-program.ts";
 import { addMerge, addRun, addSim, addSuite } from "./run-program.ts";
 import { type Shell, STATUS } from "./shell.ts";
 import { OUT_FOLDER } from "./values.ts";
@@ -55,6 +56,7 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
   addCheck(program, shell, end);
   addAudit(program, shell, end);
   addTrace(program, shell, end);
+  addReport(program, shell, end);
   addPlanCommands(program, shell, end);
   addClusterCommands(program, shell, end);
   addSuite(program, shell, end);

@@ -25,3 +25,10 @@ export function svg(options: PlotOptions): Html {
   const drawing = plot({ className: "plot", document, ...options }) as { outerHTML: string };
   return new Html(drawing.outerHTML);
 }
+
+/** The powers of ten that enclose a positive range: the ticks of a log scale. */
+export function decades(min: number, max: number): readonly number[] {
+  const first = Math.floor(Math.log10(min));
+  const last = Math.floor(Math.log10(max)) + 1;
+  return Array.from({ length: last - first + 1 }, (_, index) => 10 ** (first + index));
+}

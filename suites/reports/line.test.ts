@@ -60,13 +60,13 @@ await t.test("a pass shows every figure with its unit and n", (t) => {
   const flat = text.replace(/\s+/g, " ");
   for (const part of [
     "PASS level2/kill-active seed 7, bed local, level 2",
-    "249.5 ms ± 3.2 ms, kill-host of a (n = 1)",
-    "detect 100.0 ms + arbitrate 10.0 ms + guest boot (this guest) 120.0 ms + serve unknown",
-    "lost 0 acknowledged writes; 5120 of 6400 acknowledged writes read back",
-    "31 blocks known, 0 silent, one way; 40 written blocks compared",
-    "98.21 % of the probe's writes",
-    "9000 ok, 12 fail, 40 info (n = 9052)",
-    "2 of 2 pass: durability, divergence",
+    "fault kill-host of a downtime 249.5 ms (± 3.2 ms)",
+    "detect 100.0 ms + arbitrate 10.0 ms + start test VM 120.0 ms + serve not seen",
+    "lost writes 0 (5120 of 6400 acknowledged writes read back",
+    "31 blocks (0 undetected, 31 awaiting resync, 40 written blocks compared)",
+    "98.21 % (probe writes",
+    "9,000 ok, 12 failed, 40 indeterminate",
+    "2 of 2 passed (durability, divergence)",
     "toxiproxy 2.12.0",
     PASS.commit,
   ]) {
@@ -103,16 +103,16 @@ await t.test("a fail names the broken rule before any figure", (t) => {
   const lost = { acknowledged: 3, oldestMs: 12.5 };
   const text = renderVerdict({ ...PASS, verdict: "fail", checks, lost }, PLAIN);
   t.match(text, /^FAIL /);
-  t.ok(text.indexOf("durability: 5120") < text.indexOf("interruption"), "the rule comes first");
-  t.match(text, /3 acknowledged writes, reaching back 12\.5 ms/);
+  t.ok(text.indexOf("durability: 5120") < text.indexOf("downtime"), "the rule comes first");
+  t.match(text, /lost writes +3 \(acknowledged up to 12\.5 ms/);
   t.end();
 });
 
 await t.test("what was not judged is unknown, not nothing", (t) => {
   const nothing = { checks: [], recovery: [], availability: null } as const;
   const text = renderVerdict({ ...PASS, ...nothing, verdict: "unknown" }, PLAIN);
-  t.match(text, /lost +unknown: not checked/);
-  t.match(text, /divergence +unknown: not checked/);
+  t.match(text, /lost writes +unknown \(not checked\)/);
+  t.match(text, /divergence +unknown \(not checked\)/);
   t.match(text, /availability +unknown/);
   t.end();
 });
@@ -124,7 +124,7 @@ await t.test(
     if (entry === undefined) throw new Error("the document has a recovery");
     const recovery = [{ ...entry, interruptionMs: null, resolutionMs: 40 }];
     const text = renderVerdict({ ...PASS, recovery }, PLAIN);
-    t.match(text.replace(/\s+/g, " "), /unknown: measured 249\.5 ms ± 40\.0 ms/);
+    t.match(text.replace(/\s+/g, " "), /unknown \(measured 249\.5 ms ± 40\.0 ms/);
     t.end();
   },
 );

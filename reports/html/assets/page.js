@@ -15,8 +15,15 @@ for (const box of document.querySelectorAll(".searchable")) {
     const shown = rows.filter((row) => !row.hidden).length;
     box.querySelector("output").value = `${shown} of ${rows.length}`;
   };
-  input.addEventListener("input", filter);
+  input.addEventListener("input", () => {
+    filter();
+    box.querySelector(".scroll").scrollTop = 0;
+  });
   filter();
+  // An event log opens at its first fault or problem instead of at the cluster's start-up.
+  const notable = box.querySelector(".event:is(.fail, .unknown)")?.closest("tr");
+  if (notable)
+    box.querySelector(".scroll").scrollTop = notable.offsetTop - 2 * notable.offsetHeight;
 }
 
 for (const box of document.querySelectorAll(".command")) {

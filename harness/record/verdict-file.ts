@@ -1,0 +1,68 @@
+/** Reads and validates a stored `verdict.json`. */
+import * as v from "valibot";
+import { HarnessError } from "../errors.ts";
+import { readDocument } from "./reader.ts";
+import type { VerdictDocument } from "./types.ts";
+
+const text = v.string();
+const number = v.number();
+const figure = v.nullable(number);
+const percentiles = v.object({ n: number, p50: figure, p95: figure, p99: figure, max: figure });
+
+const recovery = v.looseObject({
+  fault: text,
+  target: text,
+  site: v.exactOptional(text),
+  interruptionMs: figure,
+  measuredMs: figure,
+  resolutionMs: figure,
+  silentMs: v.exactOptional(number),
+  stages: v.object({ detectMs: figure, arbitrateMs: figure, startMs: figure, serveMs: figure }),
+  redundantMs: figure,
+  otherGaps: v.array(v.object({ atMs: number, gapMs: number })),
+});
+
+const splitBrain = v.object({
+  fromMs: number,
+  isResolved: v.boolean(),
+  sides: v.array(v.object({ host: text, acknowledged: number, readBack: number, blocks: figure })),
+  bothBlocks: figure,
+});
+
+const verdict = v.looseObject({
+  schema: number,
+  verdict: v.picklist(["pass", "fail", "unknown", "broken"]),
+  scenario: text,
+  seed: number,
+  bed: text,
+  level: number,
+  proxy: text,
+  commit: text,
+  checks: v.array(
+    v.object({ name: text, verdict: v.picklist(["pass", "fail", "unknown"]), why: text }),
+  ),
+  recovery: v.array(recovery),
+  operations: v.object({ ok: number, fail: number, info: number }),
+  lost: v.object({ acknowledged: number, oldestMs: figure }),
+  divergence: v.object({
+    knownBlocks: number,
+    silentBlocks: number,
+    way: v.picklist(["none", "one", "two"]),
+  }),
+  splitBrain: v.exactOptional(v.nullable(splitBrain)),
+  availability: figure,
+  availabilityOverMs: v.exactOptional(figure),
+  calmWriteMs: v.exactOptional(percentiles),
+  replay: text,
+  broken: v.nullable(v.object({ code: text, message: text, hint: text })),
+});
+
+/** @throws HarnessError BAD_RECORD naming the file and the first invalid field */
+export function readVerdict(path: string): VerdictDocument {
+  const parsed = v.safeParse(verdict, readDocument(path), { abortEarly: true });
+  if (parsed.success) return parsed.output;
+  const field = v.getDotPath(parsed.issues[0]);
+  throw new HarnessError("BAD_RECORD", `${path}: "${field}" is missing or invalid`, {
+    hint: "Compare the file with docs/reference/record.md.",
+  });
+}

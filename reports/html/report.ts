@@ -1,0 +1,30 @@
+/** The HTML report of any number of runs. Import it lazily: the chart library is slow to load. */
+import { worstVerdict } from "../batch.ts";
+import type { ReportedRun } from "../model/details.ts";
+import { counted } from "../model/format.ts";
+import { type Batch, manyRunsPage } from "./many-runs.ts";
+import { page } from "./page.ts";
+import { note } from "./parts.ts";
+import { runPage } from "./run.ts";
+
+const EVENTS_MAX = 2_000;
+
+export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch> = {}): string {
+  const { skipped = [], notes = [] } = batch;
+  const verdict = batch.verdict ?? worstVerdict(runs.map((run) => run.verdict.verdict));
+  const word = verdict.toUpperCase();
+  const [first] = runs;
+  // A run that passed but regressed gets the overview, so that the page does not open with PASS.
+  if (runs.length === 1 && first?.verdict.verdict === verdict && skipped.length === 0) {
+    const body = runPage(first, {
+      hasCharts: true,
+      eventsMax: EVENTS_MAX,
+      remarks: notes.map(note),
+    });
+    return page(`${word} ${first.verdict.scenario}`, body);
+  }
+  return page(
+    `${word} ${counted(runs.length, "run")}`,
+    manyRunsPage(runs, { verdict, skipped, notes }),
+  );
+}

@@ -1,0 +1,130 @@
+/** The page of one run. */
+
+import { quoted } from "../../harness/command-line.ts";
+import type { Stages } from "../../harness/record/types.ts";
+import { hasRecord, type ReportedRun, readDetails } from "../model/details.ts";
+import { type Fact, factText, unknown } from "../model/fact.ts";
+import { clipped, seconds, whole } from "../model/format.ts";
+import type { RecoveryView, Stage } from "../model/recovery.ts";
+import { type SummaryView, summaryView } from "../model/summary.ts";
+import { mostImportant, type Timeline } from "../model/timeline.ts";
+import { blockMaps } from "./block-maps.ts";
+import { conflictSection } from "./conflicts.ts";
+import {
+  badge,
+  callout,
+  cards,
+  command,
+  header,
+  legend,
+  note,
+  searchable,
+  section,
+  table,
+} from "./parts.ts";
+import { type Content, type Html, html } from "./template.ts";
+import { timeCharts } from "./time-charts.ts";
+
+const STAGE_COLOURS: Readonly<Record<keyof Stages, string>> = {
+  detectMs: "var(--amber)",
+  arbitrateMs: "var(--blue)",
+  startMs: "var(--purple)",
+  serveMs: "var(--teal)",
+};
+const EVENT_TONES = {
+  trouble: "fail",
+  fault: "unknown",
+  command: "unknown",
+  heal: "pass",
+} as const;
+const EVENT_LENGTH_MAX = 500;
+
+export interface RunPageOptions {
+  /** False shows the verdict without reading the run folder. */
+  readonly hasCharts: boolean;
+  readonly eventsMax: number;
+  /** Shown below the headline figures. */
+  readonly remarks?: Content;
+}
+
+export function runPage(run: ReportedRun, options: RunPageOptions): Content {
+  const { verdict, title } = run;
+  const { hasCharts, eventsMax, remarks } = options;
+  const details = hasCharts && hasRecord(run) ? readDetails(run) : null;
+  const view = summaryView(verdict);
+  const checks = verdict.checks.map(({ name, verdict, why }) => [badge(verdict), name, why]);
+  return [
+    header([badge(verdict.verdict), " ", verdict.scenario], [title && `${title} · `, view.setting]),
+    headline(view),
+    command("Replay", verdict.replay),
+    remarks,
+    details === null
+      ? withoutCharts(run)
+      : [
+          details.damage.map((text) => callout("unknown", "Incomplete record", text)),
+          conflictSection(details.conflicts),
+          timeCharts(details.timeline, details.traffic),
+        ],
+    view.recoveries.length > 0 &&
+      section("Faults", html`<div class="columns">${view.recoveries.map(recovery)}</div>`),
+    details !== null && [blockMaps(details.audits), eventLog(details.timeline, eventsMax)],
+    checks.length > 0 && section("Checks", table(["Result", "Check", "Finding"], checks)),
+    section("Run", factList(view.details)),
+  ];
+}
+
+function headline({ problems, warnings, worst, headline: figures }: SummaryView): Content {
+  return [
+    [...problems, ...warnings].map((fact) =>
+      callout(fact.tone ?? "unknown", fact.label, factText(fact)),
+    ),
+    cards([worst?.downtime ?? unknown("downtime", "not measured"), ...figures]),
+    worst !== null &&
+      worst.stages.length > 0 &&
+      section(`Downtime by stage: ${worst.fault}`, stageBar(worst.stages)),
+  ];
+}
+
+function withoutCharts(run: ReportedRun): Html {
+  if (hasRecord(run)) return command("For charts", `faultline report ${quoted(run.record)}`);
+  return note("The run folder was not available, so there are no charts or events.");
+}
+
+function stageBar(stages: readonly Stage[]): Html {
+  const parts = stages.map(({ name, text, ms }) => ({
+    label: text,
+    colour: STAGE_COLOURS[name],
+    ms,
+  }));
+  const bars = parts.map(
+    ({ colour, ms }) => html`<i style="flex:${ms ?? 0};background:${colour}"></i>`,
+  );
+  return html`<div class="stages">${bars}</div>${legend(parts)}`;
+}
+
+function recovery({ fault, facts }: RecoveryView): Html {
+  return html`<div><h3>${fault}</h3>${factList(facts)}</div>`;
+}
+
+function factList(facts: readonly Fact[]): Html {
+  const items = facts.map(
+    (fact) => html`<dt>${fact.label}</dt><dd class="${fact.tone}">${factText(fact)}</dd>`,
+  );
+  return html`<dl class="facts">${items}</dl>`;
+}
+
+function eventLog({ log }: Timeline, limit: number): Content {
+  if (log.length === 0) return null;
+  const rows = mostImportant(log, limit).map(({ at, event, mark, text }) => [
+    seconds(at).toFixed(3),
+    html`<span class="nowrap">${event?.source}</span>`,
+    html`<span class="event ${mark && EVENT_TONES[mark]}">${clipped(text, EVENT_LENGTH_MAX)}</span>`,
+  ]);
+  return section(
+    "Events",
+    searchable("Search events", table(["Time (s)", "Source", "Event"], rows)),
+    log.length > limit &&
+      note(html`Showing ${whole(limit)} of ${whole(log.length)} events; problems and faults have priority.
+<code>faultline trace</code> prints them all.`),
+  );
+}

@@ -1,0 +1,73 @@
+/** Reads what a report shows beyond the verdict from a run folder. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { HarnessError } from "../../harness/errors.ts";
+import { eventLines, historyLines, type Truncation } from "../../harness/record/reader.ts";
+import { RUN_FILES } from "../../harness/record/run-folder.ts";
+import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
+import { type Audit, auditsOf } from "./audits.ts";
+import { type ConflictView, conflictsOf } from "./conflicts.ts";
+import { type Timeline, timelineOf } from "./timeline.ts";
+import { type Traffic, trafficOf } from "./traffic.ts";
+
+export interface ReportedRun {
+  readonly verdict: VerdictDocument;
+  /** The run folder. It may be empty or missing, as after merging shards. */
+  readonly record: string;
+  readonly title?: string;
+}
+
+export interface RunDetails {
+  readonly timeline: Timeline;
+  readonly traffic: Traffic;
+  readonly audits: readonly Audit[];
+  readonly conflicts: readonly ConflictView[];
+  /** Files that are missing or damaged. The other fields hold what precedes the damage. */
+  readonly damage: readonly string[];
+}
+
+export function hasRecord({ record }: ReportedRun): boolean {
+  return record !== "" && existsSync(record);
+}
+
+export function readDetails({ verdict, record }: ReportedRun): RunDetails {
+  const damage = new Set<string>();
+  const events = [...intactLines(join(record, RUN_FILES.events), eventLines, damage)];
+  const history = (): Iterable<HistoryLine> =>
+    intactLines(join(record, RUN_FILES.history), historyLines, damage);
+  const traffic = trafficOf(history());
+  let conflicts: readonly ConflictView[] = [];
+  if (
+    verdict.checks.some((check) => check.name === "linearizability" && check.verdict === "fail")
+  ) {
+    try {
+      conflicts = conflictsOf([...history()], events, verdict.splitBrain !== undefined);
+    } catch (error: unknown) {
+      damage.add(describeDamage(error));
+    }
+  }
+  const timeline = timelineOf(events);
+  return { timeline, traffic, audits: auditsOf(events), conflicts, damage: [...damage] };
+}
+
+function* intactLines<Line>(
+  path: string,
+  read: (path: string) => Generator<Line, Truncation | null>,
+  damage: Set<string>,
+): Generator<Line> {
+  if (!existsSync(path)) {
+    damage.add(`${path} is missing`);
+    return;
+  }
+  try {
+    const cut = yield* read(path);
+    if (cut !== null) damage.add(`${path} is truncated at line ${cut.line}`);
+  } catch (error: unknown) {
+    damage.add(describeDamage(error));
+  }
+}
+
+function describeDamage(error: unknown): string {
+  if (error instanceof HarnessError) return error.message;
+  throw error;
+}

@@ -1,0 +1,19 @@
+import type { Verdict } from "../../harness/record/types.ts";
+
+/** One labelled figure: a row on the terminal, a card or a row on a page. */
+export interface Fact {
+  readonly label: string;
+  readonly value: string;
+  /** What the value is based on, or why there is none. */
+  readonly detail?: string;
+  /** Set if the reader should take notice. */
+  readonly tone?: Verdict | undefined;
+}
+
+export function unknown(label: string, why: string): Fact {
+  return { label, value: "unknown", detail: why, tone: "unknown" };
+}
+
+export function factText({ value, detail = "" }: Fact): string {
+  return detail === "" ? value : `${value} (${detail})`;
+}

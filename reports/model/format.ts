@@ -1,0 +1,28 @@
+/** Numbers as reports print them, independent of the machine's locale. */
+const WHOLE = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
+const TENTHS = new Intl.NumberFormat("en-US", {
+  minimumFractionDigits: 1,
+  maximumFractionDigits: 1,
+});
+
+export function whole(value: number): string {
+  return WHOLE.format(value);
+}
+
+/** `1 block`, `1,024 blocks`. */
+export function counted(count: number, noun: string): string {
+  return `${whole(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+export function ms(value: number): string {
+  return `${TENTHS.format(value)} ms`;
+}
+
+/** Converts a time on the run's clock to the unit of the charts. */
+export function seconds(micros: number): number {
+  return micros / 1e6;
+}
+
+export function clipped(text: string, length: number): string {
+  return text.length <= length ? text : `${text.slice(0, length - 1)}…`;
+}

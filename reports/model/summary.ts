@@ -1,0 +1,137 @@
+/** A verdict in words. The terminal and the HTML report both render this, so they agree. */
+import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
+import { longestOf } from "../batch.ts";
+import { type Fact, unknown } from "./fact.ts";
+import { counted, ms, whole } from "./format.ts";
+import { type RecoveryView, recoveryView } from "./recovery.ts";
+
+export interface SummaryView {
+  readonly setting: string;
+  /** Why the run did not pass, most serious first. */
+  readonly problems: readonly Fact[];
+  readonly recoveries: readonly RecoveryView[];
+  /** The recovery with the longest downtime; null if none was measured. */
+  readonly worst: RecoveryView | null;
+  /** Lost writes, divergence and availability. */
+  readonly headline: readonly Fact[];
+  /** Circumstances that change how the figures should be read. */
+  readonly warnings: readonly Fact[];
+  readonly details: readonly Fact[];
+}
+
+export function summaryView(document: VerdictDocument): SummaryView {
+  const { seed, bed, level, recovery, operations, proxy, commit } = document;
+  const { ok, fail, info } = operations;
+  const longest = longestOf(recovery);
+  return {
+    setting: `seed ${seed}, bed ${bed}, level ${level}`,
+    problems: problems(document),
+    recoveries: recovery.map(recoveryView),
+    worst: longest === null ? null : recoveryView(longest),
+    headline: [lostWrites(document), divergence(document), availability(document)],
+    warnings: splitBrain(document),
+    details: [
+      ...(document.splitBrain === null ? [{ label: "split brain", value: "none" }] : []),
+      ...writeLatency(document),
+      {
+        label: "operations",
+        value: `${whole(ok)} ok, ${whole(fail)} failed, ${whole(info)} indeterminate`,
+      },
+      passedChecks(document),
+      { label: "proxy", value: proxy },
+      { label: "commit", value: commit },
+    ],
+  };
+}
+
+function problems({ broken, checks }: VerdictDocument): readonly Fact[] {
+  const failed = (["fail", "unknown"] as const).flatMap((tone) =>
+    checks
+      .filter(({ verdict }) => verdict === tone)
+      .map(({ name, why }) => ({ label: tone, value: `${name}: ${why}`, tone })),
+  );
+  if (broken === null) return failed;
+  return [
+    { label: broken.code, value: broken.message, tone: "broken" },
+    { label: "hint", value: broken.hint },
+    ...failed,
+  ];
+}
+
+/** A count of zero means nothing unless its check ran and reached a result. */
+function ifChecked(
+  label: string,
+  check: CheckResult | undefined,
+  describe: (check: CheckResult) => Pick<Fact, "value" | "detail">,
+): Fact {
+  if (check === undefined) return unknown(label, "not checked");
+  if (check.verdict === "unknown") return unknown(label, check.why);
+  return { label, ...describe(check), tone: check.verdict === "fail" ? "fail" : undefined };
+}
+
+function lostWrites({ checks, lost }: VerdictDocument): Fact {
+  const check = checks.find(({ name }) => name === "durability");
+  return ifChecked("lost writes", check, ({ why }) => ({
+    value: whole(lost.acknowledged),
+    detail:
+      lost.oldestMs === null ? why : `acknowledged up to ${ms(lost.oldestMs)} before the loss`,
+  }));
+}
+
+function divergence({ checks, divergence: found }: VerdictDocument): Fact {
+  const audits = checks.filter(({ name }) => name === "divergence" || name === "divergence-at-end");
+  const check = audits.find(({ verdict }) => verdict === "fail") ?? audits[0];
+  return ifChecked("divergence", check, ({ verdict, why }) => {
+    const { knownBlocks, silentBlocks, way } = found;
+    // The counts come from the first audit and leave out corrupt blocks.
+    if (verdict === "fail" && silentBlocks === 0) return { value: "audit failed", detail: why };
+    const parts = [
+      `${whole(silentBlocks)} undetected`,
+      `${whole(knownBlocks)} awaiting resync`,
+      ...(way === "two" ? ["both disks changed"] : []),
+      ...(/^[\d,]+ (?:written )?blocks compared/.exec(why) ?? []),
+    ];
+    return { value: counted(knownBlocks + silentBlocks, "block"), detail: parts.join(", ") };
+  });
+}
+
+function availability({ availability: share, availabilityOverMs = null }: VerdictDocument): Fact {
+  const label = "availability";
+  if (share === null) return unknown(label, "not measured");
+  const window = availabilityOverMs === null ? "" : `in the ${ms(availabilityOverMs)} `;
+  // Rounding must not turn a failed write into 100 %.
+  const percent = share < 1 ? Math.min(share * 100, 99.99) : 100;
+  return {
+    label,
+    value: `${percent.toFixed(2)} %`,
+    detail: `probe writes answered within 2 s, ${window}after the first fault`,
+  };
+}
+
+function splitBrain({ splitBrain: split = null }: VerdictDocument): readonly Fact[] {
+  if (split === null) return [];
+  const parts = split.sides.map(({ host, acknowledged, readBack, blocks }) => {
+    const changed = blocks === null ? "" : `, ${counted(blocks, "block")} changed`;
+    const writes = counted(acknowledged, "acknowledged write");
+    return `${writes} only on ${host} (${whole(readBack)} read back${changed})`;
+  });
+  if (split.bothBlocks !== null)
+    parts.push(`${counted(split.bothBlocks, "block")} changed on both`);
+  const since = `from ${ms(split.fromMs)}${split.isResolved ? ", later resolved" : ""}`;
+  return [{ label: "split brain", value: `${since}: ${parts.join("; ")}`, tone: "unknown" }];
+}
+
+function writeLatency({ calmWriteMs }: VerdictDocument): readonly Fact[] {
+  if (calmWriteMs === undefined) return [];
+  const { n, p50, p95 } = calmWriteMs;
+  const value = p50 === null || p95 === null ? "unknown" : `p50 ${ms(p50)}, p95 ${ms(p95)}`;
+  return [
+    { label: "write latency", value, detail: `${counted(n, "write")} before the first fault` },
+  ];
+}
+
+function passedChecks({ checks }: VerdictDocument): Fact {
+  const names = checks.filter(({ verdict }) => verdict === "pass").map(({ name }) => name);
+  const value = `${names.length} of ${checks.length} passed`;
+  return { label: "checks", value, detail: [...new Set(names)].join(", ") };
+}

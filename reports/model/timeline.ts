@@ -1,0 +1,91 @@
+/** Turns a run's events into host lanes, fault spans and a log. Times are in seconds. */
+import type { RunEvent } from "../../harness/record/types.ts";
+import { type HostCell, processesIn } from "../trace/columns.ts";
+import { wordOf } from "../trace/recorded.ts";
+import { type Row, rowsOf } from "../trace/rows.ts";
+import { seconds } from "./format.ts";
+
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface HostSpan extends Span, HostCell {
+  readonly host: string;
+}
+
+export interface FaultSpan extends Span {
+  readonly label: string;
+}
+
+export interface Timeline {
+  readonly end: number;
+  readonly hosts: readonly string[];
+  readonly states: readonly HostSpan[];
+  /** An operator command has no duration. A fault that is never healed lasts until `end`. */
+  readonly faults: readonly FaultSpan[];
+  /** The harness pauses the hosts to compare their disks. Clients stall, but it is not downtime. */
+  readonly auditPauses: readonly Span[];
+  readonly log: readonly Row[];
+}
+
+export function timelineOf(events: readonly RunEvent[]): Timeline {
+  const processes = processesIn(events);
+  const rows = rowsOf({ events, history: null }, { processes, vm: null });
+  // Teardown stops the hosts one by one, which would look like another failure.
+  const endUs = (rows.find(({ event }) => event?.what === "teardown") ?? rows.at(-1))?.at ?? 0;
+  const shown = rows.filter(({ at }) => at <= endUs);
+  const end = seconds(endUs);
+  return {
+    end,
+    hosts: processes.hosts,
+    states: processes.hosts.flatMap((host, lane) => hostSpans(shown, host, lane, end)),
+    faults: faultSpans(shown, end),
+    auditPauses: auditPauses(events),
+    log: rows.filter(({ noise }) => noise === null),
+  };
+}
+
+/** At most `limit` rows in their original order. Problems are kept first, then faults. */
+export function mostImportant(log: readonly Row[], limit: number): readonly Row[] {
+  const rank = ({ mark }: Row): number => (mark === null ? 2 : mark === "trouble" ? 0 : 1);
+  const kept = new Set(log.toSorted((left, right) => rank(left) - rank(right)).slice(0, limit));
+  return log.filter((row) => kept.has(row));
+}
+
+function hostSpans(rows: readonly Row[], host: string, lane: number, end: number): HostSpan[] {
+  const changes: Omit<HostSpan, "to">[] = [];
+  for (const { at, after } of rows) {
+    const [cell, last] = [after.hosts[lane], changes.at(-1)];
+    if (cell === undefined || (cell.state === last?.state && cell.hasVm === last.hasVm)) continue;
+    changes.push({ host, ...cell, from: seconds(at) });
+  }
+  return changes
+    .map((change, index) => ({ ...change, to: changes[index + 1]?.from ?? end }))
+    .filter(({ from, to }) => to > from);
+}
+
+function auditPauses(events: readonly RunEvent[]): readonly Span[] {
+  const audit = events.find(({ what }) => what === "audit");
+  if (audit === undefined) return [];
+  const start = events.findLast(
+    ({ what, at }) => (what === "converged" || what === "not-converged") && at <= audit.at,
+  );
+  return start === undefined ? [] : [{ from: seconds(start.at), to: seconds(audit.at) }];
+}
+
+function faultSpans(rows: readonly Row[], end: number): readonly FaultSpan[] {
+  const spans: { label: string; step: unknown; from: number; to: number }[] = [];
+  for (const { at, event, mark } of rows) {
+    if (event?.what !== "fault") continue;
+    const label = `${wordOf(event["fault"])} of ${wordOf(event["target"])}`;
+    const [step, now] = [event["step"], seconds(at)];
+    if (event["state"] === "injected") {
+      spans.push({ label, step, from: now, to: mark === "command" ? now : end });
+    } else {
+      const open = spans.findLast((span) => span.label === label && span.step === step);
+      if (open !== undefined) open.to = Math.min(open.to, now);
+    }
+  }
+  return spans.map(({ label, from, to }) => ({ label, from, to }));
+}

@@ -1,0 +1,101 @@
+/** Reduces a history of any length to a bounded series of latency and throughput. */
+import { percentile } from "../../harness/check/stats.ts";
+import type { HistoryLine, Micros, OperationName } from "../../harness/record/types.ts";
+import { seconds } from "./format.ts";
+import type { Span } from "./timeline.ts";
+
+export type Outcome = "ok" | "fail" | "info";
+
+export interface Interval extends Span {
+  /** Operations that ended in this interval. One that never ended counts where it started. */
+  readonly perSecond: Readonly<Record<Outcome, number>>;
+  /** Latency of the successful operations that started in this interval; null if none did. */
+  readonly writeP50Ms: number | null;
+  readonly writeMaxMs: number | null;
+  readonly readP50Ms: number | null;
+}
+
+export interface Traffic {
+  readonly intervalMs: number;
+  readonly intervals: readonly Interval[];
+}
+
+interface Bucket extends Record<Outcome, number> {
+  readonly writeMs: number[];
+  readonly readMs: number[];
+}
+
+const INTERVALS_MAX = 300;
+/** Several probe periods, so that an empty interval means an outage. */
+const INTERVAL_MIN_US = 100_000;
+const READS: ReadonlySet<OperationName> = new Set(["read", "list", "ping"]);
+
+/** Leaves out verification reads: their burst at the end of a run would dwarf the client load. */
+export function trafficOf(history: Iterable<HistoryLine>): Traffic {
+  const buckets = new Buckets();
+  const pending = new Map<number, { readonly at: Micros; readonly f: OperationName }>();
+  for (const line of history) {
+    if (!("op" in line)) continue;
+    if (line.type === "invoke") {
+      if (line.role !== "readback") pending.set(line.op, line);
+      continue;
+    }
+    const start = pending.get(line.op);
+    if (start === undefined) continue;
+    pending.delete(line.op);
+    buckets.at(line.at)[line.type] += 1;
+    if (line.type !== "ok") continue;
+    const { readMs, writeMs } = buckets.at(start.at);
+    (READS.has(start.f) ? readMs : writeMs).push((line.at - start.at) / 1_000);
+  }
+  for (const { at } of pending.values()) buckets.at(at).info += 1;
+  return { intervalMs: buckets.widthUs / 1_000, intervals: buckets.intervals() };
+}
+
+/** Consecutive time buckets that double in width whenever the history outgrows them. */
+class Buckets {
+  widthUs = INTERVAL_MIN_US;
+  #buckets: (Bucket | undefined)[] = [];
+
+  at(time: Micros): Bucket {
+    while (time >= this.widthUs * INTERVALS_MAX) this.#widen();
+    const index = Math.floor(time / this.widthUs);
+    this.#buckets[index] ??= emptyBucket();
+    return this.#buckets[index];
+  }
+
+  intervals(): readonly Interval[] {
+    const width = seconds(this.widthUs);
+    const buckets = Array.from(this.#buckets, (bucket) => bucket ?? emptyBucket());
+    return buckets.map(({ ok, fail, info, writeMs, readMs }, index) => ({
+      from: index * width,
+      to: (index + 1) * width,
+      perSecond: { ok: ok / width, fail: fail / width, info: info / width },
+      writeP50Ms: percentile(writeMs, 0.5),
+      writeMaxMs: percentile(writeMs, 1),
+      readP50Ms: percentile(readMs, 0.5),
+    }));
+  }
+
+  #widen(): void {
+    const narrow = this.#buckets;
+    this.widthUs *= 2;
+    this.#buckets = Array.from({ length: Math.ceil(narrow.length / 2) }, (_, index) =>
+      merged(narrow[2 * index], narrow[2 * index + 1]),
+    );
+  }
+}
+
+function emptyBucket(): Bucket {
+  return { ok: 0, fail: 0, info: 0, writeMs: [], readMs: [] };
+}
+
+function merged(left: Bucket = emptyBucket(), right: Bucket = emptyBucket()): Bucket {
+  return {
+    ok: left.ok + right.ok,
+    fail: left.fail + right.fail,
+    info: left.info + right.info,
+    writeMs: left.writeMs.concat(right.writeMs),
+    readMs: left.readMs.concat(right.readMs),
+  };
+}
