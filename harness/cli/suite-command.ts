@@ -1,5 +1,5 @@
 /** `faultline suite`: runs the user's tap files and reports their assertions and run folders. */
-import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { execa } from "execa";
@@ -24,25 +24,25 @@ export async function suiteCommand(
   shell: Shell,
 ): Promise<number> {
   const tap = tapIn(shell.cwd);
-  const reports = prepareReports(options, shell);
+  const isReported = options.reporter !== undefined;
+  const reports = isReported ? prepareReports(options, shell) : [];
   const out = resolve(shell.cwd, options.out);
   const runs = join(out, "runs");
   const before = new Set(runsIn(runs));
   const { NODE_OPTIONS: _hooks, ...env } = shell.env;
-  const log = join(out, `.suite-${process.pid}.tap`);
-  const args = [tap, "--disable-coverage", `--output-file=${log}`, ...files];
+  // Reports read raw TAP from stdout: with --output-file, tap 21 prints every line twice.
+  const args = [tap, "--disable-coverage", ...(isReported ? ["--reporter=tap"] : []), ...files];
   const result = await execa(process.execPath, args, {
     cwd: shell.cwd,
     env: { ...env, [OUT_VARIABLE]: out },
     extendEnv: false,
-    stdio: "inherit",
+    stdio: ["inherit", isReported ? ["inherit", "pipe"] : "inherit", "inherit"],
     reject: false,
     cancelSignal: shell.signal,
     forceKillAfterDelay: 5_000,
   });
   const status = shell.signal.aborted ? STATUS.interrupted : (result.exitCode ?? STATUS.crashed);
-  const tests = existsSync(log) ? casesFromTap(readFileSync(log, "utf8")) : [];
-  rmSync(log, { force: true });
+  const tests = casesFromTap(`${result.stdout ?? ""}\n`);
   const fresh = runsIn(runs)
     .filter((name) => !before.has(name))
     .map((name) => join(runs, name));
