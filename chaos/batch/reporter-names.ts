@@ -1,5 +1,5 @@
 /** The values of `--reporter`. Kept apart from the reporters so that `--help` loads none of them. */
-export const REPORTERS = ["junit", "tap", "csv", "github", "json"] as const;
+export const REPORTERS = ["junit", "tap", "csv", "html", "github", "json"] as const;
 
 export interface ReporterChoice {
   readonly name: (typeof REPORTERS)[number];

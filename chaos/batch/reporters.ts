@@ -4,9 +4,11 @@ import { dirname, resolve } from "node:path";
 import { HarnessError } from "../../harness/errors.ts";
 import { makeFolder } from "../../harness/record/make-folder.ts";
 import { UsageError } from "../../harness/usage-error.ts";
+import { casesOf, isTrouble } from "../../reports/ci/cases.ts";
 import { renderCsv } from "../../reports/ci/csv.ts";
 import { renderJunit } from "../../reports/ci/junit.ts";
 import { renderMarkdown } from "../../reports/ci/markdown.ts";
+import { baselineNotes, headline } from "../../reports/ci/overview.ts";
 import type { RunSummary, Shard } from "../../reports/ci/summary.ts";
 import { renderTap } from "../../reports/ci/tap.ts";
 import type { ReporterChoice } from "./reporter-names.ts";
@@ -23,6 +25,7 @@ const FORMATS: Readonly<Record<ReporterChoice["name"], Format>> = {
   junit: { file: "junit.xml", render: renderJunit },
   tap: { file: "results.tap", render: renderTap },
   csv: { file: "results.csv", render: renderCsv },
+  html: { file: "report.html", render: renderHtml },
   github: { file: "summary.md", render: renderMarkdown },
   json: { file: "summary.json", render: encodeSummary },
 };
@@ -85,6 +88,21 @@ export async function writeReports(
   throw new HarnessError("RUN_FOLDER", failures.join("; "), {
     hint: "Check free space and permissions. The run folders are kept.",
   });
+}
+
+async function renderHtml(summary: RunSummary): Promise<string> {
+  // The chart library is slow to load.
+  const { renderReport } = await import("../../reports/html/report.ts");
+  const { command, runs, verdict, skipped } = summary;
+  const notes = [
+    // The page counts run folders, which passing seeds and tap assertions do not have.
+    ...(command === "run" ? [] : [`faultline ${command}: ${headline(summary)}.`]),
+    ...baselineNotes(summary),
+    ...casesOf(summary)
+      .filter((test) => isTrouble(test) && test.run === undefined)
+      .map(({ group, name, why }) => `${group}, ${name}: ${why[0] ?? ""}`),
+  ];
+  return renderReport(runs, { verdict, skipped, notes });
 }
 
 function whyUnwritable(path: string): string | null {

@@ -61,7 +61,7 @@ export function baselineNotes({ baseline }: RunSummary): readonly string[] {
   if (baseline === null) return [];
   const { commit, compared, unmatched, regressions } = baseline;
   return [
-    `Baseline ${commit}: ${compared.length} compared, ${regressions.length} regressed.`,
+    `Baseline ${commit.replace(/^([0-9a-f]{7})[0-9a-f]+/, "$1")}: ${compared.length} compared, ${regressions.length} regressed.`,
     ...listNote("No passing runs to compare", unmatched),
   ];
 }
