@@ -4,6 +4,7 @@ import { addClusterCommands } from "./cluster-program.ts";
 import { type End, EXIT_HELP } from "./exit-status.ts";
 import { reportFailure } from "./failure.ts";
 import { addAudit, addCheck, addTrace } from "./inspect-program.ts";
+import { addLimits } from "./limits-program.ts";
 import { addPlanCommands } from "./plan-program.ts";
 import { addReport } from "./report-program.ts";
 import { addMerge, addRun, addSim, addSuite } from "./run-program.ts";
@@ -51,6 +52,7 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
   addRun(program, shell, end);
   addSim(program, shell, end);
   addMerge(program, shell, end);
+  addLimits(program, shell, end);
   addList(program, shell, end);
   addDoctor(program, shell, end);
   addCheck(program, shell, end);

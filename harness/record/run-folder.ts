@@ -31,11 +31,13 @@ export const RUN_FILES = {
  */
 export function createRunFolder(options: {
   readonly root: string;
+  /** The folder below `root`. Default: `runs`. */
+  readonly group?: string;
   readonly startedAt: Date;
   readonly scenario: string;
   readonly seed: number;
 }): RunFolder {
-  const runs = join(options.root, "runs");
+  const runs = join(options.root, options.group ?? "runs");
   const time = options.startedAt.toISOString().replaceAll(/[-:]/g, "").replace(".", "_");
   const scenario = options.scenario.replaceAll(/[^A-Za-z0-9.]+/g, "-");
   const name = `${time}-${scenario}-${options.seed}`;

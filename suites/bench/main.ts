@@ -14,6 +14,7 @@ import { commands } from "./commands.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { guestLatency } from "./guest-latency.ts";
 import { kills, lockstepKills } from "./kills.ts";
+import { limits } from "./limits.ts";
 import { lockstepCases } from "./lockstep.ts";
 import { lockstepLatency } from "./lockstep-latency.ts";
 import { mirrorWrites } from "./mirror-write.ts";
@@ -57,6 +58,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "The linearizability checker",
     measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),
   },
+  limits: { title: "Distance sweeps", measure: limits },
   runs: { title: "Whole runs", measure: runs },
   batches: { title: "All scenarios, `sim`", measure: batches },
   baseline: { title: "Baselines, `local`", measure: localBaseline },

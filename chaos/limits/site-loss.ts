@@ -1,0 +1,89 @@
+/** The silent loss of the active site under load, and its return. */
+import type { Micros } from "../../harness/record/types.ts";
+import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
+import { siteOf, timingOf } from "../../harness/rig/sites.ts";
+import { isRedundant } from "../converge.ts";
+import { redundantWithinMs } from "../spans.ts";
+import { Incomplete, type Load } from "./load.ts";
+import type { Testbed } from "./testbed.ts";
+
+/** Each site writes on this timetable. It is the resolution of the downtime. */
+const PROBE_PERIOD_US = 5_000;
+/** Writes acknowledged before the loss, and after the takeover: the resync copies the latter. */
+const WRITES = { before: 20, after: 100 } as const;
+const TAKEOVER_ALLOWANCE_MS = 10_000;
+
+/** Links with exactly one end at site a. */
+function linksLeavingSite({ topology }: Rig): readonly string[] {
+  const isInside = (process: string): boolean => siteOf(process, topology) === "a";
+  return topology.links
+    .filter(({ dialler, listener }) => isInside(dialler) !== isInside(listener))
+    .map(({ id }) => id);
+}
+
+/**
+ * Blackholes site a and freezes its host, so that no closed connection tells the standby.
+ * Returns the downtime in milliseconds: the longest gap between acknowledgements at site b.
+ *
+ * @throws Incomplete when site b does not take over
+ */
+export async function loseActiveSite(bed: Testbed, load: Load, spec: ClusterSpec): Promise<number> {
+  const { rig } = bed;
+  const [lost, surviving] = [bed.connect("a"), bed.connect("b")];
+  const acks: Micros[] = [];
+  const withinMs = TAKEOVER_ALLOWANCE_MS + 2 * timingOf(spec).silence;
+  /** Writes until site b has `count` acknowledgements of writes sent while `isCounted` held. */
+  const probe = async (count: number, isCounted: () => boolean, failure: string): Promise<void> => {
+    const deadline = rig.now() + withinMs * 1_000;
+    const progress = { counted: 0 };
+    while (progress.counted < count) {
+      if (rig.now() > deadline) throw new Incomplete(`${failure} within ${withinMs} ms`);
+      const weight = isCounted() ? 1 : 0;
+      if (lost.isOpen()) load.write(lost, 0, () => undefined);
+      load.write(surviving, 0, (isOk) => {
+        if (!isOk) return;
+        acks.push(rig.now());
+        progress.counted += weight;
+      });
+      await rig.until(rig.now() + PROBE_PERIOD_US);
+    }
+  };
+  try {
+    await probe(WRITES.before, () => true, "site b was not served");
+    const lastAck = acks.length - 1;
+    const silence = async (): Promise<void> => {
+      const atInjectUs = await rig.cut(linksLeavingSite(rig), "blackhole", "both");
+      await rig.pause("a");
+      rig.report("fault", { fault: "site-loss", target: "a", state: "injected", atInjectUs });
+      lost.close();
+    };
+    const hasTakenOver = (): boolean => rig.hosts().some(({ host, runs }) => host === "b" && runs);
+    // The probes continue during the injection, or its duration would count as downtime.
+    await Promise.all([silence(), probe(WRITES.after, hasTakenOver, "site b did not take over")]);
+    const window = acks.slice(lastAck);
+    return Math.max(...window.map((at, index) => at - (window[index - 1] ?? at))) / 1_000;
+  } finally {
+    lost.close();
+    surviving.close();
+  }
+}
+
+/**
+ * Restarts host a without its unflushed writes. Returns the milliseconds until it is in sync.
+ *
+ * @throws Incomplete when the pair does not become redundant
+ */
+export async function restoreSite(rig: Rig, spec: ClusterSpec): Promise<number> {
+  await rig.kill("a");
+  await rig.mend(linksLeavingSite(rig));
+  const startedAt = await rig.start("a");
+  await untilRedundant(rig, spec, "the site's return");
+  return (rig.now() - startedAt) / 1_000;
+}
+
+/** @throws Incomplete */
+export async function untilRedundant(rig: Rig, spec: ClusterSpec, since: string): Promise<void> {
+  const withinMs = 2 * redundantWithinMs(spec);
+  if (await rig.waitFor(() => isRedundant(rig.hosts(), spec), rig.now() + withinMs * 1_000)) return;
+  throw new Incomplete(`the pair was not redundant within ${withinMs} ms of ${since}`);
+}

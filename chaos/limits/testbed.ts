@@ -1,0 +1,77 @@
+/** A cluster whose clients run in the harness process, so that one load serves every bed. */
+import type { ClusterSpec, Rig, SiteName } from "../../harness/rig/rig.ts";
+import { createSimConnection } from "../../harness/sim/sim-connection.ts";
+import { startParts } from "../../harness/sim/start-sim.ts";
+import {
+  type Connection,
+  type ConnectionEvents,
+  createConnection,
+} from "../../harness/workload/connection.ts";
+import { invariant } from "../../node/core/invariant.ts";
+import { bedStarter } from "../batch/beds.ts";
+import type { BedName } from "../plan/choices.ts";
+import { planOf } from "../suite/options.ts";
+
+export interface Testbed {
+  readonly rig: Rig;
+  /** Figures depend on this machine: code has to warm up, and other work disturbs them. */
+  readonly isRealTime: boolean;
+  connect(site: SiteName, events?: ConnectionEvents): Connection;
+  /** Round trips of the mirror link, in milliseconds. */
+  roundTrips(count: number): Promise<readonly number[]>;
+}
+
+const MIRROR_LINK = "a>b/alink0";
+
+export type StartTestbed = (spec: ClusterSpec, runDir: string) => Promise<Testbed>;
+
+export function testbedStarter(
+  bed: BedName,
+  context: {
+    readonly env: Readonly<Record<string, string | undefined>>;
+    readonly signal: AbortSignal;
+    readonly onProgress: (line: string) => void;
+  },
+): StartTestbed {
+  if (bed === "sim") return async (spec) => simulatedTestbed(spec);
+  const { env, signal } = context;
+  let { onProgress } = context;
+  return async (spec, runDir) => {
+    const plan = { ...planOf({ bed }), topology: spec };
+    const options = { runDir, scenario: "limits", plan, signal, onProgress };
+    // Only the first start has news, such as the installation of Toxiproxy.
+    onProgress = () => undefined;
+    return realTestbed(await bedStarter(bed, { env })(spec, options));
+  };
+}
+
+export function simulatedTestbed(spec: ClusterSpec): Testbed {
+  const { rig, world, cluster } = startParts(spec, { scenario: "limits", runDir: null });
+  const switches = [...cluster.switches.values()];
+  const link = cluster.links.get(MIRROR_LINK);
+  invariant(link !== undefined, "a pair has a mirror link");
+  return {
+    rig,
+    isRealTime: false,
+    roundTrips: async (length) => Array.from({ length }, () => link.roundTrip() / 1_000),
+    connect: (site, events) => createSimConnection(world, atSite(switches, site), events),
+  };
+}
+
+function realTestbed(rig: Rig): Testbed {
+  return {
+    rig,
+    isRealTime: true,
+    roundTrips(count) {
+      invariant(rig.roundTrips !== undefined, "real links run through a proxy");
+      return rig.roundTrips(MIRROR_LINK, count);
+    },
+    connect: (site, events) => createConnection(atSite(rig.clients?.() ?? [], site), events),
+  };
+}
+
+function atSite<Target>(targets: readonly Target[], site: SiteName): Target {
+  const target = targets[site === "a" ? 0 : 1];
+  invariant(target !== undefined, "clients can reach the VM at both sites");
+  return target;
+}

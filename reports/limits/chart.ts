@@ -1,0 +1,207 @@
+/** The chart of a sweep as SVG: one panel per objective, against the measured round trip. */
+import * as Plot from "@observablehq/plot";
+import { rttOfMiles } from "../../harness/record/fibre.ts";
+import { svg } from "../html/chart.ts";
+import { describeDistance, distanceOfRtt } from "./answer.ts";
+import type { Findings } from "./curves.ts";
+import { type Estimate, estimateOf, type Metric, nameOf, type Objective } from "./objective.ts";
+import { isUsable, measuredRtt, type Sweep } from "./sweep.ts";
+
+const PANEL_HEIGHT = 420;
+const WIDTH = 760;
+
+/** CSS colours; those of the levels by their number. */
+export type Palette = Readonly<Record<2 | 3 | "guide" | "objective" | "background", string>>;
+
+const ON_WHITE: Palette = {
+  2: "#1d6fd1",
+  3: "#c2570c",
+  guide: "#667085",
+  objective: "#b42318",
+  background: "white",
+};
+
+interface Panel {
+  readonly findings: Findings;
+  readonly objective: Objective;
+  readonly colours: Palette;
+}
+
+interface Datum extends Estimate {
+  readonly rtt: number;
+  readonly usable: boolean;
+}
+
+interface Frame {
+  readonly xMax: number;
+  readonly yMax: number;
+}
+
+/** A standalone SVG file. */
+export function renderChart(findings: Findings): string {
+  const panels = findings.objectives.map((objective, index) => {
+    const { markup } = svg({ width: WIDTH, ...panel({ findings, objective, colours: ON_WHITE }) });
+    return `<g transform="translate(0,${index * PANEL_HEIGHT})">${markup}</g>`;
+  });
+  const height = panels.length * PANEL_HEIGHT;
+  return (
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" ` +
+    `viewBox="0 0 ${WIDTH} ${height}" color="#1d2939" role="img">` +
+    "<title>Objectives against the round trip between the sites</title>" +
+    `<rect width="100%" height="100%" fill="white"/>${panels.join("")}</svg>\n`
+  );
+}
+
+function seriesOf({ measurements }: Sweep, level: number, metric: Metric): readonly Datum[] {
+  return measurements.flatMap((point) => {
+    const estimate = point.level === level ? estimateOf(metric, point) : null;
+    const usable = isUsable(point) && point.falseFailovers === 0;
+    return estimate === null ? [] : { ...estimate, rtt: measuredRtt(point), usable };
+  });
+}
+
+export function panel(of: Panel): Plot.PlotOptions {
+  const { sweep } = of.findings;
+  const { metric, bound } = of.objective;
+  const data = sweep.levels.flatMap((level) => seriesOf(sweep, level, metric));
+  const xMax = 1.05 * Math.max(10, ...data.map(({ rtt }) => rtt));
+  const yMax = 1.2 * Math.max(bound, ...data.map(({ value }) => value));
+  const perMs = distanceOfRtt(1, sweep);
+  const unit = metric.kind === "throughput" ? "writes/s" : "ms";
+  const axis = { labelAnchor: "center", labelArrow: "none" } as const;
+  return {
+    height: PANEL_HEIGHT,
+    marginTop: 48,
+    marginBottom: 84,
+    marginLeft: 60,
+    style: { fontSize: "12px" },
+    x: { domain: [0, xMax] },
+    y: { domain: [0, yMax], grid: true, label: `${nameOf(metric)} (${unit})`, ...axis },
+    marks: [
+      Plot.axisX({ label: "measured round trip (ms)", labelOffset: 36, ...axis }),
+      Plot.axisX(
+        roundTicks(xMax * perMs).map((distance) => distance / perMs),
+        {
+          anchor: "top",
+          tickFormat: (rtt: number) => (rtt * perMs).toFixed(0),
+          label: `straight-line ${sweep.unit} at route factor ${sweep.routeFactor}`,
+          labelOffset: 40,
+          ...axis,
+        },
+      ),
+      guides(of, { xMax, yMax }),
+      sweep.levels.map((level) => levelMarks(of, level)),
+      legend(of, data),
+    ],
+  };
+}
+
+/** Up to six multiples of 1, 2 or 5 times a power of ten. */
+function roundTicks(max: number): readonly number[] {
+  const power = 10 ** Math.floor(Math.log10(max / 6));
+  const step = power * ([1, 2, 5].find((factor) => max / (factor * power) < 6) ?? 10);
+  return Array.from({ length: Math.floor(max / step) + 1 }, (_, index) => index * step);
+}
+
+/** An outline keeps a label readable where it crosses a line. */
+function outline({ background }: Palette): Plot.TextOptions {
+  return { stroke: background, strokeWidth: 4 };
+}
+
+function guides({ findings: { sweep }, objective, colours }: Panel, frame: Frame): Plot.Markish {
+  const { metric, bound, text } = objective;
+  const { guide, objective: red } = colours;
+  const landmarks = [
+    { rtt: rttOfMiles(150, sweep.routeFactor), name: "150 miles", dy: 6 },
+    { rtt: 10, name: "10 ms", dy: 20 },
+  ];
+  const floorEnd = 0.9 * Math.min(frame.xMax, frame.yMax);
+  return [
+    landmarks.map(({ rtt, name, dy }) => [
+      Plot.ruleX([rtt], { stroke: guide, strokeDasharray: "2 3" }),
+      Plot.text([name], { x: rtt, frameAnchor: "top", dy, fill: guide, ...outline(colours) }),
+    ]),
+    Plot.ruleY([0]),
+    Plot.ruleY([bound], { stroke: red }),
+    Plot.text([text], {
+      y: bound,
+      frameAnchor: "left",
+      dx: 4,
+      dy: -9,
+      fill: red,
+      ...outline(colours),
+    }),
+    "percentile" in metric
+      ? [
+          Plot.areaY([0, frame.xMax], {
+            x: Plot.identity,
+            fill: guide,
+            fillOpacity: 0.1,
+            clip: true,
+          }),
+          Plot.text(["fibre floor"], { x: floorEnd * 0.9, y: floorEnd * 0.4, fill: guide }),
+        ]
+      : null,
+  ];
+}
+
+function levelMarks({ findings, objective, colours }: Panel, level: 2 | 3): Plot.Markish {
+  const { sweep, curves } = findings;
+  const { metric, bound, text } = objective;
+  const stroke = colours[level];
+  const at = { x: "rtt", y: "value", stroke };
+  const usable = { ...at, filter: "usable", sort: "rtt" };
+  const series = seriesOf(sweep, level, metric);
+  const medians = hasMedian(metric) ? seriesOf(sweep, level, { ...metric, percentile: 50 }) : [];
+  const limits = curves.flatMap((curve) =>
+    curve.level === level && curve.breaksFirst === text ? (curve.limit ?? []) : [],
+  );
+  return [
+    Plot.line(medians, { ...usable, strokeDasharray: "4 3", strokeWidth: 1 }),
+    Plot.ruleX(series, { x: "rtt", y1: "low", y2: "high", stroke, opacity: 0.4, clip: true }),
+    Plot.line(series, { ...usable, strokeWidth: level === 2 ? 3 : 1.5 }),
+    Plot.dot(series, {
+      ...at,
+      r: level === 2 ? 5 : 3,
+      symbol: level === 2 ? "circle" : "square",
+      fill: (datum: Datum) => (datum.usable ? stroke : colours.background),
+    }),
+    limits.map(({ rttMs: x }) => [
+      Plot.ruleX([x], { y1: 0, y2: bound, stroke }),
+      Plot.text([describeDistance(x, sweep)], {
+        x,
+        y: 0,
+        dy: level === 2 ? -10 : -26,
+        fill: stroke,
+        fontWeight: "bold",
+        ...outline(colours),
+      }),
+    ]),
+  ];
+}
+
+function hasMedian(metric: Metric): metric is Extract<Metric, { percentile: number }> {
+  return "percentile" in metric && metric.percentile > 50;
+}
+
+function legend({ findings, objective, colours }: Panel, data: readonly Datum[]): Plot.Markish {
+  const { sweep } = findings;
+  const { metric } = objective;
+  const notes = [
+    ...(hasMedian(metric) ? ["dashed: p50"] : []),
+    ...("percentile" in metric ? ["bars: 95 % interval"] : []),
+    ...(data.every(({ usable }) => usable) ? [] : ["hollow: left out"]),
+  ];
+  const corner = { frameAnchor: "bottom-left" } as const;
+  return [
+    sweep.levels.map((level, index) =>
+      Plot.text([level === 2 ? "● Level 2 (mirrored disk)" : "■ Level 3 (lockstep)"], {
+        ...corner,
+        dx: 170 * index - 44,
+        dy: 56,
+        fill: colours[level],
+      }),
+    ),
+    Plot.text([notes.join(", ")], { ...corner, dx: -44, dy: 74, fill: colours.guide }),
+  ];
+}

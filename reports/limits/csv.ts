@@ -1,0 +1,32 @@
+/** A sweep as CSV, one row per point. An empty figure was not measured. */
+import { csvField } from "../ci/escape.ts";
+import type { Findings, Point } from "./curves.ts";
+
+const COLUMNS: Readonly<Record<string, (point: Point) => string | number | null>> = {
+  miles: (it) => it.miles,
+  set_rtt_ms: (it) => it.setRttMs,
+  rtt_ms: (it) => it.rttMs,
+  usable: (it) => String(it.usable),
+  meets: (it) => String(it.meets ?? ""),
+  write_p50_ms: (it) => it.writeMs.p50,
+  write_p99_ms: (it) => it.writeMs.p99,
+  read_p50_ms: (it) => it.readMs.p50,
+  read_p99_ms: (it) => it.readMs.p99,
+  writes_per_s_at_1: (it) => it.writesPerSecond.at1,
+  writes_per_s_at_32: (it) => it.writesPerSecond.at32,
+  downtime_ms: (it) => it.downtimeMs,
+  resync_ms: (it) => it.resyncMs,
+  false_failovers: (it) => it.falseFailovers,
+  lost_writes: (it) => it.lostWrites,
+  divergent_blocks: (it) => it.divergentBlocks,
+  notes: (it) => [it.violations, it.incomplete ?? [], it.overload].flat().join("; "),
+};
+
+export function renderLimitsCsv({ curves }: Findings): string {
+  const rows = curves.flatMap(({ level, points }) =>
+    points.map((point) => [level, ...Object.values(COLUMNS).map((read) => csvField(read(point)))]),
+  );
+  return [["level", ...Object.keys(COLUMNS)], ...rows]
+    .map((row) => `${row.join(",")}\r\n`)
+    .join("");
+}

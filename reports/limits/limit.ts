@@ -1,0 +1,111 @@
+/**
+ * Finds the round trip at which the first objective breaks. It interpolates between measured
+ * points and never extrapolates, so the limit cannot lie beyond a point that failed.
+ */
+import { linearRegression, sum } from "simple-statistics";
+import { type Estimate, estimateOf, type Objective } from "./objective.ts";
+import { isUsable, type Measurement, measuredRtt } from "./sweep.ts";
+
+/** Round trips in milliseconds. -Infinity: broken at the nearest point; Infinity: at none. */
+export interface Crossing extends Estimate {
+  readonly objective: string;
+}
+
+export interface Line {
+  readonly slope: number;
+  readonly offsetMs: number;
+  /** Residual standard deviation; 0 for two points. */
+  readonly scatterMs: number;
+}
+
+type Pair = [rttMs: number, value: number];
+
+/** Least squares. Null without two different round trips. */
+export function fitLine(pairs: Pair[]): Line | null {
+  if (new Set(pairs.map(([x]) => x)).size < 2) return null;
+  const { m, b } = linearRegression(pairs);
+  const squares = sum(pairs.map(([x, y]) => (y - m * x - b) ** 2));
+  return { slope: m, offsetMs: b, scatterMs: Math.sqrt(squares / Math.max(1, pairs.length - 2)) };
+}
+
+/** A requirement of every sweep that this point breaks, whatever the objectives. */
+export function brokenRequirement(point: Measurement): string | null {
+  if (point.violations.length > 0) return "data safety";
+  if (point.falseFailovers > 0) return "no false failover";
+  return point.incomplete === null ? null : "service and recovery";
+}
+
+/** Overload excuses a slow point, but never a safety violation. Nearest point first. */
+export function countedPoints(points: readonly Measurement[]): readonly Measurement[] {
+  return points
+    .filter((point) => isUsable(point) || point.violations.length > 0)
+    .sort((left, right) => measuredRtt(left) - measuredRtt(right));
+}
+
+/** Null without points, or where an objective could not be measured at a healthy point. */
+export function findLimit(
+  points: readonly Measurement[],
+  objectives: readonly Objective[],
+): Crossing | null {
+  if (points.length === 0) return null;
+  const broken = points.find((point) => brokenRequirement(point) !== null);
+  const healthy = broken === undefined ? points : points.slice(0, points.indexOf(broken));
+  const crossings = objectives.map((objective) => crossingOf(healthy, objective));
+  if (broken !== undefined) {
+    const value = Math.max(...healthy.map(measuredRtt));
+    const objective = brokenRequirement(broken) ?? "";
+    crossings.push({ objective, value, low: value, high: measuredRtt(broken) });
+  }
+  if (!crossings.every((crossing) => crossing !== null)) return null;
+  return {
+    ...crossings.reduce((first, next) => (next.value < first.value ? next : first)),
+    low: Math.min(...crossings.map(({ low }) => low)),
+    high: Math.min(...crossings.map(({ high }) => high)),
+  };
+}
+
+/** Null where the objective could not be measured. */
+export function meets(point: Measurement, objective: Objective): boolean | null {
+  const estimate = estimateOf(objective.metric, point);
+  return estimate === null ? null : isMet(excessOf(estimate.value, objective), objective);
+}
+
+/** By how much a value misses. Throughput counts as time per write, which is linear in distance. */
+function excessOf(value: number, { metric, bound }: Objective): number {
+  return metric.kind === "throughput" ? 1 / value - 1 / bound : value - bound;
+}
+
+function isMet(excess: number, { isInclusive }: Objective): boolean {
+  return excess < 0 || (isInclusive && excess === 0);
+}
+
+function crossingOf(points: readonly Measurement[], objective: Objective): Crossing | null {
+  const series: (Estimate & { rtt: number })[] = [];
+  for (const point of points) {
+    const estimate = estimateOf(objective.metric, point);
+    if (estimate === null) return null;
+    const excess = (key: keyof Estimate): number => excessOf(estimate[key], objective);
+    const rtt = measuredRtt(point);
+    series.push({ rtt, value: excess("value"), low: excess("low"), high: excess("high") });
+  }
+  const curve = (of: (point: Estimate) => number): Pair[] => series.map((it) => [it.rtt, of(it)]);
+  const measured = curve(({ value }) => value);
+  // Each point is another cluster. Their scatter shows noise that one point's samples cannot.
+  const margin = 2 * (fitLine(measured)?.scatterMs ?? 0);
+  const worst = curve(({ value, high }) => Math.max(high, value + margin));
+  const best = curve(({ value, low }) => Math.min(low, value - margin));
+  return {
+    objective: objective.text,
+    value: firstCrossing(measured, objective),
+    low: firstCrossing(worst, objective),
+    high: firstCrossing(best, objective),
+  };
+}
+
+function firstCrossing(curve: readonly Pair[], objective: Objective): number {
+  const index = curve.findIndex(([, excess]) => !isMet(excess, objective));
+  const [before, after] = [curve[index - 1], curve[index]];
+  if (after === undefined) return Infinity;
+  if (before === undefined) return -Infinity;
+  return before[0] + ((after[0] - before[0]) * before[1]) / (before[1] - after[1]);
+}

@@ -1,0 +1,60 @@
+/** A distance sweep as stored in `sweep.json`: raw samples, so that any objective can be checked. */
+import * as v from "valibot";
+
+const amount = v.pipe(v.number(), v.finite(), v.minValue(0));
+const samples = v.array(amount);
+const level = v.picklist([2, 3]);
+
+const measurementSchema = v.object({
+  level,
+  /** The requested round trip. */
+  setRttMs: amount,
+  /** Median round trips through the mirror link's proxy, before and after the load. */
+  rttBeforeMs: amount,
+  rttAfterMs: amount,
+  /** Evidence that the machine was overloaded. Empty for a usable point. */
+  overload: v.array(v.string()),
+  /** Latencies with one request in flight. */
+  writesMs: samples,
+  readsMs: samples,
+  writesPerSecondAt32: v.nullable(amount),
+  downtimeMs: v.nullable(amount),
+  resyncMs: v.nullable(amount),
+  falseFailovers: amount,
+  lostWrites: v.nullable(amount),
+  divergentBlocks: v.nullable(amount),
+  /** Why the pair did not complete the experiment. Later figures are then null. */
+  incomplete: v.nullable(v.string()),
+  /** Safety checks that failed. */
+  violations: v.array(v.string()),
+});
+
+export const sweepSchema = v.object({
+  schema: v.literal(1),
+  commit: v.string(),
+  environment: v.record(v.string(), v.unknown()),
+  bed: v.string(),
+  proxy: v.string(),
+  seed: amount,
+  routeFactor: v.pipe(amount, v.minValue(1)),
+  /** Distances are shown in this unit. */
+  unit: v.picklist(["miles", "km"]),
+  /** Link and timeout flags that were given, for display. */
+  conditions: v.array(v.string()),
+  objectives: v.pipe(v.array(v.string()), v.minLength(1)),
+  levels: v.pipe(v.array(level), v.minLength(1)),
+  /** The planned round trips. An interrupted sweep has fewer measurements. */
+  rttsMs: samples,
+  measurements: v.array(measurementSchema),
+});
+
+export type Measurement = v.InferOutput<typeof measurementSchema>;
+export type Sweep = v.InferOutput<typeof sweepSchema>;
+
+export function measuredRtt({ rttBeforeMs, rttAfterMs }: Measurement): number {
+  return (rttBeforeMs + rttAfterMs) / 2;
+}
+
+export function isUsable({ overload }: Measurement): boolean {
+  return overload.length === 0;
+}

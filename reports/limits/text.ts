@@ -1,0 +1,43 @@
+/** A sweep in the terminal: the answer, then a table per level. */
+import { plainText } from "../ci/escape.ts";
+import { painter, type Screen, wrap } from "../screen.ts";
+import { answerOf, describeFit, describeSetup, warningsOf } from "./answer.ts";
+import { columnsOf, LEGEND } from "./columns.ts";
+import type { Findings, Point } from "./curves.ts";
+
+export function renderLimits(findings: Findings, screen: Screen): string {
+  const paint = painter(screen);
+  const paragraph = (text: string): string => wrap(plainText(text), screen.width).join("\n");
+  const blocks = [
+    paint("bold", paragraph(answerOf(findings))),
+    ...findings.curves
+      .filter(({ points }) => points.length > 0)
+      .map((it) => `Level ${it.level}: ${describeFit(it)}\n${table(it.points, findings, screen)}`),
+    warningsOf(findings)
+      .map((warning) => paint("yellow", paragraph(warning)))
+      .join("\n"),
+    paint("dim", paragraph(`${LEGEND} ${describeSetup(findings.sweep)}`)),
+  ];
+  return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;
+}
+
+function table(points: readonly Point[], { sweep, curves }: Findings, screen: Screen): string {
+  // Widths come from all levels, so that their tables line up.
+  const all = curves.flatMap((curve) => curve.points);
+  const groups = columnsOf(sweep).map(({ title, columns }) => {
+    const padded = columns.map(({ head, cell }) => {
+      const width = Math.max(head.length, ...all.map((point) => cell(point).length));
+      return [head, ...points.map(cell)].map((text) => text.padStart(width));
+    });
+    const lines = [title, ...sideBySide(padded, " ")];
+    return lines.map((line) => line.padStart(Math.max(...lines.map(({ length }) => length))));
+  });
+  const fits = sideBySide(groups, "  ").every(({ length }) => length <= screen.width);
+  return sideBySide(groups, fits ? "  " : " ")
+    .map((line) => line.trimEnd())
+    .join("\n");
+}
+
+function sideBySide(blocks: readonly (readonly string[])[], gap: string): readonly string[] {
+  return (blocks[0] ?? []).map((_, row) => blocks.map((block) => block[row]).join(gap));
+}
