@@ -116,7 +116,9 @@ function countFailovers({ bed }: Experiment): number {
   const isProtected = bed.rig
     .events()
     .filter(({ source, what }) => source === "host a" && what === "state")
-    .map(({ derived }) => derived === "duplex");
+    // Moving to the other mirror link passes through these states without losing protection.
+    .filter(({ derived }) => derived !== "suspended" && derived !== "blocked")
+    .map(({ derived }) => derived === "duplex" || derived === "pre-elected");
   return isProtected.filter((now, index) => !now && isProtected[index - 1] === true).length;
 }
 

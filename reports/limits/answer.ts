@@ -49,10 +49,15 @@ export function warningsOf({ sweep, curves }: Findings): readonly string[] {
   const done = sweep.measurements.length;
   const warnings = done < planned ? [`The sweep stopped after ${done} of ${planned} points.`] : [];
   for (const { level, points, marginal } of curves) {
-    for (const { setRttMs, overload, incomplete, violations } of points) {
+    for (const { setRttMs, overload, incomplete, violations, falseFailovers } of points) {
       const where = `Level ${level} at ${describeDistance(setRttMs, sweep)}`;
       warnings.push(...violations.map((why) => `${where} FAILED a safety check: ${why}.`));
       if (incomplete !== null) warnings.push(`${where}: ${incomplete}.`);
+      if (falseFailovers > 0) {
+        warnings.push(
+          `${where} lost protection without a failure, so its latencies may include unmirrored requests. Try a longer --failure-timeout.`,
+        );
+      }
       if (overload.length > 0) {
         warnings.push(`${where} is left out, machine overloaded: ${overload.join("; ")}.`);
       }

@@ -63,7 +63,9 @@ await t.test("packet loss lengthens the tail, and a thin link lowers throughput"
     const { out } = await commandHere(dir, ...QUICK, "--rtt=4", "--level=2", "--json", ...flags);
     return parse(out).curves[0]?.points[0];
   };
-  t.ok(((await pointWith("--loss=4%"))?.writeMs.p99 ?? 0) > 50);
+  const lossy = await pointWith("--loss=2%", "--failure-timeout=2s");
+  t.ok((lossy?.writeMs.p99 ?? 0) > 50);
+  t.equal(lossy?.falseFailovers, 0);
   t.ok(((await pointWith("--bandwidth=2Mbit"))?.writesPerSecond.at1 ?? Infinity) < 62);
   t.ok(((await pointWith("--loss=30%"))?.falseFailovers ?? 0) > 0);
 });
