@@ -111,14 +111,16 @@ async function impaired({ bed, impairment }: Experiment, work: () => Promise<voi
   await work().finally(() => bed.rig.undelay(links));
 }
 
+/** A pair that changes its mirror link or quorum service passes these with both copies in sync. */
+const PASSING_STATES = new Set<unknown>(["suspended", "blocked", "pre-elected"]);
+
 /** How often the pair has dropped a host or left lockstep since it was first redundant. */
 function countFailovers({ bed }: Experiment): number {
   const isProtected = bed.rig
     .events()
     .filter(({ source, what }) => source === "host a" && what === "state")
-    // Moving to the other mirror link passes through these states without losing protection.
-    .filter(({ derived }) => derived !== "suspended" && derived !== "blocked")
-    .map(({ derived }) => derived === "duplex" || derived === "pre-elected");
+    .filter(({ derived }) => !PASSING_STATES.has(derived))
+    .map(({ derived }) => derived === "duplex");
   return isProtected.filter((now, index) => !now && isProtected[index - 1] === true).length;
 }
 
