@@ -7,6 +7,11 @@ import { isAbsolute, relative } from "node:path";
  */
 export const FAULTLINE = "npx --no-install faultline";
 
+/** A replay command from a run record. Version 0.1.0 stored them without `--no-install`. */
+export function storedCommand(command: string): string {
+  return command.replace(/^npx faultline(?= )/, FAULTLINE);
+}
+
 /** Quotes text so that a POSIX shell reads it as one word. */
 export function quoted(word: string): string {
   return /^[A-Za-z0-9_./:=@%+,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;

@@ -47,7 +47,7 @@ export interface BatchSummary extends Timings {
   readonly coarse: number;
   readonly lost: number;
   readonly silentBlocks: number;
-  /** In how many runs these two were judged: what nobody looked for is not known to be there. */
+  /** The number of runs in which each of the two was checked. */
   readonly judged: { readonly lost: number; readonly silentBlocks: number };
   readonly results: readonly {
     readonly seed: number;
@@ -140,10 +140,12 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
     ...(summary.byActiveSite.length === 0 ? timingTable("ms", summary) : []),
     ...summary.byActiveSite.flatMap((part) => timingTable(`ms, active site ${part.site}`, part)),
     "  write latency: p50 of the median run, p95 and max of the worst run",
-    `  lost ${counted(summary.lost, "acknowledged writes", summary.judged.lost)}`,
-    `  diverged silently ${counted(summary.silentBlocks, "blocks", summary.judged.silentBlocks)}`,
-    `  the longest interruption of each run: ${summary.endless} without an end count as infinite,`,
-    `  ${summary.coarse} that were measured coarsely as the span and its resolution`,
+    `  downtime: each run's longest; ${summary.endless} never ended and count as infinite`,
+    ...(summary.coarse > 0
+      ? [`  ${summary.coarse} measured coarsely, counted at the upper bound`]
+      : []),
+    `  lost acknowledged writes: ${counted(summary.lost, summary.judged.lost, n)}`,
+    `  undetected block mismatches: ${counted(summary.silentBlocks, summary.judged.silentBlocks, n)}`,
     `  proxy ${summary.proxy}, commit ${summary.commit}`,
     ...bad
       .slice(0, SHOWN_MAX)
@@ -163,10 +165,10 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
 function timingTable(heading: string, timings: Timings): readonly string[] {
   return [
     `  ${heading.padEnd(24)}runs      p50      p95      max`,
-    tableRow("interruption", timings.interruptionMs),
+    tableRow("downtime", timings.interruptionMs),
     tableRow("  detect", timings.stages.detectMs),
     tableRow("  arbitrate", timings.stages.arbitrateMs),
-    tableRow("  guest boot, this guest", timings.stages.startMs),
+    tableRow("  guest boot", timings.stages.startMs),
     tableRow("  serve", timings.stages.serveMs),
     tableRow("write, before a fault", timings.calmWriteMs),
     "",
@@ -177,8 +179,8 @@ export function isJudged({ checks }: VerdictDocument, name: string): boolean {
   return checks.some((check) => check.name === name && check.verdict !== "unknown");
 }
 
-function counted(found: number, what: string, judged: number): string {
-  return judged === 0 ? "unknown: judged in no run" : `${found} ${what} (judged in n = ${judged})`;
+function counted(found: number, checked: number, runs: number): string {
+  return `${checked === 0 ? "unknown" : found} (checked in ${checked} of ${runs} runs)`;
 }
 
 /** Why a run did not pass; empty if it did. */
@@ -200,7 +202,7 @@ function describeRun({ verdict, record }: BatchResult): BatchSummary["results"][
   };
 }
 
-/** What a run's clients had to bear; null: no fault was injected. */
+/** The recovery with the longest downtime; null if no fault was injected. */
 export function longestOf(recovery: readonly Recovery[]): Recovery | null {
   return recovery.reduce<Recovery | null>(
     (worst, entry) => (worst === null || spanOf(entry) > spanOf(worst) ? entry : worst),
@@ -208,7 +210,7 @@ export function longestOf(recovery: readonly Recovery[]): Recovery | null {
   );
 }
 
-/** How long an interruption counts: a coarse one as itself plus its resolution, one that nobody saw end as infinite. Unit: milliseconds. */
+/** Downtime in milliseconds: the upper bound if measured coarsely, infinite if it never ended. */
 export function spanOf({ interruptionMs, measuredMs, resolutionMs, silentMs }: Recovery): number {
   if (interruptionMs !== null) return interruptionMs;
   const isEnded = measuredMs !== null && silentMs === undefined;

@@ -1,4 +1,4 @@
-/** Runs of one scenario as a command line asks for them: from a seed or a plan to its outcome. */
+/** Plans and runs one scenario with the options of a command line. */
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { FAULTLINE, quoted, shortPath } from "../../harness/command-line.ts";
@@ -13,9 +13,9 @@ import { planSwarm, profileNamed } from "../swarm/draw-plan.ts";
 import { planRunner } from "./plan-runs.ts";
 import type { Place } from "./types.ts";
 
-/** What a person asked for. Goes from thread to thread. */
+/** The requested options, as plain data that can be sent to a worker thread. */
 export interface RunsAsked {
-  /** Of a scenario, or path of its file. */
+  /** A built-in scenario, a random profile or a file path. */
   readonly name: string;
   readonly bed?: BedName | undefined;
   /** Undefined: the scenario's own; of a profile: 2. */
@@ -29,7 +29,7 @@ export interface RunsAsked {
   readonly hostCommand?: readonly string[] | undefined;
   /** Of the program, for the record. */
   readonly commit: string;
-  /** Only a run that does not pass leaves a record: it is run once more. Bed `sim` alone. Absent: each does. */
+  /** Records only runs that do not pass, by running them again. For bed `sim` only. */
   readonly isLean?: boolean;
 }
 
@@ -78,7 +78,7 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
   };
 }
 
-/** The second run of a seed is the first one again, to the byte: where it is not, neither can be believed. */
+/** A simulated seed repeats exactly. If the two runs differ, neither result can be trusted. */
 async function runLean(run: (isRecorded: boolean) => Promise<RunOutcome>): Promise<RunOutcome> {
   const first = await run(false);
   if (first.verdict.verdict === "pass" || first.isInterrupted) return first;
@@ -137,17 +137,17 @@ function bedOf({ name, beds }: Scenario, bed: BedName | undefined): BedName {
   );
 }
 
-/** A scenario says what its own level must bear; a higher one bears it too. */
+/** A scenario's expectations hold at its own level and above. */
 function refuseLower({ name, level: own }: Scenario, level: Protection | undefined): void {
   if (level === undefined || level >= own) return;
   throw new NotRunnable(
     name,
-    `${name} is of Level ${own}, and asks for more than Level ${level} promises`,
+    `${name} needs Level ${own} and does not run at Level ${level}`,
     "Leave --level out.",
   );
 }
 
-/** In `sim` seed and commit are enough. In real time the plan is what can be repeated, even after what draws it has changed. */
+/** A simulated run repeats from its seed; a real-time run repeats from its stored plan. */
 function replayCommand(asked: RunsAsked, { seed, bed }: Plan, folder: string): string {
   const words = ["run", asked.name, "--seed", String(seed), "--bed", bed];
   if (bed === "local") {

@@ -71,7 +71,7 @@ function addCompletion(program: Command, shell: Shell): void {
     .command("completion")
     .description("Print what makes a shell complete this program's commands.")
     .addArgument(new Argument("<shell>", "which one").choices(["bash", "zsh"] as const))
-    .addHelpText("after", '\nExample, in ~/.bashrc:\n  eval "$(npx faultline completion bash)"')
+    .addHelpText("after", '\nExample, in ~/.bashrc:\n  eval "$(faultline completion bash)"')
     .action(async (name) => {
       const { completionFor } = await import("./completion.ts");
       const { scenarioNames } = await import("../../chaos/plan/catalogue.ts");

@@ -1,4 +1,5 @@
 /** What a run was and came to: the first lines of a trace, and how to see the run again. */
+import { FAULTLINE, quoted, storedCommand } from "../../harness/command-line.ts";
 import type { Verdict } from "../../harness/record/types.ts";
 import { type Fields, numberIn, type Recorded, textIn, wordOf } from "./recorded.ts";
 
@@ -29,7 +30,7 @@ export function headOf({ plan, verdict, folder, gaps }: Recorded): Head {
     bed,
     level: number("level"),
     commit: textIn(verdict, "commit"),
-    replay: textIn(verdict, "replay") ?? replayOf(scenario, folder),
+    replay: replayOf(textIn(verdict, "replay"), scenario, folder),
     troubles: [
       ...brokenOf(verdict),
       ...checksOf(verdict),
@@ -39,13 +40,10 @@ export function headOf({ plan, verdict, folder, gaps }: Recorded): Head {
 }
 
 /** A run that left no verdict can be repeated by its plan. */
-function replayOf(scenario: string | null, folder: string): string | null {
+function replayOf(stored: string | null, scenario: string | null, folder: string): string | null {
+  if (stored !== null) return storedCommand(stored);
   if (scenario === null) return null;
-  const plan = `${folder}/plan.json`;
-  const quoted = /^[A-Za-z0-9_./:=@%+,-]+$/.test(plan)
-    ? plan
-    : `'${plan.replaceAll("'", "'\\''")}'`;
-  return `npx faultline run ${scenario} --plan ${quoted}`;
+  return `${FAULTLINE} run ${quoted(scenario)} --plan ${quoted(`${folder}/plan.json`)}`;
 }
 
 function brokenOf(verdict: Fields | null): Head["troubles"] {

@@ -196,8 +196,8 @@ await t.test("a run whose service never came back is the longest interruption", 
   t.match(summary.interruptionMs, { n: 4, p50: 250, p95: Number.POSITIVE_INFINITY });
   t.match(summary, { endless: 2, coarse: 0 });
   const text = renderBatch(summary, PLAIN);
-  t.match(text, /interruption +4 +250\.0 +no end +no end\n/);
-  t.match(text, /2 without an end count as infinite/);
+  t.match(text, /downtime +4 +250\.0 +no end +no end\n/);
+  t.match(text, /2 never ended and count as infinite/);
   const [entry] = PASS.recovery;
   if (entry === undefined) throw new Error("the document has a recovery");
   const silent = { ...PASS, recovery: [{ ...entry, interruptionMs: null, silentMs: 200 }] };
@@ -208,12 +208,12 @@ await t.test("a run whose service never came back is the longest interruption", 
 await t.test("a batch counts nothing lost only where somebody looked", (t) => {
   const failed = { ...PASS, verdict: "fail", checks: [], recovery: [] } as const;
   const none = renderBatch(summarizeBatch([{ verdict: failed, record: "runs/1" }]), PLAIN);
-  t.match(none, /lost unknown: judged in no run/);
-  t.match(none, /diverged silently unknown: judged in no run/);
+  t.match(none, /lost acknowledged writes: unknown/);
+  t.match(none, /undetected block mismatches: unknown/);
   const results = [PASS, failed].map((verdict) => ({ verdict, record: "runs/1" }));
   t.match(
     renderBatch(summarizeBatch(results), PLAIN),
-    /lost 0 acknowledged writes \(judged in n = 1\)/,
+    /lost acknowledged writes: 0 \(checked in 1 of 2 runs\)/,
   );
   t.end();
 });

@@ -88,7 +88,7 @@ line       ms    +ms  a b q1 s1       event
   shown         33 events; left out: 2 outputs, 1 lag (--all shows them); 5
                 operations that went well
   cut           8 texts end in …: --wide shows them whole
-  replay        npx faultline run level2/kill-active --seed 7 --bed sim
+  replay        npx --no-install faultline run level2/kill-active --seed 7 --bed sim
 `;
 
 await t.test("a failover reads from the top on a terminal of 80 columns", (t) => {
@@ -258,7 +258,10 @@ await t.test("a record that was cut off is traced as far as it goes, and says so
   );
   t.match(text.replace(/\s+/g, " "), /record events\.ndjson is cut short: line 12/);
   t.match(text, / 11 1005\.000 /);
-  t.match(text, /replay +npx faultline run level2\/kill-active --plan runs\/x\/plan\.json\n$/);
+  t.match(
+    text,
+    /replay +npx --no-install faultline run level2\/kill-active --plan runs\/x\/plan\.json\n$/,
+  );
   const kept = renderTrace(trace({}, { ...part, plan: null, gaps: [] }), whole, PIPE);
   t.match(kept, /^NO VERDICT {2}runs\/x\n[\s\S]*replay +nothing says how: there is no plan\n$/);
   const empty = renderTrace(trace({}, { events: [] }), whole, PIPE);
