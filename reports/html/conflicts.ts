@@ -36,6 +36,8 @@ function bars(operations: readonly ConflictOperation[]): Html {
   return chart("Order of the operations on this key", () => ({
     height: 22 * spans.length + 8,
     marginLeft: 64,
+    marginTop: 4,
+    marginBottom: 4,
     x: { axis: null, inset: 10 },
     y: { domain: spans.map(({ name }) => name), label: null, tickSize: 0, grid: true },
     marks: [

@@ -73,10 +73,10 @@ function runList(runs: readonly VerdictDocument[], link: LinkToRun): Html {
     .slice(0, SHOWN.rows)
     .map((run) => [
       badge(run.verdict),
-      link(run, run.scenario),
+      link(run, html`<span class="nowrap">${run.scenario}</span>`),
       run.seed,
       html`<span class="nowrap">${formatMs(downtimeMs(run))}</span>`,
-      reason(run),
+      run.verdict !== "pass" && html`<div class="prose">${reason(run)}</div>`,
     ]);
   return section(
     "Runs",

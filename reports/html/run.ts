@@ -52,7 +52,11 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
   const { hasCharts, eventsMax, remarks } = options;
   const details = hasCharts && hasRecord(run) ? readDetails(run) : null;
   const view = summaryView(verdict);
-  const checks = verdict.checks.map(({ name, verdict, why }) => [badge(verdict), name, why]);
+  const checks = verdict.checks.map(({ name, verdict, why }) => [
+    badge(verdict),
+    name,
+    html`<div class="prose">${why}</div>`,
+  ]);
   return [
     header([badge(verdict.verdict), " ", verdict.scenario], [title && `${title} · `, view.setting]),
     headline(view),

@@ -13,6 +13,7 @@ import { checkerRows } from "./checker.ts";
 import { commands } from "./commands.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { guestLatency } from "./guest-latency.ts";
+import { htmlReport } from "./html-report.ts";
 import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
 import { lockstepCases } from "./lockstep.ts";
@@ -63,6 +64,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   batches: { title: "All scenarios, `sim`", measure: batches },
   baseline: { title: "Baselines, `local`", measure: localBaseline },
   commands: { title: "Clusters by hand", measure: commands },
+  "html-report": { title: "The HTML report", measure: htmlReport },
   simulator: { title: "Speed of the simulator", measure: simulator },
   planted: { title: "Planted mistakes", measure: planted },
 };

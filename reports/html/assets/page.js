@@ -20,11 +20,17 @@ for (const box of document.querySelectorAll(".searchable")) {
     box.querySelector(".scroll").scrollTop = 0;
   });
   filter();
-  // An event log opens at its first fault or problem instead of at the cluster's start-up.
-  const notable = box.querySelector(".event:is(.fail, .unknown)")?.closest("tr");
-  if (notable)
-    box.querySelector(".scroll").scrollTop = notable.offsetTop - 2 * notable.offsetHeight;
 }
+
+// An event log opens at its first fault or problem instead of at the cluster's start-up.
+const firstSight = new IntersectionObserver((entries) => {
+  for (const { target } of entries.filter((entry) => entry.isIntersecting)) {
+    firstSight.unobserve(target);
+    const row = target.querySelector(".event:is(.fail, .unknown)")?.closest("tr");
+    if (row) target.scrollTop = row.offsetTop - 2 * row.offsetHeight;
+  }
+});
+for (const list of document.querySelectorAll(".searchable .scroll")) firstSight.observe(list);
 
 for (const box of document.querySelectorAll(".command")) {
   const button = box.querySelector("button");

@@ -1,0 +1,157 @@
+/** The view model, checked against records whose right values are known. */
+import fc from "fast-check";
+import t from "tap";
+import { BlockMapBuilder } from "../../harness/record/block-map.ts";
+import { readHistory } from "../../harness/record/reader.ts";
+import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
+import { renderVerdict } from "../../reports/line.ts";
+import { conflictsOf } from "../../reports/model/conflicts.ts";
+import { matrixOf } from "../../reports/model/matrix.ts";
+import { summaryView } from "../../reports/model/summary.ts";
+import { mostImportant, timelineOf } from "../../reports/model/timeline.ts";
+import { trafficOf } from "../../reports/model/traffic.ts";
+import { RELEASED, RELEASED_EVENTS } from "./sample-runs.ts";
+
+const SEEDED = { seed: 1, numRuns: 50 };
+
+function write(op: number, at: number, latencyUs: number): HistoryLine[] {
+  return [
+    { type: "invoke", process: op, op, at, f: "write", key: "k", value: "v", role: "load" },
+    { type: "ok", process: op, op, at: at + latencyUs, value: null },
+  ];
+}
+
+function withDowntime(ms: number | null, changes: Partial<VerdictDocument> = {}): VerdictDocument {
+  const recovery = RELEASED.verdict.recovery.map((entry) => ({
+    ...entry,
+    interruptionMs: ms,
+    measuredMs: ms,
+  }));
+  return { ...RELEASED.verdict, recovery, ...changes };
+}
+
+await t.test("the timeline follows a failover", async (t) => {
+  const { faults, states, auditPauses, log } = timelineOf(RELEASED_EVENTS);
+  t.same(faults, [{ label: "kill-host of b", from: 3.37418, to: 6.753706 }]);
+  t.same(
+    states.filter(({ hasVm }) => hasVm),
+    [
+      { host: "a", state: "simplex", hasVm: true, from: 3.576489, to: 6.955432 },
+      { host: "b", state: "duplex", hasVm: true, from: 0.216698, to: 3.37418 },
+    ],
+  );
+  t.match(states.at(-1), { host: "b", state: "dead", from: 3.37418 });
+  t.match(auditPauses, [{ to: 6.753706 }]);
+  t.same(
+    mostImportant(log, 2).map(({ mark }) => mark),
+    ["fault", "heal"],
+    "a shortened log keeps the faults",
+  );
+});
+
+await t.test("downsampling keeps every operation and the slowest write", async (t) => {
+  const spans = fc.array(fc.tuple(fc.nat(2e9), fc.nat(2e6)), {
+    minLength: 1,
+    maxLength: 200,
+    size: "max",
+  });
+  const holds = fc.property(spans, (writes) => {
+    const { intervals, intervalMs } = trafficOf(
+      writes.flatMap(([at, us], op) => write(op, at, us)),
+    );
+    const count = intervals.reduce(
+      (sum, { perSecond }) => sum + (perSecond.ok * intervalMs) / 1e3,
+      0,
+    );
+    const isCovered = writes.every(
+      ([at, us]) => (intervals[Math.floor(at / 1e3 / intervalMs)]?.writeMaxMs ?? -1) >= us / 1e3,
+    );
+    return intervals.length <= 300 && Math.round(count) === writes.length && isCovered;
+  });
+  t.doesNotThrow(() => fc.assert(holds, SEEDED));
+});
+
+await t.test("an outage is a gap, and an unanswered write is indeterminate", async (t) => {
+  const { intervals } = trafficOf([...write(1, 0, 2_000), ...write(2, 250_000, 0).slice(0, 1)]);
+  t.same(
+    intervals.map(({ writeP50Ms, perSecond }) => [writeP50Ms, perSecond.ok, perSecond.info]),
+    [
+      [2, 10, 0],
+      [null, 0, 0],
+      [null, 0, 10],
+    ],
+  );
+});
+
+await t.test("one mismatch stays visible in a block map of any scale", async (t) => {
+  const blocks = fc.array(fc.nat(1e7), { maxLength: 100, size: "max" });
+  const holds = fc.property(fc.nat(1e7), blocks, (bad, equal) => {
+    const builder = new BlockMapBuilder();
+    builder.add(bad, "silent");
+    for (const block of [bad + 1, ...equal]) builder.add(block, "equal");
+    const { rows, cellBlocks } = builder.build();
+    const row = rows.find(({ cells }) => cells.includes("s"));
+    return (
+      rows.length <= 16 &&
+      row !== undefined &&
+      row.cells.indexOf("s") === Math.floor((bad - row.firstBlock) / cellBlocks)
+    );
+  });
+  t.doesNotThrow(() => fc.assert(holds, SEEDED));
+});
+
+await t.test("a violation marks the operations that conflict", async (t) => {
+  const expected = {
+    "bad-stale-read": ["write", "write", "read"],
+    "bad-phantom-read": ["read"],
+    "bad-lost-append": ["append", "list"],
+    "bad-list-order": ["list", "list"],
+    "good-register": [],
+  };
+  for (const [name, calls] of Object.entries(expected)) {
+    const { lines } = readHistory(`suites/check/histories/linearizability/${name}.ndjson`);
+    const marked = conflictsOf(lines, [], false)
+      .flatMap(({ operations }) => operations)
+      .filter(({ role }) => role !== "context");
+    t.same(
+      marked.map(({ text }) => text.split("(")[0]),
+      calls,
+      name,
+    );
+  }
+});
+
+await t.test("the matrix separates levels and beds, and counts an endless outage", async (t) => {
+  const { columns, rows } = matrixOf([
+    withDowntime(200),
+    withDowntime(300),
+    withDowntime(null, { verdict: "fail" }),
+    withDowntime(900, { bed: "local" }),
+    withDowntime(20, { scenario: "level3/kill-active", level: 3 }),
+  ]);
+  t.same(columns, ["Level 2 (local)", "Level 2 (sim)", "Level 3 (sim)"]);
+  t.same(
+    rows.map(({ name }) => name),
+    ["kill-active"],
+  );
+  t.match(rows[0]?.cells, [
+    { downtimes: [900] },
+    { verdict: "fail", passed: 2, downtime: { p50: 300, max: Number.POSITIVE_INFINITY } },
+    { downtimes: [20] },
+  ]);
+});
+
+await t.test("headline figures do not hide a failure", async (t) => {
+  const failed = { name: "divergence-at-end", verdict: "fail", why: "1 corrupt block" } as const;
+  const checks = [...RELEASED.verdict.checks.filter(({ name }) => name !== failed.name), failed];
+  t.match(summaryView({ ...RELEASED.verdict, checks, availability: 0.999_999 }).headline, [
+    { value: "0" },
+    { value: "audit failed", detail: failed.why, tone: "fail" },
+    { value: "99.99 %" },
+  ]);
+});
+
+await t.test("control characters in a record do not reach the terminal", async (t) => {
+  const verdict = { ...RELEASED.verdict, scenario: "\u001b[2J", proxy: "\u001b[2J" };
+  t.notMatch(renderVerdict(verdict, { width: 80, colour: false, isTty: false }), "\u001b");
+});

@@ -1,0 +1,75 @@
+/** `faultline report` on fresh, old, damaged and missing runs. */
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { renderReport } from "../../reports/html/report.ts";
+import { commandHere } from "../cli/here.ts";
+import { RELEASED, storeRun } from "./sample-runs.ts";
+
+const reportIn = (cwd: string): string => readFileSync(join(cwd, ".faultline/report.html"), "utf8");
+
+await t.test("reports the latest run, with the downtime that the terminal showed", async (t) => {
+  const cwd = t.testdir();
+  const run = await commandHere(
+    cwd,
+    ..."run level2/kill-active --bed sim --seed 1 --workload short".split(" "),
+  );
+  t.same(await commandHere(cwd, "report"), { status: 0, out: ".faultline/report.html\n", err: "" });
+  t.match(reportIn(cwd), `>${/downtime +([\d.]+ ms)/.exec(run.out)?.[1]}<`);
+  await commandHere(cwd, "report", ".faultline", ".faultline/runs/latest");
+  t.match(reportIn(cwd), "<title>PASS level2/kill-active", "a run named twice counts once");
+});
+
+await t.test("renders a record of version 0.1.0", async (t) => {
+  const page = renderReport([RELEASED]);
+  for (const text of [">219.4 ms<", "arbitrate 191.4 ms", "host b dead", "has no block map"])
+    t.ok(page.includes(text), text);
+});
+
+await t.test("names damaged files and shows the rest", async (t) => {
+  const cwd = t.testdir();
+  for (const name of ["a", "b", "c"]) storeRun(join(cwd, name));
+  appendFileSync(join(cwd, "a/events.ndjson"), "garbage\n{}\n");
+  appendFileSync(join(cwd, "a/history.ndjson"), '{"type":"inv');
+  rmSync(join(cwd, "b/history.ndjson"));
+  writeFileSync(join(cwd, "c/verdict.json"), JSON.stringify({ ...RELEASED.verdict, lost: 3 }));
+  t.match(await commandHere(cwd, "report", "."), {
+    status: 3,
+    err: /verdict.json: "lost" is missing or invalid/,
+  });
+  const page = reportIn(cwd);
+  for (const text of [
+    "<title>UNKNOWN 2 runs",
+    "a/events.ndjson:",
+    "truncated at line 62",
+    "b/history.ndjson is missing",
+    "host b dead",
+  ])
+    t.ok(page.includes(text), text);
+  t.match(await commandHere(cwd, "report", "c"), { status: 3, out: /^$/ });
+  t.ok(reportIn(cwd) === page, "the earlier report is kept");
+});
+
+await t.test("refuses wrong paths", async (t) => {
+  const cwd = t.testdir({ empty: {}, "folder.html": {} });
+  storeRun(join(cwd, "run"));
+  const cases = {
+    nowhere: /does not exist/,
+    empty: /not a folder with runs/,
+    "run -o run/verdict.json": /must end in \.html/,
+    "run -o folder.html": /cannot write/,
+  };
+  for (const [args, err] of Object.entries(cases))
+    t.match(await commandHere(cwd, "report", ...args.split(" ")), { status: 4, err }, args);
+});
+
+await t.test("a batch's verdict and notes show without any run folder", async (t) => {
+  const page = renderReport([{ ...RELEASED, record: "" }], {
+    verdict: "fail",
+    notes: ["slower than the baseline"],
+    skipped: [{ scenario: "x", why: "needs bed sim" }],
+  });
+  for (const text of ["<title>FAIL", "slower than the baseline", "needs bed sim", "not available"])
+    t.ok(page.includes(text), text);
+  t.match(renderReport([]), "<title>UNKNOWN");
+});
