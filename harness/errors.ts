@@ -1,4 +1,4 @@
-/** Every way in which the rig itself (not the system under test) can fail, in the words of docs/errors.md, which is made from it. */
+/** Every way in which the rig itself (not the system under test) can fail, in the words of docs/reference/errors.md, which is made from it. */
 export const HARNESS_ERRORS = {
   NO_CLUSTER_NUMBER: {
     meaning: "no free address range 127.n.0.0/16 was found, or loopback has no aliases",
@@ -52,7 +52,7 @@ export const HARNESS_ERRORS = {
   },
   BAD_DISK: {
     meaning:
-      "a disk file is missing, or cannot be read as [disk-format.md](disk-format.md) says: `audit` says `unknown`; the two do not belong together: it says `broken`",
+      "a disk file is missing, or cannot be read as [disk-format.md](../protocol/disk-format.md) says: `audit` says `unknown`; the two do not belong together: it says `broken`",
     todo: "name the disks of two hosts of one cluster",
   },
   NO_CLUSTER: {

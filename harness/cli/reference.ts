@@ -11,7 +11,7 @@ export function referenceDocs(root: string): ReadonlyMap<string, string> {
   const faults = describeFaults().map((it) => ({ ...it, takes: faultFields(it.fault) }));
   const tables = {
     "docs/faults.md": faultTable(faults),
-    "docs/errors.md": errorTable(HARNESS_ERRORS),
+    "docs/reference/errors.md": errorTable(HARNESS_ERRORS),
   };
   return new Map(
     Object.entries(tables).map(([path, table]) => {

@@ -55,16 +55,16 @@ async function works(t: Test, command: string): Promise<void> {
 }
 
 await t.test("in CI", async (t) => {
-  const commands = commandsIn("use-in-ci.md");
+  const commands = commandsIn("guides/ci.md");
   t.ok(commands.length >= 3, commands.join("; "));
   for (const command of commands) await works(t, command);
 });
 
 await t.test("how far apart", async (t) => {
-  const page = readFileSync("docs/use-distance.md", "utf8");
+  const page = readFileSync("docs/guides/distance.md", "utf8");
   const yaml = /^```yaml\n([\s\S]*?)^```$/m.exec(page)?.[1] ?? "";
   writeFileSync(join(cwd, "distance.yaml"), yaml);
-  const commands = commandsIn("use-distance.md");
+  const commands = commandsIn("guides/distance.md");
   t.equal(commands.length, 2);
   for (const command of commands) await works(t, command);
 });
@@ -90,7 +90,7 @@ async function keep(t: Test, up: string) {
 }
 
 await t.test("a cluster to break by hand", async (t) => {
-  const [up = "", ...commands] = commandsIn("use-compose.md");
+  const [up = "", ...commands] = commandsIn("guides/compose.md");
   t.equal(up, "npx faultline up");
   t.equal(commands.at(-1), "npx faultline down");
   const kept = await keep(t, up);
@@ -110,14 +110,14 @@ const SESSIONS = [
 ] as const;
 
 await t.test("every block that starts a cluster is known here", (t) => {
-  const starts = commandsIn("use-compose.md", "sh").filter((line) => /faultline up /.test(line));
+  const starts = commandsIn("guides/compose.md", "sh").filter((line) => /faultline up /.test(line));
   t.equal(starts.length, SESSIONS.length);
   t.end();
 });
 
 for (const [index, { up, says, audited }] of SESSIONS.entries()) {
   await t.test(`a cluster by hand: ${up}`, async (t) => {
-    const all = commandsIn("use-compose.md", "sh");
+    const all = commandsIn("guides/compose.md", "sh");
     const begins = all.flatMap((line, at) => (/faultline up /.test(line) ? [at] : []));
     const [first = "", ...commands] = all.slice(begins[index], begins[index + 1]);
     t.match(first, up);

@@ -1,6 +1,6 @@
 /**
  * Goal: the packed package works in somebody's own project: a scenario by command, and a suite on the public API with plain tap.
- * Method: `npm pack`, installed beside tap into an empty project; the suite is the one that docs/writing-a-suite.md shows. Needs the npm registry.
+ * Method: `npm pack`, installed beside tap into an empty project; the suite is the one that docs/guides/suites.md shows. Needs the npm registry.
  */
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -71,7 +71,7 @@ await t.test("a scenario runs by command, through the embedded proxy too", async
 });
 
 await t.test("the suite of the documentation passes with plain tap, and by command", async (t) => {
-  const document = readFileSync("docs/writing-a-suite.md", "utf8");
+  const document = readFileSync("docs/guides/suites.md", "utf8");
   mkdirSync(join(project, "suites"));
   writeFileSync(join(project, "suites/survives.test.mjs"), codeIn(document, "js"));
   const plain = await execa("npx", ["tap", "--disable-coverage", "suites/survives.test.mjs"], {

@@ -1,7 +1,7 @@
 /**
  * Plants every mistake of the list into a copy of the program, one at a time, and counts how many random plans it takes until one fails.
  * Usage: npm run planted [-- --tries 20] [--resume] [--plans 500] [--minutes 60] [--jobs 2] [--only <part of a name>]. `--plans`: at most, in each
- * try; `--minutes`: no mistake is begun after so long. With `--tries` what is found goes to docs/planted-bugs.md, and with `--resume` mistakes that
+ * try; `--minutes`: no mistake is begun after so long. With `--tries` what is found goes to docs/reference/mutation-testing.md, and with `--resume` mistakes that
  * have as many tries there are left out, but for those that fewer plans did not find. Exit 1 when one was not found, or what was found fails without it, too.
  */
 import { execFileSync } from "node:child_process";
@@ -21,7 +21,7 @@ const PLANS_MAX = 500;
 /** Between the first seeds of two tries: they share no plan. */
 const TRY_SEEDS = 10_000;
 const ROOT = resolve(import.meta.dirname, "../../..");
-const TABLE = resolve(ROOT, "docs/planted-bugs.md");
+const TABLE = resolve(ROOT, "docs/reference/mutation-testing.md");
 const MISSED_STATUS = 1;
 
 async function huntOne(mutation: Mutation, tries: number, runsMax: number) {
