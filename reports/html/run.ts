@@ -1,6 +1,6 @@
 /** The page of one run. */
 
-import { quoted } from "../../harness/command-line.ts";
+import { FAULTLINE, quoted } from "../../harness/command-line.ts";
 import type { Stages } from "../../harness/record/types.ts";
 import { hasRecord, type ReportedRun, readDetails } from "../model/details.ts";
 import { type Fact, factText, unknown } from "../model/fact.ts";
@@ -60,7 +60,7 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
   return [
     header([badge(verdict.verdict), " ", verdict.scenario], [title && `${title} · `, view.setting]),
     headline(view),
-    command("Replay", verdict.replay),
+    command("Replay", view.replay),
     remarks,
     details === null
       ? withoutCharts(run)
@@ -90,7 +90,7 @@ function headline({ problems, warnings, worst, headline: figures }: SummaryView)
 }
 
 function withoutCharts(run: ReportedRun): Html {
-  if (hasRecord(run)) return command("For charts", `faultline report ${quoted(run.record)}`);
+  if (hasRecord(run)) return command("For charts", `${FAULTLINE} report ${quoted(run.record)}`);
   return note("The run folder was not available, so there are no charts or events.");
 }
 

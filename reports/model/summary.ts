@@ -1,4 +1,5 @@
 /** A verdict in words. The terminal and the HTML report both render this, so they agree. */
+import { storedCommand } from "../../harness/command-line.ts";
 import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
 import { longestOf } from "../batch.ts";
 import { type Fact, unknown } from "./fact.ts";
@@ -7,6 +8,7 @@ import { type RecoveryView, recoveryView } from "./recovery.ts";
 
 export interface SummaryView {
   readonly setting: string;
+  readonly replay: string;
   /** Why the run did not pass, most serious first. */
   readonly problems: readonly Fact[];
   readonly recoveries: readonly RecoveryView[];
@@ -25,6 +27,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
   const longest = longestOf(recovery);
   return {
     setting: `seed ${seed}, bed ${bed}, level ${level}`,
+    replay: storedCommand(document.replay),
     problems: problems(document),
     recoveries: recovery.map(recoveryView),
     worst: longest === null ? null : recoveryView(longest),

@@ -51,7 +51,8 @@ const PASS: VerdictDocument = {
   lost: { acknowledged: 0, oldestMs: null },
   divergence: { knownBlocks: 31, silentBlocks: 0, way: "one" },
   availability: 0.9821,
-  replay: "npx faultline run level2/kill-active --seed 7 --bed local --plan runs/x/plan.json",
+  replay:
+    "npx --no-install faultline run level2/kill-active --seed 7 --bed local --plan runs/x/plan.json",
   broken: null,
 };
 

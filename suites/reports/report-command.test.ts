@@ -22,7 +22,13 @@ await t.test("reports the latest run, with the downtime that the terminal showed
 
 await t.test("renders a record of version 0.1.0", async (t) => {
   const page = renderReport([RELEASED]);
-  for (const text of [">219.4 ms<", "arbitrate 191.4 ms", "host b dead", "has no block map"])
+  for (const text of [
+    ">219.4 ms<",
+    "arbitrate 191.4 ms",
+    "host b dead",
+    "has no block map",
+    "npx --no-install faultline run",
+  ])
     t.ok(page.includes(text), text);
 });
 
