@@ -1,0 +1,63 @@
+/** Schemas for numbers that users may write as text: quoted in YAML, in a flag, or with a unit. */
+import * as v from "valibot";
+import { DURATION_PATTERN, formatDuration, readDuration, type TimeUnit } from "./duration.ts";
+
+export type Quantity = v.GenericSchema<number | string, number>;
+
+const HOUR_MS = 3_600_000;
+
+interface Rule {
+  /** Converts text to a number; null or NaN if it cannot. */
+  readonly read: (text: string) => number | null;
+  readonly min: number;
+  readonly max: number;
+  readonly whole?: boolean;
+  /** Completes "must be ...". */
+  readonly expected: string;
+  /** Form of the text, for the JSON Schema. */
+  readonly pattern?: string;
+}
+
+export function quantity({ read, min, max, whole = false, expected, pattern }: Rule): Quantity {
+  const message = (received: string): string => `must be ${expected}, got ${received}`;
+  return v.pipe(
+    v.union([v.number(), v.string()], ({ received }) => message(received)),
+    v.metadata({ minimum: min, maximum: max, pattern }),
+    v.rawTransform(({ dataset: { value: given }, addIssue, NEVER }) => {
+      const value = typeof given === "number" ? given : (read(given) ?? Number.NaN);
+      if (value >= min && value <= max && (!whole || Number.isInteger(value))) return value;
+      addIssue({ message: ({ received }) => message(received) });
+      return NEVER;
+    }),
+  );
+}
+
+export function wholeNumber(min = 0, max: number = Number.MAX_SAFE_INTEGER): Quantity {
+  const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
+  const pattern = String.raw`^-?\d+$`;
+  const read = (text: string): number | null => (RegExp(pattern).test(text) ? Number(text) : null);
+  return quantity({ read, min, max, whole: true, expected: `a whole number ${range}`, pattern });
+}
+
+export interface DurationOptions {
+  /** Of `min`, `max`, the result and a bare number. Default `ms`. */
+  readonly unit?: TimeUnit;
+  readonly min?: number;
+  readonly max?: number;
+  /** Accept fractions of `unit`. Default false. */
+  readonly fractions?: boolean;
+}
+
+/** By default, whole milliseconds from 0 to one hour. */
+export function duration(options: DurationOptions = {}): Quantity {
+  const { unit = "ms", min = 0, max = HOUR_MS, fractions = false } = options;
+  const range = `from ${formatDuration(min, unit)} to ${formatDuration(max, unit)}`;
+  return quantity({
+    read: (text) => readDuration(text, unit),
+    min,
+    max,
+    whole: !fractions,
+    expected: `a duration ${range}${fractions ? "" : ` in steps of 1${unit}`}`,
+    pattern: DURATION_PATTERN,
+  });
+}

@@ -1,0 +1,145 @@
+/** Reads users' text files: UTF-8 or UTF-16, plain or gzipped, from a file, a pipe or stdin. */
+import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
+import { addAbortSignal } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
+import { getSystemErrorMap } from "node:util";
+import { gunzipSync } from "node:zlib";
+import { UsageError } from "../usage-error.ts";
+
+export const MIB = 1_048_576;
+const CHUNK_BYTES = 65_536;
+const POLL_MS = 2;
+/** How long a named pipe may lack a writer, and how long a synchronous read may block. */
+const PIPE_WAIT_MS = 1_000;
+
+export interface ReadOptions {
+  /** Applies both before and after decompression. */
+  readonly maxBytes: number;
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Reads a file, a pipe, or stdin if `path` is `-`.
+ *
+ * @throws UsageError "cannot read <path>: <reason>", or the abort error of `signal`
+ */
+export async function readText(path: string, { maxBytes, signal }: ReadOptions): Promise<string> {
+  const content = new Content(maxBytes);
+  try {
+    if (path === "-" || path === "/dev/stdin") {
+      if (signal !== undefined) addAbortSignal(signal, process.stdin);
+      for await (const chunk of process.stdin) content.add(chunk as Buffer);
+    } else {
+      for (const _ of fill(content, path)) await sleep(POLL_MS, undefined, { signal });
+    }
+    return content.text();
+  } catch (error: unknown) {
+    throw signal?.aborted === true ? error : unreadable(path, error);
+  }
+}
+
+/**
+ * Like `readText`, without stdin. Signal handlers cannot run meanwhile, so a slow pipe is refused.
+ *
+ * @throws UsageError "cannot read <path>: <reason>"
+ */
+export function readTextSync(path: string, { maxBytes }: Pick<ReadOptions, "maxBytes">): string {
+  const content = new Content(maxBytes);
+  try {
+    for (const waitedMs of fill(content, path)) {
+      if (waitedMs > PIPE_WAIT_MS) throw new Error("the pipe was not closed within a second");
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
+    }
+    return content.text();
+  } catch (error: unknown) {
+    throw unreadable(path, error);
+  }
+}
+
+/** Reads without blocking. Whenever a pipe has no data yet, yields the time spent so far. */
+function* fill(content: Content, path: string): Generator<number> {
+  const start = performance.now();
+  const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  try {
+    const stats = fstatSync(file);
+    if (stats.isDirectory()) throw new Error("it is a directory");
+    if (!stats.isFile() && !stats.isFIFO()) throw new Error("it is a device, not a file");
+    content.checkSize(stats.size);
+    const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+    for (;;) {
+      const length = readAvailable(file, buffer);
+      const waitedMs = performance.now() - start;
+      if (length === null) yield waitedMs;
+      else if (length > 0) content.add(Buffer.from(buffer.subarray(0, length)));
+      else if (stats.isFile() || content.size > 0) return;
+      else if (waitedMs < PIPE_WAIT_MS) yield waitedMs;
+      else throw new Error("nothing was written to the pipe");
+    }
+  } finally {
+    closeSync(file);
+  }
+}
+
+function readAvailable(file: number, buffer: Buffer): number | null {
+  try {
+    return readSync(file, buffer);
+  } catch (error: unknown) {
+    if ((error as NodeJS.ErrnoException).code === "EAGAIN") return null;
+    throw error;
+  }
+}
+
+/** The bytes read so far, bounded in size. */
+class Content {
+  size = 0;
+  readonly #chunks: Buffer[] = [];
+  readonly #maxBytes: number;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  checkSize(bytes: number): void {
+    if (bytes > this.#maxBytes) throw this.#tooLarge();
+  }
+
+  add(chunk: Buffer): void {
+    this.size += chunk.length;
+    this.checkSize(this.size);
+    this.#chunks.push(chunk);
+  }
+
+  text(): string {
+    const bytes = this.#decompress(Buffer.concat(this.#chunks.splice(0)));
+    // TextDecoder drops the byte order mark.
+    return new TextDecoder(encodingOf(bytes)).decode(bytes);
+  }
+
+  #decompress(bytes: Buffer): Buffer {
+    if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) return bytes;
+    try {
+      return gunzipSync(bytes, { maxOutputLength: this.#maxBytes });
+    } catch (cause: unknown) {
+      if (cause instanceof RangeError) throw this.#tooLarge();
+      throw new Error("the gzip data is truncated or corrupt", { cause });
+    }
+  }
+
+  #tooLarge(): Error {
+    return new Error(`it is larger than the limit of ${this.#maxBytes / MIB} MiB`);
+  }
+}
+
+/** Without a byte order mark, UTF-16 shows as a zero byte beside the first ASCII character. */
+function encodingOf([first, second]: Buffer): string {
+  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
+  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";
+  return "utf-8";
+}
+
+function unreadable(path: string, error: unknown): UsageError {
+  const { errno = 0, message } = error as NodeJS.ErrnoException;
+  const reason = getSystemErrorMap().get(errno)?.[1] ?? message;
+  const name = path === "-" ? "standard input" : path;
+  return new UsageError(`cannot read ${name}: ${reason}`, "Check the path and the file.");
+}
