@@ -18,7 +18,9 @@ export async function cutLinks(
   kind: CutKind,
   rig: Rig,
 ): Promise<ActiveFault> {
-  const before = new Map(links.map(({ id }) => [id, rig.stopped(id)]));
+  const before = new Map(
+    links.filter(({ mayBeIdle }) => mayBeIdle !== true).map(({ id }) => [id, rig.stopped(id)]),
+  );
   const own = links.map(({ id, direction }) => ({ id, cut: { kind, direction } }));
   const heal = async (): Promise<void> => {
     for (const { id, cut } of own) letGo(cutsOf(id, rig), cut);

@@ -26,7 +26,12 @@ export interface LinkTargetSpec {
 export interface LinkTarget {
   /** For the record. */
   readonly name: string;
-  readonly links: readonly { readonly id: string; readonly direction: Direction }[];
+  readonly links: readonly {
+    readonly id: string;
+    readonly direction: Direction;
+    /** Left out of the proof, because the fault silences one of its ends in another way. */
+    readonly mayBeIdle?: boolean;
+  }[];
 }
 
 /** @throws HarnessError BAD_SCENARIO when the target does not exist, or no link is meant */

@@ -6,6 +6,7 @@ import { type BreakDiskSpec, breakDisk, breakDiskEntries } from "./break-disk.ts
 import { type CutPowerSpec, cutPower, cutPowerEntries } from "./cut-power.ts";
 import { type DelayLinkSpec, delayLink, delayLinkEntries } from "./delay-link.ts";
 import type { ActiveFault, Fault, FaultContext, FaultKind } from "./fault.ts";
+import { type FlapLinkSpec, flapLink, flapLinkEntries } from "./flap-link.ts";
 import { type IsolateHostSpec, isolateHost, isolateHostEntries } from "./isolate-host.ts";
 import { jamLink, jamLinkEntries } from "./jam-link.ts";
 import { type KillHostSpec, killHost, killHostEntries } from "./kill-host.ts";
@@ -24,6 +25,13 @@ import { type PauseMachineSpec, pauseMachine, pauseMachineEntries } from "./paus
 import { type RefuseLinkSpec, refuseLink, refuseLinkEntries } from "./refuse-link.ts";
 import { type RestartHostSpec, restartHost, restartHostEntries } from "./restart-host.ts";
 import { type RotDiskSpec, rotDisk, rotDiskEntries } from "./rot-disk.ts";
+import {
+  cutSitePower,
+  cutSitePowerEntries,
+  isolateSite,
+  isolateSiteEntries,
+  type SiteSpec,
+} from "./site-faults.ts";
 
 /** Plain data of each fault. */
 interface Specs {
@@ -38,6 +46,9 @@ interface Specs {
   readonly "blackhole-link": LinkTargetSpec;
   readonly "jam-link": LinkTargetSpec;
   readonly "delay-link": DelayLinkSpec;
+  readonly "flap-link": FlapLinkSpec;
+  readonly "isolate-site": IsolateHostSpec;
+  readonly "cut-site-power": SiteSpec;
   readonly "blank-disk": BlankDiskSpec;
   readonly "break-disk": BreakDiskSpec;
   readonly "old-disk": OldDiskSpec;
@@ -70,6 +81,9 @@ export const faultEntries = <Span extends v.GenericSchema>(span: Span) =>
     "blackhole-link": blackholeLinkEntries,
     "jam-link": jamLinkEntries,
     "delay-link": delayLinkEntries,
+    "flap-link": flapLinkEntries(span),
+    "isolate-site": isolateSiteEntries,
+    "cut-site-power": cutSitePowerEntries,
     "blank-disk": blankDiskEntries(span),
     "break-disk": breakDiskEntries,
     "old-disk": oldDiskEntries(span),
@@ -91,6 +105,9 @@ const FAULTS: { readonly [Kind in FaultKind]: Fault<Specs[Kind]> } = {
   "blackhole-link": blackholeLink,
   "jam-link": jamLink,
   "delay-link": delayLink,
+  "flap-link": flapLink,
+  "isolate-site": isolateSite,
+  "cut-site-power": cutSitePower,
   "blank-disk": blankDisk,
   "break-disk": breakDisk,
   "old-disk": oldDisk,

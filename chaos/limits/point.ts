@@ -130,9 +130,10 @@ async function measureSiteLoss(experiment: Experiment, point: Measurement): Prom
   await untilRedundant(rig, spec, "a false failover");
   if (rig.resolve("active") === "a") {
     await impaired(experiment, async () => {
-      point.downtimeMs = await loseActiveSite(bed, load, spec);
+      const loss = await loseActiveSite(bed, load, spec);
+      point.downtimeMs = loss.downtimeMs;
       await countLostWrites(experiment, point);
-      point.resyncMs = await restoreSite(rig, spec);
+      point.resyncMs = await restoreSite(loss, rig, spec);
     });
   } else {
     point.incomplete = "the VM left site a before the site loss was due";

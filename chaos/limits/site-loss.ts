@@ -1,8 +1,10 @@
 /** The silent loss of the active site under load, and its return. */
 import type { Micros } from "../../harness/record/types.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
-import { siteOf, timingOf } from "../../harness/rig/sites.ts";
+import { timingOf } from "../../harness/rig/sites.ts";
 import { isRedundant } from "../converge.ts";
+import type { ActiveFault } from "../faults/fault.ts";
+import { cutSitePower } from "../faults/site-faults.ts";
 import { redundantWithinMs } from "../spans.ts";
 import { Incomplete, type Load } from "./load.ts";
 import type { Testbed } from "./testbed.ts";
@@ -13,21 +15,22 @@ const PROBE_PERIOD_US = 5_000;
 const WRITES = { before: 20, after: 100 } as const;
 const TAKEOVER_ALLOWANCE_MS = 10_000;
 
-/** Links with exactly one end at site a. */
-function linksLeavingSite({ topology }: Rig): readonly string[] {
-  const isInside = (process: string): boolean => siteOf(process, topology) === "a";
-  return topology.links
-    .filter(({ dialler, listener }) => isInside(dialler) !== isInside(listener))
-    .map(({ id }) => id);
+export interface SiteLoss {
+  /** The longest gap between acknowledgements at site b. */
+  readonly downtimeMs: number;
+  readonly fault: ActiveFault;
 }
 
 /**
- * Blackholes site a and freezes its host, so that no closed connection tells the standby.
- * Returns the downtime in milliseconds: the longest gap between acknowledgements at site b.
+ * Cuts the power of site a while both sites write.
  *
  * @throws Incomplete when site b does not take over
  */
-export async function loseActiveSite(bed: Testbed, load: Load, spec: ClusterSpec): Promise<number> {
+export async function loseActiveSite(
+  bed: Testbed,
+  load: Load,
+  spec: ClusterSpec,
+): Promise<SiteLoss> {
   const { rig } = bed;
   const [lost, surviving] = [bed.connect("a"), bed.connect("b")];
   const acks: Micros[] = [];
@@ -51,17 +54,26 @@ export async function loseActiveSite(bed: Testbed, load: Load, spec: ClusterSpec
   try {
     await probe(WRITES.before, () => true, "site b was not served");
     const lastAck = acks.length - 1;
-    const silence = async (): Promise<void> => {
-      const atInjectUs = await rig.cut(linksLeavingSite(rig), "blackhole", "both");
-      await rig.pause("a");
-      rig.report("fault", { fault: "site-loss", target: "a", state: "injected", atInjectUs });
+    const silence = async (): Promise<ActiveFault> => {
+      const fault = await cutSitePower.inject({ on: "a" }, rig, { images: [] });
+      rig.report("fault", {
+        fault: "cut-site-power",
+        target: "a",
+        state: "injected",
+        atInjectUs: fault.at,
+      });
       lost.close();
+      return fault;
     };
     const hasTakenOver = (): boolean => rig.hosts().some(({ host, runs }) => host === "b" && runs);
     // The probes continue during the injection, or its duration would count as downtime.
-    await Promise.all([silence(), probe(WRITES.after, hasTakenOver, "site b did not take over")]);
+    const [fault] = await Promise.all([
+      silence(),
+      probe(WRITES.after, hasTakenOver, "site b did not take over"),
+    ]);
     const window = acks.slice(lastAck);
-    return Math.max(...window.map((at, index) => at - (window[index - 1] ?? at))) / 1_000;
+    const gaps = window.map((at, index) => at - (window[index - 1] ?? at));
+    return { downtimeMs: Math.max(...gaps) / 1_000, fault };
   } finally {
     lost.close();
     surviving.close();
@@ -73,10 +85,13 @@ export async function loseActiveSite(bed: Testbed, load: Load, spec: ClusterSpec
  *
  * @throws Incomplete when the pair does not become redundant
  */
-export async function restoreSite(rig: Rig, spec: ClusterSpec): Promise<number> {
-  await rig.kill("a");
-  await rig.mend(linksLeavingSite(rig));
-  const startedAt = await rig.start("a");
+export async function restoreSite(
+  { fault }: SiteLoss,
+  rig: Rig,
+  spec: ClusterSpec,
+): Promise<number> {
+  await fault.heal();
+  const startedAt = rig.now();
   await untilRedundant(rig, spec, "the site's return");
   return (rig.now() - startedAt) / 1_000;
 }

@@ -4,6 +4,7 @@ import { membersOf, planAddresses } from "../../harness/local/address-plan.ts";
 import { resolveTarget } from "../../harness/local/targets.ts";
 import type { ClusterSpec, Topology } from "../../harness/rig/rig.ts";
 import { resolveLinks } from "../faults/link-target.ts";
+import { resolveSite } from "../faults/site-faults.ts";
 import { type Places, resolveHost, resolveService } from "../faults/target.ts";
 import type { ScenarioStep } from "./steps.ts";
 
@@ -19,11 +20,14 @@ const WHOLE = { quorum: "two", switches: "two" } as const;
 
 export function missingTargets(scenario: {
   readonly steps: readonly ScenarioStep[];
-  readonly topology: Pick<ClusterSpec, "quorum" | "switches">;
+  readonly topology: Pick<ClusterSpec, "quorum" | "switches" | "quorumSite">;
   readonly swarm: boolean;
 }): readonly MissingTarget[] {
   const { steps, topology, swarm } = scenario;
-  const places = placesOf(planAddresses(1, membersOf(swarm ? WHOLE : topology)).topology);
+  const places = placesOf({
+    ...planAddresses(1, membersOf(swarm ? WHOLE : topology)).topology,
+    quorumSite: topology.quorumSite,
+  });
   return steps.flatMap((step, index) =>
     lookups(step).flatMap(({ field, look }): readonly MissingTarget[] => {
       const why = mistakeOf(() => look(places));
@@ -48,7 +52,10 @@ function lookups(step: ScenarioStep): readonly Lookup[] {
   if (step.fault === "kill-quorum") {
     return [{ field: "on", look: (places) => resolveService(step.on, places) }];
   }
-  if (step.fault === "refuse-link") {
+  if (step.fault === "isolate-site" || step.fault === "cut-site-power") {
+    return [{ field: "on", look: (places) => resolveSite(step.on, places) }];
+  }
+  if (step.fault === "refuse-link" || step.fault === "flap-link") {
     return [{ field: "on", look: (places) => resolveLinks({ ...step, way: "both" }, places) }];
   }
   if ("channels" in step || "way" in step) {

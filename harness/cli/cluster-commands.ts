@@ -97,6 +97,9 @@ export interface FaultOptions extends ClusterOptions {
   readonly latency?: number | undefined;
   readonly jitter?: number | undefined;
   readonly rate?: number | undefined;
+  readonly loss?: number | undefined;
+  readonly down?: number | undefined;
+  readonly up?: number | undefined;
   readonly first?: string | undefined;
   readonly secondAfter?: number | undefined;
   readonly cut?: string | undefined;
@@ -110,6 +113,9 @@ const FAULT_FLAGS: Readonly<Record<string, string>> = {
   latencyMs: "--latency",
   jitterMs: "--jitter",
   rateKBps: "--rate",
+  lossPercent: "--loss",
+  downMs: "--down",
+  upMs: "--up",
   first: "--first",
   secondAfterMs: "--second-after",
   cut: "--cut",
@@ -132,6 +138,9 @@ export async function faultCommand(
     latencyMs: options.latency,
     jitterMs: options.jitter,
     rateKBps: options.rate,
+    lossPercent: options.loss,
+    downMs: options.down,
+    upMs: options.up,
     first: options.first,
     secondAfterMs: options.secondAfter,
     cut: options.cut,

@@ -3,7 +3,15 @@ import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-
 import { MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "../../chaos/plan/choices.ts";
 import type { Shell } from "./shell.ts";
 import { SITE_FLAGS } from "./site-options.ts";
-import { OUT_FOLDER, parseDuration, parseLevel, parseRate, parseSpan } from "./values.ts";
+import {
+  OUT_FOLDER,
+  parseDelay,
+  parseDuration,
+  parseLevel,
+  parsePercent,
+  parseRate,
+  parseSpan,
+} from "./values.ts";
 
 type End = (status: number) => void;
 
@@ -107,12 +115,15 @@ function addFault(program: Command, shell: Shell, end: End): void {
     .option("--for <time>", "heal it after this (500ms, 3s)", parseDuration)
     .option("--way <way>", "of a link: both, out, in")
     .option("--channels <names>", "of a host's links only these: alink,mgmt,quorum,lan")
-    .option("--latency <ms>", "of delay-link", parseSpan)
-    .option("--jitter <ms>", "of delay-link", parseSpan)
-    .option("--rate <kB/s>", "of delay-link: what a connection carries", parseRate)
+    .option("--latency <time>", "delay-link: added each way (1.5ms)", parseDelay)
+    .option("--jitter <time>", "delay-link: variation of the latency", parseDelay)
+    .option("--rate <kB/s>", "delay-link: bandwidth per connection", parseRate)
+    .option("--loss <percent>", "delay-link: share of messages that stall", parsePercent)
+    .option("--down <time>", "flap-link: length of each outage (default: 500ms)", parseDuration)
+    .option("--up <time>", "flap-link: time between outages (default: 500ms)", parseDuration)
     .option("--first <host>", "of cut-power: who returns first")
     .option("--second-after <ms>", "of cut-power: between the two returns", parseSpan)
-    .option("--cut <kind>", "of isolate-host: blackhole, refuse, jam")
+    .option("--cut <kind>", "isolate-*, flap-link: blackhole, refuse, jam")
     .option(...CLUSTER)
     .option(...OUT)
     .option(...JSON_ONLY)

@@ -79,6 +79,17 @@ export function parseDuration(text: string): number {
   return parseSpan(String(Number(found[1]) * factor));
 }
 
+/** Milliseconds, which may be fractional. */
+export function parseDelay(text: string): number {
+  return /^\d+\.\d+(ms)?$/.test(text) ? Number.parseFloat(text) : parseDuration(text);
+}
+
+export function parsePercent(text: string): number {
+  const value = /^\d+(\.\d+)?%?$/.test(text) ? Number.parseFloat(text) : Number.NaN;
+  if (value <= 100) return value;
+  throw new InvalidArgumentError("Write a percentage from 0 to 100, such as 0.5%.");
+}
+
 function wholeNumber(text: string, min: number, max: number): number {
   const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
   if (value >= min && value <= max) return value;

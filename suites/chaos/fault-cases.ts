@@ -20,8 +20,13 @@ const ALL_OF_A = `${A_LINKS} a>s1/lan`;
 export const both = { way: "both" } as const;
 const DEAD = { killMisses: true };
 
+/** These need two sites: wan-faults.test.ts covers them. */
+export const SITE_FAULTS = ["isolate-site", "cut-site-power"] as const;
+
 /** One for each kind: what a bed is told, and when that does not bite. */
-export const CASES: { readonly [Kind in FaultKind]: FaultCase } = {
+export const CASES: {
+  readonly [Kind in Exclude<FaultKind, (typeof SITE_FAULTS)[number]>]: FaultCase;
+} = {
   "kill-host": {
     spec: { fault: "kill-host", on: "active" },
     injected: ["kill a"],
@@ -77,6 +82,14 @@ export const CASES: { readonly [Kind in FaultKind]: FaultCase } = {
     target: "a",
     toothless: { leaksOn: "b>a/mgmt" },
     why: /4 links cut, but nothing was stopped on b>a\/mgmt/,
+  },
+  "flap-link": {
+    spec: { fault: "flap-link", on: "a>b/alink0", cut: "refuse", downMs: 50, upMs: 50, forMs: 500 },
+    injected: ["cut a>b/alink0 refuse both"],
+    healed: ["mend a>b/alink0"],
+    target: "a>b/alink0",
+    toothless: { leaksOn: "a>b/alink0" },
+    why: /a>b\/alink0/,
   },
   "refuse-link": {
     spec: { fault: "refuse-link", on: "a", channels: ["alink"] },

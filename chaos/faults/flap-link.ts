@@ -1,0 +1,53 @@
+import * as v from "valibot";
+import { HarnessError } from "../../harness/errors.ts";
+import type { CutKind } from "../../harness/rig/rig.ts";
+import type { Fault, HealPart } from "./fault.ts";
+import { cutLinks } from "./link-cuts.ts";
+import { type LinkTargetSpec, linkTargetEntries, resolveLinks } from "./link-target.ts";
+
+/** A real proxy needs some tens of milliseconds to change a set of links. */
+const phaseMs = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(50)), 500);
+
+export const flapLinkEntries = <Span extends v.GenericSchema>(span: Span) => ({
+  fault: v.literal("flap-link"),
+  on: linkTargetEntries.on,
+  channels: linkTargetEntries.channels,
+  cut: v.optional(v.picklist(["refuse", "blackhole", "jam"]), "refuse"),
+  downMs: phaseMs,
+  upMs: phaseMs,
+  forMs: span,
+});
+
+export interface FlapLinkSpec extends Omit<LinkTargetSpec, "way"> {
+  readonly cut: CutKind;
+  readonly downMs: number;
+  readonly upMs: number;
+  readonly forMs: number;
+}
+
+export const flapLink: Fault<FlapLinkSpec> = {
+  summary: "takes links down and up in turn, starting with down, for a given time",
+  effect: { local: "applies and heals the named cut (default `refuse`)", sim: "the same" },
+  proves: "every link stopped traffic while it was down",
+  async inject(spec, rig) {
+    const { cut, downMs, upMs, forMs } = spec;
+    if (forMs === 0) {
+      throw new HarnessError("BAD_SCENARIO", "flap-link needs a duration", {
+        hint: "Give it --for 5s, or `forMs: 5000`.",
+      });
+    }
+    const target = resolveLinks({ ...spec, way: "both" }, rig);
+    const first = await cutLinks(target, cut, rig);
+    let current = first;
+    const up = (): Promise<void> => current.heal();
+    const down = async (): Promise<void> => {
+      current = await cutLinks(target, cut, rig);
+    };
+    const parts: HealPart[] = [];
+    for (let afterMs = downMs; afterMs < forMs; afterMs += upMs + downMs) {
+      parts.push({ afterMs, heal: up });
+      if (afterMs + upMs < forMs) parts.push({ afterMs: afterMs + upMs, heal: down });
+    }
+    return { ...first, parts, healAfterMs: forMs, heal: up };
+  },
+};
