@@ -10,6 +10,8 @@ import type { InjectedFault, MissedStep } from "./timeline.ts";
 /** From this event of the harness on a person has the cluster: what he does is no part of the run. */
 export const HANDED_OVER = "handed-over";
 
+const FAULT_PHASE_ENDS = ["converged", "not-converged", "not-redundant"];
+
 export interface Evidence {
   readonly plan: Plan;
   readonly lines: readonly HistoryLine[];
@@ -20,7 +22,7 @@ export interface Evidence {
   readonly missed: MissedStep | null;
   /** Null: not before the deadline. */
   readonly convergedAt: Micros | null;
-  /** What clients see counts up to here. */
+  /** End of the measurement. The audit pauses the hosts after it. */
   readonly watchedTo: Micros | null;
   /** At the end of the fault phase. Null: the run did not get there. */
   readonly audit: AuditFigures | null;
@@ -49,7 +51,7 @@ export function evidenceOf(
     injected: injectedIn(plan, own),
     missed: missedIn(plan, own),
     convergedAt: converged === undefined ? null : numberField(converged, "convergedAtUs"),
-    watchedTo: converged?.at ?? null,
+    watchedTo: own.find(({ what }) => FAULT_PHASE_ENDS.includes(what))?.at ?? null,
     audit: audit === undefined ? null : auditOf(audit),
     auditAtEnd: auditAtEnd === undefined ? null : auditOf(auditAtEnd),
   };

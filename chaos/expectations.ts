@@ -7,8 +7,10 @@ import type {
   RunEvent,
   VerdictDocument,
 } from "../harness/record/types.ts";
+import { GATE_NAMES } from "../harness/record/types.ts";
+import { compareTime } from "./judge/gates.ts";
 import type { BedName } from "./plan/choices.ts";
-import type { Expectations } from "./plan/expectations-schema.ts";
+import { type Expectations, limitFor } from "./plan/expectations-schema.ts";
 
 /** A fault of the run, in the order of the steps. */
 export interface SeenFault {
@@ -28,18 +30,22 @@ export interface ExpectationInput {
   readonly operations: VerdictDocument["operations"];
 }
 
+/** Fields of `expect` that the check `gates` covers. */
+const GATE_FIELDS: readonly string[] = [...GATE_NAMES, "intendedOutage"];
+
 type Found = Pick<CheckResult, "verdict" | "why">;
 
 /** Empty: the scenario expects nothing. */
 export function checkExpectations(input: ExpectationInput): readonly CheckResult[] {
   const { expect, faults } = input;
-  if (Object.keys(expect).length === 0) return [];
+  if (Object.keys(expect).every((field) => GATE_FIELDS.includes(field))) return [];
   const name = "expectations";
   const [first] = faults;
   if (first === undefined) return [{ name, verdict: "unknown", why: "no fault was injected" }];
   const events = beforeTeardown(input.events);
   const later = events.filter(({ at }) => at >= first.at);
-  const { boots, alone, interruptionMaxMs, resync, resets, unserved } = expect;
+  const { boots, alone, resync, resets, unserved } = expect;
+  const limitMs = limitFor(expect.interruptionMaxMs, input.bed);
   const { fail, info } = input.operations;
   const { mustNotBoot = [], inResync = [], inJoin = [], mismatches } = expect;
   const instants = [
@@ -53,9 +59,7 @@ export function checkExpectations(input: ExpectationInput): readonly CheckResult
   const found: readonly Found[] = [
     ...(boots === undefined ? [] : [count("boots", bootsIn(events, first.at), boots)]),
     ...(alone === undefined ? [] : [count("hosts went on alone", aloneIn(later), alone)]),
-    ...(interruptionMaxMs === undefined
-      ? []
-      : [judgeInterruption(input, interruptionMaxMs[input.bed])]),
+    ...(limitMs === undefined ? [] : [judgeInterruption(input, limitMs)]),
     ...(resets === undefined ? [] : [count("sessions reset", resetsIn(later), resets)]),
     ...(unserved === undefined ? [] : [count("operations unserved", fail + info, unserved)]),
     ...(mismatches === undefined
@@ -125,42 +129,12 @@ function mismatchesIn(events: readonly RunEvent[]): number {
   return events.filter(({ what, code }) => what === "alert" && code === "machines-differ").length;
 }
 
-/**
- * Each stage of a recovery may wait for a processor as long as an answer did in the calm phase: a limit that is missed by no more says nothing
- * about the hosts. What is certain of a coarse interruption, or of one that nobody saw end, counts like any other.
- */
+/** On a busy machine each stage of a failover may be as late as a reply was in the baseline. */
 function judgeInterruption({ recovery, calmGapMs }: ExpectationInput, limitMs: number): Found {
-  const spans = recovery.map(boundsOf);
-  const least = Math.max(0, ...spans.map(({ atLeast }) => atLeast));
-  const most = Math.max(0, ...spans.map(({ atMost }) => atMost));
-  const wanted = `of at most ${limitMs} ms`;
-  if (spans.length === 0) return { verdict: "unknown", why: `no interruption measured, ${wanted}` };
-  const range =
-    least === most
-      ? ""
-      : most === Number.POSITIVE_INFINITY
-        ? " or more"
-        : ` to ${most.toFixed(1)} ms`;
-  const why = `longest interruption ${least.toFixed(1)} ms${range} ${wanted}`;
-  if (most <= limitMs) return { verdict: "pass", why };
-  if (least > limitMs + STAGES * calmGapMs) return { verdict: "fail", why };
-  if (least <= limitMs) return { verdict: "unknown", why };
-  const calm = `${calmGapMs.toFixed(1)} ms passed without an answer before any fault`;
-  return { verdict: "unknown", why: `${why}; the machine is too busy to tell: ${calm}` };
-}
-
-/** Unit: milliseconds. */
-function boundsOf({ interruptionMs, measuredMs, resolutionMs, silentMs = 0 }: Recovery): {
-  readonly atLeast: number;
-  readonly atMost: number;
-} {
-  if (interruptionMs !== null) return { atLeast: interruptionMs, atMost: interruptionMs };
-  const [measured, coarse] = [measuredMs ?? 0, resolutionMs ?? 0];
-  const isEnded = measuredMs !== null && silentMs === 0;
-  return {
-    atLeast: Math.max(silentMs, measured - coarse),
-    atMost: isEnded ? measured + coarse : Number.POSITIVE_INFINITY,
-  };
+  const { verdict, value, why } = compareTime("maxDowntimeMs", recovery, limitMs);
+  if (verdict !== "fail" || (value ?? 0) > limitMs + STAGES * calmGapMs) return { verdict, why };
+  const noise = `replies stalled for ${calmGapMs.toFixed(1)} ms before any fault`;
+  return { verdict: "unknown", why: `${why}; the machine is too busy to tell: ${noise}` };
 }
 
 /** Detect, arbitrate, boot, serve. */

@@ -10,6 +10,7 @@ import { judgeLinearizability } from "../harness/check/linearizability.ts";
 import { checkOneRunner } from "../harness/check/one-runner.ts";
 import { countOperations, type Operation, operationsOf } from "../harness/check/operations.ts";
 import { judgeWrites } from "../harness/check/read-back.ts";
+import { overloadIn } from "../harness/check/recovery/overload.ts";
 import { checkRecovery, type RecoveryFigures } from "../harness/check/recovery.ts";
 import { checkReplies } from "../harness/check/replies.ts";
 import { findSplit, solePeriods } from "../harness/check/sole-periods.ts";
@@ -25,24 +26,16 @@ import type { CheckResult, Micros, RunEvent, VerdictDocument } from "../harness/
 import { type ProcessExit, WORKLOAD_PROCESS } from "../harness/rig/rig.ts";
 import { type Evidence, exitsOf } from "./evidence.ts";
 import { checkExpectations } from "./expectations.ts";
+import { checkGates, gatesOfRun } from "./judge/gates.ts";
 import type { CheckName } from "./plan/choices.ts";
 import type { Plan } from "./plan/plan.ts";
 import { isFaultStep, nameOfStep } from "./plan/steps.ts";
 import type { InjectedFault, MissedStep } from "./timeline.ts";
 import { isOwed } from "./waits.ts";
 
-type Judged = Pick<
+type Judged = Omit<
   VerdictDocument,
-  | "verdict"
-  | "checks"
-  | "recovery"
-  | "operations"
-  | "lost"
-  | "divergence"
-  | "splitBrain"
-  | "availability"
-  | "availabilityOverMs"
-  | "calmWriteMs"
+  "schema" | "scenario" | "seed" | "bed" | "level" | "proxy" | "commit" | "replay" | "broken"
 >;
 
 /** Judges a run that went to its end. */
@@ -67,11 +60,14 @@ export function judge(evidence: Evidence): Judged {
     calmGapMs: plan.bed === "sim" ? 0 : (run.recovery.figures?.calmGapMs ?? 0),
     operations: counts,
   });
+  const availability = run.recovery.figures?.availability ?? null;
+  const gates = gatesOfRun(plan, { recovery, availability });
   const premises = [
     ...(evidence.auditAtEnd === null || !plan.checks.includes("divergence")
       ? []
       : [evidence.auditAtEnd.check]),
     ...expected,
+    ...checkGates(gates),
     ...(read.figures === null ? [read.check] : []),
     checkReplies(lines),
     ...checkChoices(events),
@@ -94,8 +90,23 @@ export function judge(evidence: Evidence): Judged {
     lost: run.durability.figures?.lost ?? NOTHING_LOST,
     divergence: audit?.found?.divergence ?? NO_DIVERGENCE,
     ...(isSplitExpected(plan) ? { splitBrain: run.split.figures?.splitBrain ?? null } : {}),
-    availability: run.recovery.figures?.availability ?? null,
+    availability,
+    ...(gates.length === 0 ? {} : { gates }),
+    ...circumstancesOf(evidence, recovery),
     ...spansOf(run.recovery.figures),
+  };
+}
+
+/** What a reader must know to interpret the figures. */
+function circumstancesOf(
+  evidence: Evidence,
+  recovery: Judged["recovery"],
+): Pick<Judged, "intendedOutage" | "overload" | "unavailableByDesign"> {
+  const { intendedOutage } = evidence.plan.expect;
+  const overload = overloadIn(evidence.lines, recovery, evidence.watchedTo);
+  return {
+    ...(intendedOutage === undefined ? {} : { intendedOutage }),
+    ...(overload === null ? {} : { overload }),
   };
 }
 

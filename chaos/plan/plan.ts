@@ -3,7 +3,7 @@
  * each draw from a stream of its own, so that a new one does not move the others. Target words stay words: who is active shows in the run.
  */
 import * as v from "valibot";
-import { RECORD_SCHEMA } from "../../harness/record/types.ts";
+import { type Gates, RECORD_SCHEMA } from "../../harness/record/types.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
@@ -18,7 +18,7 @@ import {
   type WorkloadName,
 } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
-import { type Expectations, expectationsSchema } from "./expectations-schema.ts";
+import { type Expectations, expectationsSchema, gatesSchema } from "./expectations-schema.ts";
 import {
   budgetSchema,
   checksSchema,
@@ -81,6 +81,8 @@ const planSchema = v.strictObject({
   deadlineMs: deadlineSchema,
   checks: checksSchema,
   expect: v.optional(expectationsSchema, {}),
+  /** Limits from the command line. */
+  gates: v.exactOptional(gatesSchema),
   /**
    * The steps were drawn at random: one that finds nothing to hit, or would destroy the last good copy, is passed over, and a fault that did not bite says
    * nothing about the run.
@@ -99,6 +101,7 @@ export interface PlanOptions {
   readonly workload?: WorkloadName;
   /** Models a guest that boots so much longer. Unit: milliseconds. Default 0. */
   readonly bootDelayMs?: number;
+  readonly gates?: Gates;
 }
 
 /** @throws ValiError for what is no plan: a mistake of the one who drew it */
@@ -123,6 +126,7 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
     deadlineMs: scenario.deadlineMs,
     checks: scenario.checks,
     expect: expectedAt(scenario, options),
+    ...(options.gates === undefined ? {} : { gates: options.gates }),
     swarm: scenario.swarm,
   });
 }

@@ -3,10 +3,11 @@ import { type Cluster, openCluster } from "./cluster.ts";
 import type { ClusterOptions } from "./options.ts";
 
 export { HarnessError, type HarnessErrorCode } from "../../harness/errors.ts";
-export type { CheckResult, Recovery, RunEvent } from "../../harness/record/types.ts";
+export type { CheckResult, Gates, Recovery, RunEvent } from "../../harness/record/types.ts";
 export type { HostView } from "../../harness/rig/rig.ts";
 export type { Proof } from "../faults/fault.ts";
 export type { HandFault, HandOperator } from "../plan/steps.ts";
+export { assertGates } from "./assert-gates.ts";
 export type { Cluster, Injected, Verdict } from "./cluster.ts";
 export type { ClusterOptions } from "./options.ts";
 

@@ -46,6 +46,19 @@ export function faultsOf(events: readonly RunEvent[]): readonly FaultInstant[] {
     .sort((left, right) => left.at - right.at);
 }
 
+/** When the fault was healed; infinity if it never was. */
+export function healedAt({ fault, target, at }: FaultInstant, events: readonly RunEvent[]): Micros {
+  const healed = events.find(
+    (event) =>
+      event.what === "fault" &&
+      event["state"] === "healed" &&
+      event["atInjectUs"] === at &&
+      event["fault"] === fault &&
+      event["target"] === target,
+  );
+  return healed?.at ?? Number.POSITIVE_INFINITY;
+}
+
 function malformed(event: RunEvent, field: string, expected: string): HarnessError {
   const value = event[field];
   const found = value === undefined ? "nothing" : JSON.stringify(value);

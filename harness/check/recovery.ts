@@ -4,10 +4,11 @@
  * that acknowledges what it then forgets.
  */
 import type { CheckResult, HistoryLine, Micros, Recovery, RunEvent } from "../record/types.ts";
-import { type FaultInstant, faultsOf } from "./events.ts";
+import { type FaultInstant, faultsOf, healedAt } from "./events.ts";
 import { type Operation, phaseStart } from "./operations.ts";
 import { givenUpAt, type Waits, waitsOf } from "./probe-waits.ts";
 import { type AcknowledgedWrite, judgeWrites } from "./read-back.ts";
+import { type LatencyRecord, latencyAround, PROBE_DEADLINE_US } from "./recovery/latency.ts";
 import {
   type Gap,
   redundantAfter,
@@ -41,10 +42,9 @@ export interface RecoveryFigures {
   readonly calmWriteMs: Summary;
 }
 
-/** A worse resolution makes the figure unknown. Unit: milliseconds. */
-const RESOLUTION_MAX = 25;
-/** Served later is not served. Unit: microseconds. */
-const PROBE_DEADLINE = 2_000_000;
+/** Downtime is unknown if its resolution is worse than this and than a share of the downtime. */
+export const RESOLUTION_MAX_MS = 25;
+const RESOLUTION_MAX_SHARE = 0.1;
 /** A gap is more than the machine's own when it is longer than so many times the longest one of the calm phase. */
 const GAP_FACTOR = 5;
 /** How a guest says so; keys that the run has written fill it in the end. */
@@ -67,12 +67,19 @@ export function checkRecovery(
   const writes = record.writes ?? judgeWrites(operations);
   const probes = probesOf(lines, operations, writes);
   const period = options.probePeriodUs ?? 2_000;
-  const faultPhaseEnd = phaseStart(lines, "final-reads") ?? lastInstant(lines);
+  const faultPhaseEnd =
+    options.convergedAt ?? phaseStart(lines, "final-reads") ?? lastInstant(lines);
+  const periods = {
+    baselineAt: calmPhase(lines).from,
+    faultsAt: faults.map(({ at }) => at),
+    until: faultPhaseEnd,
+  };
   const told = toldOfRecovery(events);
   const calmLongest = probes.map(({ acks }) => Math.max(longestCalmGap(acks, lines), period));
   const recovery = faults.flatMap((fault, index) => {
     const next = faults[index + 1]?.at ?? Number.POSITIVE_INFINITY;
-    return probes.map(({ site, acks, waits, lastAt }, place): Recovery => {
+    const span = { at: fault.at, healedAt: healedAt(fault, events) };
+    return probes.map(({ site, acks, waits, lastAt, sent, givenUp }, place): Recovery => {
       const usual = Math.max(calmLongest[place] ?? period, waits.calmLongest);
       const before = lastBegin(fault.at, next, usual);
       const until = Math.min(options.convergedAt ?? Number.POSITIVE_INFINITY, lastAt);
@@ -88,7 +95,8 @@ export function checkRecovery(
         lines,
         events: told,
       });
-      return site === null ? entry : { ...entry, site };
+      const writeLatencyMs = latencyAround(span, { ...periods, sent, givenUp });
+      return { ...entry, writeLatencyMs, ...(site === null ? {} : { site }) };
     });
   });
   const availability = availabilityOf(operations, faults[0]?.at ?? null, faultPhaseEnd);
@@ -114,7 +122,7 @@ function calmWrites(writes: readonly AcknowledgedWrite[], { from, to }: Gap): Su
 }
 
 /** The probe of one site. */
-interface SiteProbe {
+interface SiteProbe extends Pick<LatencyRecord, "sent" | "givenUp"> {
   /** Null where there is only one. */
   readonly site: string | null;
   /** Durable ones, in order. */
@@ -151,6 +159,8 @@ function probesOf(
       operation.site === site && ackedAt > lastAck && judgement.kind !== "lost";
     return {
       site,
+      sent,
+      givenUp: record.givenUp,
       acks,
       unread: writes.filter((write) => write.operation.role === "probe" && isUnread(write)).length,
       full: sent.filter(({ end }) => {
@@ -251,9 +261,10 @@ function recoverFrom(fault: FaultInstant, seen: Seen): Recovery {
   const longest = isStill ? wait : served;
   const measuredMs = lengthOf(longest) / 1_000;
   const resolutionMs = Math.max(seen.period, worstLag(longest, seen.lines)) / 1_000;
+  const isCoarse = resolutionMs > Math.max(RESOLUTION_MAX_MS, RESOLUTION_MAX_SHARE * measuredMs);
   return {
     ...named,
-    interruptionMs: resolutionMs > RESOLUTION_MAX || silentUs > 0 ? null : measuredMs,
+    interruptionMs: isCoarse || silentUs > 0 ? null : measuredMs,
     measuredMs,
     resolutionMs,
     ...silence,
@@ -294,7 +305,7 @@ function availabilityOf(
   for (const { role, invokedAt, end } of operations) {
     if (role !== "probe" || invokedAt < from || invokedAt > to) continue;
     slots += 1;
-    if (end.kind === "ok" && end.at - invokedAt <= PROBE_DEADLINE) served += 1;
+    if (end.kind === "ok" && end.at - invokedAt <= PROBE_DEADLINE_US) served += 1;
   }
   return slots === 0 ? null : served / slots;
 }

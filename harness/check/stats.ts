@@ -16,11 +16,13 @@ export interface Summary {
 }
 
 export function summarize(values: readonly number[]): Summary {
+  // Sorting a sorted list again takes linear time.
+  const sorted = values.toSorted((left, right) => left - right);
   return {
     n: values.length,
-    p50: percentile(values, 0.5),
-    p95: percentile(values, 0.95),
-    p99: percentile(values, 0.99),
-    max: percentile(values, 1),
+    p50: percentile(sorted, 0.5),
+    p95: percentile(sorted, 0.95),
+    p99: percentile(sorted, 0.99),
+    max: percentile(sorted, 1),
   };
 }

@@ -89,12 +89,63 @@ export interface Stages {
   readonly serveMs: number | null;
 }
 
+/** Latency of the probe's writes in one period. Unit: milliseconds. */
+export interface Latency {
+  /** Acknowledged and unanswered writes. */
+  readonly n: number;
+  readonly p50: number | null;
+  readonly p95: number | null;
+  readonly p99: number | null;
+  readonly max: number | null;
+  /** Writes that timed out or were overdue at the end. They count with the time they waited. */
+  readonly unanswered: number;
+  /** Writes that were refused or lost their connection. They are not part of `n`. */
+  readonly failed: number;
+}
+
+export interface FaultLatency {
+  /** The baseline, before the run's first fault. */
+  readonly before: Latency;
+  /** From the injection to the first successful write after the heal. */
+  readonly during: Latency;
+  /** From then to the next fault or the end. Empty if the fault was never healed. */
+  readonly after: Latency;
+}
+
+export const GATE_NAMES = [
+  "maxDowntimeMs",
+  "maxRedundancyMs",
+  "minAvailability",
+  "maxWriteLatencyMs",
+] as const;
+export type GateName = (typeof GATE_NAMES)[number];
+
+/** Limits on a run's figures. `minAvailability` is a share from 0 to 1. */
+export type Gates = { readonly [Name in GateName]?: number };
+
+export interface GateResult {
+  readonly gate: GateName;
+  readonly source: "expect" | "flag";
+  readonly limit: number;
+  /** The worst value, or its lower bound. Null: not measured. */
+  readonly value: number | null;
+  readonly verdict: CheckResult["verdict"] | "exempt";
+  readonly why: string;
+}
+
+/** A period in which the service stopped because no host could run the VM safely. */
+export interface Outage {
+  readonly fromMs: number;
+  readonly durationMs: number;
+  readonly why: string;
+}
+
 export interface Recovery {
   readonly fault: string;
   readonly target: string;
   /** Whose probe saw it: the site's switch. Absent where there is one probe. */
   readonly site?: string;
-  /** Null: unknown (no durable ack after the fault, silence at the end, or resolution above 25 ms). */
+  /** Null: unknown (no durable ack after the fault, silence at the end, or too coarse a resolution). */
   readonly interruptionMs: number | null;
   /** The same gap even where the resolution makes it unknown: percentiles then count `measuredMs` + `resolutionMs`. Null: no durable ack after the fault. */
   readonly measuredMs: number | null;
@@ -106,6 +157,8 @@ export interface Recovery {
   readonly redundantMs: number | null;
   /** Other gaps of durable acks above 5 × the longest gap of the calm phase. */
   readonly otherGaps: readonly { readonly atMs: number; readonly gapMs: number }[];
+  /** Absent in records of version 0.1.0. */
+  readonly writeLatencyMs?: FaultLatency;
 }
 
 export interface Divergence {
@@ -163,6 +216,14 @@ export interface VerdictDocument {
     readonly p99: number | null;
     readonly max: number | null;
   };
+  /** Absent if the run has no gates. */
+  readonly gates?: readonly GateResult[];
+  /** The scenario's reason for its outage. It exempts the run from gate flags. */
+  readonly intendedOutage?: string;
+  /** Absent if there was no such period. It does not exempt the run from any gate. */
+  readonly unavailableByDesign?: readonly Outage[];
+  /** Present if the machine was too busy to measure times well: a sentence for users. */
+  readonly overload?: string;
   readonly replay: string;
   /** Set when the verdict is `broken`: code, message and hint of the rig's failure. */
   readonly broken: {

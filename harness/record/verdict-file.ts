@@ -2,12 +2,22 @@
 import * as v from "valibot";
 import { HarnessError } from "../errors.ts";
 import { readDocument } from "./reader.ts";
-import type { VerdictDocument } from "./types.ts";
+import { GATE_NAMES, type VerdictDocument } from "./types.ts";
 
 const text = v.string();
 const number = v.number();
 const figure = v.nullable(number);
 const percentiles = v.object({ n: number, p50: figure, p95: figure, p99: figure, max: figure });
+const latency = v.object({ ...percentiles.entries, unanswered: number, failed: number });
+
+const gate = v.object({
+  gate: v.picklist(GATE_NAMES),
+  source: v.picklist(["expect", "flag"]),
+  limit: number,
+  value: figure,
+  verdict: v.picklist(["pass", "fail", "unknown", "exempt"]),
+  why: text,
+});
 
 const recovery = v.looseObject({
   fault: text,
@@ -20,6 +30,7 @@ const recovery = v.looseObject({
   stages: v.object({ detectMs: figure, arbitrateMs: figure, startMs: figure, serveMs: figure }),
   redundantMs: figure,
   otherGaps: v.array(v.object({ atMs: number, gapMs: number })),
+  writeLatencyMs: v.exactOptional(v.object({ before: latency, during: latency, after: latency })),
 });
 
 const splitBrain = v.object({
@@ -53,6 +64,12 @@ const verdict = v.looseObject({
   availability: figure,
   availabilityOverMs: v.exactOptional(figure),
   calmWriteMs: v.exactOptional(percentiles),
+  gates: v.exactOptional(v.array(gate)),
+  intendedOutage: v.exactOptional(text),
+  unavailableByDesign: v.exactOptional(
+    v.array(v.object({ fromMs: number, durationMs: number, why: text })),
+  ),
+  overload: v.exactOptional(text),
   replay: text,
   broken: v.nullable(v.object({ code: text, message: text, hint: text })),
 });

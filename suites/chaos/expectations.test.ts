@@ -93,10 +93,7 @@ await t.test(
         recovery: [interrupted(5), { ...interrupted(5), interruptionMs: null, ...span }],
       });
     const coarse = (measuredMs: number) => seen({ measuredMs, resolutionMs: 26 });
-    t.match(
-      coarse(5_000),
-      /^fail: longest interruption 4974\.0 ms to 5026\.0 ms of at most 300 ms/,
-    );
+    t.match(coarse(5_000), /^fail: downtime 4974\.0 ms to 5026\.0 ms, limit 300 ms/);
     t.match(coarse(367), /^fail/);
     t.match(coarse(366), /^unknown: .*too busy/);
     t.match(coarse(290), /^unknown/, "it may be above or below");

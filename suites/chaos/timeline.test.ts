@@ -249,7 +249,7 @@ await t.test("an expectation that does not hold fails the run", async (t) => {
       "{ interruptionMaxMs: { sim: 210, local: 1 } }",
       "{ interruptionMaxMs: { sim: 190, local: 999 } }",
       {},
-      /longest interruption 20\d\.\d ms of at most 190/,
+      /downtime 20\d\.\d ms, limit 190/,
     ],
     [standby, "{ resync: delta }", "{ resync: full }", {}, /1 resyncs ended, 0 of them full/],
     [standby, "{ resync: full }", "{ resync: delta }", { copiesAll: true }, /0 of them delta/],

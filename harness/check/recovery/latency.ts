@@ -1,0 +1,69 @@
+/** Write latency around a fault. A slow service has no gaps, so downtime alone would miss it. */
+import type { FaultLatency, Latency, Micros } from "../../record/types.ts";
+import type { Operation } from "../operations.ts";
+import { summarize } from "../stats.ts";
+
+/** The probe times out after this long. */
+export const PROBE_DEADLINE_US = 2_000_000;
+/** Real timers may fire slightly early. */
+const TIMED_OUT_US = 0.99 * PROBE_DEADLINE_US;
+
+export interface LatencyRecord {
+  /** The writes of one site's probe, in the order sent. */
+  readonly sent: readonly Operation[];
+  /** When each indeterminate operation ended, by operation number. */
+  readonly givenUp: ReadonlyMap<number, Micros>;
+  readonly baselineAt: Micros;
+  /** Injection times of all faults, ascending. */
+  readonly faultsAt: readonly Micros[];
+  /** End of the measurement. The audit pauses the hosts after it. */
+  readonly until: Micros;
+}
+
+/** `during` lasts until the fault is healed and a new write has succeeded. */
+export function latencyAround(
+  fault: { readonly at: Micros; readonly healedAt: Micros },
+  record: LatencyRecord,
+): FaultLatency {
+  const { sent, baselineAt, faultsAt, until } = record;
+  const resumed = sent.find(
+    ({ invokedAt, end }) => invokedAt >= fault.healedAt && end.kind === "ok",
+  );
+  const over = Math.min(resumed?.invokedAt ?? until, until);
+  const next = faultsAt.find((at) => at > fault.healedAt) ?? until;
+  const first = faultsAt[0] ?? fault.at;
+  const latency = (isInside: (from: Micros, to: Micros) => boolean): Latency =>
+    latencyOf(
+      sent.filter((write) => isInside(write.invokedAt, Math.min(endOf(write, record), until))),
+      record,
+    );
+  return {
+    before: latency((from, to) => from >= baselineAt && to < first),
+    during: latency((from, to) => to >= fault.at && from <= over),
+    after: latency((from, to) => from > over && from < next && to <= next),
+  };
+}
+
+function endOf({ op, end }: Operation, { givenUp }: LatencyRecord): Micros {
+  return end.kind === "info" ? (givenUp.get(op) ?? Number.POSITIVE_INFINITY) : end.at;
+}
+
+function latencyOf(writes: readonly Operation[], record: LatencyRecord): Latency {
+  const answered: number[] = [];
+  const timedOut: number[] = [];
+  const pending: number[] = [];
+  let failed = 0;
+  for (const write of writes) {
+    const endedAt = endOf(write, record);
+    const waited = Math.min(endedAt, record.until) - write.invokedAt;
+    if (endedAt > record.until) pending.push(waited);
+    else if (write.end.kind === "ok") answered.push(waited);
+    else if (waited >= TIMED_OUT_US) timedOut.push(waited);
+    else failed += 1;
+  }
+  // Some writes are always in flight at the end. Only those that are clearly overdue count.
+  const slowest = answered.reduce((most, us) => Math.max(most, us), 0);
+  const unanswered = [...timedOut, ...pending.filter((us) => us > 2 * slowest)];
+  const waits = [...answered, ...unanswered].map((us) => us / 1_000);
+  return { ...summarize(waits), unanswered: unanswered.length, failed };
+}
