@@ -24,7 +24,7 @@ export async function bareKills(bench: Bench): Promise<readonly Row[]> {
       killed.map((one) => one.mib),
       0.5,
     );
-    const what = `from SIGKILL to the end of its connection, ${mib?.toFixed(0)} MiB resident`;
+    const what = `SIGKILL to socket close, ${mib?.toFixed(0)} MiB resident`;
     rows.push(
       figure(
         what,

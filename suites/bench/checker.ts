@@ -54,7 +54,7 @@ export async function checkerRows({
       isUnknownAllowed: false,
     }),
     rowOf(await judgeAll(one.map(sized)), {
-      what: `check ${2_000 * share} operations on one key, 10 clients, 1 % unknown ends`,
+      what: `check ${2_000 * share} operations on one key, 10 clients, 1 % indeterminate`,
       limitMs: LIMITS.oneKeyMs,
       isUnknownAllowed: true,
     }),
@@ -132,7 +132,7 @@ function rowOf(
     missed: [
       ...(longest > limitMs ? [`max by ${(longest - limitMs).toFixed(0)} ms`] : []),
       ...(peakMb <= LIMITS.peakMb ? [] : [`memory by ${(peakMb - LIMITS.peakMb).toFixed(0)} MB`]),
-      ...(wrong > 0 ? [`${wrong} of ${judged.length} judged otherwise`] : []),
+      ...(wrong > 0 ? [`${wrong} of ${judged.length} got the wrong verdict`] : []),
     ],
   };
 }

@@ -36,7 +36,7 @@ export function commands(bench: Bench): Promise<readonly Row[]> {
         unit: "ms",
         bounds: [{ of: "p50", atMost: 4_000 }],
       }),
-      figure("the end of a cluster, until none of its processes is left", down, {
+      figure("stop a cluster and all its processes", down, {
         unit: "ms",
         bounds: [{ of: "max", atMost: 1_000 }],
       }),

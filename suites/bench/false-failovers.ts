@@ -91,7 +91,7 @@ async function inRealTime(bench: Bench, level: 2 | 3): Promise<readonly Row[]> {
         `${(until - from) / 1e6} s`,
         seen.flatMap(alarmLine),
       ),
-      memoryRow("… resident memory of the hosts meanwhile", resident, "sample of 5 s"),
+      memoryRow("… host RSS", resident, "5 s sample"),
     ];
   } finally {
     for (const loop of busy) loop.kill("SIGKILL");
@@ -148,7 +148,7 @@ function failoverRow(what: string, span: string, seen: readonly string[]): Row {
   const failovers = seen.filter((line) => line.startsWith("failover"));
   const doubts = seen.length - failovers.length;
   const first = seen[0] === undefined ? "" : `; the first ${seen[0]}`;
-  const found = `${failovers.length} claims, boots, moves and pages \`sole\` in ${span}; ${doubts} suspicions, suspensions, and ends of a session or of lockstep, that came to nothing${first}`;
+  const found = `${failovers.length} failover events in ${span}; ${doubts} transient suspicions, suspensions or disconnects${first}`;
   const isMet = failovers.length === 0;
   return fact(what, found, { target: "0", isMet, by: `${failovers.length}` });
 }

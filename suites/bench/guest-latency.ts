@@ -89,19 +89,19 @@ function rowsOf(turns: readonly Turn[], historyFile: string): readonly Row[] {
   const median = (pick: (pair: (typeof pairs)[number]) => number): number =>
     percentile(pairs.map(pick), 0.5) ?? Number.NaN;
   const note = [
-    `medians of the p99: undisturbed ${median((pair) => pair.undisturbed).toFixed(1)} ms, in resync ${median((pair) => pair.disturbed).toFixed(1)} ms`,
+    `median p99: baseline ${median((pair) => pair.undisturbed).toFixed(1)} ms, during resync ${median((pair) => pair.disturbed).toFixed(1)} ms`,
     `a resync lasts ${median((pair) => pair.spanMs).toFixed(0)} ms with ${median((pair) => pair.operations).toFixed(0)} operations (medians)`,
   ].join("; ");
   const [calm, beside] = [pairs.flatMap((pair) => pair.calm), pairs.flatMap((pair) => pair.beside)];
   const p99 = (of: readonly number[]): number => percentile(of, 0.99) ?? Number.NaN;
-  const pooled = `p99 of ${beside.length} operations in ${turns.length} resyncs ${p99(beside).toFixed(1)} ms, of ${calm.length} in ${turns.length} undisturbed windows ${p99(calm).toFixed(1)} ms`;
+  const pooled = `p99 of ${beside.length} operations in ${turns.length} resyncs ${p99(beside).toFixed(1)} ms, of ${calm.length} in ${turns.length} baseline windows ${p99(calm).toFixed(1)} ms`;
   return [
     figure(
-      "guest p99 in a full resync under the reference workload ÷ undisturbed, turns in pairs",
+      "guest p99 during a full resync ÷ baseline, reference workload",
       pairs.map(({ undisturbed, disturbed }) => disturbed / undisturbed),
       { unit: "", decimals: 2, bounds: [{ of: "p50", atMost: 3 }], note },
     ),
-    figure("… the operations of all turns together", [p99(beside) / p99(calm)], {
+    figure("… all rounds pooled", [p99(beside) / p99(calm)], {
       unit: "",
       decimals: 2,
       note: pooled,

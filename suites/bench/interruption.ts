@@ -6,7 +6,7 @@ import { type Bound, figure, type Row } from "./row.ts";
 const STAGES: Readonly<Record<keyof Stages, string>> = {
   detectMs: "detect",
   arbitrateMs: "arbitrate",
-  startMs: "guest boot (this guest)",
+  startMs: "guest boot",
   serveMs: "serve",
 };
 
@@ -18,14 +18,11 @@ export function interruptionRows(
 ): readonly Row[] {
   const note = resolutionOf(recovery);
   return [
-    figure(`interruption, ${what}`, recovery.map(spanOf), { unit: "ms", bounds, note }),
-    ...Object.entries(STAGES).map(([stage, name]) =>
-      figure(
-        `… stage ${name}`,
-        recovery.flatMap(({ stages }) => stages[stage as keyof Stages] ?? []),
-        { unit: "ms" },
-      ),
-    ),
+    figure(`downtime, ${what}`, recovery.map(spanOf), { unit: "ms", bounds, note }),
+    ...Object.entries(STAGES).flatMap(([stage, name]) => {
+      const spans = recovery.flatMap(({ stages }) => stages[stage as keyof Stages] ?? []);
+      return spans.length === 0 ? [] : [figure(`… stage ${name}`, spans, { unit: "ms" })];
+    }),
   ];
 }
 
@@ -36,5 +33,9 @@ export function resolutionOf(recovery: readonly Recovery[]): string {
   const unknown = recovery.filter(({ interruptionMs }) => interruptionMs === null);
   const endless = unknown.filter((entry) => spanOf(entry) === Number.POSITIVE_INFINITY).length;
   const coarse = unknown.length - endless;
-  return `resolution 2 ms, at worst ${worst.toFixed(1)} ms; ${coarse} above 25 ms, counted as span + resolution; ${endless} without an end, counted as infinite`;
+  return [
+    `worst resolution ${worst.toFixed(1)} ms`,
+    ...(coarse === 0 ? [] : [`${coarse} coarser than 25 ms`]),
+    ...(endless === 0 ? [] : [`${endless} never recovered`]),
+  ].join("; ");
 }

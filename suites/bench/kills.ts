@@ -195,7 +195,7 @@ function auditOf(rig: Rig, mustBeEqual: boolean): Divergence {
 /** In lockstep no client is to notice that a host died. */
 function unservedRow(operations: readonly Operation[]): Row {
   const unserved = operations.filter(({ end }) => end.kind !== "ok").length;
-  return fact("operations that a client saw fail, or never saw end", `${unserved}`, {
+  return fact("failed or indeterminate client operations", `${unserved}`, {
     target: "0",
     isMet: unserved === 0,
     by: `${unserved}`,
@@ -242,24 +242,20 @@ function rowsOf(evidence: Evidence): readonly Row[] {
       interruptionRows(`SIGKILL of the ${role}`, ofRole(role), bounds[role]),
     ),
     ...(level === 3 ? [unservedRow(operations)] : []),
+    figure("downtime while a killed host rejoins and resyncs", returned.map(spanOf), {
+      unit: "ms",
+      note: resolutionOf(returned),
+    }),
     figure(
-      "interruption by the return of a killed host, its resync included",
-      returned.map(spanOf),
-      {
-        unit: "ms",
-        note: resolutionOf(returned),
-      },
-    ),
-    figure(
-      "from a SIGKILL to duplex again, the 1.2 s dead included",
+      "SIGKILL to redundancy restored, including 1.2 s powered off",
       killed.flatMap(({ redundantMs }) => redundantMs ?? []),
       {
         unit: "ms",
       },
     ),
     fact(
-      `${count} kills in a row, one cluster, each back to duplex`,
-      `${driven.whole} of ${count} (${deaths})${driven.stoppedBy === null ? "" : `; stopped by ${driven.stoppedBy}`}; ${operations.length} operations, ${durability.judged} of ${durability.acknowledged} acknowledged writes judged`,
+      `${count} consecutive kills of one cluster, redundancy restored after each`,
+      `${driven.whole} of ${count} (${deaths})${driven.stoppedBy === null ? "" : `; stopped by ${driven.stoppedBy}`}; ${operations.length} operations, ${durability.judged} of ${durability.acknowledged} acknowledged writes checked`,
       {
         target: "all",
         isMet: driven.whole === count,
@@ -267,7 +263,7 @@ function rowsOf(evidence: Evidence): readonly Row[] {
       },
     ),
     fact(
-      "… what was lost, diverged or left",
+      "… data loss, divergence and leaks",
       `${durability.lost.acknowledged} acknowledged writes lost, ${divergence.silentBlocks} blocks diverged silently, ${orphans.length} left over${wrong.map(({ name, verdict, why }) => `; ${name} ${verdict}: ${why}`).join("")}`,
       {
         target: "0, 0, 0; every check passes",
@@ -276,10 +272,10 @@ function rowsOf(evidence: Evidence): readonly Row[] {
           wrong.length === 0,
       },
     ),
-    fact("… the machine's processors, busy meanwhile", `${(100 * driven.busy).toFixed(0)} %`, {
+    fact("… CPU utilisation", `${(100 * driven.busy).toFixed(0)} %`, {
       target: `below ${100 * BUSY_MAX} %`,
       isMet: driven.busy < BUSY_MAX,
     }),
-    memoryRow("… resident memory of a host before each kill", driven.residentMib, "sample"),
+    memoryRow("… host RSS before each kill", driven.residentMib, "sample"),
   ];
 }

@@ -198,7 +198,7 @@ function rowOf(
 ): Row {
   const { kind, delayMs, measured } = of;
   const where =
-    delayMs === 0 ? "at no distance" : `at a measured link round trip of ${measured.toFixed(2)} ms`;
+    delayMs === 0 ? "with no link delay" : `at a measured RTT of ${measured.toFixed(2)} ms`;
   const median = (side: keyof Turn): string =>
     (
       percentile(
@@ -207,12 +207,12 @@ function rowOf(
       ) ?? Number.NaN
     ).toFixed(2);
   return figure(
-    `Level 3 adds to the p50 of a ${kind === "read" ? "read" : "durable write"} ${where}`,
+    `p50 latency that Level 3 adds to a ${kind === "read" ? "read" : "durable write"} ${where}`,
     turns.map(({ locked, alone }) => locked[kind] - alone[kind]),
     {
       ...{ unit: "ms", decimals: 2 },
       bounds: [{ of: "p50", atMost: delayMs === 0 ? ADDED_MAX.near : measured + ADDED_MAX.far }],
-      note: `medians of the turns' p50: in lockstep ${median("locked")}, alone ${median("alone")} ms`,
+      note: `median p50: lockstep ${median("locked")}, standalone ${median("alone")} ms`,
     },
   );
 }
@@ -234,6 +234,6 @@ async function bandwidth(bench: Bench, counted: Counted): Promise<Row> {
   };
   const [atRest, loaded] = [await carried(false), await carried(true)];
   const rate = ((8 * (loaded - atRest)) / spanUs).toFixed(1);
-  const found = `${rate} Mbit/s, both ways together: ${spanUs / 1e6} s of load, less the same time at rest (${((8 * atRest) / spanUs).toFixed(1)} Mbit/s, the copy of the machine included)`;
-  return fact("the A-links carry for the reference workload at Level 3", found);
+  const found = `${rate} Mbit/s in both directions over ${spanUs / 1e6} s, excluding idle traffic (${((8 * atRest) / spanUs).toFixed(1)} Mbit/s, which includes the memory copy)`;
+  return fact("A-link traffic, reference workload", found);
 }

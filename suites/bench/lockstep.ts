@@ -58,10 +58,10 @@ function blackoutRow(bench: Bench): Row {
     if (copy >= WARM) spans.push(performance.now() - from);
     while (machine.readFrozen() !== null);
   }
-  return figure("a guest of 16 MiB stands still while it is copied for its standby", spans, {
+  return figure("pause of a 16 MiB guest while its memory is copied", spans, {
     unit: "ms",
     decimals: 1,
     bounds: [{ of: "p95", atMost: 20 }],
-    note: "the copy alone, in a process that does nothing else",
+    note: "copy only, in an idle process",
   });
 }

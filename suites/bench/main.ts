@@ -1,6 +1,6 @@
 /**
- * Measures what README and docs/ promise, and writes docs/measurements.md.
- * Usage: npm run bench [-- --full] [-- --only <group> ...]. Exit 1 when a target is missed. With --only nothing else in the file changes.
+ * Runs benchmark groups. Each replaces its own section of docs/measurements.md when it finishes.
+ * Usage: npm run bench [-- --full] [-- --only <group> ...]. Exits 1 if a target is missed.
  */
 import { execFileSync } from "node:child_process";
 import { cpus, loadavg, totalmem } from "node:os";
@@ -20,11 +20,11 @@ import { lockstepCases } from "./lockstep.ts";
 import { lockstepLatency } from "./lockstep-latency.ts";
 import { mirrorWrites } from "./mirror-write.ts";
 import { planted } from "./planted.ts";
-import { type MeasuredGroup, render, renderGroup } from "./report.ts";
+import { type MeasuredGroup, renderGroup } from "./report.ts";
 import { resyncs } from "./resync.ts";
 import { type Row, unmeasured } from "./row.ts";
 import { runs } from "./runs.ts";
-import { writeGroup, writeMeasurements } from "./section.ts";
+import { writeSection } from "./section.ts";
 import { simulator } from "./simulator.ts";
 import { standstills } from "./standstill.ts";
 
@@ -36,20 +36,22 @@ interface Group {
   measure(bench: Bench): Promise<readonly Row[]>;
 }
 
-/** In the order of the file. */
 const GROUPS: Readonly<Record<string, Group>> = {
-  kills: { title: "Kills in a row, `local`", measure: kills },
-  "lockstep-kills": { title: "Kills in a row at Level 3, `local`", measure: lockstepKills },
-  "bare-kill": { title: "A killed process, and nothing else", measure: bareKills },
-  lockstep: { title: "Silent hosts and moves at Level 3, `local`", measure: lockstepCases },
-  "lockstep-latency": { title: "What Level 3 costs, `local`", measure: lockstepLatency },
-  standstill: { title: "Hosts that fall silent, `local`", measure: standstills },
+  kills: { title: "Host crashes at Level 2, `local`", measure: kills },
+  "lockstep-kills": { title: "Host crashes at Level 3, `local`", measure: lockstepKills },
+  "bare-kill": { title: "Process exit time", measure: bareKills },
+  lockstep: {
+    title: "Hangs, blackholes and migration at Level 3, `local`",
+    measure: lockstepCases,
+  },
+  "lockstep-latency": { title: "Latency at Level 3, `local`", measure: lockstepLatency },
+  standstill: { title: "Hangs and blackholes at Level 2, `local`", measure: standstills },
   "mirror-write": {
-    title: "A durable mirrored write of 4 KiB beside a bare loop",
+    title: "Durable mirrored 4 KiB writes",
     measure: mirrorWrites,
   },
   resync: { title: "Resync", measure: resyncs },
-  "guest-latency": { title: "The guest beside a resync", measure: guestLatency },
+  "guest-latency": { title: "Guest latency during resync", measure: guestLatency },
   "false-failovers": { title: "False failovers", measure: falseFailovers },
   "lockstep-false-failovers": {
     title: "False failovers at Level 3",
@@ -63,10 +65,10 @@ const GROUPS: Readonly<Record<string, Group>> = {
   runs: { title: "Whole runs", measure: runs },
   batches: { title: "All scenarios, `sim`", measure: batches },
   baseline: { title: "Baselines, `local`", measure: localBaseline },
-  commands: { title: "Clusters by hand", measure: commands },
+  commands: { title: "Cluster start and stop", measure: commands },
   "html-report": { title: "The HTML report", measure: htmlReport },
-  simulator: { title: "Speed of the simulator", measure: simulator },
-  planted: { title: "Planted mistakes", measure: planted },
+  simulator: { title: "Simulator speed", measure: simulator },
+  planted: { title: "Mutation testing", measure: planted },
 };
 
 const say = (line: string): void => {
@@ -82,7 +84,7 @@ async function main(): Promise<void> {
   }).values;
   const unknown = only?.filter((name) => GROUPS[name] === undefined) ?? [];
   if (unknown.length > 0) {
-    say(`no group is named ${unknown.join(", ")}; there are ${Object.keys(GROUPS).join(", ")}`);
+    say(`unknown group ${unknown.join(", ")}; choose from ${Object.keys(GROUPS).join(", ")}`);
     process.exit(USAGE_STATUS);
   }
   const bench: Bench = {
@@ -91,17 +93,18 @@ async function main(): Promise<void> {
     say,
   };
   const chosen = Object.entries(GROUPS).filter(([name]) => only?.includes(name) !== false);
-  const began = performance.now();
-  const measured: MeasuredGroup[] = [];
-  for (const [name, group] of chosen) measured.push(await measureGroup(name, group, bench));
-  const text = render(measured, {
-    command: `npm run bench${full ? " -- --full" : ""}`,
-    conditions: conditions(began),
-  });
-  if (only === undefined) writeMeasurements(text);
-  else for (const group of measured) writeGroup(group.title, renderGroup(group, whenAlone(bench)));
-  process.stdout.write(text);
-  const isMissed = measured.some(({ rows }) => rows.some(({ missed }) => missed.length > 0));
+  // Read the commit first: writing a section makes the working tree dirty.
+  const when = `on ${new Date().toISOString().slice(0, 10)} at ${commit()}`;
+  let isMissed = false;
+  for (const [name, group] of chosen) {
+    const measured = await measureGroup(name, group, bench);
+    const command = `npm run bench -- ${full ? "--full " : ""}--only ${name}`;
+    const conditions = `\`${command}\` ${when}; ${machine()}. Proxy: ${proxyName()}.`;
+    const text = renderGroup(measured, conditions);
+    writeSection(name, text);
+    process.stdout.write(`${text}\n\n`);
+    isMissed ||= measured.rows.some(({ missed }) => missed.length > 0);
+  }
   process.exit(isMissed ? WORST_STATUS : 0);
 }
 
@@ -113,12 +116,7 @@ async function measureGroup(name: string, group: Group, bench: Bench): Promise<M
     .catch((error: unknown) => [unmeasured(`group ${name}`, error)]);
   const seconds = (performance.now() - began) / 1_000;
   say(`${name}: ${seconds.toFixed(0)} s`);
-  return { name, title: group.title, rows, seconds, loadBefore, loadAfter: loadavg()[0] ?? 0 };
-}
-
-function whenAlone({ isFull }: Bench): string {
-  const date = new Date().toISOString().slice(0, 10);
-  return `Measured by itself${isFull ? ", with `--full`," : ""} on ${date} at ${commit()}, ${machine()}.`;
+  return { title: group.title, rows, seconds, loadBefore, loadAfter: loadavg()[0] ?? 0 };
 }
 
 const commit = (): string =>
@@ -130,22 +128,11 @@ function machine(): string {
   return `${cpus().length} cores (${model}), ${gib} GiB, Node ${process.version}`;
 }
 
-function conditions(began: number): readonly (readonly [string, string])[] {
-  const minutes = (performance.now() - began) / 60_000;
-  return [
-    ["date", new Date().toISOString().slice(0, 10)],
-    ["commit", commit()],
-    ["machine", machine()],
-    ["proxy in `local`", proxyName()],
-    ["took", `${minutes.toFixed(0)} min`],
-  ];
-}
-
 function proxyName(): string {
   const found = locateProxy({ env: process.env });
   if (found?.kind === "embedded") return "embedded";
   if (found === null) return "toxiproxy, installed by the first run";
-  return found.kind === "url" ? found.url : `toxiproxy ${found.version ?? "of its own version"}`;
+  return found.kind === "url" ? found.url : `toxiproxy ${found.version ?? "(version unknown)"}`;
 }
 
 main().catch((error: unknown) => {

@@ -41,7 +41,7 @@ export function memoryRow(what: string, samples: readonly number[], per: string)
   }
   const growth = last / first - 1;
   const slope = slopeOf(samples) * KIB_PER_MIB;
-  const found = `n = ${samples.length}: first ${samples[0]?.toFixed(1)} MiB, last ${samples.at(-1)?.toFixed(1)} MiB, slope ${slope.toFixed(1)} KiB a ${per}; medians of the first and last quarter ${first.toFixed(1)} and ${last.toFixed(1)} MiB`;
+  const found = `n = ${samples.length}: first ${samples[0]?.toFixed(1)} MiB, last ${samples.at(-1)?.toFixed(1)} MiB, slope ${slope.toFixed(1)} KiB per ${per}; median ${first.toFixed(1)} MiB in the first quarter, ${last.toFixed(1)} MiB in the last`;
   const by = `by ${(100 * (growth - GROWTH_MAX)).toFixed(1)} % of the first`;
   return fact(what, found, { target, isMet: growth <= GROWTH_MAX, by });
 }

@@ -35,7 +35,7 @@ const CASES: readonly Case[] = [
     bounds: { latency: { of: "p50", atMost: 1.5 } },
   },
   {
-    name: "1 in flight, random over the whole volume: three of four extents are cold",
+    name: "1 in flight, random, 75 % cold extents",
     inFlight: 1,
     order: "random",
     blocks: VOLUME_BLOCKS,
@@ -159,23 +159,23 @@ function rowsOf(
   const cpu = median(({ cpuUs }) => cpuUs);
   return [
     figure(
-      `${name}: latency ÷ bare loop's`,
+      `${name}: latency ÷ bare loop`,
       ratio(({ p50Us }) => p50Us),
       {
         unit: "",
         decimals: 2,
         ...(bounds.latency === undefined ? {} : { bounds: [bounds.latency] }),
-        note: `medians of the turns' p50: ${median(({ p50Us }) => p50Us / 1_000)} ms; of their p95: ${median(({ p95Us }) => p95Us / 1_000)} ms; fdatasyncs a write, runner: ${flushes[0]}; standby: ${flushes[1]}`,
+        note: `p50: ${median(({ p50Us }) => p50Us / 1_000)} ms; p95: ${median(({ p95Us }) => p95Us / 1_000)} ms; fdatasyncs per write, active: ${flushes[0]}; standby: ${flushes[1]}`,
       },
     ),
     figure(
-      `${name}: throughput ÷ bare loop's`,
+      `${name}: throughput ÷ bare loop`,
       ratio(({ perSecond }) => perSecond),
       {
         unit: "",
         decimals: 2,
         ...(bounds.rate === undefined ? {} : { bounds: [bounds.rate] }),
-        note: `medians, writes a second: ${median(({ perSecond }) => perSecond)}; CPU of both hosts, µs a write: ${cpu}`,
+        note: `writes/s: ${median(({ perSecond }) => perSecond)}; CPU µs per write, both hosts: ${cpu}`,
       },
     ),
   ];

@@ -7,19 +7,23 @@ import { fact, type Row } from "./row.ts";
 const SEEDS_MAX = 500;
 
 export async function planted(bench: Bench): Promise<readonly Row[]> {
-  bench.say("planted mistakes");
+  bench.say("mutation testing");
   const run = spawnSync(process.execPath, ["dist/suites/planted/main.js"], {
     encoding: "utf8",
     stdio: ["ignore", "pipe", "inherit"],
   });
   const found = rowsOf(run.stdout);
-  if (found.length === 0) throw new Error("the hunt for planted mistakes said nothing");
-  return Promise.resolve(
-    found.map(({ name, worst, finders }) =>
-      fact(`planted: ${name}`, `found by plan ${worst ?? "none"} (${finders})`, {
-        target: `≤ ${SEEDS_MAX} plans`,
-        isMet: worst !== null && worst <= SEEDS_MAX,
-      }),
+  if (found.length === 0) throw new Error("mutation testing printed no results");
+  const survivors = found.filter(({ worst }) => worst === null || worst > SEEDS_MAX);
+  return Promise.resolve([
+    fact(
+      `mutants caught within ${SEEDS_MAX} plans`,
+      `${found.length - survivors.length} of ${found.length}`,
+      {
+        target: "all",
+        isMet: survivors.length === 0,
+        by: survivors.map(({ name }) => name).join("; "),
+      },
     ),
-  );
+  ]);
 }

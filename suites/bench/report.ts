@@ -2,7 +2,6 @@
 import type { Row } from "./row.ts";
 
 export interface MeasuredGroup {
-  readonly name: string;
   readonly title: string;
   readonly rows: readonly Row[];
   readonly seconds: number;
@@ -11,46 +10,20 @@ export interface MeasuredGroup {
   readonly loadAfter: number;
 }
 
-export function render(
-  groups: readonly MeasuredGroup[],
-  of: {
-    readonly command: string;
-    readonly conditions: readonly (readonly [string, string])[];
-  },
-): string {
-  const missed = groups.flatMap(({ rows }) => rows.filter((row) => row.missed.length > 0)).length;
-  const aimed = groups.flatMap(({ rows }) => rows.filter((row) => row.target !== "")).length;
-  const lines = [
-    "# Measurements",
-    "",
-    `Written by \`${of.command}\`. Percentiles are nearest-rank. Interruption, resolution and stages are defined in`,
-    "[record.md](record.md). Every figure belongs to the machine and the load that stand beside it; two that are compared were measured in turns",
-    "within one run, and their ratio is what counts. A target that was missed says by how much.",
-    "",
-    "| condition | |",
-    "|---|---|",
-    ...of.conditions.map(([name, value]) => `| ${name} | ${value} |`),
-    `| targets | ${aimed - missed} of ${aimed} met; groups that were measured by themselves are not counted |`,
-    ...groups.flatMap((group) => renderGroup(group, "")),
-    "",
-  ];
-  return lines.join("\n");
-}
-
-/** @param when of a group that was measured by itself: a sentence; empty: with all others */
-export function renderGroup(group: MeasuredGroup, when: string): readonly string[] {
-  const { title, name, seconds, loadBefore, loadAfter, rows } = group;
+/** @param conditions a sentence with the command, date, commit and hardware */
+export function renderGroup(group: MeasuredGroup, conditions: string): string {
+  const { title, seconds, loadBefore, loadAfter, rows } = group;
   const load = `${loadBefore.toFixed(2)} before, ${loadAfter.toFixed(2)} after`;
   return [
-    "",
     `## ${title}`,
     "",
-    `Group \`${name}\`: ${seconds.toFixed(0)} s; load average of the whole machine ${load}.${when === "" ? "" : ` ${when}`}`,
+    conditions,
+    `Took ${seconds.toFixed(0)} s; load average ${load}.`,
     "",
-    "| what | found | target | |",
+    "| Measurement | Result | Target | Status |",
     "|---|---|---|---|",
     ...rows.map(renderRow),
-  ];
+  ].join("\n");
 }
 
 function renderRow({ what, found, target, missed }: Row): string {

@@ -135,13 +135,13 @@ async function fullOnes(
   };
   return [
     figure(
-      "resync, full, no guest load: throughput ÷ bare loop's",
+      "resync, full, no guest load: throughput ÷ bare loop",
       speeds.map((speed) => speed.pair / speed.bare),
       {
         unit: "",
         decimals: 2,
         bounds: [{ of: "p50", atLeast: 0.7 }],
-        note: `both receivers have just started on an empty file; medians, MiB/s: bare ${median("bare")}, resync ${median("pair")}; 64 MiB`,
+        note: `new receivers, empty files; median MiB/s: bare ${median("bare")}, resync ${median("pair")}; 64 MiB`,
       },
     ),
   ];

@@ -4,6 +4,14 @@
  */
 import t from "tap";
 import { figure } from "./row.ts";
+import { withSection } from "./section.ts";
+
+await t.test("measuring a group again replaces only its section, in place", (t) => {
+  const page = (kills: string): string =>
+    withSection(withSection("# Title\n", "kills", kills), "kills-3", "other");
+  t.equal(withSection(page("## Old\n1 ms"), "kills", "## New\n$& ms"), page("## New\n$& ms"));
+  t.end();
+});
 
 await t.test("a target that is no number is not met", (t) => {
   const bounds = [{ of: "p50", atMost: Number.NaN }] as const;

@@ -70,7 +70,7 @@ export function fact(
     what,
     found,
     target: aim.target,
-    missed: aim.isMet ? [] : [aim.by ?? "not so"],
+    missed: aim.isMet ? [] : [aim.by ?? "target not reached"],
   };
 }
 

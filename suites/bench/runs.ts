@@ -20,7 +20,7 @@ export function runs(bench: Bench): Promise<readonly Row[]> {
       ...sim.map((batch) => passesRow(`\`${batch.scenario}\` in \`sim\``, batch)),
       passesRow("`level2/kill-active` in `local`, reference workload", local),
       figure(
-        "`up()` to the first PONG at the VM's address, duplex, the client process's start included",
+        "cluster start to first PONG from a redundant pair, including client start",
         records.flatMap(firstPongMs),
         { unit: "ms", bounds: [{ of: "p50", atMost: 1_500 }] },
       ),

@@ -57,7 +57,7 @@ function speedRow(bench: Bench, level: 2 | 3, folder: string): Row {
   const seeds = ["--seeds", `1..${count}`, "--level", String(level), "--keep-going"];
   const { speed } = v.parse(summary, JSON.parse(simulate([], seeds, folder)));
   const { timesRealTimePerThread, seedsPerSecond, stepsPerSecondPerThread } = speed;
-  const found = `${timesRealTimePerThread} × real time and ${stepsPerSecondPerThread} steps a second in each thread; ${seedsPerSecond} seeds a second (n = ${count}, the compilation of a new process included)`;
+  const found = `${timesRealTimePerThread} × real time and ${stepsPerSecondPerThread} steps/s per thread; ${seedsPerSecond} seeds/s (n = ${count}, including JIT warm-up)`;
   return fact(`random plans of \`everything\`, Level ${level}`, found, {
     target: `≥ ${TIMES_REAL_MIN} × real time`,
     isMet: timesRealTimePerThread >= TIMES_REAL_MIN,
@@ -83,7 +83,7 @@ function shareRow(folder: string): Row {
   const shares = [...counts]
     .sort(([, one], [, other]) => other - one)
     .map(([room, count]) => `${room} ${((100 * count) / all).toFixed(0)} %`);
-  return fact("what a profile says the time goes to, Level 2", shares.join(", "));
+  return fact("CPU profile, Level 2", shares.join(", "));
 }
 
 function roomOf({

@@ -1,4 +1,4 @@
-/** Goal: a campaign of random plans begins behind the seeds that ran, and their sum is told. Method: the table is written, read and written again. */
+/** A campaign replaces the row of its level and starts after the seeds that already ran. */
 import t from "tap";
 import { nextSeed, type PlansDocument, renderPlans, rowOf, rowsOf } from "./plans.ts";
 
@@ -16,7 +16,7 @@ const ran = (level: 2 | 3, first: number, seeds: number, failed: readonly number
 await t.test("seeds that ran are not run again", (t) => {
   t.equal(nextSeed([], 2), 1);
   const text = renderPlans([ran(2, 1, 100, []), ran(3, 1, 40, [7]), ran(2, 101, 50, [120, 130])]);
-  t.match(text, /Level 2: 150 seeds, 2 did not pass\. Level 3: 40 seeds, 1 did not pass\./);
+  t.notMatch(text, "| 1..100 |", "the earlier Level 2 row is replaced");
   t.match(
     text,
     "| 2 | 101..150 | 2 | 5 h | 10 min | 2026-01-02 | 0123456 | 2 × some machine | seeds that did not pass: 120, 130; not reached: join-refused, log-gap |",

@@ -1,6 +1,6 @@
 /**
- * Random plans of the profile `everything`. A table of docs/measurements.md says which seeds ran at which commit, and a campaign begins behind them: so many
- * seeds as one wants to see take more than one evening.
+ * Runs random plans of the profile `everything`. docs/measurements.md keeps the latest campaign of
+ * each level, and the next one starts after its last seed.
  */
 import { readFileSync } from "node:fs";
 import { cpus } from "node:os";
@@ -54,20 +54,15 @@ export function nextSeed(rows: readonly PlansRow[], level: number): number {
 }
 
 export function renderPlans(rows: readonly PlansRow[]): string {
-  const sums = LEVELS.map((level) => {
-    const own = rows.filter((row) => row.level === level);
-    const seeds = own.reduce((sum, { first, last }) => sum + last - first + 1, 0);
-    const bad = own.reduce((sum, row) => sum + row.bad, 0);
-    return `Level ${level}: ${seeds} seeds, ${bad} did not pass.`;
-  });
+  const latest = LEVELS.flatMap((level) => rows.findLast((row) => row.level === level) ?? []);
   return [
     "## Random plans",
     "",
-    `\`npm run campaign -- --plans\`, profile \`everything\`, each row at the commit beside it. ${sums.join(" ")}`,
+    "The latest `npm run campaign -- --plans --level <level>` for each level, with profile `everything`.",
     "",
-    "| level | seeds | did not pass | simulated | took | date | commit | machine | remarks |",
+    "| Level | Seeds | Did not pass | Simulated | Took | Date | Commit | Machine | Notes |",
     "|---|---|---|---|---|---|---|---|---|",
-    ...rows.map(({ line }) => line),
+    ...latest.map(({ line }) => line),
   ].join("\n");
 }
 

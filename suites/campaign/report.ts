@@ -25,13 +25,13 @@ export function renderCampaign(
 ): string {
   const { date, commit, cores, node, minutes, from } = of;
   const all = [...tallies.values()].reduce((sum, { seeds }) => sum + seeds, 0);
+  const failed = [...tallies].filter(([, { bad }]) => bad.length > 0).map(([name]) => name);
+  const result = failed.length === 0 ? "All passed." : `Did not pass: ${failed.join(", ")}.`;
+  const ran = [...tallies.values()].filter(({ seeds }) => seeds > 0).length;
   return [
-    "## Campaign",
+    "## Scenario campaign",
     "",
-    `\`npm run campaign\` on ${date}, commit ${commit}, ${cores} cores, Node ${node}: ${all} seeds, from ${from} on in each scenario, in ${minutes.toFixed(1)} min (${(all / minutes).toFixed(0)} a minute).`,
-    "",
-    "| scenario in `sim` | seeds | did not pass |",
-    "|---|---|---|",
-    ...[...tallies].map(([name, { seeds, bad }]) => `| ${name} | ${seeds} | ${bad.length} |`),
+    `\`npm run campaign\` on ${date} at ${commit}; ${cores} cores, Node ${node}.`,
+    `${all} runs of ${ran} scenarios in \`sim\`, from seed ${from}, took ${minutes.toFixed(1)} min. ${result}`,
   ].join("\n");
 }
