@@ -1,10 +1,24 @@
 /** Which program ran, and on what machine: for the record. */
 import { execFileSync } from "node:child_process";
-import { realpathSync } from "node:fs";
-import { cpus, loadavg, release, totalmem } from "node:os";
+import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { cpus, loadavg, release } from "node:os";
+import { join } from "node:path";
+import { availableResources } from "../resources.ts";
 
-/** Commit of the sources, with `-dirty` where they were changed since; `unknown` for a package without its repository. */
+/** Written when the package is built for installation. */
+export const COMMIT_FILE = "dist/COMMIT";
+
+/** The commit of a checkout, or the one an installed package was built from, or `unknown`. */
 export function commitOf(packageRoot: string): string {
+  const file = join(packageRoot, COMMIT_FILE);
+  return (
+    checkedOutCommit(packageRoot) ??
+    (existsSync(file) ? readFileSync(file, "utf8").trim() : "unknown")
+  );
+}
+
+/** Ends in `-dirty` if there are uncommitted changes. Null outside a checkout. */
+export function checkedOutCommit(packageRoot: string): string | null {
   try {
     const git = (...args: readonly string[]): string =>
       execFileSync("git", ["-C", packageRoot, ...args], {
@@ -12,12 +26,12 @@ export function commitOf(packageRoot: string): string {
         stdio: ["ignore", "pipe", "ignore"],
       }).trim();
     // A package installed into somebody's repository is not of that repository's commit.
-    if (git("rev-parse", "--show-toplevel") !== realpathSync(packageRoot)) return "unknown";
+    if (git("rev-parse", "--show-toplevel") !== realpathSync(packageRoot)) return null;
     const isDirty = git("status", "--porcelain", "--untracked-files=no") !== "";
     return `${git("rev-parse", "HEAD")}${isDirty ? "-dirty" : ""}`;
   } catch {
-    // No git, or no repository: the record says so.
-    return "unknown";
+    // No git, or no repository.
+    return null;
   }
 }
 
@@ -28,9 +42,9 @@ export function factsOfMachine(): Readonly<Record<string, unknown>> {
     platform: process.platform,
     release: release(),
     arch: process.arch,
-    cores: processors.length,
+    ...availableResources(),
+    machineCores: processors.length,
     cpu: processors[0]?.model ?? "unknown",
-    memoryMiB: Math.round(totalmem() / 1_048_576),
     loadAverage: loadavg(),
   };
 }

@@ -18,6 +18,8 @@ t.teardown(() => rmSync(project, { recursive: true, force: true }));
 const { NODE_OPTIONS: _hooks, ...env } = process.env;
 const options = { cwd: project, env, extendEnv: false, reject: false, stdin: "ignore" } as const;
 
+const { stdout: head } = await execa("git", ["rev-parse", "HEAD"]);
+
 function npm(...args: readonly string[]) {
   return execa("npm", args, { ...options, timeout: INSTALL_WITHIN_MS });
 }
@@ -55,17 +57,21 @@ await t.test("it is packed with what a user needs, and no more", async (t) => {
 
 await t.test("a scenario runs by command, through the embedded proxy too", async (t) => {
   for (const proxy of ["", "embedded"]) {
-    const run = await execa("npx", ["faultline", "run", "level2/kill-active", "--json"], {
-      ...options,
-      env: { ...env, FAULTLINE_TOXIPROXY: proxy },
-      timeout: 120_000,
-    });
+    const run = await execa(
+      "npx",
+      ["--no-install", "faultline", "run", "level2/kill-active", "--json"],
+      {
+        ...options,
+        env: { ...env, FAULTLINE_TOXIPROXY: proxy },
+        timeout: 120_000,
+      },
+    );
     t.equal(run.exitCode, 0, run.stderr.slice(-500));
     const verdict = JSON.parse(run.stdout) as { verdict: string; proxy: string; commit: string };
     t.match(verdict, {
       verdict: "pass",
       proxy: proxy === "" ? /proxy/ : /^embedded/,
-      commit: "unknown",
+      commit: head,
     });
   }
 });
@@ -79,10 +85,14 @@ await t.test("the suite of the documentation passes with plain tap, and by comma
     timeout: 180_000,
   });
   t.equal(plain.exitCode, 0, plain.stdout.slice(-2_000));
-  const ours = await execa("npx", ["faultline", "suite", "suites/survives.test.mjs"], {
-    ...options,
-    timeout: 180_000,
-  });
+  const ours = await execa(
+    "npx",
+    ["--no-install", "faultline", "suite", "suites/survives.test.mjs"],
+    {
+      ...options,
+      timeout: 180_000,
+    },
+  );
   t.equal(ours.exitCode, 0, ours.stdout.slice(-2_000));
   t.match(ours.stdout, /Records:\n {2}PASS +\.faultline\/runs\/\S+mine-host-loss-\d+\n {2}PASS/);
 });
@@ -105,4 +115,25 @@ await t.test("its types are there", async (t) => {
   const roots = ["--typeRoots", join(process.cwd(), "node_modules/@types")];
   const checked = await execa(process.execPath, [tsc, ...flags, ...roots, "typed.mts"], options);
   t.equal(checked.exitCode, 0, checked.stdout);
+});
+
+await t.test("installed from a git URL, it runs the files that init writes", async (t) => {
+  const cwd = join(project, "from-git");
+  mkdirSync(cwd);
+  writeFileSync(join(cwd, "package.json"), "{}");
+  const run = execa({ ...options, cwd, reject: true, timeout: INSTALL_WITHIN_MS });
+  await run`npm install git+file://${process.cwd()}#${head} tap@21.8.0`;
+  await run`npx --no-install faultline init`;
+  const { stdout } = await run`npx --no-install faultline run scenarios/failover.yaml --json`;
+  t.has(JSON.parse(stdout), { verdict: "pass", commit: head });
+  t.match((await run`npx --no-install faultline suite suites/failover.test.mjs`).stdout, "PASS");
+});
+
+await t.test("plain tap runs a TypeScript test of this repository", async (t) => {
+  const { stdout } = await execa("npx", ["tap", "suites/wire/hello.test.ts"], {
+    ...options,
+    cwd: process.cwd(),
+    env: { PATH: env["PATH"], HOME: env["HOME"] },
+  });
+  t.match(stdout, /^ok 1 - suites\/wire\/hello/m);
 });
