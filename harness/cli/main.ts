@@ -42,8 +42,9 @@ function versionIn(root: string): string {
   return isPackage ? String(content.version) : "unknown";
 }
 
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const interruption = new AbortController();
-for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+for (const name of SIGNALS) {
   process.on(name, () => {
     // The second one does not wait for a teardown; what the exit leaves behind, the processes' own guards end.
     if (interruption.signal.aborted) process.exit(STATUS.interrupted);
@@ -62,6 +63,9 @@ const shell: Shell = {
   outScreen: screenOf(process.stdout),
   errScreen: screenOf(process.stderr),
   signal: interruption.signal,
+  exitOnSignal() {
+    for (const name of SIGNALS) process.removeAllListeners(name);
+  },
 };
 
 function crash(error: unknown): never {

@@ -14,6 +14,11 @@ export interface Shell {
   readonly errScreen: Screen;
   /** Aborted by Ctrl-C. The end of stdin is no wish to stop: nobody reads it. */
   readonly signal: AbortSignal;
+  /**
+   * Restores the default action of signals, which ends the process even during a long computation.
+   * For commands that have nothing to clean up.
+   */
+  readonly exitOnSignal?: () => void;
 }
 
 /** Exit status of a command; those of a verdict stand in `EXIT_STATUS`. */
