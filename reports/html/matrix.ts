@@ -4,6 +4,7 @@ import type { VerdictDocument } from "../../harness/record/types.ts";
 import { formatMs, groupBy, largest } from "../ci/figures.ts";
 import { whole } from "../model/format.ts";
 import type { Matrix, MatrixCell } from "../model/matrix.ts";
+import { caveatsOf } from "../model/totals.ts";
 import { decades, svg } from "./chart.ts";
 import { badge, note, section, table } from "./parts.ts";
 import { type Content, type Html, html } from "./template.ts";
@@ -32,7 +33,8 @@ function distribution(cell: MatrixCell, ticks: readonly number[], link: LinkToRu
   const ended = downtimes.filter(Number.isFinite);
   return html`<div class="distribution">
 ${link(runs[0], badge(verdict, `${whole(passed)}/${whole(runs.length)}`))}
-${ended.length > 0 && histogram(ended, ticks)}<span>${figures(cell)}</span></div>`;
+${ended.length > 0 && histogram(ended, ticks)}<span>${figures(cell)}</span></div>
+<small class="unknown">${caveatsOf(runs).join(", ")}</small>`;
 }
 
 function figures({ downtime: { n, p50, max }, runs }: MatrixCell): Content {

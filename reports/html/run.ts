@@ -62,6 +62,7 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
     headline(view),
     command("Replay", view.replay),
     remarks,
+    view.gates.length > 0 && section("Gates", factList(view.gates)),
     details === null
       ? withoutCharts(run)
       : [
@@ -77,12 +78,18 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
   ];
 }
 
-function headline({ problems, warnings, worst, headline: figures }: SummaryView): Content {
+function headline({
+  problems,
+  warnings,
+  worst,
+  worstLatency,
+  headline: figures,
+}: SummaryView): Content {
   return [
     [...problems, ...warnings].map((fact) =>
       callout(fact.tone ?? "unknown", fact.label, factText(fact)),
     ),
-    cards([worst?.downtime ?? unknown("downtime", "not measured"), ...figures]),
+    cards([worst?.downtime ?? unknown("downtime", "not measured"), ...figures, ...worstLatency]),
     worst !== null &&
       worst.stages.length > 0 &&
       section(`Downtime by stage: ${worst.fault}`, stageBar(worst.stages)),

@@ -14,6 +14,11 @@ export function unknown(label: string, why: string): Fact {
   return { label, value: "unknown", detail: why, tone: "unknown" };
 }
 
+/** No fact if there is no value. */
+export function optional(label: string, value = "", tone?: Verdict): readonly Fact[] {
+  return value === "" ? [] : [{ label, value, tone }];
+}
+
 export function factText({ value, detail = "" }: Fact): string {
   return detail === "" ? value : `${value} (${detail})`;
 }

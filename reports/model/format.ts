@@ -18,6 +18,11 @@ export function ms(value: number): string {
   return `${TENTHS.format(value)} ms`;
 }
 
+/** A point in the run, in the unit of the charts. */
+export function instant(atMs: number): string {
+  return `${(atMs / 1_000).toFixed(2)} s`;
+}
+
 /** Converts a time on the run's clock to the unit of the charts. */
 export function seconds(micros: number): number {
   return micros / 1e6;

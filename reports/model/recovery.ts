@@ -1,7 +1,7 @@
 /** What one fault cost the clients of one site, in words. */
-import type { Recovery, Stages } from "../../harness/record/types.ts";
-import { type Fact, unknown } from "./fact.ts";
-import { ms } from "./format.ts";
+import type { Latency, Recovery, Stages } from "../../harness/record/types.ts";
+import { type Fact, optional, unknown } from "./fact.ts";
+import { counted, instant, ms, whole } from "./format.ts";
 
 export interface Stage {
   readonly name: keyof Stages;
@@ -27,7 +27,6 @@ const STAGE_LABELS = [
 
 export function recoveryView(entry: Recovery): RecoveryView {
   const site = entry.site === undefined ? "" : `, clients at ${entry.site}`;
-  const gaps = entry.otherGaps.map(({ atMs, gapMs }) => `${ms(gapMs)} at ${ms(atMs)}`);
   const stages = stagesOf(entry.stages);
   return {
     fault: `${entry.fault} of ${entry.target}${site}`,
@@ -37,13 +36,50 @@ export function recoveryView(entry: Recovery): RecoveryView {
       downtime(entry),
       ...optional("stages", stages.map(({ text }) => text).join(" + ")),
       { label: "redundancy", value: redundancy(entry) },
-      ...optional("other stalls", gaps.join(", ")),
+      ...optional("other stalls", otherStalls(entry)),
+      ...latencies(entry),
     ],
   };
 }
 
-function optional(label: string, value: string): readonly Fact[] {
-  return value === "" ? [] : [{ label, value }];
+function otherStalls({ otherGaps }: Recovery): string {
+  const [longest] = otherGaps.toSorted((left, right) => right.gapMs - left.gapMs);
+  if (longest === undefined) return "";
+  const stall = `${ms(longest.gapMs)} at ${instant(longest.atMs)}`;
+  return otherGaps.length === 1 ? stall : `${whole(otherGaps.length)}, the longest ${stall}`;
+}
+
+function latencies({ writeLatencyMs }: Recovery): readonly Fact[] {
+  if (writeLatencyMs === undefined) return [];
+  return (["before", "during", "after"] as const).flatMap((period) => {
+    const { n, p50, p99, failed } = writeLatencyMs[period];
+    if (n + failed === 0) return [];
+    const value =
+      p50 === null || p99 === null ? "none succeeded" : `p50 ${ms(p50)}, p99 ${ms(p99)}`;
+    const counts = [counted(n + failed, "write"), ...unsuccessful(writeLatencyMs[period])];
+    return { label: `writes ${period}`, value, detail: counts.join(", ") };
+  });
+}
+
+function unsuccessful({ unanswered, failed }: Latency): readonly string[] {
+  return Object.entries({ unanswered, "refused or reset": failed })
+    .filter(([, count]) => count > 0)
+    .map(([outcome, count]) => `${whole(count)} ${outcome}`);
+}
+
+/** The highest write latency during any fault. Empty if none was measured. */
+export function worstLatency(recovery: readonly Recovery[]): readonly Fact[] {
+  const [worst] = recovery
+    .flatMap(({ writeLatencyMs }) => writeLatencyMs ?? [])
+    .sort((left, right) => (right.during.p99 ?? 0) - (left.during.p99 ?? 0));
+  if (worst === undefined || worst.during.p99 === null) return [];
+  const { before, during } = worst;
+  const parts = [
+    "p99 during the fault",
+    ...(before.p99 === null ? [] : [`${ms(before.p99)} before it`]),
+    ...unsuccessful(during),
+  ];
+  return [{ label: "write latency", value: ms(worst.during.p99), detail: parts.join("; ") }];
 }
 
 function downtime({ interruptionMs, measuredMs, resolutionMs, silentMs }: Recovery): Fact {

@@ -2,9 +2,9 @@
 import { storedCommand } from "../../harness/command-line.ts";
 import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
 import { longestOf } from "../batch.ts";
-import { type Fact, unknown } from "./fact.ts";
-import { counted, ms, whole } from "./format.ts";
-import { type RecoveryView, recoveryView } from "./recovery.ts";
+import { type Fact, optional, unknown } from "./fact.ts";
+import { counted, instant, ms, whole } from "./format.ts";
+import { type RecoveryView, recoveryView, worstLatency } from "./recovery.ts";
 
 export interface SummaryView {
   readonly setting: string;
@@ -14,6 +14,8 @@ export interface SummaryView {
   readonly recoveries: readonly RecoveryView[];
   /** The recovery with the longest downtime; null if none was measured. */
   readonly worst: RecoveryView | null;
+  readonly worstLatency: readonly Fact[];
+  readonly gates: readonly Fact[];
   /** Lost writes, divergence and availability. */
   readonly headline: readonly Fact[];
   /** Circumstances that change how the figures should be read. */
@@ -22,7 +24,7 @@ export interface SummaryView {
 }
 
 export function summaryView(document: VerdictDocument): SummaryView {
-  const { seed, bed, level, recovery, operations, proxy, commit } = document;
+  const { seed, bed, level, recovery, operations, proxy, commit, intendedOutage } = document;
   const { ok, fail, info } = operations;
   const longest = longestOf(recovery);
   return {
@@ -32,7 +34,14 @@ export function summaryView(document: VerdictDocument): SummaryView {
     recoveries: recovery.map(recoveryView),
     worst: longest === null ? null : recoveryView(longest),
     headline: [lostWrites(document), divergence(document), availability(document)],
-    warnings: splitBrain(document),
+    worstLatency: worstLatency(recovery),
+    gates: gates(document),
+    warnings: [
+      ...optional("overloaded", document.overload, "unknown"),
+      ...optional("outage", intendedOutage && `intended: ${intendedOutage}`, "unknown"),
+      ...outages(document),
+      ...splitBrain(document),
+    ],
     details: [
       ...(document.splitBrain === null ? [{ label: "split brain", value: "none" }] : []),
       ...writeLatency(document),
@@ -111,6 +120,22 @@ function availability({ availability: share, availabilityOverMs = null }: Verdic
   };
 }
 
+function gates({ gates: results = [] }: VerdictDocument): readonly Fact[] {
+  return results.map(({ verdict, why }) => ({
+    label: `gate ${verdict}`,
+    value: why,
+    tone: verdict === "exempt" ? undefined : verdict,
+  }));
+}
+
+function outages({ unavailableByDesign = [] }: VerdictDocument): readonly Fact[] {
+  return unavailableByDesign.map(({ fromMs, durationMs, why }) => ({
+    label: "unavailable",
+    value: `by design for ${ms(durationMs)} from ${instant(fromMs)}: ${why}`,
+    tone: "unknown",
+  }));
+}
+
 function splitBrain({ splitBrain: split = null }: VerdictDocument): readonly Fact[] {
   if (split === null) return [];
   const parts = split.sides.map(({ host, acknowledged, readBack, blocks }) => {
@@ -120,12 +145,13 @@ function splitBrain({ splitBrain: split = null }: VerdictDocument): readonly Fac
   });
   if (split.bothBlocks !== null)
     parts.push(`${counted(split.bothBlocks, "block")} changed on both`);
-  const since = `from ${ms(split.fromMs)}${split.isResolved ? ", later resolved" : ""}`;
+  const since = `from ${instant(split.fromMs)}${split.isResolved ? ", later resolved" : ""}`;
   return [{ label: "split brain", value: `${since}: ${parts.join("; ")}`, tone: "unknown" }];
 }
 
-function writeLatency({ calmWriteMs }: VerdictDocument): readonly Fact[] {
-  if (calmWriteMs === undefined) return [];
+/** The baseline latency, unless the figures of a fault include it. */
+function writeLatency({ calmWriteMs, recovery }: VerdictDocument): readonly Fact[] {
+  if (calmWriteMs === undefined || recovery.some((entry) => "writeLatencyMs" in entry)) return [];
   const { n, p50, p95 } = calmWriteMs;
   const value = p50 === null || p95 === null ? "unknown" : `p50 ${ms(p50)}, p95 ${ms(p95)}`;
   return [

@@ -33,6 +33,16 @@ export function totalsOf(runs: readonly VerdictDocument[]): readonly Fact[] {
   ];
 }
 
+/** Short reasons why the downtimes of these runs should not be taken at face value. */
+export function caveatsOf(runs: readonly VerdictDocument[]): readonly string[] {
+  const caveats = [
+    ["intendedOutage", "intended outage"],
+    ["unavailableByDesign", "unavailable by design"],
+    ["overload", "overloaded machine"],
+  ] as const;
+  return caveats.filter(([field]) => runs.some((run) => field in run)).map(([, text]) => text);
+}
+
 function passed(runs: readonly VerdictDocument[]): Fact {
   const others = runs.filter(({ verdict }) => verdict !== "pass");
   const groups = groupBy(others, ({ verdict }) => (verdict === "fail" ? "failed" : verdict));
@@ -48,5 +58,9 @@ function longestDowntime(runs: readonly VerdictDocument[]): Fact {
   const longest = largest(runs.map(downtimeMs));
   const run = runs.find((candidate) => downtimeMs(candidate) === longest);
   if (longest === null || run === undefined) return unknown(label, "not measured");
-  return { label, value: formatMs(longest), detail: `${run.scenario}, seed ${run.seed}` };
+  return {
+    label,
+    value: formatMs(longest),
+    detail: [run.scenario, `seed ${run.seed}`, ...caveatsOf([run])].join(", "),
+  };
 }

@@ -3,6 +3,7 @@ import { appendFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { renderReport } from "../../reports/html/report.ts";
+import { renderVerdict } from "../../reports/line.ts";
 import { commandHere } from "../cli/here.ts";
 import { RELEASED, storeRun } from "./sample-runs.ts";
 
@@ -30,6 +31,36 @@ await t.test("renders a record of version 0.1.0", async (t) => {
     "npx --no-install faultline run",
   ])
     t.ok(page.includes(text), text);
+});
+
+await t.test("terminal and page both show latency, gates and warnings", async (t) => {
+  const cwd = t.testdir();
+  const before = { n: 10, p50: 2, p95: 3, p99: 4, max: 4, unanswered: 0, failed: 0 };
+  const writeLatencyMs = { before, during: { ...before, p99: 849, unanswered: 1 }, after: before };
+  const otherGaps = Array.from({ length: 50 }, (_, index) => ({ atMs: index * 100, gapMs: index }));
+  const run = storeRun(cwd, {
+    recovery: RELEASED.verdict.recovery.map((entry) => ({ ...entry, writeLatencyMs, otherGaps })),
+    gates: [
+      { gate: "maxDowntimeMs", source: "flag", limit: 1, value: 2, verdict: "exempt", why: "" },
+    ],
+    intendedOutage: "the guest hangs",
+    unavailableByDesign: [{ fromMs: 3_000, durationMs: 8_000, why: "no quorum" }],
+    overload: "the clients ran late",
+  });
+  await commandHere(cwd, "report", ".");
+  const terminal = renderVerdict(run.verdict, { width: 80, colour: false, isTty: false });
+  for (const text of [
+    "p99 849.0 ms (10 writes, 1 unanswered)",
+    "50, the longest 49.0 ms at 4.90 s",
+    "gate exempt",
+    "the guest hangs",
+    "by design for 8,000.0 ms from 3.00 s: no quorum",
+    "the clients ran late",
+  ]) {
+    t.ok(terminal.includes(text) && reportIn(cwd).includes(text), text);
+  }
+  t.ok(reportIn(cwd).includes(">849.0 ms<"), "the latency is a headline figure");
+  t.ok(renderReport([run, RELEASED]).includes("overloaded machine"), "the overview warns too");
 });
 
 await t.test("names damaged files and shows the rest", async (t) => {
