@@ -83,6 +83,10 @@ function isDefaultUser(argument: u32): bool {
 
 export function quit(session: Session): void {
   replyOk();
+  disconnect(session);
+}
+
+export function disconnect(session: Session): void {
   putClose(session.id);
   session.state = CLOSING;
 }

@@ -1,5 +1,5 @@
 /** Runs the command that the parser found, or keeps it for a transaction. */
-import { authenticate, client, echo, hello, ping, quit, resetSession, select } from "./commands-connection";
+import { authenticate, client, disconnect, echo, hello, ping, quit, resetSession, select } from "./commands-connection";
 import {
   countKeys,
   exists,
@@ -19,12 +19,14 @@ import { beginReading, readBytes } from "./chunks";
 import { mayLog } from "./checkpoint";
 import { unknownCommand, wrongCount, wrongCountOfExec } from "./errors";
 import { sweepDue } from "./expiry";
-import { argumentAt, argumentBytes, header, PENDING } from "./layout";
+import { unquote, unquoteArguments } from "./inline";
+import { argumentAt, argumentBytes, DIGITS, DIGITS_BYTES, header, PENDING } from "./layout";
 import { beginGroup, endGroup } from "./log";
-import { parse } from "./parser";
+import { isInline, parse } from "./parser";
 import { replyArray, replyOk, replyText } from "./reply";
 import { endMulti, queueCommand, queueOf, Session } from "./sessions";
 import * as Table from "./table";
+import { isWord } from "./text";
 
 /** At most what the records of a queued command take beyond twice its own bytes, with what they add to a checkpoint. */
 const QUEUED_EXTRA: u32 = 192;
@@ -35,13 +37,31 @@ const MILLISECOND: i64 = 1000;
 /** It has at least one argument, its name. */
 export function execute(session: Session): void {
   header().commandsSeen++;
-  const id = Table.idOf(argumentAt(0), argumentBytes(0));
-  if (id < 0 || !Table.isCountAllowed(id, header().argumentCount)) {
-    refuse(id, session);
+  let name = argumentAt(0);
+  let nameBytes = argumentBytes(0);
+  if (isInline() && nameBytes <= DIGITS_BYTES) {
+    // Decode a copy: EXEC parses a queued command again, so it must keep its quotes.
+    nameBytes = unquote(name, nameBytes, DIGITS);
+    name = DIGITS;
+  }
+  const id = Table.idOf(name, nameBytes);
+  if (id < 0 && isHttp(name, nameBytes)) {
+    disconnect(session);
     return;
   }
-  if (session.isMulti && !isImmediate(id)) enqueue(id, session);
-  else run(id, session);
+  const isValid = id >= 0 && Table.isCountAllowed(id, header().argumentCount);
+  if (isValid && session.isMulti && !isImmediate(id)) {
+    enqueue(id, session);
+    return;
+  }
+  if (isInline()) unquoteArguments();
+  if (isValid) run(id, session);
+  else refuse(id, session);
+}
+
+/** A web page can send an HTTP request to a local port. Its body must not run as commands. */
+function isHttp(name: usize, bytes: u32): bool {
+  return isWord(name, bytes, "POST") || isWord(name, bytes, "HOST:");
 }
 
 /** Neither name nor number of arguments fits: a transaction that it was meant for will not be carried out. */

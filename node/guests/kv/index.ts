@@ -7,6 +7,7 @@ import { payDebt } from "./checkpoint";
 import { initPool } from "./chunks";
 import { forgetTime, guestTime, startClock } from "./clock";
 import { execute } from "./commands";
+import { disconnect } from "./commands-connection";
 import { tooLong } from "./errors";
 import { arm, onTick } from "./expiry";
 import { initHeap } from "./heap";
@@ -25,6 +26,7 @@ import {
 import {
   BAD_COUNT,
   BAD_LENGTH,
+  BAD_QUOTES,
   COMPLETE,
   LONG_VALUE,
   MANY_ARGUMENTS,
@@ -37,7 +39,6 @@ import { recover } from "./recovery";
 import { beginReply, commit, putByte, putClose, putInteger, putText, replyText } from "./reply";
 import {
   addSession,
-  CLOSING,
   findSession,
   joinPending,
   keepPending,
@@ -116,7 +117,6 @@ function takeCommand(session: Session, from: usize, end: usize): usize {
   if (found == COMPLETE) {
     // The commands of a transaction are parsed too.
     const next = from + header().parsedBytes;
-    header().commandAt = <u32>from;
     if (header().argumentCount > 0) execute(session);
     return next;
   }
@@ -183,7 +183,7 @@ function keep(session: Session, from: usize, end: usize): void {
   if (keepPending(session, from, <u32>(end - from))) return;
   beginReply(session);
   replyText("-OOM too many unfinished commands");
-  closeOurs(session);
+  disconnect(session);
 }
 
 /** As Redis does: what follows in the stream cannot be read any more. */
@@ -193,6 +193,8 @@ function refuse(session: Session, found: i32): void {
     replyText("invalid multibulk length");
   } else if (found == BAD_LENGTH) {
     replyText("invalid bulk length");
+  } else if (found == BAD_QUOTES) {
+    replyText("unbalanced quotes in request");
   } else if (found == NO_DOLLAR) {
     const odd = header().oddByte;
     putText("expected '$', got '");
@@ -201,10 +203,5 @@ function refuse(session: Session, found: i32): void {
   } else {
     replyText("too big inline request");
   }
-  closeOurs(session);
-}
-
-function closeOurs(session: Session): void {
-  putClose(session.id);
-  session.state = CLOSING;
+  disconnect(session);
 }

@@ -2,6 +2,7 @@
  * Reads one command, an array of RESP or a line of words, out of contiguous bytes. It keeps nothing between calls: a command that
  * is not complete is read again from its beginning when enough has arrived, and the parser says how much that is.
  */
+import { isBlank, wordEnd } from "./inline";
 import { ARGUMENTS_MAX, COMMAND_BYTES_MAX, header, setArgument, VALUE_BYTES_MAX } from "./layout";
 
 /** Results. After COMPLETE the header holds the number of arguments, which may be 0, and the length; after MORE what is wanted. */
@@ -14,6 +15,7 @@ export const BAD_COUNT: i32 = 3;
 export const BAD_LENGTH: i32 = 4;
 export const NO_DOLLAR: i32 = 5;
 export const LONG_LINE: i32 = 6;
+export const BAD_QUOTES: i32 = 7;
 
 /** What is too long. */
 export const LONG_VALUE: u32 = 0;
@@ -26,7 +28,6 @@ export const ANY_VALUE_BYTES_MAX: i32 = 0x20000000;
 
 const CR: u32 = 0x0d;
 const LF: u32 = 0x0a;
-const SPACE: u32 = 0x20;
 const STAR: u32 = 0x2a;
 const DOLLAR: u32 = 0x24;
 /** Longest line that holds a number. */
@@ -34,7 +35,14 @@ const NUMBER_BYTES_MAX: u32 = 16;
 const NOT_A_NUMBER: i32 = i32.MIN_VALUE;
 
 export function parse(from: usize, end: usize): i32 {
-  return load<u8>(from) == STAR ? parseArray(from, end) : parseLine(from, end);
+  header().commandAt = <u32>from;
+  return isInline() ? parseLine(from, end) : parseArray(from, end);
+}
+
+/** Whether the command parsed last is a line of words. Its arguments still have their quotes. */
+@inline
+export function isInline(): bool {
+  return load<u8>(header().commandAt) != STAR;
 }
 
 function parseArray(from: usize, end: usize): i32 {
@@ -82,17 +90,12 @@ function parseLine(from: usize, end: usize): i32 {
     if (at == stop) break;
     if (count == ARGUMENTS_MAX) return LONG_LINE;
     const word = at;
-    while (at < stop && !isBlank(at)) at++;
+    at = wordEnd(word, stop);
+    if (at == 0) return BAD_QUOTES;
     setArgument(count, word, <u32>(at - word));
     count++;
   }
   return complete(count, stop + 1 - from);
-}
-
-@inline
-function isBlank(at: usize): bool {
-  const byte: u32 = load<u8>(at);
-  return byte == SPACE || byte == CR || byte == 0x09;
 }
 
 function complete(count: u32, bytes: usize): i32 {
