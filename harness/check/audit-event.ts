@@ -41,6 +41,7 @@ export function auditFields({
     leftBlocks: changed.left,
     rightBlocks: changed.right,
     bothBlocks: changed.both,
+    maps: figures.volumes.map(({ vm, volume, blocks, map }) => ({ vm, volume, blocks, ...map })),
   };
 }
 

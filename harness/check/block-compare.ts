@@ -1,5 +1,6 @@
 /** Compares two copies of one volume, block by block, each with its checksum table. */
 import { crc32 } from "node:zlib";
+import { type BlockKind, type BlockMap, BlockMapBuilder } from "../record/block-map.ts";
 import type { Divergence } from "../record/types.ts";
 import { blockSum } from "./block-sum.ts";
 import {
@@ -31,7 +32,7 @@ export interface VolumeFigures {
   readonly blocks: number;
   /** Written on either side. */
   readonly compared: number;
-  /** Differing blocks that a side admits, by the first of these that names them. */
+  /** Differing blocks that await resync, counted under the first reason that applies. */
   readonly known: {
     /** In the dirty map of a host that is `sole`. */
     readonly dirty: number;
@@ -40,7 +41,7 @@ export interface VolumeFigures {
     /** Beside a copy that holds nothing valid. */
     readonly void: number;
   };
-  /** Differing blocks that nobody admits. */
+  /** Differing blocks that neither host has marked for resync. */
   readonly silent: number;
   readonly way: Divergence["way"];
   /** Differing blocks that a side's own marks name: what it wrote that the other lacks. `both`: named by both sides. */
@@ -49,6 +50,7 @@ export interface VolumeFigures {
   readonly silentBlocks: readonly BlockAddress[];
   readonly bad: readonly BadBlock[];
   readonly badBlocks: { readonly torn: number; readonly other: number };
+  readonly map: BlockMap;
 }
 
 /** One side's copy of the volume. */
@@ -68,7 +70,15 @@ const CHUNK_BLOCKS = 4_096;
 const ZERO_BLOCK = Buffer.alloc(BLOCK_BYTES);
 const ZERO_SUMS = Buffer.alloc(SUM_BYTES * CHUNK_BLOCKS);
 
-export function compareVolume(left: CopySide, right: CopySide, perExtent: number): VolumeFigures {
+export interface Scan {
+  /** Blocks per extent. */
+  readonly perExtent: number;
+  /** Also check blocks that have no checksum entry on either side. */
+  readonly scansUnwritten: boolean;
+}
+
+export function compareVolume(left: CopySide, right: CopySide, scan: Scan): VolumeFigures {
+  const { perExtent, scansUnwritten } = scan;
   const pair = { left: sideOf(left), right: sideOf(right) };
   const tally = new Tally(left);
   const { blocks } = left.volume;
@@ -77,12 +87,12 @@ export function compareVolume(left: CopySide, right: CopySide, perExtent: number
     const count = Math.min(perChunk, blocks - chunk);
     const leftSums = readSums(left, chunk, count);
     const rightSums = readSums(right, chunk, count);
-    if (isUnwritten(leftSums) && isUnwritten(rightSums)) continue;
+    if (!scansUnwritten && isUnwritten(leftSums) && isUnwritten(rightSums)) continue;
     for (let from = 0; from < count; from += perExtent) {
       const to = Math.min(from + perExtent, count);
       const sums = { left: partOf(leftSums, from, to), right: partOf(rightSums, from, to) };
-      if (isUnwritten(sums.left) && isUnwritten(sums.right)) continue;
-      compareExtent(pair, { first: chunk + from, count: to - from, perExtent, sums }, tally);
+      if (!scansUnwritten && isUnwritten(sums.left) && isUnwritten(sums.right)) continue;
+      compareExtent(pair, { first: chunk + from, count: to - from, ...scan, sums }, tally);
     }
   }
   return tally.figures();
@@ -109,10 +119,9 @@ function sideOf(copy: CopySide): Side {
 
 function compareExtent(
   pair: Pair<Side>,
-  extent: {
+  extent: Scan & {
     readonly first: number;
     readonly count: number;
-    readonly perExtent: number;
     readonly sums: Pair<Buffer>;
   },
   tally: Tally,
@@ -125,14 +134,18 @@ function compareExtent(
     left: left.volume.intentBits.has(number),
     right: right.volume.intentBits.has(number),
   };
+  const mayBeTorn = (side: Side): boolean =>
+    side.isInResync || side.volume.intentBits.hasIntact(number);
   for (let index = 0; index < count; index += 1) {
     const lba = first + index;
     const mine = readBlock(left, sums.left, data.left, { index, lba });
     const theirs = readBlock(right, sums.right, data.right, { index, lba });
-    if (!mine.isWritten && !theirs.isWritten) continue;
-    tally.compared += 1;
-    tally.noteBad("left", lba, mine.bad, hasIntent.left || left.isInResync);
-    tally.noteBad("right", lba, theirs.bad, hasIntent.right || right.isInResync);
+    const isInUse = mine.isWritten || theirs.isWritten;
+    if (!isInUse && !extent.scansUnwritten) continue;
+    tally.noteBad("left", lba, mine.bad, mayBeTorn(left));
+    tally.noteBad("right", lba, theirs.bad, mayBeTorn(right));
+    if (!isInUse) continue;
+    tally.noteCompared(lba);
     if (mine.bytes.equals(theirs.bytes)) continue;
     const isWritten = { left: mine.isWritten, right: theirs.isWritten };
     tally.noteDifference({ pair, lba, hasIntent, isWritten });
@@ -163,10 +176,10 @@ function readBlock(
 
 function badnessOf(side: Side, sum: Buffer, bytes: Buffer, lba: number): string | null {
   if (sum.readUInt32LE(12) !== crc32(sum.subarray(0, 12)) || sum.readUInt16LE(10) !== 1) {
-    return "the checksum entry does not match itself";
+    return "the checksum entry is corrupt";
   }
   if (sum.readUInt32LE(4) !== lba || sum.readUInt16LE(8) !== side.volume.volume) {
-    return `the entry is one of block ${sum.readUInt32LE(4)} of volume ${sum.readUInt16LE(8)}`;
+    return `the checksum entry belongs to block ${sum.readUInt32LE(4)} of volume ${sum.readUInt16LE(8)}`;
   }
   if (sum.readUInt32LE(0) !== blockSum(bytes)) return "the checksum does not match the bytes";
   return null;
@@ -189,7 +202,8 @@ function isUnwritten(sums: Buffer): boolean {
 }
 
 class Tally {
-  compared = 0;
+  #compared = 0;
+  readonly #map = new BlockMapBuilder();
   readonly #copy: CopySide;
   readonly #known = { dirty: 0, intents: 0, void: 0 };
   readonly #changed = { left: 0, right: 0, both: 0 };
@@ -203,9 +217,15 @@ class Tally {
     this.#copy = copy;
   }
 
+  noteCompared(lba: number): void {
+    this.#compared += 1;
+    this.#map.add(lba, "equal");
+  }
+
   noteBad(side: "left" | "right", lba: number, why: string | null, isTorn: boolean): void {
     if (why === null) return;
     this.#badBlocks[isTorn ? "torn" : "other"] += 1;
+    if (!isTorn) this.#map.add(lba, "corrupt");
     if (this.#bad.length < LISTED_MAX)
       this.#bad.push({ ...this.#addressOf(lba), side, why, isTorn });
   }
@@ -234,6 +254,7 @@ class Tally {
     else if (hasIntent.left || hasIntent.right) this.#known.intents += 1;
     else if (!isSilent) this.#known.void += 1;
     else this.#noteSilent(lba);
+    this.#map.add(lba, kindOf(isNamed));
     const ahead = isSilent && !left.isSole && !right.isSole ? isWritten : aheadOf(pair, hasIntent);
     if (ahead.left) this.#isAhead.left = true;
     if (ahead.right) this.#isAhead.right = true;
@@ -248,7 +269,7 @@ class Tally {
       vm: vm.vm,
       volume: volume.volume,
       blocks: volume.blocks,
-      compared: this.compared,
+      compared: this.#compared,
       known: this.#known,
       silent: this.#silent,
       way: isDifferent ? (isTwoWay ? "two" : "one") : "none",
@@ -256,11 +277,13 @@ class Tally {
       silentBlocks: this.#silentBlocks,
       bad: this.#bad,
       badBlocks: this.#badBlocks,
+      map: this.#map.build(),
     };
   }
 
   #noteSilent(lba: number): void {
     this.#silent += 1;
+    this.#map.add(lba, "silent");
     if (this.#silentBlocks.length < LISTED_MAX) this.#silentBlocks.push(this.#addressOf(lba));
   }
 
@@ -269,9 +292,14 @@ class Tally {
   }
 }
 
+function kindOf(isMarked: Pair<boolean>): BlockKind {
+  if (isMarked.left) return isMarked.right ? "both" : "left";
+  return isMarked.right ? "right" : "known";
+}
+
 /**
- * Who is ahead at a block that differs and that somebody admits: every side that is alone; else the side that is not void; else the one
- * whose intent log alone names it (when both do, it is a write under way, the same on both).
+ * The sides with newer data in a block that awaits resync: any standalone side, else the side that
+ * has a valid copy, else the only side with an intent. Intents on both sides mean a write in flight.
  */
 function aheadOf({ left, right }: Pair<Side>, hasIntent: Pair<boolean>): Pair<boolean> {
   if (left.isSole || right.isSole) return { left: left.isSole, right: right.isSole };

@@ -1,4 +1,4 @@
-/** MurmurHash3 (x86, 32 bits, seed 0) of a block, as docs/disk-format.md names it: written anew here, so that a mistake of the hosts' own is seen. */
+/** MurmurHash3 (x86, 32 bits, seed 0) of a block, as docs/protocol/disk-format.md names it: written anew here, so that a mistake of the hosts' own is seen. */
 export function blockSum(bytes: Buffer): number {
   let state = 0;
   for (let at = 0; at < bytes.length; at += 4) {

@@ -1,8 +1,8 @@
 /**
- * Reads a host's disk, in any state, without writing to it: a second implementation of docs/disk-format.md, on purpose. A mistake of the
+ * Reads a host's disk, in any state, without writing to it: a second implementation of docs/protocol/disk-format.md, on purpose. A mistake of the
  * hosts' own parser must not hide itself here, so nothing of `node/` is imported.
  */
-import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
 import { crc32 } from "node:zlib";
 import { HarnessError } from "../errors.ts";
 import {
@@ -20,6 +20,8 @@ export interface DiskBytes {
   read(offset: number, length: number): Uint8Array;
 }
 
+export const NO_BYTES: DiskBytes = { size: 0, read: (_offset, length) => new Uint8Array(length) };
+
 export type DiskImage =
   /** The first block is all zero: never formatted. */
   | { readonly kind: "blank" }
@@ -35,6 +37,8 @@ export interface VmImage {
   readonly vm: string;
   /** Null: neither slot is valid, the host is in quarantine. */
   readonly page: DiskPage | null;
+  /** A page slot was written but is not valid. */
+  readonly hasCorruptPage: boolean;
   readonly volumes: readonly VolumeImage[];
 }
 
@@ -46,7 +50,11 @@ export interface VolumeImage extends DiskVolume {
 }
 
 export interface Bits {
+  /** As a host reads it: every bit of a corrupt sector counts as set. */
   has(index: number): boolean;
+  /** The bit is set in a sector with a valid checksum. */
+  hasIntact(index: number): boolean;
+  readonly corruptSectors: number;
 }
 
 export const BLOCK_BYTES = 4_096;
@@ -72,7 +80,8 @@ export function openDiskFile(path: string): DiskFile {
       throw fail(cause);
     }
   };
-  const file = guarded(() => openSync(path, "r"));
+  // Without O_NONBLOCK, opening a FIFO would wait for a writer.
+  const file = guarded(() => openSync(path, constants.O_RDONLY | constants.O_NONBLOCK));
   const stat = guarded(() => fstatSync(file));
   if (!stat.isFile()) {
     closeSync(file);
@@ -102,12 +111,15 @@ export function readDisk(disk: DiskBytes): DiskImage {
   if (slot === null) {
     throw badDisk(
       "the superblock's magic, length or checksum is wrong",
-      "Check that this is a host's disk file, written whole; format a blank one to replace it.",
+      "Check that this is a host's disk file, and that it was copied completely.",
     );
   }
   const parsed = parseSuperblock(slot.json);
   if (!parsed.ok) {
-    throw badDisk(`the superblock: ${parsed.why}`, "Compare it with docs/disk-format.md.");
+    throw badDisk(
+      `invalid superblock: ${parsed.why}`,
+      "Compare it with docs/protocol/disk-format.md.",
+    );
   }
   const { cluster, host, blocksPerExtent } = parsed.value;
   const vms = parsed.value.vms.map((vm) => readVm(disk, vm, blocksPerExtent));
@@ -129,15 +141,16 @@ export function badDisk(message: string, hint: string, cause?: unknown): Harness
 }
 
 function readVm(disk: DiskBytes, vm: DiskVm, blocksPerExtent: number): VmImage {
-  const slots = vm.page.flatMap((offset) => {
-    const slot = readSlot(readBytes(disk, offset, vm.pageSize), "FLPAGE01");
-    return slot === null ? [] : [slot];
-  });
+  const written = vm.page
+    .map((offset) => readBytes(disk, offset, vm.pageSize))
+    .filter((bytes) => bytes.some((byte) => byte !== 0));
+  const slots = written.flatMap((bytes) => readSlot(bytes, "FLPAGE01") ?? []);
   slots.sort((left, right) => (left.sequence < right.sequence ? 1 : -1));
   const [inForce] = slots;
   return {
     vm: vm.vm,
     page: inForce === undefined ? null : pageOf(inForce.json, vm.vm),
+    hasCorruptPage: slots.length < written.length,
     volumes: vm.volumes.map((volume) => ({
       ...volume,
       intentBits: readBits(disk, volume.intents, Math.ceil(volume.blocks / blocksPerExtent)),
@@ -149,8 +162,11 @@ function readVm(disk: DiskBytes, vm: DiskVm, blocksPerExtent: number): VmImage {
 function pageOf(json: string, vm: string): DiskPage {
   const parsed = parsePage(json);
   if (parsed.ok) return parsed.value;
-  // Its checksum is right: whoever wrote it meant it.
-  throw badDisk(`the page of ${vm}: ${parsed.why}`, "Compare it with docs/disk-format.md.");
+  // The checksum is valid, so this is not a torn write.
+  throw badDisk(
+    `invalid metadata page of ${vm}: ${parsed.why}`,
+    "Compare it with docs/protocol/disk-format.md.",
+  );
 }
 
 /** Null: not valid. */
@@ -166,13 +182,20 @@ function readSlot(bytes: Buffer, magic: string): { sequence: bigint; json: strin
 function readBits(disk: DiskBytes, offset: number, count: number): Bits {
   const sectors = Math.ceil(count / SECTOR_BITS);
   const bits = Buffer.alloc(sectors * (SECTOR_BITS / 8));
+  const corrupt = new Set<number>();
   for (let index = 0; index < sectors; index += 1) {
     const sector = readBytes(disk, offset + index * SECTOR_BYTES, SECTOR_BYTES);
     const target = index * (SECTOR_BITS / 8);
     if (isBitSector(sector, index)) sector.copy(bits, target, 0, SECTOR_BITS / 8);
-    else if (sector.some((byte) => byte !== 0)) bits.fill(0xff, target, target + SECTOR_BITS / 8);
+    else if (sector.some((byte) => byte !== 0)) corrupt.add(index);
   }
-  return { has: (index) => (((bits[index >> 3] ?? 0) >> (index & 7)) & 1) === 1 };
+  const hasIntact = (index: number): boolean =>
+    (((bits[index >> 3] ?? 0) >> (index & 7)) & 1) === 1;
+  return {
+    has: (index) => hasIntact(index) || corrupt.has(Math.floor(index / SECTOR_BITS)),
+    hasIntact,
+    corruptSectors: corrupt.size,
+  };
 }
 
 function isBitSector(sector: Buffer, index: number): boolean {

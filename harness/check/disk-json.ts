@@ -40,9 +40,12 @@ const EXTENT_BLOCKS_MAX = 4_096;
 export function parseSuperblock(json: string): Read<Superblock> {
   return reading(json, (fields) => {
     const format = fields["format"];
-    if (format !== FORMAT) throw new Unfit(`format ${JSON.stringify(format)} is not ${FORMAT}`);
+    if (format !== FORMAT)
+      throw new InvalidField(
+        `format ${JSON.stringify(format)} is not supported (expected ${FORMAT})`,
+      );
     const blockSize = fields["blockSize"];
-    if (blockSize !== BLOCK_BYTES) throw new Unfit(`"blockSize" is not ${BLOCK_BYTES}`);
+    if (blockSize !== BLOCK_BYTES) throw new InvalidField(`"blockSize" is not ${BLOCK_BYTES}`);
     return {
       cluster: text(fields, "cluster"),
       host: text(fields, "host"),
@@ -77,14 +80,14 @@ export function parsePage(json: string): Read<DiskPage> {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-class Unfit extends Error {}
+class InvalidField extends Error {}
 
 function reading<T>(json: string, parse: (fields: Fields) => T): Read<T> {
   try {
     const value: unknown = JSON.parse(json);
-    return { ok: true, value: parse(fieldsOf(value, "the text")) };
+    return { ok: true, value: parse(fieldsOf(value, "the JSON value")) };
   } catch (error: unknown) {
-    if (error instanceof Unfit || error instanceof SyntaxError) {
+    if (error instanceof InvalidField || error instanceof SyntaxError) {
       return { ok: false, why: error.message };
     }
     throw error;
@@ -94,7 +97,7 @@ function reading<T>(json: string, parse: (fields: Fields) => T): Read<T> {
 function parseVm(value: unknown): DiskVm {
   const fields = fieldsOf(value, "an element of vms");
   const page = list(fields, "page").map((offset) => offsetOf(offset, "page"));
-  if (page.length !== 2) throw new Unfit(`"page" has ${page.length} slots instead of 2`);
+  if (page.length !== 2) throw new InvalidField(`"page" has ${page.length} slots instead of 2`);
   return {
     vm: text(fields, "vm"),
     page,
@@ -116,7 +119,7 @@ function parseVolume(value: unknown): DiskVolume {
 }
 
 function fieldsOf(value: unknown, what: string): Fields {
-  if (!isFields(value)) throw new Unfit(`${what} is not an object`);
+  if (!isFields(value)) throw new InvalidField(`${what} is not an object`);
   return value;
 }
 
@@ -132,13 +135,13 @@ function optional<T>(fields: Fields, name: string, parse: (fields: Fields) => T)
 
 function text(fields: Fields, name: string): string {
   const value = fields[name];
-  if (typeof value !== "string") throw new Unfit(`"${name}" is not a text`);
+  if (typeof value !== "string") throw new InvalidField(`"${name}" is not a string`);
   return value;
 }
 
 function list(fields: Fields, name: string): readonly unknown[] {
   const value = fields[name];
-  if (!Array.isArray(value)) throw new Unfit(`"${name}" is not an array`);
+  if (!Array.isArray(value)) throw new InvalidField(`"${name}" is not an array`);
   return value;
 }
 
@@ -148,9 +151,9 @@ function count(
   bounds: { readonly min: number; readonly max: number },
 ): number {
   const value = fields[name];
-  const isFit = typeof value === "number" && Number.isInteger(value);
-  if (!isFit || value < bounds.min || value > bounds.max) {
-    throw new Unfit(`"${name}" is not an integer from ${bounds.min} to ${bounds.max}`);
+  const isInteger = typeof value === "number" && Number.isInteger(value);
+  if (!isInteger || value < bounds.min || value > bounds.max) {
+    throw new InvalidField(`"${name}" is not an integer from ${bounds.min} to ${bounds.max}`);
   }
   return value;
 }
@@ -158,7 +161,7 @@ function count(
 function offsetOf(value: unknown, name: string): number {
   // 2^50 leaves room for the end of the largest volume below the largest safe integer.
   if (typeof value !== "number" || !Number.isInteger(value) || value < 0 || value > 2 ** 50) {
-    throw new Unfit(`"${name}" is not an offset`);
+    throw new InvalidField(`"${name}" is not an offset`);
   }
   return value;
 }

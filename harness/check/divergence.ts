@@ -1,6 +1,7 @@
 /**
- * Compares the copies on two disks, block by block. A block that differs is *known* when a side says so (the dirty map of a host that is
- * `sole`, the intent log of either, a copy that holds nothing valid) and *silent* otherwise: both sides claim agreement, and one is wrong.
+ * Compares the copies on two disks, block by block. A difference is *known* if it awaits resync: it
+ * is in a standalone host's dirty map or in an intent log, or one host has no valid copy. Any other
+ * difference is *silent*: both hosts consider the block in sync.
  */
 import type { CheckResult, Divergence } from "../record/types.ts";
 import {
@@ -8,9 +9,19 @@ import {
   type BlockAddress,
   compareVolume,
   LISTED_MAX,
+  type Scan,
   type VolumeFigures,
 } from "./block-compare.ts";
-import { badDisk, type DiskBytes, type DiskImage, readDisk, type VmImage } from "./disk-image.ts";
+import { metadataDamage } from "./disk/damage.ts";
+import {
+  badDisk,
+  type DiskBytes,
+  type DiskImage,
+  NO_BYTES,
+  readDisk,
+  type VmImage,
+} from "./disk-image.ts";
+import { counted } from "./wording.ts";
 
 export interface AuditOptions {
   /** After convergence, where the pair is duplex again, known differences fail too. Default false. */
@@ -19,6 +30,8 @@ export interface AuditOptions {
   readonly isSplitExpected?: boolean;
   /** Name of the check. Default `divergence`. */
   readonly name?: string;
+  /** Also look for stray data in extents that were never written. Default false. */
+  readonly scansUnwritten?: boolean;
 }
 
 export interface DivergenceFigures {
@@ -38,6 +51,8 @@ export interface DivergenceFigures {
   readonly silent: readonly BlockAddress[];
   readonly bad: readonly BadBlock[];
   readonly badBlocks: VolumeFigures["badBlocks"];
+  /** Damaged metadata, one sentence per structure. */
+  readonly damage: readonly string[];
 }
 
 /** @throws HarnessError BAD_DISK when a disk is unreadable or the two do not belong together */
@@ -65,11 +80,12 @@ export function auditImages(
   right: ReadDisk,
   options: AuditOptions = {},
 ): DivergenceFigures {
-  const volumes = compareDisks(left, right);
+  const volumes = compareDisks(left, right, options.scansUnwritten ?? false);
   const sum = (of: (volume: VolumeFigures) => number): number =>
     volumes.reduce((total, volume) => total + of(volume), 0);
   const found = {
     volumes,
+    damage: [...metadataDamage("left", left.image), ...metadataDamage("right", right.image)],
     compared: sum(({ compared }) => compared),
     isSplit: areBothSole(left.image, right.image),
     changed: {
@@ -92,29 +108,22 @@ export function auditImages(
   return { check: summarize(found, options), left: left.image, right: right.image, ...found };
 }
 
-function compareDisks(left: ReadDisk, right: ReadDisk): readonly VolumeFigures[] {
-  if (left.image.kind === "formatted" && right.image.kind === "formatted") {
-    checkSameShape(left.image, right.image);
-    const others = new Map(right.image.vms.map((vm) => [vm.vm, vm]));
-    const { blocksPerExtent } = left.image;
-    return left.image.vms.flatMap((vm) => {
-      const other = others.get(vm.vm) ?? vm;
-      return compareVms({ ...left, vm }, { ...right, vm: other }, blocksPerExtent);
-    });
-  }
-  if (left.image.kind === "formatted") {
-    const { vms, blocksPerExtent } = left.image;
-    return vms.flatMap((vm) =>
-      compareVms({ ...left, vm }, { disk: NOTHING, vm: blankOf(vm) }, blocksPerExtent),
-    );
-  }
-  if (right.image.kind === "formatted") {
-    const { vms, blocksPerExtent } = right.image;
-    return vms.flatMap((vm) =>
-      compareVms({ disk: NOTHING, vm: blankOf(vm) }, { ...right, vm }, blocksPerExtent),
-    );
-  }
-  return [];
+function compareDisks(
+  left: ReadDisk,
+  right: ReadDisk,
+  scansUnwritten: boolean,
+): readonly VolumeFigures[] {
+  const [first, second] = [left.image, right.image].filter((image) => image.kind === "formatted");
+  if (first === undefined) return [];
+  if (second !== undefined) checkSameShape(first, second);
+  const scan = { perExtent: first.blocksPerExtent, scansUnwritten };
+  return first.vms.flatMap((vm) => compareVms(copyOn(left, vm), copyOn(right, vm), scan));
+}
+
+/** A blank disk has an empty copy of every VM. */
+function copyOn({ disk, image }: ReadDisk, wanted: VmImage): OnDisk {
+  const vm = image.kind === "blank" ? undefined : image.vms.find((it) => it.vm === wanted.vm);
+  return vm === undefined ? { disk: NO_BYTES, vm: blankOf(wanted) } : { disk, vm };
 }
 
 interface OnDisk {
@@ -122,7 +131,7 @@ interface OnDisk {
   readonly vm: VmImage;
 }
 
-function compareVms(left: OnDisk, right: OnDisk, perExtent: number): readonly VolumeFigures[] {
+function compareVms(left: OnDisk, right: OnDisk, scan: Scan): readonly VolumeFigures[] {
   const others = new Map(right.vm.volumes.map((volume) => [volume.volume, volume]));
   return left.vm.volumes.flatMap((volume) => {
     const other = others.get(volume.volume);
@@ -130,18 +139,15 @@ function compareVms(left: OnDisk, right: OnDisk, perExtent: number): readonly Vo
     return compareVolume(
       { name: "left", ...left, volume },
       { name: "right", ...right, volume: other },
-      perExtent,
+      scan,
     );
   });
 }
 
-/** Beside a blank disk every written block of the other one is a known difference, unless it holds zeros. */
-const NOTHING: DiskBytes = { size: 0, read: (_offset, length) => new Uint8Array(length) };
-
 function blankOf(vm: VmImage): VmImage {
-  const none = { has: () => false };
+  const none = { has: () => false, hasIntact: () => false, corruptSectors: 0 };
   const volumes = vm.volumes.map((volume) => ({ ...volume, intentBits: none, dirtyBits: none }));
-  return { vm: vm.vm, page: null, volumes };
+  return { vm: vm.vm, page: null, hasCorruptPage: false, volumes };
 }
 
 type Formatted = Extract<DiskImage, { kind: "formatted" }>;
@@ -188,38 +194,42 @@ function worstWay(volumes: readonly VolumeFigures[]): Divergence["way"] {
   return ways.find((way) => way === "two") ?? ways.find((way) => way === "one") ?? "none";
 }
 
-function summarize(
-  found: Omit<DivergenceFigures, "check" | "left" | "right">,
-  options: AuditOptions,
-): CheckResult {
+type Findings = Omit<DivergenceFigures, "check" | "left" | "right">;
+
+function summarize(found: Findings, options: AuditOptions): CheckResult {
   const name = options.name ?? "divergence";
-  const { knownBlocks, silentBlocks, way } = found.divergence;
-  const looked = `${found.compared} written blocks compared`;
+  const { compared, damage, divergence, badBlocks } = found;
+  const scope = `${counted(compared, "written block")} compared`;
+  const failure = describeFailure(found, options);
+  if (failure !== null) {
+    return { name, verdict: "fail", why: [`${scope}: ${failure}`, ...damage].join("; ") };
+  }
+  if (damage.length > 0) return { name, verdict: "unknown", why: damage.join("; ") };
+  if (compared === 0)
+    return { name, verdict: "unknown", why: "neither disk holds a written block" };
+  const torn = badBlocks.torn > 0 ? `, ${badBlocks.torn} torn` : "";
+  const waiting = `${counted(divergence.knownBlocks, "block")} awaiting resync${torn}`;
+  return { name, verdict: "pass", why: `${scope}: 0 undetected mismatches; ${waiting}` };
+}
+
+function describeFailure(found: Findings, options: AuditOptions): string | null {
+  const { knownBlocks, silentBlocks } = found.divergence;
   const [silent] = found.silent;
   if (silent !== undefined) {
-    const first = `${silent.vm} volume ${silent.volume} block ${silent.lba}`;
-    const why = `${looked}: ${silentBlocks} differ although both sides claim agreement, the first is ${first}`;
-    return { name, verdict: "fail", why };
+    const count = counted(silentBlocks, "undetected mismatch", "undetected mismatches");
+    return `${count}, starting at ${silent.vm} volume ${silent.volume} block ${silent.lba}`;
   }
-  const bad = found.bad.find((block) => !block.isTorn);
   if (found.badBlocks.other > 0) {
-    const first = bad === undefined ? "" : `, e.g. block ${bad.lba} on the ${bad.side}: ${bad.why}`;
-    const why = `${looked}: ${found.badBlocks.other} bad blocks outside the intent logs${first}`;
-    return { name, verdict: "fail", why };
+    const bad = found.bad.find((block) => !block.isTorn);
+    const example = bad === undefined ? "" : ` (${bad.side} disk, block ${bad.lba}: ${bad.why})`;
+    return counted(found.badBlocks.other, "corrupt block") + example;
   }
+  const differences = `the copies differ in ${counted(knownBlocks, "block")}`;
   if (found.isSplit && options.isSplitExpected !== true) {
-    const ways = { none: "", one: ", one way", two: ", two ways" } as const;
-    const why = `${looked}: both hosts went on alone, ${knownBlocks} blocks differ${ways[way]}`;
-    return { name, verdict: "fail", why };
+    return `split brain: both hosts ran standalone, and ${differences}`;
   }
   if (knownBlocks > 0 && options.mustBeEqual === true) {
-    const why = `${looked}: ${knownBlocks} differ although the pair should be equal`;
-    return { name, verdict: "fail", why };
+    return `${differences} although the pair should be in sync`;
   }
-  if (found.compared === 0) {
-    return { name, verdict: "unknown", why: "neither disk holds a written block" };
-  }
-  const torn = found.badBlocks.torn > 0 ? `, ${found.badBlocks.torn} torn` : "";
-  const why = `${looked}: ${knownBlocks} known to differ, 0 silent${torn}`;
-  return { name, verdict: "pass", why };
+  return null;
 }

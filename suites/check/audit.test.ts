@@ -1,6 +1,6 @@
 /**
  * Goal: the audit finds every block that differs, tells what a side admits from what none does, and gives a clear answer on any bytes.
- * Method: disks built byte by byte from docs/disk-format.md, then damaged.
+ * Method: disks built byte by byte from docs/protocol/disk-format.md, then damaged.
  */
 import { ftruncateSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
@@ -86,6 +86,14 @@ await t.test("one silent block among known ones fails", (t) => {
   t.end();
 });
 
+await t.test("the block map shows equal, marked, silent and corrupt blocks", (t) => {
+  const right = b({ written: { 0: 1, 1: 2, 2: 2, 3: 1 }, right: "sole", dirty: [1] });
+  right.writeUInt8(0xee, dataOffset(3));
+  const [volume] = audit(a({ written: { 0: 1, 3: 1 } }), right).volumes;
+  t.equal(volume?.map.rows[0]?.cells.slice(0, 5), "=rsc.");
+  t.end();
+});
+
 await t.test("two hosts that went on alone differ two ways", (t) => {
   const left = a({ written: { 3: 1 }, right: "sole", copy: "ahead", dirty: [3] });
   const right = b({ written: { 4: 1 }, right: "sole", copy: "ahead", dirty: [4] });
@@ -129,6 +137,7 @@ await t.test("a damaged bitmap sector counts as all bits set", (t) => {
   const disk = b({ written: { 70: 3 }, intents: [0] });
   disk.writeUInt8(0, INTENTS_OFFSET);
   t.same(audit(a(), disk).divergence.knownBlocks, 1);
+  t.match(audit(a(), disk).check, { verdict: "unknown", why: /intent log .* is corrupt/ });
   t.end();
 });
 
@@ -164,7 +173,7 @@ await t.test("equal bytes under a wrong entry are bad though not different", (t)
   disk.copy(disk, sumOffset(3), sumOffset(4), sumOffset(5));
   const { bad, divergence, check } = audit(a({ written }), disk);
   t.equal(divergence.way, "none");
-  t.match(bad, [{ lba: 3, why: "the entry is one of block 4 of volume 0" }]);
+  t.match(bad, [{ lba: 3, why: "the checksum entry belongs to block 4 of volume 0" }]);
   t.equal(check.verdict, "fail", check.why);
   t.end();
 });

@@ -228,7 +228,7 @@ await t.test("two hosts that were alone one after the other are no split brain",
 
 await t.test("pages that both say sole fail the audit, unless a split brain is expected", (t) => {
   t.match(auditDisks(DISKS.a, DISKS.b), {
-    check: { verdict: "fail", why: /both hosts went on alone, 4 blocks differ, two ways/ },
+    check: { verdict: "fail", why: /split brain: .* differ in 4 blocks/ },
     divergence: { knownBlocks: 4, silentBlocks: 0, way: "two" },
     changed: { left: 2, right: 3, both: 1 },
   });

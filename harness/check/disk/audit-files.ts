@@ -1,0 +1,121 @@
+/**
+ * Audits two disk files. This is stricter than the audit inside a run: the harness knows which
+ * disks it wiped or powered off, but nothing is known about the past of a file.
+ */
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import { HarnessError } from "../../errors.ts";
+import type { Verdict } from "../../record/types.ts";
+import { type DiskFile, type DiskImage, NO_BYTES, openDiskFile, readDisk } from "../disk-image.ts";
+import { auditImages, type DivergenceFigures, type ReadDisk } from "../divergence.ts";
+
+type Failure = Pick<HarnessError, "code" | "message" | "hint">;
+
+export interface FoundDisk {
+  readonly side: "left" | "right";
+  /** As the user wrote it. */
+  readonly path: string;
+  readonly state: "formatted" | "blank" | "damaged" | "unreadable" | "missing";
+  /** Null if the file could not be opened. */
+  readonly sizeBytes: number | null;
+  readonly error: Failure | null;
+  readonly image: DiskImage | null;
+  readonly disk: DiskFile | null;
+}
+
+export interface FileAudit {
+  readonly verdict: Verdict;
+  readonly why: string;
+  /** Findings that rule out a pass, whatever the blocks contain. */
+  readonly problems: readonly string[];
+  readonly disks: readonly [FoundDisk, FoundDisk];
+  /** Null if the disks do not belong together; `broken` then gives the reason. */
+  readonly figures: DivergenceFigures | null;
+  readonly broken: Failure | null;
+}
+
+export function auditFiles(paths: readonly [string, string], cwd: string): FileAudit {
+  const disks = [findDisk("left", paths[0], cwd), findDisk("right", paths[1], cwd)] as const;
+  try {
+    return { ...compare(...disks), disks, broken: null };
+  } catch (error: unknown) {
+    const broken = failureOf(error);
+    return { verdict: "broken", why: broken.message, problems: [], disks, figures: null, broken };
+  } finally {
+    for (const { disk } of disks) disk?.close();
+  }
+}
+
+function findDisk(side: FoundDisk["side"], path: string, cwd: string): FoundDisk {
+  const full = resolve(cwd, path);
+  let disk: DiskFile | null = null;
+  try {
+    disk = openDiskFile(full);
+    const image = readDisk(disk);
+    return { side, path, state: image.kind, sizeBytes: disk.size, error: null, image, disk };
+  } catch (error: unknown) {
+    const unopened = existsSync(full) ? "unreadable" : "missing";
+    const state = disk === null ? unopened : "damaged";
+    const sizeBytes = disk?.size ?? null;
+    return { side, path, state, sizeBytes, error: failureOf(error), image: null, disk };
+  }
+}
+
+function compare(left: FoundDisk, right: FoundDisk): Omit<FileAudit, "disks" | "broken"> {
+  const host = hostOf(left);
+  const isSameHost = host !== null && host === hostOf(right);
+  const audit = (scansUnwritten: boolean): DivergenceFigures =>
+    auditImages(contentOf(left), contentOf(right), { isSplitExpected: isSameHost, scansUnwritten });
+  const quick = audit(false);
+  // Torn writes stay inside marked extents. Stray data elsewhere shows that the file was overwritten.
+  const figures = quick.badBlocks.torn > 0 ? audit(true) : quick;
+  const doubts = [
+    ...(isSameHost ? [`both disks belong to host ${host}, so they are not a mirrored pair`] : []),
+    ...doubtsAbout(left, right, figures),
+    ...doubtsAbout(right, left, figures),
+  ];
+  const { verdict, why } = figures.check;
+  const problems = [...figures.damage, ...doubts];
+  const found = { problems, figures: { ...figures, isSplit: figures.isSplit && !isSameHost } };
+  if (verdict === "fail" || doubts.length === 0) {
+    return { ...found, verdict, why: [why, ...doubts].join("; ") };
+  }
+  return { ...found, verdict: "unknown", why: problems.join("; ") };
+}
+
+function doubtsAbout(found: FoundDisk, peer: FoundDisk, { bad }: DivergenceFigures): string[] {
+  const { side, state, image, sizeBytes } = found;
+  if (image?.kind !== "formatted") {
+    return [`the ${side} disk is ${sizeBytes === 0 ? "an empty file" : state}`];
+  }
+  const doubts: string[] = [];
+  for (const { vm, page, hasCorruptPage } of image.vms) {
+    if (page !== null && hasCorruptPage) {
+      doubts.push(`one metadata page of ${vm} is corrupt, and the other may be out of date`);
+    }
+  }
+  // A standalone peer overwrites torn blocks at the next resync.
+  const torn = bad.find((it) => it.side === side && it.isTorn && !isStandalone(peer, it.vm));
+  if (torn !== undefined) doubts.push(`block ${torn.lba} is either torn or corrupt`);
+  return doubts.map((doubt) => `${side} disk: ${doubt}`);
+}
+
+function isStandalone({ image }: FoundDisk, name: string): boolean {
+  const vms = image?.kind === "formatted" ? image.vms : [];
+  return vms.some(({ vm, page }) => vm === name && page?.right === "sole");
+}
+
+function hostOf({ image }: FoundDisk): string | null {
+  return image?.kind === "formatted" ? image.host : null;
+}
+
+/** An unreadable disk counts as blank, so that corruption on the other disk is still found. */
+function contentOf({ disk, image }: FoundDisk): ReadDisk {
+  return { disk: disk ?? NO_BYTES, image: image ?? { kind: "blank" } };
+}
+
+function failureOf(error: unknown): Failure {
+  if (!(error instanceof HarnessError)) throw error;
+  const { code, message, hint } = error;
+  return { code, message, hint };
+}

@@ -1,0 +1,11 @@
+/** Numbers in the checkers' messages. */
+
+/** `12,345`. */
+export function grouped(count: number): string {
+  return count.toLocaleString("en-US");
+}
+
+/** `1 block`, `12,345 blocks`. */
+export function counted(count: number, one: string, many = `${one}s`): string {
+  return `${grouped(count)} ${count === 1 ? one : many}`;
+}
