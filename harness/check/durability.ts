@@ -1,11 +1,12 @@
 /**
- * Durability: acknowledged writes and appends that are missing or changed when they are read back. An overwritten key hides a lost write,
- * so only keys written once and append-lists are judged (read-back.ts), and they must be at least half of all.
+ * Durability: finds acknowledged writes that are missing or changed when read back. An overwrite
+ * hides a lost write, so only lists and keys written once are checked (read-back.ts).
  */
 import type { CheckResult, Micros, RunEvent } from "../record/types.ts";
 import { faultsOf } from "./events.ts";
 import type { Operation } from "./operations.ts";
 import { type AcknowledgedWrite, judgeWrites } from "./read-back.ts";
+import { counted, grouped } from "./wording.ts";
 
 export interface DurabilityOptions {
   /** Share of the acknowledged writes that must have been judged, else the check is `unknown`. Default 0.5. */
@@ -17,8 +18,8 @@ export interface DurabilityFigures {
   readonly lost: {
     readonly acknowledged: number;
     /**
-     * How far back the loss reaches: from the acknowledgement of the oldest lost write to the last fault instant before its loss was seen, or to the
-     * acknowledgement of the newest lost one, if that is later; where no fault came before, to the read that showed the loss. Null: nothing lost.
+     * Time from the oldest lost acknowledgement to the last fault before the loss was seen (without
+     * a fault, to that read), or to the newest lost acknowledgement if later. Null: nothing lost.
      */
     readonly oldestMs: number | null;
   };
@@ -80,25 +81,25 @@ function summarize(found: {
   readonly share: number;
 }): CheckResult {
   const name = "durability";
-  const looked = `${found.judged} of ${found.acknowledged} acknowledged writes read back`;
+  const looked = `${grouped(found.judged)} of ${counted(found.acknowledged, "acknowledged write")} read back`;
   const [first] = found.lost;
   if (first?.judgement.kind === "lost") {
     const { op, key } = first.operation;
     const example = `operation ${op} on key ${JSON.stringify(key)}, found ${first.judgement.found}`;
-    const count = `${found.lost.length} lost, reaching back ${found.oldestMs} ms`;
+    const count = `${found.lost.length} lost, up to ${found.oldestMs} ms old`;
     return { name, verdict: "fail", why: `${looked}: ${count}; e.g. ${example}` };
   }
   if (found.acknowledged === 0) {
     return { name, verdict: "unknown", why: "no write was acknowledged" };
   }
   if (found.judged < found.share * found.acknowledged) {
-    const why = `${looked}: fewer than ${found.share * 100} % can be judged`;
+    const why = `${looked}: fewer than ${found.share * 100} % can be checked`;
     return { name, verdict: "unknown", why };
   }
   const [asked] = found.unanswered;
   if (asked !== undefined) {
     const key = JSON.stringify(asked.operation.key);
-    const why = `${looked}: ${found.unanswered.length} asked for in vain, e.g. key ${key}`;
+    const why = `${looked}: no reply to the read-back of ${counted(found.unanswered.length, "write")}, e.g. key ${key}`;
     return { name, verdict: "unknown", why };
   }
   return { name, verdict: "pass", why: `${looked}: none missing or changed` };

@@ -83,7 +83,7 @@ function writtenState({ isRead, argument }: Step): number {
   return isRead ? UNSEEN : argument;
 }
 
-function together(all: readonly Pending[]): Pick<Model, "place" | "putBack"> {
+export function together(all: readonly Pending[]): Pick<Model, "place" | "putBack"> {
   return {
     place(index) {
       for (const one of all) one.place(index);

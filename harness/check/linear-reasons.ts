@@ -81,6 +81,20 @@ export function explainList(steps: readonly Step[]): Conflict | null {
   return deletes.length === 0 ? explainOrder(reads) : null;
 }
 
+/** For a violation that only the search shows. `blocked` is where its best attempt stopped. */
+export function explainSearch(blocked: Step | null, states: number): Conflict {
+  const reason = `no order of its operations explains what the reads returned (${states} tried)`;
+  if (blocked === null) return conflict([], reason);
+  return conflict(
+    [blocked],
+    `${reason}; the longest valid order stops at ${subject(blocked.operation)}`,
+  );
+}
+
+function subject({ f, op, line }: Operation): string {
+  return line === undefined ? `the ${f} of operation ${op}` : `the ${f} on line ${line}`;
+}
+
 /** Without deletes, of two lists one begins with the other. */
 function explainOrder(reads: readonly Step[]): Conflict | null {
   let longest: Step | undefined;
@@ -128,15 +142,17 @@ function seenValue(operation: Operation): string | null {
 
 function returned(read: Step, value: string | null | readonly string[]): string {
   const span = `${milliseconds(read.invokedAt)}…${milliseconds(read.endedAt)}`;
-  const { f, op } = read.operation;
+  const { f, line } = read.operation;
   const verb = f === "cas" ? "found" : "returned";
-  return `the ${f} of operation ${op} at ${span} ms ${verb} ${shortened(value)}`;
+  const when = line === undefined ? ` at ${span} ms` : "";
+  return `${subject(read.operation)}${when} ${verb} ${shortened(value)}`;
 }
 
 function named(step: Step): string {
-  const { op, f, value } = step.operation;
+  const { op, f, value, line } = step.operation;
   const end = step.endedAt === Infinity ? "?" : milliseconds(step.endedAt);
   const what = f === "delete" ? "" : ` of ${shortened(value)}`;
+  if (line !== undefined) return `the ${f}${what} on line ${line}`;
   return `operation ${op} (${f}${what} at ${milliseconds(step.invokedAt)}…${end} ms)`;
 }
 

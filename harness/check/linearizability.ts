@@ -5,11 +5,12 @@
  */
 import type { CheckResult, HistoryLine } from "../record/types.ts";
 import { listModel, registerModel } from "./linear-models.ts";
-import { type Conflict, explainList, explainRegister } from "./linear-reasons.ts";
+import { type Conflict, explainList, explainRegister, explainSearch } from "./linear-reasons.ts";
 import { isPlainlyLinearizable } from "./linear-replay.ts";
 import { search } from "./linear-search.ts";
-import type { Step } from "./linear-step.ts";
+import { stringModel } from "./linear-string-model.ts";
 import { type Operation, operationsOf } from "./operations.ts";
+import { counted } from "./wording.ts";
 
 export interface LinearizabilityOptions {
   /** Spent on all keys together; after that the keys left are `unknown`. Unit: milliseconds. Default 30,000. */
@@ -18,6 +19,8 @@ export interface LinearizabilityOptions {
   readonly statesMax?: number;
   /** Clock of the budget. Unit: milliseconds. Default: the machine's monotonic clock. */
   readonly now?: () => number;
+  /** An append to a register concatenates strings. Default false: such a key is `unknown`. */
+  readonly appendsToStrings?: boolean;
 }
 
 export interface Violation extends Conflict {
@@ -68,7 +71,7 @@ export function judgeLinearizability(
     if (violations.length === VIOLATIONS_MAX) break;
     operations += ofKey.length;
     judged += 1;
-    const answer = judgeKey(ofKey, budget);
+    const answer = judgeKey(ofKey, budget, options.appendsToStrings ?? false);
     if (answer.kind === "violation") violations.push({ key, ...answer.conflict });
     if (answer.kind === "undecided") undecided.push({ key, reason: answer.reason });
   }
@@ -94,22 +97,37 @@ interface Budget {
   readonly statesMax: number;
 }
 
-function judgeKey(operations: readonly Operation[], budget: Budget): KeyAnswer {
-  let isList = false;
-  let isRegister = false;
-  for (const { f } of operations) {
-    if (f === "append" || f === "list") isList = true;
-    else if (f !== "delete") isRegister = true;
-  }
-  if (isList && isRegister) {
-    return { kind: "undecided", reason: "it is used as a register and as a list" };
-  }
-  if (isPlainlyLinearizable(operations)) return { kind: "linearizable" };
+const DATA_TYPES = {
+  register: { modelOf: registerModel, explain: explainRegister },
+  list: { modelOf: listModel, explain: explainList },
+  string: { modelOf: stringModel, explain: () => null },
+} as const;
+
+/** Null if no data type supports all the operations. */
+function dataTypeOf(
+  operations: readonly Operation[],
+  appendsToStrings: boolean,
+): keyof typeof DATA_TYPES | null {
+  const used = new Set(operations.map(({ f }) => f));
+  if (!used.has("append") && !used.has("list")) return "register";
+  if (!used.has("read") && !used.has("write") && !used.has("cas")) return "list";
+  return appendsToStrings && !used.has("list") ? "string" : null;
+}
+
+function judgeKey(
+  operations: readonly Operation[],
+  budget: Budget,
+  appendsToStrings: boolean,
+): KeyAnswer {
+  const type = dataTypeOf(operations, appendsToStrings);
+  if (type === null) return { kind: "undecided", reason: "it is used as a register and as a list" };
+  if (type !== "string" && isPlainlyLinearizable(operations)) return { kind: "linearizable" };
   if (budget.now() >= budget.deadline) {
     const reason = `the budget of ${budget.budgetMs} ms for all keys was spent before its turn`;
     return { kind: "undecided", reason };
   }
-  const model = isList ? listModel(operations) : registerModel(operations);
+  const { modelOf, explain } = DATA_TYPES[type];
+  const model = modelOf(operations);
   let states = 0;
   const result = search(model, () => {
     states += 1;
@@ -125,7 +143,6 @@ function judgeKey(operations: readonly Operation[], budget: Budget): KeyAnswer {
       return { kind: "undecided", reason: `${spent} was spent after ${looked}` };
     }
     case "violation": {
-      const explain = isList ? explainList : explainRegister;
       return {
         kind: "violation",
         conflict: explain(model.steps) ?? explainSearch(result.blocked, states),
@@ -142,32 +159,25 @@ function nameSpent(isMemory: boolean, states: number, { budgetMs, statesMax }: B
   return `the budget of ${budgetMs} ms for all keys`;
 }
 
-function explainSearch(blocked: Step | null, states: number): Conflict {
-  const where =
-    blocked === null
-      ? ""
-      : `; the furthest one stops at the ${blocked.operation.f} of operation ${blocked.operation.op}`;
-  const reason = `no order of its operations explains what the reads returned (${states} tried)${where}`;
-  return { reason, operations: blocked === null ? [] : [blocked.operation] };
-}
-
 function summarize(figures: Omit<LinearizabilityFigures, "check">): CheckResult {
   const name = "linearizability";
   const { keys, operations, violations, undecided } = figures;
-  const looked = `${operations} operations on ${keys} keys`;
+  const looked = `${counted(operations, "operation")} on ${counted(keys, "key")}`;
   const [violation] = violations;
   if (violation !== undefined) {
-    const more = violations.length > 1 ? ` (and ${violations.length - 1} more keys)` : "";
+    const more =
+      violations.length > 1 ? ` (and ${counted(violations.length - 1, "more key")})` : "";
     const why = `${looked}: key ${JSON.stringify(violation.key)}${more}: ${violation.reason}`;
     return { name, verdict: "fail", why };
   }
   const [first] = undecided;
   if (first !== undefined) {
-    const more = undecided.length > 1 ? ` (and ${undecided.length - 1} more keys)` : "";
+    const more = undecided.length > 1 ? ` (and ${counted(undecided.length - 1, "more key")})` : "";
     const why = `${looked}: key ${JSON.stringify(first.key)}${more}: ${first.reason}`;
     return { name, verdict: "unknown", why };
   }
-  if (operations === 0) return { name, verdict: "unknown", why: "no operation to judge" };
+  if (operations === 0)
+    return { name, verdict: "unknown", why: "the history has no operations to check" };
   return { name, verdict: "pass", why: `${looked}: every key has a valid order` };
 }
 

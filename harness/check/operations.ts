@@ -11,6 +11,8 @@ export type OperationEnd =
 /** An `invoke` together with its end. */
 export interface Operation {
   readonly op: number;
+  /** Line of the invocation, for formats that give only the order of events and no times. */
+  readonly line?: number;
   readonly process: number;
   readonly f: OperationName;
   readonly key: string;
@@ -97,7 +99,7 @@ function endOf(line: Exclude<HistoryEvent, { type: "invoke" }>): OperationEnd {
 
 function malformed(op: number, why: string): HarnessError {
   return new HarnessError("BAD_RECORD", `operation ${op} ${why}`, {
-    hint: "Every op number has one invoke and at most one end (docs/record.md).",
+    hint: "Every op number has one invoke and at most one end (docs/reference/record.md).",
   });
 }
 

@@ -1,30 +1,34 @@
 /** Options and help of the commands that read stored files: `check`, `audit` and `trace`. */
 import type { Command } from "@commander-js/extra-typings";
 import { TRACE_LEGEND } from "../../reports/trace/legend.ts";
-import { type End, EXIT_HELP } from "./exit-status.ts";
+import type { End } from "./exit-status.ts";
 import { UsageError } from "./failure.ts";
 import type { Shell } from "./shell.ts";
 import { OUT_FOLDER, parseLines, parseSpan } from "./values.ts";
 
 const CHECK_HELP = `
-A history is one JSON object a line: reads, writes, compare-and-set, lists; of
-any program (docs/record.md). A run's folder is judged again from its record
-alone, and compared with the verdict that it holds.
+Reads NDJSON, JSON arrays, Jepsen EDN and Jepsen logs of up to 256 MiB, plain or
+gzipped (docs/reference/check.md). A truncated history never passes. A run
+folder is checked again and compared with its stored verdict.
 
 Examples:
-  faultline check my-history.ndjson
-  faultline check .faultline/runs/latest --json
-${EXIT_HELP}`;
+  faultline check history.ndjson
+  faultline check store/*/latest/history.edn --json
+  faultline check .faultline/runs/latest
+
+Exit status (for several paths, that of the worst result):
+  0 pass   1 fail   2 unknown   3 invalid file or broken run   4 wrong usage`;
 
 const AUDIT_HELP = `
-Reads only. Blocks that differ are known (a side admits it: dirty map, intent
-log, a copy that holds nothing) or silent (both claim agreement: a failure).
-A missing or damaged disk is unknown, disks of two clusters are broken.
+Finds corrupt blocks, split brain, and blocks that differ although neither host
+has marked them for resync. Never writes to a disk (docs/reference/audit.md).
 
 Example:
-  faultline audit .faultline/runs/latest/disks/a.disk \\
-                  .faultline/runs/latest/disks/b.disk
-${EXIT_HELP}`;
+  faultline audit .faultline/runs/latest/disks/{a,b}.disk
+
+Exit status:
+  0 pass   1 fail   2 unknown (a disk is missing, blank or damaged)
+  3 the disks do not belong together   4 wrong usage`;
 
 const TRACE_HELP = `
 ${TRACE_LEGEND}
@@ -47,24 +51,25 @@ Exit status:
 export function addCheck(program: Command, shell: Shell, end: End): void {
   program
     .command("check")
-    .description("Judge a recorded history, or a run's folder again.")
-    .argument("<path>", "history.ndjson of any program, or a run's folder")
-    .option("--budget-ms <ms>", "for all keys of a history together", parseSpan, 30_000)
-    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .description("Check recorded histories or stored runs.")
+    .argument("<paths...>", "history files, run folders, or - for standard input")
+    .option("--budget-ms <ms>", "search time for each history file", parseSpan, 30_000)
+    .option("--json", "print JSON; for several paths, one line each", false)
     .addHelpText("after", CHECK_HELP)
-    .action(async (path, options) => {
+    .action(async (paths, options) => {
+      shell.exitOnSignal?.();
       const { checkCommand } = await import("./check-command.ts");
-      end(checkCommand(path, options, shell));
+      end(await checkCommand(paths, options, shell));
     });
 }
 
 export function addAudit(program: Command, shell: Shell, end: End): void {
   program
     .command("audit")
-    .description("Compare the disks of two hosts block by block, whatever state they are in.")
+    .description("Compare the disks of two hosts block by block.")
     .argument("[disk]", "disk file of one host (default: those of the running cluster)")
-    .argument("[disk]", "disk file of the other")
-    .option("--cluster <name>", "which one (default: the only one that runs)")
+    .argument("[disk]", "disk file of the other host")
+    .option("--cluster <name>", "cluster to audit (default: the only running one)")
     .option("--out <dir>", "folder of clusters and run folders", OUT_FOLDER)
     .option("--json", "print one JSON document on stdout and nothing else", false)
     .addHelpText("after", AUDIT_HELP)
@@ -75,8 +80,9 @@ export function addAudit(program: Command, shell: Shell, end: End): void {
         return;
       }
       if (right === undefined) {
-        throw new UsageError("one disk cannot be compared", "Name the disk of the other host too.");
+        throw new UsageError("audit needs two disks", "Name the disk of the other host too.");
       }
+      shell.exitOnSignal?.();
       const { auditCommand } = await import("./audit-command.ts");
       end(auditCommand([left, right], options, shell));
     });

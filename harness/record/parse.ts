@@ -66,8 +66,8 @@ export function parseEvent(value: unknown): Parsed<RunEvent> {
   if (!isFields(value)) return wrong("expected an object");
   const { at, source, what } = value;
   if (!isCount(at)) return wrong('"at" must be an integer, 0 or more (microseconds)');
-  if (typeof source !== "string") return wrong('"source" must be a text');
-  if (typeof what !== "string") return wrong('"what" must be a text');
+  if (typeof source !== "string") return wrong('"source" must be a string');
+  if (typeof what !== "string") return wrong('"what" must be a string');
   return right({ ...value, at, source, what });
 }
 
@@ -80,7 +80,7 @@ function parseHeader(fields: Fields): Parsed<HistoryLine> {
   if (schema !== RECORD_SCHEMA) {
     return wrong(`"schema" is ${JSON.stringify(schema)}, this reader knows ${RECORD_SCHEMA}`);
   }
-  if (typeof scenario !== "string") return wrong('"scenario" must be a text');
+  if (typeof scenario !== "string") return wrong('"scenario" must be a string');
   if (typeof seed !== "number") return wrong('"seed" must be a number');
   return right({ type: "header", schema, scenario, seed });
 }
@@ -99,13 +99,13 @@ function parseOperation(
     case "ok": {
       const result = value ?? null;
       if (result !== null && typeof result !== "string" && !isTexts(result)) {
-        return wrong('"value" must be a text, null or an array of texts');
+        return wrong('"value" must be a string, null or an array of strings');
       }
       return right({ type, at, process, op, value: result });
     }
     case "fail":
     case "info":
-      if (typeof error !== "string") return wrong('"error" must be a text');
+      if (typeof error !== "string") return wrong('"error" must be a string');
       return right({ type, at, process, op, error });
     default:
       return unreachable(type);
@@ -120,18 +120,18 @@ function parseInvoke(
   const value = fields["value"] ?? null;
   const role = fields["role"] ?? "load";
   if (!isOneOf(OPERATIONS, f)) return wrong(`"f" must be one of ${names(OPERATIONS)}`);
-  if (typeof key !== "string") return wrong('"key" must be a text');
-  if (value !== null && typeof value !== "string") return wrong('"value" must be a text or null');
+  if (typeof key !== "string") return wrong('"key" must be a string');
+  if (value !== null && typeof value !== "string") return wrong('"value" must be a string or null');
   if (value === null && (f === "write" || f === "append" || f === "cas")) {
-    return wrong(`"value" of a ${f} must be a text`);
+    return wrong(`"value" of a ${f} must be a string`);
   }
   if (!isOneOf(ROLES, role)) return wrong(`"role" must be one of ${names(ROLES)}`);
-  if (site !== undefined && typeof site !== "string") return wrong('"site" must be a text');
+  if (site !== undefined && typeof site !== "string") return wrong('"site" must be a string');
   const invoke = { type: "invoke", ...common, f, key, value, role } as const;
   const placed = site === undefined ? invoke : { ...invoke, site };
   if (f !== "cas") return right(placed);
   if (expected !== null && typeof expected !== "string") {
-    return wrong('"expected" of a cas must be a text or null');
+    return wrong('"expected" of a cas must be a string or null');
   }
   return right({ ...placed, expected });
 }

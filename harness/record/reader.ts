@@ -24,27 +24,35 @@ export interface RecordFile<Line> {
  * @throws HarnessError BAD_RECORD naming file and line
  */
 export function* historyLines(path: string): Generator<HistoryLine, Truncation | null> {
-  const source = parsedLines(path, parseHistoryLine);
-  for (let line = 1; ; line += 1) {
-    const step = source.next();
-    if (step.done === true) {
-      if (line === 1) throw badRecord(path, 1, "expected a header line, found an empty file");
-      return step.value;
-    }
-    if ((step.value.type === "header") !== (line === 1)) {
-      throw badRecord(
-        path,
-        line,
-        line === 1 ? "the first line must be the header" : "a second header",
-      );
-    }
-    yield step.value;
-  }
+  return yield* withHeader(path, rawLines(path));
+}
+
+/** @throws HarnessError BAD_RECORD naming file and line */
+export function parseHistoryText(text: string, name: string): RecordFile<HistoryLine> {
+  return collect(withHeader(name, linesOf(text)));
+}
+
+function* withHeader(
+  path: string,
+  source: Iterable<RawLine>,
+): Generator<HistoryLine, Truncation | null> {
+  let count = 0;
+  const truncated = yield* parsedLines(path, source, (value): Parsed<HistoryLine> => {
+    const parsed = parseHistoryLine(value);
+    count += 1;
+    if (!parsed.ok || (parsed.value.type === "header") === (count === 1)) return parsed;
+    return {
+      ok: false,
+      why: count === 1 ? "the first line must be the header" : "a second header",
+    };
+  });
+  if (count === 0) throw badRecord(path, 1, "expected a header line, found no complete line");
+  return truncated;
 }
 
 /** @throws HarnessError BAD_RECORD naming file and line */
 export function* eventLines(path: string): Generator<RunEvent, Truncation | null> {
-  return yield* parsedLines(path, parseEvent);
+  return yield* parsedLines(path, rawLines(path), parseEvent);
 }
 
 /** @throws HarnessError BAD_RECORD naming file and line */
@@ -86,9 +94,11 @@ function collect<Line>(source: Generator<Line, Truncation | null>): RecordFile<L
 
 function* parsedLines<Line>(
   path: string,
+  source: Iterable<RawLine>,
   parse: (value: unknown) => Parsed<Line>,
 ): Generator<Line, Truncation | null> {
-  for (const { text, line, isWhole } of rawLines(path)) {
+  for (const { text, line, isWhole } of source) {
+    if (text.trim() === "") continue;
     const json = parseJson(text);
     if (!json.ok && !isWhole) return { line, text };
     const parsed = json.ok ? parse(json.value) : json;
@@ -104,6 +114,15 @@ interface RawLine {
   readonly line: number;
   /** Its line end was there. */
   readonly isWhole: boolean;
+}
+
+export function* linesOf(text: string): Generator<RawLine> {
+  for (let start = 0, line = 1; start < text.length; line += 1) {
+    const lineBreak = text.indexOf("\n", start);
+    const end = lineBreak < 0 ? text.length : lineBreak;
+    yield { text: text.slice(start, end), line, isWhole: lineBreak >= 0 };
+    start = end + 1;
+  }
 }
 
 function* rawLines(path: string): Generator<RawLine> {
@@ -133,7 +152,7 @@ function* rawLines(path: string): Generator<RawLine> {
   }
 }
 
-function parseJson(text: string): Parsed<unknown> {
+export function parseJson(text: string): Parsed<unknown> {
   try {
     const value: unknown = JSON.parse(text);
     return { ok: true, value };
@@ -148,7 +167,7 @@ function reading<T>(path: string, act: () => T): T {
   } catch (cause: unknown) {
     const why = cause instanceof Error ? cause.message : String(cause);
     throw new HarnessError("BAD_RECORD", `cannot read ${path}: ${why}`, {
-      hint: "Name a run folder or a file in it; docs/record.md lists them.",
+      hint: "Name a run folder or a file in it; docs/reference/record.md lists them.",
       cause,
     });
   }
@@ -157,6 +176,6 @@ function reading<T>(path: string, act: () => T): T {
 function badRecord(path: string, line: number | null, why: string): HarnessError {
   const place = line === null ? path : `${path}:${line}`;
   return new HarnessError("BAD_RECORD", `${place}: ${why}`, {
-    hint: "Compare the line with docs/record.md.",
+    hint: "Compare the line with docs/reference/record.md.",
   });
 }

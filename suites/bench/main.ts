@@ -14,6 +14,7 @@ import { commands } from "./commands.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { guestLatency } from "./guest-latency.ts";
 import { htmlReport } from "./html-report.ts";
+import { jepsenRows } from "./jepsen.ts";
 import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
 import { lockstepCases } from "./lockstep.ts";
@@ -56,6 +57,10 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "lockstep-false-failovers": {
     title: "False failovers at Level 3",
     measure: lockstepFalseFailovers,
+  },
+  jepsen: {
+    title: "Reading Jepsen histories",
+    measure: (bench) => Promise.resolve(jepsenRows(bench)),
   },
   checker: {
     title: "The linearizability checker",

@@ -1,7 +1,9 @@
 /**
  * Goal: `check` and `audit` give recorded evidence the verdict that it deserves, say so to scripts and people, and change nothing.
- * Method: the command line in this process; the examples of docs/record.md, a simulated run, disks built byte by byte.
+ * Method: the command line in this process; the examples of docs/reference/check.md, a simulated run, disks built byte by byte.
  */
+
+import { execFileSync } from "node:child_process";
 import {
   chmodSync,
   cpSync,
@@ -19,7 +21,7 @@ import { join } from "node:path";
 import t from "tap";
 import { openDiskFile } from "../../harness/check/disk-image.ts";
 import { checkerRows } from "../bench/checker.ts";
-import { buildDisk, dataOffset, PAGE_OFFSETS } from "../check/disk-builder.ts";
+import { buildDisk, dataOffset, INTENTS_OFFSET, PAGE_OFFSETS } from "../check/disk-builder.ts";
 import { storedPath } from "../check/stored.ts";
 import { commandHere, type Ended } from "./here.ts";
 
@@ -36,8 +38,8 @@ const parsed = (text: string): Record<string, unknown> => {
 
 /** Fenced histories of the section on other programs, in their order. */
 function documentedHistories(): readonly string[] {
-  const docs = readFileSync("docs/record.md", "utf8");
-  const section = /### Histories of another program\n([\s\S]*?)\n### /.exec(docs)?.[1] ?? "";
+  const docs = readFileSync("docs/reference/check.md", "utf8");
+  const section = /## JSON histories\n([\s\S]*?)\n## /.exec(docs)?.[1] ?? "";
   return [...section.matchAll(/```json\n([\s\S]*?)```/g)].map(([, text = ""]) => text);
 }
 
@@ -72,7 +74,7 @@ await t.test("a history is judged in plain text of 80 columns, its verdict first
   );
   t.equal(status, 1);
   t.match(out, /^FAIL {2}/);
-  t.match(out, /\n {2}operations {4}3 ok, 0 fail, 0 info \(n = 3\)\n/);
+  t.match(out, /\n {2}operations {4}3 ok, 0 failed, 0 indeterminate\n/);
   t.ok(
     out
       .split("\n")
@@ -114,7 +116,7 @@ await t.test(
     const table: readonly (readonly [string, readonly string[], number, RegExp])[] = [
       ["an empty file", ["check", "empty.ndjson"], 3, /\[BAD_RECORD\]: .*empty\.ndjson:1: /],
       ["a bad line", ["check", "bad.ndjson"], 3, /\[BAD_RECORD\]: .*bad\.ndjson:2: .*\nhint: /],
-      ["no file", ["check", "none.ndjson"], 4, /\[USAGE\]: there is no none\.ndjson\nhint: /],
+      ["no file", ["check", "none.ndjson"], 4, /\[USAGE\]: none\.ndjson does not exist\nhint: /],
       ["a folder of nothing", ["check", "."], 4, /\[USAGE\]: .*without plan\.json\nhint: /],
       ["no argument", ["check"], 4, /missing required argument/],
       ["a third disk", ["audit", "a", "b", "c"], 4, /too many arguments/],
@@ -138,7 +140,7 @@ await t.test("a run is judged again from its record alone", async (t) => {
   rmSync(folder, { recursive: true });
   const { status, out } = await faultline("check", "moved");
   t.equal(status, 0, out);
-  t.match(out, /^PASS {2}level2\/kill-active {2}seed 3[\s\S]*judged again {2}the same verdict/);
+  t.match(out, /^PASS {2}level2\/kill-active {2}seed 3[\s\S]*rechecked +the same verdict/);
   t.ok(
     out.split("\n").every((line) => line.length <= 80),
     "80 columns",
@@ -153,10 +155,12 @@ await t.test("a run is judged again from its record alone", async (t) => {
   writeFileSync(join(moved, "verdict.json"), JSON.stringify(verdict));
   const other = await faultline("check", "moved");
   t.equal(other.status, 0, "the record decides, not what was stored");
-  t.match(other.out, /not the same as the stored verdict, in 2 places/);
-  t.match(other.out, /verdict: stored "fail", judged "pass"/);
+  t.match(other.out, /2 differences from the stored verdict/);
+  t.match(other.out, /verdict: stored "fail", now "pass"/);
 
   const history = readFileSync(join(moved, "history.ndjson"), "utf8");
+  writeFileSync(join(moved, "history.ndjson"), `${history}{"type":`);
+  t.match(await faultline("check", "moved"), { status: 2, out: /is cut off/ });
   const forged = history.replace(/("type":"ok"[^\n]*"value":)"0{6}/, '$1"9');
   writeFileSync(join(moved, "history.ndjson"), forged);
   t.not(forged, history);
@@ -188,10 +192,10 @@ await t.test(
     const { status, out } = await faultline("audit", left, right);
     t.equal(status, 0, out);
     t.match(out, /^PASS {2}left {2}right\n/);
-    t.match(out, /right sole, copy ahead, alone generation 6 \(9a\), hold none/);
+    t.match(out, /standalone, copy ahead, generation 6 \(alone, 9a\)/);
     t.match(out, /vm1 vol 0 +256 blocks, 4 written on either side and compared/);
-    t.match(out, /known +2: 1 in a dirty map, 1 in the intent logs/);
-    t.match(out, /differing +2, one way/);
+    t.match(out, /to resync +2: 1 in a dirty map, 1 in the intent logs/);
+    t.match(out, /differing +2, changed on one side/);
     t.ok(
       out.split("\n").every((line) => line.length <= 80),
       "80 columns",
@@ -222,8 +226,8 @@ await t.test("a pair in split brain fails, with the blocks of each side", async 
     disk("b", buildDisk(b)),
   );
   t.equal(status, 1);
-  t.match(out, /hold split-brain/);
-  t.match(out, /differing +4, two ways/);
+  t.match(out, /hold\s+\(split-brain\)/);
+  t.match(out, /differing +4, changed on both sides/);
   t.match(
     out.replace(/\s+/g, " "),
     /split brain 2 blocks were changed on the left, 3 on the right, 1 of them on both/,
@@ -239,21 +243,38 @@ await t.test("disks in any state are read, told apart and left as they are", asy
     bytes.fill(0xff, offset, offset + length);
     return bytes;
   };
+  const marked = (): Buffer => buildDisk({ host: "b", written, intents: [0, 1] });
   const quarantined = whole("b");
   for (const offset of PAGE_OFFSETS) quarantined.fill(0, offset, offset + 8);
   const table: readonly (readonly [string, Buffer | null, number, RegExp])[] = [
     ["equal", whole("b"), 0, /differing +0\n/],
-    ["blank", Buffer.alloc(8_192), 0, /blank: blank, never formatted, 8192 bytes/],
-    ["empty", Buffer.alloc(0), 0, /beside a copy that holds nothing/],
-    ["torn-page", damagedAt(PAGE_OFFSETS[1] + 40, 20), 0, /right none, copy blank/],
-    ["both-pages-bad", quarantined, 0, /both metadata pages are bad/],
-    ["truncated", whole("b").subarray(0, dataOffset(70) + 9), 1, /silent +1: block 70/],
-    ["rotten", damagedAt(dataOffset(70), 1), 1, /bad +1: 0 torn/],
+    ["blank", Buffer.alloc(8_192), 2, /the right disk is blank/],
+    ["empty", Buffer.alloc(0), 2, /the right disk is an empty file/],
+    ["torn-page", damagedAt(PAGE_OFFSETS[1] + 40, 20), 2, /one metadata page of vm1 is corrupt/],
+    ["both-pages-bad", quarantined, 2, /both metadata pages of vm1 are unreadable/],
+    ["own-copy", whole("a"), 2, /both disks belong to host a/],
+    ["bitmap", damagedAt(INTENTS_OFFSET, 1), 2, /intent log of vm1 volume 0 is corrupt/],
+    [
+      "bitmap-and-block",
+      damagedAt(INTENTS_OFFSET, 1).fill(9, dataOffset(70), dataOffset(71)),
+      1,
+      /1 corrupt block/,
+    ],
+    ["overwritten", whole("b").fill("noise", 4_096), 1, /256 corrupt blocks/],
+    ["data-overwritten", marked().fill("noise", dataOffset(0)), 1, /128 corrupt blocks/],
+    [
+      "torn-or-corrupt",
+      marked().fill(9, dataOffset(0), dataOffset(1)),
+      2,
+      /block 0 is either torn or corrupt/,
+    ],
+    ["truncated", whole("b").subarray(0, dataOffset(70) + 9), 1, /undetected +1: block 70/],
+    ["rotten", damagedAt(dataOffset(70), 1), 1, /1 corrupt, 0 torn/],
     ["larger", Buffer.concat([whole("b"), Buffer.alloc(9_999)]), 0, /differing +0\n/],
     ["damaged", damagedAt(40, 1), 2, /BAD_DISK +the superblock's magic/],
     ["foreign", buildDisk({ host: "b", cluster: "c-2" }), 3, /BAD_DISK +the disks belong to/],
     ["other-size", buildDisk({ host: "b", blocks: 128 }), 3, /BAD_DISK +the disks hold different/],
-    ["missing", null, 2, /BAD_DISK +there is no such file[\s\S]*hint/],
+    ["missing", null, 2, /the right disk is missing[\s\S]*hint/],
   ];
   const left = disk("whole", whole("a"));
   chmodSync(join(cwd, left), 0o444);
@@ -263,13 +284,16 @@ await t.test("disks in any state are read, told apart and left as they are", asy
     const { status, out } = await faultline("audit", left, name);
     t.equal(status, expected, `${name}: ${out}`);
     t.match(out, said, name);
-    t.match(out, /right open, copy in-sync/, `${name}: the whole disk is told`);
+    t.match(out, /paired, copy in-sync/, `${name}: the whole disk is told`);
     t.same([left, name].map(stateOf), before, `${name}: bytes and times are as before`);
     const { verdict } = parsed((await faultline("audit", name, left, "--json")).out);
     t.equal(verdict, ["pass", "fail", "unknown", "broken"][expected], `${name}, turned round`);
   }
   t.match(await faultline("audit", "none", "missing"), { status: 4, err: /neither none nor/ });
-  t.match(await faultline("audit", left, `./${left}`), { status: 4, err: /are one file/ });
+  t.match(await faultline("audit", left, `./${left}`), { status: 4, err: /are the same file/ });
+  t.match(await faultline("audit", left, `${left}/x`), { status: 2, out: /disk is missing/ });
+  execFileSync("mkfifo", [join(cwd, "fifo")]);
+  t.match(await faultline("audit", left, "fifo"), { status: 2, out: /disk is unreadable/ });
   t.end();
 });
 

@@ -74,5 +74,5 @@ await t.test("the cluster of a failed run is handed over, and its verdict stays"
   t.same(reasons(stderr), reasons(stdout), "the person was told before");
   t.match(stderr, /expectations: [^$]*mend it +npx faultline heal\n/);
   const again = await start("check", stdout.split("\n").at(-1) ?? "");
-  t.match(again.stdout, /the same verdict as the stored one/);
+  t.match(again.stdout, /the same verdict and figures as stored/);
 });

@@ -1,0 +1,133 @@
+/** Turns the entries of a Jepsen history into operations. Their order in the file is their time. */
+import { type EDNVal, toEDNString } from "edn-data";
+import type { OperationName } from "../../record/types.ts";
+import type { Operation, OperationEnd } from "../operations.ts";
+import { badHistory } from "./bad-history.ts";
+import type { Entry } from "./jepsen-syntax.ts";
+
+const FUNCTIONS: ReadonlyMap<string, OperationName> = new Map([
+  ["read", "read"],
+  ["get", "read"],
+  ["write", "write"],
+  ["put", "write"],
+  ["cas", "cas"],
+  ["append", "append"],
+  ["delete", "delete"],
+]);
+
+/** Conventions that hold for a whole file. */
+interface Dialect {
+  readonly name: string;
+  /** Values are `[key value]`, as `jepsen.independent` writes them. */
+  readonly hasTuples: boolean;
+  /** Appends extend lists rather than strings. */
+  readonly hasLists: boolean;
+  /** An unwritten key may read as "". */
+  readonly isEmptyNil: boolean;
+}
+
+type OpenOperation = Omit<Operation, "end"> & { end: OperationEnd };
+
+/** @throws HarnessError BAD_RECORD naming the line */
+export function jepsenOperations(entries: readonly Entry[], name: string): readonly Operation[] {
+  const dialect = dialectOf(entries, name);
+  const operations: Operation[] = [];
+  const open = new Map<number, { readonly f: string; readonly operation: OpenOperation }>();
+  for (const [at, entry] of entries.entries()) {
+    const { process, type, f, line } = entry;
+    const pending = open.get(process);
+    if (type === "invoke") {
+      if (pending !== undefined) {
+        const why = `process ${process} has not completed its operation on line ${pending.operation.line}`;
+        throw badHistory(name, line, why);
+      }
+      const operation = invocationOf(entry, at, dialect);
+      operations.push(operation);
+      open.set(process, { f, operation });
+      continue;
+    }
+    if (pending?.f !== f) {
+      throw badHistory(name, line, `process ${process} completes a :${f} that it did not invoke`);
+    }
+    pending.operation.end = completionOf(entry, at, dialect);
+    open.delete(process);
+  }
+  return operations;
+}
+
+function dialectOf(entries: readonly Entry[], name: string): Dialect {
+  const hasTuples = entries.every(
+    ({ type, f, key, value }) =>
+      type !== "invoke" ||
+      (key === undefined && isPair(value) && (f !== "cas" || isPair(value[1]))),
+  );
+  const readsList = ({ f, type, value }: Entry): boolean =>
+    type === "ok" &&
+    FUNCTIONS.get(f) === "read" &&
+    Array.isArray(hasTuples && isPair(value) ? value[1] : value);
+  const used = new Set(entries.map(({ f }) => f));
+  const hasWrites = used.has("write") || used.has("put") || used.has("cas");
+  const hasLists = (used.has("append") || !hasWrites) && entries.some(readsList);
+  const isEmptyNil = !hasLists && (used.has("get") || used.has("append"));
+  return { name, hasTuples, hasLists, isEmptyNil };
+}
+
+function invocationOf(entry: Entry, at: number, dialect: Dialect): OpenOperation {
+  const { line, process } = entry;
+  const f = FUNCTIONS.get(entry.f);
+  if (f === undefined) {
+    const known = [...FUNCTIONS.keys()].join(", :");
+    throw badHistory(dialect.name, line, `:${entry.f} is not supported, only :${known}`);
+  }
+  const [key, argument] = keyAndValue(entry, dialect);
+  const change = f === "cas" ? argument : [null, f === "read" || f === "delete" ? null : argument];
+  if (!isPair(change))
+    throw badHistory(dialect.name, line, "the value of a :cas must be [old new]");
+  return {
+    op: at,
+    line,
+    process,
+    f: f === "read" && dialect.hasLists ? "list" : f,
+    key: textOf(key, line, dialect) ?? "",
+    expected: textOf(change[0], line, dialect),
+    value: textOf(change[1], line, dialect),
+    role: "load",
+    site: null,
+    invokedAt: at,
+    end: { kind: "info" },
+  };
+}
+
+function completionOf(entry: Entry, at: number, dialect: Dialect): OperationEnd {
+  const { type, f, line } = entry;
+  if (type === "info") return { kind: "info" };
+  if (type === "fail") return { kind: "fail", at, error: "failed" };
+  if (type !== "ok") {
+    throw badHistory(dialect.name, line, `expected :invoke, :ok, :fail or :info, got :${type}`);
+  }
+  if (FUNCTIONS.get(f) !== "read") return { kind: "ok", at, value: null };
+  const [, value] = keyAndValue(entry, dialect);
+  if (!dialect.hasLists || value === null)
+    return { kind: "ok", at, value: textOf(value, line, dialect) };
+  if (!Array.isArray(value))
+    throw badHistory(dialect.name, line, "expected a list, as in other reads");
+  return { kind: "ok", at, value: value.map((element) => textOf(element, line, dialect) ?? "") };
+}
+
+function keyAndValue({ key, value, line }: Entry, dialect: Dialect): readonly [EDNVal, EDNVal] {
+  if (!dialect.hasTuples) return [key ?? "register", value];
+  if (!isPair(value)) throw badHistory(dialect.name, line, "expected [key value]");
+  return value;
+}
+
+function textOf(value: EDNVal, line: number, { name, isEmptyNil }: Dialect): string | null {
+  if (value === null || (value === "" && isEmptyNil)) return null;
+  if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) {
+    throw badHistory(name, line, "an integer above 2^53 needs the suffix N to be compared exactly");
+  }
+  return typeof value === "object" ? toEDNString(value) : String(value);
+}
+
+function isPair(value: EDNVal): value is [EDNVal, EDNVal] {
+  return Array.isArray(value) && value.length === 2;
+}
