@@ -27,6 +27,7 @@ import { type ProcessExit, WORKLOAD_PROCESS } from "../harness/rig/rig.ts";
 import { type Evidence, exitsOf } from "./evidence.ts";
 import { checkExpectations } from "./expectations.ts";
 import { checkGates, gatesOfRun } from "./judge/gates.ts";
+import { outagesByDesign } from "./judge/outages.ts";
 import type { CheckName } from "./plan/choices.ts";
 import type { Plan } from "./plan/plan.ts";
 import { isFaultStep, nameOfStep } from "./plan/steps.ts";
@@ -92,7 +93,7 @@ export function judge(evidence: Evidence): Judged {
     ...(isSplitExpected(plan) ? { splitBrain: run.split.figures?.splitBrain ?? null } : {}),
     availability,
     ...(gates.length === 0 ? {} : { gates }),
-    ...circumstancesOf(evidence, recovery),
+    ...circumstancesOf(evidence, recovery, operations),
     ...spansOf(run.recovery.figures),
   };
 }
@@ -101,11 +102,14 @@ export function judge(evidence: Evidence): Judged {
 function circumstancesOf(
   evidence: Evidence,
   recovery: Judged["recovery"],
+  operations: readonly Operation[],
 ): Pick<Judged, "intendedOutage" | "overload" | "unavailableByDesign"> {
   const { intendedOutage } = evidence.plan.expect;
+  const outages = outagesByDesign(evidence, operations);
   const overload = overloadIn(evidence.lines, recovery, evidence.watchedTo);
   return {
     ...(intendedOutage === undefined ? {} : { intendedOutage }),
+    ...(outages.length === 0 ? {} : { unavailableByDesign: outages }),
     ...(overload === null ? {} : { overload }),
   };
 }

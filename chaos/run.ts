@@ -3,12 +3,11 @@
  * the first moment, and whatever goes wrong, the bed is torn down and a verdict stands in it.
  */
 import { existsSync, statfsSync } from "node:fs";
-import { AUDIT, auditFields } from "../harness/check/audit-event.ts";
 import { HarnessError } from "../harness/errors.ts";
 import { readHistory } from "../harness/record/reader.ts";
 import type { HistoryLine, Micros, VerdictDocument } from "../harness/record/types.ts";
 import type { ClusterSpec, Rig } from "../harness/rig/rig.ts";
-import { compareDisks } from "./compare-disks.ts";
+import { recordAudit } from "./compare-disks.ts";
 import { describeViews, isRedundant, waitForConvergence } from "./converge.ts";
 import { evidenceOf, HANDED_OVER } from "./evidence.ts";
 import { isSilentOnDisk } from "./faults/fault.ts";
@@ -180,34 +179,26 @@ async function drive(
   await rig.until(rig.now() + spec.calmMs * 1_000);
   await workload.phase("fault");
   await timeline.run(workload, () => isRedundant(rig.hosts(), plan.topology));
-  const isInjected = await untilConverged(plan, { rig, timeline, onProgress });
-  const mustBeEqual = isInjected && isEqualityOwed(plan);
+  const hasConverged = await untilConverged(plan, { rig, timeline, onProgress });
+  // A resync that is still running fails `convergence`; its backlog is not divergence.
+  const mustBeEqual = hasConverged && isEqualityOwed(plan);
   // Whatever the plan waited for: of a pair that says that it is whole no intent excuses a difference, only a fault that it cannot see.
   const isWhole =
-    isInjected &&
+    (plan.swarm || timeline.injected().length > 0) &&
     isRedundant(rig.hosts(), plan.topology) &&
     !timeline.open().some(({ fault }) => isSilentOnDisk(fault));
+  const split = { isSplitExpected: isSplitExpected(plan) };
   // The clients wait meanwhile; nothing is measured any more.
-  await audit(plan, { rig, name: "divergence", mustBeEqual: mustBeEqual || isWhole });
+  await recordAudit(rig, { ...split, name: "divergence", mustBeEqual: mustBeEqual || isWhole });
   await rig.release();
   onProgress("reading back");
   await timeline.healAll();
   await workload.finish(rig.now() + finalReadsUs(plan.topology));
   onProgress("comparing the disks");
-  await audit(plan, { rig, name: "divergence-at-end", mustBeEqual });
+  await recordAudit(rig, { ...split, name: "divergence-at-end", mustBeEqual });
 }
 
-async function audit(
-  plan: Plan,
-  run: { readonly rig: Rig; readonly name: string; readonly mustBeEqual: boolean },
-): Promise<void> {
-  const { rig, ...how } = run;
-  await rig.quiesce();
-  const isSplit = isSplitExpected(plan);
-  rig.report(AUDIT, auditFields(compareDisks(rig, { ...how, isSplitExpected: isSplit })));
-}
-
-/** False: nothing was injected, for the pair was not redundant when it was due; then nobody waits for it, and it owes nothing. */
+/** Whether the pair converged. False also if no fault was injected. */
 async function untilConverged(
   plan: Plan,
   run: {
@@ -230,7 +221,7 @@ async function untilConverged(
   const found = { converge: plan.converge, hosts: describeViews(rig.hosts()) };
   rig.report(reached, convergedAt === null ? found : { ...found, convergedAtUs: convergedAt });
   onProgress(convergedAt === null ? "no convergence" : "converged");
-  return true;
+  return convergedAt !== null;
 }
 
 const ANSWERING_WITHIN_US = 2_000_000;

@@ -1,21 +1,45 @@
 /** The `expect` section of a scenario, and the gates that flags add to a plan. */
 import * as v from "valibot";
+import { DURATION_PATTERN, readDuration } from "../../harness/input/duration.ts";
+import { type Quantity, quantity, wholeNumber } from "../../harness/input/quantities.ts";
 import type { BedName } from "./choices.ts";
 
-const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-const countOrRange = v.union([count, v.strictObject({ min: count, max: count })]);
-const steps = v.pipe(v.array(v.pipe(count, v.minValue(1))), v.minLength(1));
-const MILLISECONDS = "must be a number of milliseconds, 0 or more";
-const limitMs = v.pipe(v.number(MILLISECONDS), v.finite(MILLISECONDS), v.minValue(0, MILLISECONDS));
-const SHARE = "must be a number from 0 to 1, such as 0.99";
-const share = v.pipe(v.number(SHARE), v.minValue(0, SHARE), v.maxValue(1, SHARE));
+const count = wholeNumber();
+const countOrRange = numberOr(count, v.strictObject({ min: count, max: count }));
+const steps = v.pipe(v.array(wholeNumber(1)), v.minLength(1));
+const limitMs = quantity({
+  read: (text) => readDuration(text, "ms"),
+  min: 0,
+  max: Number.MAX_VALUE,
+  expected: "a duration such as 500ms or 2s",
+  pattern: DURATION_PATTERN,
+});
+const share = quantity({
+  // Shifting the exponent keeps 99.9% exactly 0.999.
+  read: (text) => (/^\d/.test(text) ? Number(text.replace(/ ?%$/, "e-2")) : null),
+  min: 0,
+  max: 1,
+  expected: "a share from 0 to 1 or a percentage such as 99%",
+});
+
+/** Picks the schema by the input's shape, so that errors are those of the form the user chose. */
+function numberOr<Fields>(
+  single: Quantity,
+  fields: v.GenericSchema<unknown, Fields>,
+): v.GenericSchema<unknown, number | Fields> {
+  // The JSON Schema generator passes no input and needs both forms.
+  const either = v.union([single, fields]);
+  return v.lazy((input) => {
+    if (input === undefined) return either;
+    return typeof input === "object" && input !== null ? fields : single;
+  });
+}
 
 type Limit = number | { readonly sim: number; readonly local: number };
 
 /** One number for every bed, or one for simulated and one for real time. */
-function perBed(limit: v.GenericSchema<unknown, number>): v.GenericSchema<unknown, Limit> {
-  const each = v.strictObject({ sim: limit, local: limit });
-  return v.lazy((input) => (typeof input === "object" && input !== null ? each : limit));
+function perBed(limit: Quantity): v.GenericSchema<unknown, Limit> {
+  return numberOr(limit, v.strictObject({ sim: limit, local: limit }));
 }
 
 export function limitFor(limit: Limit | undefined, bed: BedName): number | undefined {
@@ -35,13 +59,13 @@ export const expectationsSchema = v.strictObject({
   /** Hosts that go on alone (`sole`) after the first fault. */
   alone: v.optional(countOrRange),
   /** Like `maxDowntimeMs`, but a miss within the machine's own noise is `unknown`. */
-  interruptionMaxMs: v.optional(perBed(v.pipe(v.number(), v.minValue(0, MILLISECONDS)))),
+  interruptionMaxMs: v.optional(perBed(limitMs)),
   maxDowntimeMs: v.optional(perBed(limitMs)),
   maxRedundancyMs: v.optional(perBed(limitMs)),
   minAvailability: v.optional(perBed(share)),
   maxWriteLatencyMs: v.optional(perBed(limitMs)),
   /** Why the service is meant to stop. Exempts the scenario from gate flags. */
-  intendedOutage: v.optional(v.pipe(v.string(), v.trim(), v.nonEmpty("must give the reason"))),
+  intendedOutage: v.optional(v.pipe(v.string(), v.nonEmpty("must give the reason"))),
   /** Client sessions that a switch reset. */
   resets: v.optional(countOrRange),
   /** Operations of the whole run that were refused (`fail`), or that nobody knows the end of (`info`). */

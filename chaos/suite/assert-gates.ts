@@ -18,7 +18,7 @@ export function assertGates(result: VerdictDocument, gates: Gates): void {
       issue.expected === "never" ? `unknown gate; use ${GATE_NAMES.join(", ")}` : issue.message;
     throw new TypeError(`${v.getDotPath(issue) ?? "gates"}: ${why}`);
   }
-  const evaluated = evaluateGates(result, gates).map((one) => ({ ...one, name: one.gate }));
+  const evaluated = evaluateGates(result, parsed.output).map((one) => ({ ...one, name: one.gate }));
   const problems = [...result.checks, ...evaluated]
     .filter(({ verdict }) => verdict !== "pass")
     .map(({ name, why }) => `${name}: ${why}`);

@@ -2,7 +2,6 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import * as v from "valibot";
-import { AUDIT, auditFields } from "../../harness/check/audit-event.ts";
 import { HarnessError } from "../../harness/errors.ts";
 import { packageRoot } from "../../harness/package-paths.ts";
 import { commitOf, factsOfMachine } from "../../harness/record/origin.ts";
@@ -11,7 +10,7 @@ import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { CheckResult, Micros, RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { writeDocument } from "../../harness/record/writer.ts";
 import type { ClientAddress, HostView, Rig, SavedDisk, Workload } from "../../harness/rig/rig.ts";
-import { compareDisks } from "../compare-disks.ts";
+import { compareDisks, recordAudit } from "../compare-disks.ts";
 import { describeViews, isRedundant, isServed, waitForConvergence } from "../converge.ts";
 import { evidenceOf } from "../evidence.ts";
 import { type ActiveFault, isSilentOnDisk, type Proof } from "../faults/fault.ts";
@@ -274,11 +273,12 @@ class SuiteCluster implements Cluster {
     const found = { converge: this.#plan.converge, hosts: describeViews(rig.hosts()) };
     if (convergedAt === null) rig.report("not-converged", found);
     else rig.report("converged", { ...found, convergedAtUs: convergedAt });
-    await this.#auditWhole("divergence");
+    const mustBeEqual = convergedAt !== null && converge !== "served";
+    await recordAudit(rig, { name: "divergence", mustBeEqual });
     await rig.release();
     for (const { heal } of this.#healing) await heal();
     await this.#workload?.finish(rig.now() + finalReadsUs(this.#plan.topology));
-    await this.#auditWhole("divergence-at-end");
+    await recordAudit(rig, { name: "divergence-at-end", mustBeEqual });
     await this.#end();
     return this.#judge();
   }
@@ -333,12 +333,6 @@ class SuiteCluster implements Cluster {
     };
     this.#healing.push({ fault: name, heal });
     return { target, at, proof: () => active.proof(), heal };
-  }
-
-  async #auditWhole(name: string): Promise<void> {
-    await this.#rig.quiesce();
-    const mustBeEqual = this.#plan.converge !== "service";
-    this.#rig.report(AUDIT, auditFields(compareDisks(this.#rig, { name, mustBeEqual })));
   }
 
   #redundantWord(): "duplex" | "pre-elected" {

@@ -57,7 +57,7 @@ export type SimIsOver = (rig: SimRigMore, next: Micros) => boolean;
 
 /** A host steps at every tick, and every period of the probe brings a write. */
 const ARMED_KILL_MAX_US = millis(25);
-const QUIESCE_MAX_US = millis(2_000);
+const QUIESCE_MAX_US = millis(20_000);
 /** Work has ended when none was seen for so long: nothing of it is on a link any more. */
 const QUIET_US = millis(20);
 /** A beat is half of the longest round trip of the preset. */

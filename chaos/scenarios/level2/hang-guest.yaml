@@ -15,6 +15,7 @@ steps:
 converge: duplex
 budget: inside
 expect:
+  intendedOutage: the guest itself hangs, so no host takes over
   boots: 0
   alone: 0
   resets: 0

@@ -22,6 +22,7 @@ steps:
 converge: service
 budget: outside
 expect:
+  intendedOutage: the pair stops until an operator chooses a machine
   boots: 0
   alone: 1
   resets: 0

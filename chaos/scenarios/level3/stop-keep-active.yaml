@@ -20,6 +20,7 @@ steps:
 converge: duplex
 budget: outside
 expect:
+  intendedOutage: the pair stops until an operator chooses a machine
   boots: 0
   alone: 1
   resets: 0

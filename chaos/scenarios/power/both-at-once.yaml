@@ -18,5 +18,6 @@ steps:
 converge: duplex
 budget: inside
 expect:
+  intendedOutage: both hosts lose power
   boots: { min: 1, max: 2 }
 checks: [linearizability, durability, divergence, one-runner, invariants, recovery]

@@ -21,6 +21,7 @@ steps:
 converge: duplex
 budget: inside
 expect:
+  intendedOutage: both hosts lose power
   boots: 1
   alone: 1
   resync: delta

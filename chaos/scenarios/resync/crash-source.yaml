@@ -22,6 +22,7 @@ steps:
 converge: duplex
 budget: inside
 expect:
+  intendedOutage: the only host with a current disk is down
   boots: 1
   alone: 1
   resync: delta

@@ -21,5 +21,6 @@ steps:
 converge: pre-elected
 budget: inside
 expect:
+  intendedOutage: neither host can reach its peer or the quorum service
   boots: 0
 checks: [linearizability, durability, divergence, one-runner, invariants, recovery]

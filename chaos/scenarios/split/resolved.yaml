@@ -25,5 +25,6 @@ steps:
 converge: duplex
 budget: outside
 expect:
+  intendedOutage: the operator discards the writes of one side
   alone: 2
 checks: [durability, divergence, one-runner, invariants, split-brain]

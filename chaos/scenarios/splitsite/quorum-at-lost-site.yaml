@@ -11,5 +11,7 @@ steps:
   - { atMs: { from: 0, to: 500 }, fault: cut-site-power, on: active, forMs: 3000 }
 converge: duplex
 budget: inside
-expect: { boots: 1 }
+expect:
+  intendedOutage: the surviving host cannot reach a quorum service
+  boots: 1
 checks: [linearizability, durability, divergence, one-runner, invariants, recovery]
