@@ -45,6 +45,10 @@ export interface BatchSummary extends Timings {
   readonly endless: number;
   /** Runs whose downtime ended but was measured at a coarse resolution. */
   readonly coarse: number;
+  /** Runs on a machine that was too busy to measure times well. */
+  readonly overloaded: number;
+  /** Runs that were exempt from a gate flag. */
+  readonly exempt: number;
   readonly lost: number;
   readonly silentBlocks: number;
   /** The number of runs in which each of the two was checked. */
@@ -88,6 +92,9 @@ export function summarizeBatch(results: readonly BatchResult[]): BatchSummary {
     }),
     endless,
     coarse: unknown - endless,
+    overloaded: verdicts.filter(({ overload }) => overload !== undefined).length,
+    exempt: verdicts.filter(({ gates }) => gates?.some(({ verdict }) => verdict === "exempt"))
+      .length,
     lost: sum(verdicts.map(({ lost }) => lost.acknowledged)),
     silentBlocks: sum(verdicts.map(({ divergence }) => divergence.silentBlocks)),
     judged: {
@@ -144,6 +151,8 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
     ...(summary.coarse > 0
       ? [`  ${summary.coarse} measured coarsely, counted at the upper bound`]
       : []),
+    ...(summary.overloaded > 0 ? [`  ${summary.overloaded} ran on an overloaded machine`] : []),
+    ...(summary.exempt > 0 ? [`  ${summary.exempt} exempt from a gate flag`] : []),
     `  lost acknowledged writes: ${counted(summary.lost, summary.judged.lost, n)}`,
     `  undetected block mismatches: ${counted(summary.silentBlocks, summary.judged.silentBlocks, n)}`,
     `  proxy ${summary.proxy}, commit ${summary.commit}`,

@@ -2,6 +2,7 @@
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { FAULTLINE, quoted, shortPath } from "../../harness/command-line.ts";
+import type { Gates } from "../../harness/record/types.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { loadScenario } from "../plan/catalogue.ts";
 import type { BedName, WorkloadName } from "../plan/choices.ts";
@@ -10,6 +11,7 @@ import type { Scenario } from "../plan/scenario.ts";
 import type { Protection } from "../plan/steps.ts";
 import type { RunOptions, RunOutcome } from "../run.ts";
 import { planSwarm, profileNamed } from "../swarm/draw-plan.ts";
+import { gateArguments, withGates } from "./gate-flags.ts";
 import { planRunner } from "./plan-runs.ts";
 import type { Place } from "./types.ts";
 
@@ -23,6 +25,7 @@ export interface RunsAsked {
   readonly workload?: WorkloadName | undefined;
   /** Unit: milliseconds. */
   readonly bootMs: number;
+  readonly gates?: Gates;
   /** Folder for run folders. */
   readonly out: string;
   /** Program in place of the built host; absent: none. */
@@ -61,10 +64,12 @@ export class NotRunnable extends UsageError {
 /** @throws UsageError, HarnessError BAD_SCENARIO */
 export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
   const { cwd } = place;
+  const plans = plansOf(asked, cwd);
   const runPlan = planRunner(asked, place);
   return {
     asked,
-    ...plansOf(asked, cwd),
+    ...plans,
+    planFor: (seed) => withGates(plans.planFor(seed), asked.gates),
     run: (plan, onProgress, keep) => {
       const run = (isRecorded: boolean): Promise<RunOutcome> =>
         runPlan(plan, {
@@ -148,9 +153,9 @@ function refuseLower({ name, level: own }: Scenario, level: Protection | undefin
 }
 
 /** A simulated run repeats from its seed; a real-time run repeats from its stored plan. */
-function replayCommand(asked: RunsAsked, { seed, bed }: Plan, folder: string): string {
+function replayCommand(asked: RunsAsked, { seed, bed, gates }: Plan, folder: string): string {
   const words = ["run", asked.name, "--seed", String(seed), "--bed", bed];
-  if (bed === "local") {
+  if (bed !== "sim") {
     words.push("--plan", `${folder}/plan.json`);
     if (asked.hostCommand !== undefined) words.push("--host-command", asked.hostCommand.join(" "));
   } else {
@@ -159,6 +164,7 @@ function replayCommand(asked: RunsAsked, { seed, bed }: Plan, folder: string): s
     if (!isOwn) words.push("--level", String(asked.level));
     if (asked.workload !== undefined) words.push("--workload", asked.workload);
     if (asked.bootMs !== 0) words.push("--boot-ms", String(asked.bootMs));
+    words.push(...gateArguments(gates));
   }
   return [FAULTLINE, ...words.map(quoted)].join(" ");
 }

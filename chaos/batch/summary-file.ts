@@ -1,7 +1,7 @@
 /** Encodes and validates `summary.json`. */
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
 import * as v from "valibot";
+import { MIB, readTextSync } from "../../harness/input/text-file.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
 import { UsageError } from "../../harness/usage-error.ts";
@@ -9,6 +9,8 @@ import { plainText } from "../../reports/ci/escape.ts";
 import type { RunSummary, Shard } from "../../reports/ci/summary.ts";
 
 export const SHARD_FILE = /^summary-\d+-of-\d+\.json$/;
+
+const SUMMARY_BYTES_MAX = 500 * MIB;
 
 const figure = v.nullable(v.number());
 const verdictSchema = v.object({
@@ -61,14 +63,11 @@ export function readSummary(path: string): { summary: RunSummary; isIntact: bool
 }
 
 function readJson(path: string): unknown {
+  const text = readTextSync(path, { maxBytes: SUMMARY_BYTES_MAX });
   try {
-    const bytes = readFileSync(path);
-    // PowerShell redirects output as UTF-16. The decoder drops a byte order mark.
-    return JSON.parse(new TextDecoder(bytes[0] === 0xff ? "utf-16le" : "utf-8").decode(bytes));
-  } catch (error: unknown) {
-    if (error instanceof SyntaxError) throw badSummary(path, "is damaged: it is not valid JSON");
-    const { code } = error as NodeJS.ErrnoException;
-    throw badSummary(path, code === "ENOENT" ? "does not exist" : `cannot be read (${code})`);
+    return JSON.parse(text);
+  } catch {
+    throw badSummary(path, "is damaged: it is not valid JSON");
   }
 }
 

@@ -1,6 +1,7 @@
 import { randomInt } from "node:crypto";
 import { join, resolve } from "node:path";
 import { type Baseline, compareWithBaseline } from "../../chaos/batch/baseline.ts";
+import { type GateOptions, gatesFrom, withGates } from "../../chaos/batch/gate-flags.ts";
 import { loadSelection, planBatch, type Selection } from "../../chaos/batch/plan-batch.ts";
 import { prepareReports, type ReportOptions } from "../../chaos/batch/reporters.ts";
 import { entryOf, runBatch } from "../../chaos/batch/run-batch.ts";
@@ -30,7 +31,7 @@ import { publish } from "./publish.ts";
 import type { Shell } from "./shell.ts";
 import type { SeedRange } from "./values.ts";
 
-export interface RunCommandOptions extends ReportOptions {
+export interface RunCommandOptions extends ReportOptions, GateOptions {
   readonly all?: boolean;
   readonly baseline?: string | undefined;
   readonly seed?: number | undefined;
@@ -96,7 +97,16 @@ function readRequest(
   const { bed, level, workload, bootMs, out } = options;
   const hostCommand = options.hostCommand?.split(" ").filter((word) => word !== "");
   const commit = commitOf(shell.packageRoot);
-  const settings = { bed, level, workload, bootMs, out, commit, hostCommand };
+  const settings = {
+    bed,
+    level,
+    workload,
+    bootMs,
+    out,
+    commit,
+    hostCommand,
+    gates: gatesFrom(options),
+  };
   const selection = isSingle
     ? { scenarios: [prepareRuns({ ...settings, name }, shell)], skipped: [] }
     : loadSelection(names, settings, shell);
@@ -282,5 +292,5 @@ function readPlan(
       "Leave --seed and --bed out, or leave --plan out.",
     );
   }
-  return plan;
+  return withGates(plan, gatesFrom(options));
 }

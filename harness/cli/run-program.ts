@@ -3,7 +3,7 @@ import { type Command, Option } from "@commander-js/extra-typings";
 import { BEDS, WORKLOADS } from "../../chaos/plan/choices.ts";
 import { PROFILES } from "../../chaos/swarm/profiles.ts";
 import { type End, EXIT_HELP } from "./exit-status.ts";
-import { BASELINE, REPORTER, SHARD } from "./report-options.ts";
+import { BASELINE, parseLimit, parseShare, REPORTER, SHARD } from "./report-options.ts";
 import type { Shell } from "./shell.ts";
 import {
   OUT_FOLDER,
@@ -62,6 +62,10 @@ export function addRun(program: Command, shell: Shell, end: End): void {
     .option("--plan <file>", "reuse the plan.json of an earlier run")
     .option("--host-command <command>", "run this program as the host (bed local)")
     .option("--keep", "leave the cluster up after a failure", false)
+    .option("--max-downtime <time>", "fail above this downtime, such as 2s", parseLimit)
+    .option("--max-redundancy <time>", "fail above this time to redundancy", parseLimit)
+    .option("--min-availability <share>", "fail below this availability, such as 99%", parseShare)
+    .option("--max-write-latency <time>", "fail above this p99 during a fault", parseLimit)
     .option(...BASELINE)
     .option(...SHARD)
     .option(...REPORTER)

@@ -2,7 +2,14 @@
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { casesOf } from "./cases.ts";
 import { csvField } from "./escape.ts";
-import { downtimeMs, lostWrites, redundancyMs, writeMs } from "./figures.ts";
+import {
+  caveatsOf,
+  downtimeMs,
+  faultWriteMs,
+  lostWrites,
+  redundancyMs,
+  writeMs,
+} from "./figures.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
 type Column = (test: TestCase) => string | number | null | undefined;
@@ -24,8 +31,10 @@ const COLUMNS: readonly (readonly [string, Column])[] = [
   ["redundancy_ms", figure(redundancyMs)],
   ["availability", figure(({ availability }) => availability)],
   ["write_p50_ms", figure(writeMs)],
+  ["fault_write_p99_ms", figure(faultWriteMs)],
   ["lost_writes", figure(lostWrites)],
   ["why", ({ why }) => why.join("; ")],
+  ["notes", ({ run }) => run && caveatsOf(run.verdict).join("; ")],
   ["replay", ({ replay }) => replay],
   ["record", ({ run }) => run?.record],
 ];

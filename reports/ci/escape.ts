@@ -1,13 +1,9 @@
 /** Keeps users' text from being read as markup, formulas or terminal commands. */
+import { escapeControls } from "../../harness/input/escape.ts";
 
-/** Writes control characters, and code points that XML forbids, as `\uXXXX`. One line results. */
+/** One line without control characters or the two noncharacters that XML forbids. */
 export function plainText(text: string): string {
-  return text
-    .replaceAll(/\r?\n|[\t\u2028\u2029]/g, " ")
-    .replaceAll(
-      /[\p{Cc}\p{Cs}\ufffe\uffff]/gu,
-      (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
-    );
+  return escapeControls(text).replaceAll(/[\ufffe\uffff]/g, "\ufffd");
 }
 
 export function xmlText(text: string): string {

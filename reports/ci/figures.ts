@@ -18,6 +18,17 @@ export function writeMs({ calmWriteMs }: VerdictDocument): number | null {
   return calmWriteMs?.p50 ?? null;
 }
 
+/** The worst p99 write latency during any fault. */
+export function faultWriteMs({ recovery }: VerdictDocument): number | null {
+  return largest(recovery.map(({ writeLatencyMs }) => writeLatencyMs?.during.p99 ?? null));
+}
+
+/** Exemptions and warnings that belong beside the figures. */
+export function caveatsOf({ gates = [], overload }: VerdictDocument): readonly string[] {
+  const exemptions = gates.filter(({ verdict }) => verdict === "exempt").map(({ why }) => why);
+  return overload === undefined ? exemptions : [...exemptions, overload];
+}
+
 export function lostWrites(verdict: VerdictDocument): number | null {
   return isJudged(verdict, "durability") ? verdict.lost.acknowledged : null;
 }

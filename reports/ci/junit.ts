@@ -1,7 +1,7 @@
 /** JUnit XML with one `testsuite` for each scenario or tap file. */
 import { casesOf } from "./cases.ts";
 import { xmlText } from "./escape.ts";
-import { downtimeMs, formatMs, groupBy } from "./figures.ts";
+import { caveatsOf, downtimeMs, formatMs, groupBy } from "./figures.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
 const ELEMENT = {
@@ -50,7 +50,9 @@ function testCase(test: TestCase): readonly string[] {
   }
   if (run !== undefined) {
     const downtime = `downtime: ${formatMs(downtimeMs(run.verdict))}`;
-    const text = [run.title, downtime, `record: ${run.record}`].map(xmlText);
+    const text = [run.title, downtime, ...caveatsOf(run.verdict), `record: ${run.record}`].map(
+      xmlText,
+    );
     body.push(`<system-out>${text.join("\n")}</system-out>`);
   }
   return [

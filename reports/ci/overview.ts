@@ -1,4 +1,5 @@
 /** The headline, table and notes that the terminal and the Markdown summary share. */
+import type { VerdictDocument } from "../../harness/record/types.ts";
 import { worstVerdict } from "../batch.ts";
 import { casesOf } from "./cases.ts";
 import { downtimeMs, formatMs, groupBy, largest, lostWrites, redundancyMs } from "./figures.ts";
@@ -37,9 +38,9 @@ function overviewRow(name: string, cases: readonly TestCase[], isSlower: boolean
   const worst = worstVerdict(statuses);
   return [
     worst === "pass" && isSlower ? "slower" : worst,
-    name,
+    verdicts.some(isExempt) ? `${name} *` : name,
     `${statuses.filter((status) => status === "pass").length}/${statuses.length}`,
-    formatMs(largest(verdicts.map(downtimeMs))),
+    formatMs(largest(verdicts.map(downtimeMs))) + (verdicts.some(isOverloaded) ? "!" : ""),
     formatMs(largest(verdicts.map(redundancyMs))),
     lost.length === 0 ? "-" : String(lost.reduce((sum, count) => sum + count)),
   ];
@@ -49,9 +50,13 @@ function overviewRow(name: string, cases: readonly TestCase[], isSlower: boolean
 export function overviewNotes(summary: RunSummary): readonly string[] {
   const { runs, skipped } = summary;
   const beds = [...new Set(runs.map(({ verdict }) => verdict.bed))].join(" and ");
-  const hasFigures = summary.command === "run" && runs.length > 0;
+  const shown = summary.command === "run" ? runs.map(({ verdict }) => verdict) : [];
   return [
-    ...(hasFigures ? [`Bed ${beds}. Times are each scenario's worst; "-" is not measured.`] : []),
+    ...(shown.length > 0
+      ? [`Bed ${beds}. Times are each scenario's worst; "-" is not measured.`]
+      : []),
+    ...exemptionNotes(shown.filter(isExempt)),
+    ...(shown.some(isOverloaded) ? ["! The machine was overloaded; times may be too high."] : []),
     ...skipped.map(({ why }) => `Skipped: ${why}.`),
     ...baselineNotes(summary),
   ];
@@ -68,4 +73,26 @@ export function baselineNotes({ baseline }: RunSummary): readonly string[] {
 
 function listNote(label: string, names: readonly string[]): readonly string[] {
   return names.length === 0 ? [] : [`${label}: ${[...new Set(names)].join(", ")}.`];
+}
+
+function exemptionNotes(exempt: readonly VerdictDocument[]): readonly string[] {
+  const byReason = groupBy(exempt, ({ intendedOutage }) =>
+    intendedOutage === undefined
+      ? "* Exempt from --max-redundancy (the run does not wait for it)"
+      : "* Exempt from gate flags (intended outage)",
+  );
+  return [...byReason].flatMap(([label, group]) =>
+    listNote(
+      label,
+      group.map(({ scenario }) => scenario),
+    ),
+  );
+}
+
+function isExempt({ gates = [] }: VerdictDocument): boolean {
+  return gates.some(({ verdict }) => verdict === "exempt");
+}
+
+function isOverloaded({ overload }: VerdictDocument): boolean {
+  return overload !== undefined;
 }

@@ -52,6 +52,17 @@ await t.test("a folder runs as one batch and skips scenarios of other beds", asy
   });
 });
 
+await t.test("gate flags fail a run, spare an intended outage and are replayed", async (t) => {
+  const gates = "--max-downtime 0.05s --min-availability 99.9%";
+  const { status, out } = await faultline(
+    `run mine/one.yaml level2/hang-guest --bed sim --jobs 1 ${gates}`,
+  );
+  t.equal(status, 1);
+  t.match(out, "Exempt from gate flags (intended outage): level2/hang-guest");
+  t.match(out, "1 passed, 1 failed");
+  t.match(out, /npx --no-install faultline run .* --max-downtime 50ms --min-availability 0\.999\n/);
+});
+
 await t.test("a slower boot is a regression", async (t) => {
   const line = "run mine/one.yaml --workload short --baseline whole/summary.json";
   t.match(await faultline(line), { status: 0, out: /1 compared, 0 regressed/ });
@@ -118,8 +129,10 @@ await t.test("bad input is refused before any run starts", async (t) => {
     [`${RUN} --reporter xml`]: /one of junit/,
     [`${RUN} --reporter junit:mine`]: /it is a folder/,
     [`${RUN} --reporter junit:x --reporter csv:x`]: /the junit report goes there/,
-    [`${RUN} --baseline none.json`]: /none\.json does not exist/,
+    [`${RUN} --baseline none.json`]: /none\.json: no such file/,
     [`${RUN} --baseline whole/runs/latest/verdict.json`]: /is not a run summary/,
+    [`${RUN} --max-downtime soon`]: /such as 500ms/,
+    [`${RUN} --min-availability 99`]: /such as 99\.9%/,
     "merge mine": /found no shard/,
   })) {
     t.match(await faultline(`${line} --out refused`), { status: 4, err: message }, line);

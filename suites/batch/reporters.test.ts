@@ -26,7 +26,7 @@ await t.test("all reporters show the same results", async (t) => {
   t.match(renderJunit(summary), 'tests="4" failures="1" errors="1" skipped="1" time="4.500"');
   t.match(renderSummary(summary, SCREEN), "FAIL  1 passed, 1 failed, 1 unknown, 1 skipped\n");
   t.match(renderMarkdown(summary), "| unknown | a/b | 1/2 | no end | - | - |");
-  t.match(renderCsv(summary), "\r\na/b,seed 1,pass,A title,local,2,1,,200,,1,,,,faultline run");
+  t.match(renderCsv(summary), "\r\na/b,seed 1,pass,A title,local,2,1,,200,,1,,,,,,faultline run");
 });
 
 await t.test("users' text stays text", async (t) => {
@@ -87,4 +87,12 @@ await t.test("the seeds summary separates active sites and shows the real tail",
     renderBatch(summary, SCREEN),
     /site a.* 2 +10\.0 +30\.0 +90\.0\n.*site b.* 1 +20\.0 +22\.0 +25\.0\n/s,
   );
+});
+
+await t.test("an overloaded machine is named beside the figures", async (t) => {
+  const runs = [entry(200, { overload: "overloaded" })];
+  const summary = summarizeResults({ command: "run", commit: "abc", runs });
+  t.match(renderSummary(summary, SCREEN), /200 ms!.*overloaded/s);
+  t.match(renderBatch(summarizeBatch(runs), SCREEN), "1 ran on an overloaded machine");
+  for (const render of [renderJunit, renderCsv]) t.match(render(summary), "overloaded");
 });
