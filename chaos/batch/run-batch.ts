@@ -42,7 +42,11 @@ export async function runBatch(
     const runners = threads.runners.map(
       (run) => (task: Task) => run(task.scenario.asked, task.seed),
     );
-    await runAll(simulated, runners).finally(() => threads.close());
+    try {
+      await runAll(simulated, runners);
+    } finally {
+      await threads.close();
+    }
   } else {
     await runAll(simulated, [runHere]);
   }
