@@ -1,4 +1,4 @@
-/** The scenarios that come with the program, and those in files of one's own. */
+/** Loads built-in scenarios by name, and users' scenarios by path. */
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -9,6 +9,8 @@ import { parseScenario, type Scenario } from "./scenario.ts";
 
 const FOLDER = fileURLToPath(new URL("../scenarios/", import.meta.url));
 const ENDING = ".yaml";
+/** Room for the most steps allowed, and small enough to parse in under a second. */
+const FILE_BYTES_MAX = 262_144;
 
 /** Names of the scenarios that come with the program, in order. */
 export function scenarioNames(): readonly string[] {
@@ -31,10 +33,10 @@ export function loadScenario(nameOrPath: string): Scenario {
       hint: `Call it ${nameOrPath}, as its file.`,
     });
   }
-  if (statSync(nameOrPath, { throwIfNoEntry: false })?.isFile() !== true) {
+  if (!existsSync(nameOrPath)) {
     throw unknownScenario(nameOrPath);
   }
-  return parseScenario(readDataFile(nameOrPath), nameOrPath);
+  return parseScenario(readDataFile(nameOrPath, FILE_BYTES_MAX), nameOrPath);
 }
 
 function unknownScenario(nameOrPath: string): HarnessError {
@@ -43,14 +45,14 @@ function unknownScenario(nameOrPath: string): HarnessError {
   const meant = near.length === 0 ? "" : `Did you mean ${near.join(" or ")}? `;
   const what = isFile ? "file" : "scenario";
   return new HarnessError("BAD_SCENARIO", `there is no ${what} "${nameOrPath}"`, {
-    hint: `${meant}npx faultline list names the scenarios; one of your own is a YAML file.`,
+    hint: `${meant}Give a YAML file or a name from \`faultline list\`.`,
   });
 }
 
 /** Scenario files beside the one that is not there. */
 function filesLike(path: string): readonly string[] {
   const folder = dirname(path);
-  if (!existsSync(folder)) return [];
+  if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];
   const files = readdirSync(folder).filter((name) => /\.(ya?ml|json)$/.test(name));
   return nearestNames(basename(path), files);
 }

@@ -1,15 +1,31 @@
-/** Files that people write: YAML or JSON in, checked data out, every mistake with its line and column. */
-import { readFileSync } from "node:fs";
+/** Parses YAML or JSON against a schema, and reports each problem with its line and column. */
 import * as v from "valibot";
-import { type Document, isMap, isNode, isScalar, LineCounter, parseDocument } from "yaml";
+import {
+  type Document,
+  type ErrorCode,
+  isMap,
+  isNode,
+  isScalar,
+  LineCounter,
+  parseDocument,
+} from "yaml";
 import { HarnessError } from "../../harness/errors.ts";
+import { escapeControls } from "../../harness/input/escape.ts";
+import { MIB, readTextSync } from "../../harness/input/text-file.ts";
+import { UsageError } from "../../harness/usage-error.ts";
+import { LISTED_MAX, problemsOf } from "./problems.ts";
 
-/** Mistakes listed at once; more only hide the first. */
-const LISTED_MAX = 5;
+/** Enough for an alias in every step, too few for exponential expansion. */
+const ALIASES_MAX = 5_000;
+const SYNTAX_MESSAGES: Partial<Record<ErrorCode, string>> = {
+  MULTIPLE_DOCS: "a second YAML document starts here; put each scenario in its own file",
+  DUPLICATE_KEY: "this field is given twice",
+  RESOURCE_EXHAUSTION: "the file is nested too deeply",
+};
 
 /**
  * @param path for messages
- * @throws HarnessError BAD_SCENARIO naming file, line and column of each mistake
+ * @throws HarnessError BAD_SCENARIO naming file, line and column of each problem
  */
 export function parseDataFile<Schema extends v.GenericSchema>(
   text: string,
@@ -17,65 +33,53 @@ export function parseDataFile<Schema extends v.GenericSchema>(
   schema: Schema,
 ): v.InferOutput<Schema> {
   const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: true });
+  const document = parseDocument(text, {
+    lineCounter: lines,
+    prettyErrors: false,
+    merge: true,
+    logLevel: "error",
+  });
   const place = (offset: number): string => {
     const { line, col } = lines.linePos(offset);
     return `${path}:${line}:${col}`;
   };
-  const broken = document.errors.slice(0, LISTED_MAX).map(({ pos, message }) => {
-    // The rest of a pretty message repeats the place and shows the line.
-    const [first = message] = message.split("\n");
-    return `${place(pos[0])}: ${first.replace(/ at line \d+, column \d+:?$/, "")}`;
-  });
+  const broken = document.errors
+    .slice(0, LISTED_MAX)
+    .map(({ pos, code, message }) => `${place(pos[0])}: ${SYNTAX_MESSAGES[code] ?? message}`);
   if (broken.length > 0) throw badFile(broken);
+  if (!isMap(document.contents)) {
+    const why =
+      document.contents === null
+        ? "the file is empty"
+        : "the file must be a mapping of fields, such as `steps:`";
+    throw badFile([`${place(0)}: ${why}`]);
+  }
   const parsed = v.safeParse(schema, contentOf(document, path));
   if (parsed.success) return parsed.output;
-  const mistakes = parsed.issues.slice(0, LISTED_MAX).map((issue) => {
-    const keys = keysOf(issue);
-    const name = keys.length === 0 ? "" : `${keys.join(".")}: `;
-    return `${place(offsetOf(document, keys))}: ${name}${sentence(issue)}`;
-  });
-  throw badFile(mistakes);
+  const problems = problemsOf(schema, parsed.issues);
+  throw badFile(problems.map((it) => `${place(offsetOf(document, it.keys))}: ${it.text}`));
 }
 
-/** An alias may name what is not there, or ask for more than fits into memory. */
+/** Fails on an undefined alias, or on aliases that expand too far. */
 function contentOf(document: Document, path: string): unknown {
   try {
-    return document.toJS();
+    return document.toJS({ maxAliasCount: ALIASES_MAX });
   } catch (error: unknown) {
     throw badFile([`${path}: ${error instanceof Error ? error.message : String(error)}`]);
   }
 }
 
 /** @throws HarnessError BAD_SCENARIO when it cannot be read */
-export function readDataFile(path: string): string {
+export function readDataFile(path: string, maxBytes: number = MIB): string {
   try {
-    return readFileSync(path, "utf8");
+    return readTextSync(path, { maxBytes });
   } catch (cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new HarnessError("BAD_SCENARIO", `cannot read ${path}: ${why}`, {
-      hint: "Name a readable file.",
-      cause,
-    });
+    if (!(cause instanceof UsageError)) throw cause;
+    throw new HarnessError("BAD_SCENARIO", cause.message, { hint: cause.hint, cause });
   }
 }
 
-function sentence(issue: v.BaseIssue<unknown>): string {
-  if (issue.kind === "schema" && issue.expected === "never") return "there is no such field";
-  if (issue.kind === "schema" && issue.received === "undefined") {
-    return `is missing, expected ${issue.expected ?? "a value"}`;
-  }
-  if (issue.kind === "schema" && issue.expected !== null) {
-    return `expected ${issue.expected}, found ${issue.received}`;
-  }
-  return issue.message;
-}
-
-function keysOf(issue: v.BaseIssue<unknown>): readonly (string | number)[] {
-  return (issue.path ?? []).map(({ key }) => (typeof key === "number" ? key : String(key)));
-}
-
-/** Where the value of these keys begins; where it is missing, the innermost thing that holds it. */
+/** Where the value starts or, if it is missing, where its nearest parent does. */
 function offsetOf(document: Document, keys: readonly (string | number)[]): number {
   for (let depth = keys.length; depth > 0; depth -= 1) {
     const parent = depth === 1 ? document.contents : document.getIn(keys.slice(0, depth - 1), true);
@@ -98,8 +102,8 @@ function keyOffset(
   return null;
 }
 
-function badFile(mistakes: readonly string[]): HarnessError {
-  return new HarnessError("BAD_SCENARIO", mistakes.join("\n"), {
-    hint: "Compare the file with docs/scenarios.md.",
+function badFile(problems: readonly string[]): HarnessError {
+  return new HarnessError("BAD_SCENARIO", problems.map(escapeControls).join("\n"), {
+    hint: "See docs/reference/scenarios.md.",
   });
 }

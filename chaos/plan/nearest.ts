@@ -1,4 +1,4 @@
-/** Names that somebody who mistyped one may have meant. */
+/** Suggestions for mistyped names. */
 import { distance } from "fastest-levenshtein";
 
 /** More differences than this share of the name, and it is another one. */
@@ -17,4 +17,19 @@ export function nearestNames(name: string, names: readonly string[]): readonly s
     .sort((left, right) => left.edits - right.edits)
     .slice(0, NAMED_MAX)
     .map(({ known }) => known);
+}
+
+/** The end of a message that suggests a field or value; empty if none is similar. */
+export function didYouMean(name: string, names: readonly string[]): string {
+  // Ignores case, separators, a unit suffix and swapped letters.
+  const letters = (text: string): string =>
+    text
+      .toLowerCase()
+      .replace(/[-_]|[mu]s$/g, "")
+      .split("")
+      .sort()
+      .join("");
+  const meant =
+    names.find((known) => letters(known) === letters(name)) ?? nearestNames(name, names)[0];
+  return meant === undefined ? "" : `; did you mean "${meant}"?`;
 }

@@ -1,8 +1,10 @@
 /**
- * A plan: what is to happen in one run, plain data, stored before the bed comes up. All that can be drawn before the run is drawn here,
- * each draw from a stream of its own, so that a new one does not move the others. Target words stay words: who is active shows in the run.
+ * A plan is a scenario with every random choice made. It is stored before the run starts.
+ * Each choice has its own random stream, so that adding one does not change the others. Targets
+ * such as `active` are resolved during the run.
  */
 import * as v from "valibot";
+import { wholeNumber } from "../../harness/input/quantities.ts";
 import { type Gates, RECORD_SCHEMA } from "../../harness/record/types.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
@@ -30,9 +32,10 @@ import {
 } from "./scenario.ts";
 import { geographyEntries } from "./sites.ts";
 import { countSchema, PROTECTIONS, type Protection, planStepsSchema } from "./steps.ts";
+import { clusterSpec } from "./topology.ts";
 import { workloadFor } from "./workloads.ts";
 
-const seedSchema = v.pipe(v.number(), v.safeInteger());
+export const seedSchema = wholeNumber(Number.MIN_SAFE_INTEGER);
 
 /** An injected write is aimed at up to so long after its begin. Unit: microseconds. */
 const INTO_WRITE_MAX_US = 3_000;
@@ -99,7 +102,7 @@ export interface PlanOptions {
   readonly level?: Protection;
   /** In place of the scenario's own. */
   readonly workload?: WorkloadName;
-  /** Models a guest that boots so much longer. Unit: milliseconds. Default 0. */
+  /** If above 0, replaces the scenario's boot delay. */
   readonly bootDelayMs?: number;
   readonly gates?: Gates;
 }
@@ -158,15 +161,7 @@ export function parsePlan(text: string, path: string): Plan {
 
 function clusterOf({ topology, ...scenario }: Scenario, options: PlanOptions): ClusterSpec {
   const { seed, bootDelayMs = 0, level = scenario.level } = options;
-  const { preferred, ...rest } = topology;
-  const drawn = forkRandom(seed, "plan/preferred").below(2) === 0 ? "a" : "b";
-  return {
-    ...rest,
-    seed,
-    preferred: preferred === "any" ? drawn : preferred,
-    level: level === 3 ? 3 : 2,
-    bootDelayMs,
-  };
+  return clusterSpec(bootDelayMs > 0 ? { ...topology, bootDelayMs } : topology, { seed, level });
 }
 
 function planStep(step: Scenario["steps"][number], seed: number, index: number): unknown {

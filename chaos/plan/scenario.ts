@@ -1,42 +1,21 @@
-/** A scenario: what is set up, what goes wrong, and what must hold then. Plain data; docs/scenarios.md describes the file. */
+/** A scenario: the cluster, the faults and what must hold. See docs/reference/scenarios.md. */
+import { parse } from "node:path";
 import * as v from "valibot";
+import { duration, wholeNumber } from "../../harness/input/quantities.ts";
 import { isSilentOnDisk } from "../faults/fault.ts";
-import {
-  BEDS,
-  CHECKS,
-  MISMATCHES,
-  QUORUMS,
-  RELEASES,
-  VOLUME_BLOCKS,
-  VOLUME_BLOCKS_MAX,
-  WORKLOADS,
-} from "./choices.ts";
+import { describeRealFaults } from "../faults/registry.ts";
+import { BEDS, type BedName, CHECKS, WORKLOADS } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
 import { expectationsSchema } from "./expectations-schema.ts";
-import { resolveSites, siteEntries } from "./sites.ts";
-import { countSchema, PROTECTIONS, scenarioStepsSchema, spanSchema } from "./steps.ts";
+import { levelSchema, type ScenarioStep, scenarioStepsSchema, spanSchema } from "./steps.ts";
 import { missingTargets } from "./targets.ts";
+import { topologySchema } from "./topology.ts";
 
-const topologyFields = v.strictObject({
-  quorum: v.picklist(QUORUMS),
-  ...siteEntries,
-  /** A quorum service that started anew grants nothing until both hosts confirmed. */
-  confirmAfterRestart: v.optional(v.boolean(), false),
-  /** Host that runs the VM first; `any`: the seed draws it. */
-  preferred: v.optional(v.picklist(["a", "b", "any"]), "any"),
-  /** Of the reference guest, which was built for 1 MiB to 64 MiB. Unit: pages of 64 KiB. */
-  memoryPages: v.optional(v.pipe(countSchema, v.minValue(16), v.maxValue(1_024)), 64),
-  /** Unit: blocks of 4 KiB. */
-  volumeBlocks: v.optional(
-    v.pipe(countSchema, v.minValue(1), v.maxValue(VOLUME_BLOCKS_MAX)),
-    VOLUME_BLOCKS,
-  ),
-  peerLoss: v.optional(v.picklist(["preferred", "continue"]), "preferred"),
-  release: v.optional(v.picklist(RELEASES), "received"),
-  mismatch: v.optional(v.picklist(MISMATCHES), "keep-active"),
-  stallMs: v.optional(v.pipe(countSchema, v.maxValue(1_000)), 0),
-});
-export const topologySchema = v.pipe(topologyFields, resolveSites());
+/** The name becomes part of a run folder's name, which file systems limit to 255 bytes. */
+const NAME_MAX = 200;
+export const DEADLINE_MS = 20_000;
+/** `split-brain` is left out: it requires that a split brain occurs. */
+export const DEFAULT_CHECKS = CHECKS.filter((name) => name !== "split-brain");
 
 /** Where the clients are, and whether the sites use the same keys. */
 export const clientsEntries = {
@@ -44,7 +23,7 @@ export const clientsEntries = {
     v.pipe(
       v.array(v.picklist(["a", "b"])),
       v.minLength(1),
-      v.check((sites) => new Set(sites).size === sites.length, "a site stands twice"),
+      v.check((sites) => new Set(sites).size === sites.length, "lists a site twice"),
     ),
     ["a"],
   ),
@@ -52,59 +31,81 @@ export const clientsEntries = {
 };
 const clientsSchema = v.strictObject({
   ...clientsEntries,
-  /** Closed-loop clients beside the probes. Absent: as many as the bed bears. */
-  count: v.optional(v.pipe(countSchema, v.minValue(1), v.maxValue(256))),
+  /** Closed-loop clients besides the probes. The default depends on the bed. */
+  count: v.optional(wholeNumber(1, 256)),
 });
 
-/** What ends the fault phase, and what is owed then. */
+/** The state that ends the fault phase. */
 const CONVERGENCES = ["service", "duplex", "pre-elected", "resolved", "safety-only"] as const;
 export const convergeSchema = v.picklist(CONVERGENCES);
 export const budgetSchema = v.picklist(["inside", "outside"]);
 export const checksSchema = v.pipe(v.array(v.picklist(CHECKS)), v.minLength(1));
-export const deadlineSchema = v.pipe(spanSchema, v.minValue(1));
+export const deadlineSchema = duration({ min: 1 });
 export const nameSchema = v.pipe(
   v.string(),
-  v.regex(/^[a-z0-9-]+(\/[a-z0-9-]+)*$/, "must be words of a-z, 0-9 and -, divided by /"),
+  v.regex(
+    /^[a-z0-9-]+(\/[a-z0-9-]+)*$/,
+    ({ received }) => `must be words of a-z, 0-9 and - separated by /, got ${received}`,
+  ),
+  v.maxLength(
+    NAME_MAX,
+    ({ received }) => `must be at most ${NAME_MAX} characters, got ${received}`,
+  ),
 );
 
+/** The file as written, before the defaults that depend on other fields. */
+export const scenarioFields = v.strictObject({
+  /** Lets editors find the JSON Schema. Ignored. */
+  $schema: v.optional(v.string()),
+  name: v.optional(nameSchema),
+  title: v.optional(v.pipe(v.string(), v.minLength(1))),
+  level: v.optional(levelSchema, 2),
+  /** The first is used unless `--bed` selects another. */
+  beds: v.optional(v.pipe(v.array(v.picklist(BEDS)), v.minLength(1))),
+  topology: v.nullish(topologySchema, {}),
+  workload: v.optional(v.picklist(WORKLOADS), "reference"),
+  clients: v.nullish(clientsSchema, {}),
+  /** Length of the baseline phase. The default depends on the workload. */
+  calmMs: v.optional(spanSchema),
+  /** As in random plans: skip steps without a target, and allow faults that have no effect. */
+  swarm: v.optional(v.boolean(), false),
+  steps: scenarioStepsSchema,
+  converge: v.optional(convergeSchema),
+  /** `inside`: the pair must tolerate these faults. `outside`: it must only stay safe. */
+  budget: v.optional(budgetSchema),
+  /** Longest time from the last fault to convergence. */
+  deadlineMs: v.optional(deadlineSchema, DEADLINE_MS),
+  checks: v.optional(checksSchema, DEFAULT_CHECKS),
+  expect: v.nullish(expectationsSchema, {}),
+});
+
 const scenarioSchema = v.pipe(
-  v.strictObject({
-    name: nameSchema,
-    /** One sentence for `list`. */
-    title: v.pipe(v.string(), v.minLength(1)),
-    level: v.picklist(PROTECTIONS),
-    /** Where it runs; the first one is taken unless another is asked for. */
-    beds: v.pipe(v.array(v.picklist(BEDS)), v.minLength(1)),
-    topology: topologySchema,
-    workload: v.picklist(WORKLOADS),
-    clients: v.optional(clientsSchema, {}),
-    /** Length of the calm phase, in place of the workload's own. Unit: milliseconds. */
-    calmMs: v.optional(spanSchema),
-    /** As a random plan's: a step that finds nothing to hit is passed over, and a fault that did not bite says nothing about the run. */
-    swarm: v.optional(v.boolean(), false),
-    steps: scenarioStepsSchema,
-    converge: convergeSchema,
-    /** `inside`: the system must tolerate this, so the service is owed. `outside`: only safety is, and what `converge` says with the operator's help. */
-    budget: budgetSchema,
-    /** From the last fault to convergence at most. Unit: milliseconds. */
-    deadlineMs: v.optional(deadlineSchema, 20_000),
-    checks: checksSchema,
-    expect: v.optional(expectationsSchema, {}),
-  }),
+  scenarioFields,
+  v.transform((given) => ({
+    ...given,
+    beds: given.beds ?? bedsFor(given.steps),
+    converge: given.converge ?? (given.budget === "outside" ? "safety-only" : "service"),
+    budget: given.budget ?? (isOutsideBudget(given.converge) ? "outside" : "inside"),
+  })),
   v.forward(
     v.check(
-      ({ converge, budget, steps }) =>
-        budget === "inside"
-          ? converge !== "safety-only" && converge !== "resolved"
-          : converge === "safety-only" ||
-            converge === "resolved" ||
-            steps.some((step) => "operator" in step),
-      "`safety-only` and `resolved` are for what lies outside the budget, and nothing more is owed there without an operator",
+      ({ converge, budget }) => budget === "outside" || !isOutsideBudget(converge),
+      "must be `outside` with `converge: safety-only` or `resolved`",
     ),
     ["budget"],
   ),
   v.forward(
-    v.check(({ steps, swarm }) => swarm || steps.length > 0, "name at least one step"),
+    v.check(
+      ({ converge, budget, steps }) =>
+        budget === "inside" ||
+        isOutsideBudget(converge) ||
+        steps.some((step) => "operator" in step),
+      "`outside` needs `converge: safety-only`, `converge: resolved` or an operator step",
+    ),
+    ["budget"],
+  ),
+  v.forward(
+    v.check(({ steps, swarm }) => swarm || steps.length > 0, "must have at least one step"),
     ["steps"],
   ),
   v.forward(
@@ -113,7 +114,7 @@ const scenarioSchema = v.pipe(
         converge === "service" ||
         converge === "safety-only" ||
         steps.every((step) => "operator" in step || !isSilentOnDisk(step.fault) || "forMs" in step),
-      "rot-disk, lose-flushes and misdirect-write need `forMs` where the disks are to be equal: nobody can make that good before the fault has ended",
+      "rot-disk, lose-flushes and misdirect-write need `forMs` with this `converge`: the disks cannot be repaired while the fault lasts",
     ),
     ["steps"],
   ),
@@ -137,12 +138,34 @@ const scenarioSchema = v.pipe(
   }),
 );
 
-export type Scenario = v.InferOutput<typeof scenarioSchema>;
+export type Scenario = v.InferOutput<typeof scenarioSchema> & {
+  readonly name: string;
+  readonly title: string;
+};
 
 /**
- * @param path for messages
- * @throws HarnessError BAD_SCENARIO naming file, line and column of each mistake
+ * @param path for messages and the default name
+ * @throws HarnessError BAD_SCENARIO with the file, line and column of each problem
  */
 export function parseScenario(text: string, path: string): Scenario {
-  return parseDataFile(text, path, scenarioSchema);
+  const scenario = parseDataFile(text, path, scenarioSchema);
+  const { name = nameOfFile(path), title = name } = scenario;
+  return { ...scenario, name, title };
+}
+
+function nameOfFile(path: string): string {
+  const words = parse(path.replace(/\.gz$/, ""))
+    .name.toLowerCase()
+    .match(/[a-z0-9]+/g);
+  return words?.join("-").slice(0, NAME_MAX) ?? "scenario";
+}
+
+function isOutsideBudget(converge: string | undefined): boolean {
+  return converge === "safety-only" || converge === "resolved";
+}
+
+/** Every bed, unless a fault exists only in the simulator. */
+function bedsFor(steps: readonly ScenarioStep[]): BedName[] {
+  const real = new Set(describeRealFaults().map(({ fault }) => fault));
+  return steps.every((step) => "operator" in step || real.has(step.fault)) ? [...BEDS] : ["sim"];
 }

@@ -1,39 +1,24 @@
 /** Distance and timeout fields, shared by scenarios, `up`, `limits` and `startCluster`. */
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
+import { duration, type Quantity, quantity } from "../../harness/input/quantities.ts";
 import { parseMiles, ROUTE_FACTOR, rttOfMiles } from "../../harness/record/fibre.ts";
 import type { ClusterSpec, Geography } from "../../harness/rig/rig.ts";
 import { assumedDistance, timingOf } from "../../harness/rig/sites.ts";
 import { shortestLease, shortestSilence } from "../../node/core/timing.ts";
 import { QUORUMS, RTT_MAX_MS, SWITCHES } from "./choices.ts";
+import { parseOptions } from "./problems.ts";
 
 const TIMEOUT_MAX_MS = 10_000;
 const SERVICES = { none: 0, one: 1, two: 2 } as const;
 
-function quantity(
-  read: (text: string) => number | null,
-  range: { readonly min: number; readonly max: number },
-  expected: string,
-): v.GenericSchema<number | string, number> {
-  return v.pipe(
-    v.union([v.number(), v.string()]),
-    v.rawTransform(({ dataset, addIssue, NEVER }) => {
-      const value = read(String(dataset.value));
-      if (value !== null && value >= range.min && value <= range.max) return value;
-      addIssue({ message: `must be ${expected}, got ${JSON.stringify(dataset.value)}` });
-      return NEVER;
-    }),
-  );
-}
-
-function readMs(text: string): number | null {
-  const found = /^(\d+(?:\.\d+)?)\s*(ms|s)?$/.exec(text);
-  return found === null ? null : Number(found[1]) * (found[2] === "s" ? 1_000 : 1);
-}
-
-const time = (max: number): v.GenericSchema<number | string, number> =>
-  quantity(readMs, { min: 0, max }, `a time from 0 to ${max}ms`);
-const miles = quantity(parseMiles, { min: 0, max: Infinity }, "a distance such as 150mi or 240km");
+const time = (max: number): Quantity => duration({ max, fractions: true });
+const miles = quantity({
+  read: parseMiles,
+  min: 0,
+  max: Infinity,
+  needsUnit: true,
+  expected: "a distance such as 150mi or 240km",
+});
 
 /** The optional part of `Geography`, as a plan stores it. */
 export const geographyEntries = {
@@ -58,7 +43,9 @@ export const siteEntries = {
   distance: v.optional(miles),
   rtt: v.optional(time(RTT_MAX_MS)),
   linkDelayMs: v.optional(time(RTT_MAX_MS / 2)),
-  routeFactor: v.optional(quantity(Number, ROUTE_FACTOR, "a number from 1 to 5")),
+  routeFactor: v.optional(
+    quantity({ read: Number, ...ROUTE_FACTOR, expected: "a number from 1 to 5" }),
+  ),
   quorumDistance: v.optional(miles),
   ...geographyEntries,
 };
@@ -93,12 +80,11 @@ export function resolveSites<Given extends Fields>(): v.RawTransformAction<Given
  * @throws HarnessError BAD_SCENARIO
  */
 export function parseSites(options: object): Sites {
-  const parsed = v.safeParse(v.pipe(fieldsSchema, resolveSites()), options);
-  if (parsed.success) return parsed.output;
-  const [issue] = parsed.issues;
-  throw new HarnessError("BAD_SCENARIO", `${v.getDotPath(issue) ?? ""} ${issue.message}`.trim(), {
-    hint: "See docs/reference/sites.md.",
-  });
+  return parseOptions(
+    v.pipe(fieldsSchema, resolveSites()),
+    options,
+    "See docs/reference/sites.md.",
+  );
 }
 
 function needsTwoSites({ distance, rtt, quorumSite }: Fields): boolean {

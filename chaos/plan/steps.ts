@@ -1,5 +1,11 @@
-/** Steps of a plan: what happens when, and to whom. A scenario may leave spans to the seed; in a plan they are drawn. */
+/** Schemas of steps. A scenario may give ranges; in a plan the seed has picked their values. */
 import * as v from "valibot";
+import {
+  duration,
+  type Quantity,
+  valueOrMapping,
+  wholeNumber,
+} from "../../harness/input/quantities.ts";
 import { faultEntries } from "../faults/registry.ts";
 import { targetSchema } from "../faults/target.ts";
 
@@ -7,33 +13,27 @@ import { targetSchema } from "../faults/target.ts";
 export const PROTECTIONS = [2, 3] as const;
 export type Protection = (typeof PROTECTIONS)[number];
 
-export const countSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+export const levelSchema = v.pipe(
+  v.picklist([...PROTECTIONS, "2", "3"]),
+  v.transform((level) => Number(level) as Protection),
+);
+export const countSchema = wholeNumber();
+export const spanSchema = duration();
+const percent = wholeNumber(0, 100);
 
-/** Longest span that a scenario may name. Unit: milliseconds. */
-const SPAN_MAX_MS = 3_600_000;
-export const spanSchema = v.pipe(countSchema, v.maxValue(SPAN_MAX_MS));
-
-const percent = v.pipe(countSchema, v.maxValue(100));
-
-/** Longest that a fault may wait into a write. Unit: microseconds. */
+const STEPS_MAX = 1_000;
 const INTO_WRITE_LONGEST_US = 10_000_000;
 
-/** A range is drawn from by the seed, both ends included. */
-const rangeOf = (bound: typeof spanSchema | typeof percent) =>
+/** The seed picks a value from the range, both ends included. */
+const rangeOf = (bound: Quantity) =>
   v.pipe(
     v.strictObject({ from: bound, to: bound }),
     v.check(({ from, to }) => from <= to, "`from` must not be above `to`"),
   );
-const drawnSpan = v.union([spanSchema, rangeOf(spanSchema)]);
-const drawnPercent = v.union([percent, rangeOf(percent)]);
+const drawnSpan = valueOrMapping(spanSchema, rangeOf(spanSchema));
+const drawnPercent = valueOrMapping(percent, rangeOf(percent));
 
-/**
- * What a step may wait for, looked at since the step before it was injected.
- * `calm`: the calm phase has ended · `injected`, `healed`: a step was · `takeover`: a host announced the VM · `service`: the VM is served ·
- * `answered`: an operator's command was carried out · `duplex`: the pair is redundant again, after it was not · `pre-elected`: and that without an arbiter ·
- * `resync`: blocks are being copied · `joining`: the standby is being given the running VM ·
- * `host-dead`: a host has no process · `stopped`: a host says that the machines differ and both stand still · `split-brain`: a host says so
- */
+/** Events that a step can wait for; see docs/reference/scenarios.md. */
 const AFTER = [
   "calm",
   "injected",
@@ -51,7 +51,7 @@ const AFTER = [
 ] as const;
 
 /** Number of a step, from 1. */
-const stepNumber = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
+const stepNumber = wholeNumber(1);
 
 const scenarioWhen = v.strictObject({
   after: v.picklist(AFTER),
@@ -86,7 +86,7 @@ const operatorEntries = {
   /** `resolve` and `force-boot` alone: also a copy that may be torn. */
   damaged: v.optional(v.boolean(), false),
   /** `level` alone: the protection that is wanted. */
-  level: v.optional(v.picklist(PROTECTIONS)),
+  level: v.optional(levelSchema),
 };
 
 const scenarioTiming = {
@@ -100,7 +100,7 @@ const scenarioFaultTiming = {
   /** From its instant on the fault waits for a write that has begun and not ended. */
   during: v.optional(v.literal("unfinished-write")),
   /** With `during` alone: it hits the write so long after its begin. Unit: microseconds. Absent: the seed draws it. */
-  intoWriteUs: v.optional(v.pipe(countSchema, v.maxValue(INTO_WRITE_LONGEST_US))),
+  intoWriteUs: v.optional(duration({ unit: "us", max: INTO_WRITE_LONGEST_US })),
 };
 
 const planTiming = {
@@ -116,84 +116,32 @@ const planFaultTiming = {
   intoWriteUs: v.nullable(countSchema),
 };
 
-const drawn = faultEntries(drawnSpan);
-const scenarioFault = v.variant("fault", [
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["kill-host"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["restart-host"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["pause-host"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["pause-machine"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["cut-power"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["kill-quorum"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["isolate-host"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["refuse-link"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["blackhole-link"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["jam-link"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["delay-link"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["flap-link"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["isolate-site"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["cut-site-power"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["blank-disk"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["break-disk"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["old-disk"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["memory-bitflip"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["rot-disk"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["lose-flushes"] }),
-  v.strictObject({ ...scenarioFaultTiming, ...drawn["misdirect-write"] }),
-]);
+type Faults = Readonly<Record<string, v.ObjectEntries>>;
+type Timed<Timing extends v.ObjectEntries, All extends Faults> = {
+  [Kind in keyof All]: v.StrictObjectSchema<Omit<Timing, keyof All[Kind]> & All[Kind], undefined>;
+}[keyof All];
+
+/** One object schema per fault. A fault's own fields override the timing fields. */
+function withTiming<Timing extends v.ObjectEntries, All extends Faults>(
+  timing: Timing,
+  faults: All,
+): Timed<Timing, All>[] {
+  const schemas: unknown[] = Object.values(faults).map((own) =>
+    v.strictObject({ ...timing, ...own }),
+  );
+  return schemas as Timed<Timing, All>[];
+}
+
+const scenarioFault = v.variant("fault", withTiming(scenarioFaultTiming, faultEntries(drawnSpan)));
 const scenarioOperator = v.strictObject({ ...scenarioTiming, ...operatorEntries });
 
-const fixed = faultEntries(countSchema);
-const planFault = v.variant("fault", [
-  v.strictObject({ ...planFaultTiming, ...fixed["kill-host"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["restart-host"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["pause-host"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["pause-machine"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["cut-power"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["kill-quorum"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["isolate-host"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["refuse-link"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["blackhole-link"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["jam-link"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["delay-link"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["flap-link"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["isolate-site"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["cut-site-power"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["blank-disk"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["break-disk"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["old-disk"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["memory-bitflip"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["rot-disk"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["lose-flushes"] }),
-  v.strictObject({ ...planFaultTiming, ...fixed["misdirect-write"] }),
-]);
+const planFault = v.variant("fault", withTiming(planFaultTiming, faultEntries(countSchema)));
 const planOperator = v.strictObject({ ...planTiming, ...operatorEntries });
 
 const handTiming = { forMs: v.optional(spanSchema) };
 const byHand = faultEntries(v.optional(spanSchema, 0));
-/** A fault as a person injects it into a running cluster; spans that are not given are 0: it is healed when he says so. */
-export const handFaultSchema = v.variant("fault", [
-  v.strictObject({ ...handTiming, ...byHand["kill-host"] }),
-  v.strictObject({ ...handTiming, ...byHand["restart-host"] }),
-  v.strictObject({ ...handTiming, ...byHand["pause-host"] }),
-  v.strictObject({ ...handTiming, ...byHand["pause-machine"] }),
-  v.strictObject({ ...handTiming, ...byHand["cut-power"] }),
-  v.strictObject({ ...handTiming, ...byHand["kill-quorum"] }),
-  v.strictObject({ ...handTiming, ...byHand["isolate-host"] }),
-  v.strictObject({ ...handTiming, ...byHand["refuse-link"] }),
-  v.strictObject({ ...handTiming, ...byHand["blackhole-link"] }),
-  v.strictObject({ ...handTiming, ...byHand["jam-link"] }),
-  v.strictObject({ ...handTiming, ...byHand["delay-link"] }),
-  v.strictObject({ ...handTiming, ...byHand["flap-link"] }),
-  v.strictObject({ ...handTiming, ...byHand["isolate-site"] }),
-  v.strictObject({ ...handTiming, ...byHand["cut-site-power"] }),
-  v.strictObject({ ...handTiming, ...byHand["blank-disk"] }),
-  v.strictObject({ ...handTiming, ...byHand["break-disk"] }),
-  v.strictObject({ ...handTiming, ...byHand["old-disk"] }),
-  v.strictObject({ ...handTiming, ...byHand["memory-bitflip"] }),
-  v.strictObject({ ...handTiming, ...byHand["rot-disk"] }),
-  v.strictObject({ ...handTiming, ...byHand["lose-flushes"] }),
-  v.strictObject({ ...handTiming, ...byHand["misdirect-write"] }),
-]);
+/** A fault injected into a running cluster. Without `forMs` it lasts until it is healed. */
+export const handFaultSchema = v.variant("fault", withTiming(handTiming, byHand));
 /** A command as a person gives it to a host of a running cluster. */
 export const handOperatorSchema = v.strictObject(operatorEntries);
 export type HandFault = v.InferInput<typeof handFaultSchema>;
@@ -225,22 +173,22 @@ const isOperator = (input: unknown): boolean =>
 /** A step as a person writes it. */
 const scenarioStepSchema = v.pipe(
   v.lazy((input) => (isOperator(input) ? scenarioOperator : scenarioFault)),
-  v.check(hasOneInstant, "a step has either `atMs` or `when`"),
+  v.check(hasOneInstant, "needs either `atMs` or `when`"),
   v.check(
     ({ when }) => when?.atPercent === undefined || when.after === "resync",
-    "`atPercent` goes with `after: resync`",
+    "`atPercent` needs `after: resync`",
   ),
   v.check(
     ({ when }) => when?.step === undefined || when.after === "injected" || when.after === "healed",
-    "`step` goes with `after: injected` or `after: healed`",
+    "`step` needs `after: injected` or `after: healed`",
   ),
   v.check(
     (step) => !("operator" in step) || (step.operator === "resolve") === (step.keep !== undefined),
-    "`keep` goes with `operator: resolve`, which needs it",
+    "`keep` and `operator: resolve` must be used together",
   ),
   v.check(
     (step) => !("operator" in step) || (step.operator === "level") === (step.level !== undefined),
-    "`level` goes with `operator: level`, which needs it",
+    "`level` and `operator: level` must be used together",
   ),
   v.check(
     (step) => !("fault" in step) || step.fault !== "delay-link" || step.jitterMs <= step.latencyMs,
@@ -248,14 +196,15 @@ const scenarioStepSchema = v.pipe(
   ),
   v.check(
     (step) => !("fault" in step) || step.intoWriteUs === undefined || step.during !== undefined,
-    "`intoWriteUs` goes with `during: unfinished-write`",
+    "`intoWriteUs` needs `during: unfinished-write`",
   ),
 );
 
 /** All steps of a scenario; each names only steps before it. */
 export const scenarioStepsSchema = v.pipe(
   v.array(scenarioStepSchema),
-  v.check((steps) => steps.every(namesEarlierSteps), "a step names only steps before it"),
+  v.maxLength(STEPS_MAX, ({ received }) => `must have at most ${STEPS_MAX} steps, got ${received}`),
+  v.check((steps) => steps.every(namesEarlierSteps), "a step can refer only to steps before it"),
 );
 
 export const planStepsSchema = v.array(

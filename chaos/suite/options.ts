@@ -1,43 +1,35 @@
-/** What a suite may say of its cluster, as a plan without steps. */
+/** Options of `startCluster`, validated and turned into a plan without steps. */
 import { randomInt } from "node:crypto";
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
+import { escapeControls } from "../../harness/input/escape.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
-import { type BedName, CHECKS, VOLUME_BLOCKS, type WorkloadName } from "../plan/choices.ts";
-import type { Plan } from "../plan/plan.ts";
-import { nameSchema } from "../plan/scenario.ts";
-import { parseSites, type SiteOptions } from "../plan/sites.ts";
-import type { Protection } from "../plan/steps.ts";
+import { BEDS, type BedName, SWITCHES, type WorkloadName } from "../plan/choices.ts";
+import { didYouMean } from "../plan/nearest.ts";
+import { type Plan, seedSchema } from "../plan/plan.ts";
+import { parseOptions } from "../plan/problems.ts";
+import { DEADLINE_MS, DEFAULT_CHECKS, nameSchema } from "../plan/scenario.ts";
+import { levelSchema, type Protection } from "../plan/steps.ts";
+import { parseClusterSpec, type TopologyOptions, topologyEntries } from "../plan/topology.ts";
 import { workloadFor } from "../plan/workloads.ts";
 
-export interface ClusterOptions extends SiteOptions {
-  /** For the record; words of a-z, 0-9 and -, divided by /. Default `suite`. */
+export interface ClusterOptions extends TopologyOptions {
+  /** Names the run record: words of a-z, 0-9 and -, separated by /. Default `suite`. */
   readonly name?: string;
-  /** `local`: real processes behind proxies. `sim`: the same hosts in simulated time. Default `local`. */
+  /** The test bed. Default `local`. */
   readonly bed?: BedName;
-  /** Draws what is not said: choices of clients, `random` targets. Default: drawn; it stands in the record. */
+  /** Seeds the clients and `random` targets. Default: random, and stored in the record. */
   readonly seed?: number;
-  /** Of protection. Default 2. */
-  readonly level?: Protection;
-  /** Quorum services. Default `one`. */
-  readonly quorum?: ClusterSpec["quorum"];
-  /** Switches, one a site. Default `one`. */
+  /** Protection level. Default 2. */
+  readonly level?: Protection | `${Protection}`;
+  /** Topology fields, nested as in a scenario file. Top-level fields override them. */
+  readonly topology?: TopologyOptions;
+  /** Another name for `switches`. */
   readonly sites?: ClusterSpec["switches"];
-  /** Host that runs the VM first. Default `a`. */
-  readonly preferred?: "a" | "b";
-  /** What a host does that has lost its peer and no service. Default `preferred`. */
-  readonly peerLoss?: ClusterSpec["peerLoss"];
-  /** What an output waits for at Level 3. Default `received`. */
-  readonly release?: ClusterSpec["release"];
-  /** What follows when the machines of both hosts differ. Default `keep-active`. */
-  readonly mismatch?: ClusterSpec["mismatch"];
-  /** Models a guest that boots so much longer. Unit: milliseconds. Default 0. */
-  readonly bootDelayMs?: number;
-  /** Program in place of the built host, `["node", "my-host.js"]`; `--file <path>` is appended. Bed `local` alone. */
+  /** Replaces the host program in bed `local`. `--file <path>` is appended. */
   readonly hostCommand?: readonly string[];
-  /** Run folders go to `<out>/runs/`. Default: what `faultline suite --out` says, else `.faultline`. */
+  /** Run folders go to `<out>/runs/`. Default: `faultline suite --out`, else `.faultline`. */
   readonly out?: string;
-  /** One line for people. Default: dropped. */
+  /** Receives progress messages, one line each. */
   readonly onProgress?: (line: string) => void;
 }
 
@@ -48,34 +40,48 @@ export const OUT_VARIABLE = "FAULTLINE_OUT";
 export const SUITE_REPLAY = "run the suite again";
 
 const SEEDS = 1_000_000;
-const DEADLINE_MS = 20_000;
 
-/** @throws HarnessError BAD_SCENARIO for a name that no record takes, or a distance that the hosts have no times for */
-export function planOf(options: ClusterOptions): Plan {
-  const { bed = "local", seed = randomInt(SEEDS), level = 2 } = options;
-  const name = v.safeParse(nameSchema, options.name ?? "suite");
-  if (!name.success) {
-    throw new HarnessError("BAD_SCENARIO", `name: "${options.name}" ${name.issues[0].message}`, {
-      hint: "my-suite/host-loss is one.",
-    });
+const optionsSchema = v.object({
+  name: v.nullish(nameSchema, "suite"),
+  bed: v.optional(v.picklist(BEDS), "local"),
+  seed: v.optional(seedSchema, () => randomInt(SEEDS)),
+  level: v.optional(levelSchema, 2),
+  topology: v.nullish(v.looseObject({}), {}),
+  sites: v.nullish(v.picklist(SWITCHES)),
+  hostCommand: v.optional(v.pipe(v.array(v.string()), v.minLength(1))),
+  out: v.nullish(v.string()),
+  onProgress: v.nullish(v.function()),
+} satisfies Record<Exclude<keyof ClusterOptions, keyof TopologyOptions>, v.GenericSchema>);
+
+/**
+ * The options in `known` that have a value. Unknown ones raise a warning rather than an error,
+ * because version 0.1.0 accepted them.
+ */
+function knownOptions(options: object, known: object): object {
+  const names = Object.keys(known);
+  for (const name of Object.keys(options).filter((key) => !names.includes(key))) {
+    const message = `startCluster ignores the unknown option "${name}"${didYouMean(name, names)}`;
+    process.emitWarning(escapeControls(message), { code: "FAULTLINE_UNKNOWN_OPTION" });
   }
-  const topology: ClusterSpec = {
-    seed,
-    ...parseSites({ ...options, switches: options.sites }),
-    confirmAfterRestart: false,
-    preferred: options.preferred ?? "a",
-    memoryPages: 64,
-    level,
-    volumeBlocks: VOLUME_BLOCKS,
-    peerLoss: options.peerLoss ?? "preferred",
-    release: options.release ?? "received",
-    mismatch: options.mismatch ?? "keep-active",
-    bootDelayMs: options.bootDelayMs ?? 0,
-    stallMs: 0,
+  return Object.fromEntries(
+    Object.entries(options).filter(
+      ([name, value]) => names.includes(name) && value !== undefined && value !== null,
+    ),
+  );
+}
+
+/** @throws HarnessError BAD_SCENARIO for an invalid option */
+export function planOf(options: ClusterOptions): Plan {
+  const parsed = parseOptions(optionsSchema, options, "See docs/guides/suites.md.");
+  const { name, bed, seed, level } = parsed;
+  const fields = {
+    ...knownOptions(parsed.topology, topologyEntries),
+    ...knownOptions(options, { ...optionsSchema.entries, ...topologyEntries }),
   };
+  const topology = parseClusterSpec(fields, { seed, level });
   return {
     schema: 1,
-    scenario: name.output,
+    scenario: name,
     level,
     seed,
     bed,
@@ -85,8 +91,7 @@ export function planOf(options: ClusterOptions): Plan {
     converge: "duplex",
     budget: "inside",
     deadlineMs: DEADLINE_MS,
-    // Two hosts alone at once are no suite's aim.
-    checks: CHECKS.filter((name) => name !== "split-brain"),
+    checks: DEFAULT_CHECKS,
     expect: {},
     swarm: false,
   };

@@ -1,4 +1,5 @@
 import { HarnessError, type HarnessErrorCode } from "../errors.ts";
+import { escapeLines } from "../input/escape.ts";
 import { UsageError } from "../usage-error.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
@@ -9,15 +10,17 @@ const USAGE_CODES: ReadonlySet<HarnessErrorCode> = new Set(["BAD_SCENARIO"]);
 
 /** Prints an error with its code and hint. Returns the exit status. */
 export function reportFailure(error: unknown, shell: Pick<Shell, "err">): number {
+  const print = (code: string, message: string, hint: string): void =>
+    shell.err(escapeLines(`error [${code}]: ${message}\nhint: ${hint}\n`));
   if (error instanceof UsageError) {
-    shell.err(`error [USAGE]: ${error.message}\nhint: ${error.hint}\n`);
+    print("USAGE", error.message, error.hint);
     return STATUS.usage;
   }
   if (error instanceof HarnessError) {
-    shell.err(`error [${error.code}]: ${error.message}\nhint: ${error.hint}\n`);
+    print(error.code, error.message, error.hint);
     return USAGE_CODES.has(error.code) ? STATUS.usage : STATUS.crashed;
   }
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-  shell.err(`error [INTERNAL]: ${text}\nhint: This is a mistake in Faultline: please report it.\n`);
+  print("INTERNAL", text, "This is a bug in Faultline. Please report it.");
   return STATUS.crashed;
 }

@@ -1,6 +1,8 @@
 /** Values of options, from text. */
 import { InvalidArgumentError } from "@commander-js/extra-typings";
+import * as v from "valibot";
 import { PROTECTIONS, type Protection } from "../../chaos/plan/steps.ts";
+import { duration, type Quantity, wholeNumber } from "../input/quantities.ts";
 
 /** Where records and clusters are, unless `--out` says otherwise. */
 export const OUT_FOLDER = ".faultline";
@@ -18,14 +20,14 @@ export interface SeedRange {
 }
 
 export function parseSeed(text: string): number {
-  return wholeNumber(text, 0, SEED_MAX);
+  return parseWhole(text, 0, SEED_MAX);
 }
 
 export function parseSeeds(text: string): SeedRange {
   const found = /^(\d+)\.\.(\d+)$/.exec(text);
   if (found === null) throw new InvalidArgumentError("Write a range of seeds as 1..200.");
-  const first = wholeNumber(found[1] ?? "", 0, SEED_MAX);
-  const last = wholeNumber(found[2] ?? "", 0, SEED_MAX);
+  const first = parseWhole(found[1] ?? "", 0, SEED_MAX);
+  const last = parseWhole(found[2] ?? "", 0, SEED_MAX);
   if (last < first) throw new InvalidArgumentError("The first seed must not be above the last.");
   if (last - first >= SEEDS_MAX) {
     throw new InvalidArgumentError(`At most ${SEEDS_MAX} seeds in one go.`);
@@ -40,48 +42,45 @@ export function parseLevel(text: string): Protection {
 }
 
 export function parseJobs(text: string): number {
-  return wholeNumber(text, 1, JOBS_MAX);
+  return parseWhole(text, 1, JOBS_MAX);
 }
 
 /** Runs of one plan. */
 export function parseTimes(text: string): number {
-  return wholeNumber(text, 1, 10_000);
+  return parseWhole(text, 1, 10_000);
 }
 
 export function parseSeconds(text: string): number {
-  return wholeNumber(text, 1, 86_400);
+  return parseFlag(duration({ unit: "s", min: 1, max: 86_400 }), text);
 }
 
 export function parseMinutes(text: string): number {
-  return wholeNumber(text, 1, 10_000);
+  return parseFlag(duration({ unit: "m", min: 1 / 60, max: 10_000, fractions: true }), text);
 }
 
 /** Rows before and after one. */
 export function parseLines(text: string): number {
-  return wholeNumber(text, 0, LINES_MAX);
+  return parseWhole(text, 0, LINES_MAX);
 }
 
 /** Unit: milliseconds. */
 export function parseSpan(text: string): number {
-  return wholeNumber(text, 0, 3_600_000);
+  return parseFlag(duration(), text);
 }
 
 /** Unit: 1,000 bytes a second. 0: no limit. */
 export function parseRate(text: string): number {
-  return wholeNumber(text, 0, RATE_MAX);
+  return parseWhole(text, 0, RATE_MAX);
 }
 
 /** `500ms`, `3s`, `2m`; a bare number is milliseconds. Unit of the result: milliseconds. */
 export function parseDuration(text: string): number {
-  const found = /^(\d+)(ms|s|m)?$/.exec(text);
-  if (found === null) throw new InvalidArgumentError("Write a time as 500ms, 3s or 2m.");
-  const factor = { ms: 1, s: 1_000, m: 60_000 }[found[2] ?? "ms"] ?? 1;
-  return parseSpan(String(Number(found[1]) * factor));
+  return parseSpan(text);
 }
 
 /** Milliseconds, which may be fractional. */
 export function parseDelay(text: string): number {
-  return /^\d+\.\d+(ms)?$/.test(text) ? Number.parseFloat(text) : parseDuration(text);
+  return parseFlag(duration({ fractions: true }), text);
 }
 
 export function parsePercent(text: string): number {
@@ -90,8 +89,13 @@ export function parsePercent(text: string): number {
   throw new InvalidArgumentError("Write a percentage from 0 to 100, such as 0.5%.");
 }
 
-function wholeNumber(text: string, min: number, max: number): number {
-  const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
-  if (value >= min && value <= max) return value;
-  throw new InvalidArgumentError(`Write a whole number from ${min} to ${max}.`);
+function parseWhole(text: string, min: number, max: number): number {
+  return parseFlag(wholeNumber(min, max), text);
+}
+
+function parseFlag(schema: Quantity, text: string): number {
+  const parsed = v.safeParse(schema, text);
+  if (parsed.success) return parsed.output;
+  // Commander has already quoted the value.
+  throw new InvalidArgumentError(`It ${parsed.issues[0].message.replace(/, got .*/s, "")}.`);
 }

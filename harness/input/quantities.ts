@@ -12,19 +12,28 @@ interface Rule {
   readonly min: number;
   readonly max: number;
   readonly whole?: boolean;
+  /** Pass bare numbers to `read` too, so that it can refuse them. */
+  readonly needsUnit?: boolean;
   /** Completes "must be ...". */
   readonly expected: string;
   /** Form of the text, for the JSON Schema. */
   readonly pattern?: string;
 }
 
-export function quantity({ read, min, max, whole = false, expected, pattern }: Rule): Quantity {
+export function quantity(rule: Rule): Quantity {
+  const { read, min, max, whole = false, needsUnit = false, expected, pattern } = rule;
   const message = (received: string): string => `must be ${expected}, got ${received}`;
   return v.pipe(
     v.union([v.number(), v.string()], ({ received }) => message(received)),
-    v.metadata({ minimum: min, maximum: max, pattern }),
+    v.metadata({
+      description: expected,
+      minimum: min,
+      maximum: Number.isFinite(max) ? max : undefined,
+      pattern,
+    }),
     v.rawTransform(({ dataset: { value: given }, addIssue, NEVER }) => {
-      const value = typeof given === "number" ? given : (read(given) ?? Number.NaN);
+      const value =
+        typeof given === "number" && !needsUnit ? given : (read(String(given)) ?? Number.NaN);
       if (value >= min && value <= max && (!whole || Number.isInteger(value))) return value;
       addIssue({ message: ({ received }) => message(received) });
       return NEVER;
@@ -36,7 +45,14 @@ export function wholeNumber(min = 0, max: number = Number.MAX_SAFE_INTEGER): Qua
   const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
   const pattern = String.raw`^-?\d+$`;
   const read = (text: string): number | null => (RegExp(pattern).test(text) ? Number(text) : null);
-  return quantity({ read, min, max, whole: true, expected: `a whole number ${range}`, pattern });
+  return quantity({
+    read,
+    min,
+    max,
+    whole: true,
+    expected: min === Number.MIN_SAFE_INTEGER ? "a whole number" : `a whole number ${range}`,
+    pattern,
+  });
 }
 
 export interface DurationOptions {
@@ -60,4 +76,12 @@ export function duration(options: DurationOptions = {}): Quantity {
     expected: `a duration ${range}${fractions ? "" : ` in steps of 1${unit}`}`,
     pattern: DURATION_PATTERN,
   });
+}
+
+/** One value, or a mapping such as a range. Unlike a union, it reports only the form given. */
+export function valueOrMapping<Value extends v.GenericSchema, Mapping extends v.GenericSchema>(
+  value: Value,
+  mapping: Mapping,
+): v.LazySchema<Value | Mapping> {
+  return v.lazy((input) => (typeof input === "object" && input !== null ? mapping : value));
 }

@@ -71,9 +71,14 @@ await t.test("the short workload takes a third of the reference's time", (t) => 
 await t.test("a mistake is reported with line and column", (t) => {
   const lineOf = (text: string): number => GOOD.slice(0, GOOD.indexOf(text)).split("\n").length;
   const table: readonly (readonly [string, string, string, RegExp])[] = [
-    ["an unknown fault", "fault: kill-host", "fault: kill-hots", /fault: expected .*kill-host/],
-    ["an unknown field", "title:", "titel:", /titel: there is no such field/],
-    ["a wrong type", "level: 2", "level: two", /level: expected .*2/],
+    [
+      "an unknown fault",
+      "fault: kill-host",
+      "fault: kill-hots",
+      /fault: unknown .*did you mean "kill-host"/,
+    ],
+    ["an unknown field", "title:", "titel:", /titel: unknown field; did you mean "title"/],
+    ["a wrong type", "level: 2", "level: two", /level: must be 2 or 3, got "two"/],
     ["a range turned round", "{ from: 0, to: 500 }", "{ from: 9, to: 5 }", /must not be above/],
     [
       "no instant",
@@ -82,7 +87,7 @@ await t.test("a mistake is reported with line and column", (t) => {
       /either `atMs` or `when`/,
     ],
     ["a budget that does not fit", "budget: inside", "budget: outside", /safety-only/],
-    ["an operator without a word", "fault: kill-host", "operator: resign", /operator: expected/],
+    ["an operator without a word", "fault: kill-host", "operator: resign", /operator: must be/],
     ["an unknown wait", "atMs: { from: 0, to: 500 }", "when: { after: lunch }", /when.after: /],
     [
       "a step to come",
@@ -172,10 +177,7 @@ function forMsOf(step: PlanStep | undefined): number | null {
 }
 
 await t.test("a missing field is reported at what should hold it", (t) => {
-  t.match(
-    mistakeOf(GOOD.replace("workload: reference\n", "")),
-    /my\.yaml:\d+:\d+: workload: is missing/,
-  );
+  t.match(mistakeOf("level: 2"), /my\.yaml:1:1: steps: is missing/);
   const returning = GOOD.replace("fault: kill-host", "fault: restart-host");
   t.match(mistakeOf(returning), /my\.yaml:\d+:\d+: steps\.0\.forMs: is missing/);
   t.match(mistakeOf(GOOD.replace("    on: active\n", "")), /steps\.0\.on: is missing/);
@@ -184,7 +186,7 @@ await t.test("a missing field is reported at what should hold it", (t) => {
 
 await t.test("text that is no YAML is reported with line and column", (t) => {
   t.match(mistakeOf("name: [a\ntitle: b\n"), /^BAD_SCENARIO my\.yaml:2:\d+: /);
-  t.match(mistakeOf(""), /^BAD_SCENARIO my\.yaml:1:1: expected Object/);
+  t.match(mistakeOf(""), /^BAD_SCENARIO my\.yaml:1:1: the file is empty/);
   t.match(mistakeOf("name: *gone\n"), /^BAD_SCENARIO my\.yaml.*gone/, "an alias of nothing");
   t.end();
 });
@@ -198,7 +200,7 @@ await t.test("a scenario that does not exist is refused with the nearest that do
     }
     return "none";
   };
-  const list = "npx faultline list names the scenarios; one of your own is a YAML file.";
+  const list = "Give a YAML file or a name from `faultline list`.";
   const near = "level2/kill-active or level3/kill-active";
   t.match(hintOf("level2/kill-actvie"), `Did you mean ${near}`);
   t.match(hintOf("kill-active"), near, "also without its folder");

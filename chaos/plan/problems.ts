@@ -1,0 +1,108 @@
+/** Turns validation issues into plain sentences, the same for files, flags and API calls. */
+import * as v from "valibot";
+import { HarnessError } from "../../harness/errors.ts";
+import { escapeControls } from "../../harness/input/escape.ts";
+import { didYouMean } from "./nearest.ts";
+
+type Issue = v.BaseIssue<unknown>;
+type Path = readonly v.IssuePathItem[];
+
+/** More problems than this would only hide the first. */
+export const LISTED_MAX = 5;
+const QUOTED_MAX = 60;
+const CHOICES_MAX = 14;
+const TYPE_NAMES: Readonly<Record<string, string>> = {
+  Object: "a mapping of fields",
+  Array: "a list",
+  Function: "a function",
+  string: "text",
+  number: "a number",
+  boolean: "true or false",
+  null: "nothing",
+};
+
+export interface Problem {
+  readonly keys: readonly (string | number)[];
+  /** One line that starts with the field's path. */
+  readonly text: string;
+}
+
+export function problemsOf(schema: v.GenericSchema, issues: readonly Issue[]): readonly Problem[] {
+  return issues.slice(0, LISTED_MAX).map((issue) => {
+    const keys = (issue.path ?? []).map(({ key }) => (typeof key === "number" ? key : String(key)));
+    const field = keys.length === 0 ? "" : `${shorten(keys.join("."))}: `;
+    return { keys, text: escapeControls(field + sentence(issue, schema)) };
+  });
+}
+
+/**
+ * Validates flags or the argument of an API call.
+ *
+ * @throws HarnessError BAD_SCENARIO
+ */
+export function parseOptions<Schema extends v.GenericSchema>(
+  schema: Schema,
+  options: unknown,
+  hint: string,
+): v.InferOutput<Schema> {
+  const parsed = v.safeParse(schema, options);
+  if (parsed.success) return parsed.output;
+  const lines = problemsOf(schema, parsed.issues).map(({ text }) => text);
+  throw new HarnessError("BAD_SCENARIO", lines.join("\n"), { hint });
+}
+
+function sentence(issue: Issue, schema: v.GenericSchema): string {
+  const { kind, expected, received, message, input, path = [] } = issue;
+  if (expected === "never") {
+    if (Array.isArray(path.at(-1)?.input)) return "must be a mapping of fields, got a list";
+    return `unknown field${didYouMean(String(input), fieldsAt(schema, path))}`;
+  }
+  if (kind === "schema" && input === undefined) return "is missing";
+  const got = TYPE_NAMES[received] ?? shorten(received);
+  // Valibot's own messages start with "Invalid"; all others were written for users.
+  if (!message.startsWith("Invalid")) return message.replace(`got ${received}`, () => `got ${got}`);
+  if (issue.type === "min_length") return "must not be empty";
+  return mismatch(issue, got);
+}
+
+function mismatch({ expected, input }: Issue, got: string): string {
+  if (expected === null) return `${got} is not valid here`;
+  const choices = expected
+    .replace(/[()"]/g, "")
+    .split(" | ")
+    .map((choice) => TYPE_NAMES[choice] ?? choice);
+  const near = typeof input === "string" ? didYouMean(input, choices) : "";
+  if (choices.length > CHOICES_MAX && near !== "") return `unknown value ${got}${near}`;
+  const list = new Intl.ListFormat("en-GB", { type: "disjunction" }).format(new Set(choices));
+  return `must be ${list}, got ${got}${near}`;
+}
+
+function shorten(text: string): string {
+  return text.length > QUOTED_MAX ? `${text.slice(0, QUOTED_MAX)}...` : text;
+}
+
+/** The properties by which valibot schemas nest. */
+interface Nested {
+  readonly type: string;
+  readonly entries?: Readonly<Record<string, Nested>>;
+  readonly item?: Nested;
+  readonly wrapped?: Nested;
+  readonly getter?: (input: unknown) => Nested;
+  readonly options?: readonly Nested[];
+  readonly key?: string;
+  readonly literal?: unknown;
+}
+
+/** The fields allowed in the object that holds the last key of `path`. */
+function fieldsAt(schema: Nested | undefined, path: Path): readonly string[] {
+  const [first, ...rest] = path;
+  if (schema === undefined || first === undefined) return [];
+  const { wrapped, getter, options, key = "", item, entries = {} } = schema;
+  const input = first.input as Readonly<Record<string, unknown>>;
+  const inner =
+    wrapped ?? getter?.(input) ?? options?.find((it) => it.entries?.[key]?.literal === input[key]);
+  if (inner !== undefined) return fieldsAt(inner, path);
+  return rest.length === 0
+    ? Object.keys(entries)
+    : fieldsAt(item ?? entries[String(first.key)], rest);
+}

@@ -1,0 +1,68 @@
+/** Cluster options: one schema for a scenario's `topology`, for flags and for `startCluster`. */
+import * as v from "valibot";
+import { duration, wholeNumber } from "../../harness/input/quantities.ts";
+import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import { forkRandom } from "../../harness/workload/forked-random.ts";
+import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from "./choices.ts";
+import { parseOptions } from "./problems.ts";
+import { resolveSites, siteEntries } from "./sites.ts";
+
+export const topologyEntries = {
+  /** Number of quorum services. */
+  quorum: v.optional(v.picklist(QUORUMS), "one"),
+  ...siteEntries,
+  /** A restarted quorum service grants nothing until both hosts have confirmed its state. */
+  confirmAfterRestart: v.optional(v.boolean(), false),
+  /** The host that runs the VM first. With `any`, the seed decides. */
+  preferred: v.optional(v.picklist(["a", "b", "any"]), "any"),
+  /** VM memory in pages of 64 KiB. The reference guest is built for 1 MiB to 64 MiB. */
+  memoryPages: v.optional(wholeNumber(16, 1_024), 64),
+  /** Volume size in blocks of 4 KiB. */
+  volumeBlocks: v.optional(wholeNumber(1, VOLUME_BLOCKS_MAX), VOLUME_BLOCKS),
+  /** Without a quorum service: whether only the preferred host continues alone, or both do. */
+  peerLoss: v.optional(v.picklist(["preferred", "continue"]), "preferred"),
+  /** What a reply waits for at Level 3. */
+  release: v.optional(v.picklist(RELEASES), "received"),
+  /** What happens when the two machines differ at Level 3. */
+  mismatch: v.optional(v.picklist(MISMATCHES), "keep-active"),
+  /** Extra boot time of the guest. */
+  bootDelayMs: v.optional(duration(), 0),
+  /** Longest random stall of the guest's thread, in bed `sim`. */
+  stallMs: v.optional(duration({ max: 1_000 }), 0),
+};
+
+export const topologySchema = v.pipe(v.strictObject(topologyEntries), resolveSites());
+export type TopologyOptions = v.InferInput<typeof topologySchema>;
+type Run = Pick<ClusterSpec, "seed" | "level">;
+
+export function clusterSpec(
+  topology: v.InferOutput<typeof topologySchema>,
+  { seed, level }: Run,
+): ClusterSpec {
+  const { preferred } = topology;
+  const random = forkRandom(seed, "plan/preferred").below(2) === 0 ? "a" : "b";
+  return { ...topology, seed, level, preferred: preferred === "any" ? random : preferred };
+}
+
+/**
+ * Reads the topology fields among flags or API options. There, `sites` is another name for
+ * `switches`, and host a is preferred by default.
+ *
+ * @throws HarnessError BAD_SCENARIO
+ */
+export function parseClusterSpec(options: object, run: Run): ClusterSpec {
+  const switches = "sites" in options ? options.sites : undefined;
+  const schema = v.pipe(
+    v.object(topologyEntries),
+    v.check(
+      (it) => switches === undefined || it.switches === switches,
+      "sites and switches differ",
+    ),
+    resolveSites(),
+  );
+  const given = { preferred: "a", switches, ...options };
+  return clusterSpec(
+    parseOptions(schema, given, "See Topology in docs/reference/scenarios.md."),
+    run,
+  );
+}
