@@ -6,6 +6,7 @@ import type { Rig, SavedDisk } from "../harness/rig/rig.ts";
 import type { ActiveFault } from "./faults/fault.ts";
 import { describeFaults, inject } from "./faults/registry.ts";
 import { commandHost } from "./operate.ts";
+import { problemsOf } from "./plan/problems.ts";
 import { handFaultSchema, handOperatorSchema } from "./plan/steps.ts";
 import type { OpenFault } from "./timeline.ts";
 
@@ -173,12 +174,11 @@ function read<Schema extends v.GenericSchema>(
   const timed = forMs === null ? fields : { ...fields, forMs };
   const parsed = v.safeParse(schema, timed);
   if (parsed.success) return parsed.output;
-  const [issue] = parsed.issues;
-  const where = v.getDotPath(issue);
   const what = String(fields["fault"] ?? fields["operator"]);
   const isKnown = describeFaults().some(({ fault }) => fault === what) || "operator" in fields;
-  const isMissing = issue.kind === "schema" && issue.received === "undefined";
-  const why = isMissing ? `"${where}" is missing` : `${where ?? ""} ${issue.message}`.trim();
+  const why = problemsOf(schema, parsed.issues)
+    .map(({ text }) => text)
+    .join("; ");
   const message = isKnown ? `${what}: ${why}` : `there is no fault "${what}"`;
   throw new HarnessError("BAD_SCENARIO", message, {
     hint: "faultline fault list names the faults and what each takes.",

@@ -3,6 +3,7 @@
  * no consequences, what has any (starting clients, killing) is awaited to its end, and every call from then on is refused, unless it mends.
  */
 
+import { setImmediate } from "node:timers/promises";
 import type { Rig, Workload } from "../harness/rig/rig.ts";
 
 /** A person ended the run; nothing is wrong. */
@@ -24,6 +25,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     inFlightWrites: () => workload.inFlightWrites(),
     finish: (deadline) => wait(() => workload.finish(deadline)),
   });
+  const waits = rig.bed === "sim" ? slicedWaits(rig, signal) : rig;
   const { brokenDisks, machines } = rig;
   return {
     ...(brokenDisks === undefined ? {} : { brokenDisks }),
@@ -31,8 +33,8 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     topology: rig.topology,
     proxy: rig.proxy,
     now: () => rig.now(),
-    until: (at) => wait(() => rig.until(at)),
-    waitFor: (condition, deadline) => wait(() => rig.waitFor(condition, deadline)),
+    until: (at) => wait(() => waits.until(at)),
+    waitFor: (condition, deadline) => wait(() => waits.waitFor(condition, deadline)),
     hosts: () => rig.hosts(),
     resolve: (target) => rig.resolve(target),
     events: () => rig.events(),
@@ -65,6 +67,43 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     disks: () => rig.disks(),
     exits: () => rig.exits(),
     teardown: () => rig.teardown(),
+  };
+}
+
+/** Real time that a simulation may run before it yields. */
+const SLICE_MS = 50;
+const STEPS_PER_CLOCK_READ = 64;
+
+/**
+ * Simulated waits are synchronous, and signals arrive only through the event loop. These waits
+ * yield between steps, which does not change the course of the simulation.
+ */
+function slicedWaits(rig: Rig, signal: AbortSignal): Pick<Rig, "until" | "waitFor"> {
+  let sliceEnd = 0;
+  let steps = 0;
+  const waitFor: Rig["waitFor"] = async (condition, deadline) => {
+    for (;;) {
+      const slice = { from: rig.now(), isOver: false };
+      const isMet = await rig.waitFor(() => {
+        steps += 1;
+        // If simulated time is stuck, keep going so that the simulator's step limit reports it.
+        slice.isOver =
+          steps % STEPS_PER_CLOCK_READ === 0 &&
+          rig.now() > slice.from &&
+          performance.now() > sliceEnd;
+        return slice.isOver || condition();
+      }, deadline);
+      if (!slice.isOver) return isMet;
+      await setImmediate();
+      throwIfAborted(signal);
+      sliceEnd = performance.now() + SLICE_MS;
+    }
+  };
+  return {
+    waitFor,
+    async until(at) {
+      await waitFor(() => false, at);
+    },
   };
 }
 

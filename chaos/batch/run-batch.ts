@@ -1,6 +1,7 @@
 /** Runs a list of tasks: simulated ones in parallel, then real-time ones one at a time. */
-import { availableParallelism } from "node:os";
+
 import { setImmediate } from "node:timers/promises";
+import { defaultJobs } from "../../harness/resources.ts";
 import type { RunEntry } from "../../reports/ci/summary.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { RunOutcome } from "../run.ts";
@@ -17,7 +18,7 @@ export interface BatchOptions {
 /** After Ctrl-C no task starts, and the result holds the runs that finished. */
 export async function runBatch(
   tasks: readonly Task[],
-  { jobs = availableParallelism(), onResult }: BatchOptions,
+  { jobs = defaultJobs(), onResult }: BatchOptions,
   place: Place,
 ): Promise<readonly RunEntry[]> {
   const runs: RunEntry[] = [];

@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
+import { duration } from "../../harness/input/quantities.ts";
 import type { BrokenDisks, DiskFault, Rig } from "../../harness/rig/rig.ts";
 import type { Fault, Proof } from "./fault.ts";
 import { powerCycle } from "./power-cycle.ts";
@@ -15,7 +16,7 @@ export const breakDiskEntries = {
   on: targetSchema,
   how: v.optional(v.picklist(HOW), "offline"),
   /** `slow` alone: added to each flush. Unit: milliseconds. */
-  slowMs: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(10_000)), 50),
+  slowMs: v.optional(duration({ min: 1, max: 10_000 }), 50),
 };
 
 export interface BreakDiskSpec {

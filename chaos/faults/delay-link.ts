@@ -1,11 +1,12 @@
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
+import { duration, percentage, wholeNumber } from "../../harness/input/quantities.ts";
 import type { Direction, LinkDelay, Rig } from "../../harness/rig/rig.ts";
 import type { Fault, Proof } from "./fault.ts";
 import { type LinkTargetSpec, linkTargetEntries, resolveLinks } from "./link-target.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 
-const milliseconds = v.pipe(v.number(), v.minValue(0), v.maxValue(10_000));
+const milliseconds = duration({ max: 10_000, fractions: true });
 
 /** Plain data of the fault. */
 export const delayLinkEntries = {
@@ -16,9 +17,9 @@ export const delayLinkEntries = {
   /** Each frame takes so much more or less, at most the latency; drawn uniformly. Unit: milliseconds. */
   jitterMs: v.optional(milliseconds, 0),
   /** What each connection carries in one direction. Unit: 1,000 bytes a second. 0: no limit. */
-  rateKBps: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0),
+  rateKBps: v.optional(wholeNumber(), 0),
   /** Share of the messages that stall as if they were retransmitted. */
-  lossPercent: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(100))),
+  lossPercent: v.optional(percentage),
 };
 
 export interface DelayLinkSpec extends LinkTargetSpec, LinkDelay {}

@@ -1,12 +1,13 @@
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
+import { duration } from "../../harness/input/quantities.ts";
 import type { CutKind } from "../../harness/rig/rig.ts";
 import type { Fault, HealPart } from "./fault.ts";
 import { cutLinks } from "./link-cuts.ts";
 import { type LinkTargetSpec, linkTargetEntries, resolveLinks } from "./link-target.ts";
 
 /** A real proxy needs some tens of milliseconds to change a set of links. */
-const phaseMs = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(50)), 500);
+const phaseMs = v.optional(duration({ min: 50 }), 500);
 
 export const flapLinkEntries = <Span extends v.GenericSchema>(span: Span) => ({
   fault: v.literal("flap-link"),

@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
+import { wholeNumber } from "../../harness/input/quantities.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import type { Fault, Proof } from "./fault.ts";
@@ -15,10 +16,7 @@ export const memoryBitflipEntries = {
   fault: v.literal("memory-bitflip"),
   on: targetSchema,
   /** Of the machine's memory, from 0; 64 KiB each. */
-  page: v.optional(
-    v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(65_535)),
-    UNUSED_PAGE,
-  ),
+  page: v.optional(wholeNumber(0, 65_535), UNUSED_PAGE),
 };
 
 export interface MemoryBitflipSpec {

@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
+import { wholeNumber } from "../../harness/input/quantities.ts";
 import { exchangeDisk } from "./blank-disk.ts";
 import type { Fault } from "./fault.ts";
 import { resolveHost, targetSchema } from "./target.ts";
@@ -10,7 +11,7 @@ export const oldDiskEntries = <Span extends v.GenericSchema>(span: Span) => ({
   on: targetSchema,
   /** When the image is taken: at the end of the calm phase, or immediately before the step of this number (from 1), an earlier one. */
   image: v.optional(
-    v.union([v.literal("calm"), v.pipe(v.number(), v.safeInteger(), v.minValue(1))]),
+    v.union([v.literal("calm"), wholeNumber(1)], "must be calm or the number of a step"),
     "calm",
   ),
   /** How long the host stays dead. Unit: milliseconds. */

@@ -1,4 +1,5 @@
 import * as v from "valibot";
+import { wholeNumber } from "../../harness/input/quantities.ts";
 import type { Fault } from "./fault.ts";
 import { powerCycle } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
@@ -12,7 +13,7 @@ export const rotDiskEntries = {
   fault: v.literal("rot-disk"),
   on: targetSchema,
   /** So many written blocks, one behind the other. */
-  blocks: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(BLOCKS_MAX)), 1),
+  blocks: v.optional(wholeNumber(1, BLOCKS_MAX), 1),
   /** Which of the written ones: the first lies behind so many thousandths of them. */
   place: placeEntry,
 };

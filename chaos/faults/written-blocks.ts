@@ -7,6 +7,7 @@ import {
   type VolumeImage,
 } from "../../harness/check/disk-image.ts";
 import { HarnessError } from "../../harness/errors.ts";
+import { wholeNumber } from "../../harness/input/quantities.ts";
 import type { DiskSource, Rig } from "../../harness/rig/rig.ts";
 
 const SUM_BYTES = 16;
@@ -25,10 +26,7 @@ export function lookAt<T>(host: string, rig: Pick<Rig, "disks">, read: (disk: Di
 }
 
 /** Which written block a fault means: it lies behind so many thousandths of them all. */
-export const placeEntry = v.optional(
-  v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(PLACES - 1)),
-  0,
-);
+export const placeEntry = v.optional(wholeNumber(0, PLACES - 1), 0);
 
 /** Offsets of all blocks that were ever written, ascending within a volume; the first of them is the one at `place`, and the last the one before it. */
 export function writtenBlocks(disk: DiskSource, place: number): readonly number[] {

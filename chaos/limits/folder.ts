@@ -3,6 +3,7 @@ import { statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
+import { MIB } from "../../harness/input/text-file.ts";
 import { writeDocument } from "../../harness/record/writer.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { answerOf, warningsOf } from "../../reports/limits/answer.ts";
@@ -30,7 +31,7 @@ export function saveSweep(folder: string, sweep: Sweep): void {
 export function loadSweep(path: string): Sweep {
   try {
     const file = statSync(path).isDirectory() ? join(path, SWEEP_FILES.samples) : path;
-    const parsed = v.safeParse(sweepSchema, JSON.parse(readDataFile(file)));
+    const parsed = v.safeParse(sweepSchema, JSON.parse(readDataFile(file, 256 * MIB)));
     if (parsed.success) return parsed.output;
     throw new Error(`${v.getDotPath(parsed.issues[0]) ?? "its content"} is missing or invalid`);
   } catch (error: unknown) {

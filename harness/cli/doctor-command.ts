@@ -1,22 +1,25 @@
-/** Looks whether this machine can run everything, and what its figures would be worth. Installs nothing, and removes what it writes. */
+/** Checks prerequisites and timing noise. Installs nothing and removes the files it writes. */
 import { accessSync, constants, existsSync } from "node:fs";
 import { createServer } from "node:net";
-import { availableParallelism, loadavg } from "node:os";
+import { cpus, loadavg } from "node:os";
 import { dirname, resolve } from "node:path";
 import { painter, wrap } from "../../reports/screen.ts";
 import { HarnessError } from "../errors.ts";
+import { escapeControls } from "../input/escape.ts";
 import { findOnPath, locateProxy } from "../proxy/find-proxy.ts";
+import { availableResources } from "../resources.ts";
 import { measureFlush, measureLoop, measureProxy, type Times } from "./doctor-measure.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
 const NODE_MIN = [20, 20] as const;
 const CORES_MIN = 2;
+const MEMORY_MIN_MIB = 1_024;
 /** A run's addresses are of this kind: 127.n.j.i. Port 0: any free one. */
 const ALIAS = "127.250.101.201";
 
 export interface Finding {
   readonly name: string;
-  /** `warn`: it runs, but not all of it, or not well. */
+  /** `warn`: runs work, but their timings may be unreliable. */
   readonly state: "ok" | "warn" | "missing";
   readonly found: string;
   /** What to do; null: nothing. */
@@ -30,14 +33,16 @@ export async function doctorCommand(
 ): Promise<number> {
   const folder = resolve(shell.cwd, options.out);
   const [load = 0] = loadavg();
-  const looks = [
-    lookAtNode(),
-    lookAtProxy(shell),
-    await lookAtAliases(),
-    judgeCores(availableParallelism(), load),
-    lookAtFolder(folder),
+  const { cores, memoryMiB } = availableResources();
+  const checks = [
+    checkNode(),
+    checkProxy(shell),
+    await checkAliases(),
+    judgeCores(cores, load, Math.max(cores, cpus().length)),
+    checkMemory(memoryMiB),
+    checkFolder(folder),
   ];
-  const findings = [...looks, ...(await measured(looks, folder, shell))];
+  const findings = [...checks, ...(await measured(checks, folder, shell))];
   const isReady = findings.every(({ state }) => state !== "missing");
   if (options.json) shell.out(`${JSON.stringify({ schema: 1, isReady, findings }, null, 2)}\n`);
   else shell.out(render(findings, isReady, shell));
@@ -51,18 +56,16 @@ function render(findings: readonly Finding[], isReady: boolean, { outScreen }: S
   const lines = findings.flatMap(({ name, state, found, hint }) => {
     const texts = [found, ...(hint === null ? [] : [hint])];
     const [first = "", ...rest] = texts.flatMap((text) =>
-      wrap(text, outScreen.width - margin.length),
+      wrap(escapeControls(text), outScreen.width - margin.length),
     );
     const head = `  ${paint(colours[state], state.padEnd(8))}${name.padEnd(12)}`;
     return [head + first, ...rest.map((line) => margin + line)];
   });
-  const last = isReady
-    ? "Everything that a run needs is here."
-    : "Something that a run needs is missing.";
+  const last = isReady ? "Ready to run." : "Not ready: fix the items marked missing.";
   return `${[...lines, "", last].join("\n")}\n`;
 }
 
-function lookAtNode(): Finding {
+function checkNode(): Finding {
   const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
   const [wantedMajor, wantedMinor] = NODE_MIN;
   const isEnough = major > wantedMajor || (major === wantedMajor && minor >= wantedMinor);
@@ -70,12 +73,12 @@ function lookAtNode(): Finding {
   return { name: "node", state: isEnough ? "ok" : "missing", found: process.version, hint };
 }
 
-function lookAtProxy({ env }: Shell): Finding {
+function checkProxy({ env }: Shell): Finding {
   const name = "toxiproxy";
   try {
     const source = locateProxy({ env });
     if (source?.kind === "embedded") {
-      const hint = "Its figures are not to be compared with those taken through Toxiproxy.";
+      const hint = "Its timings are not comparable with Toxiproxy's.";
       return { name, state: "warn", found: "the embedded proxy", hint };
     }
     if (source !== null) {
@@ -87,15 +90,15 @@ function lookAtProxy({ env }: Shell): Finding {
     return { name, state: "missing", found: error.message, hint: error.hint };
   }
   if (findOnPath("go", env["PATH"]) !== null) {
-    const hint = "The first run in bed local builds it, which takes about 25 s.";
-    return { name, state: "warn", found: "not there yet, but Go is", hint };
+    const hint = "The first run in bed local builds it.";
+    return { name, state: "warn", found: "not installed; Go is available", hint };
   }
   const hint =
-    "The first run in bed local downloads it, or takes the embedded proxy. For figures install Go, or put toxiproxy-server on PATH, or name it in FAULTLINE_TOXIPROXY.";
-  return { name, state: "warn", found: "no server, and no Go to build one with", hint };
+    "The first run in bed local downloads it or falls back to the embedded proxy. To use your own, put toxiproxy-server on PATH or set FAULTLINE_TOXIPROXY.";
+  return { name, state: "warn", found: "not installed; no Go to build it", hint };
 }
 
-async function lookAtAliases(): Promise<Finding> {
+async function checkAliases(): Promise<Finding> {
   const name = "loopback";
   const why = await new Promise<string | null>((resolveWith) => {
     const server = createServer();
@@ -107,59 +110,64 @@ async function lookAtAliases(): Promise<Finding> {
   if (why === null)
     return { name, state: "ok", found: "all of 127.0.0.0/8 can be bound", hint: null };
   const hint =
-    "Bed local needs the whole of 127.0.0.0/8 on the loopback interface, as Linux has it.";
+    "Bed local needs all of 127.0.0.0/8 on loopback (Linux). Use --bed compose or --bed sim.";
   return { name, state: "missing", found: why, hint };
 }
 
-/** @param load processes that ran or wanted to, on average over the last minute; 0 where the system does not count them */
-export function judgeCores(cores: number, load: number): Finding {
-  const found = `${cores}, load ${load.toFixed(1)}`;
-  if (cores < CORES_MIN)
-    return judged("cores", found, "Figures of bed local say little on one core.");
-  const hint =
-    load > cores
-      ? "Something else keeps them busy: figures taken now say little, those below among them."
-      : null;
-  return judged("cores", found, hint);
+/**
+ * @param cores available to this process
+ * @param load one-minute load average, which covers the whole machine even in a container
+ */
+export function judgeCores(cores: number, load: number, machineCores: number = cores): Finding {
+  const limit = cores < machineCores ? ` (limited; the machine has ${machineCores})` : "";
+  const found = `${cores}${limit}, load ${load.toFixed(1)}`;
+  if (cores < CORES_MIN) {
+    return judged("cores", found, `Real-time measurements need ${CORES_MIN} cores. Use --bed sim.`);
+  }
+  const hint = "The machine is busy, so real-time measurements are unreliable.";
+  return judged("cores", found, load > machineCores ? hint : null);
 }
 
-/** The folder, or what of its path is there. */
+function checkMemory(memoryMiB: number): Finding {
+  const hint = `Allow ${MEMORY_MIN_MIB} MiB for a cluster of real processes, or use --bed sim.`;
+  return judged("memory", `${memoryMiB} MiB`, memoryMiB < MEMORY_MIN_MIB ? hint : null);
+}
+
+/** The folder, or its nearest ancestor that exists. */
 function nearestOf(folder: string): string {
   let nearest = folder;
   while (!existsSync(nearest)) nearest = dirname(nearest);
   return nearest;
 }
 
-function lookAtFolder(folder: string): Finding {
+function checkFolder(folder: string): Finding {
   const nearest = nearestOf(folder);
   try {
     accessSync(nearest, constants.W_OK | constants.X_OK);
     return { name: "run folder", state: "ok", found: folder, hint: null };
   } catch {
-    // Whatever forbids it, a run could not write there.
-    const hint = "Name a writable folder with --out.";
+    const hint = "Choose a writable folder with --out.";
     return { name: "run folder", state: "missing", found: `${nearest} is not writable`, hint };
   }
 }
 
-/** Above these a figure of bed `local` says more about the machine than about the pair. Unit: milliseconds. */
+/** Above these times (ms), bed `local` measures the machine rather than the pair. */
 const LIMITS = { flushP95: 10, loopMax: 50, proxyP50: 1 } as const;
 
-/** What needs something that is missing is left out: that has a line of its own. */
+/** Skips measurements whose prerequisites are missing. */
 async function measured(
-  looks: readonly Finding[],
+  checks: readonly Finding[],
   folder: string,
   shell: Shell,
 ): Promise<readonly Finding[]> {
   const isThere = (...names: readonly string[]): boolean =>
-    looks.every(({ name, state }) => state !== "missing" || !names.includes(name));
+    checks.every(({ name, state }) => state !== "missing" || !names.includes(name));
   const flush = isThere("run folder") ? await flushFinding(folder) : null;
   const loop = await loopFinding();
   const proxy = isThere("toxiproxy", "loopback") ? await proxyFinding(shell) : null;
   return [flush, loop, proxy].filter((finding) => finding !== null);
 }
 
-/** What fails here fails in a run. */
 function failed(name: string, error: unknown, hint: string): Finding {
   const found = error instanceof Error ? error.message : String(error);
   return { name, state: "missing", found, hint };
@@ -170,19 +178,17 @@ async function flushFinding(folder: string): Promise<Finding> {
   try {
     const times = await measureFlush(nearestOf(folder));
     const isSlow = times.p95 > LIMITS.flushP95;
-    const hint = "Runs wait for this disk: name a folder on a faster one with --out.";
+    const hint = "This disk inflates write latency. Choose a faster one with --out.";
     return judged(name, `4 KiB: ${textOf(times)}`, isSlow ? hint : null);
   } catch (error: unknown) {
-    return failed(name, error, "Name a folder on another disk with --out.");
+    return failed(name, error, "Choose a folder on another disk with --out.");
   }
 }
 
 async function loopFinding(): Promise<Finding> {
   const times = await measureLoop();
   const isLate = times.max > LIMITS.loopMax;
-  const hint = isLate
-    ? "Something else keeps this machine busy: hosts would be late too, and interruptions longer."
-    : null;
+  const hint = isLate ? "Late timers inflate downtime and can cause false failovers." : null;
   return judged("timers", `late by ${textOf(times)}`, hint);
 }
 
@@ -192,12 +198,12 @@ async function proxyFinding({ env }: Shell): Promise<Finding | null> {
   try {
     const { name, straight, through } = await measureProxy(source, env);
     const isSlow = through.p50 > LIMITS.proxyP50;
-    const hint = isSlow ? "Each frame between hosts takes this long: expect long writes." : null;
-    const found = `round trip through ${name}: ${textOf(through)}; straight p50 ${straight.p50.toFixed(2)} ms`;
+    const hint = isSlow ? "This overhead adds to the latency of every write." : null;
+    const found = `round trip through ${name}: ${textOf(through)}; direct p50 ${straight.p50.toFixed(2)} ms`;
     return judged("proxy", found, hint);
   } catch (error: unknown) {
     // Not the error's own hint: it names a log that went with the measurement.
-    const hint = "Name a Toxiproxy that works in FAULTLINE_TOXIPROXY, or set it to embedded.";
+    const hint = "Set FAULTLINE_TOXIPROXY to a working Toxiproxy, or to embedded.";
     return failed("proxy", error, hint);
   }
 }

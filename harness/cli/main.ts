@@ -1,15 +1,16 @@
 /** Composition root of the command: the only place that reads the process's arguments, environment, terminal and signals. */
-import { existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import type { Screen } from "../../reports/screen.ts";
+import { packageRoot } from "../package-paths.ts";
+import { watchLauncher } from "../process/launcher.ts";
 import { reportFailure } from "./failure.ts";
 import { runProgram } from "./program.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
 const WIDTH = { narrowest: 60, widest: 100, unknown: 80 } as const;
-/** What is still open so long after a command ended would keep the process for ever. Unit: milliseconds. */
-const LINGER_MAX = 2_000;
+/** How long open handles may keep the process alive after its command has ended. */
+const LINGER_MS = { finished: 2_000, interrupted: 200 } as const;
 
 function screenOf(stream: NodeJS.WriteStream): Screen {
   const { NO_COLOR: noColour = "", TERM: term = "" } = process.env;
@@ -30,12 +31,6 @@ function writerOf(stream: NodeJS.WriteStream): (text: string) => void {
   };
 }
 
-function packageRoot(): string {
-  let folder = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(folder, "package.json"))) folder = dirname(folder);
-  return folder;
-}
-
 function versionIn(root: string): string {
   const content: unknown = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const isPackage = typeof content === "object" && content !== null && "version" in content;
@@ -46,12 +41,15 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const interruption = new AbortController();
 for (const name of SIGNALS) {
   process.on(name, () => {
-    // The second one does not wait for a teardown; what the exit leaves behind, the processes' own guards end.
+    // A second signal skips the teardown. Child processes exit when their parent does.
     if (interruption.signal.aborted) process.exit(STATUS.interrupted);
     interruption.abort();
-    process.stderr.write("interrupted: ending the run (once more: at once)\n");
+    process.stderr.write("interrupted: shutting down (interrupt again to exit at once)\n");
   });
 }
+watchLauncher(process.env, () => {
+  if (!interruption.signal.aborted) process.kill(process.pid, "SIGTERM");
+});
 
 const root = packageRoot();
 const shell: Shell = {
@@ -77,4 +75,7 @@ process.on("uncaughtException", crash);
 process.on("unhandledRejection", crash);
 
 process.exitCode = await runProgram(process.argv.slice(2), versionIn(root), shell);
-setTimeout(() => process.exit(), LINGER_MAX).unref();
+setTimeout(
+  () => process.exit(),
+  LINGER_MS[shell.signal.aborted ? "interrupted" : "finished"],
+).unref();

@@ -1,8 +1,10 @@
 /** The commands and their options. What a command does is loaded when it is called: `--help` waits for no bed and no library. */
 import { Argument, Command, CommanderError } from "@commander-js/extra-typings";
+import { escapeLines } from "../input/escape.ts";
 import { addClusterCommands } from "./cluster-program.ts";
 import { type End, EXIT_HELP } from "./exit-status.ts";
 import { reportFailure } from "./failure.ts";
+import { addInitCommands } from "./init-program.ts";
 import { addAudit, addCheck, addTrace } from "./inspect-program.ts";
 import { addLimits } from "./limits-program.ts";
 import { addPlanCommands } from "./plan-program.ts";
@@ -44,6 +46,7 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
     .configureOutput({
       writeOut: shell.out,
       writeErr: shell.err,
+      outputError: (text, write) => write(escapeLines(text)),
       getOutHelpWidth: () => shell.outScreen.width,
       getErrHelpWidth: () => shell.errScreen.width,
     })
@@ -54,6 +57,7 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
   addMerge(program, shell, end);
   addLimits(program, shell, end);
   addList(program, shell, end);
+  addInitCommands(program, shell);
   addDoctor(program, shell, end);
   addCheck(program, shell, end);
   addAudit(program, shell, end);
@@ -96,10 +100,10 @@ function addList(program: Command, shell: Shell, end: End): void {
 function addDoctor(program: Command, shell: Shell, end: End): void {
   program
     .command("doctor")
-    .description("Look whether this machine can run everything, and say what to do if not.")
+    .description("Check prerequisites and timing noise.")
     .option("--out <dir>", "folder for run folders, which must be writable", OUT_FOLDER)
     .option("--json", "print one JSON document on stdout and nothing else", false)
-    .addHelpText("after", "\nExit status:\n  0 everything is there   3 something is missing")
+    .addHelpText("after", "\nExit status:\n  0 ready   3 a prerequisite is missing")
     .action(async (options) => {
       const { doctorCommand } = await import("./doctor-command.ts");
       end(await doctorCommand(options, shell));

@@ -1,5 +1,5 @@
 /** `faultline sim`: random plans in simulated time. */
-import { availableParallelism } from "node:os";
+
 import { join, resolve } from "node:path";
 import { Campaign } from "../../chaos/batch/campaign.ts";
 import { coverageProblems } from "../../chaos/batch/coverage.ts";
@@ -16,6 +16,7 @@ import type { RunSummary } from "../../reports/ci/summary.ts";
 import type { CampaignFailure, CampaignState } from "../record/campaign-file.ts";
 import { canonicalJson } from "../record/json.ts";
 import { commitOf } from "../record/origin.ts";
+import { defaultJobs } from "../resources.ts";
 import { listedMarks } from "../sim/marks.ts";
 import { progressTo } from "./progress.ts";
 import { publish } from "./publish.ts";
@@ -54,7 +55,7 @@ export async function simCommand(options: SimCommandOptions, shell: Shell): Prom
   const isResumed = options.resume;
   const campaign = Campaign.open({ file, profile, level, seeds, commit, isResumed });
   const asked = { name: `swarm/${profile}`, level, bootMs: 0, out, commit, isLean: true };
-  const jobs = Math.min(options.jobs ?? availableParallelism(), campaign.left());
+  const jobs = Math.min(options.jobs ?? defaultJobs(), campaign.left());
   const progress = progressTo(shell, { isQuiet: json });
   progress(`${asked.name}, seeds ${seeds.first}..${seeds.last}, ${jobs} at a time`);
   const every = shell.errScreen.isTty ? TELL_EVERY.tty : TELL_EVERY.log;

@@ -2,7 +2,7 @@
 import { InvalidArgumentError } from "@commander-js/extra-typings";
 import * as v from "valibot";
 import { PROTECTIONS, type Protection } from "../../chaos/plan/steps.ts";
-import { duration, type Quantity, wholeNumber } from "../input/quantities.ts";
+import { duration, percentage, type Quantity, wholeNumber } from "../input/quantities.ts";
 
 /** Where records and clusters are, unless `--out` says otherwise. */
 export const OUT_FOLDER = ".faultline";
@@ -84,9 +84,7 @@ export function parseDelay(text: string): number {
 }
 
 export function parsePercent(text: string): number {
-  const value = /^\d+(\.\d+)?%?$/.test(text) ? Number.parseFloat(text) : Number.NaN;
-  if (value <= 100) return value;
-  throw new InvalidArgumentError("Write a percentage from 0 to 100, such as 0.5%.");
+  return parseFlag(percentage, text);
 }
 
 function parseWhole(text: string, min: number, max: number): number {

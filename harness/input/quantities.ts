@@ -55,6 +55,13 @@ export function wholeNumber(min = 0, max: number = Number.MAX_SAFE_INTEGER): Qua
   });
 }
 
+export const percentage = quantity({
+  read: (text) => (/^\d+(\.\d+)? ?%?$/.test(text) ? Number.parseFloat(text) : null),
+  min: 0,
+  max: 100,
+  expected: "a percentage from 0 to 100",
+});
+
 export interface DurationOptions {
   /** Of `min`, `max`, the result and a bare number. Default `ms`. */
   readonly unit?: TimeUnit;

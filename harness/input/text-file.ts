@@ -137,9 +137,13 @@ function encodingOf([first, second]: Buffer): string {
   return "utf-8";
 }
 
-function unreadable(path: string, error: unknown): UsageError {
+/** Describes a file error without its code and system call: "permission denied". */
+export function reasonOf(error: unknown): string {
   const { errno = 0, message } = error as NodeJS.ErrnoException;
-  const reason = getSystemErrorMap().get(errno)?.[1] ?? message;
+  return getSystemErrorMap().get(errno)?.[1] ?? message;
+}
+
+function unreadable(path: string, error: unknown): UsageError {
   const name = path === "-" ? "standard input" : path;
-  return new UsageError(`cannot read ${name}: ${reason}`, "Check the path and the file.");
+  return new UsageError(`cannot read ${name}: ${reasonOf(error)}`, "Check the path and the file.");
 }

@@ -1,0 +1,19 @@
+import { startCluster } from "faultline";
+import t from "tap";
+
+t.setTimeout(120_000);
+
+await t.test("no acknowledged write is lost when the active host fails", async (t) => {
+  // Use bed "local" for real processes behind Toxiproxy.
+  const cluster = await startCluster({ name: "failover", bed: "sim", distance: "50mi" });
+  t.teardown(() => cluster.close());
+  await cluster.load("short");
+
+  const fault = await cluster.inject({ fault: "restart-host", on: "active" });
+  await cluster.waitFor("served");
+  await fault.heal();
+
+  const { verdict, lost, folder } = await cluster.finish();
+  t.equal(verdict, "pass", folder);
+  t.equal(lost.acknowledged, 0);
+});
