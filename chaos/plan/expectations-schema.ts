@@ -1,11 +1,16 @@
 /** The `expect` section of a scenario, and the gates that flags add to a plan. */
 import * as v from "valibot";
 import { DURATION_PATTERN, readDuration } from "../../harness/input/duration.ts";
-import { type Quantity, quantity, wholeNumber } from "../../harness/input/quantities.ts";
+import {
+  type Quantity,
+  quantity,
+  valueOrMapping,
+  wholeNumber,
+} from "../../harness/input/quantities.ts";
 import type { BedName } from "./choices.ts";
 
 const count = wholeNumber();
-const countOrRange = numberOr(count, v.strictObject({ min: count, max: count }));
+const countOrRange = valueOrMapping(count, v.strictObject({ min: count, max: count }));
 const steps = v.pipe(v.array(wholeNumber(1)), v.minLength(1));
 const limitMs = quantity({
   read: (text) => readDuration(text, "ms"),
@@ -22,24 +27,11 @@ const share = quantity({
   expected: "a share from 0 to 1 or a percentage such as 99%",
 });
 
-/** Picks the schema by the input's shape, so that errors are those of the form the user chose. */
-function numberOr<Fields>(
-  single: Quantity,
-  fields: v.GenericSchema<unknown, Fields>,
-): v.GenericSchema<unknown, number | Fields> {
-  // The JSON Schema generator passes no input and needs both forms.
-  const either = v.union([single, fields]);
-  return v.lazy((input) => {
-    if (input === undefined) return either;
-    return typeof input === "object" && input !== null ? fields : single;
-  });
-}
-
 type Limit = number | { readonly sim: number; readonly local: number };
 
 /** One number for every bed, or one for simulated and one for real time. */
 function perBed(limit: Quantity): v.GenericSchema<unknown, Limit> {
-  return numberOr(limit, v.strictObject({ sim: limit, local: limit }));
+  return valueOrMapping(limit, v.strictObject({ sim: limit, local: limit }));
 }
 
 export function limitFor(limit: Limit | undefined, bed: BedName): number | undefined {

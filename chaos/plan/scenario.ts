@@ -12,7 +12,7 @@ import { missingTargets } from "./targets.ts";
 import { topologySchema } from "./topology.ts";
 
 /** The name becomes part of a run folder's name, which file systems limit to 255 bytes. */
-const NAME_MAX = 200;
+export const NAME_MAX = 200;
 export const DEADLINE_MS = 20_000;
 /** `split-brain` is left out: it requires that a split brain occurs. */
 export const DEFAULT_CHECKS = CHECKS.filter((name) => name !== "split-brain");

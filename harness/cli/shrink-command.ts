@@ -185,7 +185,8 @@ async function write(
 
 /** The scenario's own name, marked, and its seed. */
 function scenarioName({ scenario, seed }: Plan): string {
-  return `${scenario.startsWith("shrunk/") ? scenario : `shrunk/${scenario}`}-${seed}`;
+  const name = scenario.startsWith("shrunk/") ? scenario : `shrunk/${scenario}`;
+  return `${name.slice(0, NAME_MAX - `-${seed}`.length)}-${seed}`;
 }
 
 /** @throws HarnessError RUN_FOLDER */

@@ -275,7 +275,8 @@ await t.test("list and doctor print text and JSON", async (t) => {
 
 await t.test("doctor warns where more wants to run than there are cores", (t) => {
   t.match(judgeCores(2, 1.9), { state: "ok", hint: null });
-  t.match(judgeCores(2, 11), { state: "warn", found: "2, load 11.0", hint: /say little/ });
+  t.match(judgeCores(2, 11), { state: "warn", found: "2, load 11.0", hint: /unreliable/ });
+  t.match(judgeCores(2, 11, 64), { state: "ok", found: "2 (limited; the machine has 64)" });
   t.match(judgeCores(1, 0), { state: "warn" });
   t.end();
 });
@@ -284,6 +285,7 @@ await t.test("a suite leaves its records where --out says, and they are listed",
   symlinkSync(join(process.cwd(), "node_modules"), join(cwd, "node_modules"));
   // With other plugins tap builds itself anew.
   copyFileSync(".taprc", join(cwd, ".taprc"));
+  symlinkSync(join(process.cwd(), ".config"), join(cwd, ".config"));
   const api = pathToFileURL(join(process.cwd(), "dist/chaos/suite/index.js")).href;
   writeFileSync(
     join(cwd, "mine.test.mjs"),

@@ -66,7 +66,7 @@ await t.test("a cluster is broken by hand, mended, audited and ended", async (t)
 
   for (const [args, why] of [
     [["fault", "nonsense"], /there is no fault "nonsense"/],
-    [["fault", "kill-host"], /kill-host: "on" is missing/],
+    [["fault", "kill-host"], /kill-host: on: is missing/],
     [["fault", "kill-host", "--on", "z"], /there is no process "z"/],
     [["fault", "kill-host", "--on", "a", "--way", "out"], /kill-host: way/],
     [["heal", "99"], /no fault has the number 99/],
