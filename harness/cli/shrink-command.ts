@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { planRunner } from "../../chaos/batch/plan-runs.ts";
 import { loadScenario } from "../../chaos/plan/catalogue.ts";
 import { type Plan, planRun } from "../../chaos/plan/plan.ts";
+import { NAME_MAX } from "../../chaos/plan/scenario.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../../chaos/plan/steps.ts";
 import { planText, scenarioText } from "../../chaos/shrink/scenario-text.ts";
 import { type Failure, type Shrunk, shrinkPlan } from "../../chaos/shrink/shrink-plan.ts";
