@@ -235,7 +235,7 @@ export async function logsCommand(
   if (size === undefined) {
     throw new UsageError(
       `${cluster.name} has no log of "${name}"`,
-      "Name a host: a or b; or q1, s1, toxiproxy.",
+      "Name a host: a or b; or q1, s1, toxiproxy. In containers, use docker compose logs.",
     );
   }
   const file = openSync(path, "r");

@@ -56,6 +56,9 @@ function addUp(program: Command, shell: Shell, end: End): void {
     .addOption(
       new Option("--sites <n>", "sites (default: two with a distance, else one)").choices(SWITCHES),
     )
+    .option("--data <dir>", "keep the disks here and reuse them at the next start")
+    .option("--port <n>", "serve clients on this port of 127.0.0.1", parsePort)
+    .option("--controller", "run as the controller service of docker-compose.yml", false)
     .option(...SITE_FLAGS.distance)
     .option(...SITE_FLAGS.rtt)
     .option(...SITE_FLAGS.routeFactor)
@@ -90,6 +93,11 @@ function addUp(program: Command, shell: Shell, end: End): void {
       const { upCommand } = await import("./up-command.ts");
       end(await upCommand(options, shell));
     });
+}
+
+function parsePort(text: string): number {
+  if (/^\d+$/.test(text) && Number(text) >= 1_024 && Number(text) < 65_535) return Number(text);
+  throw new InvalidArgumentError("Write a port from 1024 to 65534.");
 }
 
 function addStatus(program: Command, shell: Shell, end: End): void {

@@ -2,20 +2,24 @@
 
 import { painter, type Screen, wrap } from "../../reports/screen.ts";
 import type { ClusterStatus, FaultView } from "../cluster/control.ts";
-import { quoted } from "./scenario-runs.ts";
+import { FAULTLINE, quoted } from "../command-line.ts";
 import { OUT_FOLDER } from "./values.ts";
 
 const LABEL_WIDTH = 12;
 
 /** A command that finds the cluster, as it can be pasted. @param out folder that the cluster's own command was given */
 export function commandFor(words: string, out: string): string {
-  return `npx faultline ${words}${out === OUT_FOLDER ? "" : ` --out ${quoted(out)}`}`;
+  return `${FAULTLINE} ${words}${out === OUT_FOLDER ? "" : ` --out ${quoted(out)}`}`;
 }
 
 /** What is printed once, when it is up. */
 export function renderCluster(
   status: ClusterStatus,
-  { runDir, out }: { readonly runDir: string; readonly out: string },
+  {
+    runDir,
+    out,
+    data,
+  }: { readonly runDir: string; readonly out: string; readonly data?: string | undefined },
   screen: Screen,
 ): string {
   const { name, clients, hosts, others, proxy, level } = status;
@@ -29,14 +33,17 @@ export function renderCluster(
   const command = (words: string): string => commandFor(words, out);
   const rows: readonly (readonly [string, string])[] = [
     ["the VM", `${status.vm} at ${vm}`],
-    ["use it", `redis-cli -h ${first?.address ?? ""}`],
+    ["use it", `redis-cli -h ${first?.address ?? ""} -p ${first?.port ?? ""}`],
+    [
+      "data",
+      data === undefined ? "temporary; start with --data <dir> to keep it" : `kept in ${data}`,
+    ],
     ["break it", command("fault kill-host --on active")],
-    ["", command("fault blackhole-link --on 'a>b/alink0' --for 3s")],
     ["", command("fault list")],
     ["move it", command(`migrate ${status.vm}`)],
-    ["mend it", command("heal")],
-    ["look", command("status --watch")],
-    ["end", `Ctrl-C, or: ${command("down")}`],
+    ["heal it", command("heal")],
+    ["watch", command("status --watch")],
+    ["stop", `Ctrl-C, or: ${command("down")}`],
     ["files", runDir],
   ];
   const paint = painter(screen);
@@ -70,12 +77,16 @@ export function statusLines(status: ClusterStatus, screen: Screen): readonly str
   const clip = (text: string): string =>
     text.length > screen.width ? `${text.slice(0, screen.width - 1)}…` : text;
   const hosts = status.hosts.map(({ host, alive, derived, right, runs }) => {
+    if (status.paused?.includes(host) === true)
+      return `  host ${host}      ${paint("red", "paused")}`;
     const state = alive ? (derived ?? "starting") : "dead";
     const style = state === "duplex" ? "green" : alive ? "yellow" : "red";
     const text = `${paint(style, state.padEnd(15))}${(right ?? "").padEnd(9)}${runs ? "runs the VM" : ""}`;
     return `  host ${host}      ${text}`.trimEnd();
   });
   const others = status.others.map(({ name, alive }) => {
+    if (status.paused?.includes(name) === true)
+      return `  ${name.padEnd(12)}${paint("red", "paused")}`;
     const state = alive ? paint("green", "alive") : paint("red", "dead");
     return `  ${name.padEnd(12)}${state}`;
   });

@@ -107,6 +107,7 @@ export class KeptCluster {
       proxy: this.#rig.proxy,
       now: this.#rig.now(),
       hosts: this.#rig.hosts(),
+      paused: [...topology.hosts, ...others].filter((name) => this.#rig.isPaused(name)),
       others: others.map((name) => ({ name, alive: this.#rig.alive(name) })),
       clients: this.#rig.clients(),
       faults: this.#faults?.list() ?? [],
@@ -130,6 +131,10 @@ export class KeptCluster {
   #handle(asked: ControlRequest): Promise<unknown> {
     if (asked.op === "status") return Promise.resolve(this.status());
     if (asked.op === "down") {
+      if (this.#rig.bed === "compose") {
+        const hint = "Run docker compose down.";
+        throw new HarnessError("BAD_SCENARIO", "Docker Compose manages this cluster", { hint });
+      }
       this.#isDown = true;
       return Promise.resolve(null);
     }
@@ -140,7 +145,7 @@ export class KeptCluster {
   #faultsNow(): HandFaults {
     if (this.#faults !== null) return this.#faults;
     const hint = "Try again in a moment.";
-    throw new HarnessError("CLUSTER_LOST", "the cluster is only coming up", { hint });
+    throw new HarnessError("CLUSTER_LOST", "the cluster is still starting", { hint });
   }
 
   async #perform(
@@ -175,7 +180,7 @@ export class KeptCluster {
     const alive = this.#rig.hosts().find((host) => host.alive);
     if (alive !== undefined) return alive.host;
     const hint = "faultline heal starts what a fault has killed.";
-    throw new HarnessError("BAD_SCENARIO", "no host lives", { hint });
+    throw new HarnessError("BAD_SCENARIO", "no host is running", { hint });
   }
 
   /** Beside a VM that runs: hosts take in no work meanwhile. */

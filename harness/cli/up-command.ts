@@ -1,6 +1,7 @@
 /** Brings up a cluster, keeps it until it is told to end it, and takes requests of other commands meanwhile. */
 
 import { randomInt } from "node:crypto";
+import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { isRedundant } from "../../chaos/converge.ts";
 import { VOLUME_BLOCKS } from "../../chaos/plan/choices.ts";
@@ -8,7 +9,10 @@ import { parseSites, type SiteOptions } from "../../chaos/plan/sites.ts";
 import type { Protection } from "../../chaos/plan/steps.ts";
 import { redundantWithinMs } from "../../chaos/spans.ts";
 import { checkName, clusterFolder, refuseTaken } from "../cluster/cluster-file.ts";
-import { startLocal } from "../local/start-local.ts";
+import { HEALTH_FILE } from "../compose/layout.ts";
+import { startCompose } from "../compose/start-compose.ts";
+import { requireLinux, startLocal } from "../local/start-local.ts";
+import { lockDataFolder } from "../local/stored-data.ts";
 import { copyEvents } from "../record/event-copy.ts";
 import { createRunFolder, RUN_FILES } from "../record/run-folder.ts";
 import { openEvents } from "../record/writer.ts";
@@ -30,6 +34,9 @@ export interface UpOptions extends SiteOptions {
   /** At Level 3: what an output waits for, and what follows when the machines differ. */
   readonly release: ClusterSpec["release"];
   readonly mismatch: ClusterSpec["mismatch"];
+  readonly data?: string;
+  readonly port?: number;
+  readonly controller: boolean;
   readonly out: string;
 }
 
@@ -40,18 +47,30 @@ const SEEDS = 1_000_000;
  * @throws HarnessError CLUSTER_EXISTS and BAD_SCENARIO before anything is started; what a bed throws
  */
 export async function upCommand(options: UpOptions, shell: Shell): Promise<number> {
+  if (options.data === undefined) return keepCluster(options, shell);
+  requireLinux();
+  const unlock = await lockDataFolder(resolve(shell.cwd, options.data));
+  return keepCluster(options, shell).finally(unlock);
+}
+
+async function keepCluster(options: UpOptions, shell: Shell): Promise<number> {
+  const { controller, data, port } = options;
   const root = resolve(shell.cwd, options.out);
   const folder = clusterFolder(root);
   checkName(options.name);
   refuseTaken(folder, options.name);
-  const seed = randomInt(SEEDS);
+  // A restarted controller must write the same process files, or the hosts would restart too.
+  const seed = controller ? 1 : randomInt(SEEDS);
   const spec = specOf(options, seed);
   const scenario = `up/${options.name}`;
   const { path: runDir } = createRunFolder({ root, startedAt: new Date(), scenario, seed });
   const progress = progressTo(shell, { isQuiet: false });
   const { env, signal } = shell;
   const bed = { runDir, scenario, env, signal, isKept: true, onProgress: progress };
-  const starting = startLocal(spec, bed);
+  const dataDir = data === undefined ? undefined : resolve(shell.cwd, data);
+  const starting = controller
+    ? startCompose(spec, bed)
+    : startLocal(spec, { ...bed, dataDir, port });
   const rig = await unlessInterrupted(starting, signal);
   if (rig === null) return STATUS.interrupted;
   const writer = openEvents(join(runDir, RUN_FILES.events));
@@ -72,8 +91,9 @@ export async function upCommand(options: UpOptions, shell: Shell): Promise<numbe
     if (!isUp) progress("the pair is not redundant yet");
     if (shell.signal.aborted) return STATUS.interrupted;
     await kept.open();
-    const place = { runDir: shortPath(runDir, shell.cwd), out: options.out };
-    shell.out(renderCluster(kept.status(), place, shell.outScreen));
+    const place = { runDir: shortPath(runDir, shell.cwd), out: options.out, data };
+    if (controller) writeFileSync(HEALTH_FILE, "");
+    else shell.out(renderCluster(kept.status(), place, shell.outScreen));
     return await kept.keep();
   } finally {
     kept.leave();

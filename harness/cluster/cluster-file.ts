@@ -3,8 +3,17 @@
  * the secret of the control port. It is a link into the run's private folder, whose guard removes the secret also when the harness is killed; the dangling link
  * goes with the next command.
  */
-import { readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import {
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { join, relative } from "node:path";
 import * as v from "valibot";
 import { HarnessError } from "../errors.ts";
 import { makeFolder } from "../record/make-folder.ts";
@@ -16,6 +25,8 @@ const clusterFile = v.object({
   name: v.string(),
   /** Of the process that keeps it. */
   pid: v.pipe(v.number(), v.safeInteger(), v.minValue(1)),
+  /** `pid` means nothing outside this PID namespace. */
+  pidNamespace: v.optional(v.string()),
   /** Cluster number: it owns 127.n.0.0/16. */
   number: v.number(),
   level: v.number(),
@@ -59,8 +70,13 @@ export function writeClusterFile(folder: string, privateDir: string, file: Clust
   makeFolder(folder);
   try {
     const target = join(privateDir, "cluster.json");
-    writeFileSync(target, `${JSON.stringify(file, null, 2)}\n`, { mode: OWNER_ONLY });
-    symlinkSync(target, draft);
+    writeFileSync(
+      target,
+      `${JSON.stringify({ ...file, pidNamespace: ownNamespace() }, null, 2)}\n`,
+      { mode: OWNER_ONLY },
+    );
+    // Relative, so that it also resolves where a container mounts the folder elsewhere.
+    symlinkSync(relative(realpathSync(folder), realpathSync(target)), draft);
     renameSync(draft, path);
   } catch (cause: unknown) {
     const why = cause instanceof Error ? cause.message : String(cause);
@@ -76,7 +92,7 @@ export function refuseTaken(folder: string, name: string): void {
   const taken = readClusters(folder).find((cluster) => cluster.name === name);
   if (taken === undefined || taken.pid === process.pid) return;
   throw new HarnessError("CLUSTER_EXISTS", `a cluster named ${name} runs (process ${taken.pid})`, {
-    hint: "Give this one another name with --name, or end that one: faultline down.",
+    hint: `Use another --name, or stop it with faultline down. If it is gone, delete ${join(folder, name + SUFFIX)}.`,
   });
 }
 
@@ -96,7 +112,7 @@ export function readClusters(folder: string): readonly ClusterFile[] {
   return names.toSorted().flatMap((name) => {
     const path = join(folder, name);
     const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), clusterFile), textOf(path));
-    if (parsed.success && isAlive(parsed.output.pid)) return [parsed.output];
+    if (parsed.success && mayBeAlive(parsed.output)) return [parsed.output];
     rmSync(path, { force: true });
     return [];
   });
@@ -135,7 +151,12 @@ function textOf(path: string): string {
   }
 }
 
-function isAlive(pid: number): boolean {
+function ownNamespace(): string | undefined {
+  return process.platform === "linux" ? readlinkSync("/proc/self/ns/pid") : undefined;
+}
+
+function mayBeAlive({ pid, pidNamespace }: ClusterFile): boolean {
+  if (pidNamespace !== undefined && pidNamespace !== ownNamespace()) return true;
   try {
     process.kill(pid, 0);
     return true;

@@ -27,8 +27,8 @@ export interface ControlServer {
 }
 
 /**
- * Serves requests one after the other. Who does not know the secret, a browser's page (it sends an Origin), and who is slow, learns nothing and changes
- * nothing.
+ * Serves requests concurrently. It refuses those without the secret, those from a web page (which
+ * carry an Origin) and slow ones.
  *
  * @throws HarnessError PORT_TAKEN when the address cannot be bound
  */
@@ -37,7 +37,6 @@ export function startControlServer(
   secret: string,
   handle: (asked: ControlRequest) => Promise<unknown>,
 ): Promise<ControlServer> {
-  let last: Promise<unknown> = Promise.resolve();
   const options = { connectionsCheckingInterval: CHECK_EVERY_MS };
   const server = createServer(options, (incoming, response) => {
     if (!isTrusted(incoming, secret)) {
@@ -49,9 +48,7 @@ export function startControlServer(
         refuse(response, 413);
         return;
       }
-      const turn = last.then(() => answerTo(text, handle));
-      last = turn;
-      void turn.then((answer) => {
+      void answerTo(text, handle).then((answer) => {
         response.writeHead(200, { "content-type": "application/json" });
         response.end(JSON.stringify(answer));
       });

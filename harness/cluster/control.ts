@@ -42,6 +42,8 @@ export interface ClusterStatus {
   /** Since the cluster began to start. Unit: microseconds. */
   readonly now: Micros;
   readonly hosts: readonly HostView[];
+  /** Processes that are stopped, or whose container is paused. */
+  readonly paused?: readonly string[];
   readonly others: readonly { readonly name: string; readonly alive: boolean }[];
   readonly clients: readonly {
     readonly site: string;

@@ -63,8 +63,8 @@ export interface LinkPlan extends LinkName {
   readonly listen: Endpoint;
   /** The listener's own address. */
   readonly upstream: Endpoint;
-  /** The dialler's own address on that NIC. */
-  readonly from: string;
+  /** The dialler's own address on that NIC; null where it has only one. */
+  readonly from: string | null;
 }
 
 export interface AddressPlan {

@@ -12,6 +12,9 @@ import {
 
 /** Numbers whose reservation was free and a port not, after which the cause is taken to be common to all: a wildcard listener. */
 const PORT_CLASHES_MAX = 8;
+const LOCALHOST = "127.0.0.1";
+/** Used where a Redis listens on port 6379 of all addresses. */
+const SPARE_CLIENT_PORT = 7_379;
 
 export interface ClusterNumber {
   readonly plan: AddressPlan;
@@ -30,20 +33,28 @@ export interface ClusterNumber {
 export async function reserveClusterNumber(
   members: Members,
   first: number,
-  { isProxyShared = false }: { readonly isProxyShared?: boolean } = {},
+  {
+    isProxyShared = false,
+    port,
+  }: { readonly isProxyShared?: boolean; readonly port?: number | undefined } = {},
 ): Promise<ClusterNumber> {
   let clashes = 0;
   for (let step = 0; step < CLUSTER_NUMBER_MAX; step += 1) {
     const number = ((first - 1 + step) % CLUSTER_NUMBER_MAX) + 1;
     const reservation = await bind(reservationOf(number));
     if (reservation === null) continue;
-    const plan = planAddresses(number, members);
+    const plan = await withClientPorts(planAddresses(number, members), port);
     const endpoints = boundEndpoints(plan);
     const taken = await firstTaken(
       isProxyShared ? endpoints.filter((it) => it !== plan.proxyApi) : endpoints,
     );
     if (taken === null) return { plan, release: () => close(reservation) };
     await close(reservation);
+    if (taken.address === LOCALHOST) {
+      throw new HarnessError("PORT_TAKEN", `port ${taken.port} of ${LOCALHOST} is in use`, {
+        hint: "Choose another --port. A second site uses the next port too.",
+      });
+    }
     clashes += 1;
     if (clashes === PORT_CLASHES_MAX) throw portTaken(taken);
   }
@@ -52,6 +63,17 @@ export async function reserveClusterNumber(
     `all ${CLUSTER_NUMBER_MAX} cluster numbers are taken`,
     { hint: "End other runs: each holds one address in 127.0.0.0/8 while it lives." },
   );
+}
+
+async function withClientPorts(plan: AddressPlan, port: number | undefined): Promise<AddressPlan> {
+  if (port === undefined && (await firstTaken([...plan.clients.values()])) === null) return plan;
+  const clients = [...plan.clients].map(([key, { address }], site): [string, Endpoint] => [
+    key,
+    port === undefined
+      ? { address, port: SPARE_CLIENT_PORT }
+      : { address: LOCALHOST, port: port + site },
+  ]);
+  return { ...plan, clients: new Map(clients) };
 }
 
 /** Does this while nobody can begin under the number; nothing when a run lives under it. */
@@ -93,7 +115,7 @@ function close(server: Server): Promise<void> {
 
 function noLoopback(address: string, cause: NodeJS.ErrnoException): HarnessError {
   return new HarnessError("NO_CLUSTER_NUMBER", `cannot bind ${address}: ${cause.message}`, {
-    hint: "This bed needs every address of 127.0.0.0/8 on the loopback interface, as Linux has it.",
+    hint: "This bed needs every address of 127.0.0.0/8 on the loopback interface, as Linux has it. Otherwise use --bed compose or --bed sim.",
     cause,
   });
 }

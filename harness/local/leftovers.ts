@@ -6,11 +6,10 @@ const SOCKET_TABLE = "/proc/net/tcp";
 const LISTENING = "0A";
 
 /**
- * What is left of a run that should be gone, each as a text for people: processes with their number, listening ports of the run's addresses, files.
+ * What is left of a run that should be gone, each as a text for people: processes with their number, and files.
  * Empty: nothing.
  */
 export function findLeftovers(of: {
-  readonly number: number;
   readonly processes: readonly Pick<Child, "name" | "pid" | "exit">[];
   readonly paths: readonly string[];
 }): readonly string[] {
@@ -18,7 +17,6 @@ export function findLeftovers(of: {
     ...of.processes
       .filter((child) => child.exit() === null)
       .map(({ name, pid }) => `process ${name} (${pid})`),
-    ...listeningIn(of.number).map((endpoint) => `port ${endpoint}`),
     ...of.paths.filter((path) => existsSync(path)).map((path) => `file ${path}`),
   ];
 }

@@ -3,7 +3,6 @@ import { invariant } from "../../node/core/invariant.ts";
 import type { Endpoint } from "../../node/ports/process-file.ts";
 import { HarnessError } from "../errors.ts";
 import { waitForEnd } from "../process/child.ts";
-import { isStopped } from "../process/stand-still.ts";
 import type { Micros, RunEvent } from "../record/types.ts";
 import type {
   ClientAddress,
@@ -40,7 +39,7 @@ const OPERATOR_DEADLINE_MS = 2_000;
 
 /** The bed of real processes behind the interface that faults and runner know. */
 export class LocalRig implements Rig {
-  readonly bed = "local";
+  readonly bed: "local" | "compose";
   readonly topology: Topology;
   readonly proxy: string;
   readonly #run: LocalRun;
@@ -61,6 +60,7 @@ export class LocalRig implements Rig {
 
   constructor(run: LocalRun) {
     this.#run = run;
+    this.bed = run.supervisor.bed;
     this.topology = { ...run.plan.topology, quorumSite: run.spec.quorumSite };
     this.proxy = run.proxyName;
     this.#links = new LocalLinks(run);
@@ -174,7 +174,7 @@ export class LocalRig implements Rig {
 
   isPaused(name: string): boolean {
     const child = this.#run.child(name);
-    return child.exit() === null && isStopped(child.pid);
+    return child.exit() === null && this.#run.supervisor.isPaused(child);
   }
 
   alive(process: string): boolean {

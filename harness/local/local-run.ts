@@ -1,15 +1,15 @@
-import { rmSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { invariant } from "../../node/core/invariant.ts";
 import type { ControlDone, ControlEvent } from "../../node/wire/control.ts";
 import { HarnessError } from "../errors.ts";
-import { type Child, killPid, lastLines, waitForEnd } from "../process/child.ts";
-import { type StandStill, standStill } from "../process/stand-still.ts";
+import { type Child, lastLines, waitForEnd } from "../process/child.ts";
+import type { StandStill } from "../process/stand-still.ts";
+import type { Supervisor } from "../process/supervisor.ts";
 import type { SpawnedProxy } from "../proxy/proxy-server.ts";
 import type { Micros } from "../record/types.ts";
 import { type ClusterSpec, type ProcessExit, WORKLOAD_PROCESS } from "../rig/rig.ts";
 import type { AddressPlan } from "./address-plan.ts";
-import type { ClusterNumber } from "./cluster-number.ts";
 import type { Asked, ControlClient } from "./control-client.ts";
 import { createEventLog, type EventLog } from "./event-log.ts";
 import { createHostViews, type HostViews } from "./host-views.ts";
@@ -38,7 +38,8 @@ export interface LocalRunOptions {
   readonly scenario: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: RunClock;
-  readonly number: ClusterNumber;
+  readonly plan: AddressPlan;
+  readonly supervisor: Supervisor;
   readonly commandOf: (role: keyof Commands) => readonly string[];
   /** From a process's spawn to its ready line. Unit: milliseconds. */
   readonly readyMs: number;
@@ -61,19 +62,19 @@ export class LocalRun {
   readonly privateDir: string;
   readonly commandOf: (role: keyof Commands) => readonly string[];
   readonly readyMs: number;
+  readonly supervisor: Supervisor;
   readonly log: EventLog = createEventLog();
   readonly views: HostViews;
   readonly exits: ProcessExit[] = [];
   /** As records name it; empty until it answers. */
   proxyName = "";
   readonly #isKept: boolean;
-  readonly #number: ClusterNumber;
   /** By name, every life, the newest one last. */
   readonly #children = new Map<string, Child[]>();
   readonly #controls = new Map<Child, ControlClient>();
   readonly #standing = new Map<Child, StandStill>();
   readonly #greetings = new WeakMap<Child, Promise<void>>();
-  readonly #images: string[] = [];
+  #images = 0;
   #files: RunFiles | null = null;
   #proxy: SpawnedProxy | null = null;
   #broken: Error | null = null;
@@ -85,13 +86,13 @@ export class LocalRun {
     this.scenario = options.scenario;
     this.env = options.env;
     this.clock = options.clock;
-    this.plan = options.number.plan;
+    this.plan = options.plan;
     this.privateDir = join(options.runDir, ".private");
     this.commandOf = options.commandOf;
     this.readyMs = options.readyMs;
     this.views = createHostViews(this.plan.topology.hosts);
     this.#isKept = options.isKept;
-    this.#number = options.number;
+    this.supervisor = options.supervisor;
     process.once("exit", this.#killAll);
   }
 
@@ -217,7 +218,7 @@ export class LocalRun {
     const onBegin = (): void => {
       at = this.clock.now();
     };
-    const still = await standStill(child, { env: this.env, onBegin });
+    const still = await this.supervisor.pause(child, onBegin);
     this.#standing.set(child, still);
     return at;
   }
@@ -230,8 +231,9 @@ export class LocalRun {
 
   /** Path for another image of a host's disk; removed with the run. */
   newImage(host: string): string {
-    const path = `${this.files.disks.get(host) ?? ""}.image-${this.#images.length + 1}`;
-    this.#images.push(path);
+    this.#images += 1;
+    mkdirSync(this.privateDir, { recursive: true, mode: 0o700 });
+    const path = join(this.privateDir, `${host}.image-${this.#images}`);
     return path;
   }
 
@@ -250,6 +252,7 @@ export class LocalRun {
 
   async #end(): Promise<readonly string[]> {
     await Promise.all([...this.#standing.values()].map((still) => still.end()));
+    this.supervisor.detach?.();
     const workload = this.#children.get(WORKLOAD_PROCESS)?.at(-1);
     if (workload !== undefined) {
       workload.expectEnd();
@@ -261,25 +264,21 @@ export class LocalRun {
     await Promise.all(children.map((child) => waitForEnd(child, END_DEADLINE_MS)));
     for (const control of this.#controls.values()) control.close();
     const failures = (await this.#proxy?.stop()) ?? [];
-    await this.#number.release();
-    for (const image of this.#images) rmSync(image, { force: true });
+    const inUse = await this.supervisor.release();
     this.#removePrivate();
     process.off("exit", this.#killAll);
     const left = findLeftovers({
-      number: this.plan.number,
       processes: children,
       paths: [this.privateDir],
     });
-    return [...failures, ...left];
+    return [...failures, ...left, ...inUse];
   }
 
   /** Last resort, when the harness exits without a teardown: nothing asynchronous runs any more. */
   readonly #killAll = (): void => {
-    for (const child of [...this.#children.values()].flat()) {
-      if (child.exit() === null) killPid(child.pid);
-    }
-    const server = this.#proxy?.process ?? null;
-    if (server !== null && server.exit() === null) killPid(server.pid);
+    this.supervisor.detach?.();
+    for (const child of [...this.#children.values()].flat()) child.kill();
+    this.#proxy?.process?.kill();
     this.#removePrivate();
   };
 

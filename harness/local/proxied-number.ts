@@ -14,10 +14,11 @@ import { clusterOfProxy, proxyPrefix } from "./link-names.ts";
 export async function reserveProxiedNumber(
   source: ProxySource,
   members: Members,
+  port?: number,
 ): Promise<ClusterNumber> {
   const isProxyShared = source.kind === "url";
   if (isProxyShared) await removeDeadProxies(source.url);
-  return reserveClusterNumber(members, randomInt(CLUSTER_NUMBER_MAX) + 1, { isProxyShared });
+  return reserveClusterNumber(members, randomInt(CLUSTER_NUMBER_MAX) + 1, { isProxyShared, port });
 }
 
 async function removeDeadProxies(url: string): Promise<void> {

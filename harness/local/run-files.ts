@@ -1,5 +1,5 @@
-import { randomBytes } from "node:crypto";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { createHash, randomBytes } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { invariant } from "../../node/core/invariant.ts";
 import type {
@@ -9,10 +9,12 @@ import type {
   SwitchFile,
 } from "../../node/ports/process-file.ts";
 import { HarnessError } from "../errors.ts";
+import { makeFolder } from "../record/make-folder.ts";
 import type { ClusterSpec } from "../rig/rig.ts";
 import { timingOf } from "../rig/sites.ts";
 import { forkRandom } from "../workload/forked-random.ts";
 import type { AddressPlan, LinkPlan, Members } from "./address-plan.ts";
+import { storedClusterId } from "./stored-data.ts";
 
 const SECRET_BYTES = 16;
 const OWNER_ONLY = 0o600;
@@ -37,6 +39,10 @@ export interface RunFilesOptions {
   readonly runDir: string;
   /** Path of the guest's `.wasm`. */
   readonly guest: string;
+  /** Folder of a process's disk or store. */
+  readonly dataDirOf: (process: string) => string;
+  /** Default: `<process>.log` in `runDir`. */
+  readonly logFile?: string | undefined;
 }
 
 /**
@@ -45,23 +51,22 @@ export interface RunFilesOptions {
  * @throws HarnessError RUN_FOLDER when the folder cannot be written
  */
 export function writeRunFiles(options: RunFilesOptions): RunFiles {
-  const { members, plan, privateDir, runDir } = options;
-  const diskDir = join(runDir, "disks");
-  const cluster = `c-${randomBytes(SECRET_BYTES).toString("hex")}`;
-  const secret = randomBytes(SECRET_BYTES).toString("hex");
+  const { members, plan, privateDir, runDir, dataDirOf } = options;
+  const disks = new Map(members.hosts.map((name) => [name, join(dataDirOf(name), `${name}.disk`)]));
+  for (const name of [...members.hosts, ...members.services]) makeFolder(dataDirOf(name));
+  const secretFile = join(privateDir, "secret");
+  const { cluster, secret } = identityOf(secretFile, [...disks.values()]);
   const base = (name: string) => {
     const control = plan.control.get(name);
     invariant(control !== undefined, "every process has a control address");
-    const secretFile = join(privateDir, "secret");
     return {
       schema: 1,
       cluster,
       secretFile,
       control,
-      logFile: join(runDir, `${name}.log`),
+      logFile: options.logFile ?? join(runDir, `${name}.log`),
     } as const;
   };
-  const disks = new Map(members.hosts.map((name) => [name, join(diskDir, `${name}.disk`)]));
   const files: readonly (readonly [string, ProcessFile])[] = [
     ...members.hosts.map((name): [string, HostFile] => [
       name,
@@ -69,7 +74,7 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
     ]),
     ...members.services.map((name): [string, QuorumFile] => [
       name,
-      quorumFile(name, base(name), diskDir, options),
+      quorumFile(name, base(name), dataDirOf(name), options),
     ]),
     ...members.switches.map((name): [string, SwitchFile] => [
       name,
@@ -79,11 +84,10 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
   const processFiles = new Map(files.map(([name]) => [name, join(privateDir, `${name}.json`)]));
   try {
     mkdirSync(privateDir, { recursive: true, mode: OWNER_ONLY_FOLDER });
-    mkdirSync(diskDir, { recursive: true });
-    writeFileSync(join(privateDir, "secret"), secret, { mode: OWNER_ONLY, flag: "wx" });
+    writeFileSync(secretFile, secret, { mode: OWNER_ONLY });
     for (const [name, content] of files) {
       const text = `${JSON.stringify(content, null, 2)}\n`;
-      writeFileSync(join(privateDir, `${name}.json`), text, { mode: OWNER_ONLY, flag: "wx" });
+      writeFileSync(join(privateDir, `${name}.json`), text, { mode: OWNER_ONLY });
     }
   } catch (cause: unknown) {
     const why = cause instanceof Error ? cause.message : String(cause);
@@ -93,6 +97,17 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
     });
   }
   return { cluster, secret, processFiles, disks };
+}
+
+/** A restarted cluster keeps the name on its disks; a restarted controller keeps the secret. */
+function identityOf(
+  secretFile: string,
+  disks: readonly string[],
+): Pick<RunFiles, "cluster" | "secret"> {
+  const stored = existsSync(secretFile) ? readFileSync(secretFile, "utf8") : "";
+  const secret = stored === "" ? randomBytes(SECRET_BYTES).toString("hex") : stored;
+  const fresh = `c-${createHash("sha256").update(secret).digest("hex").slice(0, 32)}`;
+  return { cluster: storedClusterId(disks) ?? fresh, secret };
 }
 
 const SEEDS = 2 ** 30;

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { HarnessError } from "../errors.ts";
 import { builtFile } from "../package-paths.ts";
 import { findProxy, type ProxySource } from "../proxy/find-proxy.ts";
+import type { ProxyLink } from "../proxy/proxy-links.ts";
 import { spawnProxy } from "../proxy/proxy-server.ts";
 import type { ClusterSpec } from "../rig/rig.ts";
 import { distanceOf } from "../rig/sites.ts";
@@ -10,6 +11,7 @@ import { type Members, membersOf } from "./address-plan.ts";
 import { proxyNameOf } from "./link-names.ts";
 import { LocalRig } from "./local-rig.ts";
 import { type Commands, LocalRun } from "./local-run.ts";
+import { localSupervisor } from "./local-supervisor.ts";
 import { reserveProxiedNumber } from "./proxied-number.ts";
 import { startRunClock } from "./run-clock.ts";
 import { writeRunFiles } from "./run-files.ts";
@@ -32,6 +34,10 @@ export interface LocalOptions {
   readonly readyMs?: number;
   /** It may be kept for days, and nobody judges it: what switches count 50 times a second is not kept. Default: false. */
   readonly isKept?: boolean;
+  /** Folder of the disks and quorum stores, which are reused. Default: `disks` in `runDir`. */
+  readonly dataDir?: string | undefined;
+  /** Clients connect to this port of 127.0.0.1; those of site b to the next one. */
+  readonly port?: number | undefined;
   /** One line for people, without its end. Default: dropped. */
   readonly onProgress?: (line: string) => void;
   /** Ends a search for the proxy, which may build one. What is started after it is started whole. */
@@ -41,7 +47,7 @@ export interface LocalOptions {
 const READY_MS = 5_000;
 /** A host that was killed amid a resync writes all of its copy once more: three times what that takes on a slow disk. */
 const READY_MS_A_BLOCK = 0.25;
-const GUEST = "node/guests/kv.wasm";
+export const GUEST = "node/guests/kv.wasm";
 
 /**
  * Brings up a pair of hosts with its quorum service, switch and proxies, and returns when every process is ready and attached; the pair
@@ -52,6 +58,7 @@ const GUEST = "node/guests/kv.wasm";
  */
 export async function startLocal(spec: ClusterSpec, options: LocalOptions): Promise<LocalRig> {
   const { runDir, scenario, env, signal, onProgress = () => undefined } = options;
+  requireLinux();
   const source = await findProxy({
     env,
     onProgress,
@@ -63,13 +70,19 @@ export async function startLocal(spec: ClusterSpec, options: LocalOptions): Prom
   const members = membersOf(spec);
   makeFolder(runDir);
   const clock = startRunClock();
-  const number = await reserveProxiedNumber(source, members);
+  const number = await reserveProxiedNumber(source, members, options.port);
   const { readyMs = READY_MS + READY_MS_A_BLOCK * spec.volumeBlocks, isKept = false } = options;
-  const common = { spec, runDir, scenario, env, clock, number, commandOf };
-  const run = new LocalRun({ ...common, readyMs, isKept });
+  const common = { spec, runDir, scenario, env, clock, plan: number.plan, commandOf };
+  const run = new LocalRun({
+    ...common,
+    supervisor: localSupervisor(number, env),
+    readyMs,
+    isKept,
+  });
   onProgress(`cluster ${number.plan.number}: starting`);
   try {
-    await bringUp(run, { source, guest, members, onProgress });
+    const { dataDir = join(runDir, "disks") } = options;
+    await bringUp(run, { source, dataDir, guest, members, onProgress });
     return new LocalRig(run);
   } catch (error: unknown) {
     await run.teardown();
@@ -77,7 +90,16 @@ export async function startLocal(spec: ClusterSpec, options: LocalOptions): Prom
   }
 }
 
+/** @throws HarnessError NO_CLUSTER_NUMBER */
+export function requireLinux(platform: string = process.platform): void {
+  if (platform === "linux") return;
+  throw new HarnessError("NO_CLUSTER_NUMBER", `bed local needs Linux, and this is ${platform}`, {
+    hint: "Use --bed compose (Docker) or --bed sim. In place of `up`, run docker compose up.",
+  });
+}
+
 interface BringUp {
+  readonly dataDir: string;
   readonly source: ProxySource;
   readonly guest: string;
   readonly members: Members;
@@ -92,7 +114,17 @@ async function bringUp(run: LocalRun, options: BringUp): Promise<void> {
   // First the proxy: its guard removes the secret when the harness is killed, so it must be there before the secret is.
   const all = [startLinks(run, source)];
   try {
-    run.useFiles(writeRunFiles({ spec, members, plan, privateDir, runDir, guest }));
+    run.useFiles(
+      writeRunFiles({
+        spec,
+        members,
+        plan,
+        privateDir,
+        runDir,
+        guest,
+        dataDirOf: () => options.dataDir,
+      }),
+    );
     all.push(...[...hosts, ...services, ...switches].map((name) => startProcess(run, name)));
     await Promise.all(all);
   } catch (error: unknown) {
@@ -114,11 +146,14 @@ async function startLinks(run: LocalRun, source: ProxySource): Promise<void> {
   });
   run.useProxy(proxy);
   run.proxyName = await proxy.ready();
-  const links = run.plan.links.map((plan) => {
+  await proxy.links.create(proxyLinksOf(run));
+}
+
+export function proxyLinksOf(run: LocalRun): readonly ProxyLink[] {
+  return run.plan.links.map((plan) => {
     const delayMs = distanceOf(plan, run.plan.topology, run.spec);
     return { name: proxyNameOf(plan), listen: plan.listen, upstream: plan.upstream, delayMs };
   });
-  await proxy.links.create(links);
 }
 
 /**
@@ -128,7 +163,7 @@ async function startLinks(run: LocalRun, source: ProxySource): Promise<void> {
  */
 const V8_FLAGS = ["--max-semi-space-size=2", "--no-lazy", "--no-flush-bytecode"] as const;
 
-function commandsOf(given: Partial<Commands>): (role: keyof Commands) => readonly string[] {
+export function commandsOf(given: Partial<Commands>): (role: keyof Commands) => readonly string[] {
   const own = (path: string): readonly string[] => [process.execPath, ...V8_FLAGS, builtFile(path)];
   const find = (role: keyof Commands): readonly string[] =>
     given[role] ?? own(role === "workload" ? "bin/workload.js" : "bin/host.js");

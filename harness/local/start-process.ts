@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { invariant } from "../../node/core/invariant.ts";
 import { HarnessError } from "../errors.ts";
-import { type Child, spawnChild } from "../process/child.ts";
+import type { Child } from "../process/child.ts";
 import { attachControl } from "./control-client.ts";
 import type { Commands, LocalRun } from "./local-run.ts";
 import { untilReady } from "./ready.ts";
@@ -46,12 +46,11 @@ const ALLOCATOR = {
 
 async function spawn(run: LocalRun, name: string): Promise<Child> {
   const file = run.files.processFiles.get(name) ?? "";
-  const child = await spawnChild({
+  const child = await run.supervisor.spawn({
     name,
     command: [...run.commandOf(roleOf(run, name)), "--file", file],
-    env: { ...ALLOCATOR, ...run.env },
+    env: ALLOCATOR,
     stderrFile: join(run.runDir, `${name}.stderr`),
-    stdout: "pipe",
   });
   run.adopt(child);
   return child;

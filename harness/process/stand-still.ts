@@ -5,10 +5,11 @@
  * is gone, it kills the process; told `go` it ends and touches nothing. It is told so as soon as the process has ended, and before anybody
  * else can have its number.
  */
-import { readFileSync } from "node:fs";
+
 import { HarnessError } from "../errors.ts";
 import { type Child, spawnChild, waitForEnd } from "./child.ts";
 import { pause } from "./deadline.ts";
+import { isStopped } from "./is-stopped.ts";
 
 const SCRIPT = `while read -r word; do [ "$word" = go ] && exit 0; done
 kill -s KILL -- "-$0"`;
@@ -66,16 +67,4 @@ export async function standStill(
     await pause(STAND_POLL_MS);
   }
   return { end };
-}
-
-/** By the kernel's own word; false where there is no /proc. */
-export function isStopped(pid: number): boolean {
-  try {
-    const text = readFileSync(`/proc/${pid}/stat`, "utf8");
-    // The name before it may hold anything, a parenthesis too.
-    return text[text.lastIndexOf(")") + 2] === "T";
-  } catch {
-    // It ended, or this system has no such file.
-    return false;
-  }
 }

@@ -39,6 +39,8 @@ export interface ProxyLinks {
   mend(name: string): Promise<void>;
   /** One-way delays and rates in place of what was there. 0: none. Bytes that are under way may overtake a shortened delay's end, never each other. */
   delay(name: string, forward: LinkDelay, backward: LinkDelay): Promise<void>;
+  /** Recreates the links that a restarted server has lost, with their cuts and delays. */
+  restore(): Promise<void>;
   /** Removes all links of this run, and nothing else. */
   remove(): Promise<void>;
 }
@@ -84,6 +86,10 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
     mend: (name) => chainOf(name).change({ isEnabled: true, cuts: [] }),
     delay: (name, forward, backward) =>
       chainOf(name).change({ delays: delayToxics(forward, backward) }),
+    async restore() {
+      const names = Object.keys(await server.getAll());
+      await Promise.all([...chains.values()].map((chain) => chain.restore(names)));
+    },
     async remove() {
       await Promise.all([...chains.values()].map((chain) => chain.remove()));
       chains.clear();

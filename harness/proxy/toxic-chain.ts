@@ -28,6 +28,7 @@ export class ToxicChain {
   #proxy: LinkProxy;
   #wanted: Wanted;
   #isEnabled: boolean;
+  #turn = Promise.resolve();
   /** The toxics on the server by name; null for one that is switched off. */
   readonly #applied = new Map<string, ToxicSpec | null>();
   readonly #drainedAt = { upstream: 0, downstream: 0 };
@@ -39,7 +40,25 @@ export class ToxicChain {
     this.#wanted = { isEnabled: proxy.enabled, delays: [], cuts: [] };
   }
 
-  async change(change: Partial<Wanted>): Promise<void> {
+  change(change: Partial<Wanted>): Promise<void> {
+    return this.#inTurn(() => this.#apply(change));
+  }
+
+  /** Creates the proxy again, with its toxics, if it is not among the server's `names`. */
+  async restore(names: readonly string[]): Promise<void> {
+    if (names.includes(this.#proxy.name)) return;
+    await this.#inTurn(async () => {
+      await this.#create(this.#proxy.name);
+      await this.#enable(this.#wanted.isEnabled);
+    });
+  }
+
+  #inTurn(act: () => Promise<void>): Promise<void> {
+    this.#turn = this.#turn.then(act, act);
+    return this.#turn;
+  }
+
+  async #apply(change: Partial<Wanted>): Promise<void> {
     this.#wanted = { ...this.#wanted, ...change };
     if (!this.#wanted.isEnabled) await this.#enable(false);
     const results = await Promise.allSettled(STREAMS.both.map((it) => this.#reconcile(it)));
@@ -92,16 +111,20 @@ export class ToxicChain {
   /** The old proxy's connections close or fall silent, and the bytes they hold are lost. */
   async #recreate(): Promise<void> {
     const { listen, upstream } = this.#proxy;
-    const disabled = { listen, upstream, enabled: false };
     let { name } = this.#proxy;
     try {
-      await impatient.post(this.#proxy.getPath(), disabled);
+      await impatient.post(this.#proxy.getPath(), { listen, upstream, enabled: false });
       await this.#proxy.remove();
     } catch {
       // It has freed its port but cannot stop. Removing it would block the whole server.
       name = `${name}-x`;
     }
-    this.#proxy = await this.#server.createProxy({ name, ...disabled });
+    await this.#create(name);
+  }
+
+  async #create(name: string): Promise<void> {
+    const { listen, upstream } = this.#proxy;
+    this.#proxy = await this.#server.createProxy({ name, listen, upstream, enabled: false });
     this.#isEnabled = false;
     this.#applied.clear();
     for (const toxic of [...this.#wanted.delays, ...this.#wanted.cuts]) {

@@ -45,10 +45,7 @@ export function createRunFolder(options: {
   try {
     const chosen = makeFresh(runs, name);
     const latest = join(runs, "latest");
-    const draft = join(runs, `.latest-${process.pid}-${threadId}`);
-    rmSync(draft, { force: true });
-    symlinkSync(chosen, draft, "dir");
-    renameSync(draft, latest);
+    pointLatest(runs, chosen);
     return { path: join(runs, chosen), latest };
   } catch (cause: unknown) {
     const why = cause instanceof Error ? cause.message : String(cause);
@@ -56,6 +53,18 @@ export function createRunFolder(options: {
       hint: "Name a writable folder with --out.",
       cause,
     });
+  }
+}
+
+function pointLatest(runs: string, name: string): void {
+  const draft = join(runs, `.latest-${process.pid}-${threadId}`);
+  try {
+    rmSync(draft, { force: true });
+    symlinkSync(name, draft, "dir");
+    renameSync(draft, join(runs, "latest"));
+  } catch {
+    // The link is a convenience. Windows and some mounts do not allow it.
+    rmSync(draft, { force: true });
   }
 }
 

@@ -19,7 +19,10 @@ const positive = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
 const span = v.pipe(v.number(), v.finite(), v.minValue(0));
 const address = v.pipe(
   v.string(),
-  v.check((text) => isIP(text) !== 0, "must be a numeric address"),
+  v.check(
+    (text) => isIP(text) !== 0 || /^[a-z][a-z0-9.-]*$/i.test(text),
+    "must be an IP address or a host name",
+  ),
 );
 const endpoint = v.object({
   address,

@@ -21,7 +21,7 @@ await t.test("without a cluster every command says how to start one", async (t) 
   const { stdout } = await start("fault", "list");
   t.match(
     stdout,
-    /delay-link[^$]*?\n +--on --channels --way --latency --jitter --rate\n/,
+    /delay-link[^$]*?\n +--on --channels --way --latency --jitter --rate --loss\n/,
     "the list needs none",
   );
   t.ok(
@@ -83,7 +83,7 @@ await t.test("a cluster is broken by hand, mended, audited and ended", async (t)
   t.match((await start("down")).stdout, /has ended/);
   const { exitCode, stdout } = await running;
   t.equal(exitCode, 0);
-  t.match(stdout, /break it +npx faultline fault kill-host --on active/);
+  t.match(stdout, /break it +npx --no-install faultline fault kill-host --on active/);
   t.notOk(stdout.includes("\u001b"), "no escape without a terminal");
   isGone(t, cluster);
   for (const name of ["a.log", "events.ndjson"]) {
@@ -123,8 +123,8 @@ await t.test("commands that up prints find its cluster, and its status fits any 
   };
   const screen = { width: 80, colour: false, isTty: true };
   const text = renderCluster(status, { runDir: "r", out: "my runs" }, screen);
-  const commands = text.match(/npx faultline .*/g) ?? [];
-  t.ok(commands.length >= 7, text);
+  const commands = text.match(/npx --no-install faultline .*/g) ?? [];
+  t.ok(commands.length >= 6, text);
   for (const command of commands) t.match(command, / --out 'my runs'$/);
   t.notMatch(renderCluster(status, { runDir: "r", out: ".faultline" }, screen), /--out/);
   const lines = statusLines(status, screen);

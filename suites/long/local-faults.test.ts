@@ -6,7 +6,7 @@ import { join } from "node:path";
 import t from "tap";
 import { inject } from "../../chaos/faults/registry.ts";
 import { startLocal } from "../../harness/local/start-local.ts";
-import { isStopped } from "../../harness/process/stand-still.ts";
+import { isStopped } from "../../harness/process/is-stopped.ts";
 import { findProxy } from "../../harness/proxy/find-proxy.ts";
 import { eventually } from "../local/echo.ts";
 import {

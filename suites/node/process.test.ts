@@ -128,9 +128,9 @@ const q1Of = (file: ProcessFile, changes: object): ProcessFile => ({ ...file, ..
 await t.test("what a process cannot work with ends it with a name for it", async (t) => {
   const { folder, files, start } = await smallCluster(t);
   const { q1, a } = files;
-  const listen = { address: "localhost", port: 7 };
+  const listen = { address: "no such host", port: 7 };
   await t.rejects(start(q1Of(q1, { listen })), {
-    message: /ended with 12 .*listen\.address: must be a numeric address/,
+    message: /ended with 12 .*listen\.address: must be an IP address or a host name/,
   });
   await t.rejects(start({ ...a, timing: { ...a.timing, lease: 1 } }), {
     message: /ended with 12 .*timing: must hold that four beats fit into a lease/,

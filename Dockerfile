@@ -1,0 +1,25 @@
+FROM node:24-slim AS build
+WORKDIR /app
+# A clone is built from source. An installed package has no lock file and is already built.
+COPY package*.json ./
+RUN if [ -f package-lock.json ]; then npm ci --ignore-scripts; fi
+COPY . .
+RUN if [ -f package-lock.json ]; then npm run build; fi \
+ && npm pkg delete devDependencies peerDependencies peerDependenciesMeta \
+ && npm install --ignore-scripts --no-audit --no-fund \
+ && rm -rf dist/suites \
+ && find dist node_modules -type f \( -name '*.map' -o -name '*.ts' \) -delete
+
+FROM node:24-slim
+COPY --from=build /app/package.json /app/LICENSE /app/
+COPY --from=build /app/node_modules /app/node_modules
+COPY --from=build /app/dist /app/dist
+# New volumes take their owner from these folders.
+RUN printf '#!/bin/sh\nexec node /app/dist/harness/cli/main.js "$@"\n' > /usr/local/bin/faultline \
+ && printf '#!/bin/sh\nexec node /app/dist/harness/compose/agent/main.js "$@"\n' > /usr/local/bin/faultline-agent \
+ && chmod 755 /usr/local/bin/faultline /usr/local/bin/faultline-agent \
+ && install -d -o node -g node -m 700 /state /data/a /data/b /data/q1 /data/q2
+USER node
+WORKDIR /tmp
+HEALTHCHECK --interval=2s --start-period=60s CMD ["test", "-f", "/tmp/healthy"]
+CMD ["faultline", "--help"]

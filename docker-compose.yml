@@ -1,0 +1,90 @@
+# Two hosts at two sites, a quorum service at a third, and Toxiproxy on every link.
+#   docker compose up -d --wait
+#   redis-cli -p 6380 set hello world
+# Settings and a tour: docs/guides/compose.md
+
+x-faultline: &faultline
+  image: ${FAULTLINE_IMAGE:-localhost/faultline}
+  pull_policy: never
+  init: true
+  read_only: true
+  tmpfs: [/tmp]
+  cap_drop: [ALL]
+  security_opt: [no-new-privileges]
+
+services:
+  # Configures the others and serves `faultline status`, `fault` and `heal`.
+  controller:
+    <<: *faultline
+    build: .
+    command:
+      - faultline
+      - up
+      - --controller
+      - --level=${FAULTLINE_LEVEL:-2}
+      - --distance=${FAULTLINE_DISTANCE:-0mi}
+      - --quorum=${FAULTLINE_QUORUM:-one}
+    networks: [site-a, site-b, site-q, clients]
+    volumes: [state:/state, disk-a:/data/a, disk-b:/data/b, quorum:/data/q1, quorum-2:/data/q2]
+
+  toxiproxy:
+    image: ghcr.io/shopify/toxiproxy:2.12.0
+    user: "65534"
+    read_only: true
+    cap_drop: [ALL]
+    environment: { LOG_LEVEL: fatal }
+    networks: [site-a, site-b, site-q, clients]
+
+  host-a:
+    <<: *faultline
+    command: faultline-agent a
+    networks: [site-a]
+    volumes: [state:/state, disk-a:/data/a]
+
+  host-b:
+    <<: *faultline
+    command: faultline-agent b
+    networks: [site-b]
+    volumes: [state:/state, disk-b:/data/b]
+
+  quorum:
+    <<: *faultline
+    command: faultline-agent q1
+    networks: [site-q]
+    volumes: [state:/state, quorum:/data/q1]
+
+  quorum-2:
+    <<: *faultline
+    profiles: [second-quorum]
+    command: faultline-agent q2
+    networks: [site-q]
+    volumes: [state:/state, quorum-2:/data/q2]
+
+  # Clients connect to a site's switch, which follows the VM from host to host.
+  switch-a:
+    <<: *faultline
+    command: faultline-agent s1
+    networks: [clients]
+    volumes: [state:/state]
+    ports: ["127.0.0.1:${FAULTLINE_PORT:-6380}:6379"]
+
+  switch-b:
+    <<: *faultline
+    command: faultline-agent s2
+    networks: [clients]
+    volumes: [state:/state]
+    ports: ["127.0.0.1:${FAULTLINE_PORT_B:-6381}:6379"]
+
+# The hosts share no network, so nothing between them can bypass Toxiproxy.
+networks:
+  site-a: { internal: true }
+  site-b: { internal: true }
+  site-q: { internal: true }
+  clients:
+
+volumes:
+  state:
+  disk-a:
+  disk-b:
+  quorum:
+  quorum-2:

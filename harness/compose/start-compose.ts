@@ -1,0 +1,153 @@
+/** Brings up the cluster of docker-compose.yml. This runs inside its controller container. */
+import { join } from "node:path";
+import { invariant } from "../../node/core/invariant.ts";
+import { HarnessError } from "../errors.ts";
+import { membersOf } from "../local/address-plan.ts";
+import { proxyPrefix } from "../local/link-names.ts";
+import { LocalRig } from "../local/local-rig.ts";
+import { LocalRun } from "../local/local-run.ts";
+import { startRunClock } from "../local/run-clock.ts";
+import { writeRunFiles } from "../local/run-files.ts";
+import { commandsOf, GUEST, type LocalOptions, proxyLinksOf } from "../local/start-local.ts";
+import { startAgain, startProcess } from "../local/start-process.ts";
+import { builtFile } from "../package-paths.ts";
+import { pause } from "../process/deadline.ts";
+import type { Supervisor } from "../process/supervisor.ts";
+import { createProxyLinks, readProxyVersion } from "../proxy/proxy-links.ts";
+import type { ClusterSpec } from "../rig/rig.ts";
+import { AgentClient } from "./agent-client.ts";
+import { CONTAINER_LOG } from "./agent-protocol.ts";
+import { PROXY_API, planServices, STATE, volumeOf } from "./layout.ts";
+
+const READY_MS = 30_000;
+const POLL_MS = 20;
+const PROXY_WATCH_MS = 250;
+/** A kept cluster starts without the containers that are not up by then, and adds them later. */
+const CONTAINERS_WITHIN_MS = 5_000;
+
+type Agents = ReadonlyMap<string, AgentClient>;
+
+/**
+ * A kept cluster outlives the controller, and takes back containers that Docker restarts.
+ *
+ * @throws HarnessError as `startLocal`; BAD_DISK for a volume that cannot be used
+ */
+export async function startCompose(spec: ClusterSpec, options: LocalOptions): Promise<LocalRig> {
+  const { runDir, scenario, env, isKept = false } = options;
+  const members = membersOf(spec);
+  const plan = planServices(members);
+  const files = writeRunFiles({
+    spec,
+    members,
+    plan,
+    runDir,
+    guest: builtFile(GUEST),
+    privateDir: join(STATE, "config"),
+    dataDirOf: volumeOf,
+    logFile: isKept ? CONTAINER_LOG : undefined,
+  });
+  const agents = new Map([...plan.control.keys()].map((name) => [name, new AgentClient(name)]));
+  const run = new LocalRun({
+    spec,
+    runDir,
+    scenario,
+    env,
+    plan,
+    isKept,
+    clock: startRunClock(),
+    supervisor: agentSupervisor(agents, isKept),
+    commandOf: commandsOf({}),
+    readyMs: READY_MS,
+  });
+  run.useFiles(files);
+  const rig = await bringUp(run, agents, isKept).catch(async (error: unknown) => {
+    await run.teardown();
+    throw error;
+  });
+  options.onProgress?.(`containers are up, linked through ${rig.proxy}`);
+  return rig;
+}
+
+async function bringUp(run: LocalRun, agents: Agents, isKept: boolean): Promise<LocalRig> {
+  await startLinks(run, isKept);
+  const areUp = (): boolean => [...agents.values()].every((agent) => agent.isUp());
+  await poll(areUp, isKept ? CONTAINERS_WITHIN_MS : READY_MS);
+  await Promise.all(
+    [...agents].map(async ([name, agent]) => {
+      if (isKept) agent.onUp = () => void startAgain(run, name);
+      if (isKept && !agent.isUp()) run.adopt(agent.absent());
+      else await startProcess(run, name);
+    }),
+  );
+  const rig = new LocalRig(run);
+  // An earlier controller may have ended in the middle of an audit or a fault.
+  await rig.release();
+  for (const host of rig.topology.hosts) {
+    if (rig.alive(host)) await run.ask(host, { kind: "resume-machine" }, READY_MS);
+  }
+  return rig;
+}
+
+async function startLinks(run: LocalRun, isKept: boolean): Promise<void> {
+  const url = `http://${PROXY_API.address}:${PROXY_API.port}`;
+  const links = createProxyLinks(url);
+  const ready = async (): Promise<string> => `toxiproxy ${await readProxyVersion(url)}`;
+  await poll(() => ready().then(Boolean, () => false), READY_MS);
+  run.proxyName = await ready();
+  await links.sweep(proxyPrefix(run.plan.number));
+  // Toxiproxy is on every network, and has an address on each.
+  await links.create(
+    proxyLinksOf(run).map((link) => ({ ...link, listen: { ...link.listen, address: "0.0.0.0" } })),
+  );
+  const watch = { isOn: isKept };
+  const stop = async (): Promise<readonly string[]> => {
+    watch.isOn = false;
+    return [];
+  };
+  run.useProxy({ process: null, links, ready, stop });
+  void (async () => {
+    // While Toxiproxy is down the call fails; the next round tries again.
+    for (; watch.isOn; await pause(PROXY_WATCH_MS)) await links.restore().catch(() => undefined);
+  })();
+}
+
+function agentSupervisor(agents: Agents, isKept: boolean): Supervisor {
+  const agentOf = (name: string): AgentClient => {
+    const agent = agents.get(name);
+    invariant(agent !== undefined, "every process has a container");
+    return agent;
+  };
+  const close = (): void => {
+    for (const agent of agents.values()) agent.close();
+  };
+  return {
+    bed: "compose",
+    spawn: async (launch) => agentOf(launch.name).spawn(launch),
+    async pause(child, onBegin) {
+      onBegin();
+      child.signal("SIGSTOP");
+      const hasStopped = (): boolean => child.exit() !== null || agentOf(child.name).isPaused();
+      if (await poll(hasStopped, READY_MS, 1)) return { end: async () => child.signal("SIGCONT") };
+      throw new HarnessError("PROCESS_NOT_READY", `${child.name} did not stop after SIGSTOP`, {
+        hint: "Check the containers with docker compose ps.",
+      });
+    },
+    isPaused: ({ name }) => agents.get(name)?.isPaused() ?? false,
+    ...(isKept ? { detach: close } : {}),
+    async release() {
+      close();
+      return [];
+    },
+  };
+}
+
+async function poll(
+  isDone: () => boolean | Promise<boolean>,
+  withinMs: number,
+  everyMs = POLL_MS,
+): Promise<boolean> {
+  for (const end = performance.now() + withinMs; performance.now() < end; await pause(everyMs)) {
+    if (await isDone()) return true;
+  }
+  return false;
+}

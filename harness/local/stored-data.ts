@@ -1,0 +1,66 @@
+/** Disks that outlive their cluster: the folder of `up --data`, and the compose volumes. */
+import { accessSync, constants, existsSync, statSync } from "node:fs";
+import { createServer } from "node:net";
+import { dirname } from "node:path";
+import { openDiskFile, readDisk } from "../check/disk-image.ts";
+import { HarnessError } from "../errors.ts";
+import { makeFolder } from "../record/make-folder.ts";
+
+/**
+ * The cluster that these disks belong to, or null if they are missing or blank. Only reads.
+ *
+ * @throws HarnessError BAD_DISK for a disk that is inaccessible, of an unknown format or foreign
+ */
+export function storedClusterId(disks: readonly string[]): string | null {
+  const [id = null, other] = new Set(disks.flatMap((path) => clusterIdOf(path) ?? []));
+  if (other === undefined) return id;
+  throw new HarnessError("BAD_DISK", `${disks.join(" and ")} belong to different clusters`, {
+    hint: "Nothing was changed. Put back the matching disk.",
+  });
+}
+
+function clusterIdOf(path: string): string | null {
+  try {
+    accessSync(dirname(path), constants.R_OK | constants.W_OK | constants.X_OK);
+    if (!existsSync(path)) return null;
+    accessSync(path, constants.R_OK | constants.W_OK);
+    const file = openDiskFile(path);
+    try {
+      const image = readDisk(file);
+      return image.kind === "blank" ? null : image.cluster;
+    } finally {
+      file.close();
+    }
+  } catch (cause: unknown) {
+    const advice =
+      cause instanceof HarnessError
+        ? "If a newer Faultline wrote it, use that version. If it is damaged, move it away."
+        : `Let user ${process.getuid?.()} read and write it and its folder.`;
+    const why = cause instanceof Error ? cause.message : String(cause);
+    throw new HarnessError("BAD_DISK", `cannot use ${path}: ${why}`, {
+      hint: `Nothing was changed. ${advice}`,
+      cause,
+    });
+  }
+}
+
+/**
+ * Keeps a second cluster out of a data folder, until the returned function is called. The lock is
+ * an abstract socket, which the kernel frees however this process ends.
+ *
+ * @throws HarnessError CLUSTER_EXISTS, RUN_FOLDER
+ */
+export function lockDataFolder(folder: string): Promise<() => void> {
+  makeFolder(folder);
+  const { dev, ino } = statSync(folder);
+  return new Promise((resolve, reject) => {
+    const lock = createServer((socket) => socket.destroy()).unref();
+    lock.once("error", (cause) => {
+      const hint = "Stop that cluster, or name another folder with --data.";
+      reject(
+        new HarnessError("CLUSTER_EXISTS", `a running cluster uses ${folder}`, { hint, cause }),
+      );
+    });
+    lock.listen(`\0faultline-data-${dev}-${ino}`, () => resolve(() => lock.close()));
+  });
+}

@@ -1,0 +1,23 @@
+/** How a bed of real processes starts and stops the hosts, quorum services and switches. */
+import type { Child } from "./child.ts";
+import type { StandStill } from "./stand-still.ts";
+
+export interface Launch {
+  readonly name: string;
+  readonly command: readonly string[];
+  /** Defaults for the process's environment. */
+  readonly env: Readonly<Record<string, string>>;
+  readonly stderrFile: string;
+}
+
+export interface Supervisor {
+  readonly bed: "local" | "compose";
+  spawn(launch: Launch): Promise<Child>;
+  /** SIGSTOP. Calls `onBegin` just before the signal, and returns once the process has stopped. */
+  pause(child: Child, onBegin: () => void): Promise<StandStill>;
+  isPaused(child: Child): boolean;
+  /** Called before a teardown kills anything: lets go of processes that outlive the harness. */
+  detach?(): void;
+  /** Frees the cluster's addresses once its processes have ended. Names what is still in use. */
+  release(): Promise<readonly string[]>;
+}
