@@ -10,11 +10,19 @@ import { nameOfStep } from "../plan/steps.ts";
 
 /** Shorter periods are part of an ordinary failover. */
 const OUTAGE_MIN_US = 250_000;
-const CUTS = ["isolate-host", "blackhole-link", "refuse-link", "jam-link"];
-const CHANGES = ["state", "page", "exit", "started", "fault"];
+const CUTS = [
+  "isolate-host",
+  "blackhole-link",
+  "refuse-link",
+  "jam-link",
+  "isolate-site",
+  "cut-site-power",
+];
+const CHANGES = ["state", "page", "exit", "started", "fault", "claim"];
 const SERVICES = { none: [], one: ["q1"], two: ["q1", "q2"] } as const;
 
 interface Cut {
+  readonly fault: string;
   /** A process, a link id or `all`. */
   readonly on: string;
   readonly hasQuorum: boolean;
@@ -24,6 +32,10 @@ interface Cut {
 
 interface Cluster {
   readonly services: readonly string[];
+  /** The site of each service. A site has the name of its host. */
+  readonly sites: readonly string[];
+  /** Hosts whose last claim was refused. */
+  readonly refused: Set<string>;
   readonly states: Map<string, unknown>;
   readonly rights: Map<string, unknown>;
   readonly down: Set<unknown>;
@@ -40,7 +52,14 @@ export function outagesByDesign(
     .sort((left, right) => left.at - right.at);
   const cuts = cutsOf(evidence);
   const services = SERVICES[plan.topology.quorum];
-  const cluster: Cluster = { services, states: new Map(), rights: new Map(), down: new Set() };
+  const cluster: Cluster = {
+    services,
+    sites: plan.topology.quorumSite ?? [],
+    refused: new Set(),
+    states: new Map(),
+    rights: new Map(),
+    down: new Set(),
+  };
   const periods: { readonly from: Micros; readonly why: string | null }[] = [];
   for (const event of changes) {
     apply(event, cluster);
@@ -67,23 +86,32 @@ function cutsOf({ injected, events }: Evidence): readonly Cut[] {
     // A target reads like "a" or "a (alink, mgmt)".
     const [on = target, channels] = target.split(" (");
     const hasQuorum = channels?.includes("quorum") ?? true;
-    return { on, hasQuorum, from: at, to: healedAt({ fault, target, at }, events) };
+    return { fault, on, hasQuorum, from: at, to: healedAt({ fault, target, at }, events) };
   });
 }
 
-function apply(event: RunEvent, { states, rights, down }: Cluster): void {
+function apply(event: RunEvent, { states, rights, down, refused }: Cluster): void {
   const host = nameOf(event.source, "host");
   if (event.what === "exit") down.add(event["process"]);
   if (event.what === "started") down.delete(event["process"]);
-  if (host !== null && event.what === "state") states.set(host, event["derived"]);
-  if (host !== null && event.what === "page") rights.set(host, event["right"]);
+  if (host === null) return;
+  if (event.what === "state") states.set(host, event["derived"]);
+  if (event.what === "claim" && event["state"] === "refused") refused.add(host);
+  if (event.what === "page") {
+    rights.set(host, event["right"]);
+    refused.delete(host);
+  }
+}
+
+function isDown(host: string, { down }: Cluster, cuts: readonly Cut[]): boolean {
+  return down.has(host) || cuts.some(({ fault, on }) => fault === "cut-site-power" && on === host);
 }
 
 /** Null unless every host has a reason not to serve. */
 function causeOf(cluster: Cluster, cuts: readonly Cut[]): string | null {
   const hosts = [...cluster.states.keys()].sort();
   if (hosts.length < 2) return null;
-  const alive = hosts.filter((host) => !cluster.down.has(host));
+  const alive = hosts.filter((host) => !isDown(host, cluster, cuts));
   if (alive.length === 0) return "both hosts were down";
   if (alive.every((host) => cluster.states.get(host) === "stopped")) {
     return "the lockstep machines differed, and the pair waited for an operator to choose one";
@@ -95,15 +123,21 @@ function causeOf(cluster: Cluster, cuts: readonly Cut[]): string | null {
 }
 
 function reasonOf(host: string, cluster: Cluster, cuts: readonly Cut[]): string | null {
-  const { services, states, rights, down } = cluster;
+  const { services, sites, states, rights, down, refused } = cluster;
   const [state, right] = [states.get(host), rights.get(host)];
-  if (down.has(host)) return `host ${host} was down`;
+  if (isDown(host, cluster, cuts)) return `host ${host} was down`;
   if (state === "resync-target") return `host ${host} had a stale disk`;
   if (state !== "blocked" && state !== "suspended") return null;
   if (right === "ceded") return `host ${host} was not the pre-elected survivor`;
-  const isUnreachable = (service: string): boolean => {
+  if (refused.has(host) && [...rights.values()].includes("sole"))
+    return `host ${host} had a stale disk`;
+  const isUnreachable = (service: string, index: number): boolean => {
     const names = ["all", host, service, `${host}>${service}/quorum`];
-    return down.has(service) || cuts.some(({ on, hasQuorum }) => hasQuorum && names.includes(on));
+    const separates = ({ fault, on, hasQuorum }: Cut): boolean =>
+      fault.includes("-site")
+        ? (on === host) !== (on === sites[index])
+        : hasQuorum && names.includes(on);
+    return down.has(service) || cuts.some(separates);
   };
   const hasNoQuorum = right === "open" && services.length > 0 && services.every(isUnreachable);
   return hasNoQuorum ? `host ${host} could not reach a quorum service` : null;

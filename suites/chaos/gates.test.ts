@@ -132,6 +132,11 @@ await t.test("a stop for lack of quorum is explained, and still gated", async (t
     ]);
     t.equal(result.gates?.[0]?.verdict, "fail");
   }
+  const dark = await run({
+    topology: { quorum: "one", preferred: "a", quorumSite: ["a"] },
+    steps: [{ ...span, fault: "cut-site-power", on: "a" }],
+  });
+  t.match(dark.unavailableByDesign, [{ why: /b could not reach a quorum/ }]);
   const failover = await run({ steps: [{ ...span, fault: "isolate-host", on: "a" }] });
   t.equal(failover.unavailableByDesign, undefined);
 });
