@@ -55,7 +55,7 @@ export function describeViews(views: readonly HostView[]): string {
   const word = ({ host, alive, derived, right, runs }: HostView): string =>
     alive
       ? `${host} ${derived ?? "silent"}, right ${right ?? "unknown"}${runs ? ", runs the VM" : ""}`
-      : `${host} dead`;
+      : `${host} down`;
   return views.map(word).join("; ");
 }
 

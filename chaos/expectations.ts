@@ -58,13 +58,15 @@ export function checkExpectations(input: ExpectationInput): readonly CheckResult
   if (missed !== undefined) return [{ name, ...(idle.find(isFailed) ?? missed) }];
   const found: readonly Found[] = [
     ...(boots === undefined ? [] : [count("boots", bootsIn(events, first.at), boots)]),
-    ...(alone === undefined ? [] : [count("hosts went on alone", aloneIn(later), alone)]),
+    ...(alone === undefined ? [] : [count("standalone hosts", aloneIn(later), alone)]),
     ...(limitMs === undefined ? [] : [judgeInterruption(input, limitMs)]),
     ...(resets === undefined ? [] : [count("sessions reset", resetsIn(later), resets)]),
-    ...(unserved === undefined ? [] : [count("operations unserved", fail + info, unserved)]),
+    ...(unserved === undefined
+      ? []
+      : [count("failed or indeterminate operations", fail + info, unserved)]),
     ...(mismatches === undefined
       ? []
-      : [count("times the machines were found to differ", mismatchesIn(later), mismatches)]),
+      : [count("lockstep mismatches", mismatchesIn(later), mismatches)]),
     ...(resync === undefined ? [] : [judgeResync(later, resync)]),
     ...idle,
     ...instants,
@@ -142,9 +144,9 @@ const STAGES = 4;
 
 function judgeResync(events: readonly RunEvent[], kind: "delta" | "full"): Found {
   const done = events.filter((event) => event.what === "resync" && event["state"] === "done");
-  if (done.length === 0) return { verdict: "fail", why: `no ${kind} resync ended` };
+  if (done.length === 0) return { verdict: "fail", why: `no ${kind} resync completed` };
   const others = done.filter((event) => isFullAtFirst(event, events) !== (kind === "full"));
-  const why = `${done.length} resyncs ended, ${done.length - others.length} of them ${kind}`;
+  const why = `${done.length} resyncs completed, ${done.length - others.length} of them ${kind}`;
   return { verdict: others.length === 0 ? "pass" : "fail", why };
 }
 
@@ -159,7 +161,7 @@ function isFullAtFirst(end: RunEvent, events: readonly RunEvent[]): boolean {
 
 /** The target of a step runs no VM from the fault instant until the pair is redundant again. */
 function judgeIdle(fault: SeenFault | undefined, step: number, events: readonly RunEvent[]): Found {
-  if (fault === undefined) return { verdict: "unknown", why: `step ${step} was not taken` };
+  if (fault === undefined) return { verdict: "unknown", why: `step ${step} did not run` };
   const { target, at } = fault;
   const spanMs = redundantAfter({ fault: "", target, at }, events);
   const until = spanMs === null ? Number.POSITIVE_INFINITY : at + spanMs * 1_000;
@@ -168,9 +170,9 @@ function judgeIdle(fault: SeenFault | undefined, step: number, events: readonly 
     return isInside && event.what === "vm" && BOOTING.includes(String(event["state"]));
   });
   if (boot === undefined)
-    return { verdict: "pass", why: `${target} booted nothing after step ${step}` };
+    return { verdict: "pass", why: `${target} did not boot the VM after step ${step}` };
   const when = (boot.at / 1_000).toFixed(3);
-  const why = `${target} was ${String(boot["state"])} a VM at ${when} ms, and must not after step ${step}`;
+  const why = `${target} started the VM at ${when} ms, which is forbidden after step ${step}`;
   return { verdict: "fail", why };
 }
 
@@ -187,10 +189,10 @@ function judgeInstant(
     inside,
   }: { readonly events: readonly RunEvent[] } & (typeof RESYNC | typeof JOIN),
 ): Found {
-  if (fault === undefined) return { verdict: "unknown", why: `step ${step} was not taken` };
+  if (fault === undefined) return { verdict: "unknown", why: `step ${step} did not run` };
   const words = events.filter((event) => event.what === what && event.at <= fault.at);
   const last = words.toSorted((left, right) => left.at - right.at).at(-1);
-  const state = last === undefined ? "not begun" : String(last["state"]);
+  const state = last === undefined ? "not started" : String(last["state"]);
   const isInside = inside.some((word) => word === state);
   return {
     verdict: isInside ? "pass" : "unknown",

@@ -221,7 +221,7 @@ function checkOf(name: CheckName, evidence: Evidence, run: Checked): CheckResult
     case "durability":
       return run.durability.check;
     case "divergence":
-      return audit?.check ?? { name, verdict: "unknown", why: "the disks were not read" };
+      return audit?.check ?? { name, verdict: "unknown", why: "the disks were not audited" };
     case "one-runner": {
       const options = { isSplitExpected: isSplitExpected(plan) };
       return guardChecker(name, () => checkOneRunner(events, options)).check;
@@ -245,23 +245,23 @@ function checkFaults({ plan, injected, missed, events }: Evidence): CheckResult 
   const name = "faults";
   const early = events.find(({ source, what }) => source === "harness" && what === "not-redundant");
   if (early !== undefined) {
-    const why = `none injected: the pair had lost its redundancy before any fault (${String(early["hosts"])})`;
+    const why = `none injected: the pair lost redundancy before the first fault (${String(early["hosts"])})`;
     return { name, verdict: "unknown", why };
   }
   if (plan.swarm) {
     const bitten = injected.filter(({ proof }) => proof?.hasBitten === true).length;
-    const why = `${injected.length} of ${plan.steps.length} drawn steps taken, ${bitten} of them bit`;
+    const why = `${injected.length} of ${plan.steps.length} random steps ran, ${bitten} took effect`;
     return { name, verdict: "pass", why };
   }
   const isUnmoved = (one: InjectedFault): boolean => !hasMoved(one, events);
   const toothless = injected.filter((one) => one.proof?.hasBitten !== true || isUnmoved(one));
   const said = injected.map((one) => {
     const { step, target, proof } = one;
-    const doubt = isUnmoved(one) ? ", but no other host went on with the VM" : "";
-    return `${nameOfStep(step)} of ${target}: ${proof?.why ?? "no proof was taken"}${doubt}`;
+    const doubt = isUnmoved(one) ? ", but no other host took over the VM" : "";
+    return `${nameOfStep(step)} of ${target}: ${proof?.why ?? "its effect was not checked"}${doubt}`;
   });
   const waited = missed === null ? "" : `, step ${describeMissed(missed)}`;
-  const why = `${injected.length} of ${plan.steps.length} steps taken${waited}; ${said.join("; ")}`;
+  const why = `${injected.length} of ${plan.steps.length} steps ran${waited}; ${said.join("; ")}`;
   const hasAll = injected.length === plan.steps.length && toothless.length === 0;
   return { name, verdict: hasAll ? "pass" : "unknown", why };
 }
@@ -293,7 +293,7 @@ function checkUnfinishedWrites(
   return aimed.map(({ step, target, at }) => {
     const count = operations.filter((operation) => isWriteUnderWay(operation, at)).length;
     const isMissed = count === 0 && plan.bed === "sim";
-    const why = `${count} writes were unfinished at ${nameOfStep(step)} of ${target}`;
+    const why = `${count} writes were in flight at ${nameOfStep(step)} of ${target}`;
     return { name: "unfinished-write", verdict: isMissed ? "unknown" : "pass", why };
   });
 }
@@ -314,7 +314,7 @@ function checkConvergence({ plan, injected, missed, convergedAt }: Evidence): Ch
     return { name, verdict: "unknown", why: NOT_INJECTED };
   }
   if (converge === "safety-only") {
-    return { name, verdict: "pass", why: "outside the fault budget: none is owed" };
+    return { name, verdict: "pass", why: "outside the fault budget: convergence is not required" };
   }
   const last = Math.max(0, ...injected.map(({ at }) => at));
   if (convergedAt === null) {
@@ -327,7 +327,7 @@ function checkConvergence({ plan, injected, missed, convergedAt }: Evidence): Ch
 
 function describeMissed({ number, step }: MissedStep): string {
   const { when } = step;
-  return `${number} (${nameOfStep(step)}) waited in vain for "${when?.after ?? "its instant"}"`;
+  return `${number} (${nameOfStep(step)}) timed out waiting for "${when?.after ?? "its start time"}"`;
 }
 
 /** A host that starts on a disk which a fault has broken can only end. */
@@ -354,8 +354,8 @@ function checkProcesses(
   const said = surprising.map(({ process, status, signal }) => {
     return `${process} ended with ${signal ?? `status ${status}`}`;
   });
-  if (said.length > 0) return { name, verdict: "fail", why: `not told to: ${said.join("; ")}` };
-  return { name, verdict: "pass", why: `${exits.length} ended, each as it was told to` };
+  if (said.length > 0) return { name, verdict: "fail", why: `unexpected exit: ${said.join("; ")}` };
+  return { name, verdict: "pass", why: `${exits.length} exited, all as expected` };
 }
 
 function unreachable(value: never): never {

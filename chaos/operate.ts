@@ -28,7 +28,7 @@ export async function commandHost(step: OperatorStep, rig: Rig): Promise<ActiveF
       const last = answer();
       const said = proofOf(step.operator, target, last);
       if (said.hasBitten || !isCutShort({ target, at }, last, rig)) return said;
-      return { hasBitten: true, why: `a host ended amid ${step.operator}; ${said.why}` };
+      return { hasBitten: true, why: `a host exited during ${step.operator}; ${said.why}` };
     },
   };
 }
@@ -99,8 +99,8 @@ function lastAnswer(
 }
 
 function proofOf(op: string, target: string, last: RunEvent | undefined): Proof {
-  if (last === undefined) return { hasBitten: false, why: `${target} never answered ${op}` };
-  const why = `${target} says of ${op}: ${String(last["state"])} (${String(last["why"])})`;
+  if (last === undefined) return { hasBitten: false, why: `${target} did not reply to ${op}` };
+  const why = `${target} replied to ${op}: ${String(last["state"])} (${String(last["why"])})`;
   return { hasBitten: last["state"] === "done", why };
 }
 

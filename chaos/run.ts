@@ -211,7 +211,7 @@ async function untilConverged(
   const injected = timeline.injected();
   if (injected.length === 0 && !plan.swarm) {
     rig.report("not-redundant", { hosts: describeViews(rig.hosts()) });
-    onProgress("not redundant when the fault was due");
+    onProgress("no fault injected: the pair is not redundant");
     return false;
   }
   const last = Math.max(rig.now(), ...injected.map(({ at }) => at));
@@ -220,7 +220,7 @@ async function untilConverged(
   const reached = convergedAt === null ? "not-converged" : "converged";
   const found = { converge: plan.converge, hosts: describeViews(rig.hosts()) };
   rig.report(reached, convergedAt === null ? found : { ...found, convergedAtUs: convergedAt });
-  onProgress(convergedAt === null ? "no convergence" : "converged");
+  onProgress(convergedAt === null ? "the pair did not converge in time" : "converged");
   return convergedAt !== null;
 }
 
@@ -249,7 +249,7 @@ async function untilRedundant(rig: Rig, plan: Plan): Promise<void> {
   throw new HarnessError(
     "NO_CONVERGENCE",
     `the pair was not redundant within ${withinMs} ms of its start: ${describeViews(rig.hosts())}`,
-    { hint: "Read the hosts' logs in the run folder; the last alert says what they wait for." },
+    { hint: "Read the hosts' logs in the run folder; the last alert gives the cause." },
   );
 }
 
@@ -271,8 +271,8 @@ async function endOf({ rig, timeline, isFinished }: Performed): Promise<unknown>
   try {
     const left = await rig.teardown();
     if (left.length === 0) return null;
-    return new HarnessError("LEFTOVERS", `not ended: ${left.join("; ")}`, {
-      hint: "End them by hand, so that they do not disturb the next run.",
+    return new HarnessError("LEFTOVERS", `still running: ${left.join("; ")}`, {
+      hint: "Stop these processes manually before the next run.",
     });
   } catch (error: unknown) {
     return error;
@@ -301,7 +301,7 @@ function conclude(plan: Plan, { run, record, options }: Concluded): VerdictDocum
   };
   if (isRuleOfCore(failure, plan)) {
     const at = run.rig?.now() ?? 0;
-    const detail = "the core ended the simulated process";
+    const detail = "an assertion failed in the simulated process";
     record.add({ at, source: "invariant", what: "violation", name: failure.message, detail });
   }
   const stuck = stuckAtStart(failure, plan);
@@ -332,9 +332,9 @@ function spaceFailure(folder: string): HarnessError | null {
   const { bavail, bsize } = statfsSync(folder);
   const left = bavail * bsize;
   if (left >= SPACE_LEFT_MIN) return null;
-  const why = `${folder}: its file system has ${left} bytes left, and the run did not go well`;
+  const why = `${folder}: its file system has ${left} bytes left, which may have failed the run`;
   return new HarnessError("RUN_FOLDER", why, {
-    hint: "Make space, or name a folder on another file system with --out.",
+    hint: "Free some space, or choose another file system with --out.",
   });
 }
 
@@ -371,7 +371,7 @@ function describeFailure(failure: unknown): VerdictDocument["broken"] {
     return { code, message, hint };
   }
   const message = failure instanceof Error ? (failure.stack ?? failure.message) : String(failure);
-  return { code: "INTERNAL", message, hint: "This is a mistake in Faultline: please report it." };
+  return { code: "INTERNAL", message, hint: "This is a bug in Faultline. Please report it." };
 }
 
 function messageOf(error: unknown): string {
@@ -380,7 +380,9 @@ function messageOf(error: unknown): string {
 
 function describeLoad({ workload }: Plan): string {
   const { kind, clients } = workload.spec;
-  return kind === "reference" ? `the probe and ${clients} clients` : "the probe alone";
+  return kind === "reference"
+    ? `the probe and ${clients} client${clients === 1 ? "" : "s"}`
+    : "the probe only";
 }
 
 function seconds(us: Micros): string {

@@ -104,7 +104,7 @@ class Steps implements Timeline {
     for (const [index, step] of this.#plan.steps.entries()) {
       const number = index + 1;
       if (!(await this.#reach(step, start))) {
-        if (this.#passOver(step, number, "what it waits for did not come")) continue;
+        if (this.#passOver(step, number, "its trigger did not occur")) continue;
         this.#missed = { number, step };
         const after = step.when?.after ?? null;
         this.#rig.report("not-reached", { step: number, name: nameOfStep(step), after });
@@ -157,7 +157,7 @@ class Steps implements Timeline {
     const rig = this.#rig;
     await this.healAll();
     if (!(await this.#isSettled(rig.now() + EXCHANGE_WAIT_US))) {
-      this.#passOver(step, number, "it would take away the last good copy");
+      this.#passOver(step, number, "it would destroy the last good copy");
       return;
     }
     await this.#take(step, number);

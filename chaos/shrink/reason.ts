@@ -2,7 +2,8 @@
 import type { CheckResult } from "../../harness/record/types.ts";
 
 const BROKEN_RULE = /^(.+?) at \d+\.\d{3} ms: /;
-const ENDED_ITSELF = /^\S+ ended itself at /;
+/** Records of version 0.1.0 use the second wording. */
+const ABORTED = /^\S+ (?:aborted|ended itself) at /;
 
 /** Names of the checks that failed, each once, in order; of `invariants` also the rule. Empty: none failed. What is only unknown does not count. */
 export function reasonOf(
@@ -18,7 +19,6 @@ export function isSameReason(left: readonly string[], right: readonly string[]):
 
 function wordOf({ name, why }: Pick<CheckResult, "name" | "why">): string {
   if (name !== "invariants") return name;
-  const rule =
-    BROKEN_RULE.exec(why)?.[1] ?? (ENDED_ITSELF.test(why) ? "a process ended itself" : "");
+  const rule = BROKEN_RULE.exec(why)?.[1] ?? (ABORTED.test(why) ? "a process aborted" : "");
   return rule === "" ? name : `${name}: ${rule}`;
 }

@@ -208,7 +208,7 @@ class SuiteCluster implements Cluster {
     };
     const condition = typeof what === "function" ? what : isSo[what];
     if (await this.#advance(condition, this.#rig.now() + withinMs * 1_000)) return;
-    const wanted = typeof what === "function" ? "as the suite waits for" : what;
+    const wanted = typeof what === "function" ? "in the awaited state" : what;
     const said = describeViews(this.#rig.hosts());
     throw new HarnessError("NO_CONVERGENCE", `not ${wanted} within ${withinMs} ms: ${said}`, {
       hint: `Read the hosts' logs in ${this.folder}.`,
@@ -294,8 +294,8 @@ class SuiteCluster implements Cluster {
     this.#rig.report("teardown", {});
     const left = await this.#rig.teardown();
     if (left.length === 0) return;
-    throw new HarnessError("LEFTOVERS", `not ended: ${left.join("; ")}`, {
-      hint: "End them by hand, so that they do not disturb the next run.",
+    throw new HarnessError("LEFTOVERS", `still running: ${left.join("; ")}`, {
+      hint: "Stop these processes manually before the next run.",
     });
   }
 

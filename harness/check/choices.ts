@@ -30,13 +30,11 @@ export function checkChoices(recorded: readonly RunEvent[]): readonly CheckResul
     );
     if (isChosen || (words.length === 0 && !hasToldOfSplit(own, since, events))) continue;
     const when = (own.until / 1_000).toFixed(3);
-    const why = `host ${own.host} gave its copy up at ${when} ms, and nobody had chosen that of host ${other.host}`;
+    const why = `host ${own.host} discarded its copy at ${when} ms, but no operator had chosen host ${other.host}`;
     return [{ name, verdict: "fail", why }];
   }
   if (words.length === 0) return [];
-  return [
-    { name, verdict: "pass", why: `${words.length} words of an operator, none turned round` },
-  ];
+  return [{ name, verdict: "pass", why: `${words.length} resolve commands, none contradicted` }];
 }
 
 /** The host had left that generation: an earlier image of its disk was put back, which is no side of a split brain and is given up without a word. */
@@ -93,7 +91,7 @@ function unchosen(events: readonly RunEvent[], words: readonly RunEvent[]): stri
     if (what !== "page" || right !== "sole" || since === null || !stopped.has(host)) continue;
     const from = since;
     if (words.some((word) => word["keep"] === host && word.at >= from && word.at <= at)) continue;
-    return `host ${host} stood still and went on alone at ${(at / 1_000).toFixed(3)} ms, and nobody had chosen its machine`;
+    return `host ${host} left a mismatch stop and became standalone at ${(at / 1_000).toFixed(3)} ms, but no operator had chosen its machine`;
   }
   return null;
 }

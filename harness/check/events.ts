@@ -5,7 +5,7 @@ import type { Micros, RunEvent } from "../record/types.ts";
 /** @throws HarnessError BAD_RECORD when the field is no text */
 export function textField(event: RunEvent, field: string): string {
   const value = event[field];
-  if (typeof value !== "string") throw malformed(event, field, "a text");
+  if (typeof value !== "string") throw malformed(event, field, "a string");
   return value;
 }
 

@@ -1,7 +1,7 @@
 /** Rules that the system under test broke by its own account, or by that of the simulator's step-by-step checks. */
 import type { CheckResult, RunEvent } from "../record/types.ts";
 
-/** Exit status of a process that ended itself because one of its rules did not hold. */
+/** Exit status of a process that aborted because one of its rules did not hold. */
 export const INVARIANT_STATUS = 10;
 
 /** Exit status of a process whose disk failed. */
@@ -23,7 +23,7 @@ export function checkInvariants(
       return [`${text(event["name"])} at ${ms(event.at)} ms: ${text(event["detail"])}`];
     }
     if (event.what === "exit" && event["status"] === status) {
-      return [`${text(event["process"])} ended itself at ${ms(event.at)} ms with status ${status}`];
+      return [`${text(event["process"])} aborted at ${ms(event.at)} ms with status ${status}`];
     }
     return [];
   });
@@ -33,7 +33,7 @@ export function checkInvariants(
     return { name, verdict: "fail", why: `${first}${more}` };
   }
   if (events.length === 0) return { name, verdict: "unknown", why: "no event was recorded" };
-  return { name, verdict: "pass", why: `no rule was reported broken in ${events.length} events` };
+  return { name, verdict: "pass", why: `no invariant violation in ${events.length} events` };
 }
 
 function text(value: unknown): string {

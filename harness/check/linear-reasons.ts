@@ -29,7 +29,7 @@ export function explainRegister(steps: readonly Step[]): Conflict | null {
     if (early.length === 0 && value !== null) {
       const [late] = writers;
       const why =
-        late === undefined ? "nobody wrote it" : `it was written only later, ${named(late)}`;
+        late === undefined ? "no client wrote it" : `it was written only later, ${named(late)}`;
       return conflict([read, late], `${returned(read, value)}, but ${why}`);
     }
     // The latest writer first: it explains almost every read at once.
@@ -62,7 +62,7 @@ export function explainList(steps: readonly Step[]): Conflict | null {
     if (foreign !== undefined) {
       return conflict(
         [read],
-        `${returned(read, elements)}, but nobody had appended ${JSON.stringify(foreign)} by then`,
+        `${returned(read, elements)}, but no client had appended ${JSON.stringify(foreign)} by then`,
       );
     }
     const missing = appends.find(
@@ -74,7 +74,7 @@ export function explainList(steps: readonly Step[]): Conflict | null {
     if (missing !== undefined) {
       return conflict(
         [read, missing],
-        `${returned(read, elements)}, but it lacks what was appended before, ${named(missing)}`,
+        `${returned(read, elements)}, but it lacks an earlier append, ${named(missing)}`,
       );
     }
   }

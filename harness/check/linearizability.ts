@@ -123,7 +123,7 @@ function judgeKey(
   if (type === null) return { kind: "undecided", reason: "it is used as a register and as a list" };
   if (type !== "string" && isPlainlyLinearizable(operations)) return { kind: "linearizable" };
   if (budget.now() >= budget.deadline) {
-    const reason = `the budget of ${budget.budgetMs} ms for all keys was spent before its turn`;
+    const reason = `the budget of ${budget.budgetMs} ms for all keys ran out before this key`;
     return { kind: "undecided", reason };
   }
   const { modelOf, explain } = DATA_TYPES[type];
@@ -140,7 +140,7 @@ function judgeKey(
     case "gave-up": {
       const spent = nameSpent(result.why === "memory", states, budget);
       const looked = `${states} configurations of its ${operations.length} operations`;
-      return { kind: "undecided", reason: `${spent} was spent after ${looked}` };
+      return { kind: "undecided", reason: `${spent} ran out after ${looked}` };
     }
     case "violation": {
       return {

@@ -68,7 +68,7 @@ function judge(
     (event) => nameOf(event.source, "switch") !== null && event.what === "byte-conflict",
   );
   if (conflict !== undefined) {
-    const why = `two generations gave different bytes for one position: ${conflict.source} at ${ms(conflict.at)} ms`;
+    const why = `two generations sent different bytes at the same stream offset: ${conflict.source} at ${ms(conflict.at)} ms`;
     return { name, verdict: "fail", why };
   }
   for (const output of outputs) {
@@ -76,14 +76,14 @@ function judge(
       const intakeAt = forbiddenIntake(right, output, events, seen.exemptUntil(right, output));
       if (intakeAt === undefined) continue;
       const why =
-        `host ${output.host} put out under generation ${output.n} what it took in at ${ms(intakeAt)} ms, ` +
+        `host ${output.host} replied in generation ${output.n} to input accepted at ${ms(intakeAt)} ms, ` +
         `after generation ${right.n} was ${right.how} for host ${right.host} at ${ms(right.at)} ms`;
       return { name, verdict: "fail", why };
     }
   }
   if (outputs.length === 0) return { name, verdict: "unknown", why: "no switch saw an output" };
-  const looked = `outputs of ${outputs.length} (generation, host) pairs against ${rights.length} rights to go on alone`;
-  return { name, verdict: "pass", why: `${looked}: no intake after another host's right` };
+  const looked = `outputs of ${outputs.length} (generation, host) pairs against ${rights.length} standalone grants`;
+  return { name, verdict: "pass", why: `${looked}: no host served after its peer took over` };
 }
 
 /**
@@ -152,7 +152,7 @@ function olderBoot(outputs: readonly Output[], events: readonly RunEvent[]): Che
     for (const newer of begun.values()) {
       const late = intakes.find(({ at }) => at > newer.at);
       if (newer.host === host || newer.at <= own.at || late === undefined) continue;
-      const why = `host ${host} put out what it took in at ${ms(late.at)} ms, after host ${newer.host} had booted the VM anew at ${ms(newer.at)} ms`;
+      const why = `host ${host} replied to input accepted at ${ms(late.at)} ms, after host ${newer.host} had rebooted the VM at ${ms(newer.at)} ms`;
       return { name: "one-runner", verdict: "fail", why };
     }
   }
@@ -179,7 +179,7 @@ function passedOn(outputs: readonly Output[], events: readonly RunEvent[]): Chec
     const late = intakesOf(false).find(({ saidAt }) => saidAt < until);
     // A host that was told late goes on with it in vain, and takes nothing in.
     if (late === undefined || intakesOf(true).length === 0) continue;
-    const why = `another host put out what it took in at ${ms(late.at)} ms, after host ${host} had gone on with the VM at ${ms(from)} ms`;
+    const why = `another host replied to input accepted at ${ms(late.at)} ms, after host ${host} had taken over the VM at ${ms(from)} ms`;
     return { name: "one-runner", verdict: "fail", why };
   }
   return null;

@@ -318,13 +318,13 @@ function summarize(found: {
 }): CheckResult {
   const name = "recovery";
   if (found.acks === 0) {
-    return { name, verdict: "unknown", why: "the probe has no durable ack" };
+    return { name, verdict: "unknown", why: "no probe write was acknowledged and read back" };
   }
   if (found.recovery.length === 0) {
     return { name, verdict: "unknown", why: "no fault was injected" };
   }
-  const described = found.recovery.map(describe).join("; ");
-  const why = `${found.acks} durable acks: ${described}`;
+  const described = describeAll(found.recovery);
+  const why = `${found.acks} durable probe writes: ${described}`;
   const isOwed = found.options.isServiceOwed ?? true;
   const isServed = found.recovery.every(({ measuredMs }) => measuredMs !== null);
   const isSilent = found.recovery.some(({ silentMs }) => silentMs !== undefined);
@@ -341,23 +341,36 @@ function doubtOf(probes: readonly SiteProbe[]): string | null {
     ([reads, writes], probe) => [reads + probe.unread, writes + probe.full],
     [0, 0],
   );
-  if (unread > 0) return `${unread} acknowledged writes after it were not read back`;
-  return full > 0 ? `${full} writes after it were refused, for the guest's memory was full` : null;
+  if (unread > 0) return `${unread} later acknowledged writes were not read back`;
+  return full > 0 ? `${full} later writes were refused because the guest's memory was full` : null;
+}
+
+const DESCRIBED_MAX = 4;
+
+/** Of many faults, names those without a recovery and those with the longest downtime. */
+function describeAll(recovery: readonly Recovery[]): string {
+  if (recovery.length <= DESCRIBED_MAX) return recovery.map(describe).join("; ");
+  const severity = ({ measuredMs, silentMs }: Recovery): number =>
+    measuredMs === null || silentMs !== undefined ? Number.MAX_VALUE : measuredMs;
+  const worst = recovery.toSorted((left, right) => severity(right) - severity(left));
+  return `${describeAll(worst.slice(0, DESCRIBED_MAX))}; and ${worst.length - DESCRIBED_MAX} more`;
 }
 
 function describe(entry: Recovery): string {
   const where = entry.site === undefined ? "" : `, clients of ${entry.site}`;
   const what = `${entry.fault} of ${entry.target}${where}`;
   const { silentMs } = entry;
-  const silence = silentMs === undefined ? "" : `, silent for the last ${silentMs.toFixed(1)} ms`;
-  if (entry.measuredMs === null) return `${what}: the service did not come back${silence}`;
+  const silence =
+    silentMs === undefined
+      ? ""
+      : `, probe writes failed or hung for the last ${silentMs.toFixed(1)} ms`;
+  if (entry.measuredMs === null) return `${what}: the service did not recover${silence}`;
   const figure = `${entry.measuredMs.toFixed(1)} ± ${(entry.resolutionMs ?? 0).toFixed(1)} ms`;
   if (silentMs !== undefined) {
-    return `${what}: interrupted for ${figure}, then${silence.slice(1)} (nobody saw that end)`;
+    return `${what}: down for ${figure}, then${silence.slice(1)} (until the measurement ended)`;
   }
-  const doubt =
-    entry.interruptionMs === null ? " (unknown: the client was too late too often)" : "";
-  return `${what}: interrupted for ${figure}${doubt}`;
+  const doubt = entry.interruptionMs === null ? " (imprecise: the machine was overloaded)" : "";
+  return `${what}: down for ${figure}${doubt}`;
 }
 
 /** When the probe's timetable ended. */

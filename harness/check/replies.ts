@@ -9,7 +9,7 @@ export function checkReplies(lines: readonly HistoryLine[]): CheckResult {
   const ends = lines.filter(({ type }) => type === "ok" || type === "fail" || type === "info");
   const strange = lines.find((line) => line.type === "info" && line.error.startsWith(STRANGE));
   if (strange?.type !== "info")
-    return { name, verdict: "pass", why: `${ends.length} commands, none with a strange answer` };
+    return { name, verdict: "pass", why: `${ends.length} commands, no unexpected reply` };
   const when = (strange.at / 1_000).toFixed(3);
   const why = `operation ${strange.op} ended at ${when} ms with ${strange.error}`;
   return { name, verdict: "fail", why };

@@ -34,7 +34,7 @@ export function checkSplitBrain(found: {
 }): SplitBrainFigures {
   const { split, events, audit } = found;
   if (split === null) {
-    const why = "none: no two hosts were alone at once";
+    const why = "none: the hosts were never both standalone";
     return { check: { name: NAME, verdict: "fail", why }, splitBrain: null };
   }
   const isResolved = split.sides.some(({ isGivenUp }) => isGivenUp);
@@ -63,7 +63,7 @@ function judgeCost(splitBrain: SplitBrain, audit: SplitAudit | null): CheckResul
   const idle = splitBrain.sides.filter(({ acknowledged }) => acknowledged === 0);
   if (idle.length > 0) {
     const names = idle.map(({ host }) => host).join(" and ");
-    return { name: NAME, verdict: "unknown", why: `${why}; nothing was asked of ${names}` };
+    return { name: NAME, verdict: "unknown", why: `${why}; no write was acknowledged by ${names}` };
   }
   if (splitBrain.isResolved) {
     return { name: NAME, verdict: "pass", why: `${why}; reported by both, and resolved` };

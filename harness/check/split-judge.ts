@@ -43,7 +43,7 @@ export function durabilityBySide(
   });
   if (unseen.length === 0) return { ...figures, check: { name, verdict, why } };
   const hosts = unseen.map(({ host }) => host).join(" and ");
-  const doubt = `${why}; less than half of what ${hosts} alone acknowledged`;
+  const doubt = `${why}; that is less than half of the writes acknowledged only by ${hosts}`;
   return { ...figures, check: { name, verdict: "unknown", why: doubt } };
 }
 

@@ -42,10 +42,13 @@ await t.test(
       });
     t.equal(
       served(0, { fail: 0, info: 0 }),
-      "pass: 0 sessions reset, expected 0; 0 operations unserved, expected 0",
+      "pass: 0 sessions reset, expected 0; 0 failed or indeterminate operations, expected 0",
     );
     t.equal(served(3, { fail: 0, info: 0 }), "fail: 3 sessions reset, expected 0");
-    t.equal(served(0, { fail: 1, info: 2 }), "fail: 3 operations unserved, expected 0");
+    t.equal(
+      served(0, { fail: 1, info: 2 }),
+      "fail: 3 failed or indeterminate operations, expected 0",
+    );
     t.end();
   },
 );
@@ -61,7 +64,7 @@ await t.test("what follows from a fault that missed its instant is no failure", 
   t.match(seen({ inJoin: [1] }, word("lockstep", "on")), /^unknown: the lockstep was on/);
   const boots = { at: 200, source: "host a", what: "vm", state: "booting" };
   const stale = seen({ inResync: [1], mustNotBoot: [1] }, boots);
-  t.match(stale, /^fail: a was booting a VM/, "but a copy that must not boot");
+  t.match(stale, /^fail: a started the VM/, "but a copy that must not boot");
   t.match(seen({ inJoin: [1] }, word("lockstep", "joining")), /^fail: 0 boots/);
   t.end();
 });

@@ -169,7 +169,7 @@ await t.test("a fault that did not bite makes the run unknown", async (t) => {
 await t.test("a pair that falls apart by itself is not hit, and the run is unknown", async (t) => {
   const { verdict, rig } = await run({ fallsApart: true });
   t.equal(verdict.verdict, "unknown");
-  t.match(checkNamed(verdict, "faults"), /^unknown: none injected.*before any fault/);
+  t.match(checkNamed(verdict, "faults"), /^unknown: none injected.*before the first fault/);
   t.match(checkNamed(verdict, "durability"), /^pass/, "safety is judged all the same");
   const first = ["quiesce", "disks", "release"];
   t.same(rig?.calls, ["workload", ...first, "finish", "quiesce", "disks", "teardown"]);

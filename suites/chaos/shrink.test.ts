@@ -218,7 +218,7 @@ await t.test("a reason names what failed, and of a broken rule which", (t) => {
   t.ok(isSameReason(reason, reasonOf([rule("9 after 7"), check("durability", "fail")])));
   t.notOk(isSameReason(reason, reasonOf([rule("9 after 7")])));
   const ended = check("invariants", "fail", "a ended itself at 2.000 ms with status 10");
-  t.same(reasonOf([ended]), ["invariants: a process ended itself"]);
+  t.same(reasonOf([ended]), ["invariants: a process aborted"]);
   t.end();
 });
 

@@ -182,15 +182,15 @@ await t.test("a command of the operator is a step, proven by the host's answer",
       'operator a {"op":"switch-over"}',
     ],
   );
-  t.match(checkNamed(ran, "faults"), /^pass.*switch-over of a: a says of switch-over: done/);
+  t.match(checkNamed(ran, "faults"), /^pass.*switch-over of a: a replied to switch-over: done/);
   const slow = await run({ steps, wrongs: { answersAfterMs: 700 } });
   t.match(checkNamed(slow, "faults"), /^pass/, "an answer may take its time");
   const mute = await run({ steps, wrongs: { answersAfterMs: 60_000 } });
-  t.match(checkNamed(mute, "faults"), /^unknown.*says of resolve: accepted/, "but not for ever");
+  t.match(checkNamed(mute, "faults"), /^unknown.*replied to resolve: accepted/, "but not for ever");
   const still = await run({ steps, wrongs: { staysPut: true } });
-  t.match(checkNamed(still, "faults"), /^unknown.*no other host went on with the VM/);
+  t.match(checkNamed(still, "faults"), /^unknown.*no other host took over the VM/);
   const refused = await run({ steps, wrongs: { disobeys: true } });
-  t.match(checkNamed(refused, "faults"), /^unknown.*says of resolve: refused/);
+  t.match(checkNamed(refused, "faults"), /^unknown.*replied to resolve: refused/);
 });
 
 await t.test("a fault that did not bite makes the run unknown, whatever else holds", async (t) => {
@@ -223,9 +223,9 @@ await t.test("a step that waits in vain is named, and fails what is owed", async
   t.equal(owed.verdict.verdict, "fail");
   t.match(
     checkNamed(owed, "convergence"),
-    /^fail: step 2 \(kill-host\) waited in vain for "duplex"/,
+    /^fail: step 2 \(kill-host\) timed out waiting for "duplex"/,
   );
-  t.match(checkNamed(owed, "faults"), /^unknown: 1 of 2 steps taken/);
+  t.match(checkNamed(owed, "faults"), /^unknown: 1 of 2 steps ran/);
   const free = await run({ steps: after("resync"), converge: "service", wrongs: vain });
   t.equal(free.verdict.verdict, "unknown", "a resync that never was is not owed by itself");
   t.match(checkNamed(free, "convergence"), /^pass/);
@@ -243,7 +243,7 @@ await t.test("an expectation that does not hold fails the run", async (t) => {
   const table: readonly (readonly [string, string, string, Wrongs, RegExp])[] = [
     [standby, "{ boots: 0, alone: 1 }", "{ boots: 1 }", {}, /0 boots, expected 1/],
     [active, "{ boots: { min: 1, max: 2 } }", "{ boots: 0 }", {}, /1 boots, expected 0/],
-    [active, "{ alone: 1 }", "{ alone: { min: 2, max: 3 } }", {}, /1 hosts went on alone/],
+    [active, "{ alone: 1 }", "{ alone: { min: 2, max: 3 } }", {}, /1 standalone hosts/],
     [
       active,
       "{ interruptionMaxMs: { sim: 210, local: 1 } }",
@@ -251,7 +251,7 @@ await t.test("an expectation that does not hold fails the run", async (t) => {
       {},
       /downtime 20\d\.\d ms, limit 190/,
     ],
-    [standby, "{ resync: delta }", "{ resync: full }", {}, /1 resyncs ended, 0 of them full/],
+    [standby, "{ resync: delta }", "{ resync: full }", {}, /1 resyncs completed, 0 of them full/],
     [standby, "{ resync: full }", "{ resync: delta }", { copiesAll: true }, /0 of them delta/],
   ];
   for (const [steps, good, bad, wrongs, why] of table) {
@@ -274,11 +274,11 @@ await t.test(
     const expect = "{ mustNotBoot: [1], inResync: [2] }";
     t.match(checkNamed(await run({ steps, expect }), "expectations"), /^pass/);
     const stale = await run({ steps, expect, wrongs: { bootsStale: true } });
-    t.match(checkNamed(stale, "expectations"), /^fail: b was booting a VM at/);
+    t.match(checkNamed(stale, "expectations"), /^fail: b started the VM at/);
     const beside = await run({ steps, expect: "{ inResync: [1] }" });
-    t.match(checkNamed(beside, "expectations"), /^unknown: the resync was not begun at step 1/);
+    t.match(checkNamed(beside, "expectations"), /^unknown: the resync was not started at step 1/);
     const none = await run({ steps, expect: "{ resync: delta }", wrongs: { neverRejoins: true } });
-    t.match(checkNamed(none, "expectations"), /^fail: no delta resync ended/);
+    t.match(checkNamed(none, "expectations"), /^fail: no delta resync completed/);
   },
 );
 

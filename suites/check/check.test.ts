@@ -145,7 +145,7 @@ await t.test("each site with a probe has an interruption of its own", (t) => {
     { site: "s1", fault: "kill-host", interruptionMs: 249.5 },
     { site: "s2", fault: "kill-host", interruptionMs: 2 },
   ]);
-  t.match(check.why, /clients of s1: interrupted for 249\.5 .*clients of s2: interrupted for 2\.0/);
+  t.match(check.why, /clients of s1: down for 249\.5 .*clients of s2: down for 2\.0/);
   const dark = first.filter((line) => line.type !== "ok");
   const none = [...dark, ...servedProbe("s2", 310_000)];
   const unserved = checkRecovery(
@@ -204,7 +204,7 @@ await t.test("a second silence that nobody saw end makes the recovery unknown", 
   t.match(recovery[0], { interruptionMs: null, measuredMs: 249.5, silentMs: 200 });
   t.match(check, {
     verdict: "unknown",
-    why: /249\.5 ± 3\.2 ms, then silent for the last 200\.0 ms/,
+    why: /249\.5 ± 3\.2 ms, then probe writes failed or hung for the last 200\.0 ms/,
   });
   t.end();
 });
@@ -251,7 +251,7 @@ await t.test("a broken rule fails by event and by exit status", (t) => {
   };
   t.match(checkInvariants([KILL, violation]), { verdict: "fail", why: /one-right at 0.005 ms/ });
   const exit = { at: 5, source: "harness", what: "exit", process: "b", status: 10 };
-  t.match(checkInvariants([exit]), { verdict: "fail", why: /b ended itself/ });
+  t.match(checkInvariants([exit]), { verdict: "fail", why: /b aborted/ });
   t.equal(checkInvariants([{ ...exit, status: null }]).verdict, "pass");
   t.equal(checkInvariants([]).verdict, "unknown");
   t.end();

@@ -16,7 +16,7 @@ await t.test("the copy that an operator chose is given up", (t) => {
     return checkChoices([...splitEvents({ resolvedAt: 350_000 }), word])[0];
   };
   t.match(judged("a"), { verdict: "pass" });
-  t.match(judged("b"), { verdict: "fail", why: /host b gave its copy up/ });
+  t.match(judged("b"), { verdict: "fail", why: /host b discarded its copy/ });
   t.end();
 });
 
@@ -28,7 +28,7 @@ await t.test("the machine that an operator chose is dropped", (t) => {
     return checkChoices([...stopped, word, page(3_000, "b", "sole", G6, 6)])[0];
   };
   t.match(judged("b"), { verdict: "pass" });
-  t.match(judged("a"), { verdict: "fail", why: /host b stood still and went on alone/ });
+  t.match(judged("a"), { verdict: "fail", why: /host b left a mismatch stop/ });
   t.end();
 });
 

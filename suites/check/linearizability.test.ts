@@ -24,7 +24,7 @@ await t.test("a violation names the key and the read that shows it", (t) => {
     checkLinearizability(readHistory(storedPath(`linearizability/${name}.ndjson`)).lines)
       .violations[0]?.reason;
   t.match(whyOf("bad-stale-read"), /operation 3 .*returned "1", but .*overwritten .*operation 2/);
-  t.match(whyOf("bad-phantom-read"), /returned "7", but nobody wrote it/);
+  t.match(whyOf("bad-phantom-read"), /returned "7", but no client wrote it/);
   t.match(whyOf("bad-lost-append"), /returned \["b"\], but it lacks .*operation 1/);
   t.match(whyOf("bad-list-order"), /they differ at element 0/);
   t.match(whyOf("bad-only-the-search-sees"), /no order of its operations/);
@@ -122,7 +122,7 @@ await t.test("a key over its budget is unknown and named", (t) => {
   const lines = readHistory(storedPath("linearizability/bad-only-the-search-sees.ndjson")).lines;
   const { check } = checkLinearizability(lines, { statesMax: 1 });
   t.equal(check.verdict, "unknown");
-  t.match(check.why, /key "x": the budget of 1 configurations for one key was spent after 1/);
+  t.match(check.why, /key "x": the budget of 1 configurations for one key ran out after 1/);
   let clock = 0;
   const late = checkLinearizability(lines, {
     budgetMs: 5,
@@ -132,7 +132,7 @@ await t.test("a key over its budget is unknown and named", (t) => {
     },
   });
   t.equal(late.check.verdict, "unknown");
-  t.match(late.check.why, /key "x": the budget of 5 ms for all keys was spent before its turn/);
+  t.match(late.check.why, /key "x": the budget of 5 ms for all keys ran out before this key/);
   t.end();
 });
 

@@ -96,7 +96,7 @@ await t.test("a silence of writes that nobody read back proves no outage", (t) =
   const { check } = recoveryOf({ from: 0, to: 0 }, undefined, 3_000_000);
   t.match(check, {
     verdict: "unknown",
-    why: /1500 acknowledged writes after it were not read back/,
+    why: /1500 later acknowledged writes were not read back/,
   });
   t.end();
 });

@@ -85,7 +85,10 @@ await t.test("disks that do not show both sides fail the check, unread ones leav
   const equal = auditFound(DISKS.a, bytesOf({ host: "b", ...sole, written: { 0: 1, 3: 7 } })).found;
   t.match(judge({}, equal).check, { verdict: "fail", why: /the disks do not show both sides/ });
   t.match(judge({}, null).check, { verdict: "unknown", why: /not compared/ });
-  t.match(judge({ isIdle: true }).check, { verdict: "unknown", why: /nothing was asked of b/ });
+  t.match(judge({ isIdle: true }).check, {
+    verdict: "unknown",
+    why: /no write was acknowledged by b/,
+  });
   t.end();
 });
 
@@ -110,7 +113,7 @@ await t.test("a host that gave its side up may serve the other side's history", 
   );
   t.equal(linearizabilityBySide(judge({ resolvedAt: 350_000 }).sides).check.verdict, "pass");
   const still = linearizabilityBySide(judge({ resolvedAt: 350_000, onB: "2" }).sides).check;
-  t.match(still, { verdict: "fail", why: /side a: .*returned "2", but nobody wrote it/ });
+  t.match(still, { verdict: "fail", why: /side a: .*returned "2", but no client wrote it/ });
   t.end();
 });
 
@@ -185,7 +188,7 @@ await t.test("what was acknowledged before is owed by both sides, the rest by it
   }));
   t.match(durabilityBySide(unread, []).check, {
     verdict: "unknown",
-    why: /less than half of what b alone acknowledged/,
+    why: /less than half of the writes acknowledged only by b/,
   });
   t.match(before.check, { verdict: "fail", why: /key "old"/ });
   t.end();
@@ -211,7 +214,7 @@ await t.test("each host may run under its own generation, and under no other", (
   t.equal(checkOneRunner(splitEvents(), expected).check.verdict, "pass");
   t.equal(checkOneRunner(splitEvents()).check.verdict, "fail", "where none is expected");
   const late = checkOneRunner(splitEvents({ isLate: true }), expected).check;
-  t.match(late, { verdict: "fail", why: /host b put out under generation 5/ });
+  t.match(late, { verdict: "fail", why: /host b replied in generation 5/ });
   const resolved = splitEvents({ resolvedAt: 298_000 });
   t.equal(checkOneRunner(resolved, expected).check.verdict, "pass", "they were alone at once");
   t.end();

@@ -51,7 +51,7 @@ await t.test(
       ["register", register, 0, /every key has a valid order/],
       ["late effect", register.replace(/"value":"2"\}\n$/, '"value":"4"}\n'), 0, /valid order/],
       ["stale read", register.replace(/"value":"2"\}\n$/, '"value":"1"}\n'), 1, /overwritten/],
-      ["list", list, 1, /it lacks what was appended before/],
+      ["list", list, 1, /it lacks an earlier append/],
       ["whole list", list.replace(/\["a"\]\}\n$/, '["a","b"]}\n'), 0, /valid order/],
     ];
     for (const [name, text, expected, why] of table) {
@@ -107,7 +107,7 @@ await t.test(
     const slow = storedPath("linearizability/bad-only-the-search-sees.ndjson");
     const { status, out } = await faultline("check", slow, "--budget-ms", "0");
     t.equal(status, 2);
-    t.match(out.replace(/\s+/g, " "), /key "x": the budget of 0 ms for all keys was spent/);
+    t.match(out.replace(/\s+/g, " "), /key "x": the budget of 0 ms for all keys ran out/);
     writeFileSync(join(cwd, "empty.ndjson"), "");
     writeFileSync(
       join(cwd, "bad.ndjson"),

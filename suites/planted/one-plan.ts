@@ -17,6 +17,6 @@ export async function failureOf(plan: Plan): Promise<readonly string[] | null> {
   const verdict = await verdictOf(plan);
   const failed = verdict.checks.filter((check) => check.verdict === "fail");
   const why = failed.map((check) => `${check.name}: ${check.why}`);
-  const isCrash = why.some((line) => line.includes("ended itself"));
+  const isCrash = why.some((line) => line.includes(" aborted at "));
   return verdict.verdict !== "fail" || isCrash ? null : why;
 }
