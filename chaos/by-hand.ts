@@ -181,6 +181,6 @@ function read<Schema extends v.GenericSchema>(
     .join("; ");
   const message = isKnown ? `${what}: ${why}` : `there is no fault "${what}"`;
   throw new HarnessError("BAD_SCENARIO", message, {
-    hint: "faultline fault list names the faults and what each takes.",
+    hint: "faultline fault list shows the faults and their options.",
   });
 }
