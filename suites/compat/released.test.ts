@@ -1,0 +1,71 @@
+/**
+ * Goal: files written by version 0.1.0 still open, replay and re-check.
+ * Method: gzipped output of commit c8fc6af for one restart of the active host. The record is from
+ * the `sim` bed; the disks and the quorum store are from `local`. Never regenerate them.
+ */
+import { readdirSync, readFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { gunzipSync } from "node:zlib";
+import t from "tap";
+import { readVerdict } from "../../harness/record/verdict-file.ts";
+import { openFileDevice } from "../../node/io/file-device.ts";
+import { openHostDisk } from "../../node/io/host-disk.ts";
+import { openQuorumStore } from "../../node/io/quorum-store.ts";
+import { commandHere } from "../cli/here.ts";
+
+const FIXTURES = "suites/compat/fixtures/0.1.0";
+const cluster = "c-0be9a416dbb79d66fe4d34331d53be28";
+const GENERATION = { n: 6, id: "b55e46443c109f8596fcc446de5441a8" };
+
+const folder = t.testdir(
+  Object.fromEntries(
+    readdirSync(FIXTURES).map((name) => [
+      basename(name, ".gz"),
+      gunzipSync(readFileSync(join(FIXTURES, name))),
+    ]),
+  ),
+);
+
+await t.test("the record re-checks to the same verdict and figures", async (t) => {
+  const { verdict, recovery, operations, lost, divergence } = readVerdict(
+    join(folder, "verdict.json"),
+  );
+  const { out } = await commandHere(folder, "check", ".", "--json");
+  const again = JSON.parse(out);
+  t.hasStrict(again, { verdict, recovery, operations, lost, divergence });
+  const others = again.stored.differences.filter(
+    (line: string) => !line.startsWith("availability"),
+  );
+  t.same(others, [], "only availability differs: 0.1.0 counted the audit's pause");
+});
+
+await t.test("trace reads the record and audit reads the disks", async (t) => {
+  const commands = [
+    [["trace", "."], /restart-host/],
+    [["audit", "a.disk", "b.disk"], /14 (written )?blocks/],
+  ] as const;
+  for (const [args, expected] of commands) {
+    const { status, out, err } = await commandHere(folder, ...args);
+    t.equal(status, 0, args[0], { err });
+    t.match(out, expected);
+  }
+});
+
+// Events contain messages, so only one commit replays to identical bytes.
+await t.test("the plan replays to the same verdict", async (t) => {
+  const { out } = await commandHere(folder, "replay", ".", "--json");
+  const recovery = [{ fault: "restart-host", target: "a" }];
+  t.hasStrict(JSON.parse(out).verdict, { verdict: "pass", seed: 1, recovery });
+});
+
+await t.test("hosts and the quorum service load their stored generation", async (t) => {
+  for (const host of ["a", "b"]) {
+    const device = openFileDevice(join(folder, `${host}.disk`), null);
+    t.teardown(() => device.close());
+    const owner = { cluster, host, vm: "vm1", volumes: [{ id: 0, blocks: 1_024 }] };
+    const { contents } = await openHostDisk(device, owner);
+    t.hasStrict(contents.page, { gen: GENERATION, copy: "in-sync" });
+  }
+  const { records } = openQuorumStore(join(folder, "q1.store"), { cluster, service: "q1" });
+  t.hasStrict(records, [{ gen: GENERATION, counter: 3 }]);
+});
