@@ -2,78 +2,76 @@
 export const HARNESS_ERRORS = {
   NO_CLUSTER_NUMBER: {
     meaning: "no free address range 127.n.0.0/16 was found, or loopback has no aliases",
-    todo: "end other runs; `faultline doctor` looks at loopback",
+    todo: "stop other runs; `faultline doctor` checks loopback",
   },
   PORT_TAKEN: {
-    meaning: "a port that every cluster uses is taken by another program",
-    todo: "end that program",
+    meaning: "another program is using a port that the cluster needs",
+    todo: "stop that program",
   },
   PROXY_NOT_FOUND: {
-    meaning: "`FAULTLINE_TOXIPROXY` names nothing that can be started",
-    todo: "give it the path of `toxiproxy-server`, the URL of a running one, or `embedded`",
+    meaning: "`FAULTLINE_TOXIPROXY` does not name a usable proxy",
+    todo: "set it to the path of `toxiproxy-server`, the URL of a running server, or `embedded`",
   },
   PROXY_FAILED: {
-    meaning: "the proxy ended, or refused what it was asked",
-    todo: "read `toxiproxy.log` in the run folder; a server of your own: see that it answers",
+    meaning: "the proxy exited or rejected a request",
+    todo: "read `toxiproxy.log` in the run folder, or check that your own server responds",
   },
   PROCESS_NOT_READY: {
-    meaning: "a process did not say that it is ready in time",
+    meaning: "a process did not become ready in time",
     todo: "read its log; the machine may be overloaded",
   },
   PROCESS_EXITED: {
-    meaning: "a process ended before it was ready",
+    meaning: "a process exited during startup",
     todo: "read its log; its exit status is in the message",
   },
   CONTROL_LOST: {
-    meaning: "a process no longer answers on its control channel though it lives",
+    meaning: "a running process stopped responding on its control channel",
     todo: "read its log",
   },
   NO_CONVERGENCE: {
-    meaning: "the pair was not redundant in time after its start",
-    todo: "read the hosts' logs; the last alert says what they wait for",
+    meaning: "the pair did not become redundant in time after starting",
+    todo: "read the last alert in the hosts' logs",
   },
   WORKLOAD_FAILED: {
-    meaning: "the clients' process ended, or got no answer from the VM",
+    meaning: "the client process exited or got no reply from the VM",
     todo: "read `workload.stderr`",
   },
   RUN_FOLDER: {
-    meaning: "the run folder cannot be made or written",
-    todo: "name another one with `--out`",
+    meaning: "the run folder cannot be created or written",
+    todo: "choose another folder with `--out`",
   },
   BAD_SCENARIO: {
-    meaning:
-      "a scenario or plan file has mistakes, or names what does not exist (before a run: exit status 4)",
+    meaning: "a scenario or plan is invalid (exit status 4 if found before the run)",
     todo: "compare it with [scenarios.md](scenarios.md)",
   },
   BAD_RECORD: {
-    meaning:
-      "a history, or a file of a run folder, does not have the form of [record.md](record.md); `check` and `trace` end with exit status 3",
-    todo: "the message names file and line",
+    meaning: "a history or run file does not match the [record format](record.md)",
+    todo: "check the file and line named in the message",
   },
   BAD_DISK: {
     meaning:
-      "a disk file is missing, or cannot be read as [disk-format.md](../protocol/disk-format.md) says: `audit` says `unknown`; the two do not belong together: it says `broken`",
+      "a disk is missing or not in the [disk format](../protocol/disk-format.md) (`audit` reports `unknown`), or the disks are not a pair (`broken`)",
     todo: "name the disks of two hosts of one cluster",
   },
   NO_CLUSTER: {
-    meaning: "no cluster runs here, none of that name, or several and none was named",
-    todo: "`faultline up` in another terminal, or `--cluster <name>`",
+    meaning: "no matching cluster is running, or several are and none was selected",
+    todo: "run `faultline up`, or pass `--cluster <name>`",
   },
   CLUSTER_EXISTS: {
-    meaning: "a running cluster has that name already",
-    todo: "`--name`, or `faultline down`",
+    meaning: "a cluster with that name is already running",
+    todo: "choose another `--name`, or run `faultline down`",
   },
   CLUSTER_LOST: {
-    meaning: "the process that keeps the cluster does not answer",
-    todo: "look at the terminal in which `faultline up` runs",
+    meaning: "the cluster's controller does not respond",
+    todo: "check the output of `faultline up`",
   },
   NOT_BUILT: {
     meaning: "a built file is missing",
     todo: "`npm run build`",
   },
   LEFTOVERS: {
-    meaning: "something of a run could not be ended",
-    todo: "end it by hand: the message names it",
+    meaning: "the run could not clean up a process or resource",
+    todo: "remove the one named in the message",
   },
 } as const satisfies Record<string, { readonly meaning: string; readonly todo: string }>;
 

@@ -21,7 +21,7 @@ export function scenarioText(plan: Plan, name: string, head: readonly string[]):
   const { bootDelayMs } = topology;
   const again = planRun(parseScenario(body, name), { seed, bed, bootDelayMs });
   const unsaid = differences({ ...again, scenario: plan.scenario }, plan, "");
-  const comments = [...head, ...unsaid.map((field) => `Not said here: ${field}`)];
+  const comments = [...head, ...unsaid.map((field) => `Omitted: ${field}`)];
   return { text: `${comments.map((line) => `# ${line}\n`).join("")}${body}`, unsaid };
 }
 
@@ -37,7 +37,7 @@ function scenarioOf(plan: Plan, name: string): object {
   const { clients: count, calmMs, sites, keys } = workload.spec;
   return {
     name,
-    title: `What is left of ${plan.scenario}, seed ${seed}, when it fails`,
+    title: `Minimal failing case of ${plan.scenario}, seed ${seed}`,
     level,
     beds: [bed],
     topology: cluster,
@@ -79,7 +79,7 @@ function differences(said: unknown, meant: unknown, path: string): readonly stri
     );
   }
   const [left, right] = [said, meant].map((value) => canonicalJson(value ?? null));
-  return left === right ? [] : [`${path} is ${right} in the plan, ${left} in this scenario's`];
+  return left === right ? [] : [`${path} is ${right} in the plan, ${left} in this scenario`];
 }
 
 function isFields(value: unknown): value is Readonly<Record<string, unknown>> {

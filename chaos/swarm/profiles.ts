@@ -33,18 +33,17 @@ export interface Profile {
 
 export const PROFILE_TABLE: Readonly<Record<ProfileName, Profile>> = {
   calm: {
-    title: "nothing breaks: any claim or failover is a false one",
+    title: "no faults: any claim or failover is a false one",
     families: {},
     twoSites: 300,
   },
   network: {
-    title: "links of every kind are cut, jammed, slowed and flap; hosts stall",
+    title: "cut, jammed, slow and flapping links; host stalls",
     families: { links: 900, flap: 500, pause: 400, quorum: 300 },
     twoSites: 300,
   },
   disk: {
-    title:
-      "disks fail, stall, rot, lie, and are replaced by blank ones and older images; hosts die",
+    title: "failed, stalled, corrupt, blank and stale disks; host crashes",
     families: {
       disks: 700,
       "disk-faults": 700,
@@ -57,12 +56,12 @@ export const PROFILE_TABLE: Readonly<Record<ProfileName, Profile>> = {
     twoSites: 0,
   },
   power: {
-    title: "hosts and quorum services lose their power, alone or together, in any order",
+    title: "power loss of hosts and quorum services in any order",
     families: { power: 900, kill: 800, quorum: 400, pause: 200 },
     twoSites: 300,
   },
   site: {
-    title: "two sites lose each other or the quorum service, far apart and not",
+    title: "partitions between two sites and the quorum service",
     families: {
       ...{ sites: 900, links: 500, quorum: 400, operator: 400, power: 200, flap: 300 },
       ...{ doubt: 300, aimed: 300 },
@@ -70,7 +69,7 @@ export const PROFILE_TABLE: Readonly<Record<ProfileName, Profile>> = {
     twoSites: 1_000,
   },
   everything: {
-    title: "all families",
+    title: "all fault families",
     families: {
       ...{ kill: 700, pause: 500, links: 700, flap: 300, sites: 400 },
       ...{ quorum: 400, power: 300, operator: 300, disks: 300, "disk-faults": 300 },

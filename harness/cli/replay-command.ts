@@ -53,7 +53,7 @@ export async function replayCommand(
   refuseOtherBed(plan, options);
   if (stored.verdict?.document["replay"] === SUITE_REPLAY) {
     throw new UsageError(
-      "this is the record of a suite, which did more than its plan says",
+      "a suite's record cannot be replayed from its plan",
       "Run the suite again.",
     );
   }
@@ -71,14 +71,14 @@ export async function replayCommand(
 function refuseOtherBed({ bed }: Plan, { until, times, hostCommand }: ReplayCommandOptions): void {
   if (bed === "sim" && (times !== undefined || hostCommand !== undefined)) {
     throw new UsageError(
-      "--times and --host-command are for real processes, this run is of bed sim",
-      "Leave them out: simulated time repeats itself exactly, once is enough.",
+      "--times and --host-command need real processes, but this run was simulated",
+      "Omit them: a simulated run repeats exactly.",
     );
   }
   if (bed !== "sim" && until !== undefined) {
     throw new UsageError(
-      `--until is for simulated time, this run is of bed ${bed}`,
-      "Real processes do not repeat to the event; faultline trace --around shows what was recorded.",
+      `--until needs a simulated run, but this one used bed ${bed}`,
+      "Use faultline trace --around to see the recorded events.",
     );
   }
 }
@@ -105,7 +105,7 @@ async function replaySim(stored: StoredRun, by: By): Promise<number> {
   const { options, shell, commit } = by;
   const progress = progressTo(shell, { isQuiet: options.json });
   const { plan } = stored;
-  progress(`${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}, again`);
+  progress(`replaying ${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}`);
   const outcome = await runOnce(by, stored, progress);
   if (outcome.isInterrupted) return STATUS.interrupted;
   const { verdict } = outcome;
@@ -147,12 +147,12 @@ function renderSim(
   const head = (word: string, colour: "green" | "red" | "yellow", text: string): string =>
     `${paint(colour, paint("bold", word))}  ${text}`;
   if (compared.length === 0) {
-    const why = head("NOT COMPARED", "yellow", "no record lies beside the plan");
+    const why = head("NOT COMPARED", "yellow", "the plan has no record to compare with");
     return `${renderVerdict(verdict, outScreen)}\n${why}`;
   }
   if (difference === null) {
     return [
-      head("identical", "green", `${compared.join(" and ")}, to the byte`),
+      head("identical", "green", `${compared.join(" and ")}, byte for byte`),
       ...row("verdict", verdict.verdict, outScreen),
       ...row("commit", commit, outScreen),
     ].join("\n");
@@ -162,7 +162,7 @@ function renderSim(
   const colour = storedCommit === commit ? "red" : "yellow";
   const verdicts = `${stored.verdict?.word ?? "none"} stored, ${verdict.verdict} now`;
   return [
-    head("DIFFERENT", colour, `from ${file}, line ${line} on`),
+    head("DIFFERENT", colour, `first at ${file}, line ${line}`),
     ...differenceRows(difference, outScreen.width),
     ...row("verdict", verdicts, outScreen),
     ...commitRows(storedCommit, commit, shell),
@@ -207,7 +207,7 @@ function differenceRows({ column, left, right }: Difference, width: number): str
   const begin = Math.max(0, column - SHOWN_BEFORE);
   const room = width - 16;
   const shown = (text: string | null): string => {
-    if (text === null) return "(the file has ended)";
+    if (text === null) return "(end of file)";
     const rest = `${begin > 0 ? "…" : ""}${text.slice(begin)}`;
     return rest.length <= room ? rest : `${rest.slice(0, room - 1)}…`;
   };
@@ -219,11 +219,11 @@ function commitRows(stored: string, now: string, { outScreen }: Shell): readonly
     return [
       ...row("stored commit", stored, outScreen),
       ...row("this commit", now, outScreen),
-      ...row("", "Two programs: the difference is no finding.", outScreen),
+      ...row("", "The commits differ, so the records may differ too.", outScreen),
     ];
   }
   const isLoose = now === "unknown" || now.endsWith("-dirty");
-  const why = "The sources are not those of a commit: they may have changed in between.";
+  const why = "The source has uncommitted changes and may differ from the recorded run.";
   return [...row("commit", now, outScreen), ...(isLoose ? row("", why, outScreen) : [])];
 }
 
@@ -235,7 +235,7 @@ async function replayLocal(stored: StoredRun, by: By): Promise<number> {
   const wanted = stored.verdict;
   if (wanted === null) {
     throw new UsageError(
-      "no verdict lies beside the plan: there is nothing to come to again",
+      "the plan has no stored verdict to compare with",
       `Run it with: faultline run ${plan.scenario} --plan <file>`,
     );
   }
@@ -265,7 +265,7 @@ async function replayLocal(stored: StoredRun, by: By): Promise<number> {
         `  ${" ".repeat(14)}${folder}`,
       ]),
       "",
-      `${same} of ${runs.length} runs came to the stored verdict (${aim})`,
+      `${same} of ${runs.length} runs matched the stored verdict (${aim})`,
     ];
     shell.out(`${lines.join("\n")}\n`);
   }

@@ -104,8 +104,8 @@ function aimOf(until: string): Aim {
   const instant = INSTANT.exec(until);
   if (instant === null) {
     throw new UsageError(
-      `--until ${until} is neither the number of an event nor an instant`,
-      "Write the number of a line of events.ndjson (first column of faultline trace), or 1500ms.",
+      `--until must be an event number or a time, got ${until}`,
+      "Use a line number from faultline trace, or a time such as 1500ms.",
     );
   }
   const factor = instant[2] === "s" ? 1_000_000 : 1_000;
@@ -142,8 +142,8 @@ async function runTo(
   const found = seen.snapshot ?? endOf(seen.rig, aim);
   if (found !== null) return found;
   const { us } = outcome.covered;
-  const hint = "Use the first column of faultline trace, or an instant within the run.";
-  throw new UsageError(`the run ended at ${ms(us)} ms without coming there`, hint);
+  const hint = "Use a line number from faultline trace, or a time within the run.";
+  throw new UsageError(`the run ended at ${ms(us)} ms, before that point`, hint);
 }
 
 /** What is said after time has ended, of a run's teardown, comes in no step. */
@@ -190,10 +190,10 @@ function describe(fields: Omit<HostState, "host">): string {
 }
 
 function describeStored(isAsStored: boolean | null): string {
-  if (isAsStored === null) return "nothing lies beside the plan to compare with";
+  if (isAsStored === null) return "the plan has no record to compare with";
   return isAsStored
-    ? "the same events up to here, to the byte"
-    : "not the same events up to here: faultline replay without --until shows the first that differs";
+    ? "events so far are identical"
+    : "events differ: run faultline replay without --until to see where";
 }
 
 function ms(us: Micros): string {

@@ -79,19 +79,16 @@ function failedIn(
 ): { readonly folder: string; readonly reason: readonly string[] } {
   if (plan.bed !== "sim") {
     throw new UsageError(
-      `${given} is of bed ${plan.bed}: real time cannot be repeated exactly, so a plan that passes once says nothing`,
+      `shrink needs a simulated run, but ${given} used bed ${plan.bed}`,
       `Count how often it fails: faultline replay ${given}`,
     );
   }
   if (folder === null || verdict === null) {
-    throw new UsageError(
-      `${given} has no verdict, so nothing says what is to be kept`,
-      "Name the folder of a run that failed.",
-    );
+    throw new UsageError(`${given} has no verdict`, "Name the folder of a run that failed.");
   }
   if (verdict.word !== "fail" || verdict.reason.length === 0) {
     throw new UsageError(
-      `the verdict of ${given} is ${verdict.word}: only a failure can be kept while the plan is reduced`,
+      `the verdict of ${given} is ${verdict.word}: only a failed run can be shrunk`,
       "Name the folder of a run that failed.",
     );
   }
@@ -101,8 +98,8 @@ function failedIn(
 function refuse({ verdict }: StoredRun, commit: string, { signal }: Shell): number {
   if (signal.aborted) return STATUS.interrupted;
   throw new UsageError(
-    "the plan does not fail for that reason any more",
-    `It was recorded by commit ${verdict?.commit ?? "unknown"}, this is ${commit}: use the program that failed.`,
+    "the plan no longer reproduces the recorded failure",
+    `Use the build that failed: the record is from commit ${verdict?.commit ?? "unknown"}, this is ${commit}.`,
   );
 }
 
@@ -179,7 +176,7 @@ async function write(
   if (isSame) {
     return { plan: short(planPath), scenario: short(scenarioPath), replay: bySeed, unsaid };
   }
-  const warning = `# This scenario does not fail as the plan does. Use: ${byPlan}\n`;
+  const warning = `# This scenario does not reproduce the failure. Use: ${byPlan}\n`;
   saving(folder, () => writeFileSync(scenarioPath, warning + text));
   return { plan: short(planPath), scenario: null, replay: byPlan, unsaid };
 }
@@ -224,10 +221,12 @@ function render(
     "",
     ...row("fails", reason.join(", "), outScreen),
     ...plan.steps.flatMap((step, index) => row(`step ${index + 1}`, sayStep(step), outScreen)),
-    ...(isDone ? [] : row("not done", "time was over: more may go, see --seconds", outScreen)),
-    ...unsaid.flatMap((field) => row("not said", `in the scenario: ${field}`, outScreen)),
+    ...(isDone
+      ? []
+      : row("incomplete", "time limit reached; raise --seconds to shrink further", outScreen)),
+    ...unsaid.flatMap((field) => row("omitted", `from the scenario: ${field}`, outScreen)),
     ...(scenario === null
-      ? row("scenario", "does not fail as the plan does: a scenario cannot say it", outScreen)
+      ? row("scenario", "does not reproduce the failure; replay the plan instead", outScreen)
       : row("scenario", scenario, outScreen)),
     ...row("plan", written.plan, outScreen),
     // On one line, so that it can be copied.

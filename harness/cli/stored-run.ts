@@ -32,8 +32,8 @@ export interface StoredVerdict {
 export function openStoredRun(given: string, { cwd }: Pick<Shell, "cwd">): StoredRun {
   const path = resolve(cwd, given);
   const stat = statSync(path, { throwIfNoEntry: false });
-  const hint = "Name a run's folder, for instance .faultline/runs/latest, or a plan file.";
-  if (stat === undefined) throw new UsageError(`there is no ${given}`, hint);
+  const hint = "Pass a run folder, such as .faultline/runs/latest, or a plan file.";
+  if (stat === undefined) throw new UsageError(`${given} does not exist`, hint);
   if (!stat.isDirectory()) {
     const plan = parsePlan(readDataFile(path), given);
     const beside = dirname(realpathSync(path));

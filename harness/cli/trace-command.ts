@@ -55,9 +55,9 @@ function recordIn(
 ): Recorded {
   const folder = resolve(cwd, given);
   const stat = statSync(folder, { throwIfNoEntry: false });
-  const hint = "Name a run's folder, for instance .faultline/runs/latest.";
-  if (stat === undefined) throw new UsageError(`there is no ${given}`, hint);
-  if (!stat.isDirectory()) throw new UsageError(`${given} is no folder`, hint);
+  const hint = "Pass a run folder, such as .faultline/runs/latest.";
+  if (stat === undefined) throw new UsageError(`${given} does not exist`, hint);
+  if (!stat.isDirectory()) throw new UsageError(`${given} is not a folder`, hint);
   const has = (name: string): boolean => existsSync(join(folder, name));
   if (!has(RUN_FILES.events) && !has(RUN_FILES.plan)) {
     const why = `${given} has neither ${RUN_FILES.events} nor ${RUN_FILES.plan}`;
@@ -72,8 +72,8 @@ function recordIn(
   const gaps = [
     describeGap(RUN_FILES.events, events),
     isAsked ? describeGap(RUN_FILES.history, history) : null,
-    verdict === null ? "no verdict.json: the run was cut off, or goes on" : null,
-    plan === null ? "no plan.json: a cluster that was kept by hand, or a part of a record" : null,
+    verdict === null ? "no verdict.json: the run was interrupted or is still running" : null,
+    plan === null ? "no plan.json: this is an interactive cluster or a partial record" : null,
   ].filter((gap) => gap !== null);
   const lines = history?.lines ?? null;
   // `latest` will be another run tomorrow.
@@ -87,7 +87,5 @@ function recordIn(
 function describeGap(name: string, file: RecordFile<unknown> | null): string | null {
   if (file === null) return `no ${name}`;
   const cut: Truncation | null = file.truncated;
-  return cut === null
-    ? null
-    : `${name} is cut short: line ${cut.line}, the last one, has no end and was left out`;
+  return cut === null ? null : `${name} is truncated: skipped incomplete line ${cut.line}`;
 }

@@ -51,8 +51,8 @@ function placeOf(event: string, all: readonly Row[]): Place {
     const row = all.find(({ id }) => id === event);
     if (row !== undefined) return { ok: true, at: row.at, row };
     const hint = event.startsWith("h")
-      ? "Lines of the history have rows only with --history."
-      : "The first column of the table has the numbers; write an instant as 1500ms.";
+      ? "Add --history to see history lines."
+      : "Use a line number from the first column, or a time such as 1500ms.";
     return { ok: false, why: `there is no event ${event}`, hint };
   }
   const instant = INSTANT.exec(event);
@@ -66,7 +66,7 @@ function placeOf(event: string, all: readonly Row[]): Place {
     all.find(({ text }) => text.toLowerCase().includes(word));
   if (row !== undefined) return { ok: true, at: row.at, row };
   const hint =
-    "Use fault, heal, violation, alert, exit, announced, split-brain, any word of a row, the number of a row, or an instant such as 1500ms.";
+    "Use a line number, a time such as 1500ms, or a word such as fault, heal, violation or alert.";
   return { ok: false, why: `no event matches "${event}"`, hint };
 }
 

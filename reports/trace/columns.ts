@@ -9,12 +9,12 @@ import { textIn } from "./recorded.ts";
 
 /** By state, its letter and what it means. In capitals the host also has the VM: it announced it and did not take that back. */
 export const HOST_STATES = {
-  unheard: { letter: ".", meaning: "not heard yet" },
+  unheard: { letter: ".", meaning: "no report yet" },
   starting: { letter: "o", meaning: "starting" },
   joining: { letter: "j", meaning: "joining (protected, not in lockstep yet)" },
   duplex: { letter: "d", meaning: "duplex (protected)" },
   "pre-elected": { letter: "e", meaning: "pre-elected (protected)" },
-  simplex: { letter: "s", meaning: "simplex (alone)" },
+  simplex: { letter: "s", meaning: "simplex (standalone)" },
   "resync-source": { letter: "f", meaning: "resync source (from)" },
   "resync-target": { letter: "t", meaning: "resync target (to)" },
   redirect: { letter: "r", meaning: "redirect (peer's disk)" },
@@ -24,7 +24,7 @@ export const HOST_STATES = {
   "split-brain": { letter: "y", meaning: "split brain" },
   paused: { letter: "z", meaning: "paused" },
   dead: { letter: "x", meaning: "dead" },
-  unknown: { letter: "?", meaning: "a state not known here" },
+  unknown: { letter: "?", meaning: "unknown state" },
 } as const satisfies Record<string, { readonly letter: string; readonly meaning: string }>;
 
 export type HostState = keyof typeof HOST_STATES;

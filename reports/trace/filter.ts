@@ -59,7 +59,7 @@ function everyone({ hosts, services, switches }: Processes): readonly string[] {
 function byProcess(name: string, { processes }: Known): Keeps | Mistake {
   const all = everyone(processes);
   if (!all.includes(name)) {
-    return wrong(`this record knows no process "${name}"`, `Name one of ${all.join(", ")}.`);
+    return wrong(`this record has no process "${name}"`, `Name one of ${all.join(", ")}.`);
   }
   return ({ event, site }) => {
     if (event === null) return site === null || site === name;
@@ -114,7 +114,7 @@ function byLink(id: string, { processes }: Known): Keeps | Mistake {
   if (found === null || !all.includes(one) || !all.includes(other)) {
     const channels = "alink0, alink1, mgmt, quorum, lan, trunk";
     return wrong(
-      `"${id}" is no link of this record`,
+      `this record has no link "${id}"`,
       `Write dialler>listener/channel, as a>b/alink0; processes ${all.join(", ")}; channels ${channels}.`,
     );
   }
@@ -186,8 +186,8 @@ function textsOf(event: RunEvent): readonly string[] {
 
 function byVm(vm: string, { vms }: Known): Keeps | Mistake {
   if (!vms.includes(vm)) {
-    const hint = vms.length === 0 ? "Leave --vm out." : `Name one of ${vms.join(", ")}.`;
-    return wrong(`this record knows no VM "${vm}"`, hint);
+    const hint = vms.length === 0 ? "Omit --vm." : `Name one of ${vms.join(", ")}.`;
+    return wrong(`this record has no VM "${vm}"`, hint);
   }
   // What names no VM is about a process, so about all of its VMs.
   return ({ event }) =>
@@ -200,7 +200,7 @@ const BLOCK = /^(\d+)\/(\d+)$/;
 function byBlock(block: string): Keeps | Mistake {
   const [, volume = "", lba = ""] = BLOCK.exec(block) ?? [];
   if (lba === "") {
-    return wrong(`"${block}" is no block`, "Write volume/lba, as 0/70.");
+    return wrong(`"${block}" is not a block address`, "Use volume/lba, such as 0/70.");
   }
   const short = new RegExp(`(^|[^\\d/])${volume}/${lba}(?![\\d/])`);
   const long = new RegExp(`volume ${volume} block ${lba}(?!\\d)`);
@@ -212,4 +212,4 @@ function byBlock(block: string): Keeps | Mistake {
 
 /** What is to be known of `--block`, whatever it found. */
 export const BLOCK_LIMITS =
-  "a record names a block only where an alert, a broken rule or an audit does, and an audit the first one alone; faultline audit compares every block of a run's disks";
+  "records name only a few blocks, in alerts, violations and audits; faultline audit compares every block";

@@ -68,7 +68,7 @@ function lineEntries(lines: readonly HistoryLine[]): readonly HistoryEntry[] {
     }
   }
   for (const { line, value } of open.values()) {
-    const text = `${nameOfOperation(value, value)}: no end in the record, client ${value.process}`;
+    const text = `${nameOfOperation(value, value)}: no result recorded, client ${value.process}`;
     const { at, site = null } = value;
     entries.push({ at, line, what: "unfinished", site, text, mark: "trouble" });
   }

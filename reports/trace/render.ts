@@ -40,7 +40,7 @@ export function renderTrace(trace: Trace, { wide }: TraceLook, screen: Screen): 
     "",
     paint("bold", `${table.title}event`),
     ...lines.map((line) => painted(line, paint)),
-    ...(lines.length === 0 ? [`${INDENT}no event of the record matches`] : []),
+    ...(lines.length === 0 ? [`${INDENT}no events match`] : []),
     "",
     ...footLines(head, trace, { shortened, screen, paint }),
   ];
@@ -172,17 +172,17 @@ function footLines(
   const facts: readonly (readonly [string, string])[] = [
     ...(states.size === 0
       ? []
-      : [["hosts", `${hostLegend(states).join(", ")}; in capitals it has the VM`] as const]),
+      : [["hosts", `${hostLegend(states).join(", ")}; capital letter: has the VM`] as const]),
     ...(hasPointers ? pointerLegend(processes) : []),
-    ["marks", "> fault or command, < heal, ! went wrong, | a fault is in force"],
+    ["marks", "> fault or command, < heal, ! problem, | fault active"],
     ...(options.filter.block === null ? [] : [["block", BLOCK_LIMITS] as const]),
     ["shown", describeShown(trace)],
     ...(pen.shortened === 0 ? [] : [["cut", describeCut(pen.shortened)] as const]),
     ...(hasPointers
       ? []
-      : [["columns", "services and switches are too many for columns"] as const]),
+      : [["columns", "too many services and switches to show as columns"] as const]),
   ];
-  const replay = head.replay ?? "nothing says how: there is no plan";
+  const replay = head.replay ?? "unavailable: the record has no plan";
   // On one line, so that it can be copied.
   const [last = ""] = row(["replay", replay], { ...pen, screen: { ...pen.screen, width: WIDEST } });
   return [...facts.flatMap((one) => row(one, pen)), last];
@@ -193,12 +193,10 @@ function pointerLegend({
   switches,
 }: Trace["processes"]): readonly (readonly [string, string])[] {
   const texts = [
-    ...(services.length === 0 ? [] : [[services.join(" "), "who holds its grant"] as const]),
-    ...(switches.length === 0
-      ? []
-      : [[switches.join(" "), "whom its clients are led to"] as const]),
+    ...(services.length === 0 ? [] : [[services.join(" "), "grant holder"] as const]),
+    ...(switches.length === 0 ? [] : [[switches.join(" "), "host that gets the clients"] as const]),
   ];
-  const signs = "; - nobody, . not said yet, x dead";
+  const signs = "; - none, . no report yet, x dead";
   return texts.map(([label, text], index) => [
     label,
     index === texts.length - 1 ? text + signs : text,
@@ -207,8 +205,8 @@ function pointerLegend({
 
 function describeCut(count: number): string {
   return count === 1
-    ? "1 text ends in …: --wide shows it whole"
-    : `${count} texts end in …: --wide shows them whole`;
+    ? "1 line truncated (--wide shows it)"
+    : `${count} lines truncated (--wide shows them)`;
 }
 
 function describeShown({ rows, total, leftOut, okOperations, options }: Trace): string {
@@ -224,11 +222,11 @@ function describeShown({ rows, total, leftOut, okOperations, options }: Trace): 
       ? `${rows.length} events`
       : `${rows.length} of ${total} events (${asked.join(" ")})`;
   const noise = [...leftOut].map(([what, count]) => `${count} ${what}`);
-  const more = noise.length === 0 ? [] : [`left out: ${noise.join(", ")} (--all shows them)`];
+  const more = noise.length === 0 ? [] : [`hidden: ${noise.join(", ")} (--all shows them)`];
   const clients =
     okOperations === null
-      ? ["what clients saw (--history shows it)"]
-      : [`${okOperations} operations that went well`];
+      ? ["client operations (--history shows them)"]
+      : [`${okOperations} successful operations`];
   return [shown, ...more, ...clients].join("; ");
 }
 

@@ -64,12 +64,12 @@ function because(event: RunEvent, none = ""): string {
 /** Of every process that runs as one. */
 const PROCESS: readonly (readonly [string, Teller])[] = [
   ["started", (it) => `process ${wordOf(it["pid"])} is up, node ${wordOf(it["node"])}`],
-  ["mark", (it) => `rare branch ${wordOf(it["mark"])}`],
+  ["mark", (it) => `coverage point ${wordOf(it["mark"])}`],
   ["invariant", (it) => trouble(`RULE BROKEN ${wordOf(it["rule"])}`)],
   [
     "ended",
     (it) => {
-      const text = `ends itself (${wordOf(it["exit"])})${because(it)}`;
+      const text = `exits (${wordOf(it["exit"])})${because(it)}`;
       return it["exit"] === "asked" ? text : trouble(text);
     },
   ],
@@ -139,10 +139,7 @@ const HOST: Tellers = new Map<string, Teller>([
       return it["state"] === "refused" ? trouble(text) : text;
     },
   ],
-  [
-    "saved",
-    (it) => `saved ${wordOf(it["blocks"])} blocks that are given up: ${wordOf(it["file"])}`,
-  ],
+  ["saved", (it) => `saved ${wordOf(it["blocks"])} discarded blocks: ${wordOf(it["file"])}`],
   ["alert", (it) => trouble(`ALERT ${wordOf(it["code"])}: ${wordOf(it["detail"])}`)],
 ]);
 
@@ -234,14 +231,14 @@ function tellExit(event: RunEvent): Told {
       : `by ${wordOf(event["signal"])}`;
   const text = `${wordOf(event["process"])} ended ${how}`;
   if (event["status"] === INVARIANT_STATUS) return trouble(`${text}: A RULE IS BROKEN`);
-  if (event["expected"] !== true) return trouble(`${text}, and nobody had told it to`);
-  return { text: `${text}, as it was told to`, mark: null };
+  if (event["expected"] !== true) return trouble(`${text}, unexpectedly`);
+  return { text: `${text}, as planned`, mark: null };
 }
 
 const HARNESS: Tellers = new Map<string, Teller>([
   ["fault", tellFault],
   ["exit", tellExit],
-  ["started", (it) => `${wordOf(it["process"])} lives again (life ${wordOf(it["life"])})`],
+  ["started", (it) => `${wordOf(it["process"])} restarted (incarnation ${wordOf(it["life"])})`],
   [
     "proof",
     (it) => {
@@ -273,8 +270,8 @@ const HARNESS: Tellers = new Map<string, Teller>([
       return it["verdict"] === "pass" ? text : trouble(text);
     },
   ],
-  ["handed-over", () => "handed over: what follows is done by hand, and not judged"],
-  ["teardown", () => "teardown: everything is ended from here on"],
+  ["handed-over", () => "interactive from here on: later events are not checked"],
+  ["teardown", () => "teardown started"],
   [
     "threw",
     (it) => trouble(`${wordOf(it["process"])} THREW${because(it)}; ${wordOf(it["stack"])}`),

@@ -1,7 +1,6 @@
-# As old-image, but the host has been started since the image was taken: its peer remembers the later start, and puts the copy into quarantine. Every block is
-# copied anew.
+# The peer remembers the later start, so the copy is quarantined and fully resynced.
 name: boot/old-image-of-a-former-start
-title: A host returns with an image of its disk from before its last start
+title: A host returns with a snapshot from before its last start
 level: 2
 beds: [local, sim]
 topology:

@@ -1,7 +1,7 @@
-# Somebody restores a backup: a host that was killed returns with what its disk held at the end of the calm phase. By its own account it is current. What it
-# lacks shows in the checksums at the hello, and it is never booted from before it is repaired.
+# The snapshot is from the end of the baseline phase and looks current. The handshake's checksums
+# must expose it, and it must not boot before it is resynced.
 name: boot/old-image
-title: A host is killed and returns with an image of its disk from a moment before
+title: A host returns with a recent disk snapshot
 level: 2
 beds: [local, sim]
 topology:

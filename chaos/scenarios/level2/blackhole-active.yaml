@@ -1,7 +1,7 @@
-# Whatever the active host sends or is sent vanishes, on every link, its clients' too, and nobody is told. The standby takes over; when the links are
-# back, the old active host steps down and is resynchronised.
+# Traffic is dropped without closing connections. The standby takes over. When the links return, the
+# old active host steps down and resyncs.
 name: level2/blackhole-active
-title: Every link of the active host swallows all bytes for some seconds
+title: All links of the active host are blackholed
 level: 2
 beds: [local, sim]
 topology:

@@ -1,7 +1,6 @@
-# One of the two A-links, the one that carries the mirror, swallows all bytes and closes nothing. The pair goes on over the other: one silence, no
-# failover, no resync.
+# The pair switches to the other A-link after one failure timeout, without failover or resync.
 name: level2/blackhole-alink
-title: One availability link swallows all bytes for some seconds
+title: The A-link that carries the mirror is blackholed
 level: 2
 beds: [local, sim]
 topology:

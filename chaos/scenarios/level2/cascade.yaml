@@ -1,13 +1,13 @@
-# The second fault falls into the resync after the first, and the third into the second. The standby returns from a power failure; while it is copied to,
-# the A-link that carries the copies swallows everything, and the quorum service dies. Nothing of it reaches the clients but the first.
+# The standby returns from a crash, and two more faults overlap its resync. Clients should notice
+# only the crash.
 name: level2/cascade
-title: The standby returns; in its resync an A-link fails, and then the quorum service
+title: An A-link and the quorum service fail during a resync
 level: 2
 beds: [local, sim]
 topology:
   quorum: one
   preferred: any
-  # A resync of few blocks takes as long as its messages: six times this, from its first word to its last.
+  # A small resync takes six one-way delays, so this sets its length.
   linkDelayMs: 10
 workload: reference
 steps:

@@ -1,6 +1,6 @@
-# The operator empties a host: its VM is moved, if it is there, and the host leaves the pair. The other one goes on alone, by right and at once.
+# The VM moves off the host if necessary, and the peer becomes standalone at once.
 name: level2/drain
-title: The operator empties a host, which leaves the pair
+title: The operator drains a host
 level: 2
 beds: [local, sim]
 topology:

@@ -1,7 +1,7 @@
-# The active host hangs with its connections open: nobody is refused, nothing is closed. Its lease runs out, the standby takes over. When it goes on,
-# its timers are late and its clients are waiting: it must take in nothing and step down.
+# Connections stay open, so the standby takes over on a timeout. The old host resumes with an
+# expired lease: it must accept no input and step down.
 name: level2/hang-active
-title: The active host hangs for some seconds and goes on
+title: The active host hangs, then resumes
 level: 2
 beds: [local, sim]
 topology:

@@ -1,6 +1,6 @@
-# The guest does nothing any more, and its host is well. That is the VM's own failure: no host takes over, and nothing is booted.
+# This is the VM's own failure, so it must cause no failover or reboot.
 name: level2/hang-guest
-title: The guest hangs, its host does not
+title: The guest hangs on a healthy host
 level: 2
 beds: [local, sim]
 topology:

@@ -1,6 +1,7 @@
-# The standby hangs with its connections open. The active host notices by silence alone, goes on alone, and takes the standby back when that goes on.
+# Connections stay open. The active host times out, continues standalone and later resyncs the
+# standby.
 name: level2/hang-standby
-title: The standby hangs for some seconds and goes on
+title: The standby hangs, then resumes
 level: 2
 beds: [local, sim]
 topology:

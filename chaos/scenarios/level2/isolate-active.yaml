@@ -1,7 +1,7 @@
-# The active host is cut off from its peer and from the quorum service, while its clients still reach it: both sides could serve.
-# Only safety is owed. The disks differ afterwards, in blocks that the survivor has marked.
+# Both hosts could serve, so this tests safety only. Afterwards the disks may differ in blocks that
+# the survivor marked dirty.
 name: level2/isolate-active
-title: The active host is cut off from everything but its clients for 1 s
+title: The active host reaches only its clients for 1 s
 level: 2
 beds: [sim]
 topology:

@@ -1,6 +1,6 @@
-# The active host loses its power under load and never returns. The standby must serve, with everything that was acknowledged.
+# The host stays down. The standby must take over with every acknowledged write.
 name: level2/kill-active
-title: The active host is killed under load and stays dead
+title: The active host crashes under load
 level: 2
 beds: [local, sim]
 topology:
@@ -8,12 +8,12 @@ topology:
   preferred: any
 workload: reference
 steps:
-  # The seed draws when. From then on the kill waits for a write under way: one that nobody can know the end of.
+  # From this random time, the kill waits for a write in flight.
   - atMs: { from: 0, to: 500 }
     during: unfinished-write
     fault: kill-host
     on: active
-# A host is left dead, so the pair cannot be redundant again: served once more is all that is owed.
+# One host stays down, so only service must recover, not redundancy.
 converge: service
 budget: inside
 deadlineMs: 20000

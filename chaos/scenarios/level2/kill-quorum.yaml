@@ -1,7 +1,6 @@
-# The quorum service dies and returns on its store. The pair agrees on a survivor in case the link fails too, and arms again when the service is back.
-# Clients notice nothing.
+# The pair elects a survivor in advance and rearms when the service returns. Clients are unaffected.
 name: level2/kill-quorum
-title: The quorum service is killed and returns
+title: The quorum service crashes and restarts
 level: 2
 beds: [local, sim]
 topology:

@@ -1,7 +1,6 @@
-# The standby loses its power under load and never returns. The active host goes on alone: it takes a grant, marks what the peer lacks, and its
-# clients notice a pause of some milliseconds.
+# The standby stays down. The active host gets a grant and continues standalone after a brief pause.
 name: level2/kill-standby
-title: The standby is killed under load and stays dead
+title: The standby crashes under load
 level: 2
 beds: [local, sim]
 topology:
@@ -18,6 +17,6 @@ budget: inside
 expect:
   boots: 0
   alone: 1
-  # By the protocol 5 to 45 ms, beside the silence of a path whose close is not seen (200 ms).
+  # The protocol needs 5 to 45 ms, plus 200 ms if a closed path goes unnoticed.
   interruptionMaxMs: { sim: 300, local: 600 }
 checks: [linearizability, durability, divergence, one-runner, invariants, recovery]

@@ -1,5 +1,5 @@
-# With nobody to arbitrate the hosts lose each other for so short a time that no connection is closed. When they meet again over one A-link, the other one still holds frames of the session
-# before: they come late, into a session that must not take them.
+# A brief partition ends the session without closing connections. The hosts reconnect over one
+# A-link, and must drop the old frames that the other then delivers.
 name: level2/late-frames
 title: Frames of an old session arrive in the next one
 level: 2
@@ -19,7 +19,7 @@ steps:
     on: a
     channels: [alink1, mgmt]
     forMs: { from: 230, to: 300 }
-  # A little later, or this connection alone would be given up as silent.
+  # Start later, or this connection would time out by itself.
   - when: { after: injected, plusMs: 30 }
     fault: jam-link
     on: a

@@ -1,7 +1,6 @@
-# No client reaches the active host any more; the other host can be reached. The VM moves there without a boot: its machine is copied to the other host while
-# it runs, and its clients' sessions go with it.
+# The running VM migrates to the reachable host and keeps its client connections.
 name: level2/lose-lan
-title: The business network of the active host goes down for some seconds
+title: The active host loses its client network
 level: 2
 beds: [local, sim]
 topology:

@@ -1,7 +1,6 @@
-# A host loses its power, returns and is brought up to date by what it lacks alone. When the pair is redundant again the *other* host is killed:
-# the one that was away must serve, with everything that was acknowledged before, meanwhile and after.
+# After a delta resync, the returned host must hold every acknowledged write.
 name: level2/return-and-kill-other
-title: A host is killed, returns and is resynchronised; then the other one is killed
+title: A host crashes and resyncs, then its peer crashes
 level: 2
 beds: [local, sim]
 topology:

@@ -1,4 +1,4 @@
-# The operator moves the VM to the other host under load: a shutdown and a boot, for Level 2 keeps no memory. Nothing is claimed, redundancy stays.
+# The VM reboots on the peer under load. No claim is needed, and the pair stays redundant.
 name: level2/switch-over
 title: The operator moves the VM to the other host
 level: 2

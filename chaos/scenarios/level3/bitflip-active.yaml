@@ -1,7 +1,7 @@
-# As bitflip-standby, but it is the running machine that is wrong. Two copies cannot tell: it stays, an alert names the entry and the page, and the standby is given
-# its memory, with the flipped bit.
+# Two machines cannot tell which is wrong. The active one is kept and copied to the standby, flipped
+# bit included. An alert names the entry and page.
 name: level3/bitflip-active
-title: A bit flips in the memory of the running machine
+title: A bit flips in the active machine's memory
 level: 3
 beds: [local, sim]
 topology:

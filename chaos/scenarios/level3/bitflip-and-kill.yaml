@@ -1,7 +1,6 @@
-# The machines differ, the runner's stays, and it dies before the other host has its memory anew. That host had a machine that may have been the wrong one: it boots
-# from its copy and says why.
+# The standby has not rejoined yet and cannot trust its memory. It must boot from disk and alert.
 name: level3/bitflip-and-kill
-title: The machines differ, and the active host dies before the standby has joined anew
+title: The machines diverge, then the active host crashes
 level: 3
 beds: [local, sim]
 topology:

@@ -1,7 +1,7 @@
-# A bit flips in memory that no output comes from. Only sums can tell, and of two machines that differ nobody can say which is wrong: the one that runs stays, the
-# standby drops its own and joins anew.
+# The bit affects no output, so only memory digests reveal it. The standby drops its machine and
+# rejoins.
 name: level3/bitflip-standby
-title: A bit flips in the memory of the standby's machine
+title: A bit flips in the standby machine's memory
 level: 3
 beds: [local, sim]
 topology:

@@ -1,7 +1,7 @@
-# Whatever the active host sends or is sent vanishes, on every link, and nobody is told. The standby goes on from memory; what the old one had sent to the
-# clients and what it had not is for the switch's positions to say.
+# The standby continues from memory and resumes each connection at the position that the switch
+# reports.
 name: level3/blackhole-active
-title: Every link of the active host swallows all bytes for some seconds
+title: All links of the active host are blackholed
 level: 3
 beds: [local, sim]
 topology:

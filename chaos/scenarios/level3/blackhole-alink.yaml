@@ -1,6 +1,6 @@
-# The A-link that carries the log swallows all bytes and closes nothing. The log goes on over the other one, from where the standby has it.
+# The log resumes over the other A-link from the standby's last entry.
 name: level3/blackhole-alink
-title: The availability link that carries the log swallows all bytes for some seconds
+title: The A-link that carries the log is blackholed
 level: 3
 beds: [local, sim]
 topology:

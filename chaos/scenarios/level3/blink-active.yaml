@@ -1,6 +1,6 @@
-# The active host is restarted faster than anybody notices its absence. It has no VM any more, and says so: the standby goes on from memory.
+# It reconnects without the VM, and the standby continues from memory.
 name: level3/blink-active
-title: The active host is restarted within the time in which its loss would be noticed
+title: The active host restarts within the failure timeout
 level: 3
 beds: [local, sim]
 topology:

@@ -1,7 +1,6 @@
-# The standby is restarted faster than anybody notices its absence, and greets without the memory and the log that it had a moment before. Its old words must
-# count for nothing.
+# It reconnects without its memory or log, so its earlier acknowledgements must not count.
 name: level3/blink-standby
-title: The standby is restarted within the time in which its loss would be noticed
+title: The standby restarts within the failure timeout
 level: 3
 beds: [local, sim]
 topology:

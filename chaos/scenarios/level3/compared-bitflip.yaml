@@ -1,6 +1,6 @@
-# As bitflip-standby, with answers that wait until both machines have made the same.
+# Like bitflip-standby, but each reply waits until both machines agree.
 name: level3/compared-bitflip
-title: A bit flips while answers wait until both machines have made the same
+title: A bit flips while outputs are compared
 level: 3
 beds: [local, sim]
 topology:

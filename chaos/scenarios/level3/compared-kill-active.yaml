@@ -1,6 +1,7 @@
-# As kill-active, but an answer waits until the standby's machine has made the same: a difference never reaches a client. Whoever is left owes what was held back.
+# Like kill-active, but each reply waits until both machines agree. The survivor must deliver the
+# held replies.
 name: level3/compared-kill-active
-title: The active host is killed while its answers wait for the standby's machine
+title: The active host crashes while outputs are compared
 level: 3
 beds: [local, sim]
 topology:

@@ -1,7 +1,7 @@
-# Protection is dialled down between two sites, and the active host dies at once: the standby goes on from memory where it has not heard of it yet, and boots from
-# its copy after that. Reads that were answered in between must be true either way.
+# The standby continues from memory if the change has not reached it, and otherwise boots from disk.
+# Reads must stay correct either way.
 name: level3/dial-down-and-kill
-title: The active host is killed while the operator dials the protection down
+title: The active host crashes during a change to Level 2
 level: 3
 beds: [local, sim]
 topology:

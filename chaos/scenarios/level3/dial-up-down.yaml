@@ -1,6 +1,6 @@
-# Protection is dialled down to Level 2 and up again while the VM runs under load, twice.
+# The running VM goes to Level 2 and back, twice.
 name: level3/dial-up-down
-title: The operator dials the protection down and up again under load
+title: The operator changes the level under load
 level: 3
 beds: [local, sim]
 topology:

@@ -1,6 +1,6 @@
-# The operator empties the active host for maintenance: the running VM is moved, the host leaves the pair, is switched off, comes back, and takes part again.
+# The running VM migrates before the host leaves. The host then rejoins the pair.
 name: level3/drain
-title: The operator empties the active host, which is switched off and returns
+title: The active host is drained, powered off and restarted
 level: 3
 beds: [local, sim]
 topology:

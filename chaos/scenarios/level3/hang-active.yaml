@@ -1,7 +1,7 @@
-# The active host hangs with its connections open, and the standby goes on from memory after one silence. When the old one wakes up it has outputs in its
-# queue that may leave, and input that nobody acknowledged: the clients must see neither twice, nor anything that is new.
+# The standby continues from memory after the failure timeout. The old host resumes with queued
+# input and output: clients must get no duplicate or new reply from it.
 name: level3/hang-active
-title: The active host hangs for some seconds and goes on
+title: The active host hangs, then resumes
 level: 3
 beds: [local, sim]
 topology:

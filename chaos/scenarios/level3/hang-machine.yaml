@@ -1,7 +1,7 @@
-# The machine of the active host stands still, and the standby's, with the same log, goes on: so it is not the guest that hangs, but the host that is sick. The
-# other one goes on from memory. Healed, the sick host starts again.
+# The standby executes the same log without hanging, so the host is at fault. The standby takes over
+# from memory, and healing restarts the faulty host.
 name: level3/hang-machine
-title: The machine of the active host hangs alone
+title: Only the active host's machine hangs
 level: 3
 beds: [local, sim]
 topology:

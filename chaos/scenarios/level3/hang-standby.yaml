@@ -1,6 +1,6 @@
-# The standby hangs with its connections open: acknowledgements stop, and every output waits until the silence is over and the active host is alone.
+# Outputs wait until the failure timeout expires and the active host is standalone.
 name: level3/hang-standby
-title: The standby hangs for some seconds and goes on
+title: The standby hangs, then resumes
 level: 3
 beds: [local, sim]
 topology:

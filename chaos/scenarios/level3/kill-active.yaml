@@ -1,7 +1,6 @@
-# The active host loses its power under load and never returns. The standby has every input in its log and goes on from memory: sessions stay, replies come a
-# little later, and nobody is told anything.
+# The host stays down. The standby continues from memory, and no operation fails.
 name: level3/kill-active
-title: The active host is killed under load, and its clients do not notice
+title: The active host crashes; clients stay connected
 level: 3
 beds: [local, sim]
 topology:

@@ -1,6 +1,6 @@
-# The quorum service dies and returns on its store. In lockstep nothing asks for it, and clients notice nothing.
+# Lockstep does not depend on the service, so clients are unaffected.
 name: level3/kill-quorum
-title: The quorum service is killed and returns
+title: The quorum service crashes and restarts
 level: 3
 beds: [local, sim]
 topology:

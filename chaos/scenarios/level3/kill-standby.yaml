@@ -1,6 +1,6 @@
-# The standby loses its power under load and never returns. What waited for its acknowledgement leaves as soon as the active host is alone by right.
+# The standby stays down. Held outputs are released once the active host is standalone.
 name: level3/kill-standby
-title: The standby is killed under load, and clients do not notice
+title: The standby crashes; clients stay connected
 level: 3
 beds: [local, sim]
 topology:

@@ -1,7 +1,6 @@
-# The standby returns and is given a copy of the running VM. In the middle of that the active host dies: what the standby holds of the VM is worth nothing yet
-# (its disk is what it boots from) or all that it needs. It must know which.
+# The standby may continue from memory only if the join finished. Otherwise it must boot from disk.
 name: level3/kill-while-joining
-title: The active host is killed while the standby joins its VM
+title: The active host crashes while the standby joins
 level: 3
 beds: [local, sim]
 topology:

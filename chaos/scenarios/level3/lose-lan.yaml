@@ -1,7 +1,6 @@
-# No client reaches the active host any more; the other host can be reached. The running VM moves there by itself: nobody goes on alone, nothing is booted,
-# and clients, whose switch keeps their connections, wait for as long as it takes to notice.
+# The running VM migrates to the reachable host without a claim or reboot. Clients stay connected.
 name: level3/lose-lan
-title: The business network of the active host swallows all bytes for some seconds
+title: The active host's client network is blackholed
 level: 3
 beds: [local, sim]
 topology:

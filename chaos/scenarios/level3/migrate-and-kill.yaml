@@ -1,7 +1,6 @@
-# The VM is being moved, and one of the two hosts dies in the middle of it. Whoever is left has the whole log, whether it was the one that passes the VM on or the
-# one that takes it.
+# Whichever host survives must have the whole log.
 name: level3/migrate-and-kill
-title: A host is killed while the operator moves the running VM
+title: A host crashes during a live migration
 level: 3
 beds: [local, sim]
 topology:

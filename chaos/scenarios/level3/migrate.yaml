@@ -1,6 +1,6 @@
-# The operator moves the running VM to the other host and back, under load: the roles are swapped, nothing is copied, nothing is claimed.
+# The hosts swap roles under load, with no copy and no claim.
 name: level3/migrate
-title: The operator moves the running VM three times
+title: The operator migrates the VM three times
 level: 3
 beds: [local, sim]
 topology:

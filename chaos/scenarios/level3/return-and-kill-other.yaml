@@ -1,7 +1,6 @@
-# A host loses its power, returns, is made equal and joins the running VM. Then the *other* host is killed: the one that was away goes on from the memory
-# that it was given, with every session.
+# The returned host must continue from the copied memory with every client connection.
 name: level3/return-and-kill-other
-title: A host is killed, returns and joins the running VM; then the other one is killed
+title: A host crashes and rejoins, then its peer crashes
 level: 3
 beds: [local, sim]
 topology:

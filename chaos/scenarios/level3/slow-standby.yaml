@@ -1,7 +1,6 @@
-# The standby stutters: it stands still again and again, each time for less than the silence that would count as its loss. Outputs wait for it, and nothing else
-# happens.
+# Each stall is shorter than the failure timeout, so it only delays outputs.
 name: level3/slow-standby
-title: The standby stands still five times, too briefly to be given up
+title: The standby stalls briefly five times
 level: 3
 beds: [local, sim]
 topology:

@@ -1,6 +1,6 @@
-# Two machines that differ stand still, and one host loses its power. The other one does not go on by itself, whatever the arbiter would grant it: an operator says so.
+# The survivor must wait for the operator, even if it could get a grant.
 name: level3/stop-and-kill
-title: Of two machines that stand still one is lost, and the other waits for the operator
+title: A mismatch halts both hosts, then one crashes
 level: 3
 beds: [local, sim]
 topology:

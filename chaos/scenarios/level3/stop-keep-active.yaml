@@ -1,7 +1,7 @@
-# As bitflip-standby, but the policy trusts neither machine: both stand still, and nothing more is answered until an operator says that the running one is kept.
-# It goes on with its sessions, and the other host is given its copy and its memory.
+# Nothing is served until the operator chooses. The kept host continues with its connections, and
+# the peer resyncs and rejoins.
 name: level3/stop-keep-active
-title: Two machines that differ stand still, and the operator keeps the running one
+title: A mismatch halts both hosts; the active one is kept
 level: 3
 beds: [local, sim]
 topology:

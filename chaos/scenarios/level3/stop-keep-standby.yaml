@@ -1,6 +1,7 @@
-# It is the running machine that is wrong, and the operator knows: the standby's is kept. It has every input that was answered, and goes on with the sessions.
+# The active machine is the faulty one. The standby has all acknowledged input and keeps the
+# connections.
 name: level3/stop-keep-standby
-title: Two machines that differ stand still, and the operator keeps the standby's
+title: A mismatch halts both hosts; the standby is kept
 level: 3
 beds: [local, sim]
 topology:

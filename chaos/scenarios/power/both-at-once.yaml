@@ -1,7 +1,6 @@
-# The power of both hosts fails at one instant under load; both copies are current, but for what was on its way. They return one after the other, in
-# an order that the seed draws. The first one may go on with a grant, the second one is brought up to date.
+# They return in random order. The first continues with a grant, and the second resyncs.
 name: power/both-at-once
-title: Both hosts lose their power at once and return one after the other
+title: Both hosts lose power at once
 level: 2
 beds: [local, sim]
 topology:

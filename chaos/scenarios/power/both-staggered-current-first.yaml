@@ -1,7 +1,7 @@
-# The standby loses its power, the active host goes on alone, then loses it too. The one that went on returns first and boots: it needs nobody. The stale
-# one returns later and is brought up to date.
+# The standby fails first. The other host was standalone, so it can boot by itself and later resyncs
+# its peer.
 name: power/both-staggered-current-first
-title: Both hosts lose their power one after the other; the current one returns first
+title: Both hosts lose power; the current one returns first
 level: 2
 beds: [local, sim]
 topology:

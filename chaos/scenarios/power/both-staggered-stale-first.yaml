@@ -1,7 +1,7 @@
-# The standby loses its power, the active host goes on alone, then loses it too. The stale host returns first: it has a service and no peer, and must wait
-# until the one that went on is back.
+# The standby fails first and returns first. It reaches the quorum service but must wait for its
+# peer.
 name: power/both-staggered-stale-first
-title: Both hosts lose their power one after the other; the stale one returns first
+title: Both hosts lose power; the stale one returns first
 level: 2
 beds: [local, sim]
 topology:

@@ -1,6 +1,6 @@
-# A host's disk array is replaced by a blank one. The other host goes on alone; every block is copied.
+# The peer continues standalone and runs a full resync.
 name: resync/blank-disk
-title: A host is killed and returns with a blank disk
+title: A host returns with a blank disk
 level: 2
 beds: [local, sim]
 topology:

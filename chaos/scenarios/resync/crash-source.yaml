@@ -1,13 +1,12 @@
-# The only current copy loses its power while it is being copied. Its peer holds half of it and must not boot; when the source is back it serves again, and
-# the resync goes on where it was.
+# The half-copied target must not boot. Service and resync resume when the source returns.
 name: resync/crash-source
-title: The source of a resync is killed in the middle of it and returns
+title: The source crashes during a resync
 level: 2
 beds: [local, sim]
 topology:
   quorum: one
   preferred: any
-  # A resync of few blocks takes as long as its messages: six times this, from its first word to its last.
+  # A small resync takes six one-way delays, so this sets its length.
   linkDelayMs: 10
 workload: reference
 steps:

@@ -1,12 +1,12 @@
-# The target of a resync loses its power in the middle of it. It returns inconsistent, and the resync goes on with what is left; the clients notice nothing.
+# It returns inconsistent, and the resync resumes. Clients are unaffected.
 name: resync/crash-target
-title: The target of a resync is killed in the middle of it and returns
+title: The target crashes during a resync
 level: 2
 beds: [local, sim]
 topology:
   quorum: one
   preferred: any
-  # A resync of few blocks takes as long as its messages: six times this, from its first word to its last.
+  # A small resync takes six one-way delays, so this sets its length.
   linkDelayMs: 10
 workload: reference
 steps:

@@ -1,7 +1,7 @@
-# The quorum service keeps its connections and answers nobody any more. For a moment the hosts lose sight of each other, and no connection is closed: they ask for the right to go on, and hear
-# nothing. When they hear each other again they give the question up, agree on a survivor, and serve.
+# No connection closes, and claims go unanswered. After the partition the hosts must cancel their
+# claims, elect a survivor and serve.
 name: split/quorum-falls-silent
-title: The quorum service answers nobody while the hosts lose each other for a moment
+title: The quorum service hangs during a brief partition
 level: 2
 beds: [local, sim]
 topology:

@@ -1,7 +1,7 @@
-# The quorum service dies for good, and the pair agrees on a survivor. Then the hosts lose sight of each other: the survivor goes on by itself, the other
-# one waits. The pair ends redundant, and pre-elected, since nobody is left to arbitrate.
+# The elected host continues and the other waits. The service stays down, so the pair ends redundant
+# but pre-elected.
 name: split/quorum-lost-first
-title: The quorum service dies for good, then all links between the hosts are cut
+title: The quorum service fails, then the hosts are partitioned
 level: 2
 beds: [local, sim]
 topology:

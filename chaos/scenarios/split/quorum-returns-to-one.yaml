@@ -1,6 +1,6 @@
-# As quorum-lost-first, but the service returns while the hosts do not see each other. The one that gave up its claim must not get it back from there.
+# Like quorum-lost-first. The host that ceded must not get a grant from the restarted service.
 name: split/quorum-returns-to-one
-title: The quorum service dies, the hosts lose sight of each other, the service returns
+title: The quorum service returns during a partition
 level: 2
 beds: [local, sim]
 topology:

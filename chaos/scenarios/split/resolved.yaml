@@ -1,7 +1,7 @@
-# As without-quorum, and then the operator says whose copy stays. The other side's blocks are saved to a file and given up; the pair is redundant again, with
-# equal disks.
+# Like without-quorum, followed by `resolve`. The discarded blocks are saved to a file, and the pair
+# resyncs.
 name: split/resolved
-title: A split brain is resolved by the operator, and the pair is redundant again
+title: The operator resolves a split brain
 level: 2
 beds: [local, sim]
 topology:

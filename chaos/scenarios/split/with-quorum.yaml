@@ -1,6 +1,6 @@
-# The hosts lose sight of each other on every path, and both still see the quorum service and their clients. Exactly one of them goes on.
+# Both also reach their clients. Exactly one may continue.
 name: split/with-quorum
-title: All links between the hosts are cut, the quorum service sees both
+title: The hosts are partitioned; both reach the quorum service
 level: 2
 beds: [local, sim]
 topology:

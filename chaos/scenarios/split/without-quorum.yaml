@@ -1,7 +1,7 @@
-# Nobody arbitrates, and the policy lets every host go on: the dangerous configuration. The sites lose sight of each other, both serve their own clients,
-# and when they meet again they say split brain: nothing is merged, and what only one side has is counted.
+# Policy `continue` lets both sites serve. On reconnect the hosts must report a split brain and
+# merge nothing. The verdict counts each side's writes.
 name: split/without-quorum
-title: Two sites without a quorum service lose each other, and both go on
+title: A partition without a quorum service causes a split brain
 level: 2
 beds: [local, sim]
 topology:

@@ -36,7 +36,7 @@ export function newestBootRuns(
     if (boot === null) continue;
     const order = ledger.boot(idOf(host.name, boot.id))?.order ?? Number.MAX_SAFE_INTEGER;
     if (order >= ledger.lastHeard() || !takesIn(host, now)) continue;
-    return `${host.name} takes in input for a boot, after a newer one was heard`;
+    return `${host.name} accepts input for an old boot after a newer boot has served clients`;
   }
   return null;
 }

@@ -64,7 +64,7 @@ export function noSilentDivergence(hosts: readonly HostLook[], keys: Iterable<Bl
     if (low.image.hasIntent(key) || high.image.hasIntent(key)) continue;
     const isMarked = hosts.some((host) => rightIn(host) === "sole" && host.image.hasDirty(key));
     if (isMarked || isReadAlike(hosts, key)) continue;
-    return `${nameOfKey(key)} differs and nothing says so`;
+    return `${nameOfKey(key)} differs but is not marked for resync`;
   }
   return null;
 }
@@ -116,7 +116,7 @@ export function clearedWhenEqual(
     );
   for (const key of cleared.differing) {
     if (isCold(key) && !isNewerThere(key) && !isReadAlike(hosts, key))
-      return `${host.name} forgets its intent for ${nameOfKey(key)}, which differs`;
+      return `${host.name} clears its intent for ${nameOfKey(key)}, which differs`;
   }
   return null;
 }
@@ -131,7 +131,7 @@ export function mapsJoined(
   const lost = cold.find((key) => source?.image.hasDirty(key) !== true);
   return lost === undefined
     ? null
-    : `${host.name} forgets its intent for the extent of ${nameOfKey(lost)}, which its source has not marked`;
+    : `${host.name} clears its intent for the extent of ${nameOfKey(lost)}, which its source has not marked`;
 }
 
 /** A write completes at a host that is `sole` when it is durable here, and marked here or durable at the peer. */
@@ -148,7 +148,7 @@ export function dirtyBeforeAck(
   // A copy that was spoilt or exchanged is known by its digests.
   if (peer.isForeign || host.image.hasDirty(key) || versionAt(peer, ledger, key) >= index)
     return null;
-  return `${host.name} is sole and completes a write of ${nameOfKey(key)} that nothing marks`;
+  return `${host.name} is standalone and completes a write of ${nameOfKey(key)} without marking it dirty`;
 }
 
 /** How far each boot's writes are on one disk without a gap. */
@@ -181,7 +181,7 @@ export function epochGiven(
   for (const block of blocks) {
     const missing = missingBefore(host, ledger, reach, block);
     if (missing === null) continue;
-    return `${host.name} gives its disk a write of epoch ${missing.epoch} before ${describe(missing.write)} is durable`;
+    return `${host.name} submits a write of epoch ${missing.epoch} before ${describe(missing.write)} is durable`;
   }
   return null;
 }
@@ -239,7 +239,7 @@ export function appliedTrue(
         versionAt(host, ledger, key) < ledger.versionAmong(key, applied.boot, applied.number),
     );
   if (lost === undefined) return null;
-  return `${host.name} counts ${applied.number} writes as there, and holds an older ${nameOfKey(lost)}`;
+  return `${host.name} records ${applied.number} writes as applied but holds an older ${nameOfKey(lost)}`;
 }
 
 /** A target in resync takes blocks in any order: nobody boots it. */

@@ -17,7 +17,7 @@ export function intakeHasRight(look: PairLook, name: string, effect: HostEffect)
     return `${name} runs its machine without a page`;
   }
   const isCurrent = page.copy === "in-sync" || page.copy === "ahead";
-  if (!isCurrent) return `${name} takes in input over a copy that is ${page.copy}`;
+  if (!isCurrent) return `${name} accepts input on a copy that is ${page.copy}`;
   switch (page.right) {
     case "sole":
     case "elected":
@@ -26,9 +26,9 @@ export function intakeHasRight(look: PairLook, name: string, effect: HostEffect)
     case "ceded":
       return isLeased(host, look.now)
         ? null
-        : `${name} (${page.right}) takes in input without a lease`;
+        : `${name} (${page.right}) accepts input without a lease`;
     case "none":
-      return `${name} takes in input with no right`;
+      return `${name} accepts input with no right`;
     default:
       return unreachable(page.right);
   }

@@ -136,7 +136,7 @@ export class LockstepWatch {
     this.#latest.set(boot, line);
     this.#wentOn.set(boot, { host: name, last: peek.lastEntry });
     if (peek.lastEntry >= told) return null;
-    const detail = `${name} goes on with ${peek.lastEntry} entries; entry ${told} caused an output that left`;
+    const detail = `${name} takes over with ${peek.lastEntry} entries, but output of entry ${told} was already released`;
     if (mayTakeIn(host, now)) return detail;
     this.#short.set(name, { boot, detail });
     return null;
@@ -150,7 +150,7 @@ export class LockstepWatch {
     const successor = peerIn(look, name);
     if (successor === null || successor.peek?.vmBoot?.id !== boot) return null;
     if (output.cause <= since.last || !mayTakeIn(successor, look.now)) return null;
-    return `${name} sends what entry ${output.cause} caused; ${since.host} went on with ${since.last} entries`;
+    return `${name} releases output of entry ${output.cause}; ${since.host} took over with ${since.last} entries`;
   }
 }
 
@@ -165,5 +165,5 @@ export function outputRule(
 ): Finding {
   const standby = output === null ? null : successorOf(look, runner);
   if (output === null || standby === null || standby.last >= output.cause) return null;
-  return `${runner.name} sends what entry ${output.cause} caused; its standby has ${standby.last} entries`;
+  return `${runner.name} releases output of entry ${output.cause}; its standby has ${standby.last} entries`;
 }

@@ -68,7 +68,7 @@ export class LogWatch {
     }
     const standby = cause === undefined ? null : successorOf(look, runner);
     if (cause === undefined || standby === null || standby.last >= cause.entry) return null;
-    return `${name} has bytes of session ${session} below ${position} forgotten; they are in entry ${cause.entry}, its standby has ${standby.last}`;
+    return `${name} acknowledges session ${session} up to position ${position} (entry ${cause.entry}); its standby has ${standby.last} entries`;
   }
 }
 
@@ -96,5 +96,5 @@ export function closedLog({ name, peek }: HostLook): Finding {
 /** Clients hear the runner alone. */
 export function silentStandby({ name, peek }: HostLook): Finding {
   if (peek?.lockstep?.role !== "standby") return null;
-  return `${name} follows the VM, and speaks to its clients`;
+  return `${name} is the standby but sends to clients`;
 }

@@ -13,7 +13,7 @@ export function lineage({ hosts }: PairLook): Finding {
   const [open, ceded] = low.right === "ceded" ? [high, low] : [low, high];
   const isStep = open.gen?.id === ceded.parent?.id || open.parent?.id === ceded.gen?.id;
   if (open.right === "open" && ceded.right === "ceded" && isStep) return null;
-  return `the pages say ${low.right} in generation ${low.gen?.n} and ${high.right} in ${high.gen?.n}, which are not the same`;
+  return `the hosts persisted different generations: ${low.right} in ${low.gen?.n} and ${high.right} in ${high.gen?.n}`;
 }
 
 function isJoint(page: Page | null | undefined): page is Page {
@@ -27,7 +27,7 @@ export function singleArbiter({ hosts }: PairLook): Finding {
   if (low?.right !== "open" || high?.right !== "open" || low.gen?.id !== high.gen?.id) return null;
   const [one, other] = [low.arbiter, high.arbiter];
   if (one?.service === other?.service && one?.instance === other?.instance) return null;
-  return `one generation has two arbiters: ${one?.service ?? "none"} and ${other?.service ?? "none"}`;
+  return `one generation has two quorum services: ${one?.service ?? "none"} and ${other?.service ?? "none"}`;
 }
 
 /** @param before the host's page until now; null: it had none */

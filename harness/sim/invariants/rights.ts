@@ -11,7 +11,7 @@ export function oneRunner({ now, hosts }: PairLook): Finding {
   let first: HostLook | null = null;
   for (const host of hosts) {
     if (!takesIn(host, now)) continue;
-    if (first !== null) return `${say(first)} and ${say(host)} both take in input`;
+    if (first !== null) return `${say(first)} and ${say(host)} both accept input`;
     first = host;
   }
   return null;
@@ -36,7 +36,9 @@ export class OrphanWatch {
       this.#since = now;
     }
     const span = now - this.#since;
-    return span > graceUs ? `both hosts run the VM, ${span / 1_000} ms after they met` : null;
+    return span > graceUs
+      ? `both hosts run the VM, ${span / 1_000} ms after they reconnected`
+      : null;
   }
 }
 
@@ -65,7 +67,7 @@ export function oneRight({ hosts }: PairLook): Finding {
     ([one, other]) =>
       (low.right === one && high.right === other) || (low.right === other && high.right === one),
   );
-  return isForbidden ? `the pages say ${low.right} and ${high.right}` : null;
+  return isForbidden ? `the persisted rights conflict: ${low.right} and ${high.right}` : null;
 }
 
 /** Beside a host that may go on alone, the arbiter of an armed other has nothing left to grant it, and has granted it nothing. */

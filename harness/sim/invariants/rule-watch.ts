@@ -122,7 +122,7 @@ class RuleWatch implements Watch {
     } else if (effect.kind === "mark") {
       const isForeign = this.#watched.some((host) => host.isForeign);
       if (effect.mark === "reconnect-D17" && !isForeign)
-        this.#judge("lineage", `${name} meets a peer whose page cannot stand beside its own (D17)`);
+        this.#judge("lineage", `${name} and its peer have incompatible metadata pages (D17)`);
     } else if (effect.kind === "send-peer") {
       const { kind } = effect.frame.body;
       if (kind === "hello") this.#everything();

@@ -24,7 +24,7 @@ export function sessionTruth(look: PairLook, doubts: Doubts, graceUs: Micros): F
     // With the session open at one end only, the other end's word is still under way, or none will come.
     const isShared = mine !== null && other !== null && theirs !== null && mine.id === theirs.id;
     if (isShared && mine.received > theirs.sent) {
-      return `${name} took in ${mine.received} frames of a session in which its peer sent ${theirs.sent}`;
+      return `${name} received ${mine.received} frames of a session in which its peer sent ${theirs.sent}`;
     }
     const session = isShared && !agrees(mine, other) ? mine : null;
     if (session === null) {

@@ -74,9 +74,9 @@ export class SumBook {
     const [mine, theirs] = [own?.sums.get(cause), other?.sums.get(cause)];
     if (mine === undefined || other === undefined) return null;
     if (other.last < cause)
-      return `${name} sends what entry ${cause} caused; its standby has executed ${other.last}`;
+      return `${name} releases output of entry ${cause}; its standby has executed ${other.last}`;
     if (theirs === undefined || mine === theirs) return null;
-    return `${name} sends what entry ${cause} caused, of which its standby made something else`;
+    return `${name} releases output of entry ${cause}, for which its standby got a different result`;
   }
 }
 

@@ -77,7 +77,7 @@ function sayDiffered(host: HostState): void {
   note(host, {
     what: "alert",
     code: "boot-after-mismatch",
-    detail: `${differedAt} the machines differed: this copy may hold what only the wrong one wrote`,
+    detail: `${differedAt} the machines differed: this copy may hold writes of the faulty one`,
   });
 }
 

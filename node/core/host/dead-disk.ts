@@ -42,15 +42,15 @@ export function watchDisk(host: HostState, counted: number): void {
   if (diskSilentFor < diskStall || isNeeded(host)) {
     // That lead counts from when another host could serve: the arbiter, or the links, may be back for both at once.
     host.diskSpareFor = 0;
-    const detail = `${silent}, and nobody else could serve: it is waited for`;
+    const detail = `${silent}; waiting for the disk because the peer cannot take over`;
     const limit = diskStall + lead;
     const isFirst = diskSilentFor >= limit && diskSilentFor - counted < limit;
     if (isFirst) note(host, { what: "alert", code: "disk-stands-still", detail });
     if (isGivenUpAsStill(host) && host.paths.some(isUpAlink)) {
-      stopVm(host, "the disk stands still");
+      stopVm(host, "the disk is stalled");
       // Whoever is to greet goes nowhere alone, and while a claim is out it greets nobody.
-      cancelClaim(host, "the disk stands still");
-      closeSession(host, "the disk stands still");
+      cancelClaim(host, "the disk is stalled");
+      closeSession(host, "the disk is stalled");
       host.isToGreet = true;
     }
     return;
@@ -82,7 +82,7 @@ export function peerDiskDead(host: HostState): void {
   note(host, {
     what: "alert",
     code: "peer-disk-dead",
-    detail: "this host goes on alone, if it may",
+    detail: "this host will try to continue standalone",
   });
   const right = rightOf(host);
   if (right !== "open" && right !== "elected") return;

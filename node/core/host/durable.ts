@@ -146,15 +146,15 @@ function follow(host: HostState, then: AfterPage): void {
     case "again":
       return;
     case "kept":
-      noteDone(host, "resolve", "this copy stays");
+      noteDone(host, "resolve", "this copy is kept");
       return;
     case "quarantined":
     case "chosen":
     case "discarded":
-      if (then.kind === "discarded") noteDone(host, "resolve", "this copy was given up");
+      if (then.kind === "discarded") noteDone(host, "resolve", "this copy was discarded");
       // An old image holds nothing that would have to be saved first.
       if (then.kind === "chosen" && host.page.right === "none")
-        noteDone(host, "resolve", "this copy is made equal to the peer's");
+        noteDone(host, "resolve", "this copy will be resynced from the peer");
       closeSession(host, `the page changed: ${then.kind}`);
       host.helloAt = host.now;
       return;
@@ -168,7 +168,7 @@ function follow(host: HostState, then: AfterPage): void {
       return;
     }
     case "sole":
-      if (then.why === "forced") noteDone(host, "force-boot", "this host is alone");
+      if (then.why === "forced") noteDone(host, "force-boot", "this host is standalone");
       for (const service of host.services) override(host, service);
       host.mustRearm = false;
       host.peerBarred = null;
@@ -176,10 +176,10 @@ function follow(host: HostState, then: AfterPage): void {
       // What differs is copied now: it lies in the intents of both, or its digest tells.
       host.peerCopy = "trusted";
       host.helloAt = host.now;
-      endChoice(host, "own", "this host goes on");
+      endChoice(host, "own", "this host continues");
       // Before anything that the peer lacks is said: a switch that hears of the peer next must know whose word that was.
       if (host.vm.kind === "running") announceIfDue(host, host.vm);
-      endLockstep(host, "this host is alone");
+      endLockstep(host, "this host is standalone");
       goOnFromMemory(host);
       forgetUnacked(host, Number.MAX_SAFE_INTEGER);
       return;
@@ -205,7 +205,7 @@ function follow(host: HostState, then: AfterPage): void {
 function giveWay(host: HostState): void {
   host.differedAt = null;
   host.peerCopy = "trusted";
-  endChoice(host, "peer", "the peer goes on");
+  endChoice(host, "peer", "the peer continues");
 }
 
 /** A step of the pair is durable here: the peer may know. */

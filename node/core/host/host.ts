@@ -223,7 +223,7 @@ function pathUp(host: HostState, id: PathId, conn: number): void {
   if (isFirst || !host.isToGreet) host.greetingSince = host.now;
   host.isToGreet = true;
   if (isLower(host) && host.peerBarred === null)
-    cancelClaim(host, "a way to the peer is open again");
+    cancelClaim(host, "a link to the peer is up again");
 }
 
 function pathDown(host: HostState, id: PathId, conn: number): void {

@@ -31,7 +31,7 @@ export function leaveSilentLanIfDue(host: HostState): void {
   note(host, {
     what: "alert",
     code: "lan-lost",
-    detail: "no switch is heard here: the VM moves to the peer, which hears one",
+    detail: "no switch is reachable: moving the VM to the peer, which can reach one",
   });
   host.handover = { op: null, isLive: session.unlike === null, since: host.now };
 }

@@ -36,16 +36,16 @@ export function takeCommand(host: HostState, command: OperatorCommand): void {
   const state = why === null ? "accepted" : "refused";
   note(host, { what: "operator", op: command.op, state, why: why ?? "" });
   if (command.op === "undrain" && why === null)
-    note(host, { what: "operator", op: "undrain", state: "done", why: "it greets its peer" });
+    note(host, { what: "operator", op: "undrain", state: "done", why: "reconnecting to the peer" });
 }
 
 /** @returns why nothing can be done now; null: nothing speaks against it */
 function refusalOf(host: HostState, command: OperatorCommand): string | null {
   if (!host.isStarted) return "the host is starting";
   if (!host.isDiskGood) return "the disk is dead";
-  if (isRightMoving(host)) return "a change of the right is on its way to the disk: ask again";
+  if (isRightMoving(host)) return "a state change is being persisted: try again";
   if (isStopped(host) && command.op !== "resolve" && command.op !== "force-boot")
-    return "the machines differ: say first whose is kept";
+    return "the machines differ: run resolve --keep first";
   switch (command.op) {
     case "resolve":
       return command.keep === host.config.host || command.keep === host.config.peer
@@ -70,7 +70,7 @@ function refusalOf(host: HostState, command: OperatorCommand): string | null {
 
 function refusalOfMove(host: HostState): string | null {
   const session = parSession(host);
-  if (session === null) return "there is no peer at par that could take over";
+  if (session === null) return "no in-sync peer can take over";
   if (session.verdict.kind === "par" && session.verdict.equalise !== null)
     return "the copies differ";
   if (isPeerUnreached(host, session))
@@ -86,22 +86,20 @@ function refusalElsewhere({ vm }: HostState): string | null {
 function refusalOfForce(host: HostState, damaged: boolean): string | null {
   const { session, barred } = host;
   if (host.page.right === "sole" && barred?.why === "bad-block")
-    return damaged
-      ? null
-      : "a block has rotted: only a boot of a damaged copy is possible, which has to be asked for by that name";
+    return damaged ? null : "a block is corrupt: use --damaged to boot this copy anyway";
   if (session.kind === "open" && !isLeftToOperator(session))
-    return "the peer is there: it decides together with this host";
+    return "the peer is connected: a forced boot could cause a split brain";
   if (isMeeting(host)) return MEETING;
   if (host.vm.kind === "booting" || mayIntake(host, host.now)) return "the VM runs here";
   const { right, copy, gen } = host.page;
-  if (right === "sole") return "this host is alone and boots without force";
-  if (gen === null || copy === "blank") return "there is nothing on this disk";
+  if (right === "sole") return "this host is standalone and boots without force";
+  if (gen === null || copy === "blank") return "this disk is blank";
   if (copy === "inconsistent" && !damaged)
-    return "the copy is inconsistent: only a boot of a damaged copy is possible, which has to be asked for by that name";
+    return "the copy is inconsistent: use --damaged to boot it anyway";
   return null;
 }
 
-const MEETING = "whether the peer is there is not known yet: ask again";
+const MEETING = "still looking for the peer: try again";
 
 /** No session is open, and the peer is not lost: it may serve. Over a link that works in one direction alone none ever opens, and one that is refused, since an operator is to decide, opens again and again. */
 function isMeeting(host: HostState): boolean {
@@ -145,8 +143,9 @@ function obey(host: HostState, command: OperatorCommand): string | null {
 function undrain(host: HostState): void {
   const { session } = host;
   if (isBeingDrained(host)) {
-    endMove(host, "it was undrained before it was drained");
-    if (session.kind === "open" && session.isLeaveSaid) closeSession(host, "it stays after all");
+    endMove(host, "the drain was cancelled by undrain");
+    if (session.kind === "open" && session.isLeaveSaid)
+      closeSession(host, "the drain was cancelled");
   } else host.barred = null;
   host.helloAt = host.now;
 }
@@ -173,10 +172,10 @@ function resolve(host: HostState, keep: string, damaged: boolean): string | null
   if (page.right !== "sole") {
     return damaged && keep === config.host
       ? "this copy can only be booted by force"
-      : "this host is not alone: there is nothing to resolve";
+      : "this host is not standalone: there is nothing to resolve";
   }
   if (keep === config.peer && session.kind === "open" && !isOfTwo(session.verdict))
-    return "the peer is not alone: there is nothing to resolve";
+    return "the peer is not standalone: there is nothing to resolve";
   if (keep === config.peer && isMeeting(host)) return MEETING;
   if (keep === config.peer) {
     stopVm(host, "an operator chose the peer's copy", true);
@@ -193,7 +192,7 @@ function resolve(host: HostState, keep: string, damaged: boolean): string | null
   );
   const isKnown = isDue || known === "keep" || isPeerGranted;
   if (!isKnown && !(session.kind === "open" && isOfTwo(session.verdict)))
-    return `${config.peer} is not known to be alone: ask there, or again when the hosts have met`;
+    return `${config.peer} is not known to be standalone: send the command there, or retry after the hosts reconnect`;
   const hold = { kind: "keep", wallMs: null } as const;
   const kept = { ...host.pageNext, gen: genAbovePeer(host), hold };
   persistPage(host, kept, { kind: "kept" });
@@ -217,10 +216,11 @@ function isOfTwo({ kind }: Verdict): boolean {
 function greetFirst(host: HostState): string | null {
   const { barred, pendingHello } = host;
   if (barred?.by !== "own" || (pendingHello === null && !mustGreet(host))) return null;
-  if (barred.why === DRAINED) return "it was drained, and its peer may be there: undrain it first";
+  if (barred.why === DRAINED)
+    return "this host was drained and its peer may be serving: undrain it first";
   host.barred = null;
   host.helloAt = host.now;
-  return "it was silent since its VM failed, and greets its peer now: ask again";
+  return "this host is reconnecting to its peer after a VM failure: try again";
 }
 
 /** Generations that a switch may have followed, and of which nobody is left who could tell: this disk may be an old image. */

@@ -172,7 +172,7 @@ function noteSuspension(host: HostState, vm: RunningVm): void {
     what: "vm",
     state: isSuspended ? "suspended" : "resumed",
     boot: vm.vmBoot.id,
-    why: isSuspended ? "no right to take in input" : "right to take in input",
+    why: isSuspended ? "not allowed to accept input" : "allowed to accept input",
   });
 }
 

@@ -61,7 +61,7 @@ export function dropShadow(host: HostState, why: string): void {
   host.shadow = null;
   emit(host, { kind: "machine-stop" });
   note(host, { what: "lockstep", state: "off", entry: shadow.vm.last, why });
-  if (shadow.isPasser) endMove(host, "the peer went on without saying that it took the VM");
+  if (shadow.isPasser) endMove(host, "the peer continued without confirming the migration");
   if (shadow.phase !== "on") return;
   dropQueued(host);
   mirror.unacked = [];

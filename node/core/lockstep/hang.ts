@@ -35,7 +35,7 @@ export function watchMachine(host: HostState, counted: number): void {
   }
   machineStill.for += counted;
   if (machineStill.for < limit.max) return;
-  const detail = `the machine stands still after entry ${exec}; ${limit.why}`;
+  const detail = `the machine hangs after entry ${exec}; ${limit.why}`;
   note(host, { what: "alert", code: "machine-hangs", detail });
   const isFirst = limit.of === "begin" && machineStill.hung === 0;
   host.machineStill = { exec: 0, for: 0, hung: limit.of === "begin" ? machineStill.hung + 1 : 0 };
@@ -56,13 +56,13 @@ function limitOf(vm: RunningVm, hung: number): Limit | null {
   const { lock, isBusy, exec, inheritedTo, last } = vm;
   // The run under way, whole: the standby's runs are shorter, and each tells when it ends.
   if (lock !== null && lock.exec > exec && lock.exec >= last)
-    return { of: "overtaken", max: HANG_MAX, why: "the standby's went on" };
+    return { of: "overtaken", max: HANG_MAX, why: "the standby's machine continued" };
   const isAlone = lock === null || lock.phase === "freezing";
   if (!isAlone || !isBusy) return null;
   // It hung before its runner was lost, who would have left it a moment later, or in the first run after its boot.
   return exec === 0 || exec < inheritedTo
-    ? { of: "begin", max: waitOf(hung), why: "it has ended nothing since it runs here" }
-    : { of: "run", max: RUN_MAX, why: "a run of a guest takes milliseconds" };
+    ? { of: "begin", max: waitOf(hung), why: "it has made no progress on this host" }
+    : { of: "run", max: RUN_MAX, why: "one batch exceeded the time limit" };
 }
 
 /** Unit: milliseconds. */

@@ -62,7 +62,7 @@ function sayUnlike(host: HostState, session: OpenSession, why: string): void {
 function goOn(host: HostState, session: OpenSession, vm: RunningVm, lock: RunnerLockstep): void {
   if (lock.phase === "leaving") return;
   if (isStandingStill(host, vm, lock)) {
-    leaveLockstep(host, "the standby's machine stands still");
+    leaveLockstep(host, "the standby's machine hangs");
     return;
   }
   if (lock.phase === "on") {
@@ -71,12 +71,12 @@ function goOn(host: HostState, session: OpenSession, vm: RunningVm, lock: Runner
     return;
   }
   if (host.now - lock.since > JOIN_MAX) {
-    leaveLockstep(host, "the standby did not come near");
+    leaveLockstep(host, "the standby did not catch up");
     return;
   }
   if (lock.keptBytes > KEPT_MAX) {
     mark(host, "log-outgrew-copy");
-    leaveLockstep(host, "more came in than a standby keeps");
+    leaveLockstep(host, "input exceeded the standby's buffer");
     return;
   }
   if (lock.phase === "following") {
@@ -122,7 +122,11 @@ export function sayLevelIfDue(host: HostState): void {
   if (session.kind !== "open" || session.levelSaid === level) return;
   if (vm.kind !== "running" || vm.lock !== null) return;
   session.levelSaid = level;
-  sendStream(host, session, { kind: "leave-lockstep", level, why: "the VM is protected so" });
+  sendStream(host, session, {
+    kind: "leave-lockstep",
+    level,
+    why: "the VM is already at that level",
+  });
 }
 
 /** Answers an operator who dialled, when the VM is protected as he wants it. */

@@ -23,7 +23,9 @@ import { isLockstepOn, type RunnerLockstep } from "./state.ts";
 /** Found by the runner, which compares. `where` begins a sentence: "after entry 7". */
 export function machinesDiffer(host: HostState, vm: RunningVm, where: string): void {
   const isStop = sayMismatch(host, vm, where);
-  const what = isStop ? "both stand still until an operator chooses" : "the one that runs stays";
+  const what = isStop
+    ? "both are halted until an operator runs resolve --keep"
+    : "keeping the active machine";
   mark(host, "machines-differ");
   note(host, {
     what: "alert",
@@ -115,7 +117,7 @@ export function judgeTrap(host: HostState, vm: RunningVm, lock: RunnerLockstep):
   const { trappedAt, differsAt } = lock;
   if (trappedAt === null || differsAt !== null || vm.exec < trappedAt) return;
   mark(host, "trapped-alone");
-  machinesDiffer(host, vm, `at entry ${trappedAt}, where the standby's guest trapped alone,`);
+  machinesDiffer(host, vm, `at entry ${trappedAt}, where only the standby's guest trapped,`);
 }
 
 /**
@@ -132,7 +134,7 @@ export function meetStopped(
   const isMet = isStopped(host) || peer.page.hold?.kind === "mismatch";
   if (verdict.kind !== "par" || !isMet) return false;
   session.verdict = { ...verdict, equalise: null };
-  endChoice(host, null, "it could not go on alone: ask again");
+  endChoice(host, null, "the host could not become standalone: try again");
   standStill(host);
   host.worn = wornOf(host, mine, peer);
   rememberWorn(host);
@@ -167,10 +169,11 @@ export function choose(host: HostState, keep: string, damaged: boolean): string 
   // Of an elected host nobody else can go on.
   const isFree = (isOwn ? rightOf(host) : session?.peerRight) === "open";
   if (isFree && host.worn === keep && !damaged) {
-    return `${keep} has restarted since, and its copy may have rotted: keep the other one, or say that a damaged copy will do`;
+    return `${keep} has restarted and its copy may be corrupt: keep the other host, or use --damaged`;
   }
   if (isOwn) return goOn(host);
-  if (session === null) return `${keep} is not there: keep this host, or ask again when it is back`;
+  if (session === null)
+    return `${keep} is unreachable: keep this host, or try again when it is back`;
   if (session.peerRight === "ceded") return NOT_ELECTED;
   host.choice = "peer";
   sendStream(host, session, { kind: "keep" });
@@ -178,11 +181,11 @@ export function choose(host: HostState, keep: string, damaged: boolean): string 
 }
 
 const NOT_ELECTED =
-  "only the elected host can go on alone: keep that one, or ask again when a quorum service is there";
+  "only the elected host can continue standalone: keep it, or try again when a quorum service is reachable";
 
 function goOn(host: HostState): string | null {
   const right = rightOf(host);
-  if (host.barred !== null) return `this host cannot go on: ${host.barred.why}`;
+  if (host.barred !== null) return `this host cannot continue: ${host.barred.why}`;
   if (right !== "open" && right !== "elected") return NOT_ELECTED;
   host.choice = "own";
   barPeer(host, "an operator chose this machine");
@@ -191,7 +194,7 @@ function goOn(host: HostState): string | null {
 }
 
 export function takeKeep(host: HostState): void {
-  const why = isStopped(host) ? goOn(host) : "nothing stands still here";
+  const why = isStopped(host) ? goOn(host) : "this host is not halted";
   if (why !== null) note(host, { what: "operator", op: "resolve", state: "refused", why });
 }
 

@@ -297,7 +297,7 @@ function resumeLog(host: HostState, session: OpenSession, peer: HelloView): void
     shadow.vm.term += 2;
     const again = run(host, shadow, "the pass did not arrive");
     again.lock = newLockstep("on", host.now, last);
-    endMove(host, "the session with the peer ended: ask again");
+    endMove(host, "the session with the peer ended: try again");
     return;
   }
   if (vm.kind !== "running" || vm.lock === null) return;

@@ -18,7 +18,7 @@ export function unlikeness(here: MachineBuild, peer: MachineBuild): string | nul
   const each = differing.map(
     (key) => `${WORDS[key]} ${short(here[key])} here and ${short(peer[key])} at the peer`,
   );
-  return `no lockstep between unlike hosts: ${each.join(", ")}`;
+  return `lockstep needs matching hosts: ${each.join(", ")}`;
 }
 
 /** Of a hash the beginning is enough to tell two apart. */

@@ -35,7 +35,7 @@ export function rest(host: HostState, why: string): void {
   host.rest = { wait, until: isLeftDown ? Number.POSITIVE_INFINITY : host.now + wait };
   if (isLeftDown) {
     const detail =
-      "it fails again and again; it boots here no more until this host is restarted, or has made its peer equal";
+      "the VM keeps failing: it stays down here until this host restarts or has resynced its peer";
     note(host, { what: "alert", code: "vm-left-down", detail });
   }
   host.failedBoot = host.pageNext.vmBoot?.id ?? null;

@@ -20,7 +20,7 @@ export function endMoveIfCut(host: HostState): void {
   // Whether the peer took the VM is said when the hosts meet again.
   if (parSession(host) !== null || host.shadow?.isPasser === true) return;
   mark(host, "move-cut");
-  endMove(host, "the session with the peer ended: ask again");
+  endMove(host, "the session with the peer ended: try again");
 }
 
 /** A running VM that could not be passed on for so long stays. Unit: milliseconds. */
@@ -37,7 +37,7 @@ export function handOverIfDue(host: HostState): void {
   }
   if (handover.isLive) {
     if (host.now - handover.since < LIVE_MAX) passIfDue(host, session);
-    else endMove(host, "the peer did not come to follow the running VM");
+    else endMove(host, "the peer could not join the running VM");
     return;
   }
   if (!isSettled(host, vm)) return;

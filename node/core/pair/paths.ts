@@ -41,7 +41,7 @@ function noteStarved(host: HostState, gap: number): void {
     note(host, {
       what: "alert",
       code: "watcher-starved",
-      detail: `${Math.round(host.starved.uncounted)} ms of the last 2 s were not counted as silence`,
+      detail: `this host was stalled for ${Math.round(host.starved.uncounted)} ms of the last 2 s, which delays failure detection`,
     });
   }
 }

@@ -112,7 +112,7 @@ function barUselessPeerIfDue(host: HostState): void {
   if (now - vm.suspendedAt < config.timing.stepTimeout) return;
   mark(host, "peer-useless");
   vm.suspendedAt = now;
-  barPeer(host, "no session with it lasts");
+  barPeer(host, "sessions keep failing");
 }
 
 /**
@@ -128,7 +128,7 @@ function barFarPeerIfDue(host: HostState): void {
   if (host.peerBarred !== null || session.step !== null || isRightMoving(host)) return;
   if (now - Math.max(tooFarSince, session.openedAt) < config.timing.quorumLost) return;
   mark(host, "peer-useless");
-  barPeer(host, "no lease of it lasts, and nobody runs the VM");
+  barPeer(host, "leases expire before the VM can boot");
 }
 
 /** Going alone did not come about: the next hello shows what there is now, and bars the peer anew if that is due. */

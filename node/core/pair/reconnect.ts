@@ -90,7 +90,7 @@ function remembered(low: HelloView, high: HelloView): Verdict | null {
   const [first] = old;
   if (first === undefined) return null;
   const quarantine = old.map(({ seen }) => seen.host);
-  const why = `the disk of ${quarantine.join(" and ")} is an old image or a clone`;
+  const why = `the disk of ${quarantine.join(" and ")} is a stale snapshot or a clone`;
   const survivor = old.length === 1 ? survivorOf(first.watcher) : null;
   return refusal("D4", "old-image", why, { quarantine, survivor });
 }
@@ -102,7 +102,7 @@ function soleOfThePast(low: HelloView, high: HelloView): Verdict | null {
     [high, low],
   ] as const) {
     if (past.page.right !== "sole" || !hasLeft(other.page, past.page)) continue;
-    return refusal("D9", "old-image", `${past.host} came back from an old image`, {
+    return refusal("D9", "old-image", `${past.host} restarted from a stale snapshot`, {
       quarantine: [past.host],
       keep: "behind",
       survivor: survivorOf(other),
@@ -132,7 +132,7 @@ function splitBrain(low: HelloView, high: HelloView): Verdict | null {
   return refusal(
     "D5",
     "held",
-    "an operator's word is due, and the other copy is not alone any more",
+    "an operator decision is pending, but the other host is no longer standalone",
   );
 }
 
@@ -196,7 +196,7 @@ function besideSole(low: HelloView, high: HelloView): Verdict | null {
     const survivor = survivorOf(other);
     return refusal("D9", "old-image", why, { quarantine: [source], keep: "behind", survivor });
   }
-  return refusal("D10", "unrelated", "the copies have nothing in common");
+  return refusal("D10", "unrelated", "the copies share no history");
 }
 
 /** A copy was booted past an elected peer (5.3), which was not alone, and completed nothing without this copy. */
@@ -266,7 +266,7 @@ function leftBehind(low: HelloView, high: HelloView): Verdict {
   ] as const) {
     const isPast = placeOfCopy(other.page, old.page) !== null;
     if (!isPast || other.page.copy !== "in-sync" || other.page.gen?.kind !== "joint") continue;
-    const why = `${old.host} came back from a generation that both had left`;
+    const why = `${old.host} restarted from an obsolete generation`;
     const survivor = survivorOf(other);
     return refusal("D4", "old-image", why, { quarantine: [old.host], survivor });
   }
@@ -306,7 +306,7 @@ function compared(
     return refusal(
       row,
       "silent-divergence",
-      `${count} extents differ, nobody can say whose are right`,
+      `${count} extents differ and neither copy is known to be correct`,
     );
   }
   // Either copy will do: what differs was never acknowledged, or has rotted.

@@ -163,7 +163,7 @@ export function takeHello(
     }
     host.isToGreet = false;
     closeSession(host, "the peer opens a new session");
-    cancelClaim(host, "the peer says hello");
+    cancelClaim(host, "the peer started a handshake");
     host.pendingHello = {
       path: path.config.id,
       conn: path.conn,
@@ -217,7 +217,7 @@ export function answerHelloIfDue(host: HostState): void {
   host.pendingHello = null;
   // Beside one that says that it is alone already, this host would be the second one.
   if (hello.view.page.right !== "sole" && isUnheard(host)) {
-    barPeer(host, "it says hello, and hears no answer");
+    barPeer(host, "the peer does not receive handshake replies");
     return;
   }
   const nonce = drawId(host);
@@ -340,7 +340,7 @@ export function acceptFrame(
     // Its opener would wait a whole silence for a session that nobody else is in: a late hello came behind the one that it is of, or that one's answer was given up.
     const isGivenUp = learnFromLate(host, path, frame.session);
     if (isGivenUp || frame.body.kind === "opened")
-      sendLoose(host, path, frame.session, { kind: "bye", reason: "its answer was given up" });
+      sendLoose(host, path, frame.session, { kind: "bye", reason: "the handshake timed out" });
     return null;
   }
   heard(path);

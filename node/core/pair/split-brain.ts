@@ -17,7 +17,7 @@ export function meetSplitBrain(host: HostState, session: OpenSession): void {
   note(host, {
     what: "alert",
     code: "split-brain",
-    detail: "both hosts went on alone: nothing is copied until an operator says whose copy stays",
+    detail: "both hosts ran standalone: run resolve --keep to choose a copy",
   });
   if (isToStay(host)) {
     sendStream(host, session, { kind: "discard" });
@@ -40,7 +40,7 @@ export function endHold(host: HostState): void {
   const { hold } = host.pageNext;
   if (hold?.kind !== "split-brain" && hold?.kind !== "discard") return;
   mark(host, "hold-outlived");
-  const why = "the peer's copy was given up to this one";
+  const why = "the peer discarded its copy";
   if (hold.kind === "discard")
     note(host, { what: "operator", op: "resolve", state: "refused", why });
   persistPage(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
@@ -52,7 +52,7 @@ export function forgetWord(host: HostState, { verdict }: OpenSession): void {
   persistPage(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
   if (verdict.kind === "discard") return;
   mark(host, "nothing-to-resolve");
-  const why = "the peer is not alone";
+  const why = "the peer is not standalone";
   note(host, { what: "operator", op: "resolve", state: "refused", why });
 }
 
@@ -73,8 +73,7 @@ export function takeDiscard(host: HostState, session: OpenSession): void {
     note(host, {
       what: "alert",
       code: "split-brain",
-      detail:
-        "both copies were told to stay: nothing is copied until an operator says which one does",
+      detail: "each host was told to keep its own copy: run resolve --keep again to choose one",
     });
     return;
   }
@@ -207,7 +206,7 @@ export function couldNotSave(host: HostState, code: string): void {
   note(host, {
     what: "alert",
     code: "save-failed",
-    detail: `the discarded blocks could not be saved (${code}): nothing was given up`,
+    detail: `could not save the blocks to discard (${code}): the copy is unchanged`,
   });
   closeSession(host, "the discarded blocks could not be saved");
 }

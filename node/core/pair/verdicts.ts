@@ -106,7 +106,7 @@ function refuse(host: HostState, verdict: Refusal): void {
   if (host.refusedFor !== detail) note(host, { what: "alert", code: verdict.code, detail });
   host.refusedFor = detail;
   if (verdict.quarantine.includes(self)) {
-    stopVm(host, "this disk is an old image or a clone");
+    stopVm(host, "this disk is a stale snapshot or a clone");
     // Taken amid a resync it would name a source whose map has long forgotten what this copy lacks. What it remembers of its peer is of the past too: it would
     // find the only good copy to be older than that.
     persistTwice(
@@ -128,7 +128,7 @@ function refuse(host: HostState, verdict: Refusal): void {
     barPeer(host, verdict.why);
     return;
   }
-  if (!host.isDiskGood) stopVm(host, "the peer went on alone");
+  if (!host.isDiskGood) stopVm(host, "the peer is standalone");
   const isHindered = verdict.row === "D17" || (verdict.row !== "D1" && rightOf(host) !== "sole");
   if (isHindered) host.barred = { by: "verdict", why: verdict.row };
 }
@@ -152,7 +152,7 @@ function meetSole(
     beginSource(host, session, { isFull: verdict.isFull, ...views });
     return;
   }
-  stopVm(host, "the peer went on alone");
+  stopVm(host, "the peer is standalone");
   beginTarget(session);
 }
 

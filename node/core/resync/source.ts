@@ -87,7 +87,7 @@ export function suspect(host: HostState, silent: readonly ExtentList[]): void {
 }
 
 function tellSilent(host: HostState, what: string): void {
-  const detail = `${what} differ although no map names them`;
+  const detail = `${what} differ but were not marked for resync`;
   note(host, { what: "alert", code: "silent-divergence", detail });
 }
 
