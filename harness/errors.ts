@@ -1,4 +1,4 @@
-/** Every way in which the rig itself (not the system under test) can fail, in the words of docs/reference/errors.md, which is made from it. */
+/** Failures of the harness itself. `npm run docs` renders them into docs/reference/errors.md. */
 export const HARNESS_ERRORS = {
   NO_CLUSTER_NUMBER: {
     meaning: "no free address range 127.n.0.0/16 was found, or loopback has no aliases",
@@ -77,7 +77,7 @@ export const HARNESS_ERRORS = {
 
 export type HarnessErrorCode = keyof typeof HARNESS_ERRORS;
 
-/** The rig failed: the run is `broken`, which says nothing about the system under test. Match on `code`. */
+/** The harness failed, so the run is `broken` and proves nothing. Callers match on `code`. */
 export class HarnessError extends Error {
   override readonly name = "HarnessError";
   readonly code: HarnessErrorCode;

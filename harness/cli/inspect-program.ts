@@ -33,11 +33,9 @@ Exit status:
 const TRACE_HELP = `
 ${TRACE_LEGEND}
 
-On a terminal a text that does not fit ends in …, elsewhere every text is whole.
-Filters may be joined; an event about nobody in particular passes --host. Of
---around a number is that of a row (first column), 1500ms an instant, and a word
-what the first such event says: fault, heal, violation, alert, split-brain.
-The exit status says whether the record could be read, whatever its verdict.
+Filters combine. --around takes a line number, a time such as 1500ms, or a word
+such as fault, heal, violation or alert. The exit status does not depend on the
+run's verdict. See docs/reference/trace.md.
 
 Examples:
   faultline trace .faultline/runs/latest

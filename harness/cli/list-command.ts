@@ -3,7 +3,7 @@ import { loadScenario, scenarioNames } from "../../chaos/plan/catalogue.ts";
 import { wrap } from "../../reports/screen.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
-/** @throws HarnessError BAD_SCENARIO when one that comes with the program has mistakes */
+/** @throws HarnessError BAD_SCENARIO if a built-in scenario is invalid */
 export function listCommand(options: { readonly json: boolean }, shell: Shell): number {
   const scenarios = scenarioNames().map((name) => {
     const { title, level, beds } = loadScenario(name);
@@ -28,7 +28,11 @@ export function listCommand(options: { readonly json: boolean }, shell: Shell): 
       .join("\n");
   };
   const listed = scenarios.map(({ name, title, level, beds }) => {
-    return { name, text: `${title} (level ${level}; beds ${beds.join(", ")})` };
+    const notes = [
+      ...(name.includes(`level${level}`) ? [] : [`Level ${level}`]),
+      ...(beds.length === 1 ? [`${beds[0]} only`] : []),
+    ];
+    return { name, text: notes.length === 0 ? title : `${title} (${notes.join(", ")})` };
   });
   const broken = faults.map(({ fault, summary }) => ({ name: fault, text: summary }));
   shell.out(`Scenarios:\n${rows(listed)}\n\nFaults:\n${rows(broken)}\n`);

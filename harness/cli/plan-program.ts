@@ -6,13 +6,9 @@ import { OUT_FOLDER, parseLines, parseSeconds, parseTimes } from "./values.ts";
 type End = (status: number) => void;
 
 const REPLAY_HELP = `
-Bed sim: the plan is run again with a record of its own, and events.ndjson and
-history.ndjson are compared with the stored ones: identical, or the first line
-that differs. Where the stored commit is another one a difference is no finding.
-With --until the run stops after the step in which that event came, and how the
-hosts stand there is printed; nothing is recorded.
-Bed local: the plan is run --times times, and k of n runs come to the stored
-verdict with the same failing checks.
+A simulated run is repeated and compared with its record, byte for byte. With
+--until it stops early and prints the hosts' state instead of writing a record.
+A real run is repeated --times times, comparing verdicts and failing checks.
 
 Examples:
   faultline replay .faultline/runs/latest
@@ -21,25 +17,22 @@ Examples:
   faultline replay ./runs/20261125T080301_743Z-level2-kill-active-7 --times 20
 
 Exit status:
-  0 the same: identical (sim), every run came to the stored verdict (local)
-  1 not the same   2 not the same, but of another commit   3 broken
-  4 wrong usage   130 interrupted
-  A plan without a record beside it: as faultline run.`;
+  0 same result   1 different   2 different, but recorded by another commit
+  3 broken   4 wrong usage   130 interrupted
+  For a plan without a record, the status is that of faultline run.`;
 
 const SHRINK_HELP = `
-Only for runs of bed sim that failed, of the program that failed. Steps are left
-out, then simplified, then the cluster, the load and the time are made smaller,
-as long as the same checks fail and the same rule is broken. Writes into
-<run>/shrunk/: plan.json, the same as plan.yaml, and scenario.yaml for a
-regression suite, which was run to see that it fails.
+Removes and simplifies steps, topology and load while the same checks still
+fail. Needs a failed simulated run and the build that produced it. Writes
+plan.json, plan.yaml and scenario.yaml to <run>/shrunk/.
 
 Examples:
   faultline shrink .faultline/runs/latest
   faultline shrink .faultline/runs/latest --seconds 300 --json
 
 Exit status:
-  0 done   3 the record is damaged   4 wrong usage, or it fails no more
-  130 interrupted: what was reached is written`;
+  0 done   3 the record is damaged   4 wrong usage, or the run no longer fails
+  130 interrupted: the smallest plan so far is saved`;
 
 const OUT = ["--out <dir>", "folder for run folders, which go to <dir>/runs/", OUT_FOLDER] as const;
 const JSON_ONLY = ["--json", "print one JSON document on stdout and nothing else", false] as const;
@@ -52,12 +45,12 @@ export function addPlanCommands(program: Command, shell: Shell, end: End): void 
 function addReplay(program: Command, shell: Shell, end: End): void {
   program
     .command("replay")
-    .description("Run the plan of a recorded run again, and compare.")
-    .argument("<run>", "a run's folder, or a plan file")
-    .option("--until <event>", "stop there: number of an event, or an instant (sim)")
-    .option("--lines <n>", "of --until, so many rows of the trace before it", parseLines, 20)
-    .option("--times <n>", "so many runs (local; default: 5)", parseTimes)
-    .option("--host-command <command>", "program in place of the built host (local)")
+    .description("Repeat a recorded run and compare the results.")
+    .argument("<run>", "run folder or plan file")
+    .option("--until <event>", "stop at this event number or time (sim)")
+    .option("--lines <n>", "trace rows to show before --until", parseLines, 20)
+    .option("--times <n>", "number of runs (local; default: 5)", parseTimes)
+    .option("--host-command <command>", "run this instead of the built-in host (local)")
     .option(...OUT)
     .option(...JSON_ONLY)
     .addHelpText("after", REPLAY_HELP)
@@ -70,9 +63,9 @@ function addReplay(program: Command, shell: Shell, end: End): void {
 function addShrink(program: Command, shell: Shell, end: End): void {
   program
     .command("shrink")
-    .description("Reduce the plan of a failed run to a few steps that still fail.")
+    .description("Reduce a failed run to the steps that cause the failure.")
     .argument("<run>", "folder of a simulated run that failed")
-    .option("--seconds <n>", "begin no run after so long", parseSeconds, 60)
+    .option("--seconds <n>", "time limit", parseSeconds, 60)
     .option(...JSON_ONLY)
     .addHelpText("after", SHRINK_HELP)
     .action(async (run, options) => {

@@ -4,6 +4,7 @@ import { escapeLines } from "../input/escape.ts";
 import { addClusterCommands } from "./cluster-program.ts";
 import { type End, EXIT_HELP } from "./exit-status.ts";
 import { reportFailure } from "./failure.ts";
+import { groupCommands } from "./help-groups.ts";
 import { addInitCommands } from "./init-program.ts";
 import { addAudit, addCheck, addTrace } from "./inspect-program.ts";
 import { addLimits } from "./limits-program.ts";
@@ -37,7 +38,7 @@ export async function runProgram(
 function buildProgram(version: string, shell: Shell, end: (status: number) => void): Command {
   const program = new Command("faultline");
   program
-    .description("Breaks a pair of fault-tolerant hosts and measures from outside what happened.")
+    .description("Inject faults into a fault-tolerant host pair and measure what clients see.")
     .version(version, "-V, --version", "print the version")
     .helpOption("-h, --help", "print this help")
     .helpCommand(false)
@@ -67,14 +68,15 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
   addClusterCommands(program, shell, end);
   addSuite(program, shell, end);
   addCompletion(program, shell);
+  groupCommands(program);
   return program;
 }
 
 function addCompletion(program: Command, shell: Shell): void {
   program
     .command("completion")
-    .description("Print what makes a shell complete this program's commands.")
-    .addArgument(new Argument("<shell>", "which one").choices(["bash", "zsh"] as const))
+    .description("Print a shell completion script.")
+    .addArgument(new Argument("<shell>", "target shell").choices(["bash", "zsh"] as const))
     .addHelpText("after", '\nExample, in ~/.bashrc:\n  eval "$(faultline completion bash)"')
     .action(async (name) => {
       const { completionFor } = await import("./completion.ts");

@@ -14,13 +14,13 @@ const ALL: ReadonlySet<HostState> = new Set(Object.keys(HOST_STATES).filter(isSt
 /** The whole legend, for the help of the command. */
 export const TRACE_LEGEND = `Columns:
   line     line of events.ndjson; h12: line 12 of history.ndjson
-  ms       the run's clock; a fault stands at its fault instant
+  ms       time since the run started
   +ms      since the last fault, command or heal
-  a b      the host's state after the event, in capitals where it has the VM:
+  a b      host state after the event; a capital letter means it has the VM:
 ${hostLegend(ALL)
   .map((text) => `             ${text}`)
   .join("\n")}
   q1 s1    the host that holds the quorum service's grant; the host that the
-           switch leads its clients to; - nobody, . not said yet, x dead
-  mark     > fault or command, < heal, ! went wrong, | a fault is in force
-  event    who says it, and what; gen 4-294e: number and begin of the id`;
+           switch sends clients to; - none, . no report yet, x dead
+  mark     > fault or command, < heal, ! problem, | fault active
+  event    source and description; gen 4-294e is generation 4, id 294e…`;

@@ -244,7 +244,7 @@ const HARNESS: Tellers = new Map<string, Teller>([
     (it) => {
       const word = isCommand(it) ? "command" : "fault";
       if (it["hasBitten"] === true) return `${word}${stepOf(it)} bit${because(it)}`;
-      return trouble(`${word}${stepOf(it)} DID NOT BITE${because(it)}`);
+      return trouble(`${word}${stepOf(it)} HAD NO EFFECT${because(it)}`);
     },
   ],
   ["converged", (it) => `converged (${wordOf(it["converge"])}): ${wordOf(it["hosts"])}`],

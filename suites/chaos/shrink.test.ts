@@ -250,8 +250,8 @@ await t.test("a scenario says all of any random plan, and names what it cannot s
     workload: { ...own.workload, spec: { ...spec, thinkMs: 7 } },
   });
   const { text, unsaid } = scenarioText(changed, "x", []);
-  t.same(unsaid, ["workload.spec.thinkMs is 7 in the plan, 100 in this scenario's"]);
-  t.match(text, /^# Not said here: workload\.spec\.thinkMs is 7/);
+  t.same(unsaid, ["workload.spec.thinkMs is 7 in the plan, 100 in this scenario"]);
+  t.match(text, /^# Omitted: workload\.spec\.thinkMs is 7/);
   t.end();
 });
 

@@ -338,7 +338,8 @@ await t.test("a shell completes the command, also behind npx", async (t) => {
 });
 
 await t.test("every command has a help with its options and defaults", async (t) => {
-  const commands = /^Commands:\n([\s\S]*?)\n\n/m.exec((await faultline(["--help"])).out)?.[1] ?? "";
+  const commands = (await faultline(["--help"])).out;
+  t.notMatch(commands, /^Commands:/m, "every command belongs to a group");
   const names = [...commands.matchAll(/^ {2}([a-z-]+) /gm)].map(([, name = ""]) => name);
   t.ok(names.length >= 19, names.join(" "));
   for (const args of [["--help"], ...names.map((name) => [name, "--help"])]) {

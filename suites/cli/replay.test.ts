@@ -100,7 +100,7 @@ await t.test("a simulated run comes out again to the byte, from its folder alone
   cpSync(realpathSync(join(cwd, ".faultline/runs/latest")), join(cwd, "run"), { recursive: true });
   const again = await faultline("replay", ".faultline/runs/latest");
   t.equal(again.status, 0, again.err);
-  t.match(again.out, /^identical {2}events\.ndjson and history\.ndjson, to the byte\n/);
+  t.match(again.out, /^identical {2}events\.ndjson and history\.ndjson, byte for byte\n/);
   t.match(again.out, /\n\.faultline\/runs\/\S+-level2-kill-active-3\n$/);
 });
 
@@ -140,7 +140,7 @@ await t.test("--until stops at an event or an instant and shows the hosts", asyn
   const stopped = await replayHere("run", { until: "60" });
   t.equal(stopped.status, 0, stopped.err);
   t.match(stopped.out, /stopped at [\d.]+ ms, after event \d+\n {2}a +alive true, derived /);
-  t.match(stopped.out, /the same events up to here, to the byte/);
+  t.match(stopped.out, /events so far are identical/);
   const { atUs, line, hosts, last } = JSON.parse(
     (await replayHere("run", { until: "1500ms", json: true })).out,
   ) as Readonly<Record<"atUs" | "line", number> & Record<"hosts" | "last", readonly unknown[]>>;
@@ -154,29 +154,29 @@ await t.test("--until stops at an event or an instant and shows the hosts", asyn
   t.match(JSON.parse(end.out), { line: lines.length }, "the last event of all, of the teardown");
   const beyond = await replayHere("run", { until: String(lines.length + 1) });
   t.equal(beyond.status, 4);
-  t.match(beyond.err, /the run ended at [\d.]+ ms without coming there/);
-  t.match(
-    (await replayHere("run", { until: "soon" })).err,
-    /neither the number of an event nor an instant/,
-  );
+  t.match(beyond.err, /the run ended at [\d.]+ ms, before that point/);
+  t.match((await replayHere("run", { until: "soon" })).err, /must be an event number or a time/);
   const cut = changed("cut", "events.ndjson", (text) => text.slice(0, 3_000));
   t.equal((await replayHere(cut, { until: "60" })).status, 0, "the same as far as the record goes");
   const off = changed("off", "events.ndjson", (text) => text.replace('"state"', '"stale"'));
   const differs = await replayHere(off, { until: "60" });
   t.equal(differs.status, 2);
-  t.match(differs.out, /not the same events up to here/);
+  t.match(differs.out, /events differ: /);
 });
 
 await t.test("what cannot be done is refused before anything runs", async (t) => {
   const local = forge("local", planSwarm("calm", { seed: 1, bed: "local" }), null);
   const refused: readonly (readonly [Promise<Ended>, RegExp])[] = [
-    [replayHere("nowhere"), /there is no nowhere\nhint: Name a run's folder/],
+    [replayHere("nowhere"), /nowhere does not exist\nhint: Pass a run folder/],
     [replayHere("."), /is a folder without plan\.json/],
-    [replayHere("run", { times: 3 }), /--times and --host-command are for real processes/],
-    [replayHere(local, { until: "5" }), /--until is for simulated time, this run is of bed local/],
-    [replayHere(local), /no verdict lies beside the plan/],
-    [shrinkHere(local), /real time cannot be repeated exactly.*\nhint: .*faultline replay local/],
-    [shrinkHere("run"), /the verdict of run is pass: only a failure can be kept/],
+    [replayHere("run", { times: 3 }), /--times and --host-command need real processes/],
+    [
+      replayHere(local, { until: "5" }),
+      /--until needs a simulated run, but this one used bed local/,
+    ],
+    [replayHere(local), /the plan has no stored verdict/],
+    [shrinkHere(local), /shrink needs a simulated run.*\nhint: .*faultline replay local/],
+    [shrinkHere("run"), /the verdict of run is pass: only a failed run can be shrunk/],
     [shrinkHere(forge("none", planSwarm("calm", { seed: 1, bed: "sim" }), null)), /has no verdict/],
   ];
   for (const [ended, words] of refused) {
@@ -189,7 +189,7 @@ await t.test("what cannot be done is refused before anything runs", async (t) =>
   );
   t.match(
     (await shrinkHere(fixed)).err,
-    /the plan does not fail for that reason any more\nhint: .*commit/,
+    /the plan no longer reproduces the recorded failure\nhint: .*commit/,
   );
 });
 
@@ -204,7 +204,7 @@ await t.test("a plan of real processes is repeated and counted", async (t) => {
   const { status, out, err } = await faultline("replay", "real", "--times", "1");
   t.equal(status, 1, err);
   t.match(out, /otherwise +pass\n +\.faultline\/runs\/\S+\n/);
-  t.match(out, /\n0 of 1 runs came to the stored verdict \(fail: durability\)\n/);
+  t.match(out, /\n0 of 1 runs matched the stored verdict \(fail: durability\)\n/);
 });
 
 await t.test(
@@ -215,6 +215,6 @@ await t.test(
     const options = { out: cwd, json: false, lines: 10 };
     const { status, err } = await here((by) => replayCommand(cluster.folder, options, by));
     t.equal(status, 4);
-    t.match(err, /record of a suite[\s\S]*Run the suite again/);
+    t.match(err, /a suite's record[\s\S]*Run the suite again/);
   },
 );

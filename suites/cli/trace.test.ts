@@ -84,7 +84,7 @@ await t.test("a run that was just made is traced, from its scenario to its repla
   t.match(out, / w x a {2}- {3}\| q1 grants gen 4-\w+ to a after gen 3-\w+\n/);
   t.match(out, / S x a {2}a {3}\| s1 follows a by lan, gen 4-/);
   t.match(out, /! +probe: last ok, none for \d+\.\d{3} ms\n/);
-  t.match(out, /left out: \d+ outputs/);
+  t.match(out, /hidden: \d+ outputs/);
   t.match(
     out,
     /\n {2}replay +npx --no-install faultline run level2\/kill-active --seed 3 --bed sim --workload short\n$/,
@@ -108,9 +108,13 @@ await t.test("what was cut off or is missing is said, and the rest is traced", (
     [
       "torn",
       { "events.ndjson": events },
-      /record events\.ndjson is cut short: line 12, .* 11 1005/,
+      /record events\.ndjson is truncated: skipped incomplete line 12 .* 11 1005/,
     ],
-    ["torn-history", { "history.ndjson": history }, /history\.ndjson is cut short: line 10, /],
+    [
+      "torn-history",
+      { "history.ndjson": history },
+      /history\.ndjson is truncated: skipped incomplete line 10/,
+    ],
     [
       "no-verdict",
       { "verdict.json": null },
@@ -123,7 +127,7 @@ await t.test("what was cut off or is missing is said, and the rest is traced", (
     ],
     ["no-history", { "history.ndjson": null }, /record no history\.ndjson/],
     ["no-events", { "events.ndjson": null }, /record no events\.ndjson/],
-    ["empty", { "events.ndjson": "", "history.ndjson": null }, /no event of the record matches/],
+    ["empty", { "events.ndjson": "", "history.ndjson": null }, /no events match/],
   ];
   for (const [name, files, said] of table) {
     const { status, out, err } = here(forge(name, files), { history: true });
@@ -163,8 +167,8 @@ await t.test("a record that is none is refused with code, place and hint", async
       3,
       /\[BAD_RECORD\]: .*history\.ndjson:1: /,
     ],
-    ["no folder", "none", 4, /\[USAGE\]: there is no none\nhint: /],
-    ["a file", "torn/plan.json", 4, /\[USAGE\]: torn\/plan\.json is no folder\nhint: /],
+    ["no folder", "none", 4, /\[USAGE\]: none does not exist\nhint: /],
+    ["a file", "torn/plan.json", 4, /\[USAGE\]: torn\/plan\.json is not a folder\nhint: /],
     [
       "a folder of nothing",
       ".",

@@ -37,7 +37,7 @@ await t.test("what differs is named with both values, a hash by its beginning", 
   const [here, peer] = ["0123456789abcdef".repeat(4), "f".repeat(64)];
   t.equal(
     unlikeness({ ...MACHINE, guest: here }, { ...MACHINE, guest: peer, processor: "arm64" }),
-    "no lockstep between unlike hosts: guest 0123456789ab… here and ffffffffffff… at the peer, processor family p here and arm64 at the peer",
+    "lockstep needs matching hosts: guest 0123456789ab… here and ffffffffffff… at the peer, processor family p here and arm64 at the peer",
   );
   t.end();
 });

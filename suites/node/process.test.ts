@@ -89,7 +89,7 @@ await t.test("hosts of different guests keep the VM at Level 2, and say why", as
     start(files.q1),
   ]);
   const alert = await a.event((it) => it.fields["code"] === "hosts-unlike", "the alert");
-  t.match(alert.fields["detail"], /^no lockstep between unlike hosts: guest [0-9a-f]{12}… here/);
+  t.match(alert.fields["detail"], /^lockstep needs matching hosts: guest [0-9a-f]{12}… here/);
   await announced(a);
   await followed(s1, "a");
   t.equal(await ask(client, ["SET", "k", "v"]), "+OK\r\n");

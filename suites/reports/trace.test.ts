@@ -55,7 +55,7 @@ line       ms    +ms  a b q1 s1       event
  h10  990.000         d D -  b   !    probe: last ok, none for 190.000 ms
  h11  991.000         d D -  b        clients: phase fault
   10 1000.000   +0.0  d D -  b   >    FAULT 1 kill-host of b
-   9 1003.000   +3.0  d x -  b   |    b ended by SIGKILL, as it was told to
+   9 1003.000   +3.0  d x -  b   |    b ended by SIGKILL, as planned
   11 1005.000   +5.0  d x -  b   | a  session closed (D11): alink0 closed
   12 1005.000   +5.0  w x -  b   | a  state blocked
   13 1010.000  +10.0  w x -  b   | a  suspects its peer: every path is silent
@@ -67,27 +67,27 @@ line       ms    +ms  a b q1 s1       event
   18 1170.125 +170.1  S x a  b   | a  VM announced: runs, boot 2-17dc
   19 1171.000 +171.0  S x a  a   | s1 follows a by lan, gen 4-294e: higher gene…
  h16 1180.000 +180.0  S x a  a   |    probe: ok again after 190.000 ms
- h17 1185.000 +185.0  S x a  a   !    load write k10: no end in the record, cli…
-  20 1500.000 +500.0  S o a  a   |    b lives again (life 2)
+ h17 1185.000 +185.0  S x a  a   !    load write k10: no result recorded, clien…
+  20 1500.000 +500.0  S o a  a   |    b restarted (incarnation 2)
   21 1501.000 +501.0  S o a  a   | b  page open/in-sync, gen 3-3072: started
   22 1600.000 +600.0  S t a  a   | b  state resync-target
   23 1601.000 +601.0  F t a  a   | a  state resync-source
   24 2000.000   +0.0  F t a  a   >    FAULT 2 blackhole-link of a>b/alink0
   25 2300.000 +300.0  F t a  a   ! b  ALERT bad-block: 0/70 does not match its …
   26 2310.000 +310.0  F t a  a   !    VIOLATION no-silent-divergence: block 0/7…
-  27 2500.000 +500.0  F t a  a   !    fault 2 DID NOT BITE: nothing was stopped
+  27 2500.000 +500.0  F t a  a   !    fault 2 HAD NO EFFECT: nothing was stopped
   28 2500.000   +0.0  F t a  a   <    HEALED 2 blackhole-link of a>b/alink0
   29 3000.000 +500.0  F t a  a   !    audit divergence fail: 9 written blocks c…
 
-  hosts         . not heard yet, o starting, d duplex (protected), s simplex
-                (alone), f resync source (from), t resync target (to), w waits
-                (blocked, suspended), x dead; in capitals it has the VM
-  q1            who holds its grant
-  s1            whom its clients are led to; - nobody, . not said yet, x dead
-  marks         > fault or command, < heal, ! went wrong, | a fault is in force
-  shown         33 events; left out: 2 outputs, 1 lag (--all shows them); 5
-                operations that went well
-  cut           8 texts end in …: --wide shows them whole
+  hosts         . no report yet, o starting, d duplex (protected), s simplex
+                (standalone), f resync source (from), t resync target (to), w
+                waits (blocked, suspended), x dead; capital letter: has the VM
+  q1            grant holder
+  s1            host that gets the clients; - none, . no report yet, x dead
+  marks         > fault or command, < heal, ! problem, | fault active
+  shown         33 events; hidden: 2 outputs, 1 lag (--all shows them); 5
+                successful operations
+  cut           8 lines truncated (--wide shows them)
   replay        npx --no-install faultline run level2/kill-active --seed 7 --bed sim
 `;
 
@@ -183,15 +183,15 @@ await t.test("a filter keeps what concerns a process, a link, a VM or a block", 
   ];
   for (const [asked, ids] of table) t.equal(idsOf(trace(asked)), ids, JSON.stringify(asked));
   const none = renderTrace(trace({ block: "0/7" }), whole, PIPE).replace(/\s+/g, " ");
-  t.match(none, /no event of the record matches/);
-  t.match(none, /a record names a block only where an alert, a broken rule or an audit does/);
+  t.match(none, /no events match/);
+  t.match(none, /records name only a few blocks/);
   t.match(none, /0 of 27 events \(--block 0\/7\)/);
 
   t.match(refusal({ host: "c" }), /no process "c" \| Name one of a, b, q1, s1/);
-  t.match(refusal({ link: "alink0" }), /"alink0" is no link .* as a>b\/alink0/);
-  t.match(refusal({ link: "a>c/alink0" }), /is no link of this record/);
+  t.match(refusal({ link: "alink0" }), /no link "alink0" .* as a>b\/alink0/);
+  t.match(refusal({ link: "a>c/alink0" }), /this record has no link/);
   t.match(refusal({ vm: "vm2" }), /no VM "vm2" \| Name one of vm1/);
-  t.match(refusal({ block: "70" }), /"70" is no block \| Write volume\/lba/);
+  t.match(refusal({ block: "70" }), /"70" is not a block address \| Use volume\/lba/);
   t.end();
 });
 
@@ -223,7 +223,7 @@ await t.test("the rows around an event are found by number, instant or word", (t
     [around("heal", 0), "28", "28"],
     [around("announced", 0), "5", "5"],
     [around("Simplex", 0), "17", "17"],
-    [around("as it was told", 0), "9", "9"],
+    [around("as planned", 0), "9", "9"],
     [around("1150ms", 1), "13 14", null],
     [around("1.15s", 1), "13 14", null],
     [around("1160.000", 2), "14 15 16 17", null],
@@ -240,10 +240,10 @@ await t.test("the rows around an event are found by number, instant or word", (t
   }
   t.equal(idsOf(trace(around("h13", 1), { history: HISTORY })), "13 h13 14");
   t.match(refusal(around("99", 1)), /no event 99 \| .* 1500ms/);
-  t.match(refusal(around("h13", 1)), /only with --history/);
+  t.match(refusal(around("h13", 1)), /Add --history/);
   t.match(
     refusal(around("nothing-like-it", 1)),
-    /no event matches "nothing-like-it" \| Use fault, /,
+    /no event matches "nothing-like-it" \| Use a line number, /,
   );
   t.end();
 });
@@ -263,9 +263,9 @@ await t.test("a record that was cut off is traced as far as it goes, and says so
     /replay +npx --no-install faultline run level2\/kill-active --plan runs\/x\/plan\.json\n$/,
   );
   const kept = renderTrace(trace({}, { ...part, plan: null, gaps: [] }), whole, PIPE);
-  t.match(kept, /^NO VERDICT {2}runs\/x\n[\s\S]*replay +nothing says how: there is no plan\n$/);
+  t.match(kept, /^NO VERDICT {2}runs\/x\n[\s\S]*replay +unavailable: the record has no plan\n$/);
   const empty = renderTrace(trace({}, { events: [] }), whole, PIPE);
-  t.match(empty, /no event of the record matches\n[\s\S]*shown +0 events/);
+  t.match(empty, /no events match\n[\s\S]*shown +0 events/);
   const [failure, hint] = [
     { code: "PORT_TAKEN", message: "port 7 is taken", hint: "End it." },
     /hint +End it\./,

@@ -58,7 +58,10 @@ await t.test("one-right", (t) => {
     ["open", "elected"],
     ["ceded", "ceded"],
   ] as const) {
-    t.equal(oneRight(pair({ right: low }, { right: high })), `the pages say ${low} and ${high}`);
+    t.equal(
+      oneRight(pair({ right: low }, { right: high })),
+      `the persisted rights conflict: ${low} and ${high}`,
+    );
   }
   t.equal(oneRight(pair({ right: "sole" }, { right: "open" })), null);
   t.equal(oneRight(pair({ right: "elected" }, { right: "ceded" })), null);
@@ -85,7 +88,7 @@ await t.test("intake-has-right", (t) => {
     intakeHasRight(pair(forged, {}), "a", RUN_INPUT);
   t.match(judged({ peek: { leaseUntil: 999.9 } }), /without a lease/);
   t.match(judged({ right: "ceded" }), /without a lease/);
-  t.match(judged({ right: "sole", copy: "behind" }), /over a copy that is behind/);
+  t.match(judged({ right: "sole", copy: "behind" }), /on a copy that is behind/);
   t.match(judged({ right: "none" }), /with no right/);
   t.equal(judged({ peek: { leaseUntil: 1_000.1 } }), null);
   t.equal(judged({ right: "sole", copy: "ahead" }), null);
@@ -126,7 +129,7 @@ await t.test("session-truth", (t) => {
   t.match(held(0), /a believes .* its page says open/, "nothing is on its way there");
   const late = { ...session, received: 4 };
   const met = pair({ peek: { session: late } }, { peek: { session: back } });
-  t.match(sessionTruth(met, new Map(), 100), /a took in 4 frames .* its peer sent 3/);
+  t.match(sessionTruth(met, new Map(), 100), /a received 4 frames .* its peer sent 3/);
   t.end();
 });
 
@@ -149,7 +152,7 @@ await t.test("no-lost-ack", (t) => {
   t.equal(newestBootRuns(pair({ peek: RUNS }, {}), book), null);
   book.execute(newer, { ...NOTHING_DONE, outputs: [{ ...OUTPUT, barrier: 0 }] });
   book.release(newer, { session: 2, position: 0 });
-  t.match(newestBootRuns(pair({ peek: RUNS }, {}), book), /after a newer one was heard/);
+  t.match(newestBootRuns(pair({ peek: RUNS }, {}), book), /after a newer boot has served clients/);
   t.end();
 });
 
@@ -179,8 +182,8 @@ await t.test("no-silent-divergence", (t) => {
   const judged = (low: Forged, high: Forged): string | null =>
     noSilentDivergence(pair(low, high).hosts, [X]);
   const sums = { [X]: sumOf(1) };
-  t.match(judged({ sums }, {}), /block 0\/7 differs and nothing says so/);
-  t.match(judged({ sums, dirty: [X] }, {}), /nothing says so/, "a dirty bit counts while sole");
+  t.match(judged({ sums }, {}), /block 0\/7 differs but is not marked/);
+  t.match(judged({ sums, dirty: [X] }, {}), /is not marked/, "a dirty bit counts while sole");
   t.equal(judged({ sums, intents: [X] }, {}), null);
   t.equal(judged({ sums, right: "sole", dirty: [X] }, {}), null);
   // A first write that the power failure tore: its bytes are there, its entry is not, and hosts read zeros.
@@ -214,7 +217,7 @@ await t.test("dirty-before-ack", (t) => {
   const judged = (own: Forged, peer: Forged): string | null =>
     dirtyBeforeAck(look("a", { right: "sole", ...own }), look("b", peer), book, first);
   t.match(judged({}, holds), /that its disk lacks/);
-  t.match(judged(holds, {}), /that nothing marks/);
+  t.match(judged(holds, {}), /without marking it dirty/);
   t.equal(judged({ ...holds, dirty: [X] }, {}), null);
   t.equal(judged(holds, holds), null, "the peer has it");
   t.end();
@@ -237,7 +240,7 @@ await t.test("epoch-order", (t) => {
   t.equal(landed({ [X]: sumOf(1), [Y]: sumOf(2) }, [Y]), null, "the bytes that both boots wrote");
   t.equal(landed({ [X]: sumOf(9), [Y]: sumOf(2) }, [Y]), null, "of the other boot");
   t.match(landed({ [Y]: sumOf(2) }, [Y]), /b holds epoch 2 and lacks/, "of neither");
-  t.match(given({}), /b gives its disk a write of epoch 2 before block 0\/7 of epoch 1 is durable/);
+  t.match(given({}), /b submits a write of epoch 2 before block 0\/7 of epoch 1 is durable/);
   t.equal(given({ [X]: sumOf(1) }), null);
   t.end();
 });

@@ -31,7 +31,7 @@ await t.test("output-rule", (t) => {
     const [host] = pairNow.hosts;
     return host === undefined ? "no host" : outputRule(pairNow, host, output);
   };
-  t.match(judged({}, {}), /a sends what entry 5 caused; its standby has 4 entries/);
+  t.match(judged({}, {}), /a releases output of entry 5; its standby has 4 entries/);
   t.equal(judged({}, { last: 5 }), null);
   t.match(judged({ isOn: false }, {}), /has 4 entries/, "until the standby knows of the end");
   t.equal(judged({ isOn: false }, {}, "sole"), null, "it may not go on beside one that is alone");
@@ -56,7 +56,10 @@ await t.test("later-holder", (t) => {
     t.equal(watch.takenOver(runner(false), 0), null, "a pass that came late harms nobody");
     return watch.takenOver(runner(true), 0);
   };
-  t.match(judged(4, true), /b goes on with 4 entries; entry 5 caused an output that left/);
+  t.match(
+    judged(4, true),
+    /b takes over with 4 entries, but output of entry 5 was already released/,
+  );
   t.equal(judged(5, true), null);
   t.equal(judged(4, false), null, "nobody was told of entry 5");
   t.end();
@@ -131,8 +134,8 @@ await t.test("input-kept", (t) => {
     // Acknowledgements are repeated when a switch begins anew.
     return free() ?? free();
   };
-  t.match(judged(1, 0), /are in entry 1, its standby has 0/, "the open");
-  t.match(judged(11, 1), /are in entry 2, its standby has 1/, "the bytes");
+  t.match(judged(1, 0), /\(entry 1\); its standby has 0/, "the open");
+  t.match(judged(11, 1), /\(entry 2\); its standby has 1/, "the bytes");
   t.equal(judged(11, 2), null);
   t.equal(judged(11, 1, false), null, "at Level 2 the session dies with the host");
   t.end();
@@ -149,7 +152,7 @@ await t.test("closed-log", (t) => {
 await t.test("silent-standby", (t) => {
   const judged = (role: "runner" | "standby") =>
     silentStandby(look("b", { peek: { lockstep: inLockstep(role, 4) } }));
-  t.match(judged("standby"), /b follows the VM, and speaks to its clients/);
+  t.match(judged("standby"), /b is the standby but sends to clients/);
   t.equal(judged("runner"), null);
   t.end();
 });

@@ -49,7 +49,7 @@ await t.test("applied-true", (t) => {
     return appliedTrue(host, book, new Map(), { isApplied, blocks: [X] });
   };
   const old = { [X]: sumOf(1), [Y]: sumOf(2) };
-  t.match(judged(3, old), /b counts 3 writes as there, and holds an older block 0\/7/);
+  t.match(judged(3, old), /b records 3 writes as applied but holds an older block 0\/7/);
   t.equal(judged(2, old), null, "the third one comes again");
   t.equal(judged(2, { ...old, [X]: sumOf(3) }), null, "a later one over it");
   t.match(judged(2, { [X]: sumOf(1) }, { isApplied: true }), /holds an older block 0\/8/);
@@ -77,9 +77,9 @@ await t.test("epoch-order, when a block goes back", (t) => {
 
 await t.test("lineage", (t) => {
   const judged = (low: Forged, high: Forged): string | null => lineage(pair(low, high));
-  t.match(judged({}, { gen: NEXT }), /open in generation 3 and open in 4, which are not the same/);
+  t.match(judged({}, { gen: NEXT }), /different generations: open in 3 and open in 4/);
   t.match(judged({ right: "elected", gen: NEXT }, { right: "ceded" }), /elected in generation 4/);
-  t.match(judged({ right: "ceded", gen: NEXT }, {}), /are not the same/);
+  t.match(judged({ right: "ceded", gen: NEXT }, {}), /different generations/);
   t.equal(judged({}, {}), null);
   t.equal(judged({}, { gen: NEXT, right: "sole" }), null);
   t.equal(judged({ right: "elected" }, { right: "ceded" }), null);
@@ -119,7 +119,7 @@ await t.test("maps-joined", (t) => {
     const [target] = hosts;
     return target === undefined ? "no host" : mapsJoined(target, hosts, [X]);
   };
-  t.match(judged({}), /a forgets its intent for the extent of block 0\/7/);
+  t.match(judged({}), /a clears its intent for the extent of block 0\/7/);
   t.match(judged({ right: "open", dirty: [X] }), /which its source has not marked/);
   t.equal(judged({ dirty: [X] }), null);
   t.end();
@@ -139,7 +139,7 @@ await t.test("cleared-when-equal", (t) => {
     return host === undefined ? "no host" : clearedWhenEqual(host, hosts, book, cleared);
   };
   const older = { sums: { [X]: sumOf(1) } };
-  t.match(judged(older, [0], [X]), /a forgets its intent for block 0\/7, which differs/);
+  t.match(judged(older, [0], [X]), /a clears its intent for block 0\/7, which differs/);
   t.equal(judged(older, [64], [X]), null, "of another extent");
   t.equal(judged(older, [0], []), null);
   t.equal(judged({ ...older, right: "sole" }, [0], [X]), null, "the dirty map has it");

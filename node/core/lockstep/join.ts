@@ -125,7 +125,7 @@ export function sayLevelIfDue(host: HostState): void {
   sendStream(host, session, {
     kind: "leave-lockstep",
     level,
-    why: "the VM is already at that level",
+    why: "this is the requested level",
   });
 }
 

@@ -192,7 +192,7 @@ function besideSole(low: HelloView, high: HelloView): Verdict | null {
     return { kind: "resync", row: "D8", source, isFull: true };
   }
   if (placeInPast(other.page, sole.page.gen) !== null) {
-    const why = `${source} came back from an old image`;
+    const why = `${source} restarted from a stale snapshot`;
     const survivor = survivorOf(other);
     return refusal("D9", "old-image", why, { quarantine: [source], keep: "behind", survivor });
   }
