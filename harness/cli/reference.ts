@@ -10,7 +10,7 @@ import { HARNESS_ERRORS } from "../errors.ts";
 export function referenceDocs(root: string): ReadonlyMap<string, string> {
   const faults = describeFaults().map((it) => ({ ...it, takes: faultFields(it.fault) }));
   const tables = {
-    "docs/faults.md": faultTable(faults),
+    "docs/reference/faults.md": faultTable(faults),
     "docs/reference/errors.md": errorTable(HARNESS_ERRORS),
   };
   return new Map(

@@ -243,7 +243,7 @@ const HARNESS: Tellers = new Map<string, Teller>([
     "proof",
     (it) => {
       const word = isCommand(it) ? "command" : "fault";
-      if (it["hasBitten"] === true) return `${word}${stepOf(it)} bit${because(it)}`;
+      if (it["hasBitten"] === true) return `${word}${stepOf(it)} took effect${because(it)}`;
       return trouble(`${word}${stepOf(it)} HAD NO EFFECT${because(it)}`);
     },
   ],

@@ -15,7 +15,7 @@ await t.test("tables made from the program are up to date (npm run docs)", (t) =
 });
 
 await t.test("every fault has a section, every error code a row", (t) => {
-  const faults = readFileSync("docs/faults.md", "utf8");
+  const faults = readFileSync("docs/reference/faults.md", "utf8");
   t.ok((faults.match(/^## /gm) ?? []).length >= 12);
   t.ok(
     (readFileSync("docs/reference/errors.md", "utf8").match(/^\| `[A-Z_]+` \|/gm) ?? []).length >=

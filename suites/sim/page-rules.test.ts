@@ -78,7 +78,7 @@ await t.test("epoch-order, when a block goes back", (t) => {
 await t.test("lineage", (t) => {
   const judged = (low: Forged, high: Forged): string | null => lineage(pair(low, high));
   t.match(judged({}, { gen: NEXT }), /different generations: open in 3 and open in 4/);
-  t.match(judged({ right: "elected", gen: NEXT }, { right: "ceded" }), /elected in generation 4/);
+  t.match(judged({ right: "elected", gen: NEXT }, { right: "ceded" }), /generations: elected in 4/);
   t.match(judged({ right: "ceded", gen: NEXT }, {}), /different generations/);
   t.equal(judged({}, {}), null);
   t.equal(judged({}, { gen: NEXT, right: "sole" }), null);
@@ -96,8 +96,8 @@ await t.test("lineage", (t) => {
 
 await t.test("single-arbiter", (t) => {
   const other = { ...ARBITER, service: "q2" };
-  t.match(singleArbiter(pair({}, { arbiter: other })), /two arbiters: q1 and q2/);
-  t.match(singleArbiter(pair({}, { arbiter: null })), /two arbiters: q1 and none/);
+  t.match(singleArbiter(pair({}, { arbiter: other })), /two quorum services: q1 and q2/);
+  t.match(singleArbiter(pair({}, { arbiter: null })), /two quorum services: q1 and none/);
   t.equal(singleArbiter(pair({}, { arbiter: { ...ARBITER, counter: 2 } })), null);
   t.equal(singleArbiter(pair({}, { arbiter: other, gen: NEXT })), null, "of another generation");
   t.end();
