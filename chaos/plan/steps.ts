@@ -144,7 +144,7 @@ const byHand = faultEntries(v.optional(spanSchema, 0));
 export const handFaultSchema = v.variant("fault", withTiming(handTiming, byHand));
 /** A command as a person gives it to a host of a running cluster. */
 export const handOperatorSchema = v.strictObject(operatorEntries);
-export type HandFault = v.InferInput<typeof handFaultSchema> & { forMs?: number | undefined };
+export type HandFault = v.InferInput<typeof handFaultSchema>;
 export type HandOperator = v.InferInput<typeof handOperatorSchema>;
 
 /** A step as a scenario says it. */

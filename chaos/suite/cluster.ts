@@ -1,8 +1,8 @@
 /** A cluster for somebody's own tests: start it, put load on it, break it, look, and have it judged as a scenario's run is. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
+import { duration } from "../../harness/input/quantities.ts";
 import { packageRoot } from "../../harness/package-paths.ts";
 import { commitOf, factsOfMachine } from "../../harness/record/origin.ts";
 import { readHistory } from "../../harness/record/reader.ts";
@@ -19,6 +19,7 @@ import { judge, NOTHING_JUDGED } from "../judge.ts";
 import { commandHost } from "../operate.ts";
 import type { WorkloadName } from "../plan/choices.ts";
 import type { Plan } from "../plan/plan.ts";
+import { parseOptions } from "../plan/problems.ts";
 import {
   type HandFault,
   type HandOperator,
@@ -29,6 +30,9 @@ import {
 import { openRunRecord, type RunRecord } from "../run-record.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "../spans.ts";
 import { type ClusterOptions, loadOf, OUT_VARIABLE, planOf, SUITE_REPLAY } from "./options.ts";
+
+const HINT = "See docs/guides/suites.md.";
+const SPAN = duration({ max: 365 * 86_400_000, fractions: true });
 
 /** A fault that was injected. */
 export interface Injected {
@@ -61,13 +65,13 @@ export interface Cluster {
   /** Puts load on the VM; the clients' operations are the history that is judged. Once a cluster. */
   load(name?: WorkloadName): Promise<void>;
   /** Lets the cluster run. Unit: milliseconds. */
-  run(ms: number): Promise<void>;
+  run(ms: number | string): Promise<void>;
   /**
    * Lets the cluster run until it is so: `redundant`, `served`, or what the function says.
    *
-   * @throws HarnessError NO_CONVERGENCE when it is not within `withinMs` (default 20,000), with what the hosts say
+   * @throws HarnessError NO_CONVERGENCE when it is not reached in time (default 20,000), with what the hosts say
    */
-  waitFor(what: "redundant" | "served" | (() => boolean), withinMs?: number): Promise<void>;
+  waitFor(what: "redundant" | "served" | (() => boolean), within?: number | string): Promise<void>;
   /** @throws HarnessError BAD_SCENARIO for a target that does not exist */
   inject(fault: HandFault): Promise<Injected>;
   /** Gives a host an operator's command, and waits for its answer. */
@@ -183,8 +187,8 @@ class SuiteCluster implements Cluster {
     await this.#workload.phase("fault");
   }
 
-  async run(ms: number): Promise<void> {
-    const until = this.#rig.now() + ms * 1_000;
+  async run(ms: number | string): Promise<void> {
+    const until = this.#rig.now() + parseOptions(SPAN, ms, HINT) * 1_000;
     await this.#advance(() => false, until);
   }
 
@@ -200,7 +204,11 @@ class SuiteCluster implements Cluster {
     }
   }
 
-  async waitFor(what: "redundant" | "served" | (() => boolean), withinMs = WAIT_MS): Promise<void> {
+  async waitFor(
+    what: "redundant" | "served" | (() => boolean),
+    within: number | string = WAIT_MS,
+  ): Promise<void> {
+    const withinMs = parseOptions(SPAN, within, HINT);
     const { topology } = this.#plan;
     const isSo = {
       redundant: () => isRedundant(this.#rig.hosts(), topology),
@@ -216,9 +224,9 @@ class SuiteCluster implements Cluster {
   }
 
   async inject(fault: HandFault): Promise<Injected> {
-    const { forMs: _, ...spec } = v.parse(handFaultSchema, fault);
+    const { forMs: span, ...spec } = parseOptions(handFaultSchema, fault, HINT);
     // Where it is not given the schema says 0, and the fault ends when somebody heals it.
-    const forMs = fault.forMs ?? null;
+    const forMs = fault.forMs === undefined ? null : (span ?? null);
     const step = {
       ...spec,
       forMs: forMs ?? 0,
@@ -240,7 +248,11 @@ class SuiteCluster implements Cluster {
   }
 
   async operate(command: HandOperator): Promise<Proof> {
-    const step = { ...v.parse(handOperatorSchema, command), atMs: this.#elapsedMs(), when: null };
+    const step = {
+      ...parseOptions(handOperatorSchema, command, HINT),
+      atMs: this.#elapsedMs(),
+      when: null,
+    };
     const active = await commandHost(step, this.#rig);
     const noted = this.#note(step, step.operator, active);
     const deadline = this.#rig.now() + ANSWER_WITHIN_US + 1_000 * this.#plan.topology.bootDelayMs;
