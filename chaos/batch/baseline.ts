@@ -1,7 +1,7 @@
 /** Finds the scenarios that became slower than a baseline by more than run-to-run noise. */
 import { median, medianAbsoluteDeviation } from "simple-statistics";
 import { downtimeMs, formatMs, groupBy, redundancyMs, writeMs } from "../../reports/ci/figures.ts";
-import type { Comparison, Results, RunEntry, ScenarioNote } from "../../reports/ci/summary.ts";
+import type { Comparison, Regression, Results, RunEntry } from "../../reports/ci/summary.ts";
 
 export type Baseline = Pick<Results, "commit" | "runs">;
 
@@ -34,12 +34,17 @@ export async function compareWithBaseline(
   const earlier = new Map(baseline.runs.filter(hasPassed).map((run) => [conditionsOf(run), run]));
   const compared: string[] = [];
   const unmatched: string[] = [];
-  const regressions: ScenarioNote[] = [];
+  const regressions: Regression[] = [];
   for (const [scenario, all] of groupBy(runs, ({ verdict }) => verdict.scenario)) {
     const passed = all.filter((run) => hasPassed(run) && earlier.has(conditionsOf(run)));
     (passed.length > 0 ? compared : unmatched).push(scenario);
     const reasons = await confirmedIncreases(earlier, passed, rerun);
-    if (reasons.length > 0) regressions.push({ scenario, why: reasons.join("; ") });
+    if (reasons.length === 0) continue;
+    // The median is unaffected while fewer than half of the runs are overloaded.
+    const overloaded = passed.filter(({ verdict }) => verdict.overload !== undefined);
+    const isCertain = overloaded.length < passed.length / 2;
+    const why = [...reasons, ...(isCertain ? [] : ["the machine was overloaded"])].join("; ");
+    regressions.push({ scenario, why, verdict: isCertain ? "fail" : "unknown" });
   }
   return { commit: baseline.commit, compared, unmatched, regressions };
 }

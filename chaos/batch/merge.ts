@@ -112,7 +112,8 @@ function joinComparisons(all: readonly Comparison[]): Comparison | null {
     compared: [...compared].sort(),
     unmatched: [...unmatched].filter((name) => !compared.has(name)).sort(),
     regressions: [...regressions].map(([scenario, notes]) => {
-      return { scenario, why: notes.map(({ why }) => why).join("; ") };
+      const verdict = notes.some((note) => note.verdict === "fail") ? "fail" : "unknown";
+      return { scenario, verdict, why: notes.map(({ why }) => why).join("; ") };
     }),
   };
 }

@@ -30,8 +30,8 @@ export function batchCases({ baseline, problems, shard }: Results): readonly Tes
   // A shard may hold only new scenarios, but a whole batch must have something to compare.
   const isEmptyComparison = shard === null && baseline?.compared.length === 0;
   return [
-    ...(baseline?.regressions ?? []).map(({ scenario, why }): TestCase => {
-      return { group: scenario, name: "regression", status: "fail", why: [why] };
+    ...(baseline?.regressions ?? []).map(({ scenario, why, verdict }): TestCase => {
+      return { group: scenario, name: "regression", status: verdict, why: [why] };
     }),
     ...[...problems, ...(isEmptyComparison ? [NOTHING_COMPARED] : [])].map((why): TestCase => {
       return { group: "results", name: "incomplete", status: "unknown", why: [why] };

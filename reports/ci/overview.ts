@@ -11,8 +11,8 @@ export const TEXT_COLUMNS = 2;
 
 export function headline({ counts, baseline, shard }: RunSummary): string {
   const { pass, fail: failed, broken, unknown, skipped } = counts;
-  const regressed = baseline?.regressions.length ?? 0;
-  const others = Object.entries({ failed, broken, unknown, skipped, regressed })
+  const slower = baseline?.regressions.length ?? 0;
+  const others = Object.entries({ failed, broken, unknown, skipped, slower })
     .filter(([, count]) => count > 0)
     .map(([word, count]) => `, ${count} ${word}`);
   const part = shard === null ? "" : ` (shard ${shard.index}/${shard.count})`;
@@ -21,10 +21,10 @@ export function headline({ counts, baseline, shard }: RunSummary): string {
 
 /** A header, then one row for each scenario or tap file. Times are the worst of all its runs. */
 export function overviewTable(summary: RunSummary): readonly (readonly string[])[] {
-  const regressed = new Set(summary.baseline?.regressions.map(({ scenario }) => scenario));
+  const slower = new Set(summary.baseline?.regressions.map(({ scenario }) => scenario));
   const cases = casesOf({ ...summary, baseline: null, problems: [] });
   const rows = [...groupBy(cases, ({ group }) => group)].map(([name, group]) =>
-    overviewRow(name, group, regressed.has(name)),
+    overviewRow(name, group, slower.has(name)),
   );
   if (summary.command === "run") return [HEADER, ...rows];
   return [["result", "name", "passed"], ...rows.map((row) => row.slice(0, TEXT_COLUMNS + 1))];
@@ -66,7 +66,7 @@ export function baselineNotes({ baseline }: RunSummary): readonly string[] {
   if (baseline === null) return [];
   const { commit, compared, unmatched, regressions } = baseline;
   return [
-    `Baseline ${commit.replace(/^([0-9a-f]{7})[0-9a-f]+/, "$1")}: ${compared.length} compared, ${regressions.length} regressed.`,
+    `Baseline ${commit.replace(/^([0-9a-f]{7})[0-9a-f]+/, "$1")}: ${compared.length} compared, ${regressions.length} slower.`,
     ...listNote("No passing runs to compare", unmatched),
   ];
 }

@@ -27,13 +27,18 @@ export interface TestCase {
   readonly run?: RunEntry;
 }
 
+export interface Regression extends ScenarioNote {
+  /** `unknown` if the machine was overloaded, which can slow an unchanged build. */
+  readonly verdict: "fail" | "unknown";
+}
+
 export interface Comparison {
   /** The baseline's commit. */
   readonly commit: string;
   readonly compared: readonly string[];
   /** Scenarios with no passing baseline run of the same bed, level and seed. */
   readonly unmatched: readonly string[];
-  readonly regressions: readonly ScenarioNote[];
+  readonly regressions: readonly Regression[];
 }
 
 export interface Shard {

@@ -47,3 +47,10 @@ await t.test("a baseline from another bed compares nothing and does not pass", a
   t.same(baseline, { commit: "old", compared: [], unmatched: ["a/b"], regressions: [] });
   t.equal(summarizeResults({ command: "run", commit: "new", runs, baseline }).verdict, "unknown");
 });
+
+await t.test("a slower run on an overloaded machine is unknown", async (t) => {
+  const runs = [entry(900, { overload: "overloaded" })];
+  const baseline = await compareWithBaseline(runs, { commit: "old", runs: [entry(220)] });
+  t.match(baseline.regressions[0]?.why, /downtime rose.*overloaded/);
+  t.equal(summarizeResults({ command: "run", commit: "new", runs, baseline }).verdict, "unknown");
+});

@@ -65,7 +65,7 @@ await t.test("gate flags fail a run, spare an intended outage and are replayed",
 
 await t.test("a slower boot is a regression", async (t) => {
   const line = "run mine/one.yaml --workload short --baseline whole/summary.json";
-  t.match(await faultline(line), { status: 0, out: /1 compared, 0 regressed/ });
+  t.match(await faultline(line), { status: 0, out: /1 compared, 0 slower/ });
   t.match(await faultline(`${line} --boot-ms 200`), { status: 1, out: /downtime rose from/ });
 });
 
