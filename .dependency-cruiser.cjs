@@ -25,7 +25,7 @@ module.exports = {
       "^(harness/(?!cli/)|node/(core|ports|machine|wire)/)",
       "^harness/cli/",
     ),
-    only("chaos-sits-on-the-rig", "^chaos/", "^(chaos/|harness/(?!cli/)|node/core/)"),
+    only("chaos-sits-on-the-rig", "^chaos/", "^(chaos/|reports/|harness/(?!cli/)|node/core/)"),
     only(
       "reports-read-records",
       "^reports/",
