@@ -108,7 +108,7 @@ function stageBar(stages: readonly Stage[]): Html {
     ms,
   }));
   const bars = parts.map(
-    ({ colour, ms }) => html`<i style="flex:${ms ?? 0};background:${colour}"></i>`,
+    ({ colour, ms }) => ms !== null && html`<i style="flex:${ms};background:${colour}"></i>`,
   );
   return html`<div class="stages">${bars}</div>${legend(parts)}`;
 }
