@@ -1,4 +1,5 @@
 /** What a step of a plan may wait for, looked at in what the hosts say. */
+import type { EventStates } from "../harness/record/events.ts";
 import type { Micros, RunEvent } from "../harness/record/types.ts";
 import type { Rig } from "../harness/rig/rig.ts";
 import { isPreElected, isRedundant, isServed } from "./converge.ts";
@@ -93,7 +94,11 @@ function isOfHost({ source }: RunEvent): boolean {
   return source.startsWith("host ");
 }
 
-function isSaid(event: RunEvent, what: string, state: string): boolean {
+function isSaid<Name extends keyof EventStates>(
+  event: RunEvent,
+  what: Name,
+  state: EventStates[Name],
+): boolean {
   return isOfHost(event) && event.what === what && event["state"] === state;
 }
 

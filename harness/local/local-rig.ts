@@ -3,7 +3,7 @@ import { invariant } from "../../node/core/invariant.ts";
 import type { Endpoint } from "../../node/ports/process-file.ts";
 import { HarnessError } from "../errors.ts";
 import { waitForEnd } from "../process/child.ts";
-import type { Micros, RunEvent } from "../record/types.ts";
+import type { EventName, Micros, RunEvent } from "../record/types.ts";
 import type {
   ClientAddress,
   CutKind,
@@ -138,7 +138,7 @@ export class LocalRig implements Rig {
     return this.#run.log.events;
   }
 
-  report(what: string, fields: Readonly<Record<string, unknown>>): void {
+  report(what: EventName, fields: Readonly<Record<string, unknown>>): void {
     this.#run.report(what, fields);
   }
 

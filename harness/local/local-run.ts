@@ -7,7 +7,8 @@ import { type Child, lastLines, waitForEnd } from "../process/child.ts";
 import type { StandStill } from "../process/stand-still.ts";
 import type { Supervisor } from "../process/supervisor.ts";
 import type { SpawnedProxy } from "../proxy/proxy-server.ts";
-import type { Micros } from "../record/types.ts";
+import { asRunEvent } from "../record/events.ts";
+import type { EventName, Micros } from "../record/types.ts";
 import { type ClusterSpec, type ProcessExit, WORKLOAD_PROCESS } from "../rig/rig.ts";
 import type { AddressPlan } from "./address-plan.ts";
 import type { Asked, ControlClient } from "./control-client.ts";
@@ -164,15 +165,15 @@ export class LocalRun {
     });
   }
 
-  report(what: string, fields: Readonly<Record<string, unknown>>): void {
-    this.log.add({ ...fields, at: this.clock.now(), source: "harness", what });
+  report(what: EventName, fields: Readonly<Record<string, unknown>>): void {
+    this.log.add(asRunEvent({ ...fields, at: this.clock.now(), source: "harness", what }));
   }
 
   /** The last words of a former life may come when the next one has begun. `source`: as records name it, `host a`. */
   takeEvent(child: Child, source: string, { atUs, what, fields }: ControlEvent): void {
     if (this.#isKept && what === "outputs") return;
     const { startUs } = this.clock;
-    const event = { ...onRunClock(fields, startUs), at: atUs - startUs, source, what };
+    const event = asRunEvent({ ...onRunClock(fields, startUs), at: atUs - startUs, source, what });
     if (child === this.child(child.name)) this.views.take(event);
     this.log.add(event);
   }

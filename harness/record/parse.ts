@@ -1,4 +1,5 @@
 /** What a line of a record may look like: hand-written, because histories have hundreds of thousands of lines. */
+import { asRunEvent } from "./events.ts";
 import {
   type HistoryEvent,
   type HistoryLine,
@@ -68,7 +69,7 @@ export function parseEvent(value: unknown): Parsed<RunEvent> {
   if (!isCount(at)) return wrong('"at" must be an integer, 0 or more (microseconds)');
   if (typeof source !== "string") return wrong('"source" must be a string');
   if (typeof what !== "string") return wrong('"what" must be a string');
-  return right({ ...value, at, source, what });
+  return right(asRunEvent({ ...value, at, source, what }));
 }
 
 export function isFields(value: unknown): value is Fields {

@@ -64,14 +64,7 @@ export interface HistoryLag {
 
 export type HistoryLine = HistoryHeader | HistoryEvent | HistoryPhase | HistoryLag;
 
-/** One line of `events.ndjson`: something a process or the harness reports. Further fields depend on `what`. */
-export interface RunEvent {
-  readonly at: Micros;
-  /** `host a`, `quorum q1`, `switch s1`, `harness`, `invariant`. */
-  readonly source: string;
-  readonly what: string;
-  readonly [field: string]: unknown;
-}
+export type { EventName, RunEvent } from "./events.ts";
 
 export type Verdict = "pass" | "fail" | "unknown" | "broken";
 

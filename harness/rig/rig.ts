@@ -5,7 +5,7 @@
  */
 import type { OperatorCommand as HostCommand } from "../../node/core/host/contract.ts";
 import type { DiskFault as PortFault } from "../../node/ports/disk.ts";
-import type { HistoryLine, Micros, RunEvent } from "../record/types.ts";
+import type { EventName, HistoryLine, Micros, RunEvent } from "../record/types.ts";
 
 /** Words a plan uses for what it breaks; the rig resolves them at the fault instant, and the record keeps the answer. */
 export type TargetWord =
@@ -171,7 +171,7 @@ export interface Rig {
   /** Everything reported so far, ordered by `at` within a source. */
   events(): readonly RunEvent[];
   /** Adds an event of source `harness`, stamped now. */
-  report(what: string, fields: Readonly<Record<string, unknown>>): void;
+  report(what: EventName, fields: Readonly<Record<string, unknown>>): void;
 
   /**
    * SIGKILL of these processes at one instant, a power failure of their disks' caches included. Returns the run clock immediately before

@@ -1,6 +1,7 @@
 /** What the run reports, in virtual time, and what a bed tells of its hosts. */
 import { createHostViews, type HostViews } from "../local/host-views.ts";
-import type { HistoryLine, RunEvent } from "../record/types.ts";
+import { asRunEvent } from "../record/events.ts";
+import type { EventName, HistoryLine, RunEvent } from "../record/types.ts";
 import type { SimClock } from "./clock.ts";
 
 export interface RunLog {
@@ -10,7 +11,7 @@ export interface RunLog {
   /** Rare branches of the core, by name: how often. */
   readonly marks: ReadonlyMap<string, number>;
   /** `fields` may name what it is once more. */
-  report(source: string, what: string, fields: object): void;
+  report(source: string, what: EventName, fields: object): void;
   record(line: HistoryLine): void;
   mark(name: string): void;
 }
@@ -26,7 +27,7 @@ export function createRunLog(clock: SimClock, hosts: readonly string[]): RunLog 
     views,
     marks,
     report(source, what, fields) {
-      const event: RunEvent = { ...fields, at: clock.now(), source, what };
+      const event: RunEvent = asRunEvent({ ...fields, at: clock.now(), source, what });
       events.push(event);
       views.take(event);
     },

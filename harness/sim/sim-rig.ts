@@ -2,7 +2,7 @@ import type { HostPeek } from "../../node/core/host/peek.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import { HarnessError } from "../errors.ts";
 import { resolveTarget } from "../local/targets.ts";
-import type { HistoryLine, Micros, RunEvent } from "../record/types.ts";
+import type { EventName, HistoryLine, Micros, RunEvent } from "../record/types.ts";
 import { openHistory } from "../record/writer.ts";
 import type {
   BrokenDisks,
@@ -151,7 +151,7 @@ export class SimRig implements SimRigMore {
     return this.#world.log.events;
   }
 
-  report(what: string, fields: Readonly<Record<string, unknown>>): void {
+  report(what: EventName, fields: Readonly<Record<string, unknown>>): void {
     this.#world.log.report("harness", what, fields);
   }
 

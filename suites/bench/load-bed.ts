@@ -62,7 +62,8 @@ export async function startLoadBed(program: LoadProgram): Promise<LoadBed> {
 async function untilReady(rig: Rig, program: LoadProgram): Promise<void> {
   const isReady = (): boolean =>
     program === "bare-host"
-      ? rig.events().filter(({ what }) => what === "bare-path-up").length === HOSTS.length
+      ? rig.events().filter(({ what }: { what: string }) => what === "bare-path-up").length ===
+        HOSTS.length
       : whyLost(rig, program) === null;
   if (await rig.waitFor(isReady, rig.now() + READY_WITHIN_US)) return;
   throw new Error(`${program}: not ready within ${READY_WITHIN_US / 1_000} ms`);

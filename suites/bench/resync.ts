@@ -149,7 +149,8 @@ async function fullOnes(
 
 /** The target of a full resync is a process that has just started, on an empty disk: so is the bare loop's. */
 async function restartBare({ rig }: LoadBed): Promise<void> {
-  const ups = (): number => rig.events().filter(({ what }) => what === "bare-path-up").length;
+  const ups = (): number =>
+    rig.events().filter(({ what }: { what: string }) => what === "bare-path-up").length;
   const before = ups();
   await rig.kill(STANDBY);
   await rig.replaceDisk(STANDBY, null);

@@ -4,7 +4,8 @@
  */
 import t from "tap";
 import { checkExpectations, type ExpectationInput } from "../../chaos/expectations.ts";
-import type { Recovery, RunEvent } from "../../harness/record/types.ts";
+import { asRunEvent } from "../../harness/record/events.ts";
+import type { EventName, Recovery, RunEvent } from "../../harness/record/types.ts";
 
 type Given = Pick<ExpectationInput, "expect"> & Partial<ExpectationInput>;
 
@@ -23,8 +24,8 @@ function judge(given: Given): string {
 }
 
 await t.test("what hosts do while everything is ended is not counted", (t) => {
-  const alone = (at: number) => ({ at, source: "host b", what: "page", right: "sole" });
-  const teardown = { at: 900, source: "harness", what: "teardown" };
+  const alone = (at: number): RunEvent => ({ at, source: "host b", what: "page", right: "sole" });
+  const teardown = { at: 900, source: "harness", what: "teardown" } as const;
   const expect = { alone: 0 };
   t.match(judge({ expect, events: [alone(500), teardown] }), /^fail/);
   t.match(judge({ expect, events: [teardown, alone(901)] }), /^pass/);
@@ -54,15 +55,14 @@ await t.test(
 );
 
 await t.test("what follows from a fault that missed its instant is no failure", (t) => {
-  const word = (what: string, state: string): RunEvent => ({
-    ...{ at: 90, source: "host a", what, state },
-  });
+  const word = (what: EventName, state: string): RunEvent =>
+    asRunEvent({ at: 90, source: "host a", what, state });
   const seen = (expect: Given["expect"], event: RunEvent) =>
     judge({ expect: { boots: 1, ...expect }, events: [event] });
   t.match(seen({ inResync: [1] }, word("resync", "done")), /^unknown: the resync was done/);
   t.match(seen({ inResync: [1] }, word("resync", "progress")), /^fail: 0 boots/);
   t.match(seen({ inJoin: [1] }, word("lockstep", "on")), /^unknown: the lockstep was on/);
-  const boots = { at: 200, source: "host a", what: "vm", state: "booting" };
+  const boots = { at: 200, source: "host a", what: "vm", state: "booting" } as const;
   const stale = seen({ inResync: [1], mustNotBoot: [1] }, boots);
   t.match(stale, /^fail: a started the VM/, "but a copy that must not boot");
   t.match(seen({ inJoin: [1] }, word("lockstep", "joining")), /^fail: 0 boots/);
@@ -120,7 +120,7 @@ await t.test("what is left of a full resync that was interrupted counts as full"
     judge({
       expect: { resync: "full" },
       events: states.map(([state, isFull], index): RunEvent => {
-        return { at: 200 + index, source: "host b", what: "resync", state, isFull };
+        return asRunEvent({ at: 200 + index, source: "host b", what: "resync", state, isFull });
       }),
     });
   const cut = ["interrupted", true] as const;

@@ -3,7 +3,8 @@
  * again 300 ms after it came back, and clients that write a new key every 2 ms. It does exactly what it is told to do wrong.
  */
 import { HarnessError } from "../../harness/errors.ts";
-import type { Micros, RunEvent } from "../../harness/record/types.ts";
+import { asRunEvent } from "../../harness/record/events.ts";
+import type { EventName, Micros, RunEvent } from "../../harness/record/types.ts";
 import type {
   BrokenDisks,
   CutKind,
@@ -112,7 +113,7 @@ class Bed implements FakeRig {
     return this.#log;
   }
 
-  report(what: string, fields: Readonly<Record<string, unknown>>): void {
+  report(what: EventName, fields: Readonly<Record<string, unknown>>): void {
     this.#say("harness", what, fields);
   }
 
@@ -386,8 +387,8 @@ class Bed implements FakeRig {
     this.#say("switch s1", "outputs", { boot: `boot ${host}`, gen, n, host, ...counts });
   }
 
-  #say(source: string, what: string, fields: Readonly<Record<string, unknown>>): void {
-    this.#log.push({ ...fields, at: this.#now, source, what });
+  #say(source: string, what: EventName, fields: Readonly<Record<string, unknown>>): void {
+    this.#log.push(asRunEvent({ ...fields, at: this.#now, source, what }));
   }
 }
 

@@ -91,7 +91,7 @@ await t.test("a process that ended on a broken rule fails whatever is checked", 
     const { lines } = readHistory(join(folder, "history.ndjson"));
     const events = readEvents(join(folder, "events.ndjson")).lines;
     const end = { process: "q1", status: 10, signal: null, expected: false };
-    const ended = { at: events.at(-1)?.at ?? 0, source: "harness", what: "exit", ...end };
+    const ended = { at: events.at(-1)?.at ?? 0, source: "harness", what: "exit", ...end } as const;
     const again = judge(evidenceOf(plan, lines, [...events, ended]));
     t.same(
       again.checks.filter(({ verdict }) => verdict === "fail").map(({ name }) => name),

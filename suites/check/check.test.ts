@@ -248,9 +248,9 @@ await t.test("a broken rule fails by event and by exit status", (t) => {
     what: "violation",
     name: "one-right",
     detail: "",
-  };
+  } as const;
   t.match(checkInvariants([KILL, violation]), { verdict: "fail", why: /one-right at 0.005 ms/ });
-  const exit = { at: 5, source: "harness", what: "exit", process: "b", status: 10 };
+  const exit = { at: 5, source: "harness", what: "exit", process: "b", status: 10 } as const;
   t.match(checkInvariants([exit]), { verdict: "fail", why: /b aborted/ });
   t.equal(checkInvariants([{ ...exit, status: null }]).verdict, "pass");
   t.equal(checkInvariants([]).verdict, "unknown");

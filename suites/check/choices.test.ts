@@ -12,7 +12,14 @@ const page = (at: number, host: string, right: string, gen: string, n: number): 
 
 await t.test("the copy that an operator chose is given up", (t) => {
   const judged = (keep: string) => {
-    const word = { at: 340_000, source: "harness", what: "asked", op: "resolve", on: "a", keep };
+    const word = {
+      at: 340_000,
+      source: "harness",
+      what: "asked",
+      op: "resolve",
+      on: "a",
+      keep,
+    } as const;
     return checkChoices([...splitEvents({ resolvedAt: 350_000 }), word])[0];
   };
   t.match(judged("a"), { verdict: "pass" });
@@ -22,8 +29,19 @@ await t.test("the copy that an operator chose is given up", (t) => {
 
 await t.test("the machine that an operator chose is dropped", (t) => {
   const judged = (keep: string) => {
-    const still = (host: string) => ({ at: 1_000, source: `host ${host}`, what: "state" });
-    const word = { at: 2_000, source: "harness", what: "asked", op: "resolve", on: "a", keep };
+    const still = (host: string): RunEvent => ({
+      at: 1_000,
+      source: `host ${host}`,
+      what: "state",
+    });
+    const word = {
+      at: 2_000,
+      source: "harness",
+      what: "asked",
+      op: "resolve",
+      on: "a",
+      keep,
+    } as const;
     const stopped = ["a", "b"].map((host) => ({ ...still(host), derived: "stopped" }));
     return checkChoices([...stopped, word, page(3_000, "b", "sole", G6, 6)])[0];
   };
@@ -36,7 +54,14 @@ await t.test("the machine that was chosen had not heard yet that both differ", (
   const still = (at: number, host: string, derived: string): RunEvent => {
     return { at, source: `host ${host}`, what: "state", derived };
   };
-  const word = { at: 1_000, source: "harness", what: "asked", op: "resolve", on: "a", keep: "b" };
+  const word = {
+    at: 1_000,
+    source: "harness",
+    what: "asked",
+    op: "resolve",
+    on: "a",
+    keep: "b",
+  } as const;
   const events = [still(1_000, "a", "stopped"), word, still(1_100, "b", "stopped")];
   const blinks = [still(2_000, "b", "blocked"), still(2_000, "b", "stopped")];
   const [judged] = checkChoices([...events, ...blinks, page(3_000, "b", "sole", G6, 6)]);
@@ -48,9 +73,15 @@ await t.test(
   "a host that ended before its disk said that it stands still does not know it",
   (t) => {
     const judged = (isNoted: boolean) => {
-      const still = { at: 1_000, source: "host b", what: "state", derived: "stopped" };
+      const still = { at: 1_000, source: "host b", what: "state", derived: "stopped" } as const;
       const noted = isNoted ? [page(1_500, "b", "open", G6, 5)] : [];
-      const exit = { at: 2_000, source: "harness", what: "exit", process: "b", signal: "SIGKILL" };
+      const exit = {
+        at: 2_000,
+        source: "harness",
+        what: "exit",
+        process: "b",
+        signal: "SIGKILL",
+      } as const;
       const word = {
         at: 9_000,
         source: "harness",
@@ -58,7 +89,7 @@ await t.test(
         op: "resolve",
         on: "a",
         keep: "a",
-      };
+      } as const;
       return checkChoices([still, ...noted, exit, page(3_000, "b", "sole", G6, 6), word])[0];
     };
     t.match(judged(false), { verdict: "pass" });

@@ -10,7 +10,13 @@ import type { HistoryLine, Recovery, RunEvent } from "../../harness/record/types
 const END = 6_000_000;
 
 function fault(name: string, at: number): RunEvent {
-  const what = { source: "harness", what: "fault", fault: name, target: "a", state: "injected" };
+  const what = {
+    source: "harness",
+    what: "fault",
+    fault: name,
+    target: "a",
+    state: "injected",
+  } as const;
   return { at: at + 100, ...what, atInjectUs: at };
 }
 

@@ -27,7 +27,12 @@ export const PARTED_AT = 100_000;
 const [OLD, A, B] = ["5".repeat(32), "a".repeat(32), "b".repeat(32)];
 
 export function splitEvents(wrongs: SplitWrongs = {}): readonly RunEvent[] {
-  const page = (at: number, host: string, right: string, [gen, n]: readonly [string, number]) => ({
+  const page = (
+    at: number,
+    host: string,
+    right: string,
+    [gen, n]: readonly [string, number],
+  ): RunEvent => ({
     at,
     source: `host ${host}`,
     what: "page",
@@ -37,7 +42,7 @@ export function splitEvents(wrongs: SplitWrongs = {}): readonly RunEvent[] {
     n,
     why: "t",
   });
-  const announce = (at: number, name: string, host: string, gen: string) => ({
+  const announce = (at: number, name: string, host: string, gen: string): RunEvent => ({
     at,
     source: `switch ${name}`,
     what: "announce",
@@ -52,7 +57,7 @@ export function splitEvents(wrongs: SplitWrongs = {}): readonly RunEvent[] {
     host: string,
     [gen, n]: readonly [string, number],
     intake: number,
-  ) => ({
+  ): RunEvent => ({
     at,
     source: host === "a" ? "switch s1" : "switch s2",
     what: "outputs",

@@ -37,7 +37,7 @@ const auditFound = (left: DiskBytes, right: DiskBytes) => {
     auditDisks(left, right, { isSplitExpected: true }),
   );
   // By way of the event, as in a run.
-  const event = { at: 1, source: "harness", what: "audit", ...auditFields(guarded) };
+  const event = { at: 1, source: "harness", what: "audit", ...auditFields(guarded) } as const;
   const written: RunEvent = { ...event };
   return auditOf(written);
 };
@@ -223,7 +223,14 @@ await t.test("each host may run under its own generation, and under no other", (
 await t.test("two hosts that were alone one after the other are no split brain", (t) => {
   const isPageOfB = ({ source, what }: RunEvent): boolean => what === "page" && source === "host b";
   const events = splitEvents({ resolvedAt: 350_000 }).filter(isPageOfB);
-  const later = { at: 400_000, source: "host a", what: "page", right: "sole", gen: "c", n: 9 };
+  const later = {
+    at: 400_000,
+    source: "host a",
+    what: "page",
+    right: "sole",
+    gen: "c",
+    n: 9,
+  } as const;
   t.equal(solePeriods([...events, later]).length, 2);
   t.equal(findSplit(solePeriods([...events, later])), null);
   t.end();

@@ -1,6 +1,7 @@
 /** Goal: two hosts that serve at once do not pass, whatever rights they hold. Method: records made by hand, each with its lawful neighbour. */
 import t from "tap";
 import { checkOneRunner } from "../../harness/check/one-runner.ts";
+import type { EventStates } from "../../harness/record/events.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { splitEvents } from "./split-record.ts";
 
@@ -68,7 +69,7 @@ await t.test("a host serves on after it has passed the VM on", (t) => {
 
 await t.test("a VM that was moved is in lockstep where it runs", (t) => {
   // A-links blink: `a` claims, gives that up, and meets `b` again, which then releases what it took in meanwhile.
-  const judged = (word: string) =>
+  const judged = (word: EventStates["lockstep"]) =>
     checkOneRunner([
       page(100, "a", "open", G5, 5),
       page(120, "b", "open", G5, 5),

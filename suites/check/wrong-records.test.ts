@@ -30,7 +30,14 @@ await t.test("lines of different hosts need not be in the order of their times",
   const sole: RunEvent = {
     ...{ at: 3_000, source: "host a", what: "page", right: "sole", gen: "6", n: 6, copy: "ahead" },
   };
-  const word = { at: 2_000, source: "harness", what: "asked", op: "resolve", on: "a", keep: "b" };
+  const word = {
+    at: 2_000,
+    source: "harness",
+    what: "asked",
+    op: "resolve",
+    on: "a",
+    keep: "b",
+  } as const;
   const [early, stop, also] = [
     state(999, "b", "joining"),
     state(1_000, "a", "stopped"),
@@ -47,7 +54,7 @@ await t.test("lines of different hosts need not be in the order of their times",
 
 await t.test("a host that stands still goes on alone, and nobody was asked", (t) => {
   const stopped = [state(1_000, "a", "stopped"), state(1_000, "b", "stopped")];
-  const page = { source: "host a", what: "page", gen: "6", n: 6 };
+  const page = { source: "host a", what: "page", gen: "6", n: 6 } as const;
   const alone = { ...page, at: 3_000, right: "sole", copy: "ahead" };
   t.match(checkChoices([...stopped, alone]), [{ verdict: "fail" }]);
   t.same(checkChoices([...stopped, { ...alone, right: "open" }]), []);
@@ -66,7 +73,14 @@ await t.test(
     const page = (at: number, host: string, right: string, n: number): RunEvent => ({
       ...{ at, source: `host ${host}`, what: "page", right, gen: `${host}${n}`, n, copy: "ahead" },
     });
-    const word = { at: 900, source: "harness", what: "asked", op: "resolve", on: "a", keep: "b" };
+    const word = {
+      at: 900,
+      source: "harness",
+      what: "asked",
+      op: "resolve",
+      on: "a",
+      keep: "b",
+    } as const;
     const pages = [page(100, "a", "sole", 4), page(200, "a", "open", 6), page(300, "b", "sole", 7)];
     const back = [page(400, "a", "sole", 4), page(500, "a", "none", 4)];
     t.match(checkChoices([...pages, ...back, word]), [{ verdict: "pass" }]);
@@ -76,10 +90,10 @@ await t.test(
 
 await t.test("a host that passed the running VM on goes on with it as well", (t) => {
   const judged = (last: number, lastOfOther = 8_000) => {
-    const runs = (at: number, host: string) => ({
+    const runs = (at: number, host: string): RunEvent => ({
       ...{ at, source: `host ${host}`, what: "vm", state: "announced", boot: "x", why: "runs" },
     });
-    const outputs = (host: string, maxIntakeAtUs: number) => ({
+    const outputs = (host: string, maxIntakeAtUs: number): RunEvent => ({
       ...{ at: 9_000, source: "switch s1", what: "outputs", boot: "x", gen: "5", n: 5, host },
       maxIntakeAtUs,
     });

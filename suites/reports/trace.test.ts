@@ -4,6 +4,7 @@
  * Method: a forged record with recognisable numbers, rendered for a terminal of 80 columns and for a pipe; wrongs planted into it.
  */
 import t from "tap";
+import { asRunEvent } from "../../harness/record/events.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import type { Screen } from "../../reports/screen.ts";
 import { HOST_STATES } from "../../reports/trace/columns.ts";
@@ -127,8 +128,8 @@ await t.test("no text breaks the columns, whatever a process says", (t) => {
   const wild: readonly RunEvent[] = [
     ...EVENTS,
     { at: 3_100_000, source: "host a", what: "suspect", why },
-    { at: 3_100_001, source: "host a", what: "new-kind", depth: 3, of: ["x"] },
-    { at: 3_100_002, source: "guest g", what: "constructor" },
+    asRunEvent({ at: 3_100_001, source: "host a", what: "new-kind", depth: 3, of: ["x"] }),
+    asRunEvent({ at: 3_100_002, source: "guest g", what: "constructor" }),
   ];
   const text = renderTrace(trace({}, { events: wild }), whole, PIPE);
   t.match(text, /suspects its peer: first\\nsecond\\u\{1b\}\[2J\\u\{202e\}tail\n/);
@@ -139,10 +140,10 @@ await t.test("no text breaks the columns, whatever a process says", (t) => {
 
 await t.test("each state of a host has its letter, with the VM in capitals", (t) => {
   const say = (at: number, what: string, fields: object): RunEvent => {
-    return { at, source: "host a", what, ...fields };
+    return asRunEvent({ at, source: "host a", what, ...fields });
   };
   const harness = (at: number, what: string, fields: object): RunEvent => {
-    return { at, source: "harness", what, ...fields };
+    return asRunEvent({ at, source: "harness", what, ...fields });
   };
   const pause = { fault: "pause-host", target: "a", step: 1 };
   const states = Object.keys(HOST_STATES);

@@ -1,4 +1,5 @@
 /** A record of a pair whose host b is killed at 1000 ms, whose A-link is cut at 2000 ms, and in which a rule breaks: every column has something to show. */
+import { asRunEvent } from "../../harness/record/events.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
 import type { Recorded } from "../../reports/trace/recorded.ts";
 
@@ -10,7 +11,8 @@ const REBOOT = "17dc".padEnd(32, "0");
 type Said = Readonly<Record<string, unknown>>;
 const event =
   (source: string) =>
-  (at: number, what: string, fields: Said = {}): RunEvent => ({ ...fields, at, source, what });
+  (at: number, what: string, fields: Said = {}): RunEvent =>
+    asRunEvent({ ...fields, at, source, what });
 const [a, b, q1, s1] = [event("host a"), event("host b"), event("quorum q1"), event("switch s1")];
 const harness = event("harness");
 

@@ -1,0 +1,20 @@
+/** Event types. The `types` gate checks the annotations here; the assertion checks the parser. */
+import t from "tap";
+import type { EventKind, RunEvent } from "../../harness/record/events.ts";
+import { parseEvent } from "../../harness/record/parse.ts";
+import type { HostNote } from "../../node/core/host/contract.ts";
+import type { SwitchNote } from "../../node/core/switch/contract.ts";
+
+// Checkers import nothing from the hosts, so this is where the two declarations meet.
+export const kindOf = (note: HostNote | SwitchNote): EventKind => note;
+
+export const isMisspelled = (event: RunEvent): boolean =>
+  // @ts-expect-error: there is no such event
+  event.what === "suspected" ||
+  // @ts-expect-error: there is no such state
+  (event.what === "vm" && event["state"] === "announcing");
+
+await t.test("an event from a later version is kept as it is", async (t) => {
+  const value = { at: 1, source: "host a", what: "new-kind", depth: 3 };
+  t.same(parseEvent(value), { ok: true, value });
+});
