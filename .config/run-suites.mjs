@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 
 /** They start hosts and look at times: one at a time, beside one that does not. */
 const REAL_TIME =
-  /\/(local|node|redis|scenarios|workload)\/|\/long\/(?!simulated\/)|\/cli\/(cluster|local|replay)\./;
+  /\/(compose|local|node|redis|scenarios|workload)\/|\/long\/(?!simulated\/)|\/cli\/(cluster|local|replay)\./;
 
 /** For a suite that says nothing of its own; unit: seconds. */
 const TIMEOUT = "300";

@@ -10,7 +10,7 @@ const EMPTY_FILE = /# skip no tests found$/i;
 const DIRECTIVE = /# (skip|todo)\b/i;
 
 /**
- * @param print gets one line per file and all lines of each failed point
+ * @param print gets one line per file and per skipped test, and all lines of each failed point
  */
 export function createTapCounter(print) {
   /** What the points of each depth amounted to since the last point of a lesser depth; unit of depth: columns. */
@@ -43,7 +43,7 @@ export function createTapCounter(print) {
     if (!isOk && isCounted && children.failed === 0) own.failed = 1;
     add(depth, children);
     add(depth, own);
-    if (depth === 0 || own.failed > 0) print(line);
+    if (depth === 0 || own.failed > 0 || !isCounted) print(line);
     return own.failed > 0;
   }
 

@@ -65,6 +65,14 @@ export const HARNESS_ERRORS = {
     meaning: "the cluster's controller does not respond",
     todo: "check the output of `faultline up`",
   },
+  NO_DOCKER: {
+    meaning: "bed `compose` found no Docker engine, or no Compose",
+    todo: "start Docker, or use `--bed local` or `--bed sim`",
+  },
+  COMPOSE_FAILED: {
+    meaning: "Compose could not build or start the cluster, or its controller ended",
+    todo: "read Compose's output in the message",
+  },
   NOT_BUILT: {
     meaning: "a built file is missing",
     todo: "`npm run build`",

@@ -21,6 +21,12 @@ export function bedStarter(
         const commands = host === undefined ? {} : { commands: { host }, guest: builtFile(GUEST) };
         return startLocal(spec, { runDir, scenario, env, onProgress, signal, ...commands });
       };
+    case "compose":
+      // Only inside the controller container: chaos/compose takes the run there.
+      return async (spec, options) => {
+        const { startCompose } = await import("../../harness/compose/start-compose.ts");
+        return startCompose(spec, { ...options, env });
+      };
     case "sim":
       return async (spec, { runDir, scenario, plan }) => {
         const { startSim } = await import("../../harness/sim/start-sim.ts");

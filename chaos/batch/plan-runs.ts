@@ -24,8 +24,8 @@ export type RunPlan = (
 /** The run rejects with HarnessError RUN_FOLDER; anything else becomes a verdict. */
 export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
   const environment = factsOfMachine();
-  return (plan, how) =>
-    runScenario(plan, {
+  return async (plan, how) => {
+    const options: RunOptions = {
       startBed: bedStarter(plan.bed, { env: place.env, hostCommand: asked.hostCommand }),
       runRoot: resolve(place.cwd, asked.out),
       startedAt: new Date(),
@@ -33,5 +33,9 @@ export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
       environment,
       signal: place.signal,
       ...how,
-    });
+    };
+    if (plan.bed !== "compose") return runScenario(plan, options);
+    const { runInCompose } = await import("../compose/remote-run.ts");
+    return runInCompose(plan, options, place.env);
+  };
 }

@@ -134,6 +134,7 @@ function plansOf(
 
 function bedOf({ name, beds }: Scenario, bed: BedName | undefined): BedName {
   const chosen = bed ?? beds[0];
+  if (chosen === "compose" && beds.includes("local")) return chosen;
   if (chosen !== undefined && beds.includes(chosen)) return chosen;
   throw new NotRunnable(
     name,

@@ -3,27 +3,20 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { HarnessError } from "../../harness/errors.ts";
-import { makeFolder } from "../../harness/record/make-folder.ts";
-import { RUN_FILES } from "../../harness/record/run-folder.ts";
-import { type LineWriter, openEvents, openHistory } from "../../harness/record/writer.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { describeDistance } from "../../reports/limits/answer.ts";
 import type { Sweep } from "../../reports/limits/sweep.ts";
-import { interruptibleRig } from "../interruptible-rig.ts";
+import { startSession } from "../compose/session.ts";
 import { planOf } from "../suite/options.ts";
 import { saveSweep } from "./folder.ts";
-import { Load } from "./load.ts";
-import { measurePoint } from "./point.ts";
+import { type PointJob, type PointResult, runPoint } from "./run-point.ts";
 import type { Settings } from "./settings.ts";
-import type { StartTestbed } from "./testbed.ts";
+import type { Context } from "./testbed.ts";
 
-export interface SweepRun {
+export interface SweepRun extends Context {
   readonly settings: Settings;
-  readonly origin: Pick<Sweep, "commit" | "environment" | "bed" | "seed">;
+  readonly origin: Pick<Sweep, "commit" | "environment" | "seed"> & Pick<PointJob, "bed">;
   readonly folder: string;
-  readonly start: StartTestbed;
-  readonly signal: AbortSignal;
-  readonly onProgress: (line: string) => void;
 }
 
 /** Saves the sweep after each point. An interruption or a `failure` keeps the points so far. */
@@ -62,32 +55,30 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
 
 async function addPoint(sweep: Sweep, spec: ClusterSpec, run: SweepRun): Promise<void> {
   const runDir = join(run.folder, "points", `level${spec.level}-${2 * spec.linkDelayMs}ms`);
-  makeFolder(runDir);
-  const started = await run.start(spec, runDir);
-  const bed = { ...started, rig: interruptibleRig(started.rig, run.signal) };
-  const load = new Load(bed);
   const { impairment, samples } = run.settings;
-  sweep.proxy = bed.rig.proxy;
-  let leftovers: readonly string[];
-  try {
-    sweep.measurements.push(await measurePoint({ bed, load, spec, impairment, samples }));
-    saveSweep(run.folder, sweep);
-  } finally {
-    leftovers = await bed.rig.teardown();
-    writeLines(openEvents(join(runDir, RUN_FILES.events)), bed.rig.events());
-    writeLines(openHistory(join(runDir, RUN_FILES.history)), load.history);
-  }
+  const job = { bed: run.origin.bed, spec, impairment, samples };
+  // Only the first start has news, such as the installation of Toxiproxy.
+  const context = sweep.measurements.length === 0 ? run : { ...run, onProgress: () => undefined };
+  const measure = job.bed === "compose" ? runPointInCompose : runPoint;
+  const { measurement, proxy, leftovers } = await measure(job, runDir, context);
+  sweep.proxy = proxy;
+  sweep.measurements.push(measurement);
+  saveSweep(run.folder, sweep);
   if (leftovers.length > 0) {
     throw new HarnessError("LEFTOVERS", `still running: ${leftovers.join("; ")}`, {
       hint: "Stop them by hand, so that they do not disturb the next sweep.",
     });
   }
-  if (sweep.measurements.at(-1)?.violations.length === 0) {
+  if (measurement.violations.length === 0) {
     rmSync(join(runDir, "disks"), { recursive: true, force: true });
   }
 }
 
-function writeLines<Line>(writer: LineWriter<Line>, lines: readonly Line[]): void {
-  for (const line of lines) writer.write(line);
-  writer.close();
+async function runPointInCompose(
+  job: PointJob,
+  runDir: string,
+  context: Context,
+): Promise<PointResult> {
+  const session = await startSession(job.spec, context);
+  return session.worker.measure(job).finally(() => session.end(runDir));
 }

@@ -23,26 +23,22 @@ export interface Testbed {
 
 const MIRROR_LINK = "a>b/alink0";
 
-export type StartTestbed = (spec: ClusterSpec, runDir: string) => Promise<Testbed>;
+export interface Context {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly signal: AbortSignal;
+  readonly onProgress: (line: string) => void;
+}
 
-export function testbedStarter(
+export async function startTestbed(
   bed: BedName,
-  context: {
-    readonly env: Readonly<Record<string, string | undefined>>;
-    readonly signal: AbortSignal;
-    readonly onProgress: (line: string) => void;
-  },
-): StartTestbed {
-  if (bed === "sim") return async (spec) => simulatedTestbed(spec);
-  const { env, signal } = context;
-  let { onProgress } = context;
-  return async (spec, runDir) => {
-    const plan = { ...planOf({ bed }), topology: spec };
-    const options = { runDir, scenario: "limits", plan, signal, onProgress };
-    // Only the first start has news, such as the installation of Toxiproxy.
-    onProgress = () => undefined;
-    return realTestbed(await bedStarter(bed, { env })(spec, options));
-  };
+  spec: ClusterSpec,
+  { env, ...context }: Context & { readonly runDir: string },
+): Promise<Testbed> {
+  if (bed === "sim") return simulatedTestbed(spec);
+  const plan = { ...planOf({ bed }), topology: spec };
+  return realTestbed(
+    await bedStarter(bed, { env })(spec, { ...context, scenario: "limits", plan }),
+  );
 }
 
 export function simulatedTestbed(spec: ClusterSpec): Testbed {

@@ -1,6 +1,6 @@
 /** Words of a scenario that a command line offers too: apart from the schemas, for which `--help` would have to wait. */
 
-export const BEDS = ["local", "sim"] as const;
+export const BEDS = ["local", "sim", "compose"] as const;
 export type BedName = (typeof BEDS)[number];
 
 /** Checkers that a scenario may ask for. */

@@ -28,6 +28,7 @@ const SHAPES = {
 /** Simulated clients are few and slow: every operation is a dozen steps of the core, and seeds matter more than load. */
 const CLIENTS = {
   local: { clients: 8, thinkMs: 5, probePeriodMs: 2 },
+  compose: { clients: 8, thinkMs: 5, probePeriodMs: 2 },
   sim: { clients: 4, thinkMs: 100, probePeriodMs: 10 },
 } as const satisfies Record<BedName, object>;
 

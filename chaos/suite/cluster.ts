@@ -10,6 +10,7 @@ import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { CheckResult, Micros, RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { writeDocument } from "../../harness/record/writer.ts";
 import type { ClientAddress, HostView, Rig, SavedDisk, Workload } from "../../harness/rig/rig.ts";
+import { bedStarter } from "../batch/beds.ts";
 import { compareDisks, recordAudit } from "../compare-disks.ts";
 import { describeViews, isRedundant, isServed, waitForConvergence } from "../converge.ts";
 import { evidenceOf } from "../evidence.ts";
@@ -102,7 +103,9 @@ export async function openCluster(options: ClusterOptions, env: Env): Promise<Cl
     plan,
     environment: factsOfMachine(),
   });
-  const rig = await startBed(plan, record, { options, env });
+  const { hostCommand, onProgress = () => undefined } = options;
+  const run = { runDir: record.folder, scenario: plan.scenario, plan, onProgress };
+  const rig = await bedStarter(plan.bed, { env, hostCommand })(plan.topology, run);
   record.follow(() => rig.events());
   const cluster = new SuiteCluster(rig, record, plan, commitOf(root));
   try {
@@ -112,26 +115,6 @@ export async function openCluster(options: ClusterOptions, env: Env): Promise<Cl
     await cluster.close();
     throw error;
   }
-}
-
-async function startBed(
-  plan: Plan,
-  { folder }: RunRecord,
-  by: { readonly options: ClusterOptions; readonly env: Env },
-): Promise<Rig> {
-  const { hostCommand: host, onProgress } = by.options;
-  const run = { runDir: folder, scenario: plan.scenario };
-  if (plan.bed === "sim") {
-    const { startSim } = await import("../../harness/sim/start-sim.ts");
-    return startSim(plan.topology, { ...run, probePeriodMs: plan.workload.probePeriodMs });
-  }
-  const { startLocal } = await import("../../harness/local/start-local.ts");
-  return startLocal(plan.topology, {
-    ...run,
-    env: by.env,
-    ...(host === undefined ? {} : { commands: { host } }),
-    ...(onProgress === undefined ? {} : { onProgress }),
-  });
 }
 
 class SuiteCluster implements Cluster {

@@ -16,6 +16,8 @@ export type { ClusterOptions } from "./options.ts";
  *
  * @throws HarnessError with the code of what failed (docs/errors.md); then nothing is left running
  */
-export function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
-  return openCluster(options, process.env);
+export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  if (options.bed !== "compose") return openCluster(options, process.env);
+  const { openRemoteCluster } = await import("../compose/remote-cluster.ts");
+  return openRemoteCluster(options, process.env);
 }

@@ -3,7 +3,6 @@ import { join, resolve } from "node:path";
 import { documentOf, loadSweep, SWEEP_FILES, writeReports } from "../../chaos/limits/folder.ts";
 import { runSweep } from "../../chaos/limits/run-sweep.ts";
 import { flagOf, objectivesOf, type SweepFlags, settingsOf } from "../../chaos/limits/settings.ts";
-import { testbedStarter } from "../../chaos/limits/testbed.ts";
 import type { BedName } from "../../chaos/plan/choices.ts";
 import { findingsOf } from "../../reports/limits/curves.ts";
 import type { Sweep } from "../../reports/limits/sweep.ts";
@@ -60,8 +59,7 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
   const folder = newFolder(origin, resolve(shell.cwd, options.out));
   const onProgress = progressTo(shell, { isQuiet: options.json });
   const { env, signal } = shell;
-  const start = testbedStarter(bed, { env, signal, onProgress });
-  return { folder, ...(await runSweep({ settings, origin, folder, start, signal, onProgress })) };
+  return { folder, ...(await runSweep({ settings, origin, folder, env, signal, onProgress })) };
 }
 
 /** The reports go to a new folder, so the stored ones stay as they are. */

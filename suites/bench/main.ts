@@ -11,6 +11,7 @@ import { batches, localBaseline } from "./batches.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { commands } from "./commands.ts";
+import { compose } from "./compose.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { guestLatency } from "./guest-latency.ts";
 import { htmlReport } from "./html-report.ts";
@@ -66,6 +67,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "The linearizability checker",
     measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),
   },
+  compose: { title: "The compose cluster", measure: compose },
   limits: { title: "Distance sweeps", measure: limits },
   runs: { title: "Whole runs", measure: runs },
   batches: { title: "All scenarios, `sim`", measure: batches },
