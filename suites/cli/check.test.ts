@@ -43,6 +43,14 @@ await t.test("a history above the limits is refused", async (t) => {
   t.match(small.stderr, /standard input exceeds the limit of \d+ operations/);
 });
 
+await t.test("long EDN values on one line fit in a small heap", async (t) => {
+  const event = (type: string): string =>
+    `{:process 0 :type :${type} :f :write :value "${"x".repeat(900)}"}`;
+  const input = (event("invoke") + event("ok")).repeat(2_000);
+  const args = ["--max-old-space-size=64", ...CHECK, "-"];
+  t.match((await node(process.execPath, args, { input })).stdout, /^PASS[\s\S]*2,000 ok/);
+});
+
 await t.test("SIGTERM ends the command without waiting for the search", async (t) => {
   const shape = { keys: 10, operations: 10_000, clients: 500, infoShare: 0.1, values: 30 };
   const lines = generateHistory({ ...shape, seed: 1, kind: "register", deleteShare: 0 });

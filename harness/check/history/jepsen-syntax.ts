@@ -22,6 +22,11 @@ const EDN_END = /(\}(?:[\s,]|;.*\r?\n)*)[\])](?:\s*;.*\r?\n)*\s*(?:;.*)?$/;
 const LOG_START = /(?:^[ \t]*|jepsen\.[\w.-]+(?::| +-)[ \t]+)(\d+)[ \t]+:(.*)/m;
 const LOG_REST = /^(\w+)\s+:(\S+)\s+(\S.*)/;
 
+/** The parser needs about 32 bytes per character, so its input is bounded. */
+const ENTRY_CHARS_MAX = 2 * 1_048_576;
+const PIECE_CHARS = 65_536;
+const TOO_LONG = "the event is longer than the limit of 2 MiB, or lacks a closing bracket";
+
 export const isEdn = (text: string): boolean => EDN_START.test(text);
 export const isLog = (text: string): boolean => LOG_START.test(text);
 
@@ -31,10 +36,13 @@ export function ednEntries(text: string, name: string): RecordFile<Entry> {
   const parser = openParser();
   const lines: Entry[] = [];
   let start = { line: 1, text: "" };
-  for (const raw of linesOf(body)) {
+  let pendingChars = 0;
+  for (const raw of piecesOf(body)) {
     if (isIdle(parser)) start = raw;
     const values = feed(parser, raw.text);
     if (values === null) throw badHistory(name, raw.line, "invalid EDN");
+    pendingChars = values.length > 0 || isIdle(parser) ? 0 : pendingChars + raw.text.length;
+    if (pendingChars > ENTRY_CHARS_MAX) throw badHistory(name, start.line, TOO_LONG);
     for (const value of values) {
       const entry = entryOf(value, name, start.line);
       if (entry !== null) lines.push(entry);
@@ -54,14 +62,42 @@ export function logEntries(text: string, name: string): RecordFile<Entry> {
     const start = LOG_START.exec(raw.text);
     if (start === null) continue;
     const [, type = "", f = "", rest = ""] = LOG_REST.exec(start[2] ?? "") ?? [];
+    if (rest.length > ENTRY_CHARS_MAX) throw badHistory(name, raw.line, TOO_LONG);
     // Failed operations end with free-form error text, and their value is not needed.
-    const value = type === "fail" || type === "info" ? null : feed(openParser(), rest)?.[0];
+    const value = type === "fail" || type === "info" ? null : feed(openParser(), `${rest}\n`)?.[0];
     if (value === undefined) {
       throw badHistory(name, raw.line, "expected a process, :type, :function and EDN value");
     }
-    lines.push({ line: raw.line, process: Number(start[1]), type, f, key: undefined, value });
+    lines.push({
+      line: raw.line,
+      process: Number(start[1]),
+      type,
+      f,
+      key: undefined,
+      value: compact(value),
+    });
   }
   return { lines, truncated: null };
+}
+
+/** Lines with their line breaks. Long ones are split, as a whole history may be on one line. */
+function* piecesOf(body: string): Generator<{ line: number; text: string }> {
+  for (const { line, text } of linesOf(body)) {
+    const whole = `${text}\n`;
+    for (let at = 0; at < whole.length; at += PIECE_CHARS) {
+      yield { line, text: whole.slice(at, at + PIECE_CHARS) };
+    }
+  }
+}
+
+/** V8 keeps a string built character by character as a chain of nodes. A copy of it is flat. */
+function compact<Value>(value: Value): Value {
+  return isSmall(value) ? value : structuredClone(value);
+}
+
+function isSmall(value: unknown): boolean {
+  if (Array.isArray(value)) return value.length <= 2 && value.every(isSmall);
+  return typeof value === "string" ? value.length < 16 : !isFields(value);
 }
 
 function openParser(): EDNListParser {
@@ -75,12 +111,12 @@ function isIdle({ stack, state }: EDNListParser): boolean {
   return stack.length === 0 && state === "";
 }
 
-/** The values that this line completes. Null on a syntax error. */
-function feed(parser: EDNListParser, line: string): readonly (EDNVal | undefined)[] | null {
+/** The values that this text completes. Null on a syntax error. */
+function feed(parser: EDNListParser, text: string): readonly (EDNVal | undefined)[] | null {
   try {
     // The parser returns a value only when it sees the next character.
-    const values = parser.next(`${line}\n`);
-    if (isIdle(parser)) values.push(...parser.next(" "));
+    const values = parser.next(text);
+    if (text.endsWith("\n") && isIdle(parser)) values.push(...parser.next(" "));
     return parser.isDone() ? null : values;
   } catch {
     return null;
@@ -96,7 +132,14 @@ function entryOf(value: EDNVal | undefined, name: string, line: number): Entry |
   if (typeof process !== "number" || type === null || f === null) {
     throw badHistory(name, line, "expected a map with :process, :type and :f");
   }
-  return { line, process, type, f, key: fields.get("key"), value: fields.get("value") ?? null };
+  return {
+    line,
+    process,
+    type,
+    f,
+    key: compact(fields.get("key")),
+    value: compact(fields.get("value") ?? null),
+  };
 }
 
 function fieldsOf(value: EDNVal | undefined): ReadonlyMap<string | null, EDNVal> {
