@@ -70,15 +70,7 @@ const CHUNK_BLOCKS = 4_096;
 const ZERO_BLOCK = Buffer.alloc(BLOCK_BYTES);
 const ZERO_SUMS = Buffer.alloc(SUM_BYTES * CHUNK_BLOCKS);
 
-export interface Scan {
-  /** Blocks per extent. */
-  readonly perExtent: number;
-  /** Also check blocks that have no checksum entry on either side. */
-  readonly scansUnwritten: boolean;
-}
-
-export function compareVolume(left: CopySide, right: CopySide, scan: Scan): VolumeFigures {
-  const { perExtent, scansUnwritten } = scan;
+export function compareVolume(left: CopySide, right: CopySide, perExtent: number): VolumeFigures {
   const pair = { left: sideOf(left), right: sideOf(right) };
   const tally = new Tally(left);
   const { blocks } = left.volume;
@@ -87,12 +79,12 @@ export function compareVolume(left: CopySide, right: CopySide, scan: Scan): Volu
     const count = Math.min(perChunk, blocks - chunk);
     const leftSums = readSums(left, chunk, count);
     const rightSums = readSums(right, chunk, count);
-    if (!scansUnwritten && isUnwritten(leftSums) && isUnwritten(rightSums)) continue;
+    if (isUnwritten(leftSums) && isUnwritten(rightSums)) continue;
     for (let from = 0; from < count; from += perExtent) {
       const to = Math.min(from + perExtent, count);
       const sums = { left: partOf(leftSums, from, to), right: partOf(rightSums, from, to) };
-      if (!scansUnwritten && isUnwritten(sums.left) && isUnwritten(sums.right)) continue;
-      compareExtent(pair, { first: chunk + from, count: to - from, ...scan, sums }, tally);
+      if (isUnwritten(sums.left) && isUnwritten(sums.right)) continue;
+      compareExtent(pair, { first: chunk + from, count: to - from, perExtent, sums }, tally);
     }
   }
   return tally.figures();
@@ -119,9 +111,10 @@ function sideOf(copy: CopySide): Side {
 
 function compareExtent(
   pair: Pair<Side>,
-  extent: Scan & {
+  extent: {
     readonly first: number;
     readonly count: number;
+    readonly perExtent: number;
     readonly sums: Pair<Buffer>;
   },
   tally: Tally,
@@ -140,11 +133,9 @@ function compareExtent(
     const lba = first + index;
     const mine = readBlock(left, sums.left, data.left, { index, lba });
     const theirs = readBlock(right, sums.right, data.right, { index, lba });
-    const isInUse = mine.isWritten || theirs.isWritten;
-    if (!isInUse && !extent.scansUnwritten) continue;
+    if (!mine.isWritten && !theirs.isWritten) continue;
     tally.noteBad("left", lba, mine.bad, mayBeTorn(left));
     tally.noteBad("right", lba, theirs.bad, mayBeTorn(right));
-    if (!isInUse) continue;
     tally.noteCompared(lba);
     if (mine.bytes.equals(theirs.bytes)) continue;
     const isWritten = { left: mine.isWritten, right: theirs.isWritten };

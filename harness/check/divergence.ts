@@ -9,7 +9,6 @@ import {
   type BlockAddress,
   compareVolume,
   LISTED_MAX,
-  type Scan,
   type VolumeFigures,
 } from "./block-compare.ts";
 import { metadataDamage } from "./disk/damage.ts";
@@ -30,8 +29,6 @@ export interface AuditOptions {
   readonly isSplitExpected?: boolean;
   /** Name of the check. Default `divergence`. */
   readonly name?: string;
-  /** Also look for stray data in extents that were never written. Default false. */
-  readonly scansUnwritten?: boolean;
 }
 
 export interface DivergenceFigures {
@@ -80,7 +77,7 @@ export function auditImages(
   right: ReadDisk,
   options: AuditOptions = {},
 ): DivergenceFigures {
-  const volumes = compareDisks(left, right, options.scansUnwritten ?? false);
+  const volumes = compareDisks(left, right);
   const sum = (of: (volume: VolumeFigures) => number): number =>
     volumes.reduce((total, volume) => total + of(volume), 0);
   const found = {
@@ -108,16 +105,12 @@ export function auditImages(
   return { check: summarize(found, options), left: left.image, right: right.image, ...found };
 }
 
-function compareDisks(
-  left: ReadDisk,
-  right: ReadDisk,
-  scansUnwritten: boolean,
-): readonly VolumeFigures[] {
+function compareDisks(left: ReadDisk, right: ReadDisk): readonly VolumeFigures[] {
   const [first, second] = [left.image, right.image].filter((image) => image.kind === "formatted");
   if (first === undefined) return [];
   if (second !== undefined) checkSameShape(first, second);
-  const scan = { perExtent: first.blocksPerExtent, scansUnwritten };
-  return first.vms.flatMap((vm) => compareVms(copyOn(left, vm), copyOn(right, vm), scan));
+  const perExtent = first.blocksPerExtent;
+  return first.vms.flatMap((vm) => compareVms(copyOn(left, vm), copyOn(right, vm), perExtent));
 }
 
 /** A blank disk has an empty copy of every VM. */
@@ -131,7 +124,7 @@ interface OnDisk {
   readonly vm: VmImage;
 }
 
-function compareVms(left: OnDisk, right: OnDisk, scan: Scan): readonly VolumeFigures[] {
+function compareVms(left: OnDisk, right: OnDisk, perExtent: number): readonly VolumeFigures[] {
   const others = new Map(right.vm.volumes.map((volume) => [volume.volume, volume]));
   return left.vm.volumes.flatMap((volume) => {
     const other = others.get(volume.volume);
@@ -139,7 +132,7 @@ function compareVms(left: OnDisk, right: OnDisk, scan: Scan): readonly VolumeFig
     return compareVolume(
       { name: "left", ...left, volume },
       { name: "right", ...right, volume: other },
-      scan,
+      perExtent,
     );
   });
 }

@@ -200,6 +200,11 @@ await t.test(
       out.split("\n").every((line) => line.length <= 80),
       "80 columns",
     );
+    const noisy = buildDisk({ host: "a", written, intents: [0, 1, 2] }).fill(
+      "noise",
+      dataOffset(0),
+    );
+    t.match(await faultline("audit", disk("noisy", noisy), right), { status: 2 });
     const document = parsed((await faultline("audit", left, right, "--json")).out);
     t.match(document, {
       schema: 1,
@@ -261,7 +266,7 @@ await t.test("disks in any state are read, told apart and left as they are", asy
       /1 corrupt block/,
     ],
     ["overwritten", whole("b").fill("noise", 4_096), 1, /256 corrupt blocks/],
-    ["data-overwritten", marked().fill("noise", dataOffset(0)), 1, /128 corrupt blocks/],
+    ["data-overwritten", marked().fill("noise", dataOffset(0)), 2, /torn or corrupt/],
     [
       "torn-or-corrupt",
       marked().fill(9, dataOffset(0), dataOffset(1)),

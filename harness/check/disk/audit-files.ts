@@ -64,15 +64,11 @@ function findDisk(side: FoundDisk["side"], path: string, cwd: string): FoundDisk
 function compare(left: FoundDisk, right: FoundDisk): Omit<FileAudit, "disks" | "broken"> {
   const host = hostOf(left);
   const isSameHost = host !== null && host === hostOf(right);
-  const audit = (scansUnwritten: boolean): DivergenceFigures =>
-    auditImages(contentOf(left), contentOf(right), { isSplitExpected: isSameHost, scansUnwritten });
-  const quick = audit(false);
-  // Torn writes stay inside marked extents. Stray data elsewhere shows that the file was overwritten.
-  const figures = quick.badBlocks.torn > 0 ? audit(true) : quick;
+  const figures = auditImages(contentOf(left), contentOf(right), { isSplitExpected: isSameHost });
   const doubts = [
     ...(isSameHost ? [`both disks belong to host ${host}, so they are not a mirrored pair`] : []),
-    ...doubtsAbout(left, right, figures),
-    ...doubtsAbout(right, left, figures),
+    ...doubtsAbout(left, figures),
+    ...doubtsAbout(right, figures),
   ];
   const { verdict, why } = figures.check;
   const problems = [...figures.damage, ...doubts];
@@ -83,7 +79,7 @@ function compare(left: FoundDisk, right: FoundDisk): Omit<FileAudit, "disks" | "
   return { ...found, verdict: "unknown", why: problems.join("; ") };
 }
 
-function doubtsAbout(found: FoundDisk, peer: FoundDisk, { bad }: DivergenceFigures): string[] {
+function doubtsAbout(found: FoundDisk, { bad }: DivergenceFigures): string[] {
   const { side, state, image, sizeBytes } = found;
   if (image?.kind !== "formatted") {
     return [`the ${side} disk is ${sizeBytes === 0 ? "an empty file" : state}`];
@@ -94,15 +90,10 @@ function doubtsAbout(found: FoundDisk, peer: FoundDisk, { bad }: DivergenceFigur
       doubts.push(`one metadata page of ${vm} is corrupt, and the other may be out of date`);
     }
   }
-  // A standalone peer overwrites torn blocks at the next resync.
-  const torn = bad.find((it) => it.side === side && it.isTorn && !isStandalone(peer, it.vm));
+  // The intent log often covers all written data, so it would excuse even an overwritten file.
+  const torn = bad.find((it) => it.side === side && it.isTorn);
   if (torn !== undefined) doubts.push(`block ${torn.lba} is either torn or corrupt`);
   return doubts.map((doubt) => `${side} disk: ${doubt}`);
-}
-
-function isStandalone({ image }: FoundDisk, name: string): boolean {
-  const vms = image?.kind === "formatted" ? image.vms : [];
-  return vms.some(({ vm, page }) => vm === name && page?.right === "sole");
 }
 
 function hostOf({ image }: FoundDisk): string | null {
