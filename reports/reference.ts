@@ -2,7 +2,7 @@
 
 const BEGIN = "<!-- made by: npm run docs -->";
 const END = "<!-- end -->";
-const NOT_THERE = "not there: a step that asks for it is a mistake of the scenario";
+const NOT_THERE = "not supported";
 
 export interface DescribedFault {
   readonly fault: string;
@@ -19,11 +19,11 @@ export function faultTable(faults: readonly DescribedFault[]): string {
       [
         `## ${fault}`,
         "",
-        `${upper(summary)}. Takes ${takes.map((name) => `\`${name}\``).join(", ")}.`,
+        `${upper(summary)}. Fields: ${takes.map((name) => `\`${name}\``).join(", ")}.`,
         "",
         `- In \`local\`: ${effect.local ?? NOT_THERE}.`,
         `- In \`sim\`: ${effect.sim}.`,
-        `- It bit if: ${proves}.`,
+        `- Evidence: ${proves}.`,
       ].join("\n"),
     )
     .join("\n\n");

@@ -8,11 +8,11 @@ export const blackholeLinkEntries = { fault: v.literal("blackhole-link"), ...lin
 
 /** What is sent over the links vanishes and nobody is told. Healed, their connections close: dropped bytes never return. */
 export const blackholeLink: Fault<LinkTargetSpec> = {
-  summary: "bytes on the links of a host, or on one link, vanish silently; one way or both",
+  summary: "silently drops traffic on links, one way or both",
   effect: {
-    local: "toxic `timeout` 0: bytes vanish, ends of streams pass; healing closes the connections",
-    sim: "bytes vanish; healing closes the connections",
+    local: "a `timeout` toxic of 0 drops bytes but passes FIN. Healing closes the connections",
+    sim: "bytes are dropped. Healing closes the connections",
   },
-  proves: "probes from outside: every link swallowed one, and had let one pass before",
+  proves: "every link passed a probe before the fault and dropped one during it",
   inject: async (spec, rig) => cutLinks(resolveLinks(spec, rig), "blackhole", rig),
 };

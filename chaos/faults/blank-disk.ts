@@ -18,12 +18,12 @@ export interface BlankDiskSpec {
 
 /** A disk array is replaced: the host is killed and comes back on a disk without a byte. */
 export const blankDisk: Fault<BlankDiskSpec> = {
-  summary: "a host is killed and its disk replaced by a blank one; healed, it starts on that",
+  summary: "kills a host and erases its disk; healing restarts it",
   effect: {
-    local: "SIGKILL, and the disk file removed; healed, the host starts without one",
+    local: "SIGKILL, then the disk file is removed",
     sim: "the same with a simulated disk",
   },
-  proves: "blocks of the disk differ from those before",
+  proves: "the disk's blocks changed",
   inject: ({ on }, rig) => exchangeDisk(resolveHost(on, rig), null, rig),
 };
 
@@ -48,7 +48,7 @@ export async function exchangeDisk(
     heal,
     proof() {
       const { hasBitten, why } = killed.proof();
-      const exchanged = `${different} blocks of its disk hold something else`;
+      const exchanged = `${different} blocks of its disk changed`;
       return { hasBitten: hasBitten && different > 0, why: `${why}, ${exchanged}` };
     },
   };

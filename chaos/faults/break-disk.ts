@@ -30,12 +30,12 @@ const WHOLE: DiskFault = { kind: "none" };
 /** The disk of a living host fails under it. Healed, the disk is whole and the host has started again: one that lost its disk does not take it back. */
 export const breakDisk: Fault<BreakDiskSpec> = {
   summary:
-    "a host's disk fails, fills up, stalls or is slow; healed, it is whole and the host starts again",
+    "makes a disk fail, fill up, stall or slow down; healing repairs it and restarts the host",
   effect: {
     local: null,
-    sim: "calls of the disk fail with a code, do not end, or take longer",
+    sim: "disk calls return errors, hang or take longer",
   },
-  proves: "at least one call of the disk failed, was held back or took longer",
+  proves: "at least one disk call was affected",
   async inject({ on, how, slowMs }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
@@ -59,7 +59,7 @@ export const breakDisk: Fault<BreakDiskSpec> = {
 /** @throws HarnessError BAD_SCENARIO where the bed has none */
 export function disksOf({ brokenDisks, bed }: Rig): BrokenDisks {
   if (brokenDisks !== undefined) return brokenDisks;
-  throw new HarnessError("BAD_SCENARIO", `disks do not break in bed ${bed}`, {
+  throw new HarnessError("BAD_SCENARIO", `bed ${bed} does not support this disk fault`, {
     hint: "Run it with --bed sim.",
   });
 }
@@ -85,7 +85,7 @@ function faultOf(how: BreakDiskSpec["how"], slowMs: number): DiskFault {
 
 function proofOf(calls: number, how: BreakDiskSpec["how"]): Proof {
   const what = how === "slow" ? "took longer" : how === "stall" ? "were held back" : "failed";
-  return { hasBitten: calls > 0, why: `${calls} calls of the disk ${what}` };
+  return { hasBitten: calls > 0, why: `${calls} disk calls ${what}` };
 }
 
 function unreachable(value: never): never {

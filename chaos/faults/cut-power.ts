@@ -22,12 +22,12 @@ export interface CutPowerSpec {
 
 /** The power of the whole cluster fails: both hosts end at one instant, their disks' caches lost. They come back one after the other. */
 export const cutPower: Fault<CutPowerSpec> = {
-  summary: "both hosts lose their power at once and return in a given order, some time apart",
+  summary: "cuts power to both hosts at once, then restarts them one after the other",
   effect: {
-    local: "SIGKILL of both processes in one call; each is started again at its time",
-    sim: "the host ends between two steps or amid one; its disk keeps what was flushed and a seeded choice of the other sectors, both at one instant",
+    local: "SIGKILL of both processes",
+    sim: "both hosts stop at the same instant, as in `kill-host`",
   },
-  proves: "each process ended by SIGKILL, and not before",
+  proves: "each process was running and ended by SIGKILL",
   async inject({ first: word, forMs, secondAfterMs }, rig) {
     const first = resolveHost(word, rig);
     const { hosts } = rig.topology;

@@ -45,7 +45,7 @@ export const delayLink: Fault<DelayLinkSpec> = {
     if (jitterMs > latencyMs) {
       const message = `delay-link: the jitter (${jitterMs} ms) is above the latency (${latencyMs} ms)`;
       throw new HarnessError("BAD_SCENARIO", message, {
-        hint: "Nothing arrives before it is sent.",
+        hint: "Lower the jitter or raise the latency.",
       });
     }
     const before = new Map(links.map(({ id }) => [id, rig.delayed(id)]));
@@ -90,7 +90,7 @@ function proofOf(before: ReadonlyMap<string, number>, rig: Rig): Proof {
   const looked = `${before.size} links slowed`;
   if (fast.length > 0) {
     const names = fast.map(([link]) => link).join(", ");
-    return { hasBitten: false, why: `${looked}, but nothing took longer on ${names}` };
+    return { hasBitten: false, why: `${looked}, but no delay was observed on ${names}` };
   }
-  return { hasBitten: true, why: `${looked}, on each something took longer` };
+  return { hasBitten: true, why: `${looked}, delay observed on each` };
 }

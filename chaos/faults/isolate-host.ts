@@ -23,13 +23,12 @@ export interface IsolateHostSpec {
  * else hears, the case in which two hosts may serve at once.
  */
 export const isolateHost: Fault<IsolateHostSpec> = {
-  summary: "all A-links, mgmt and quorum links of a host cut both ways, its LAN left up",
+  summary: "cuts a host off from its peer and the quorum services, but not its clients",
   effect: {
-    local:
-      "as the cut it names (`refuse-link`, `blackhole-link`, `jam-link`), on all of these links",
+    local: "the named cut on its A-links, mgmt and quorum links",
     sim: "the same",
   },
-  proves: "probes from outside: every one of the links stopped something",
+  proves: "every link stopped a probe",
   inject({ on, cut }, rig) {
     const target = resolveHost(on, rig);
     const { links } = resolveLinks({ on: target, channels: CHANNELS, way: "both" }, rig);

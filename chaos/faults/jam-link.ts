@@ -8,11 +8,12 @@ export const jamLinkEntries = { fault: v.literal("jam-link"), ...linkTargetEntri
 
 /** What is sent over the links waits. Healed, all of it arrives, late. */
 export const jamLink: Fault<LinkTargetSpec> = {
-  summary: "bytes on the links of a host, or on one link, wait until healed; one way or both",
+  summary: "holds traffic on links until healed, one way or both",
   effect: {
-    local: "toxic `bandwidth` 0: bytes queue in proxy and kernel; healed, all arrive in order",
-    sim: "bytes queue; healed, all arrive in order",
+    local:
+      "a `bandwidth` toxic of 0 queues bytes in the proxy and kernel. Healing delivers them in order",
+    sim: "bytes queue. Healing delivers them in order",
   },
-  proves: "probes from outside: every link held one back, and had let one pass before",
+  proves: "every link passed a probe before the fault and held one during it",
   inject: async (spec, rig) => cutLinks(resolveLinks(spec, rig), "jam", rig),
 };

@@ -15,12 +15,12 @@ export interface KillQuorumSpec {
 
 /** A quorum service ends by SIGKILL. Healed, it starts again on the store that it left. */
 export const killQuorum: Fault<KillQuorumSpec> = {
-  summary: "SIGKILL of a quorum service; healed, it starts again on the same store",
+  summary: "kills a quorum service; healing restarts it with its store",
   effect: {
-    local: "SIGKILL of the service; healed, it starts on the store that it left",
-    sim: "the service ends; its store keeps what it had persisted",
+    local: "SIGKILL",
+    sim: "the service stops and keeps only persisted state",
   },
-  proves: "the process ended by SIGKILL, and not before",
+  proves: "the process was running and ended by SIGKILL",
   async inject({ on }, rig) {
     const target = resolveService(on, rig);
     const { at, proof } = await killProcesses([target], rig);

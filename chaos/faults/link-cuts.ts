@@ -61,5 +61,5 @@ function proofOf(before: ReadonlyMap<string, number>, rig: Rig): Proof {
     const names = silent.map(([link]) => link).join(", ");
     return { hasBitten: false, why: `${looked}, but nothing was stopped on ${names}` };
   }
-  return { hasBitten: true, why: `${looked}, each stopped something` };
+  return { hasBitten: true, why: `${looked}, each stopped traffic` };
 }

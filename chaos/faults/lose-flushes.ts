@@ -15,12 +15,12 @@ export interface LoseFlushesSpec {
 /** A disk says "durable" and holds everything in its cache. Healed, the host has lost its power: its copy has gone back, in places. */
 export const loseFlushes: Fault<LoseFlushesSpec> = {
   summary:
-    "a host's disk acknowledges flushes that it does not make; healed, the host has lost its power and starts again",
+    "makes a disk acknowledge flushes without performing them; healing power-cycles the host",
   effect: {
     local: null,
-    sim: "of everything written meanwhile a drawn part is left when the power fails",
+    sim: "only a random subset of the affected writes survives the power cycle",
   },
-  proves: "at least one flush was acknowledged and not made",
+  proves: "at least one flush was skipped",
   async inject({ on }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
@@ -37,7 +37,7 @@ export const loseFlushes: Fault<LoseFlushesSpec> = {
       },
       proof() {
         const flushes = disks.bitten(target) - before;
-        const why = `${flushes} flushes were acknowledged and not made`;
+        const why = `${flushes} flushes were acknowledged but skipped`;
         return { hasBitten: flushes > 0, why };
       },
     };

@@ -26,18 +26,18 @@ export interface MemoryBitflipSpec {
 
 /** Two machines in lockstep are not the same any more, and nothing but their sums can tell. */
 export const memoryBitflip: Fault<MemoryBitflipSpec> = {
-  summary: "one bit of a machine's memory flips; in lockstep the two machines then differ",
+  summary: "flips one bit of VM memory on one host",
   effect: {
-    local: "the machine's thread flips the bit between two runs",
+    local: "the VM's thread flips the bit between two batches of input",
     sim: "the same",
   },
-  proves: "a host says that the machines differ",
+  proves: "a host reported that the machines differ",
   async inject({ on, page }, rig) {
     const target = resolveHost(on, rig);
     const at = await rig.machines.flip(target, page * PAGE);
     if (at === null) {
-      throw new HarnessError("BAD_SCENARIO", `${target} holds no machine in its memory`, {
-        hint: "At Level 2 the active host alone has one.",
+      throw new HarnessError("BAD_SCENARIO", `${target} has no VM in memory`, {
+        hint: "At Level 2, target the active host.",
       });
     }
     const alert = (): RunEvent | undefined => alertSince(at, rig);
@@ -59,8 +59,7 @@ function alertSince(at: Micros, rig: Rig): RunEvent | undefined {
 
 function proofOf(alert: RunEvent | undefined, at: Micros): Proof {
   if (alert === undefined) {
-    const why =
-      "nobody found it: the flipped bit was overwritten before it was summed, or is not summed";
+    const why = "no host detected the flip: the bit was overwritten or is not covered by a digest";
     return { hasBitten: false, why };
   }
   const span = ((alert.at - at) / 1_000).toFixed(0);

@@ -21,13 +21,12 @@ export interface MisdirectWriteSpec {
 
 /** A disk puts a block in the place of another one: one has lost its newest content, the other all of its own. Nobody notices before they are read. */
 export const misdirectWrite: Fault<MisdirectWriteSpec> = {
-  summary:
-    "a host's disk writes one block over another one; healed, the host loses its power and starts again",
+  summary: "makes a disk write one block to the wrong address; healing power-cycles the host",
   effect: {
     local: null,
-    sim: "the next write of another block lands there",
+    sim: "the next write of another block overwrites the chosen one",
   },
-  proves: "a write went astray",
+  proves: "a write was misdirected",
   async inject({ on, place }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
@@ -45,7 +44,7 @@ export const misdirectWrite: Fault<MisdirectWriteSpec> = {
       },
       proof() {
         const writes = disks.bitten(target) - before;
-        return { hasBitten: writes > 0, why: `${writes} writes went astray` };
+        return { hasBitten: writes > 0, why: `${writes} writes were misdirected` };
       },
     };
   },

@@ -25,18 +25,18 @@ export interface OldDiskSpec {
 
 /** Somebody restores a backup: the host is killed and comes back on what its disk held some time before. */
 export const oldDisk: Fault<OldDiskSpec> = {
-  summary: "a host is killed and an earlier image of its disk put back; healed, it starts on that",
+  summary: "kills a host and restores an earlier disk snapshot; healing restarts it",
   effect: {
-    local: "SIGKILL, and a copy of the disk file, taken between two writes, put back",
+    local: "SIGKILL, then a copy of the disk file taken between two writes is restored",
     sim: "the same with a simulated disk",
   },
-  proves: "blocks of the disk differ from those before",
+  proves: "the disk's blocks changed",
   inject({ on }, rig, { images }) {
     const target = resolveHost(on, rig);
     const image = images.find(({ host }) => host === target);
     if (image !== undefined) return exchangeDisk(target, image, rig);
-    throw new HarnessError("BAD_SCENARIO", `there is no image of the disk of ${target}`, {
-      hint: "An image is taken in the calm phase, or at an earlier step.",
+    throw new HarnessError("BAD_SCENARIO", `there is no snapshot of the disk of ${target}`, {
+      hint: "Set `image` to calm or to the number of an earlier step.",
     });
   },
 };

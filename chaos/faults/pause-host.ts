@@ -16,12 +16,12 @@ export interface PauseHostSpec {
  * happened meanwhile reaches it at once, and its timers are late.
  */
 export const pauseHost: Fault<PauseHostSpec> = {
-  summary: "SIGSTOP of a host: it hangs and its connections stay open; healed, it goes on",
+  summary: "freezes a host with its connections open; healing resumes it",
   effect: {
-    local: "SIGSTOP, and SIGCONT to heal; the kernel goes on taking bytes for it",
-    sim: "the host takes no step; everything waits for it in order",
+    local: "SIGSTOP, then SIGCONT. The kernel still accepts bytes for the process",
+    sim: "the host takes no steps, and its events queue in order",
   },
-  proves: "the kernel says that the process stood, from the signal to the heal",
+  proves: "the process stayed stopped until healed",
   async inject({ on }, rig) {
     const target = resolveHost(on, rig);
     const pauses = pausesOf(target, rig);
@@ -39,11 +39,11 @@ export const pauseHost: Fault<PauseHostSpec> = {
 const pausesOf = createOverlaps<object>();
 
 function proofOf(target: string, hasStood: boolean, rig: Rig): Proof {
-  if (!hasStood) return { hasBitten: false, why: `${target} was not seen to stand still` };
+  if (!hasStood) return { hasBitten: false, why: `${target} was not seen to pause` };
   if (rig.isPaused(target)) {
-    return { hasBitten: true, why: `${target} stood still from the signal to the heal` };
+    return { hasBitten: true, why: `${target} was paused until healed` };
   }
   return rig.alive(target)
-    ? { hasBitten: false, why: `${target} ran again before it was told to` }
-    : { hasBitten: true, why: `${target} stood still until it was killed` };
+    ? { hasBitten: false, why: `${target} resumed before it was healed` }
+    : { hasBitten: true, why: `${target} was paused until it was killed` };
 }

@@ -16,13 +16,12 @@ export interface PauseMachineSpec {
 
 /** The VM hangs and its host does not: beats, mirror and links go on, and nothing but the machines' progress can tell. */
 export const pauseMachine: Fault<PauseMachineSpec> = {
-  summary:
-    "the thread that runs the VM on a host stands still, as in a hang of the guest; healed, a host that gave itself up for it starts again",
+  summary: "hangs the VM on one host; healing resumes it, or restarts a host that withdrew",
   effect: {
-    local: "the machine's thread waits, behind the run under way",
-    sim: "the machine ends nothing that it is given",
+    local: "the VM's thread blocks after its current batch",
+    sim: "the machine finishes no input",
   },
-  proves: "the machine's thread said that it stands still",
+  proves: "the VM's thread confirmed the pause",
   async inject({ on }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
@@ -42,8 +41,8 @@ export const pauseMachine: Fault<PauseMachineSpec> = {
       proof: () => ({
         hasBitten: hasStood,
         why: hasStood
-          ? `the machine of ${target} said that it stands still`
-          : `${target} holds no machine that would stand still`,
+          ? `the machine of ${target} confirmed the pause`
+          : `${target} has no machine to pause`,
       }),
     };
   },

@@ -14,11 +14,11 @@ export interface RefuseLinkSpec {
 
 /** Links go down and both ends notice at once: connections close, new ones are refused. Always both ways. */
 export const refuseLink: Fault<RefuseLinkSpec> = {
-  summary: "links of a host, or one link, go down, and both ends notice at once",
+  summary: "takes links down so that both ends notice at once",
   effect: {
     local: "the proxy is disabled: connections get FIN, new ones ECONNREFUSED",
-    sim: "connections end at once, new ones are refused",
+    sim: "connections close at once, and new ones are refused",
   },
-  proves: "a probe from outside was refused, on every link",
+  proves: "every link refused a probe",
   inject: async (spec, rig) => cutLinks(resolveLinks({ ...spec, way: "both" }, rig), "refuse", rig),
 };

@@ -17,13 +17,12 @@ export interface RestartHostSpec {
 
 /** A power failure of one host, which comes back on the disk that it left. */
 export const restartHost: Fault<RestartHostSpec> = {
-  summary: "SIGKILL of a host, its disk's cache lost with it; healed, it starts again on its disk",
+  summary: "kills a host, which loses unflushed data; healing restarts it",
   effect: {
-    local:
-      "SIGKILL of the process: what its disk's cache had not destaged early is lost; healed, the same program on the same disk",
-    sim: "the host ends between two steps or amid one; its disk keeps what was flushed and a seeded choice of the other sectors; healed, a new life on it",
+    local: "as `kill-host`, then a new process starts on the same disk",
+    sim: "the same",
   },
-  proves: "the process ended by SIGKILL, and not before",
+  proves: "the process was running and ended by SIGKILL",
   async inject({ on }, rig) {
     const target = resolveHost(on, rig);
     const heal = returnOf(target, rig);

@@ -26,13 +26,12 @@ export interface RotDiskSpec {
 
 /** Bits of a disk flip, and nobody notices before the blocks are read. Healed, the host starts anew, and reads them. */
 export const rotDisk: Fault<RotDiskSpec> = {
-  summary:
-    "bits of written blocks flip on a host's disk; healed, the host loses its power and starts again",
+  summary: "corrupts written blocks on a disk; healing power-cycles the host",
   effect: {
-    local: "a bit of each block is flipped in the disk's file, under the running host",
-    sim: "a bit of each block is flipped",
+    local: "flips one bit per block in the disk file while the host runs",
+    sim: "the same with a simulated disk",
   },
-  proves: "the disk holds something else than before",
+  proves: "the disk's blocks changed",
   async inject({ on, blocks, place }, rig) {
     const target = resolveHost(on, rig);
     const written = lookAt(target, rig, (disk) => writtenBlocks(disk, place));
@@ -43,7 +42,7 @@ export const rotDisk: Fault<RotDiskSpec> = {
     const comeBack = returnOf(target, rig);
     const at = await rig.rotDisk(target, offsets);
     const rotten = read().filter((byte, index) => byte !== before[index]).length;
-    const why = `${rotten} of ${written.length} written blocks have rotted`;
+    const why = `${rotten} of ${written.length} written blocks were corrupted`;
     return {
       target,
       at,

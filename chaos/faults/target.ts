@@ -5,7 +5,7 @@ import type { Rig } from "../../harness/rig/rig.ts";
 /** A word of `TargetWord`, or the name of a process; the rig resolves it at the fault instant. */
 export const targetSchema = v.pipe(
   v.string(),
-  v.minLength(1, "name a host, or say active, standby, random"),
+  v.minLength(1, "use a host name, active, standby or random"),
 );
 
 /** What knows the processes by their names and words: a rig, or the topology of a run to come. */
@@ -29,7 +29,7 @@ function resolveAmong(
   const target = rig.resolve(on);
   if (names.includes(target)) return target;
   const known = names.length === 0 ? "this topology has none" : `use ${names.join(", ")}`;
-  throw new HarnessError("BAD_SCENARIO", `"${on}" is no ${what}: ${known}`, {
+  throw new HarnessError("BAD_SCENARIO", `"${on}" is not a ${what}: ${known}`, {
     hint: "Compare the step with docs/scenarios.md.",
   });
 }

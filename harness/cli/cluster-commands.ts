@@ -50,9 +50,9 @@ export async function downCommand(options: ClusterOptions, shell: Shell): Promis
   const deadline = performance.now() + GONE_WITHIN_MS;
   while (readClusters(folder).some(({ pid }) => pid === cluster.pid)) {
     if (performance.now() > deadline) {
-      const message = `cluster ${cluster.name} has not ended within ${GONE_WITHIN_MS} ms`;
+      const message = `cluster ${cluster.name} did not stop within ${GONE_WITHIN_MS} ms`;
       throw new HarnessError("LEFTOVERS", message, {
-        hint: `End process ${cluster.pid} by hand: everything of the cluster ends with it.`,
+        hint: `Kill process ${cluster.pid}; the cluster's other processes exit with it.`,
       });
     }
     await pause(GONE_POLL_MS);
@@ -184,7 +184,7 @@ export async function healCommand(
 ): Promise<number> {
   const healed = await ask<readonly FaultView[]>(find(options, shell), { op: "heal", id });
   if (options.json) shell.out(`${canonicalJson({ healed }, 2)}\n`);
-  else if (healed.length === 0) shell.out("nothing was to be healed\n");
+  else if (healed.length === 0) shell.out("no faults to heal\n");
   else shell.out(`${healed.map(faultLine).join("\n")}\n`);
   return STATUS.done;
 }

@@ -41,14 +41,14 @@ export function addClusterCommands(program: Command, shell: Shell, end: End): vo
 }
 
 const OUT = ["--out <dir>", "folder of clusters and run folders", OUT_FOLDER] as const;
-const CLUSTER = ["--cluster <name>", "which one (default: the only one that runs)"] as const;
+const CLUSTER = ["--cluster <name>", "cluster name (default: the only running one)"] as const;
 const JSON_ONLY = ["--json", "print one JSON document on stdout and nothing else", false] as const;
 
 function addUp(program: Command, shell: Shell, end: End): void {
   program
     .command("up")
-    .description("Start a cluster and keep it until Ctrl-C: use it, break it, look at it.")
-    .option("--name <name>", "by which other commands find it", "demo")
+    .description("Start a cluster and run it until Ctrl-C.")
+    .option("--name <name>", "name for other commands' --cluster", "demo")
     .option("--level <n>", "protection: 2 or 3", parseLevel, 2 as const)
     .addOption(
       new Option("--quorum <n>", "quorum services").choices(QUORUMS).default("one" as const),
@@ -69,22 +69,22 @@ function addUp(program: Command, shell: Shell, end: End): void {
     .option(...SITE_FLAGS.lease)
     .option(...SITE_FLAGS.assumedRtt)
     .addOption(
-      new Option("--preferred <host>", "runs the VM first")
+      new Option("--preferred <host>", "host that runs the VM first")
         .choices(["a", "b"] as const)
         .default("a" as const),
     )
     .addOption(
-      new Option("--peer-loss <policy>", "with no quorum service: who goes on alone")
+      new Option("--peer-loss <policy>", "which host continues without a quorum service")
         .choices(["preferred", "continue"] as const)
         .default("preferred" as const),
     )
     .addOption(
-      new Option("--release <rule>", "at Level 3: when an answer may leave")
+      new Option("--release <rule>", "Level 3: what a reply waits for")
         .choices(RELEASES)
         .default("received" as const),
     )
     .addOption(
-      new Option("--mismatch <policy>", "at Level 3: what follows when the machines differ")
+      new Option("--mismatch <policy>", "Level 3: action when the machines diverge")
         .choices(MISMATCHES)
         .default("keep-active" as const),
     )
@@ -103,8 +103,8 @@ function parsePort(text: string): number {
 function addStatus(program: Command, shell: Shell, end: End): void {
   program
     .command("status")
-    .description("Say how the running cluster is.")
-    .option("--watch", "again and again, until Ctrl-C", false)
+    .description("Show the cluster's state.")
+    .option("--watch", "refresh until Ctrl-C", false)
     .option(...CLUSTER)
     .option(...OUT)
     .option(...JSON_ONLY)
@@ -117,20 +117,20 @@ function addStatus(program: Command, shell: Shell, end: End): void {
 function addFault(program: Command, shell: Shell, end: End): void {
   program
     .command("fault")
-    .description("Break something of the running cluster; `fault list` says what there is.")
-    .argument("<name>", "of a fault, or list")
-    .option("--on <target>", "what to break")
-    .option("--for <time>", "heal it after this (500ms, 3s)", parseDuration)
-    .option("--way <way>", "of a link: both, out, in")
-    .option("--channels <names>", "of a host's links only these: alink,mgmt,quorum,lan")
+    .description("Inject a fault; `fault list` shows the choices.")
+    .argument("<name>", "fault name, or list")
+    .option("--on <target>", "host, service, site or link")
+    .option("--for <time>", "heal after this time (500ms, 3s)", parseDuration)
+    .option("--way <way>", "link direction: both, out, in")
+    .option("--channels <names>", "only these links: alink,mgmt,quorum,lan")
     .option("--latency <time>", "delay-link: added each way (1.5ms)", parseDelay)
     .option("--jitter <time>", "delay-link: variation of the latency", parseDelay)
     .option("--rate <kB/s>", "delay-link: bandwidth per connection", parseRate)
     .option("--loss <percent>", "delay-link: share of messages that stall", parsePercent)
     .option("--down <time>", "flap-link: length of each outage (default: 500ms)", parseDuration)
     .option("--up <time>", "flap-link: time between outages (default: 500ms)", parseDuration)
-    .option("--first <host>", "of cut-power: who returns first")
-    .option("--second-after <ms>", "of cut-power: between the two returns", parseSpan)
+    .option("--first <host>", "cut-power: host that restarts first")
+    .option("--second-after <ms>", "cut-power: delay before the second host", parseSpan)
     .option("--cut <kind>", "isolate-*, flap-link: blackhole, refuse, jam")
     .option(...CLUSTER)
     .option(...OUT)
@@ -145,7 +145,7 @@ function addFault(program: Command, shell: Shell, end: End): void {
 function addHeal(program: Command, shell: Shell, end: End): void {
   program
     .command("heal")
-    .description("Heal a fault, or all that are active.")
+    .description("Heal one fault, or all of them.")
     .argument("[id]", "number of the fault", parseId)
     .option(...CLUSTER)
     .option(...OUT)
@@ -159,9 +159,9 @@ function addHeal(program: Command, shell: Shell, end: End): void {
 function addLogs(program: Command, shell: Shell, end: End): void {
   program
     .command("logs")
-    .description("Print the log of a process of the running cluster.")
+    .description("Print a process's log.")
     .argument("<process>", "a, b, q1, s1, toxiproxy")
-    .option("-f, --follow", "its end, and what comes, until Ctrl-C", false)
+    .option("-f, --follow", "follow the log until Ctrl-C", false)
     .option(...CLUSTER)
     .option(...OUT)
     .action(async (name, options) => {
@@ -173,12 +173,10 @@ function addLogs(program: Command, shell: Shell, end: End): void {
 function addResolve(program: Command, shell: Shell, end: End): void {
   program
     .command("resolve")
-    .description(
-      "Say whose copy, or machine, is kept after a split brain, or when two machines differ.",
-    )
-    .requiredOption("--keep <host>", "whose copy stays")
-    .option("--host <host>", "whom to tell (default: one that lives)")
-    .option("--damaged", "also a copy that may be torn", false)
+    .description("Choose the host to keep after a split brain or mismatch.")
+    .requiredOption("--keep <host>", "host whose data is kept")
+    .option("--host <host>", "host to send the command to (default: a running one)")
+    .option("--damaged", "accept a copy that may be corrupt", false)
     .option(...CLUSTER)
     .option(...OUT)
     .option(...JSON_ONLY)
@@ -192,9 +190,9 @@ function addResolve(program: Command, shell: Shell, end: End): void {
 function addForceBoot(program: Command, shell: Shell, end: End): void {
   program
     .command("force-boot")
-    .description("Boot a host's copy although nobody vouches for it: what the peer has is lost.")
+    .description("Boot without quorum; the peer's newer writes may be lost.")
     .argument("<host>")
-    .option("--damaged", "also a copy that may be torn", false)
+    .option("--damaged", "accept a copy that may be corrupt", false)
     .option(...CLUSTER)
     .option(...OUT)
     .option(...JSON_ONLY)
@@ -208,8 +206,8 @@ function addForceBoot(program: Command, shell: Shell, end: End): void {
 function addMigrate(program: Command, shell: Shell, end: End): void {
   program
     .command("migrate")
-    .description("Move a VM to the other host while it runs: its clients do not notice.")
-    .argument("<vm>", "as faultline status names it")
+    .description("Live-migrate a VM to the other host.")
+    .argument("<vm>", "VM name, as shown by faultline status")
     .option(...CLUSTER)
     .option(...OUT)
     .option(...JSON_ONLY)
@@ -222,9 +220,9 @@ function addMigrate(program: Command, shell: Shell, end: End): void {
 function addLevel(program: Command, shell: Shell, end: End): void {
   program
     .command("level")
-    .description("Protect a VM at another level while it runs.")
-    .argument("<vm>", "as faultline status names it")
-    .argument("<level>", "2: by a copy of its disks; 3: by lockstep, memory too", parseLevel)
+    .description("Change a running VM's protection level.")
+    .argument("<vm>", "VM name, as shown by faultline status")
+    .argument("<level>", "2: mirrored disk; 3: lockstep", parseLevel)
     .option(...CLUSTER)
     .option(...OUT)
     .option(...JSON_ONLY)
@@ -237,7 +235,7 @@ function addLevel(program: Command, shell: Shell, end: End): void {
 function addDrain(program: Command, shell: Shell, end: End): void {
   program
     .command("drain")
-    .description("Empty a host for maintenance: its VM is moved, and it leaves the pair.")
+    .description("Move the VM off a host and take the host out of the pair.")
     .argument("<host>")
     .option(...CLUSTER)
     .option(...OUT)
@@ -251,7 +249,7 @@ function addDrain(program: Command, shell: Shell, end: End): void {
 function addUndrain(program: Command, shell: Shell, end: End): void {
   program
     .command("undrain")
-    .description("Take a drained host back: it is made equal, and stands by again.")
+    .description("Return a drained host to the pair and resync it.")
     .argument("<host>")
     .option(...CLUSTER)
     .option(...OUT)
@@ -265,7 +263,7 @@ function addUndrain(program: Command, shell: Shell, end: End): void {
 function addDown(program: Command, shell: Shell, end: End): void {
   program
     .command("down")
-    .description("End the running cluster.")
+    .description("Stop the cluster.")
     .option(...CLUSTER)
     .option(...OUT)
     .option(...JSON_ONLY)
@@ -278,5 +276,5 @@ function addDown(program: Command, shell: Shell, end: End): void {
 function parseId(text: string): number {
   const id = Number(text.replace(/^#/, ""));
   if (Number.isSafeInteger(id) && id > 0) return id;
-  throw new InvalidArgumentError("Write the number that fault printed.");
+  throw new InvalidArgumentError("Use the fault number from faultline status.");
 }

@@ -179,7 +179,7 @@ export class KeptCluster {
   #anyHost(): string {
     const alive = this.#rig.hosts().find((host) => host.alive);
     if (alive !== undefined) return alive.host;
-    const hint = "faultline heal starts what a fault has killed.";
+    const hint = "Run faultline heal to restart the hosts.";
     throw new HarnessError("BAD_SCENARIO", "no host is running", { hint });
   }
 

@@ -100,7 +100,7 @@ async function keepCluster(options: UpOptions, shell: Shell): Promise<number> {
     const left = await rig.teardown();
     copied.close();
     writer.close();
-    if (left.length > 0) shell.err(`not ended: ${left.join("; ")}\n`);
+    if (left.length > 0) shell.err(`could not stop: ${left.join("; ")}\n`);
   }
 }
 

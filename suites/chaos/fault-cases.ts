@@ -49,7 +49,7 @@ export const CASES: {
     healed: ["resume a"],
     target: "a",
     toothless: { pauseMisses: true },
-    why: /a was not seen to stand still/,
+    why: /a was not seen to pause/,
   },
   "pause-machine": {
     spec: { fault: "pause-machine", on: "active" },
@@ -57,7 +57,7 @@ export const CASES: {
     healed: ["resume machine a"],
     target: "a",
     toothless: { pauseMisses: true },
-    why: /a holds no machine that would stand still/,
+    why: /a has no machine to pause/,
   },
   "cut-power": {
     spec: { fault: "cut-power", first: "standby", forMs: 100, secondAfterMs: 50 },
@@ -129,7 +129,7 @@ export const CASES: {
     healed: ["undelay b>a/mgmt"],
     target: "all (mgmt)",
     toothless: { leaksOn: "b>a/mgmt" },
-    why: /1 links slowed, but nothing took longer on b>a\/mgmt/,
+    why: /1 links slowed, but no delay was observed on b>a\/mgmt/,
   },
   "blank-disk": {
     spec: { fault: "blank-disk", on: "standby" },
@@ -137,7 +137,7 @@ export const CASES: {
     healed: ["start b"],
     target: "b",
     toothless: { sameDisk: true },
-    why: /b ended by SIGKILL, 0 blocks of its disk hold something else/,
+    why: /b ended by SIGKILL, 0 blocks of its disk changed/,
   },
   "break-disk": {
     spec: { fault: "break-disk", on: "standby", how: "full", slowMs: 1 },
@@ -145,7 +145,7 @@ export const CASES: {
     healed: ['break b {"kind":"none"}', "kill b", "start b"],
     target: "b",
     toothless: { diskIdle: true },
-    why: /0 calls of the disk failed/,
+    why: /0 disk calls failed/,
   },
   "rot-disk": {
     spec: { fault: "rot-disk", on: "standby", blocks: 2, place: 0 },
@@ -153,7 +153,7 @@ export const CASES: {
     healed: ["kill b", "start b"],
     target: "b",
     toothless: { sameDisk: true },
-    why: /0 of 1 written blocks have rotted/,
+    why: /0 of 1 written blocks were corrupted/,
   },
   "lose-flushes": {
     spec: { fault: "lose-flushes", on: "standby" },
@@ -161,7 +161,7 @@ export const CASES: {
     healed: ["kill b", 'break b {"kind":"none"}', "start b"],
     target: "b",
     toothless: { diskIdle: true },
-    why: /0 flushes were acknowledged and not made/,
+    why: /0 flushes were acknowledged but skipped/,
   },
   "misdirect-write": {
     spec: { fault: "misdirect-write", on: "standby", place: 0 },
@@ -169,7 +169,7 @@ export const CASES: {
     healed: ['break b {"kind":"none"}', "kill b", "start b"],
     target: "b",
     toothless: { diskIdle: true },
-    why: /0 writes went astray/,
+    why: /0 writes were misdirected/,
   },
   "old-disk": {
     spec: { fault: "old-disk", on: "active", image: "calm" },
@@ -177,7 +177,7 @@ export const CASES: {
     healed: ["start a"],
     target: "a",
     toothless: { sameDisk: true },
-    why: /0 blocks of its disk hold something else/,
+    why: /0 blocks of its disk changed/,
   },
   "memory-bitflip": {
     spec: { fault: "memory-bitflip", on: "standby", page: 60 },
@@ -185,6 +185,6 @@ export const CASES: {
     healed: [],
     target: "b",
     toothless: { flipsUnseen: true },
-    why: /nobody found it/,
+    why: /no host detected the flip/,
   },
 };

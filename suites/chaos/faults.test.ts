@@ -102,7 +102,7 @@ await t.test("a host that hangs may be killed meanwhile, and that is no miss", a
   t.match(hang.proof(), { hasBitten: true, why: /until it was killed/ });
   const other = await strike({ fault: "pause-host", on: "b" }, rig);
   await rig.resume("b");
-  t.match(other.proof(), { hasBitten: false, why: /ran again before/ });
+  t.match(other.proof(), { hasBitten: false, why: /resumed before/ });
 });
 
 await t.test("a cut that fails half-way leaves no link cut", async (t) => {

@@ -96,7 +96,7 @@ await t.test("a mistake is reported with line and column", (t) => {
       /before it/,
     ],
     ["a host that there is not", "on: active", "on: c", /steps.0.on: there is no process "c"/],
-    ["a service in place of a host", "on: active", "on: q1", /"q1" is no host: use a, b/],
+    ["a service in place of a host", "on: active", "on: q1", /"q1" is not a host: use a, b/],
     [
       "a percentage of nothing",
       "atMs: { from: 0, to: 500 }",
