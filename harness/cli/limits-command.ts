@@ -1,6 +1,12 @@
 /** `faultline limits`: measures a sweep or loads a stored one, and prints the answer. */
 import { join, resolve } from "node:path";
-import { documentOf, loadSweep, SWEEP_FILES, writeReports } from "../../chaos/limits/folder.ts";
+import {
+  documentOf,
+  loadSweep,
+  SWEEP_FILES,
+  saveSweep,
+  writeReports,
+} from "../../chaos/limits/folder.ts";
 import { runSweep } from "../../chaos/limits/run-sweep.ts";
 import { flagOf, objectivesOf, type SweepFlags, settingsOf } from "../../chaos/limits/settings.ts";
 import type { BedName } from "../../chaos/plan/choices.ts";
@@ -8,7 +14,7 @@ import { findingsOf } from "../../reports/limits/curves.ts";
 import type { Sweep } from "../../reports/limits/sweep.ts";
 import { renderLimits } from "../../reports/limits/text.ts";
 import { EXIT_STATUS } from "../check/verdict.ts";
-import { shortPath } from "../command-line.ts";
+import { FAULTLINE, quoted, shortPath } from "../command-line.ts";
 import { commitOf, factsOfMachine } from "../record/origin.ts";
 import { createRunFolder } from "../record/run-folder.ts";
 import { UsageError } from "../usage-error.ts";
@@ -36,14 +42,18 @@ export async function limitsCommand(options: LimitsOptions, shell: Shell): Promi
     from === undefined ? await measure(options, shell) : load({ ...options, from }, shell);
   if (failure !== null && sweep.measurements.length === 0) return reportFailure(failure, shell);
   const findings = findingsOf(sweep, objectivesOf(sweep.objectives));
-  await writeReports(folder, findings);
+  // Drawing takes a second or more, which an interrupted command does not have.
+  const isDrawn = !shell.signal.aborted;
+  if (isDrawn) await writeReports(folder, findings);
+  else saveSweep(folder, sweep);
+  const redraw = `To draw it: ${FAULTLINE} limits --from ${quoted(shortPath(folder, shell.cwd))}\n`;
   const paths = (["chart", "csv", "page"] as const).map(
     (name) => `${name.padEnd(6)} ${shortPath(join(folder, SWEEP_FILES[name]), shell.cwd)}\n`,
   );
   shell.out(
     options.json
       ? `${JSON.stringify(documentOf(findings, folder), null, 2)}\n`
-      : `${renderLimits(findings, shell.outScreen)}\n${paths.join("")}`,
+      : `${renderLimits(findings, shell.outScreen)}\n${isDrawn ? paths.join("") : redraw}`,
   );
   if (failure !== null) return reportFailure(failure, shell);
   if (shell.signal.aborted) return STATUS.interrupted;

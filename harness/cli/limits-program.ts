@@ -33,7 +33,7 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
     .option(
       "--objective <text>",
       'repeatable (default: "write p99 < 15ms")',
-      (text, earlier: string[] = []) => [...earlier, text],
+      (text, earlier: string[] | undefined) => [...(earlier ?? []), text],
     )
     .addOption(new Option("--bed <bed>", "where to run (default: local)").choices(BEDS))
     .option("--jitter <time>", "variation of each one-way delay: 1ms")
