@@ -39,7 +39,7 @@ export async function checkCommand(
   shell: Shell,
 ): Promise<number> {
   const [only] = paths;
-  if (only === undefined || paths.length > 1) return await checkSeveral(paths, options, shell);
+  if (only === undefined || paths.length > 1) return checkSeveral(paths, options, shell);
   const result = await checkPath(only, options, shell);
   if (options.json) shell.out(`${canonicalJson({ schema: RECORD_SCHEMA, ...result }, 2)}\n`);
   else if ("format" in result) shell.out(renderHistory(only, result, shell.outScreen));
