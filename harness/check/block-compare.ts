@@ -245,7 +245,8 @@ class Tally {
     else if (hasIntent.left || hasIntent.right) this.#known.intents += 1;
     else if (!isSilent) this.#known.void += 1;
     else this.#noteSilent(lba);
-    this.#map.add(lba, kindOf(isNamed));
+    // Intents cover whole extents and outlive a crash, so dirty bits tell better who wrote a block.
+    this.#map.add(lba, kindOf(isDirty.left || isDirty.right ? isDirty : hasIntent));
     const ahead = isSilent && !left.isSole && !right.isSole ? isWritten : aheadOf(pair, hasIntent);
     if (ahead.left) this.#isAhead.left = true;
     if (ahead.right) this.#isAhead.right = true;

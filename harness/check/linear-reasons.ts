@@ -156,9 +156,19 @@ function named(step: Step): string {
   return `operation ${op} (${f}${what} at ${milliseconds(step.invokedAt)}…${end} ms)`;
 }
 
-function shortened(value: string | null | readonly string[]): string {
-  const text = JSON.stringify(value);
-  return text.length <= 80 ? text : `${text.slice(0, 77)}…`;
+/** A value as JSON of at most `length` characters. */
+export function shortened(value: string | null | readonly string[], length = 80): string {
+  const text = JSON.stringify(
+    typeof value === "string" ? unpadded(value) : (value?.map(unpadded) ?? null),
+  );
+  return text.length <= length ? text : `${text.slice(0, length - 3)}…`;
+}
+
+/** The workload pads a value by repeating its name: `c0.7|c0.7|c0`. A damaged value stays whole. */
+function unpadded(value: string): string {
+  const name = value.slice(0, value.indexOf("|") + 1);
+  const isPadded = value.length > 2 * name.length && name.padEnd(value.length, name) === value;
+  return isPadded ? `${name}…` : value;
 }
 
 function milliseconds(micros: number): string {

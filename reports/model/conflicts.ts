@@ -1,10 +1,11 @@
 /** Finds the operations behind a failed linearizability check by running the checker again. */
+import { shortened } from "../../harness/check/linear-reasons.ts";
 import { judgeLinearizability, type Violation } from "../../harness/check/linearizability.ts";
 import { type Operation, operationsOf } from "../../harness/check/operations.ts";
 import { findSplit, solePeriods } from "../../harness/check/sole-periods.ts";
 import { splitSides } from "../../harness/check/split-sides.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
-import { clipped, seconds } from "./format.ts";
+import { seconds } from "./format.ts";
 
 export interface ConflictOperation {
   readonly op: number;
@@ -24,7 +25,7 @@ export interface ConflictView {
 
 /** How many operations on the same key lead up to the impossible result. */
 const CONTEXT = 8;
-const VALUE_LENGTH_MAX = 200;
+const VALUE_LENGTH_MAX = 1_000;
 
 /** @param isSplitExpected check each side of a split brain separately, as the verdict did */
 export function conflictsOf(
@@ -60,7 +61,8 @@ function viewOf({ key, reason, operations }: Violation, all: readonly Operation[
 }
 
 function describe({ f, value, expected, end }: Operation): string {
-  const literal = (of: unknown): string => clipped(JSON.stringify(of), VALUE_LENGTH_MAX);
+  const literal = (of: string | null | readonly string[]): string =>
+    shortened(of, VALUE_LENGTH_MAX);
   const written = value === null ? [] : [value];
   const call = `${f}(${(f === "cas" ? [expected, value] : written).map(literal).join(", ")})`;
   if (end.kind !== "ok") return `${call} → ${end.kind === "fail" ? "failed" : "indeterminate"}`;

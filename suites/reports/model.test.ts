@@ -1,6 +1,7 @@
 /** The view model, checked against records whose right values are known. */
 import fc from "fast-check";
 import t from "tap";
+import { shortened } from "../../harness/check/linear-reasons.ts";
 import { BlockMapBuilder } from "../../harness/record/block-map.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
@@ -119,6 +120,10 @@ await t.test("a violation marks the operations that conflict", async (t) => {
       name,
     );
   }
+});
+
+await t.test("padding is dropped from a value unless it is damaged", async (t) => {
+  t.equal(shortened(["c1|c1|c1|c", "c2|c2|cX|c", "plain"]), '["c1|…","c2|c2|cX|c","plain"]');
 });
 
 await t.test("the matrix separates levels and beds, and counts an endless outage", async (t) => {

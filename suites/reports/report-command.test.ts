@@ -18,6 +18,7 @@ await t.test("reports the latest run, with the downtime that the terminal showed
   t.same(await commandHere(cwd, "report"), { status: 0, out: ".faultline/report.html\n", err: "" });
   t.match(reportIn(cwd), `>${/downtime +([\d.]+ ms)/.exec(run.out)?.[1]}<`);
   t.ok(/title="block \d+: changed on [ab]"/.test(reportIn(cwd)), "the audit recorded a block map");
+  t.notOk(reportIn(cwd).includes("changed on both"), "a failover does not look like a split brain");
   await commandHere(cwd, "report", ".faultline", ".faultline/runs/latest");
   t.match(reportIn(cwd), "<title>PASS level2/kill-active", "a run named twice counts once");
 });
