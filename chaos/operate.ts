@@ -106,6 +106,6 @@ function proofOf(op: string, target: string, last: RunEvent | undefined): Proof 
 
 function unreachable(value: never): never {
   throw new HarnessError("BAD_SCENARIO", `no such command: ${JSON.stringify(value)}`, {
-    hint: "Compare the step with docs/scenarios.md.",
+    hint: "Compare the step with docs/reference/scenarios.md.",
   });
 }

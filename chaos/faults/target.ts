@@ -30,6 +30,6 @@ function resolveAmong(
   if (names.includes(target)) return target;
   const known = names.length === 0 ? "this topology has none" : `use ${names.join(", ")}`;
   throw new HarnessError("BAD_SCENARIO", `"${on}" is not a ${what}: ${known}`, {
-    hint: "Compare the step with docs/scenarios.md.",
+    hint: "Compare the step with docs/reference/scenarios.md.",
   });
 }

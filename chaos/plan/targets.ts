@@ -75,7 +75,7 @@ function placesOf(topology: Topology): Places {
     if (names.includes(name)) return name;
     const known = `use ${names.join(", ")}, or a word like "active"`;
     throw new HarnessError("BAD_SCENARIO", `there is no process "${name}": ${known}`, {
-      hint: "Compare the step with docs/scenarios.md.",
+      hint: "Compare the step with docs/reference/scenarios.md.",
     });
   };
   const random = { below: () => 0 };

@@ -48,7 +48,7 @@ export interface Injected {
 }
 
 export interface Verdict extends VerdictDocument {
-  /** Folder of the record: plan, history, events, logs (docs/record.md). */
+  /** Folder of the record: plan, history, events, logs (docs/reference/record.md). */
   readonly folder: string;
 }
 

@@ -1,4 +1,4 @@
-/** What the package gives to somebody's own suites: docs/writing-a-suite.md. */
+/** What the package gives to somebody's own suites: docs/guides/suites.md. */
 import { type Cluster, openCluster } from "./cluster.ts";
 import type { ClusterOptions } from "./options.ts";
 
@@ -14,7 +14,7 @@ export type { ClusterOptions } from "./options.ts";
 /**
  * Brings up a cluster and returns when it is redundant and serves.
  *
- * @throws HarnessError with the code of what failed (docs/errors.md); then nothing is left running
+ * @throws HarnessError with the code of what failed (docs/reference/errors.md); then nothing is left running
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   if (options.bed !== "compose") return openCluster(options, process.env);

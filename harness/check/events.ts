@@ -1,4 +1,4 @@
-/** Reads fields of events; what a field means stands in docs/record.md. */
+/** Reads fields of events; what a field means stands in docs/reference/record.md. */
 import { HarnessError } from "../errors.ts";
 import type { Micros, RunEvent } from "../record/types.ts";
 
@@ -64,6 +64,6 @@ function malformed(event: RunEvent, field: string, expected: string): HarnessErr
   const found = value === undefined ? "nothing" : JSON.stringify(value);
   const name = `event "${event.what}" of ${event.source} at ${event.at} µs`;
   return new HarnessError("BAD_RECORD", `${name}: "${field}" must be ${expected}, found ${found}`, {
-    hint: "Compare the event with docs/record.md.",
+    hint: "Compare the event with docs/reference/record.md.",
   });
 }

@@ -14,7 +14,7 @@ export interface RunFolder {
   readonly latest: string;
 }
 
-/** Files of a run folder (docs/record.md). Beside them one `<process>.log` per process. */
+/** Files of a run folder (docs/reference/record.md). Beside them one `<process>.log` per process. */
 export const RUN_FILES = {
   plan: "plan.json",
   history: "history.ndjson",

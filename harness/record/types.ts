@@ -1,5 +1,5 @@
 /**
- * What a run leaves behind (docs/record.md). All times are microseconds on the run's own clock, which starts at 0 when the bed begins to come up:
+ * What a run leaves behind (docs/reference/record.md). All times are microseconds on the run's own clock, which starts at 0 when the bed begins to come up:
  * the machine's monotonic clock in `local`, the virtual clock in `sim`.
  */
 

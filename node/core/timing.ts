@@ -1,7 +1,7 @@
 import { invariant } from "./invariant.ts";
 import type { Milliseconds } from "./units.ts";
 
-/** The pair's constants (docs/ARCHITECTURE.md, "Time"). All spans in milliseconds on the reader's own monotonic clock. */
+/** The pair's timeouts (docs/protocol/timeouts.md), on each host's own monotonic clock. */
 export interface Timing {
   /** Period of beats on every path. */
   readonly beat: Milliseconds;

@@ -1,5 +1,5 @@
 /**
- * A WebSocket server that nobody speaks to before both hellos were exchanged (docs/wire.md, "Greeting"). Whoever has not greeted costs at most
+ * A WebSocket server that nobody speaks to before both hellos were exchanged (docs/protocol/wire.md, "Handshake"). Whoever has not greeted costs at most
  * one of 16 places, 4 KiB and one second; a newcomer beyond the 16 pushes out the oldest, so that a crowd of silent ones cannot keep
  * a peer out.
  */

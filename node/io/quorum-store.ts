@@ -61,7 +61,7 @@ export interface StoreOwner {
 /**
  * A store that is not there is made: a new instance, which grants nothing before a registration.
  *
- * @throws EndProcess badFile with a code of docs/errors.md for a store that is damaged or somebody else's: it is left as it is, and the process
+ * @throws EndProcess badFile with a code of docs/reference/errors.md for a store that is damaged or somebody else's: it is left as it is, and the process
  *   grants nothing; diskFailed when it cannot be made
  */
 export function openQuorumStore(file: string, owner: StoreOwner): QuorumStore {

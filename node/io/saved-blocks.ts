@@ -1,5 +1,5 @@
 /**
- * Blocks that an operator gave up, kept in a file beside the disk (docs/disk-format.md, "Saved blocks"): what a split brain cost can be looked at
+ * Blocks that an operator gave up, kept in a file beside the disk (docs/protocol/disk-format.md, "Saved blocks"): what a split brain cost can be looked at
  * afterwards.
  */
 import { open, rm } from "node:fs/promises";

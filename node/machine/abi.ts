@@ -1,4 +1,4 @@
-/** The border between machine and guest, version 1; docs/guest-abi.md is its description for authors of guests. */
+/** The border between machine and guest, version 1; docs/reference/guest-abi.md is its description for authors of guests. */
 import { GuestRefused } from "./guest-refused.ts";
 
 export const ABI_VERSION = 1;
@@ -53,7 +53,7 @@ export function compileGuest(wasm: Uint8Array): WebAssembly.Module {
     const isMemory = from === "env" && name === "memory";
     if (isAllowed(from, name) && kind === (isMemory ? "memory" : "function")) continue;
     throw new GuestRefused("GUEST_IMPORT", `the guest imports the ${kind} ${from}.${name}`, {
-      hint: "Import only what docs/guest-abi.md lists: anything else could differ between two hosts.",
+      hint: "Import only what docs/reference/guest-abi.md lists: anything else could differ between two hosts.",
     });
   }
   if (!imports.some(({ kind }) => kind === "memory")) {
@@ -65,7 +65,7 @@ export function compileGuest(wasm: Uint8Array): WebAssembly.Module {
   for (const name of EXPORTS) {
     if (offered.some((it) => it.name === name)) continue;
     throw new GuestRefused("GUEST_EXPORT", `the guest exports no function ${name}`, {
-      hint: "Export every function that docs/guest-abi.md does not call optional.",
+      hint: "Export every function that docs/reference/guest-abi.md does not call optional.",
     });
   }
   return module;
@@ -77,7 +77,7 @@ export function exportsOf(instance: WebAssembly.Instance): GuestExports {
     const found = instance.exports[name];
     if (isGuestFunction(found)) return found;
     throw new GuestRefused("GUEST_EXPORT", `the guest exports no function ${name}`, {
-      hint: "Export every function that docs/guest-abi.md does not call optional.",
+      hint: "Export every function that docs/reference/guest-abi.md does not call optional.",
     });
   };
   const optional = (name: (typeof OPTIONAL_EXPORTS)[number]): GuestFunction | null => {

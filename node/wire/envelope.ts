@@ -1,5 +1,5 @@
 /**
- * What all binary frames have in common (docs/wire.md): a CRC-32 over everything after it, a type byte, then JSON or a header with payload.
+ * What all binary frames have in common (docs/protocol/wire.md): a CRC-32 over everything after it, a type byte, then JSON or a header with payload.
  * The checksum is there because bytes vanish on a cut link: what follows them would otherwise be read as something else.
  */
 import { crc32 } from "node:zlib";

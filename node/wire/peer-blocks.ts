@@ -1,5 +1,5 @@
 /**
- * Frames between two hosts that carry blocks: the header of all (peer-head.ts), then the blocks. docs/wire.md has the offsets. A block that goes to the disk at once is
+ * Frames between two hosts that carry blocks: the header of all (peer-head.ts), then the blocks. docs/protocol/wire.md has the offsets. A block that goes to the disk at once is
  * a view of what arrived, for a copy would live no longer.
  */
 import { sumOfBlock } from "../core/block-sum.ts";

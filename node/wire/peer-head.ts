@@ -1,4 +1,4 @@
-/** What the binary frames between two hosts begin with; docs/wire.md has the offsets. */
+/** What the binary frames between two hosts begin with; docs/protocol/wire.md has the offsets. */
 import type { RandomId } from "../core/identity.ts";
 import type { PeerBody, PeerFrame } from "../core/pair/frames.ts";
 import { countAt, firstUnsafe, ID_BYTES, idAt, nameAt, putCount, putId } from "./bytes.ts";

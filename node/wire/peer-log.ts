@@ -1,5 +1,5 @@
 /**
- * Frames of lockstep that carry bytes: entries of the log, and parts of a machine's copy. docs/wire.md has the offsets. Clients' bytes and parts are views
+ * Frames of lockstep that carry bytes: entries of the log, and parts of a machine's copy. docs/protocol/wire.md has the offsets. Clients' bytes and parts are views
  * of what arrived.
  */
 import { invariant } from "../core/invariant.ts";

@@ -6,7 +6,7 @@ import { headOf } from "./head.ts";
 import type { Row } from "./rows.ts";
 import type { Trace } from "./trace.ts";
 
-/** One JSON document, a line a row, ended by `\n`; reports/README.md describes its fields. */
+/** One JSON document, a line a row, ended by `\n`; see docs/reference/trace.md. */
 export function renderTraceJson(trace: Trace): string {
   const { record, options, processes, vm, rows, kept, total, leftOut, okOperations } = trace;
   const { troubles: _troubles, ...head } = headOf(record);

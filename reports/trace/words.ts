@@ -1,4 +1,4 @@
-/** An event in words: what docs/record.md says of its fields, the weightiest first. */
+/** An event in words: what docs/reference/record.md says of its fields, the weightiest first. */
 import { nameOf } from "../../harness/check/events.ts";
 import { INVARIANT_STATUS } from "../../harness/check/invariants.ts";
 import type { RunEvent } from "../../harness/record/types.ts";

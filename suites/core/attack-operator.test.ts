@@ -196,7 +196,7 @@ await t.test("no session opens on what a host was before it was forced", (t) => 
 
 await t.test("an elected host follows the peer that was booted by force in its absence", (t) => {
   // 1. The service is lost: `a` is elected. 2. It dies, and an operator forces `b`, the only way out. 3. `a` returns, elected beside sole: the table knew no such
-  // pair, and `a` was unrelated for ever (5.3).
+  // pair, and `a` was unrelated for ever.
   const world = written();
   at(world, 2_000, () => cutService(world));
   at(world, 4_000, () => die(world, "a"));

@@ -99,7 +99,7 @@ await t.test("a guest that never flushes waits for its disk all the same", (t) =
 
 await t.test("stored differently while the arbiter is away for a moment", (t) => {
   // 1. The service is away from 3,000 on; the pair is still armed. 2. `b` stores write 12 with other bytes, and answers with their sum: `a` gives `b` up
-  // (S41), and would go alone, but nobody grants it that. 3. After a `stepTimeout` the bar is in vain and the hosts meet: `b` says that it has
+  // and would go alone, but nobody grants it that. 3. After a `stepTimeout` the bar is in vain and the hosts meet: `b` says that it has
   // applied write 12. 4. The service is back, both are armed. 5. `a` dies: `b` serves the other bytes.
   const world = written();
   let changed = 0;

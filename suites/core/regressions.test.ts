@@ -176,7 +176,7 @@ await t.test("a host whose claims are refused still meets its peer", (t) => {
 
 await t.test("intents are cleared though the word that both copies are equal was lost", (t) => {
   // 1. The last `clean-to` is lost with alink0. 2. The next session opens over alink1, and no write follows. The runner remembered that it had
-  // said so and never said it again; the standby kept its bits, and a restart of both then found copies that may differ (4.3).
+  // said so and never said it again; the standby kept its bits, and a restart of both then found copies that may differ.
   const world = written();
   let lost = 0;
   world.onSend = (frame, from) => {

@@ -11,9 +11,9 @@ import { hunt, plant } from "./plant.ts";
 const ROOT = process.cwd();
 const RUNS_MAX = 200;
 const FEW = [
-  "a write completes without the peer's wrote",
-  "an open host becomes sole without a grant",
-  "input is taken in after the lease ended",
+  "a write completes without the peer's acknowledgement",
+  "an open host becomes standalone without a grant",
+  "input is accepted after the lease ended",
   "an output leaves before the standby has its cause",
 ];
 

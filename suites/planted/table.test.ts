@@ -20,9 +20,9 @@ await t.test("a table is read back as it was written", (t) => {
   const text = renderTable(rows, [first, second, third]);
   t.match(text, "| one | P1, P2 | 3 | 3 | 20 | one-runner | 2026-01-02 | 0123abc |");
   t.match(text, "| two | P1, P2 | 3 | 9 | > 500 | one-runner | 2026-01-02 | 0123abc |");
-  t.match(text, "2 of 3 mistakes");
-  t.match(text, "not found in some try: 1.");
-  t.match(text, "Not hunted yet: three.");
+  t.match(text, "2 of 3 mutants");
+  t.match(text, "Survived at least one try: 1.");
+  t.match(text, "Not run yet: three.");
   t.equal(renderTable(rowsOf(text), [first, second, third]), text);
   t.end();
 });

@@ -1,4 +1,4 @@
-/** What hunts for planted mistakes came to, as docs/planted-bugs.md: written again after each mistake, and read by the next hunt. */
+/** Renders and parses docs/reference/mutation-testing.md, which also stores progress for --resume. */
 import type { Mutation } from "./mutations/mutation.ts";
 import type { Sought } from "./plant.ts";
 
@@ -78,7 +78,27 @@ export function isSettled(
   return row.worst !== null || row.runsMax >= hunt.runsMax;
 }
 
-/** @param mistakes all there are, in the order of the table */
+const INTRODUCTION = `# Mutation testing
+
+A passing run means something only if the checkers can fail. Each *mutant* in
+\`suites/planted/mutations/\` is a small edit that breaks a [protocol rule](../protocol/README.md).
+\`npm run planted\` applies one at a time to a copy of the program, then simulates random plans and a
+few scenarios until a check fails. It exits 1 if a mutant survives, or if the plan also fails without
+it. \`npm test\` checks that every mutant still applies.
+
+| Option | Effect |
+|---|---|
+| \`--only <text>\` | Run the mutants whose name contains the text |
+| \`--tries <n>\` | Search n times from different seeds, and regenerate this page |
+| \`--resume\` | Skip mutants that already have that many tries |
+| \`--plans <n>\` | Plans per try (default 500) |
+| \`--minutes <n>\`, \`--jobs <n>\` | Time limit and parallelism |
+
+## Results
+
+From \`npm run planted -- --tries 20 --resume\`.`;
+
+/** @param mistakes all mutants, in table order */
 export function renderTable(rows: readonly HuntRow[], mistakes: readonly Mutation[]): string {
   const hunted = mistakes.filter(({ beyondPlans }) => beyondPlans === undefined);
   const done = hunted.flatMap(({ name }) => rows.find((row) => row.name === name) ?? []);
@@ -89,25 +109,24 @@ export function renderTable(rows: readonly HuntRow[], mistakes: readonly Mutatio
     0.5,
   );
   return [
-    "# Planted bugs",
+    INTRODUCTION,
+    `${done.length} of ${hunted.length} mutants have been run. Median plans to catch one: ${half ?? "?"}. Survived at least one try: ${missed}.`,
     "",
-    "Real mistakes, each a small edit of the core (`suites/planted/mutations/`), planted one at a time into a copy of the program, which then runs random plans",
-    "of all profiles, and a few scenarios in turn with them, in simulated time until a checker objects. Checkers that pass them all would prove nothing.",
-    "",
-    `\`npm run planted -- --tries 20 --resume\`: ${done.length} of ${hunted.length} mistakes. Half of them are found within ${half ?? "?"} plans or fewer, by their median; not found in some try: ${missed}.`,
-    "",
-    "| mistake | rule | tries, from different seeds | plans to find: median | worst | found by | date | commit |",
+    "| Mutant | Rule | Tries | Plans, median | Plans, worst | Caught by | Date | Commit |",
     "|---|---|---|---|---|---|---|---|",
     ...done.map(renderRow),
     "",
+    "## Mutants that need a scripted test",
+    "",
+    "| Mutant | Rule | Test | Why random plans miss it |",
+    "|---|---|---|---|",
     ...mistakes.flatMap(({ name, rule, beyondPlans }) =>
       beyondPlans === undefined
         ? []
-        : [`Found by \`${beyondPlans.suite}\` alone: ${name} (${rule}). ${beyondPlans.why}.`, ""],
+        : [`| ${name} | ${rule} | \`${beyondPlans.suite}\` | ${beyondPlans.why}. |`],
     ),
-    ...(left.length === 0
-      ? []
-      : [`Not hunted yet: ${left.map(({ name }) => name).join("; ")}.`, ""]),
+    "",
+    ...(left.length === 0 ? [] : [`Not run yet: ${left.map(({ name }) => name).join("; ")}.`, ""]),
   ].join("\n");
 }
 

@@ -1,5 +1,5 @@
 /**
- * Goal: the choices of the reference workload are those of DESIGN.md 11, the same for the same seed, in a bounded number of keys.
+ * Goal: the choices of the reference workload have the intended mix, the same for the same seed, in a bounded number of keys.
  * Method: draw long sequences, answering each operation at once from a small model of the guest.
  */
 import t from "tap";

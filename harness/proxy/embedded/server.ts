@@ -1,4 +1,4 @@
-/** The REST API of Toxiproxy, as toxiproxy-node-client uses it (docs/toxiproxy.md). */
+/** The REST API of Toxiproxy, as toxiproxy-node-client uses it (docs/reference/toxiproxy.md). */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import * as v from "valibot";
 import { LinkProxy, type ProxySettings } from "./link-proxy.ts";

@@ -1,5 +1,5 @@
 /**
- * What each toxic does to the bytes of one direction of one connection, as Toxiproxy 2.12.0 does it (docs/toxiproxy.md says what differs). A stage is given
+ * What each toxic does to the bytes of one direction of one connection, as Toxiproxy 2.12.0 does it (docs/reference/toxiproxy.md says what differs). A stage is given
  * chunks and the end, and gives them on when it likes.
  */
 export interface Chunk {

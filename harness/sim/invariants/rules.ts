@@ -1,6 +1,6 @@
 /** Which rules there are. */
 
-/** Names of docs/ARCHITECTURE.md, "Invariants". */
+/** Described in docs/protocol/invariants.md. */
 export const RULES = [
   "one-runner",
   "intake-has-right",

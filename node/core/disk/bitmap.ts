@@ -1,4 +1,4 @@
-/** A bitmap on the disk (docs/disk-format.md, "Bitmaps"): held in memory whole, written by touched sector. */
+/** A bitmap on the disk (docs/protocol/disk-format.md, "Bitmaps"): held in memory whole, written by touched sector. */
 import { invariant } from "../invariant.ts";
 import { SECTOR_SIZE } from "../units.ts";
 import { type Crc32, isBlank, viewOf } from "./slots.ts";

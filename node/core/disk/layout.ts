@@ -1,4 +1,4 @@
-/** Where things lie on a disk (docs/disk-format.md, "Superblock"). Computed once, when a disk is formatted; afterwards the superblock's word counts. */
+/** Where things lie on a disk (docs/protocol/disk-format.md, "Superblock"). Computed once, when a disk is formatted; afterwards the superblock's word counts. */
 import type { HostId, VmId, VolumeId } from "../identity.ts";
 import type { VolumeShape } from "../machine/entry.ts";
 import { BLOCK_SIZE, BLOCKS_PER_EXTENT, SECTOR_SIZE } from "../units.ts";

@@ -1,5 +1,5 @@
 /**
- * A host's disk above its sectors: the host core's `DiskOp`s become sector writes in docs/disk-format.md, and back.
+ * A host's disk above its sectors: the host core's `DiskOp`s become sector writes in docs/protocol/disk-format.md, and back.
  *
  * It orders nothing and flushes nothing. Whatever one `apply` writes may reach the disk in any order, in part, torn at sector borders, until
  * the caller's flush has ended. So the flush of a page has ended before the next page is applied: two on their way at once could both be

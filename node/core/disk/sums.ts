@@ -1,4 +1,4 @@
-/** The checksum table (docs/disk-format.md, "Checksum table"): apart from the blocks, so that a lost or misdirected write is seen. */
+/** The checksum table (docs/protocol/disk-format.md, "Checksum table"): apart from the blocks, so that a lost or misdirected write is seen. */
 import type { VolumeId } from "../identity.ts";
 import { invariant } from "../invariant.ts";
 import { type Lba, SECTOR_SIZE } from "../units.ts";

@@ -1,4 +1,4 @@
-/** Starting the VM on this host's own copy (P2, 5.1). */
+/** Starting the VM on this host's own copy (P2). */
 import type { ReadBlock } from "../disk/ops.ts";
 import { invariant } from "../invariant.ts";
 import type { BootBlock } from "../machine/entry.ts";

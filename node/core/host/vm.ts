@@ -250,7 +250,7 @@ export function machineResult(host: HostState, boot: VmBoot, result: MachineResu
     });
     const isInherited = isAlone(host) && result.trap.at <= vm.inheritedTo;
     stopVm(host, "the guest trapped");
-    // It trapped on the former runner too, or would have: its failure is the guest's, and a boot is what mends it (S30).
+    // It trapped on the former runner too, or would have: its failure is the guest's, and a boot is what mends it.
     if (!isInherited) rest(host, "guest-trapped");
     return;
   }

@@ -19,7 +19,7 @@ import { isShadowKept, isShadowReady, type Shadow } from "./shadow.ts";
 import { giveUp, sayExecutedAgain } from "./standby.ts";
 import { isLockstepOn, newLockstep, releasableTo } from "./state.ts";
 
-/** This host is `sole`, durably (4.1). The log that it holds is executed first, then its own input (LS18). */
+/** This host is `sole`, durably. The log that it holds is executed first, then its own input (LS18). */
 export function goOnFromMemory(host: HostState): void {
   const { shadow } = host;
   if (shadow === null) return;
@@ -69,7 +69,7 @@ function holdUnflushed({ mirror }: HostState, vm: RunningVm): void {
   vm.held = held.sort((one, other) => one.cause - other.cause);
 }
 
-/** The swap of roles (7.3): nothing is under way, so the other host's log is whole as soon as it has this frame. */
+/** The swap of roles: nothing is under way, so the other host's log is whole as soon as it has this frame. */
 export function passIfDue(host: HostState, session: OpenSession): void {
   const { handover, vm } = host;
   if (handover === null || vm.kind !== "running" || vm.lock?.phase !== "on") return;

@@ -152,7 +152,7 @@ export interface VolumeShape {
   readonly blocks: number;
 }
 
-/** What the machines of two hosts need in common to make the same of the same entries (S49). */
+/** What the machines of two hosts need in common to make the same of the same entries. */
 export interface MachineBuild {
   /** SHA-256 of the guest's `.wasm`, hexadecimal. */
   readonly guest: string;

@@ -112,7 +112,7 @@ export function takeWrote(host: HostState, body: PeerBody & { kind: "wrote" }): 
 }
 
 /**
- * The peer stored something else (S41): it counts as lost at once. To send the write again would put it behind newer ones of the same block, and a
+ * The peer stored something else: it counts as lost at once. To send the write again would put it behind newer ones of the same block, and a
  * later `wrote` would complete it unproven.
  */
 function giveUpPeer(host: HostState, number: number): void {

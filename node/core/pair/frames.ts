@@ -74,7 +74,7 @@ export interface HelloView {
   readonly doubts: boolean;
   /** Extents whose intent bit is set. */
   readonly intents: readonly ExtentList[];
-  /** Digest of each extent's checksums, in the order of the volumes and their extents (docs/wire.md). */
+  /** Digest of each extent's checksums, in the order of the volumes and their extents (docs/protocol/wire.md). */
   readonly digests: readonly number[];
   readonly diskGood: boolean;
   /** Extents with a block that contradicts its own checksum, where no power failure can have torn it. */

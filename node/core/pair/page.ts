@@ -1,7 +1,7 @@
 import type { Generation, HostId, RandomId, ServiceId, VmBoot, VmId } from "../identity.ts";
 import type { VolumeShape } from "../machine/entry.ts";
 
-/** What a host may do alone: see docs/ARCHITECTURE.md, "Who may run". */
+/** What a host may do without its peer; see docs/protocol/authority.md. */
 export type Right = "open" | "elected" | "ceded" | "sole" | "none";
 /** State of a host's copy of the volumes. `ahead` goes with right `sole` and nothing else. */
 export type CopyState = "in-sync" | "ahead" | "behind" | "inconsistent" | "blank";
@@ -29,7 +29,7 @@ export interface Lineage {
   readonly parent: Generation | null;
 }
 
-/** Host metadata page of one VM, as stored (docs/disk-format.md). Immutable: each change is a new page. */
+/** Host metadata page of one VM, as stored (docs/protocol/disk-format.md). Immutable: each change is a new page. */
 export interface Page {
   readonly cluster: string;
   readonly vm: VmId;

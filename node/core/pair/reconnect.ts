@@ -199,7 +199,7 @@ function besideSole(low: HelloView, high: HelloView): Verdict | null {
   return refusal("D10", "unrelated", "the copies share no history");
 }
 
-/** A copy was booted past an elected peer (5.3), which was not alone, and completed nothing without this copy. */
+/** A copy was booted past an elected peer, which was not alone, and completed nothing without this copy. */
 export function isForced(gen: Generation | null): boolean {
   return gen?.kind === "forced" || gen?.kind === "damaged";
 }

@@ -1,5 +1,5 @@
 /**
- * The side of a resync that is `sole` (4.4). It never stops for the guest: a write to a dirty block stays here and keeps the block dirty, a write to
+ * The side of a resync that is `sole`. It never stops for the guest: a write to a dirty block stays here and keeps the block dirty, a write to
  * a clean one is mirrored.
  */
 import type { DiskOp, ReadBlock } from "../disk/ops.ts";

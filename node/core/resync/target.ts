@@ -1,4 +1,4 @@
-/** The side of a resync that is behind (T3, 4.4). From its first block on it can be booted by nobody, and only a T4 makes it current. */
+/** The side of a resync that is behind (T3). From its first block on it can be booted by nobody, and only a T4 makes it current. */
 import type { DiskOp } from "../disk/ops.ts";
 import { commit, mark, persistPage, persistTwice } from "../host/context.ts";
 import type { HostState, OpenSession, TargetResync } from "../host/state.ts";

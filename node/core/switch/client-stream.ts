@@ -1,4 +1,4 @@
-/** Client → VM: bytes are kept until the machine's receive acknowledgement frees them, and go to the followed host only (SW2, SW5, SW6). */
+/** Client → VM: bytes are kept until the machine's receive acknowledgement frees them, and go to the followed host only. */
 
 import { sameBoot } from "../identity.ts";
 import { invariant } from "../invariant.ts";

@@ -1,6 +1,7 @@
 /**
  * The switch's border: events in, effects out. A switch is part of the environment: it survives, follows the hosts' announcements and carries
- * clients' TCP streams; it fences nobody, so that in a split brain an observer sees both sides. Rules SW1…SW6 and LAN1…LAN7, docs/ARCHITECTURE.md.
+ * clients' TCP streams; it fences nobody, so that in a split brain an observer sees both sides.
+ * See docs/protocol/switch.md.
  */
 
 import type { HostId, RandomId, VmId } from "../identity.ts";

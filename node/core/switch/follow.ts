@@ -1,4 +1,4 @@
-/** Whom the switch follows (SW1, SW2, SW6) and by which way (LAN3): the hosts' gratuitous ARP, with generations in place of luck. */
+/** Whom the switch follows (SW1) and by which way (LAN3): the hosts' gratuitous ARP, with generations in place of luck. */
 import {
   type Generation,
   type HostId,

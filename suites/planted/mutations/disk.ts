@@ -3,8 +3,8 @@ import type { Mutation } from "./mutation.ts";
 
 export const DISK_MUTATIONS: readonly Mutation[] = [
   {
-    name: "the metadata page is written over itself",
-    rule: "docs/disk-format.md, two slots in turn",
+    name: "the metadata page is overwritten in place",
+    rule: "two page slots",
     edits: [
       {
         file: "node/core/disk/store.ts",
@@ -14,7 +14,7 @@ export const DISK_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "after a power failure the checksum table is believed",
+    name: "after a power failure the checksum table is not verified",
     rule: "P18",
     edits: [
       {

@@ -23,7 +23,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "an entry counts as the standby's once it is sent",
+    name: "an entry counts as acknowledged once it is sent",
     rule: "LS3",
     edits: [
       {
@@ -51,7 +51,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "an output leaves when its flush is durable on the runner alone",
+    name: "an output leaves when its flush is durable on the active host only",
     rule: "LS6",
     edits: [
       {
@@ -62,7 +62,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "an output that waits for both machines leaves when the standby has its cause",
+    name: "a compared output leaves before the comparison",
     rule: "LS6",
     edits: [
       {
@@ -73,7 +73,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "an entry counts as compared when one machine has told its sum",
+    name: "an entry counts as compared when one machine has reported its checksum",
     rule: "LS6",
     edits: [
       {
@@ -85,7 +85,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "the old active keeps talking after its session ended",
+    name: "the old active host releases output after its session ended",
     rule: "LS20",
     edits: [
       {
@@ -109,7 +109,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "lockstep begins while mirrored writes are on their way",
+    name: "lockstep begins while mirrored writes are in flight",
     rule: "LS27",
     edits: [
       {
@@ -132,7 +132,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "the standby's machine is told this host's wall clock",
+    name: "the standby's machine uses this host's wall clock",
     rule: "LS25",
     edits: [
       {
@@ -150,7 +150,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "a machine's memory is read for its copy while the machine runs on",
+    name: "memory is copied while the machine runs",
     rule: "LS3",
     edits: [
       {
@@ -194,16 +194,16 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "a VM that is passed on keeps its term",
+    name: "a migrated VM keeps its term",
     rule: "LS31, SW1",
     edits: [{ file: TAKEOVER, find: "const term = vm.term + 1;", replace: "const { term } = vm;" }],
     beyondPlans: {
-      why: "The switch keeps to the former host, and says so; the hosts form their pair anew, and are believed: a moment, which clients wait out",
+      why: "The pair rearms when the switch ignores it, so clients see only a short delay",
       suite: "suites/core/attack-lan.test.ts",
     },
   },
   {
-    name: "whoever passed the VM on counts as having every later entry",
+    name: "a migration's source is assumed to have every later entry",
     rule: "LS26",
     edits: [
       {
@@ -214,8 +214,8 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "the sums of two machines are taken for equal",
-    rule: "section 6",
+    name: "machine checksums are assumed to match",
+    rule: "divergence",
     edits: [{ file: SUMS, find: "    if (other !== sum) {\n", replace: "    if (other < 0) {\n" }],
   },
   {
@@ -230,7 +230,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "what a client has already is written to it again",
+    name: "duplicate output is delivered to the client",
     rule: "SW3",
     edits: [
       {
@@ -246,7 +246,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "a standby claims while it goes on acknowledging the log",
+    name: "a standby claims while still acknowledging the log",
     rule: "LS15, P8",
     edits: [
       {
@@ -267,8 +267,8 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "of two machines that stand still the one goes on that was not chosen",
-    rule: "section 6",
+    name: "resolve resumes the wrong halted machine",
+    rule: "divergence",
     edits: [
       {
         file: "node/core/lockstep/mismatch.ts",

@@ -8,7 +8,7 @@ const WRITER = "node/core/mirror/writer.ts";
 
 export const MIRROR_MUTATIONS: readonly Mutation[] = [
   {
-    name: "a write completes without the peer's wrote",
+    name: "a write completes without the peer's acknowledgement",
     rule: "P2",
     edits: [
       {
@@ -19,7 +19,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "the standby answers wrote when it has the write in memory",
+    name: "the standby acknowledges a write before persisting it",
     rule: "P1",
     edits: [
       {
@@ -31,7 +31,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "a flush of the guest is acknowledged without fsync",
+    name: "a guest flush is acknowledged without fsync",
     rule: "P2, P3",
     edits: [
       {
@@ -42,7 +42,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "an output leaves before the flushes in front of it are complete",
+    name: "an output leaves before earlier flushes are complete",
     rule: "P3",
     edits: [
       {
@@ -109,7 +109,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "a flush of the guest is no barrier on the disk",
+    name: "a guest flush does not order disk writes",
     rule: "P15",
     edits: [
       {
@@ -120,7 +120,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "what the peer says is applied is not heeded when writes are sent again",
+    name: "a resend ignores the peer's applied position",
     rule: "P17",
     edits: [
       {
@@ -131,7 +131,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "the dirty map is kept in memory alone",
+    name: "the dirty map is not persisted",
     rule: "P1",
     edits: [
       {
@@ -155,7 +155,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "pending writes complete before the page that says sole is durable",
+    name: "pending writes complete before the standalone state is durable",
     rule: "P1, T1, T2",
     edits: [
       {

@@ -9,7 +9,7 @@ export interface Edit {
 export interface Mutation {
   /** What the program does, as a reviewer of it would say. */
   readonly name: string;
-  /** What it breaks: rules of docs/ARCHITECTURE.md. */
+  /** The rules it breaks; see docs/protocol/README.md. */
   readonly rule: string;
   /** No two of the same place. */
   readonly edits: readonly Edit[];

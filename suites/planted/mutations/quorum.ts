@@ -46,7 +46,7 @@ export const QUORUM_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "generations are compared by their number",
-    rule: "vocabulary, P13",
+    rule: "P13",
     edits: [
       {
         file: "node/core/identity.ts",
@@ -56,7 +56,7 @@ export const QUORUM_MUTATIONS: readonly Mutation[] = [
       },
     ],
     beyondPlans: {
-      why: "two generations have one number in a split brain alone, where the hosts are told apart by their rights; an image of that time, put back later, is no plan's",
+      why: "Numbers collide only in a split brain, and plans never restore a snapshot from one",
       suite: "suites/core/quorum.test.ts",
     },
   },

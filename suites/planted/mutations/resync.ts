@@ -46,7 +46,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "of two copies that differ the one just read and verified at a start stays",
+    name: "the restarted host wins when the copies differ",
     rule: "P19",
     edits: [
       {
@@ -67,7 +67,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
       },
     ],
     beyondPlans: {
-      why: "The key-value guest writes one block after the other, so that what is copied last is seldom newer than what waits",
+      why: "The bundled guest writes sequentially, so the last copy is rarely newer than queued writes",
       suite: "suites/core/pairing-order.test.ts",
     },
   },
@@ -94,7 +94,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "the target says paired before its page is durable",
+    name: "the target confirms pairing before its page is durable",
     rule: "P1, T4",
     edits: [
       {
@@ -117,7 +117,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "the copy with more writes is the source, whoever is alone",
+    name: "the copy with more writes is the source, even if the other is standalone",
     rule: "D7",
     edits: [
       {
@@ -162,7 +162,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "of a split brain the copy is given up that was to stay",
+    name: "resolve discards the wrong copy",
     rule: "D5",
     edits: [
       {
@@ -173,7 +173,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "an old image whose generation both have left is taken for impossible",
+    name: "a snapshot of an obsolete generation is classed as impossible",
     rule: "D4",
     edits: [
       {
@@ -184,7 +184,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "an old image of a disk is refused and not quarantined",
+    name: "a stale snapshot is refused but not quarantined",
     rule: "D4",
     edits: [
       {
@@ -201,7 +201,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "writes that a dying resync leaves unanswered get no dirty bit",
+    name: "unacknowledged writes of an interrupted resync get no dirty bit",
     rule: "P21, P1",
     edits: [
       {

@@ -8,8 +8,8 @@ const STEPS = "node/core/pair/steps.ts";
 
 export const RIGHTS_MUTATIONS: readonly Mutation[] = [
   {
-    name: "an open host becomes sole without a grant",
-    rule: "T1, claim-before-simplex",
+    name: "an open host becomes standalone without a grant",
+    rule: "T1",
     edits: [
       {
         file: CLAIMS,
@@ -20,7 +20,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "input is taken in after the lease ended",
+    name: "input is accepted after the lease ended",
     rule: "P2, P4",
     edits: [
       {
@@ -42,7 +42,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "the lease is not waited out before going on alone",
+    name: "a takeover does not wait for the lease to expire",
     rule: "P2, P4",
     edits: [
       {
@@ -64,7 +64,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "a pre-elected pair's other half keeps its claim",
+    name: "the host that cedes can still claim",
     rule: "T6",
     edits: [
       {
@@ -75,7 +75,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "of two hosts that ask each other to cede the one obeys that runs the VM",
+    name: "the active host cedes when both hosts request it",
     rule: "T6",
     edits: [
       {
@@ -85,12 +85,12 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
       },
     ],
     beyondPlans: {
-      why: "They wait for each other for two seconds at most; of 80,000 plans one lost a host just then, after a service had granted its old claim",
+      why: "A host must fail within a two-second window, after a late grant of its old claim",
       suite: "suites/core/move-amid-steps.test.ts",
     },
   },
   {
-    name: "ceded is said before it is durable",
+    name: "ceded is sent before it is durable",
     rule: "P1, P9",
     edits: [
       {
@@ -102,7 +102,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "armed is said before the elected host is itself open",
+    name: "armed is sent before the elected host is itself open",
     rule: "P1, P9",
     edits: [
       {
@@ -115,7 +115,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a copy that is behind boots",
-    rule: "P2, 5.1",
+    rule: "P2",
     edits: [
       {
         file: BOOT,
@@ -126,7 +126,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a copy that is inconsistent boots when its peer is silent",
-    rule: "P2, 5.1",
+    rule: "P2",
     edits: [
       {
         file: BOOT,
@@ -149,7 +149,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "a claim that nobody answers is never given up",
+    name: "an unanswered claim never times out",
     rule: "P11",
     edits: [
       {
@@ -160,7 +160,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "a claim that was given up is said again at once",
+    name: "a timed-out claim is retried at once",
     rule: "P11",
     edits: [
       {
@@ -188,7 +188,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
-    name: "a right counts while its page is on its way to the disk",
+    name: "a right is used before it is durable",
     rule: "P1",
     edits: [
       {
