@@ -120,7 +120,7 @@ function hostLanes(timeline: Timeline): Html {
           fill: ({ state }: HostSpan) => STATE_GROUPS[state].colour,
           title: (span: HostSpan) => during(`host ${span.host} ${span.state}`, span),
         }),
-        Plot.ruleY(states, { ...bar, filter: "hasVm", dy: 12, strokeWidth: 3 }),
+        Plot.ruleY(states, { ...bar, filter: "runsVm", dy: 12, strokeWidth: 3 }),
         Plot.text(
           states.filter(({ state, from, to }) => fits(state, from, to)),
           {
@@ -196,7 +196,7 @@ function throughput(timeline: Timeline, intervals: readonly Interval[]): Html {
   const drawing = chart("Throughput over time", (width) =>
     overTime(timeline, width, {
       height: 140,
-      y: { grid: true, label: null, ticks: 4, nice: true, tickFormat: "~s" },
+      y: { grid: true, label: null, ticks: 4, nice: true },
       marks: [
         Plot.areaY(points, { x: "at", y: "rate", fill: "colour", fillOpacity: 0.8, curve: "step" }),
       ],

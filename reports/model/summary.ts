@@ -37,7 +37,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
     worstLatency: worstLatency(recovery),
     gates: gates(document),
     warnings: [
-      ...optional("overloaded", document.overload, "unknown"),
+      ...optional("warning", document.overload, "unknown"),
       ...optional("outage", intendedOutage && `intended: ${intendedOutage}`, "unknown"),
       ...outages(document),
       ...splitBrain(document),

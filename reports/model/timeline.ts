@@ -1,6 +1,6 @@
 /** Turns a run's events into host lanes, fault spans and a log. Times are in seconds. */
 import type { RunEvent } from "../../harness/record/types.ts";
-import { type HostCell, processesIn } from "../trace/columns.ts";
+import { type HostState, processesIn } from "../trace/columns.ts";
 import { wordOf } from "../trace/recorded.ts";
 import { type Row, rowsOf } from "../trace/rows.ts";
 import { seconds } from "./format.ts";
@@ -10,8 +10,10 @@ export interface Span {
   readonly to: number;
 }
 
-export interface HostSpan extends Span, HostCell {
+export interface HostSpan extends Span {
   readonly host: string;
+  readonly state: HostState;
+  readonly runsVm: boolean;
 }
 
 export interface FaultSpan extends Span {
@@ -28,6 +30,9 @@ export interface Timeline {
   readonly auditPauses: readonly Span[];
   readonly log: readonly Row[];
 }
+
+/** A host in one of these states may still hold the VM, but does not run it. */
+const VM_HALTED: ReadonlySet<HostState> = new Set(["paused", "suspended", "blocked", "stopped"]);
 
 export function timelineOf(events: readonly RunEvent[]): Timeline {
   const processes = processesIn(events);
@@ -57,8 +62,11 @@ function hostSpans(rows: readonly Row[], host: string, lane: number, end: number
   const changes: Omit<HostSpan, "to">[] = [];
   for (const { at, after } of rows) {
     const [cell, last] = [after.hosts[lane], changes.at(-1)];
-    if (cell === undefined || (cell.state === last?.state && cell.hasVm === last.hasVm)) continue;
-    changes.push({ host, ...cell, from: seconds(at) });
+    if (cell === undefined) continue;
+    const { state } = cell;
+    const runsVm = cell.hasVm && !VM_HALTED.has(state);
+    if (state === last?.state && runsVm === last.runsVm) continue;
+    changes.push({ host, state, runsVm, from: seconds(at) });
   }
   return changes
     .map((change, index) => ({ ...change, to: changes[index + 1]?.from ?? end }))

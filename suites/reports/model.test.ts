@@ -35,10 +35,10 @@ await t.test("the timeline follows a failover", async (t) => {
   const { faults, states, auditPauses, log } = timelineOf(RELEASED_EVENTS);
   t.same(faults, [{ label: "kill-host of b", from: 3.37418, to: 6.753706 }]);
   t.same(
-    states.filter(({ hasVm }) => hasVm),
+    states.filter(({ runsVm }) => runsVm),
     [
-      { host: "a", state: "simplex", hasVm: true, from: 3.576489, to: 6.955432 },
-      { host: "b", state: "duplex", hasVm: true, from: 0.216698, to: 3.37418 },
+      { host: "a", state: "simplex", runsVm: true, from: 3.576489, to: 6.955432 },
+      { host: "b", state: "duplex", runsVm: true, from: 0.216698, to: 3.37418 },
     ],
   );
   t.match(states.at(-1), { host: "b", state: "dead", from: 3.37418 });
@@ -47,6 +47,16 @@ await t.test("the timeline follows a failover", async (t) => {
     mostImportant(log, 2).map(({ mark }) => mark),
     ["fault", "heal"],
     "a shortened log keeps the faults",
+  );
+});
+
+await t.test("a hung host is not shown running the VM beside its successor", async (t) => {
+  const events = RELEASED_EVENTS.filter(({ what }) => what !== "exit").map((event) =>
+    event.what === "fault" ? { ...event, fault: "pause-host" } : event,
+  );
+  t.match(
+    timelineOf(events).states.find(({ state }) => state === "paused"),
+    { host: "b", runsVm: false },
   );
 });
 
