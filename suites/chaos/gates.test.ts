@@ -23,7 +23,7 @@ async function run(fields: object): Promise<VerdictDocument> {
   };
   writeFileSync(join(folder, "s.yaml"), JSON.stringify({ ...scenario, ...fields }));
   const { out } = await commandHere(folder, "run", "s.yaml", "--bed=sim", "--seed=1", "--json");
-  return JSON.parse(out);
+  return JSON.parse(out) as VerdictDocument;
 }
 
 function notPassed({ checks }: VerdictDocument): readonly string[] {
@@ -84,7 +84,7 @@ await t.test("an intended outage is exempt from flags, not from its own limits",
   } as const;
   const verdicts = (expect: object): string => {
     const results = gatesOfRun({ ...plan, expect }, killed);
-    return `${results.map(({ verdict }) => verdict)}: ${checkGates(results)[0]?.verdict}`;
+    return `${results.map(({ verdict }) => verdict).join()}: ${checkGates(results)[0]?.verdict}`;
   };
   t.equal(verdicts({}), "fail,exempt: fail");
   t.equal(verdicts({ intendedOutage: "why" }), "exempt,exempt: pass");

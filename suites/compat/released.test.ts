@@ -31,7 +31,7 @@ await t.test("the record re-checks to the same verdict and figures", async (t) =
     join(folder, "verdict.json"),
   );
   const { out } = await commandHere(folder, "check", ".", "--json");
-  const again = JSON.parse(out);
+  const again = JSON.parse(out) as { stored: { differences: string[] } };
   t.hasStrict(again, { verdict, recovery, operations, lost, divergence });
   const others = again.stored.differences.filter(
     (line: string) => !line.startsWith("availability"),
@@ -55,7 +55,7 @@ await t.test("trace reads the record and audit reads the disks", async (t) => {
 await t.test("the plan replays to the same verdict", async (t) => {
   const { out } = await commandHere(folder, "replay", ".", "--json");
   const recovery = [{ fault: "restart-host", target: "a" }];
-  t.hasStrict(JSON.parse(out).verdict, { verdict: "pass", seed: 1, recovery });
+  t.hasStrict(JSON.parse(out), { verdict: { verdict: "pass", seed: 1, recovery } });
 });
 
 await t.test("hosts and the quorum service load their stored generation", async (t) => {
