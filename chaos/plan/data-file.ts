@@ -13,7 +13,7 @@ import { HarnessError } from "../../harness/errors.ts";
 import { escapeControls } from "../../harness/input/escape.ts";
 import { MIB, readTextSync } from "../../harness/input/text-file.ts";
 import { UsageError } from "../../harness/usage-error.ts";
-import { LISTED_MAX, problemsOf } from "./problems.ts";
+import { problemsOf } from "./problems.ts";
 
 /** Enough for an alias in every step, too few for exponential expansion. */
 const ALIASES_MAX = 5_000;
@@ -33,7 +33,7 @@ export function parseDataFile<Schema extends v.GenericSchema>(
   schema: Schema,
 ): v.InferOutput<Schema> {
   const lines = new LineCounter();
-  const document = parseDocument(text, {
+  const document = parseDocument(withPlainSpace(text), {
     lineCounter: lines,
     prettyErrors: false,
     merge: true,
@@ -43,10 +43,11 @@ export function parseDataFile<Schema extends v.GenericSchema>(
     const { line, col } = lines.linePos(offset);
     return `${path}:${line}:${col}`;
   };
-  const broken = document.errors
-    .slice(0, LISTED_MAX)
-    .map(({ pos, code, message }) => `${place(pos[0])}: ${SYNTAX_MESSAGES[code] ?? message}`);
-  if (broken.length > 0) throw badFile(broken);
+  // Later syntax errors follow from the first, except that a tab also causes some before itself.
+  const error = document.errors.find(({ code }) => code === "TAB_AS_INDENT") ?? document.errors[0];
+  if (error !== undefined) {
+    throw badFile([`${place(error.pos[0])}: ${SYNTAX_MESSAGES[error.code] ?? error.message}`]);
+  }
   if (!isMap(document.contents)) {
     const why =
       document.contents === null
@@ -58,6 +59,11 @@ export function parseDataFile<Schema extends v.GenericSchema>(
   if (parsed.success) return parsed.output;
   const problems = problemsOf(schema, parsed.issues);
   throw badFile(problems.map((it) => `${place(offsetOf(document, it.keys))}: ${it.text}`));
+}
+
+/** Replaces CR line ends, and the no-break spaces of text copied from a web page. */
+function withPlainSpace(text: string): string {
+  return text.replace(/\r\n?/g, "\n").replaceAll("\u00a0", " ");
 }
 
 /** Fails on an undefined alias, or on aliases that expand too far. */

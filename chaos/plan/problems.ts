@@ -8,7 +8,7 @@ type Issue = v.BaseIssue<unknown>;
 type Path = readonly v.IssuePathItem[];
 
 /** More problems than this would only hide the first. */
-export const LISTED_MAX = 5;
+const LISTED_MAX = 5;
 const QUOTED_MAX = 60;
 const CHOICES_MAX = 14;
 const TYPE_NAMES: Readonly<Record<string, string>> = {
@@ -55,7 +55,7 @@ function sentence(issue: Issue, schema: v.GenericSchema): string {
   const { kind, expected, received, message, input, path = [] } = issue;
   if (expected === "never") {
     if (Array.isArray(path.at(-1)?.input)) return "must be a mapping of fields, got a list";
-    return `unknown field${didYouMean(String(input), fieldsAt(schema, path))}`;
+    return `unknown field${suggestField(String(input), entriesAt(schema, path))}`;
   }
   if (kind === "schema" && input === undefined) return "is missing";
   const got = TYPE_NAMES[received] ?? shorten(received);
@@ -93,16 +93,22 @@ interface Nested {
   readonly literal?: unknown;
 }
 
+type Entries = NonNullable<Nested["entries"]>;
+
+function suggestField(name: string, allowed: Entries): string {
+  const names = Object.keys(allowed);
+  const section = names.find((it) => Object.hasOwn(allowed[it]?.wrapped?.entries ?? {}, name));
+  return section === undefined ? didYouMean(name, names) : `; it belongs under "${section}"`;
+}
+
 /** The fields allowed in the object that holds the last key of `path`. */
-function fieldsAt(schema: Nested | undefined, path: Path): readonly string[] {
+function entriesAt(schema: Nested | undefined, path: Path): Entries {
   const [first, ...rest] = path;
-  if (schema === undefined || first === undefined) return [];
+  if (schema === undefined || first === undefined) return {};
   const { wrapped, getter, options, key = "", item, entries = {} } = schema;
   const input = first.input as Readonly<Record<string, unknown>>;
   const inner =
     wrapped ?? getter?.(input) ?? options?.find((it) => it.entries?.[key]?.literal === input[key]);
-  if (inner !== undefined) return fieldsAt(inner, path);
-  return rest.length === 0
-    ? Object.keys(entries)
-    : fieldsAt(item ?? entries[String(first.key)], rest);
+  if (inner !== undefined) return entriesAt(inner, path);
+  return rest.length === 0 ? entries : entriesAt(item ?? entries[String(first.key)], rest);
 }

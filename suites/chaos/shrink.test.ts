@@ -260,8 +260,8 @@ await t.test("what only goes together in a scenario is asked for together", (t) 
     `{name: x, title: X, level: 2, beds: [sim], topology: {quorum: one}, workload: short, converge: service, budget: inside,
       checks: [durability], steps: [${step}]${more}}`;
   const step = "{atMs: 1, fault: kill-host, on: a, intoWriteUs: 5}";
-  t.throws(() => parseScenario(text(step), "x.yaml"), { message: /intoWriteUs.*goes with/ });
-  t.throws(() => parseScenario(text(""), "x.yaml"), { message: /name at least one step/ });
+  t.throws(() => parseScenario(text(step), "x.yaml"), { message: /intoWriteUs.*needs/ });
+  t.throws(() => parseScenario(text(""), "x.yaml"), { message: /must have at least one step/ });
   const calm = parseScenario(text("", ", swarm: true, calmMs: 90, clients: {count: 3}"), "x.yaml");
   const plan = planRun(calm, { seed: 1, bed: "sim" });
   t.match(plan, { swarm: true, steps: [], workload: { spec: { calmMs: 90, clients: 3 } } });

@@ -25,6 +25,7 @@ const read = (text: string): Scenario => parseScenario(text, "dir/My Test.yaml")
 
 await t.test("a scenario needs only steps", (t) => {
   t.has(read(MINIMAL), { name: "my-test", level: 2, converge: "service", budget: "inside" });
+  t.same(read(`# pasted\r${MINIMAL.replaceAll(" ", "\u00a0")}`), read(MINIMAL));
   t.equal(read(`${MINIMAL}budget: outside`).converge, "safety-only");
   t.equal(read(`${MINIMAL}converge: resolved`).budget, "outside");
   t.same(read(MINIMAL.replace("kill-host", "lose-flushes")).beds, ["sim"]);
@@ -49,6 +50,8 @@ await t.test("a problem names the field, the rule and the value", (t) => {
     ],
     [MINIMAL.replace("100", "soon"), 'must be a duration from 0 to 1h in steps of 1ms, got "soon"'],
     [MINIMAL.replace("atMs", "at"), 'steps.0.at: unknown field; did you mean "atMs"?'],
+    [`${MINIMAL}distance: 5mi`, 'it belongs under "topology"'],
+    [`${MINIMAL}topology:\n\tquorum: one\n\trtt: 1`, "Tabs are not allowed"],
     [`${MINIMAL}checks: []`, "checks: must not be empty"],
     [`${MINIMAL}"\\e[31m\\n": 1`, String.raw`\u001b[31m\n: unknown field`],
     [`${MINIMAL}name: ${"a".repeat(201)}`, "name: must be at most 200 characters, got 201"],
