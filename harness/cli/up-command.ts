@@ -4,9 +4,9 @@ import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { isRedundant } from "../../chaos/converge.ts";
-import { VOLUME_BLOCKS } from "../../chaos/plan/choices.ts";
-import { parseSites, type SiteOptions } from "../../chaos/plan/sites.ts";
+import type { SiteOptions } from "../../chaos/plan/sites.ts";
 import type { Protection } from "../../chaos/plan/steps.ts";
+import { parseClusterSpec } from "../../chaos/plan/topology.ts";
 import { redundantWithinMs } from "../../chaos/spans.ts";
 import { checkName, clusterFolder, refuseTaken } from "../cluster/cluster-file.ts";
 import { HEALTH_FILE } from "../compose/layout.ts";
@@ -61,7 +61,7 @@ async function keepCluster(options: UpOptions, shell: Shell): Promise<number> {
   refuseTaken(folder, options.name);
   // A restarted controller must write the same process files, or the hosts would restart too.
   const seed = controller ? 1 : randomInt(SEEDS);
-  const spec = specOf(options, seed);
+  const spec = parseClusterSpec(options, { seed, level: options.level });
   const scenario = `up/${options.name}`;
   const { path: runDir } = createRunFolder({ root, startedAt: new Date(), scenario, seed });
   const progress = progressTo(shell, { isQuiet: false });
@@ -115,24 +115,4 @@ async function unlessInterrupted<Value>(
     if (signal.aborted) return null;
     throw error;
   }
-}
-
-function specOf(
-  { level, sites, preferred, peerLoss, release, mismatch, ...rest }: UpOptions,
-  seed: number,
-): ClusterSpec {
-  return {
-    seed,
-    ...parseSites({ ...rest, switches: sites }),
-    confirmAfterRestart: false,
-    preferred,
-    memoryPages: 64,
-    level,
-    volumeBlocks: VOLUME_BLOCKS,
-    peerLoss,
-    release,
-    mismatch,
-    bootDelayMs: 0,
-    stallMs: 0,
-  };
 }
