@@ -18,7 +18,15 @@ type Teller = (event: RunEvent, names: Names) => string | Told;
 type Tellers = ReadonlyMap<string, Teller>;
 
 /** What a plan's steps call the operator's commands. */
-const COMMANDS: ReadonlySet<string> = new Set(["resolve", "force-boot", "switch-over", "drain"]);
+const COMMANDS: ReadonlySet<string> = new Set([
+  "resolve",
+  "force-boot",
+  "switch-over",
+  "migrate",
+  "level",
+  "drain",
+  "undrain",
+]);
 
 /** What is said so often that one more time says little: its kind. Null: it is no such event. */
 export function noiseOf(event: RunEvent): string | null {

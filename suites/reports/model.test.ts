@@ -60,6 +60,15 @@ await t.test("a hung host is not shown running the VM beside its successor", asy
   );
 });
 
+await t.test("an operator command is an instant, not a lasting fault", async (t) => {
+  for (const fault of ["switch-over", "migrate", "level", "undrain"]) {
+    const events = RELEASED_EVENTS.map((event) =>
+      event.what === "fault" ? { ...event, fault } : event,
+    );
+    t.match(timelineOf(events).faults, [{ from: 3.37418, to: 3.37418 }], fault);
+  }
+});
+
 await t.test("downsampling keeps every operation and the slowest write", async (t) => {
   const spans = fc.array(fc.tuple(fc.nat(2e9), fc.nat(2e6)), {
     minLength: 1,
