@@ -1,3 +1,4 @@
+/* c8 ignore start */
 /** Builds before `npx tap`. `faultline suite` also starts tap, but is itself running from dist/. */
 import { spawnSync } from "node:child_process";
 

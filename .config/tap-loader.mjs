@@ -1,3 +1,4 @@
+/* c8 ignore start */
 /** Lets `npx tap suites/x.test.ts` run the compiled file in dist/, as `npm test` does. */
 import { register } from "node:module";
 import { isMainThread } from "node:worker_threads";
