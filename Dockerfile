@@ -2,12 +2,16 @@ FROM node:24-slim AS build
 WORKDIR /app
 # A clone is built from source. An installed package has no lock file and is already built.
 COPY package*.json ./
-RUN if [ -f package-lock.json ]; then npm ci --ignore-scripts; fi
+# Of the development tools, the build needs only the compiler and the bundler.
+RUN npm pkg delete peerDependencies peerDependenciesMeta $(node -p " \
+      Object.keys(require('./package.json').devDependencies) \
+        .filter((name) => name !== 'typescript-native' && name !== 'esbuild') \
+        .map((name) => 'devDependencies.' + name).join(' ')") \
+ && if [ -f package-lock.json ]; then npm ci --ignore-scripts --no-audit --no-fund; fi
 COPY . .
 RUN if [ -f package-lock.json ]; then npm run build; fi \
  && npm pkg delete devDependencies peerDependencies peerDependenciesMeta \
  && npm install --ignore-scripts --no-audit --no-fund \
- && rm -rf dist/suites \
  && find dist node_modules -type f \( -name '*.map' -o -name '*.ts' \) -delete
 
 FROM node:24-slim

@@ -65,9 +65,16 @@ function proxyOf(session: Session, mirror: Mirror, folder: string): Omit<Cluster
         name,
         args.filter((arg) => arg !== undefined),
       )) as Cluster[Name];
+  const end = async (): Promise<void> => {
+    try {
+      await remote("close")();
+    } finally {
+      await session.end(folder);
+    }
+  };
   let ending: Promise<void> | null = null;
   const close = (): Promise<void> => {
-    ending ??= remote("close")().finally(() => session.end(folder));
+    ending ??= end();
     return ending;
   };
   return {
@@ -97,7 +104,8 @@ function proxyOf(session: Session, mirror: Mirror, folder: string): Omit<Cluster
       };
     },
     async finish(converge) {
-      const { folder: _inside, ...judged } = await remote("finish")(converge).finally(close);
+      const { folder: _inside, ...judged } = await remote("finish")(converge);
+      await close();
       // The image holds no repository, so the worker does not know the commit.
       const verdict = { ...judged, commit: commitOf(packageRoot()) };
       writeDocument(join(folder, RUN_FILES.verdict), verdict);

@@ -108,7 +108,11 @@ async function impaired({ bed, impairment }: Experiment, work: () => Promise<voi
   const { topology } = bed.rig;
   const links = topology.links.filter((link) => isBetweenSites(link, topology)).map(({ id }) => id);
   await bed.rig.delay(links, impairment, "both");
-  await work().finally(() => bed.rig.undelay(links));
+  try {
+    await work();
+  } finally {
+    await bed.rig.undelay(links);
+  }
 }
 
 /** A pair that changes its mirror link or quorum service passes these with both copies in sync. */

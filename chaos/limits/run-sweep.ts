@@ -80,5 +80,9 @@ async function runPointInCompose(
   context: Context,
 ): Promise<PointResult> {
   const session = await startSession(job.spec, context);
-  return session.worker.measure(job).finally(() => session.end(runDir));
+  try {
+    return await session.worker.measure(job);
+  } finally {
+    await session.end(runDir);
+  }
 }

@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { join } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { execa } from "execa";
 import { HarnessError } from "../errors.ts";
 import { packageRoot } from "../package-paths.ts";
@@ -98,7 +99,7 @@ export class Project {
       ...(signal === undefined ? {} : { cancelSignal: signal }),
     });
     if (!failed) return stdout;
-    const why = all.trim().split("\n").slice(-4).join("\n");
+    const why = stripVTControlCharacters(all).trim().split("\n").slice(-4).join("\n");
     throw new HarnessError("COMPOSE_FAILED", `docker compose ${words[0]} failed:\n${why}`, {
       hint: `Run docker compose up in ${packageRoot()} to see its whole output.`,
     });

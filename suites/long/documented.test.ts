@@ -2,14 +2,7 @@
  * Goal: what the pages on each use tell a reader to type works as they say.
  * Method: the commands are taken from the pages and run in their order, in an empty folder that holds the files which the pages show.
  */
-import {
-  existsSync,
-  mkdtempSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -30,21 +23,21 @@ function commandsIn(page: string, of = ""): readonly string[] {
   const lines = blocks.flatMap((block) => block.split("\n"));
   return lines
     .map((line) => line.replace(/\s+#.*$/, "").trim())
-    .filter((line) => line.startsWith("npx faultline"));
+    .filter((line) => line.startsWith("faultline"));
 }
 
 function shell(command: string) {
   const { NODE_OPTIONS: _hooks, ...env } = process.env;
-  const own = command.replace(/^npx faultline/, `'${process.execPath}' '${BIN}'`);
+  const own = command.replace(/^faultline/, `'${process.execPath}' '${BIN}'`);
   const options = { cwd, env, extendEnv: false, reject: false, stdin: "ignore" } as const;
   return execa("sh", ["-c", `exec ${own}`], { ...options, timeout: 240_000 });
 }
 
 /** What a refusal by a running cluster is judged by: its state, and what its hosts said before. */
 async function tellWhatRuns(t: Test): Promise<void> {
-  t.comment((await shell("npx faultline status")).stdout);
+  t.comment((await shell("faultline status")).stdout);
   for (const host of ["a", "b"]) {
-    t.comment((await shell(`npx faultline logs ${host}`)).stdout.split("\n").slice(-60).join("\n"));
+    t.comment((await shell(`faultline logs ${host}`)).stdout.split("\n").slice(-60).join("\n"));
   }
 }
 
@@ -61,11 +54,8 @@ await t.test("in CI", async (t) => {
 });
 
 await t.test("how far apart", async (t) => {
-  const page = readFileSync("docs/guides/distance.md", "utf8");
-  const yaml = /^```yaml\n([\s\S]*?)^```$/m.exec(page)?.[1] ?? "";
-  writeFileSync(join(cwd, "distance.yaml"), yaml);
-  const commands = commandsIn("guides/distance.md");
-  t.equal(commands.length, 2);
+  const commands = commandsIn("guides/distance.md", "sh");
+  t.equal(commands.length, 4);
   for (const command of commands) await works(t, command);
 });
 
@@ -89,41 +79,31 @@ async function keep(t: Test, up: string) {
   return { ended: running };
 }
 
-await t.test("a cluster to break by hand", async (t) => {
-  const [up = "", ...commands] = commandsIn("guides/compose.md");
-  t.equal(up, "npx faultline up");
-  t.equal(commands.at(-1), "npx faultline down");
-  const kept = await keep(t, up);
-  for (const command of commands) {
-    // What goes on until Ctrl-C has a test of its own.
-    if (/--watch|-f /.test(command)) continue;
-    await works(t, command);
-  }
-  t.equal((await kept.ended).exitCode, 0, "down has ended it");
-});
-
 /** Each block of the page that starts a cluster, in their order. `says`: what `status` comes to. `audited`: it says so before the disks are compared. */
 const SESSIONS = [
+  { up: "up --data", says: /duplex/, audited: null },
   { up: "up --level 3", says: /duplex[\s\S]*duplex/, audited: null },
   { up: "--mismatch stop", says: /stopped[\s\S]*stopped/, audited: null },
   { up: "--peer-loss continue", says: /split-brain/, audited: /duplex[\s\S]*duplex/ },
 ] as const;
 
 await t.test("every block that starts a cluster is known here", (t) => {
-  const starts = commandsIn("guides/compose.md", "sh").filter((line) => /faultline up /.test(line));
+  const starts = commandsIn("reference/cluster.md", "sh").filter((line) =>
+    /faultline up /.test(line),
+  );
   t.equal(starts.length, SESSIONS.length);
   t.end();
 });
 
 for (const [index, { up, says, audited }] of SESSIONS.entries()) {
   await t.test(`a cluster by hand: ${up}`, async (t) => {
-    const all = commandsIn("guides/compose.md", "sh");
+    const all = commandsIn("reference/cluster.md", "sh");
     const begins = all.flatMap((line, at) => (/faultline up /.test(line) ? [at] : []));
     const [first = "", ...commands] = all.slice(begins[index], begins[index + 1]);
     t.match(first, up);
     t.match(commands.at(-1), /down/);
     const kept = await keep(t, first);
-    const shown = async (): Promise<string> => (await shell("npx faultline status")).stdout;
+    const shown = async (): Promise<string> => (await shell("faultline status")).stdout;
     const comesTo = async (word: RegExp): Promise<boolean> => {
       const deadline = performance.now() + 20_000;
       while (!word.test(await shown())) if (performance.now() > deadline) return false;

@@ -35,10 +35,14 @@ async function update(of: Cluster): Promise<void> {
 }
 
 /** The caller sees the state after a call before it sees the result. */
-function withCluster<Result>(act: (open: Cluster) => Promise<Result>): Promise<Result> {
+async function withCluster<Result>(act: (open: Cluster) => Promise<Result>): Promise<Result> {
   const open = cluster;
   invariant(open !== null, "a cluster is opened before it is used");
-  return act(open).finally(() => update(open));
+  try {
+    return await act(open);
+  } finally {
+    await update(open);
+  }
 }
 
 const calls: WorkerCalls = {
