@@ -115,7 +115,7 @@ await t.test("a changed line is found; of another commit it is no finding", asyn
   const bad = changed("bad", "history.ndjson", (text) => text.replace('"at":', '"at":1'));
   const found = await replayHere(bad);
   t.equal(found.status, 1, found.err);
-  t.match(found.out, /^DIFFERENT {2}from history\.ndjson, line 2 on\n {2}stored +.*"at":1/);
+  t.match(found.out, /^DIFFERENT {2}first at history\.ndjson, line 2\n {2}stored +.*"at":1/);
   t.ok(
     found.out
       .split("\n")
