@@ -5,7 +5,7 @@ COPY package*.json ./
 # Of the development tools, the build needs only the compiler and the bundler.
 RUN npm pkg delete peerDependencies peerDependenciesMeta $(node -p " \
       Object.keys(require('./package.json').devDependencies) \
-        .filter((name) => name !== 'typescript-native' && name !== 'esbuild') \
+        .filter((name) => !['typescript-native', '@types/node', 'esbuild'].includes(name)) \
         .map((name) => 'devDependencies.' + name).join(' ')") \
  && if [ -f package-lock.json ]; then npm ci --ignore-scripts --no-audit --no-fund; fi
 COPY . .
