@@ -44,7 +44,8 @@ export function resolveLinks({ on, channels, way }: LinkTargetSpec, rig: Places)
   const meant = own.filter(({ channel }) => channels?.some((word) => isOf(word, channel)) ?? true);
   if (meant.length === 0) {
     const of = channels === undefined ? "" : ` of ${channels.join(", ")}`;
-    throw new HarnessError("BAD_SCENARIO", `${target} has no link${of}`, {
+    const cause = own.length === 0 && isWhole ? ": set a `distance` to get two sites" : "";
+    throw new HarnessError("BAD_SCENARIO", `${target} has no link${of}${cause}`, {
       hint: `Use ${links.map(({ id }) => id).join(", ")}.`,
     });
   }

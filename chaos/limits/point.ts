@@ -28,7 +28,7 @@ const ROUND_TRIPS = 15;
 const IDLE_US = 250_000;
 /** Real hosts need thousands of requests until their hot code is optimised. */
 const WARM_UP_MS = 2_000;
-const THROUGHPUT = { inFlight: 32, count: 640, minMs: 1_000 } as const;
+const THROUGHPUT = { inFlight: 32, rounds: 20, minMs: 1_000 } as const;
 
 export async function measurePoint(experiment: Experiment): Promise<Measurement> {
   const { bed, spec } = experiment;
@@ -82,9 +82,12 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
         point.writesMs = await load.run(load.write, one);
         point.readsMs = await load.run(load.read, one);
       });
+      // Stalls are rare and long, so a lossy link needs many more rounds for a steady mean.
+      const { inFlight, rounds } = THROUGHPUT;
+      const count = inFlight * ((experiment.impairment?.lossPercent ?? 0) > 0 ? samples : rounds);
       const began = rig.now();
       const minMs = bed.isRealTime ? THROUGHPUT.minMs : 0;
-      const { length } = await load.run(load.overwrite, { ...THROUGHPUT, site: "a", minMs });
+      const { length } = await load.run(load.overwrite, { inFlight, count, site: "a", minMs });
       point.writesPerSecondAt32 = (length * 1e6) / (rig.now() - began);
     });
   } finally {

@@ -65,7 +65,7 @@ type Flag = keyof typeof QUANTITIES;
 
 /** As typed. */
 export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]?: string } & {
-  readonly objective?: readonly string[];
+  readonly objective?: readonly string[] | undefined;
 };
 
 export interface Settings {
@@ -110,8 +110,8 @@ export function objectivesOf(texts: readonly string[]): readonly Objective[] {
     const objective = parseObjective(text);
     if (objective !== null) return objective;
     throw badFlag(
-      `cannot read the objective ${JSON.stringify(text)}: name a write or read percentile from p1 to p99.9, throughput or downtime`,
-      '--objective "write p99 < 15ms" --objective "throughput > 2000/s" --objective "downtime < 1s"',
+      `cannot read the objective ${JSON.stringify(text)}.\nLatency (write or read, p1 to p99.9) and downtime take < and a time with a unit.\nThroughput takes > and a number without commas.`,
+      '--objective "write p99 < 15ms"',
     );
   });
 }

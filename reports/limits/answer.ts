@@ -1,6 +1,7 @@
 /** The findings of a sweep in words, for the terminal and the page. */
 import { KM_PER_MILE, milesOfRtt } from "../../harness/record/fibre.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
+import { samplesNeeded } from "./objective.ts";
 import type { Sweep } from "./sweep.ts";
 
 type Scale = Pick<Sweep, "unit" | "routeFactor">;
@@ -33,7 +34,7 @@ function clause(curve: Curve, { sweep, objectives }: Findings): string {
   }
   const end = (rttMs: number): string => `${at(rttMs)} (${rttMs.toFixed(1)} ms round trip)`;
   return curve.outcome === "beyond"
-    ? `has its limit beyond the measured range, which ends at ${end(range.to)}`
+    ? `passes up to ${end(range.to)}, so its limit is beyond the measured range`
     : `fails at the nearest measured point, ${end(range.from)}${cause}`;
 }
 
@@ -44,10 +45,15 @@ function whyUnknown(points: readonly Point[]): string {
 }
 
 /** What a reader must know before trusting the answer. */
-export function warningsOf({ sweep, curves }: Findings): readonly string[] {
+export function warningsOf({ sweep, curves, objectives }: Findings): readonly string[] {
   const planned = sweep.levels.length * sweep.rttsMs.length;
   const done = sweep.measurements.length;
   const warnings = done < planned ? [`The sweep stopped after ${done} of ${planned} points.`] : [];
+  // Below four samples in the tail, the true percentile may well exceed every sample.
+  const wanted = 4 * Math.max(...objectives.map(({ metric }) => samplesNeeded(metric)));
+  if (sweep.measurements.some(({ writesMs }) => writesMs.length > 0 && writesMs.length < wanted)) {
+    warnings.push(`With fewer than ${wanted} samples per point, the interval is too narrow.`);
+  }
   for (const { level, points, marginal } of curves) {
     for (const { setRttMs, overload, incomplete, violations, falseFailovers } of points) {
       const where = `Level ${level} at ${describeDistance(setRttMs, sweep)}`;

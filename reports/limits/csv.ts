@@ -1,4 +1,5 @@
 /** A sweep as CSV, one row per point. An empty figure was not measured. */
+import { KM_PER_MILE } from "../../harness/record/fibre.ts";
 import { csvField } from "../ci/escape.ts";
 import type { Findings, Point } from "./curves.ts";
 
@@ -6,6 +7,8 @@ const COLUMNS: Readonly<Record<string, (point: Point) => string | number | null>
   miles: (it) => it.miles,
   set_rtt_ms: (it) => it.setRttMs,
   rtt_ms: (it) => it.rttMs,
+  measured_miles: (it) => it.measuredMiles,
+  measured_km: (it) => Math.round(it.measuredMiles * KM_PER_MILE),
   usable: (it) => String(it.usable),
   meets: (it) => String(it.meets ?? ""),
   write_p50_ms: (it) => it.writeMs.p50,

@@ -16,6 +16,7 @@ export interface Point
   readonly rttMs: number;
   /** The requested distance. */
   readonly miles: number;
+  readonly measuredMiles: number;
   readonly usable: boolean;
   readonly writeMs: Latency;
   readonly readMs: Latency;
@@ -117,6 +118,7 @@ function pointOf(point: Measurement, objectives: readonly Objective[], routeFact
     ...rest,
     rttMs: round(measuredRtt(point)),
     miles: round(milesOfRtt(point.setRttMs, routeFactor), 1),
+    measuredMiles: round(milesOfRtt(measuredRtt(point), routeFactor), 1),
     usable: isUsable(point),
     writeMs: latency("write", writesMs.length),
     readMs: latency("read", readsMs.length),
