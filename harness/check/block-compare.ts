@@ -90,6 +90,10 @@ export function compareVolume(left: CopySide, right: CopySide, perExtent: number
   return tally.figures();
 }
 
+export function isNeverWritten(disk: DiskBytes, { sums, blocks }: VolumeImage): boolean {
+  return readBytes(disk, sums, SUM_BYTES * blocks).every((byte) => byte === 0);
+}
+
 interface Side extends CopySide {
   readonly isSole: boolean;
   /** The copy claims to hold nothing: all that it lacks is known. */

@@ -6,6 +6,7 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { HarnessError } from "../../errors.ts";
 import type { Verdict } from "../../record/types.ts";
+import { isNeverWritten } from "../block-compare.ts";
 import { type DiskFile, type DiskImage, NO_BYTES, openDiskFile, readDisk } from "../disk-image.ts";
 import { auditImages, type DivergenceFigures, type ReadDisk } from "../divergence.ts";
 
@@ -79,13 +80,23 @@ function compare(left: FoundDisk, right: FoundDisk): Omit<FileAudit, "disks" | "
   return { ...found, verdict: "unknown", why: problems.join("; ") };
 }
 
-function doubtsAbout(found: FoundDisk, { bad }: DivergenceFigures): string[] {
+function doubtsAbout(found: FoundDisk, { bad, compared }: DivergenceFigures): string[] {
   const { side, state, image, sizeBytes } = found;
   if (image?.kind !== "formatted") {
     return [`the ${side} disk is ${sizeBytes === 0 ? "an empty file" : state}`];
   }
   const doubts: string[] = [];
-  for (const { vm, page, hasCorruptPage } of image.vms) {
+  for (const { vm, page, hasCorruptPage, volumes } of image.vms) {
+    const isEmpty = volumes.every((volume) => isNeverWritten(contentOf(found).disk, volume));
+    if (
+      isEmpty &&
+      compared > 0 &&
+      page !== null &&
+      page.copy !== "blank" &&
+      page.copy !== "inconsistent"
+    ) {
+      doubts.push(`it claims a copy of ${vm} but holds no data: it may be truncated or zeroed`);
+    }
     if (page !== null && hasCorruptPage) {
       doubts.push(`one metadata page of ${vm} is corrupt, and the other may be out of date`);
     }
