@@ -29,7 +29,7 @@ module.exports = {
     only(
       "reports-read-records",
       "^reports/",
-      "^(reports/|harness/(record/|check/|errors|command-line))",
+      "^(reports/|harness/(record/|check/|errors|command-line|input/escape))",
     ),
     only("cli-is-the-root", "^harness/cli/", "^(node|harness|chaos|reports)/"),
     {

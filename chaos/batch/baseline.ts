@@ -1,6 +1,13 @@
 /** Finds the scenarios that became slower than a baseline by more than run-to-run noise. */
 import { median, medianAbsoluteDeviation } from "simple-statistics";
-import { downtimeMs, formatMs, groupBy, redundancyMs, writeMs } from "../../reports/ci/figures.ts";
+import {
+  downtimeMs,
+  faultWriteMs,
+  formatMs,
+  groupBy,
+  redundancyMs,
+  writeMs,
+} from "../../reports/ci/figures.ts";
 import type { Comparison, Regression, Results, RunEntry } from "../../reports/ci/summary.ts";
 
 export type Baseline = Pick<Results, "commit" | "runs">;
@@ -10,6 +17,7 @@ const METRICS = [
   { name: "downtime", read: downtimeMs, floorMs: 100, share: 0.15 },
   { name: "time to redundancy", read: redundancyMs, floorMs: 1_500, share: 0.5 },
   { name: "write latency", read: writeMs, floorMs: 5, share: 1 },
+  { name: "write latency during the fault", read: faultWriteMs, floorMs: 300, share: 1 },
 ] as const;
 type Metric = (typeof METRICS)[number];
 

@@ -36,6 +36,10 @@ export function mergeShards(paths: readonly string[], cwd: string): Results {
   const states = parts.flatMap((part) => part.campaign?.parts ?? []);
   const campaign = first.campaign === null ? null : { ...first.campaign, parts: states };
   const inherited = parts.flatMap((part) => part.problems.map((why) => `${part.file}: ${why}`));
+  if (parts.some(({ baseline }) => baseline !== null)) {
+    const uncompared = parts.filter(({ baseline }) => baseline === null);
+    inherited.push(...uncompared.map(({ file }) => `${file} ran without the others' --baseline`));
+  }
   return {
     command: first.command,
     commit: first.commit,

@@ -33,6 +33,7 @@ const FORMATS: Readonly<Record<ReporterChoice["name"], Format>> = {
 export interface ReportOptions {
   readonly reporter?: readonly ReporterChoice[] | undefined;
   readonly shard?: Shard | undefined;
+  readonly baseline?: string | undefined;
   readonly out: string;
 }
 
@@ -67,6 +68,13 @@ export function prepareReports(options: ReportOptions, { cwd, env }: Place): rea
       );
     }
     files.push({ name, path, isAppended: chosen !== undefined && chosen === stepSummary });
+  }
+  const { baseline } = options;
+  if (baseline !== undefined && files.some(({ path }) => path === resolve(cwd, baseline))) {
+    throw new UsageError(
+      `this run would overwrite its baseline ${baseline}, so a retry would hide a regression`,
+      "Copy the baseline elsewhere, or choose another --out.",
+    );
   }
   return files;
 }
@@ -108,6 +116,7 @@ async function renderHtml(summary: RunSummary): Promise<string> {
 function whyUnwritable(path: string): string | null {
   const kind = kindOf(path);
   if (kind === "folder") return "it is a folder";
+  if (/\.(ya?ml|[cm]?[jt]s)$/i.test(path)) return "it is named like a scenario or a suite";
   try {
     makeFolder(dirname(path));
     accessSync(kind === null ? dirname(path) : path, constants.W_OK);

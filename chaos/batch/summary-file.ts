@@ -1,12 +1,14 @@
 /** Encodes and validates `summary.json`. */
 import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import * as v from "valibot";
 import { MIB, readTextSync } from "../../harness/input/text-file.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { plainText } from "../../reports/ci/escape.ts";
-import type { RunSummary, Shard } from "../../reports/ci/summary.ts";
+import type { Regression, RunSummary, Shard } from "../../reports/ci/summary.ts";
 
 export const SHARD_FILE = /^summary-\d+-of-\d+\.json$/;
 
@@ -60,6 +62,27 @@ export function readSummary(path: string): { summary: RunSummary; isIntact: bool
   }
   const { checksum, ...summary } = content as RunSummary & { checksum?: unknown };
   return { summary, isIntact: checksum === hashOf(summary) };
+}
+
+/** @throws UsageError also for a damaged summary, which could hide a regression */
+export function readIntactSummary(path: string): RunSummary {
+  const { summary, isIntact } = readSummary(path);
+  if (isIntact) return summary;
+  throw badSummary(path, "is damaged: its checksum does not match");
+}
+
+/** What the summary in an `--out` folder holds against its batch, which no run folder shows. */
+export function batchFindings(folder: string): readonly Omit<Regression, "scenario">[] {
+  const path = join(folder, summaryFileName(null));
+  if (!existsSync(path)) return [];
+  const { baseline, problems } = readIntactSummary(path);
+  return [
+    ...(baseline?.regressions ?? []).map(({ scenario, why, verdict }) => ({
+      verdict,
+      why: `${scenario}: ${why}`,
+    })),
+    ...problems.map((why) => ({ verdict: "unknown", why }) as const),
+  ];
 }
 
 function readJson(path: string): unknown {

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { compareWithBaseline } from "../../chaos/batch/baseline.ts";
 import { mergeShards } from "../../chaos/batch/merge.ts";
 import { prepareReports, type ReportOptions } from "../../chaos/batch/reporters.ts";
-import { readSummary } from "../../chaos/batch/summary-file.ts";
+import { readIntactSummary } from "../../chaos/batch/summary-file.ts";
 import { summarizeResults } from "../../reports/ci/cases.ts";
 import { publish } from "./publish.ts";
 import type { Shell } from "./shell.ts";
@@ -21,7 +21,7 @@ export async function mergeCommand(
   const merged = mergeShards(paths, shell.cwd);
   let { baseline } = merged;
   if (options.baseline !== undefined) {
-    const { summary } = readSummary(resolve(shell.cwd, options.baseline));
+    const summary = readIntactSummary(resolve(shell.cwd, options.baseline));
     baseline = await compareWithBaseline(merged.runs, summary);
   }
   const files = prepareReports(options, shell);

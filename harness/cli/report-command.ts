@@ -1,6 +1,7 @@
 /** `faultline report`: writes the HTML report of stored runs and prints its path. */
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
+import { batchFindings } from "../../chaos/batch/summary-file.ts";
 import { worstVerdict } from "../../reports/batch.ts";
 import { plainText } from "../../reports/ci/escape.ts";
 import { renderReport } from "../../reports/html/report.ts";
@@ -23,12 +24,17 @@ export function reportCommand(folders: readonly string[], output: string, shell:
       hint: "faultline trace <folder> prints the events of an unfinished run.",
     });
   }
+  const batch = folders.flatMap((given) => batchFindings(resolve(shell.cwd, given)));
   const verdict = worstVerdict([
     ...runs.map((run) => run.verdict.verdict),
     ...unreadable.map(() => "unknown"),
+    ...batch.map((finding) => finding.verdict),
   ]);
   const path = resolve(shell.cwd, output);
-  write(path, renderReport(runs, { verdict, notes: unreadable }));
+  write(
+    path,
+    renderReport(runs, { verdict, notes: [...batch.map(({ why }) => why), ...unreadable] }),
+  );
   for (const why of unreadable) shell.err(`left out: ${plainText(why)}\n`);
   shell.out(`${shortPath(path, shell.cwd)}\n`);
   return unreadable.length === 0 ? STATUS.done : STATUS.crashed;

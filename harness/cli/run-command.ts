@@ -7,7 +7,7 @@ import { prepareReports, type ReportOptions } from "../../chaos/batch/reporters.
 import { entryOf, runBatch } from "../../chaos/batch/run-batch.ts";
 import { prepareRuns, type ScenarioRuns } from "../../chaos/batch/scenario-runs.ts";
 import { expandPattern } from "../../chaos/batch/select.ts";
-import { readSummary } from "../../chaos/batch/summary-file.ts";
+import { readIntactSummary } from "../../chaos/batch/summary-file.ts";
 import { scenarioNames } from "../../chaos/plan/catalogue.ts";
 import type { BedName, WorkloadName } from "../../chaos/plan/choices.ts";
 import { readDataFile } from "../../chaos/plan/data-file.ts";
@@ -115,7 +115,7 @@ function readRequest(
     refuseOutsideLocal(scenario, options);
   }
   const file = options.baseline;
-  const baseline = file === undefined ? null : readSummary(resolve(shell.cwd, file)).summary;
+  const baseline = file === undefined ? null : readIntactSummary(resolve(shell.cwd, file));
   const progress = progressTo(shell, { isQuiet: options.json });
   return { ...selection, isSingle, commit, baseline, options, progress };
 }

@@ -9,6 +9,7 @@ import type { Protection } from "../../chaos/plan/steps.ts";
 import { parseClusterSpec } from "../../chaos/plan/topology.ts";
 import { redundantWithinMs } from "../../chaos/spans.ts";
 import { checkName, clusterFolder, refuseTaken } from "../cluster/cluster-file.ts";
+import { shortPath } from "../command-line.ts";
 import { HEALTH_FILE } from "../compose/layout.ts";
 import { startCompose } from "../compose/start-compose.ts";
 import { requireLinux, startLocal } from "../local/start-local.ts";
@@ -20,7 +21,6 @@ import type { ClusterSpec } from "../rig/rig.ts";
 import { renderCluster } from "./cluster-text.ts";
 import { KeptCluster } from "./kept-cluster.ts";
 import { progressTo } from "./progress.ts";
-import { shortPath } from "./scenario-runs.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
 export interface UpOptions extends SiteOptions {

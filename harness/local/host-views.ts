@@ -48,8 +48,11 @@ export function createHostViews(hosts: readonly string[]): HostViews {
         case "trapped":
           state.runs = false;
           break;
-        default:
-        // `ready`, `suspended`, `resumed`: whether it is announced stays as it was.
+        case "ready":
+        case "suspended":
+        case "resumed":
+        case undefined:
+        // These do not change where the VM runs.
       }
     },
     begin(host) {

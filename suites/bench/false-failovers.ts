@@ -26,6 +26,7 @@ export const SIM_SPELL_S = 600;
  * nothing. Null: neither.
  */
 export function alarmOf({ what, ...fields }: RunEvent): "failover" | "doubt" | null {
+  // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- no other event is an alarm
   switch (what) {
     case "suspect":
       return "doubt";

@@ -1,1 +1,0 @@
-export { quoted, shortPath } from "../command-line.ts";
