@@ -3,7 +3,7 @@
 import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { isRedundant } from "../../chaos/converge.ts";
+import { describeViews, isRedundant, isServed } from "../../chaos/converge.ts";
 import type { SiteOptions } from "../../chaos/plan/sites.ts";
 import type { Protection } from "../../chaos/plan/steps.ts";
 import { parseClusterSpec } from "../../chaos/plan/topology.ts";
@@ -17,7 +17,7 @@ import { lockDataFolder } from "../local/stored-data.ts";
 import { copyEvents } from "../record/event-copy.ts";
 import { createRunFolder, RUN_FILES } from "../record/run-folder.ts";
 import { openEvents } from "../record/writer.ts";
-import type { ClusterSpec } from "../rig/rig.ts";
+import type { ClusterSpec, Rig } from "../rig/rig.ts";
 import { renderCluster } from "./cluster-text.ts";
 import { KeptCluster } from "./kept-cluster.ts";
 import { progressTo } from "./progress.ts";
@@ -40,6 +40,9 @@ export interface UpOptions extends SiteOptions {
   readonly out: string;
 }
 
+const BLOCKED_HINT =
+  "A blocked host waits for the current copy: start its peer, or see force-boot --help.";
+const HEALTH_POLL_MS = 100;
 const SEEDS = 1_000_000;
 
 /**
@@ -85,14 +88,14 @@ async function keepCluster(options: UpOptions, shell: Shell): Promise<number> {
   });
   try {
     const isUp = await rig.waitFor(
-      () => shell.signal.aborted || isRedundant(rig.hosts(), spec),
+      () => shell.signal.aborted || isRedundant(rig.hosts(), spec) || isDegraded(rig),
       rig.now() + 1_000 * redundantWithinMs(spec),
     );
-    if (!isUp) progress("the pair is not redundant yet");
+    if (!isUp) progress(`not redundant: ${describeViews(rig.hosts())}. ${BLOCKED_HINT}`);
     if (shell.signal.aborted) return STATUS.interrupted;
     await kept.open();
     const place = { runDir: shortPath(runDir, shell.cwd), out: options.out, data };
-    if (controller) writeFileSync(HEALTH_FILE, "");
+    if (controller) reportHealthOnceServed(rig);
     else shell.out(renderCluster(kept.status(), place, shell.outScreen));
     return await kept.keep();
   } finally {
@@ -102,6 +105,16 @@ async function keepCluster(options: UpOptions, shell: Shell): Promise<number> {
     writer.close();
     if (left.length > 0) shell.err(`could not stop: ${left.join("; ")}\n`);
   }
+}
+
+/** Serving with a container down: waiting for redundancy would be in vain. */
+function isDegraded(rig: Rig): boolean {
+  return isServed(rig) && rig.hosts().some(({ alive }) => !alive);
+}
+
+function reportHealthOnceServed(rig: Rig): void {
+  if (isServed(rig)) writeFileSync(HEALTH_FILE, "");
+  else setTimeout(reportHealthOnceServed, HEALTH_POLL_MS, rig).unref();
 }
 
 /** Null: it failed after Ctrl-C, which is why. */

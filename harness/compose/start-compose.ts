@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { invariant } from "../../node/core/invariant.ts";
 import { HarnessError } from "../errors.ts";
 import { membersOf } from "../local/address-plan.ts";
-import { proxyPrefix } from "../local/link-names.ts";
 import { LocalRig } from "../local/local-rig.ts";
 import { LocalRun } from "../local/local-run.ts";
 import { startRunClock } from "../local/run-clock.ts";
@@ -94,9 +93,8 @@ async function startLinks(run: LocalRun, isKept: boolean): Promise<void> {
   const ready = async (): Promise<string> => `toxiproxy ${await readProxyVersion(url)}`;
   await poll(() => ready().then(Boolean, () => false), READY_MS);
   run.proxyName = await ready();
-  await links.sweep(proxyPrefix(run.plan.number));
   // Toxiproxy is on every network, and has an address on each.
-  await links.create(
+  await links.takeOver(
     proxyLinksOf(run).map((link) => ({ ...link, listen: { ...link.listen, address: "0.0.0.0" } })),
   );
   const watch = { isOn: isKept };

@@ -61,7 +61,7 @@ export async function reserveClusterNumber(
   throw new HarnessError(
     "NO_CLUSTER_NUMBER",
     `all ${CLUSTER_NUMBER_MAX} cluster numbers are taken`,
-    { hint: "End other runs: each holds one address in 127.0.0.0/8 while it lives." },
+    { hint: "End other runs: each holds one address in 127.0.0.0/8 while it runs." },
   );
 }
 

@@ -149,7 +149,7 @@ export class LocalRig implements Rig {
     const ends = await Promise.all(children.map((child) => waitForEnd(child, KILL_DEADLINE_MS)));
     const alive = children.find((_, index) => ends[index] === false);
     if (alive === undefined) return at;
-    const message = `${alive.name} (${alive.pid}) lives ${KILL_DEADLINE_MS} ms after SIGKILL`;
+    const message = `${alive.name} (${alive.pid}) still runs ${KILL_DEADLINE_MS} ms after SIGKILL`;
     throw new HarnessError("LEFTOVERS", message, {
       hint: "Look for a process in state D: its disk does not answer.",
     });
@@ -234,7 +234,7 @@ export class LocalRig implements Rig {
     const image = by === null ? null : this.#saved.get(by);
     invariant(image !== undefined, "an image is put back into the run that it was made in");
     if (this.alive(host)) {
-      throw new HarnessError("BAD_SCENARIO", `${host} lives: its disk cannot be replaced`, {
+      throw new HarnessError("BAD_SCENARIO", `${host} is running: its disk cannot be replaced`, {
         hint: "Kill it first.",
       });
     }

@@ -14,7 +14,7 @@ import type { ClusterSpec } from "../rig/rig.ts";
 import { timingOf } from "../rig/sites.ts";
 import { forkRandom } from "../workload/forked-random.ts";
 import type { AddressPlan, LinkPlan, Members } from "./address-plan.ts";
-import { storedClusterId } from "./stored-data.ts";
+import { requireAccess, storedClusterId } from "./stored-data.ts";
 
 const SECRET_BYTES = 16;
 const OWNER_ONLY = 0o600;
@@ -54,6 +54,7 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
   const { members, plan, privateDir, runDir, dataDirOf } = options;
   const disks = new Map(members.hosts.map((name) => [name, join(dataDirOf(name), `${name}.disk`)]));
   for (const name of [...members.hosts, ...members.services]) makeFolder(dataDirOf(name));
+  for (const name of members.services) requireAccess(join(dataDirOf(name), `${name}.store`));
   const secretFile = join(privateDir, "secret");
   const { cluster, secret } = identityOf(secretFile, [...disks.values()]);
   const base = (name: string) => {

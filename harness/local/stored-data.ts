@@ -19,11 +19,20 @@ export function storedClusterId(disks: readonly string[]): string | null {
   });
 }
 
-function clusterIdOf(path: string): string | null {
+/** @throws HarnessError BAD_DISK unless this user can use, or create, a disk or quorum store */
+export function requireAccess(path: string): void {
   try {
     accessSync(dirname(path), constants.R_OK | constants.W_OK | constants.X_OK);
-    if (!existsSync(path)) return null;
-    accessSync(path, constants.R_OK | constants.W_OK);
+    if (existsSync(path)) accessSync(path, constants.R_OK | constants.W_OK);
+  } catch (cause: unknown) {
+    throw unusable(path, cause, `Let user ${process.getuid?.()} read and write it and its folder.`);
+  }
+}
+
+function clusterIdOf(path: string): string | null {
+  requireAccess(path);
+  if (!existsSync(path)) return null;
+  try {
     const file = openDiskFile(path);
     try {
       const image = readDisk(file);
@@ -32,16 +41,18 @@ function clusterIdOf(path: string): string | null {
       file.close();
     }
   } catch (cause: unknown) {
-    const advice =
-      cause instanceof HarnessError
-        ? "If a newer Faultline wrote it, use that version. If it is damaged, move it away."
-        : `Let user ${process.getuid?.()} read and write it and its folder.`;
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new HarnessError("BAD_DISK", `cannot use ${path}: ${why}`, {
-      hint: `Nothing was changed. ${advice}`,
+    throw unusable(
+      path,
       cause,
-    });
+      "If a newer Faultline wrote it, use that version. If it is damaged, move it away, but keep it: it may hold the only current copy.",
+    );
   }
+}
+
+function unusable(path: string, cause: unknown, advice: string): HarnessError {
+  const why = cause instanceof Error ? cause.message : String(cause);
+  const hint = `Nothing was changed. ${advice}`;
+  return new HarnessError("BAD_DISK", `cannot use ${path}: ${why}`, { hint, cause });
 }
 
 /**

@@ -1,10 +1,12 @@
-import { Toxiproxy } from "toxiproxy-node-client";
+import { type Proxy as LinkProxy, Toxiproxy } from "toxiproxy-node-client";
 import { invariant } from "../../node/core/invariant.ts";
 import type { Endpoint } from "../../node/ports/process-file.ts";
 import type { CutKind, Direction, LinkDelay } from "../rig/rig.ts";
 import { ProxyHttp } from "./proxy-http.ts";
 import { ToxicChain } from "./toxic-chain.ts";
 import { cutToxics, delayToxics } from "./toxics.ts";
+
+type Proxies = Readonly<Record<string, LinkProxy>>;
 
 /** One proxied channel. */
 export interface ProxyLink {
@@ -39,6 +41,11 @@ export interface ProxyLinks {
   mend(name: string): Promise<void>;
   /** One-way delays and rates in place of what was there. 0: none. Bytes that are under way may overtake a shortened delay's end, never each other. */
   delay(name: string, forward: LinkDelay, backward: LinkDelay): Promise<void>;
+  /**
+   * As `create`, on a server that only this cluster uses. Existing links are healed and keep their
+   * connections; removing one would also hang while it dials a container that is down.
+   */
+  takeOver(links: readonly ProxyLink[]): Promise<void>;
   /** Recreates the links that a restarted server has lost, with their cuts and delays. */
   restore(): Promise<void>;
   /** Removes all links of this run, and nothing else. */
@@ -57,26 +64,41 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
     invariant(chain !== undefined, "a link is created before it is used");
     return chain;
   };
+  const populate = (links: readonly ProxyLink[]): Promise<Proxies> =>
+    server.populate(links.map((link) => bodyOf(link, link.delayMs === 0)));
+  const manage = (
+    links: readonly ProxyLink[],
+    proxies: Proxies,
+    areOld = false,
+  ): Promise<unknown> =>
+    Promise.all(
+      links.map(async ({ name, delayMs }) => {
+        const proxy = proxies[name];
+        invariant(proxy !== undefined, "a populated proxy is in the answer");
+        chains.set(name, new ToxicChain(server, proxy));
+        if (areOld) await chainOf(name).load();
+        const by = { latencyMs: delayMs, jitterMs: 0, rateKBps: 0 };
+        return chainOf(name).change({ isEnabled: true, delays: delayToxics(by, by) });
+      }),
+    );
   return {
-    async names() {
-      return Object.keys(await server.getAll());
-    },
+    names: async () => Object.keys(await server.getAll()),
     async sweep(prefix) {
       const known = Object.values(await server.getAll());
       const left = known.filter(({ name }) => name.startsWith(prefix));
       await Promise.all(left.map((proxy) => proxy.remove()));
     },
-    async create(links) {
-      const made = await server.populate(links.map((link) => bodyOf(link, link.delayMs === 0)));
-      await Promise.all(
-        links.map(({ name, delayMs }) => {
-          const proxy = made[name];
-          invariant(proxy !== undefined, "a populated proxy is in the answer");
-          chains.set(name, new ToxicChain(server, proxy));
-          const by = { latencyMs: delayMs, jitterMs: 0, rateKBps: 0 };
-          return chainOf(name).change({ isEnabled: true, delays: delayToxics(by, by) });
-        }),
-      );
+    create: async (links) => void (await manage(links, await populate(links))),
+    async takeOver(links) {
+      const kept: Record<string, LinkProxy> = {};
+      for (const proxy of Object.values(await server.getAll())) {
+        const link = links.find(({ name }) => name === proxy.name);
+        if (proxy.listen.endsWith(`:${link?.listen.port}`)) kept[proxy.name] = proxy;
+        else await proxy.remove();
+      }
+      const missing = links.filter(({ name }) => !(name in kept));
+      const made = missing.length === 0 ? {} : await populate(missing);
+      await manage(links, { ...kept, ...made }, true);
     },
     cut: (name, kind, direction) =>
       chainOf(name).change({

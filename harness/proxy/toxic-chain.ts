@@ -40,6 +40,15 @@ export class ToxicChain {
     this.#wanted = { isEnabled: proxy.enabled, delays: [], cuts: [] };
   }
 
+  /** Reads the toxics that an earlier owner left on the proxy. */
+  async load(): Promise<void> {
+    const path = `${this.#proxy.getPath()}/toxics`;
+    const { data } = await this.#server.api.get<(ToxicSpec & { toxicity: number })[] | null>(path);
+    for (const { toxicity, ...toxic } of data ?? []) {
+      this.#applied.set(toxic.name, toxicity === 0 ? null : toxic);
+    }
+  }
+
   change(change: Partial<Wanted>): Promise<void> {
     return this.#inTurn(() => this.#apply(change));
   }

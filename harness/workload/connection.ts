@@ -7,7 +7,7 @@ import { BAD_REPLY } from "./choice.ts";
 import { createReplyDecoder, encodeCommand, type Reply, type ReplyDecoder } from "./resp.ts";
 
 export interface Target {
-  /** Numeric address. */
+  /** IP address or host name. */
   readonly address: string;
   readonly port: number;
 }

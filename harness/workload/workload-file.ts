@@ -7,7 +7,7 @@ import { VALUE_BYTES } from "./generator.ts";
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 const target = v.object({
-  address: v.pipe(v.string(), v.ip()),
+  address: v.pipe(v.string(), v.nonEmpty()),
   port: v.pipe(count, v.minValue(1), v.maxValue(65_535)),
 });
 

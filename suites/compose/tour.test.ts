@@ -50,6 +50,8 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
 
   await compose("kill host-a");
   await runsOn("b");
+  await compose("restart controller");
+  await runsOn("b");
   t.equal(await redis("SET", "while", "away"), "OK");
   await compose("start host-a");
   await redundant("start");
@@ -59,6 +61,7 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   t.equal(await redis("GET", "while"), "away");
   await compose("unpause host-b");
   await redundant("unpause");
+  await faultline("fault blackhole-link --on b --channels mgmt");
   for (const service of ["host-b", "toxiproxy", "controller"]) {
     await compose(`restart ${service}`);
     t.equal(await redis("SET", "restarted", service), "OK");

@@ -263,6 +263,16 @@ for (const [title, source] of SOURCES) {
     t.ok(await echoes(live, "after"), "other connections survive");
   });
 
+  await t.test(`${title}: a takeover heals a link and keeps its connections`, async (t) => {
+    const { links, name, open, link: listen, upstream } = await setUp(t, source, 1);
+    const live = await open();
+    await links.delay(name, by(10_000), by(0));
+    await links.cut(name, "jam", "both");
+    await links.takeOver([{ name, listen, upstream, delayMs: 1 }]);
+    t.ok(await echoes(live, "after"));
+    t.same(await links.names(), [name]);
+  });
+
   await t.test(`${title}: loss stalls some messages and drops none`, async (t) => {
     const { links, name, open } = await setUp(t, source, 1);
     await links.delay(name, { ...by(0), lossPercent: 30 }, by(0));
