@@ -134,7 +134,7 @@ function failureOf(
 
 function readState(file: string, commit: string): CampaignState {
   const state = readCampaign(file);
-  const hint = "Leave --resume out to begin anew.";
+  const hint = "Leave --resume out to start again.";
   if (state === null) throw new UsageError(`there is no campaign to resume in ${file}`, hint);
   if (state.commit === commit) return state;
   throw new UsageError(`the campaign in ${file} is of commit ${state.commit}`, hint);

@@ -42,7 +42,9 @@ export async function killProcesses(
       const looks = targets.map((target) => {
         // The next end of one that was dead is another fault's.
         const end = endsOf(target, rig)[before.get(target) ?? 0];
-        return proofOf(target, alive.has(target) ? end : undefined, rig);
+        if (!alive.has(target))
+          return { hasBitten: false, why: `${target} was dead before its kill` };
+        return proofOf(target, end);
       });
       return {
         hasBitten: looks.length > 0 && looks.every(({ hasBitten }) => hasBitten),
@@ -56,17 +58,8 @@ function endsOf(target: string, rig: Rig) {
   return rig.exits().filter(({ process }) => process === target);
 }
 
-function proofOf(
-  target: string,
-  end: ReturnType<typeof endsOf>[number] | undefined,
-  rig: Rig,
-): Proof {
-  if (end === undefined) {
-    const why = rig.alive(target)
-      ? `${target} is alive after its kill`
-      : `${target} was dead before its kill`;
-    return { hasBitten: false, why };
-  }
+function proofOf(target: string, end: ReturnType<typeof endsOf>[number] | undefined): Proof {
+  if (end === undefined) return { hasBitten: false, why: `${target} is alive after its kill` };
   if (end.signal !== "SIGKILL") {
     const how = end.signal ?? `status ${end.status}`;
     return { hasBitten: false, why: `${target} had ended by itself with ${how}` };

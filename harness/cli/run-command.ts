@@ -200,7 +200,10 @@ function singleOutput(
     return `${canonicalJson(own.document, 2)}\n`;
   }
   const comparison = renderComparison(summary, shell.outScreen);
-  return `${own.text}\n${comparison}${shortPath(own.folder, shell.cwd)}\n`;
+  // A regression comes first, or the output would open with the PASS of the run itself.
+  const hasRegressed = (summary.baseline?.regressions.length ?? 0) > 0;
+  const parts = hasRegressed ? [comparison, `${own.text}\n`] : [`${own.text}\n`, comparison];
+  return `${parts.join("")}${shortPath(own.folder, shell.cwd)}\n`;
 }
 
 /** Until Ctrl-C, or `faultline down`. */

@@ -270,7 +270,7 @@ export class SimRig implements SimRigMore {
     const content = by === null ? null : this.#saved.get(by);
     invariant(content !== undefined, "an image is put back into the run that it was made in");
     if (!host.isAlive()) return host.replaceDisk(content);
-    throw new HarnessError("BAD_SCENARIO", `${name} lives: its disk cannot be replaced`, {
+    throw new HarnessError("BAD_SCENARIO", `${name} is running: its disk cannot be replaced`, {
       hint: "Kill it first.",
     });
   }

@@ -90,7 +90,9 @@ const HOST: Tellers = new Map<string, Teller>([
     "page",
     (it, names) => {
       const page = `page ${wordOf(it["right"])}/${wordOf(it["copy"])}`;
-      return `${page}, ${names.gen(it["gen"])}${because(it, "nothing")}`;
+      // `say-…` names the internal step that follows the write, and is no reason.
+      const why = wordOf(it["why"]).startsWith("say-") ? "" : because(it, "nothing");
+      return `${page}, ${names.gen(it["gen"])}${why}`;
     },
   ],
   [
@@ -155,7 +157,7 @@ const HOST: Tellers = new Map<string, Teller>([
 function tellRecord(verb: string): Teller {
   return (it, names) => {
     const after = textIn(it, "from") === null ? "" : ` after ${names.gen(it["from"])}`;
-    const holder = textIn(it, "holder") ?? "nobody";
+    const holder = textIn(it, "holder") ?? "no host";
     return `${verb} ${names.gen(it["gen"])}${after}: asked by ${wordOf(it["host"])}, held by ${holder}`;
   };
 }
@@ -190,7 +192,8 @@ const SWITCH: Tellers = new Map<string, Teller>([
   ["way", (it) => `reaches ${wordOf(it["host"])} by ${wordOf(it["via"])} from now on`],
   [
     "unfollowed",
-    (it, names) => `follows nobody: ${wordOf(it["host"])} ${wordOf(it["why"])}${bootIn(it, names)}`,
+    (it, names) =>
+      `has no active host: ${wordOf(it["host"])} ${wordOf(it["why"])}${bootIn(it, names)}`,
   ],
   [
     "sessions-reset",

@@ -22,6 +22,10 @@ function spellings(seed: number): readonly string[] {
     edn.replaceAll("{", "#jepsen.history.Op{"),
     `INFO jepsen.core - Running test\n${toJepsen(lines, "log")}`,
     toJepsen(lines, "log").replaceAll("INFO  jepsen.util - ", ""),
+    toJepsen(lines, "log").replaceAll(
+      " jepsen.util -",
+      "[2020-01-01 10:00:00,000] worker 0 - jepsen.util",
+    ),
   ];
 }
 

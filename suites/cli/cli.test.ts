@@ -167,7 +167,7 @@ await t.test("wrong usage ends with 4, a reason and a hint, and starts nothing",
   const table: readonly (readonly [string, readonly string[], RegExp])[] = [
     ["no command", [], /Usage: faultline/],
     ["unknown command", ["ran"], /unknown command 'ran'/],
-    ["no scenario", ["run"], /missing required argument 'scenario'/],
+    ["no scenario", ["run"], /name a scenario, or use --all/],
     ["unknown option", ["run", "level2/kill-active", "--sede", "7"], /unknown option '--sede'/],
     ["a seed that is none", ["run", "level2/kill-active", "--seed", "x"], /whole number/],
     ["a range turned round", ["run", "level2/kill-active", "--seeds", "5..1"], /must not be above/],

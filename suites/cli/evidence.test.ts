@@ -273,7 +273,7 @@ await t.test("disks in any state are read, told apart and left as they are", asy
       2,
       /block 0 is either torn or corrupt/,
     ],
-    ["emptied", marked().subarray(0, INTENTS_OFFSET + 4_096), 2, /holds no data/],
+    ["emptied", marked().subarray(0, INTENTS_OFFSET + 1_024), 2, /holds no data/],
     ["truncated", whole("b").subarray(0, dataOffset(70) + 9), 1, /undetected +1: block 70/],
     ["rotten", damagedAt(dataOffset(70), 1), 1, /1 corrupt, 0 torn/],
     ["larger", Buffer.concat([whole("b"), Buffer.alloc(9_999)]), 0, /differing +0\n/],

@@ -19,7 +19,7 @@ export interface Entry {
 const EDN_START = /^((?:\s*;.*\r?\n)*\s*)([[(]?)(?=(?:\s*;.*\r?\n)*\s*(?:#[\w./-]+\s*)?\{\s*:)/;
 const EDN_END = /(\}(?:[\s,]|;.*\r?\n)*)[\])](?:\s*;.*\r?\n)*\s*(?:;.*)?$/;
 /** The process number starts the line (history.txt) or follows the logger's name (jepsen.log). */
-const LOG_START = /(?:^[ \t]*|jepsen\.[\w.-]+(?::| +-)[ \t]+)(\d+)[ \t]+:(.*)/m;
+const LOG_START = /(?:^[ \t]*|jepsen\.[\w.-]+(?::| +-)?[ \t]+)(\d+)[ \t]+:(.*)/m;
 const LOG_REST = /^(\w+)\s+:(\S+)\s+(\S.*)/;
 
 /** The parser needs about 32 bytes per character, so its input is bounded. */
@@ -130,7 +130,7 @@ function entryOf(value: EDNVal | undefined, name: string, line: number): Entry |
   if (keywordOf(process) !== null) return null;
   const [type, f] = [keywordOf(fields.get("type")), keywordOf(fields.get("f"))];
   if (typeof process !== "number" || type === null || f === null) {
-    throw badHistory(name, line, "expected a map with :process, :type and :f");
+    throw badHistory(name, line, "expected a map with a numeric :process, :type and :f");
   }
   return {
     line,
