@@ -82,13 +82,13 @@ function storedIn(path: string): Stored {
 }
 
 /** An unreadable plan is a damaged record here, not a usage error. */
-function planIn(path: string, given: string): Plan {
+export function planIn(path: string, given: string): Plan {
   try {
     return parsePlan(readDataFile(path), join(given, RUN_FILES.plan));
   } catch (cause: unknown) {
     if (!(cause instanceof HarnessError)) throw cause;
     throw new HarnessError("BAD_RECORD", cause.message, {
-      hint: "Check the run with the version of Faultline that recorded it.",
+      hint: "Use the version of Faultline that recorded the run.",
       cause,
     });
   }

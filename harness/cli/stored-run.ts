@@ -3,8 +3,8 @@ import { existsSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { readDataFile } from "../../chaos/plan/data-file.ts";
 import { type Plan, parsePlan } from "../../chaos/plan/plan.ts";
+import { planIn } from "../../chaos/recheck.ts";
 import { reasonOf } from "../../chaos/shrink/reason.ts";
-import { HarnessError } from "../errors.ts";
 import { readDocument } from "../record/reader.ts";
 import { RUN_FILES } from "../record/run-folder.ts";
 import type { CheckResult } from "../record/types.ts";
@@ -58,19 +58,6 @@ function recordIn(folder: string): Pick<StoredRun, "folder" | "verdict"> {
     folder,
     verdict: { document, word: String(verdict), commit: String(commit), reason },
   };
-}
-
-/** A plan that cannot be read is a mistake of the record here, not of the command line. */
-function planIn(path: string, given: string): Plan {
-  try {
-    return parsePlan(readDataFile(path), join(given, RUN_FILES.plan));
-  } catch (cause: unknown) {
-    if (!(cause instanceof HarnessError)) throw cause;
-    throw new HarnessError("BAD_RECORD", cause.message, {
-      hint: "Use the version of Faultline that recorded the run.",
-      cause,
-    });
-  }
 }
 
 function isCheck(value: unknown): value is CheckResult {

@@ -1,11 +1,12 @@
 /** Accuracy, repeatability and cost of `faultline limits`. Needs redis-benchmark on PATH. */
 import { join } from "node:path";
 import { execa } from "execa";
+import { median } from "simple-statistics";
 import { loadSweep } from "../../chaos/limits/folder.ts";
 import { objectivesOf } from "../../chaos/limits/settings.ts";
 import { startLocal } from "../../harness/local/start-local.ts";
 import { packageRoot } from "../../harness/package-paths.ts";
-import { type Curve, findingsOf } from "../../reports/limits/curves.ts";
+import { type Curve, findingsOf, type Point } from "../../reports/limits/curves.ts";
 import type { Bench } from "./bench.ts";
 import { REFERENCE, untilRedundant } from "./pair.ts";
 import { fact, type Row } from "./row.ts";
@@ -41,7 +42,18 @@ export async function limits(bench: Bench): Promise<readonly Row[]> {
     const ratios = own.map(({ fit }) => (fit?.offsetMs ?? NaN) / reference);
     const found = own.map(({ limit }) => limit?.rttMs ?? NaN);
     const spread = Math.max(...found) - Math.min(...found);
+    const near = own.flatMap(({ points }) => points.filter(({ miles }) => miles === 150));
+    const ms = (read: (point: Point) => number | null): string =>
+      `${median(near.map((point) => read(point) ?? NaN)).toFixed(1)} ms`;
     rows.push(
+      fact(
+        `Level ${level} at 150 miles, median of 3 sweeps`,
+        `measured round trip ${ms((it) => it.rttMs)}; write p50 ${ms((it) => it.writeMs.p50)}, p99 ${ms((it) => it.writeMs.p99)}; read p50 ${ms((it) => it.readMs.p50)}; downtime ${ms((it) => it.downtimeMs)}`,
+      ),
+      fact(
+        `Level ${level}: limits for \`${OBJECTIVE}\`, miles`,
+        own.map(({ limit }) => limit?.miles.toFixed(0) ?? "none").join(", "),
+      ),
       within(`Level ${level}: offset over one redis-benchmark client's p50`, ratios, 0, 1.5),
       within(`Level ${level}: spread of 3 limits for \`${OBJECTIVE}\`, ms`, [spread], 0, 1),
     );

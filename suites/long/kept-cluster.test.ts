@@ -72,7 +72,7 @@ await t.test("the cluster of a failed run is handed over, and its verdict stays"
   t.match(reasons(stdout), [/expectations: /]);
   t.equal(reasons(stdout).length, 1, "none of it is by hand");
   t.same(reasons(stderr), reasons(stdout), "the person was told before");
-  t.match(stderr, /expectations: [^$]*mend it +npx faultline heal\n/);
+  t.match(stderr, /expectations: [^$]*heal it +npx --no-install faultline heal\n/);
   const again = await start("check", stdout.split("\n").at(-1) ?? "");
   t.match(again.stdout, /the same verdict and figures as stored/);
 });

@@ -9,7 +9,10 @@ import t, { type Test } from "tap";
 import { type Bridge, startBridge } from "./bridge.ts";
 
 const hasTools = spawnSync("redis-cli", ["--version"]).status === 0;
-const skip = hasTools ? false : "redis-cli is not installed (Debian: apt-get install redis-tools)";
+const skip =
+  hasTools || process.env["FAULTLINE_REQUIRE_TOOLS"] === "1"
+    ? false
+    : "redis-cli is not installed (Debian: apt-get install redis-tools)";
 const PATIENCE_MS = 20_000;
 
 /** As its users write it; ends with the test. */

@@ -10,9 +10,10 @@ import { command } from "../machine/rig.ts";
 import { startBridge } from "./bridge.ts";
 
 const hasRedis = spawnSync("redis-server", ["--version"]).status === 0;
-const skip = hasRedis
-  ? false
-  : "redis-server is not installed (Debian: apt-get install redis-server)";
+const skip =
+  hasRedis || process.env["FAULTLINE_REQUIRE_TOOLS"] === "1"
+    ? false
+    : "redis-server is not installed (Debian: apt-get install redis-server)";
 const PATIENCE_MS = 10_000;
 
 async function freePort(): Promise<number> {

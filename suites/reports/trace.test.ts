@@ -46,7 +46,7 @@ const GOLDEN = `FAIL  level2/kill-active  seed 7, bed sim, level 2
   fail          invariants: no-silent-divergence at 2310.000 ms
 
 line       ms    +ms  a b q1 s1       event
-   1   10.000         . o .  .     b  page open/in-sync, gen 3-3072: say-armed
+   1   10.000         . o .  .     b  page open/in-sync, gen 3-3072
    2   10.100         . d .  .     b  state duplex
    5   11.000         . D .  .     b  VM announced: runs, boot 1-5701
    3   12.000         d D .  .     a  state duplex
