@@ -200,7 +200,7 @@ await t.test(
   "a bad file, a missing one and a bad command end it with status 4 and the reason",
   async (t) => {
     const guest = await guestOf(t);
-    const target = { address: "nowhere", port: 0 };
+    const target = { address: "", port: 0 };
     const wrong = start(t, guest.port, { targets: [{ site: "s1", target }], schema: 2 });
     t.equal(await wrong.exited, 4);
     t.match(wrong.stderr(), /no workload file: schema: .*0\.target\.address: .*0\.target\.port: /);
