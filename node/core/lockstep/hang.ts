@@ -2,7 +2,7 @@
  * One machine of two cannot keep up with the other one. The runner's hangs and the standby's does not: it is not the guest, but this host that is sick (section 8 of the
  * protocol). The standby's is slow: what waits for it is worth more than Level 3 (LS22).
  */
-import { mark, note } from "../host/context.ts";
+import { isStopped, mark, note } from "../host/context.ts";
 import type { HostState } from "../host/state.ts";
 import { stopVm } from "../host/vm.ts";
 import type { RunningVm } from "../host/vm-state.ts";
@@ -78,7 +78,8 @@ export function watchStandby(host: HostState, counted: number): void {
   if (vm.kind !== "running" || vm.lock?.phase !== "on") return;
   const { lock } = vm;
   const isWaiting = mirror.unacked.length > 0 || vm.held.length > 0;
-  if (!isWaiting || lock.exec >= vm.exec) {
+  // A mismatch halts the standby on purpose, and the operator may still choose its memory.
+  if (isStopped(host) || !isWaiting || lock.exec >= vm.exec) {
     lock.lag = null;
     return;
   }
