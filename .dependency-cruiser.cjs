@@ -19,19 +19,19 @@ module.exports = {
     only("wire-carries-core-types", "^node/wire/", "^node/(core|wire)/"),
     only("machine-knows-no-io", "^node/machine/", "^node/(core|ports|machine)/"),
     only("node-knows-no-harness", "^node/", "^node/"),
+    only("beds-drive-hosts", "^harness/", "^(harness/|node/(core|ports|machine|wire)/)"),
     only(
-      "beds-drive-hosts",
-      "^harness/",
-      "^(harness/(?!cli/)|node/(core|ports|machine|wire)/)",
-      "^harness/cli/",
+      "chaos-sits-on-the-rig",
+      "^chaos/",
+      "^(chaos/|reports/|harness/|node/core/)",
+      "^chaos/cli/",
     ),
-    only("chaos-sits-on-the-rig", "^chaos/", "^(chaos/|reports/|harness/(?!cli/)|node/core/)"),
     only(
       "reports-read-records",
       "^reports/",
       "^(reports/|harness/(record/|check/|errors|command-line|input/escape))",
     ),
-    only("cli-is-the-root", "^harness/cli/", "^(node|harness|chaos|reports)/"),
+    only("cli-is-the-root", "^chaos/cli/", "^(node|harness|chaos|reports)/"),
     {
       name: "audit-is-a-second-reader",
       comment: "A checker that shares code with the hosts shares their mistakes, however far away.",
@@ -42,8 +42,8 @@ module.exports = {
     {
       name: "nobody-imports-the-roots",
       severity: "error",
-      from: { pathNot: "^(suites|harness/cli)/" },
-      to: { path: "^(suites|harness/cli)/" },
+      from: { pathNot: "^(suites|chaos/cli)/" },
+      to: { path: "^(suites|chaos/cli)/" },
     },
     {
       name: "core-is-pure",

@@ -1,6 +1,6 @@
 /** Writes the tables of docs/ that are made from the program. Needs a build. */
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { writeReferenceDocs } from "../dist/harness/cli/reference.js";
+import { writeReferenceDocs } from "../dist/chaos/cli/reference.js";
 
 writeReferenceDocs(join(dirname(fileURLToPath(import.meta.url)), ".."));

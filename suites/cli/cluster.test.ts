@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { drawAgain, renderCluster, statusLines } from "../../harness/cli/cluster-text.ts";
+import { drawAgain, renderCluster, statusLines } from "../../chaos/cli/cluster-text.ts";
 import type { ClusterFile } from "../../harness/cluster/cluster-file.ts";
 import { type ClusterStatus, SECRET_HEADER } from "../../harness/cluster/control.ts";
 import { listeningIn } from "../../harness/local/leftovers.ts";

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import t from "tap";
-import { referenceDocs } from "../../harness/cli/reference.ts";
+import { referenceDocs } from "../../chaos/cli/reference.ts";
 import { RULES } from "../../harness/sim/invariants/rules.ts";
 import { timingFor } from "../../node/core/timing.ts";
 

@@ -15,13 +15,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
+import { reportFailure } from "../../chaos/cli/failure.ts";
+import { type ReplayCommandOptions, replayCommand } from "../../chaos/cli/replay-command.ts";
+import { shrinkCommand } from "../../chaos/cli/shrink-command.ts";
 import { loadScenario } from "../../chaos/plan/catalogue.ts";
 import { planRun } from "../../chaos/plan/plan.ts";
 import { startCluster } from "../../chaos/suite/index.ts";
 import { planSwarm } from "../../chaos/swarm/draw-plan.ts";
-import { reportFailure } from "../../harness/cli/failure.ts";
-import { type ReplayCommandOptions, replayCommand } from "../../harness/cli/replay-command.ts";
-import { shrinkCommand } from "../../harness/cli/shrink-command.ts";
 import { differenceOf } from "../../harness/record/first-difference.ts";
 
 const ROOT = process.cwd();
@@ -37,7 +37,7 @@ interface Ended {
 
 async function faultline(...args: readonly string[]): Promise<Ended> {
   const { NODE_OPTIONS: _hooks, ...env } = process.env;
-  const main = join(ROOT, "dist/harness/cli/main.js");
+  const main = join(ROOT, "dist/chaos/cli/main.js");
   const run = await execa(process.execPath, [main, ...args], {
     ...{ cwd, env, extendEnv: false, reject: false, stdin: "ignore" },
     ...{ timeout: 120_000, stripFinalNewline: false },

@@ -17,8 +17,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
-import { reportFailure } from "../../harness/cli/failure.ts";
-import { type TraceCommandOptions, traceCommand } from "../../harness/cli/trace-command.ts";
+import { reportFailure } from "../../chaos/cli/failure.ts";
+import { type TraceCommandOptions, traceCommand } from "../../chaos/cli/trace-command.ts";
 import { encodeEvent, encodeHistoryLine } from "../../harness/record/json.ts";
 import { EVENTS, HISTORY, PLAN, VERDICT } from "../reports/traced-record.ts";
 import { commandHere, type Ended } from "./here.ts";

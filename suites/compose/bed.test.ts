@@ -1,8 +1,8 @@
 /** Bed `compose` behind `run`, `limits` and `startCluster`. */
 import { join } from "node:path";
 import t from "tap";
+import { runProgram } from "../../chaos/cli/program.ts";
 import { startCluster } from "../../chaos/suite/index.ts";
-import { runProgram } from "../../harness/cli/program.ts";
 import { inShell } from "../cli/here.ts";
 import { resourcesOf, skipWithoutDocker as skip } from "../support/docker.ts";
 import { askGuest } from "../support/guest.ts";

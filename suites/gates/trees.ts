@@ -55,9 +55,9 @@ export const CLEAN: Sources = {
     'import { audited } from "../harness/check/audit.ts";\nimport { rig } from "../harness/rig/rig.ts";\n\nexport const run = rig + audited;\n',
   "reports/line.ts":
     'import { RECORD_SCHEMA } from "../harness/record/types.ts";\n\nexport const line = String(RECORD_SCHEMA);\n',
-  "harness/cli/main.ts":
+  "chaos/cli/main.ts":
     'import { run } from "../../chaos/run.ts";\nimport { line } from "../../reports/line.ts";\n\nprocess.stdout.write(String(run) + line);\n',
-  "suites/command.test.ts": 'import "../harness/cli/main.ts";\n',
+  "suites/command.test.ts": 'import "../chaos/cli/main.ts";\n',
 };
 
 /** For each rule of the import rule, one file that breaks it. */
@@ -107,7 +107,7 @@ export const IMPORTS_PLANTED: Readonly<Record<string, { path: string; source: st
     source: 'import "../cli/main.ts";\n',
   },
   "cli-is-the-root": {
-    path: "harness/cli/planted-suite.ts",
+    path: "chaos/cli/planted-suite.ts",
     source: 'import "../../suites/command.test.ts";\n',
   },
   "no-cycles": {

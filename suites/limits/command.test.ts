@@ -2,12 +2,12 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
+import { runProgram } from "../../chaos/cli/program.ts";
 import { Load } from "../../chaos/limits/load.ts";
 import { measurePoint } from "../../chaos/limits/point.ts";
 import { settingsOf } from "../../chaos/limits/settings.ts";
 import { simulatedTestbed } from "../../chaos/limits/testbed.ts";
 import { planOf } from "../../chaos/suite/options.ts";
-import { runProgram } from "../../harness/cli/program.ts";
 import type { Curve } from "../../reports/limits/curves.ts";
 import { commandHere, inShell } from "../cli/here.ts";
 

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import t from "tap";
-import { runProgram } from "../../harness/cli/program.ts";
+import { runProgram } from "../../chaos/cli/program.ts";
 import { type ClusterFile, readClusters } from "../../harness/cluster/cluster-file.ts";
 import { askCluster } from "../../harness/cluster/control-client.ts";
 import { startControlServer } from "../../harness/cluster/control-server.ts";

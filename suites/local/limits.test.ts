@@ -1,6 +1,6 @@
 /** One point of `faultline limits` on real processes through the real proxy. */
 import t from "tap";
-import { runProgram } from "../../harness/cli/program.ts";
+import { runProgram } from "../../chaos/cli/program.ts";
 import type { Curve } from "../../reports/limits/curves.ts";
 import { inShell } from "../cli/here.ts";
 

@@ -26,7 +26,7 @@ interface Ended {
 
 async function faultline(root: string, ...args: readonly string[]): Promise<Ended> {
   const { NODE_OPTIONS: _hooks, ...env } = process.env;
-  const main = join(root, "dist/harness/cli/main.js");
+  const main = join(root, "dist/chaos/cli/main.js");
   const run = await execa(process.execPath, [main, ...args], {
     ...{ cwd, env, extendEnv: false, reject: false, stdin: "ignore" },
     ...{ timeout: 300_000, stripFinalNewline: false },

@@ -1,0 +1,115 @@
+/** A cluster that is kept running, for people: how to use and break it, and how it is. */
+
+import type { ClusterStatus, FaultView } from "../../harness/cluster/control.ts";
+import { FAULTLINE, quoted } from "../../harness/command-line.ts";
+import { painter, type Screen, wrap } from "../../reports/screen.ts";
+import { OUT_FOLDER } from "./values.ts";
+
+const LABEL_WIDTH = 12;
+
+/** A command that finds the cluster, as it can be pasted. @param out folder that the cluster's own command was given */
+export function commandFor(words: string, out: string): string {
+  return `${FAULTLINE} ${words}${out === OUT_FOLDER ? "" : ` --out ${quoted(out)}`}`;
+}
+
+/** What is printed once, when it is up. */
+export function renderCluster(
+  status: ClusterStatus,
+  {
+    runDir,
+    out,
+    data,
+  }: { readonly runDir: string; readonly out: string; readonly data?: string | undefined },
+  screen: Screen,
+): string {
+  const { name, clients, hosts, others, proxy, level } = status;
+  const members = [...hosts.map(({ host }) => host), ...others.map((other) => other.name)].join(
+    " ",
+  );
+  const [first] = clients;
+  const vm = clients
+    .map(({ site, address, port }) => `${address}:${port} (site ${site})`)
+    .join(", ");
+  const command = (words: string): string => commandFor(words, out);
+  const rows: readonly (readonly [string, string])[] = [
+    ["the VM", `${status.vm} at ${vm}`],
+    ["use it", `redis-cli -h ${first?.address ?? ""} -p ${first?.port ?? ""}`],
+    [
+      "data",
+      data === undefined ? "temporary; start with --data <dir> to keep it" : `kept in ${data}`,
+    ],
+    ["break it", command("fault kill-host --on active")],
+    ["", command("fault list")],
+    ["move it", command(`migrate ${status.vm}`)],
+    ["heal it", command("heal")],
+    ["watch", command("status --watch")],
+    ["stop", `Ctrl-C, or: ${command("down")}`],
+    ["files", runDir],
+  ];
+  const paint = painter(screen);
+  const head = `cluster ${name} is up: ${members}, level ${level}, through ${proxy}`;
+  const lines = rows.map(([label, text]) => `  ${paint("dim", label.padEnd(LABEL_WIDTH))}${text}`);
+  return `${wrap(head, screen.width).join("\n")}\n\n${lines.join("\n")}\n\n`;
+}
+
+/** One line: `a duplex, right open; b duplex, right open, runs the VM`. */
+export function renderHosts({ hosts, others, faults }: ClusterStatus): string {
+  const dead = others.filter(({ alive }) => !alive).map(({ name }) => `${name} dead`);
+  const active = faults.filter(({ state }) => state === "active");
+  const broken = active.map(({ fault, target }) => `${fault} of ${target}`);
+  return [...hosts.map(hostText), ...dead, ...broken].join("; ");
+}
+
+/**
+ * Draws lines over those that were drawn before. The terminal cuts them at its edge, wherever that is now: one that wrapped would take more rows than are
+ * gone up the next time.
+ *
+ * @param height how many lines were drawn before; 0: none
+ */
+export function drawAgain(lines: readonly string[], height: number): string {
+  const back = height > 0 ? `\u001b[${height}A\u001b[J` : "";
+  return `${back}\u001b[?7l${lines.join("\n")}\u001b[?7h\n`;
+}
+
+/** As a table, for a screen that is drawn again and again. */
+export function statusLines(status: ClusterStatus, screen: Screen): readonly string[] {
+  const paint = painter(screen);
+  const clip = (text: string): string =>
+    text.length > screen.width ? `${text.slice(0, screen.width - 1)}…` : text;
+  const hosts = status.hosts.map(({ host, alive, derived, right, runs }) => {
+    if (status.paused?.includes(host) === true)
+      return `  host ${host}      ${paint("red", "paused")}`;
+    const state = alive ? (derived ?? "starting") : "dead";
+    const style = state === "duplex" ? "green" : alive ? "yellow" : "red";
+    const text = `${paint(style, state.padEnd(15))}${(right ?? "").padEnd(9)}${runs ? "runs the VM" : ""}`;
+    return `  host ${host}      ${text}`.trimEnd();
+  });
+  const others = status.others.map(({ name, alive }) => {
+    if (status.paused?.includes(name) === true)
+      return `  ${name.padEnd(12)}${paint("red", "paused")}`;
+    const state = alive ? paint("green", "alive") : paint("red", "dead");
+    return `  ${name.padEnd(12)}${state}`;
+  });
+  const time = `${(status.now / 1_000_000).toFixed(0)} s`;
+  const head = clip(
+    `cluster ${status.name}, ${status.vm} at level ${status.level}, up for ${time}, ${status.proxy}`,
+  );
+  return [head, ...hosts, ...others, ...status.faults.slice(-8).map((it) => clip(faultLine(it)))];
+}
+
+/** `  #2  jam-link of b: active, heals after 3000 ms; 5 links cut, each stopped something`. */
+export function faultLine({ id, fault, target, state, forMs, proof }: FaultView): string {
+  const until = state === "active" && forMs !== null && forMs > 0 ? `, for ${forMs} ms` : "";
+  const bitten = proof === null ? "" : `; ${proof.why}`;
+  return `  #${id}  ${fault} of ${target}: ${state}${until}${bitten}`;
+}
+
+function hostText({ host, alive, derived, right, runs }: ClusterStatus["hosts"][number]): string {
+  if (!alive) return `${host} dead`;
+  const of = [
+    derived ?? "starting",
+    `right ${right ?? "unknown"}`,
+    ...(runs ? ["runs the VM"] : []),
+  ];
+  return `${host} ${of.join(", ")}`;
+}

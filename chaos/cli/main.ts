@@ -1,0 +1,81 @@
+/** Composition root of the command: the only place that reads the process's arguments, environment, terminal and signals. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { packageRoot } from "../../harness/package-paths.ts";
+import { watchLauncher } from "../../harness/process/launcher.ts";
+import type { Screen } from "../../reports/screen.ts";
+import { reportFailure } from "./failure.ts";
+import { runProgram } from "./program.ts";
+import { type Shell, STATUS } from "./shell.ts";
+
+const WIDTH = { narrowest: 60, widest: 100, unknown: 80 } as const;
+/** How long open handles may keep the process alive after its command has ended. */
+const LINGER_MS = { finished: 2_000, interrupted: 200 } as const;
+
+function screenOf(stream: NodeJS.WriteStream): Screen {
+  const { NO_COLOR: noColour = "", TERM: term = "" } = process.env;
+  const isTty = stream.isTTY;
+  const columns = isTty ? stream.columns : WIDTH.unknown;
+  return {
+    width: Math.min(WIDTH.widest, Math.max(WIDTH.narrowest, columns)),
+    colour: isTty && noColour === "" && term !== "dumb",
+    isTty,
+  };
+}
+
+/** Text written to a pipe whose reader has gone is dropped: the run goes on to its end. */
+function writerOf(stream: NodeJS.WriteStream): (text: string) => void {
+  stream.on("error", () => undefined);
+  return (text) => {
+    stream.write(text);
+  };
+}
+
+function versionIn(root: string): string {
+  const content: unknown = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+  const isPackage = typeof content === "object" && content !== null && "version" in content;
+  return isPackage ? String(content.version) : "unknown";
+}
+
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+const interruption = new AbortController();
+for (const name of SIGNALS) {
+  process.on(name, () => {
+    // A second signal skips the teardown. Child processes exit when their parent does.
+    if (interruption.signal.aborted) process.exit(STATUS.interrupted);
+    interruption.abort();
+    process.stderr.write("interrupted: shutting down (interrupt again to exit at once)\n");
+  });
+}
+watchLauncher(process.env, () => {
+  if (!interruption.signal.aborted) process.kill(process.pid, "SIGTERM");
+});
+
+const root = packageRoot();
+const shell: Shell = {
+  env: process.env,
+  cwd: process.cwd(),
+  packageRoot: root,
+  out: writerOf(process.stdout),
+  err: writerOf(process.stderr),
+  outScreen: screenOf(process.stdout),
+  errScreen: screenOf(process.stderr),
+  signal: interruption.signal,
+  exitOnSignal() {
+    for (const name of SIGNALS) process.removeAllListeners(name);
+  },
+};
+
+function crash(error: unknown): never {
+  reportFailure(error, shell);
+  // Whatever the error was: 1 would mean that the system under test failed.
+  process.exit(STATUS.crashed);
+}
+process.on("uncaughtException", crash);
+process.on("unhandledRejection", crash);
+
+process.exitCode = await runProgram(process.argv.slice(2), versionIn(root), shell);
+setTimeout(
+  () => process.exit(),
+  LINGER_MS[shell.signal.aborted ? "interrupted" : "finished"],
+).unref();

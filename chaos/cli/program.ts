@@ -1,0 +1,113 @@
+/** The commands and their options. What a command does is loaded when it is called: `--help` waits for no bed and no library. */
+import { Argument, Command, CommanderError } from "@commander-js/extra-typings";
+import { escapeLines } from "../../harness/input/escape.ts";
+import { addClusterCommands } from "./cluster-program.ts";
+import { type End, EXIT_HELP } from "./exit-status.ts";
+import { reportFailure } from "./failure.ts";
+import { groupCommands } from "./help-groups.ts";
+import { addInitCommands } from "./init-program.ts";
+import { addAudit, addCheck, addTrace } from "./inspect-program.ts";
+import { addLimits } from "./limits-program.ts";
+import { addPlanCommands } from "./plan-program.ts";
+import { addReport } from "./report-program.ts";
+import { addMerge, addRun, addSim, addSuite } from "./run-program.ts";
+import { type Shell, STATUS } from "./shell.ts";
+import { OUT_FOLDER } from "./values.ts";
+
+/** Runs one command line, without the program's own name. Returns the exit status. */
+export async function runProgram(
+  argv: readonly string[],
+  version: string,
+  shell: Shell,
+): Promise<number> {
+  let status: number = STATUS.done;
+  const end = (result: number): void => {
+    status = result;
+  };
+  const program = buildProgram(version, shell, end);
+  try {
+    await program.parseAsync([...argv], { from: "user" });
+    return status;
+  } catch (error: unknown) {
+    // Help and version end a command line too.
+    if (error instanceof CommanderError) return error.exitCode === 0 ? STATUS.done : STATUS.usage;
+    return reportFailure(error, shell);
+  }
+}
+
+function buildProgram(version: string, shell: Shell, end: (status: number) => void): Command {
+  const program = new Command("faultline");
+  program
+    .description("Inject faults into a fault-tolerant host pair and measure what clients see.")
+    .version(version, "-V, --version", "print the version")
+    .helpOption("-h, --help", "print this help")
+    .helpCommand(false)
+    .addHelpText("after", EXIT_HELP)
+    .showHelpAfterError("(faultline --help lists commands; faultline <command> --help its options)")
+    .configureOutput({
+      writeOut: shell.out,
+      writeErr: shell.err,
+      outputError: (text, write) => write(escapeLines(text)),
+      getOutHelpWidth: () => shell.outScreen.width,
+      getErrHelpWidth: () => shell.errScreen.width,
+    })
+    .exitOverride();
+  // Settings are handed down only to commands that are made by their parent.
+  addRun(program, shell, end);
+  addSim(program, shell, end);
+  addMerge(program, shell, end);
+  addLimits(program, shell, end);
+  addList(program, shell, end);
+  addInitCommands(program, shell);
+  addDoctor(program, shell, end);
+  addCheck(program, shell, end);
+  addAudit(program, shell, end);
+  addTrace(program, shell, end);
+  addReport(program, shell, end);
+  addPlanCommands(program, shell, end);
+  addClusterCommands(program, shell, end);
+  addSuite(program, shell, end);
+  addCompletion(program, shell);
+  groupCommands(program);
+  return program;
+}
+
+function addCompletion(program: Command, shell: Shell): void {
+  program
+    .command("completion")
+    .description("Print a shell completion script.")
+    .addArgument(new Argument("<shell>", "target shell").choices(["bash", "zsh"] as const))
+    .addHelpText("after", '\nExample, in ~/.bashrc:\n  eval "$(faultline completion bash)"')
+    .action(async (name) => {
+      const { completionFor } = await import("./completion.ts");
+      const { scenarioNames } = await import("../plan/catalogue.ts");
+      const { describeRealFaults } = await import("../faults/registry.ts");
+      const faults = ["list", ...describeRealFaults().map(({ fault }) => fault)];
+      const words = { run: scenarioNames(), fault: faults, completion: ["bash", "zsh"] };
+      shell.out(completionFor(name, program, words));
+    });
+}
+
+function addList(program: Command, shell: Shell, end: End): void {
+  program
+    .command("list")
+    .description("List scenarios and faults.")
+    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .action(async (options) => {
+      const { listCommand } = await import("./list-command.ts");
+      end(listCommand(options, shell));
+    });
+}
+
+function addDoctor(program: Command, shell: Shell, end: End): void {
+  program
+    .command("doctor")
+    .description("Check prerequisites and timing noise.")
+    .option("--out <dir>", "folder for run folders, which must be writable", OUT_FOLDER)
+    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .addHelpText("after", "\nExit status:\n  0 ready   3 a prerequisite is missing")
+    .action(async (options) => {
+      const { doctorCommand } = await import("./doctor-command.ts");
+      end(await doctorCommand(options, shell));
+    });
+}
