@@ -6,8 +6,7 @@ import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 
 /** They start hosts and look at times: one at a time, beside one that does not. */
-const REAL_TIME =
-  /\/(compose|local|node|redis|scenarios|workload)\/|\/long\/(?!simulated\/)|\/cli\/(cluster|local|replay)\./;
+const REAL_TIME = /\/(e2e|node\/io|harness\/(local|workload))\/|\/long\/(?!simulated\/)/;
 
 /** For a suite that says nothing of its own; unit: seconds. */
 const TIMEOUT = "300";

@@ -1,6 +1,6 @@
 import { builtFile } from "../../harness/package-paths.ts";
 import type { BedName } from "../plan/choices.ts";
-import type { StartBed } from "../run.ts";
+import type { StartBed } from "../run/run.ts";
 import type { Place } from "./types.ts";
 
 /** A host in place of the built one runs the same guest. */

@@ -10,7 +10,7 @@ import { writeDocument } from "../../harness/record/writer.ts";
 import { listedMarks } from "../../harness/sim/marks.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import type { Protection } from "../plan/steps.ts";
-import type { RunOutcome } from "../run.ts";
+import type { RunOutcome } from "../run/run.ts";
 import type { SeedRange } from "./types.ts";
 
 export class Campaign {

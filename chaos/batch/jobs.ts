@@ -2,7 +2,7 @@
 import { Worker } from "node:worker_threads";
 import { HarnessError, type HarnessErrorCode } from "../../harness/errors.ts";
 import { builtFile } from "../../harness/package-paths.ts";
-import type { RunOutcome } from "../run.ts";
+import type { RunOutcome } from "../run/run.ts";
 import type { RunsAsked } from "./scenario-runs.ts";
 import type { Place } from "./types.ts";
 

@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { factsOfMachine } from "../../harness/record/origin.ts";
 import type { Plan } from "../plan/plan.ts";
-import { type RunOptions, type RunOutcome, runScenario } from "../run.ts";
+import { type RunOptions, type RunOutcome, runScenario } from "../run/run.ts";
 import { bedStarter } from "./beds.ts";
 import type { Place } from "./types.ts";
 

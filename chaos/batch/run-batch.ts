@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { defaultJobs } from "../../harness/resources.ts";
 import type { RunEntry } from "../../reports/ci/summary.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { RunOutcome } from "../run.ts";
+import type { RunOutcome } from "../run/run.ts";
 import { drain, openJobs } from "./jobs.ts";
 import type { Task } from "./plan-batch.ts";
 import type { Place } from "./types.ts";

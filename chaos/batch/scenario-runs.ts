@@ -9,7 +9,7 @@ import type { BedName, WorkloadName } from "../plan/choices.ts";
 import { type Plan, planRun } from "../plan/plan.ts";
 import type { Scenario } from "../plan/scenario.ts";
 import type { Protection } from "../plan/steps.ts";
-import type { RunOptions, RunOutcome } from "../run.ts";
+import type { RunOptions, RunOutcome } from "../run/run.ts";
 import { planSwarm, profileNamed } from "../swarm/draw-plan.ts";
 import { gateArguments, withGates } from "./gate-flags.ts";
 import { planRunner } from "./plan-runs.ts";

@@ -1,13 +1,13 @@
 /** `faultline audit <disk> <disk>`: prints the comparison of two disk files. */
 import { existsSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import type { BadBlock, VolumeFigures } from "../../harness/check/block-compare.ts";
 import {
   auditFiles,
   type FileAudit,
   type FoundDisk,
 } from "../../harness/check/disk/audit-files.ts";
-import type { VmImage } from "../../harness/check/disk-image.ts";
+import type { BadBlock, VolumeFigures } from "../../harness/check/disk/block-compare.ts";
+import type { VmImage } from "../../harness/check/disk/disk-image.ts";
 import { EXIT_STATUS } from "../../harness/check/verdict.ts";
 import { counted } from "../../harness/check/wording.ts";
 import { canonicalJson } from "../../harness/record/json.ts";

@@ -14,7 +14,7 @@ import { RECORD_SCHEMA, type Verdict } from "../../harness/record/types.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { renderVerdict } from "../../reports/line.ts";
 import type { Screen } from "../../reports/screen.ts";
-import type { Recheck } from "../recheck.ts";
+import type { Recheck } from "../judge/recheck.ts";
 import { headline, type Row, renderRows } from "./findings.ts";
 import type { Shell } from "./shell.ts";
 
@@ -83,7 +83,7 @@ async function checkPath(
   if (!existsSync(join(path, RUN_FILES.plan))) {
     throw new UsageError(`${given} is a folder without ${RUN_FILES.plan}`, hint);
   }
-  const { recheckRun } = await import("../recheck.ts");
+  const { recheckRun } = await import("../judge/recheck.ts");
   return recheckRun(path, given);
 }
 

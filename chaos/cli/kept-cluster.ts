@@ -6,10 +6,10 @@ import { type ControlServer, startControlServer } from "../../harness/cluster/co
 import { HarnessError } from "../../harness/errors.ts";
 import type { LocalRig } from "../../harness/local/local-rig.ts";
 import type { SavedDisk } from "../../harness/rig/rig.ts";
-import { HandFaults } from "../by-hand.ts";
-import { compareDisks } from "../compare-disks.ts";
 import type { Protection } from "../plan/steps.ts";
-import type { OpenFault } from "../timeline.ts";
+import { compareDisks } from "../run/compare-disks.ts";
+import { HandFaults } from "../timeline/by-hand.ts";
+import type { OpenFault } from "../timeline/timeline.ts";
 import { drawAgain, renderHosts, statusLines } from "./cluster-text.ts";
 import { type Shell, STATUS } from "./shell.ts";
 

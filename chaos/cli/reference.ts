@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { HARNESS_ERRORS } from "../../harness/errors.ts";
 import { errorTable, faultTable, withTable } from "../../reports/reference.ts";
-import { faultFields } from "../by-hand.ts";
 import { describeFaults } from "../faults/registry.ts";
+import { faultFields } from "../timeline/by-hand.ts";
 
 /** Documents as they should be, by path. */
 export function referenceDocs(root: string): ReadonlyMap<string, string> {

@@ -12,7 +12,7 @@ import { renderVerdict } from "../../reports/line.ts";
 import { painter } from "../../reports/screen.ts";
 import { planRunner, type RunPlan } from "../batch/plan-runs.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { RunOutcome } from "../run.ts";
+import type { RunOutcome } from "../run/run.ts";
 import { isSameReason, reasonOf } from "../shrink/reason.ts";
 import { SUITE_REPLAY } from "../suite/options.ts";
 import { UsageError } from "./failure.ts";

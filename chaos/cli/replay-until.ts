@@ -12,7 +12,7 @@ import { startSim } from "../../harness/sim/start-sim.ts";
 import { renderTrace } from "../../reports/trace/render.ts";
 import { traceOf } from "../../reports/trace/trace.ts";
 import { planRunner } from "../batch/plan-runs.ts";
-import type { StartBed } from "../run.ts";
+import type { StartBed } from "../run/run.ts";
 import { UsageError } from "./failure.ts";
 import { row } from "./rows.ts";
 import { type Shell, STATUS } from "./shell.ts";

@@ -23,7 +23,7 @@ import type { BedName, WorkloadName } from "../plan/choices.ts";
 import { readDataFile } from "../plan/data-file.ts";
 import { type Plan, parsePlan } from "../plan/plan.ts";
 import type { Protection } from "../plan/steps.ts";
-import type { LeftBehind } from "../run.ts";
+import type { LeftBehind } from "../run/run.ts";
 import { renderCluster } from "./cluster-text.ts";
 import { UsageError } from "./failure.ts";
 import { progressTo } from "./progress.ts";

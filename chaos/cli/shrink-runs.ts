@@ -5,7 +5,7 @@ import type { SimRigMore } from "../../harness/sim/sim-rig.ts";
 import { startSim } from "../../harness/sim/start-sim.ts";
 import type { RunPlan } from "../batch/plan-runs.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { StartBed } from "../run.ts";
+import type { StartBed } from "../run/run.ts";
 import { isSameReason, reasonOf } from "../shrink/reason.ts";
 import type { Failure } from "../shrink/shrink-plan.ts";
 

@@ -9,7 +9,7 @@ import type { Proof } from "../faults/fault.ts";
 import type { PointJob, PointResult } from "../limits/run-point.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { HandFault } from "../plan/steps.ts";
-import type { RunOutcome } from "../run.ts";
+import type { RunOutcome } from "../run/run.ts";
 import type { Cluster } from "../suite/cluster.ts";
 import type { ClusterOptions } from "../suite/options.ts";
 

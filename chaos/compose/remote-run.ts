@@ -2,7 +2,7 @@
 import type { ProjectContext } from "../../harness/compose/project.ts";
 import { createRunFolder } from "../../harness/record/run-folder.ts";
 import type { Plan } from "../plan/plan.ts";
-import { type RunOptions, type RunOutcome, runScenario } from "../run.ts";
+import { type RunOptions, type RunOutcome, runScenario } from "../run/run.ts";
 import { startSession } from "./session.ts";
 
 /** As `runScenario`. */

@@ -5,7 +5,7 @@ import {
   readBytes,
   readDisk,
   type VolumeImage,
-} from "../../harness/check/disk-image.ts";
+} from "../../harness/check/disk/disk-image.ts";
 import { HarnessError } from "../../harness/errors.ts";
 import { wholeNumber } from "../../harness/input/quantities.ts";
 import type { DiskSource, Rig } from "../../harness/rig/rig.ts";

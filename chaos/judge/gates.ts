@@ -1,5 +1,5 @@
 /** Gates: limits on a run's figures. A value that could not be measured never passes. */
-import { RESOLUTION_MAX_MS } from "../../harness/check/recovery.ts";
+import { RESOLUTION_MAX_MS } from "../../harness/check/recovery/recovery.ts";
 import { composeVerdict } from "../../harness/check/verdict.ts";
 import {
   type CheckResult,

@@ -5,8 +5,8 @@
 import { healedAt, nameOf } from "../../harness/check/events.ts";
 import type { Operation } from "../../harness/check/operations.ts";
 import type { Micros, Outage, RunEvent } from "../../harness/record/types.ts";
-import type { Evidence } from "../evidence.ts";
 import { nameOfStep } from "../plan/steps.ts";
+import type { Evidence } from "./evidence.ts";
 
 /** Shorter periods are part of an ordinary failover. */
 const OUTAGE_MIN_US = 250_000;

@@ -1,14 +1,14 @@
 /** The experiment at one distance and level (docs/reference/limits.md, "Method"). */
 import { median } from "simple-statistics";
-import { checkDurability } from "../../harness/check/durability.ts";
+import { checkDurability } from "../../harness/check/durability/durability.ts";
 import { checkInvariants } from "../../harness/check/invariants.ts";
-import { checkOneRunner } from "../../harness/check/one-runner.ts";
 import { operationsOf } from "../../harness/check/operations.ts";
+import { checkOneRunner } from "../../harness/check/pair/one-runner.ts";
 import type { CheckResult } from "../../harness/record/types.ts";
 import type { ClusterSpec, LinkDelay } from "../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../harness/rig/sites.ts";
 import type { Measurement } from "../../reports/limits/sweep.ts";
-import { compareDisks } from "../compare-disks.ts";
+import { compareDisks } from "../run/compare-disks.ts";
 import { Incomplete, type Load } from "./load.ts";
 import { MachineWatch } from "./overload.ts";
 import { loseActiveSite, restoreSite, untilRedundant } from "./site-loss.ts";

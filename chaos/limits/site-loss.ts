@@ -2,10 +2,10 @@
 import type { Micros } from "../../harness/record/types.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
 import { timingOf } from "../../harness/rig/sites.ts";
-import { isRedundant } from "../converge.ts";
 import type { ActiveFault } from "../faults/fault.ts";
 import { cutSitePower } from "../faults/site-faults.ts";
-import { redundantWithinMs } from "../spans.ts";
+import { isRedundant } from "../timeline/converge.ts";
+import { redundantWithinMs } from "../timeline/spans.ts";
 import { Incomplete, type Load } from "./load.ts";
 import type { Testbed } from "./testbed.ts";
 

@@ -11,13 +11,10 @@ import type { CheckResult, Micros, RunEvent, VerdictDocument } from "../../harne
 import { writeDocument } from "../../harness/record/writer.ts";
 import type { ClientAddress, HostView, Rig, SavedDisk, Workload } from "../../harness/rig/rig.ts";
 import { bedStarter } from "../batch/beds.ts";
-import { compareDisks, recordAudit } from "../compare-disks.ts";
-import { describeViews, isRedundant, isServed, waitForConvergence } from "../converge.ts";
-import { evidenceOf } from "../evidence.ts";
 import { type ActiveFault, isSilentOnDisk, type Proof } from "../faults/fault.ts";
 import { inject } from "../faults/registry.ts";
-import { judge, NOTHING_JUDGED } from "../judge.ts";
-import { commandHost } from "../operate.ts";
+import { evidenceOf } from "../judge/evidence.ts";
+import { judge, NOTHING_JUDGED } from "../judge/judge.ts";
 import type { WorkloadName } from "../plan/choices.ts";
 import type { Plan } from "../plan/plan.ts";
 import { parseOptions } from "../plan/problems.ts";
@@ -28,8 +25,11 @@ import {
   handOperatorSchema,
   type PlanStep,
 } from "../plan/steps.ts";
-import { openRunRecord, type RunRecord } from "../run-record.ts";
-import { finalReadsUs, patienceUs, redundantWithinMs } from "../spans.ts";
+import { compareDisks, recordAudit } from "../run/compare-disks.ts";
+import { openRunRecord, type RunRecord } from "../run/run-record.ts";
+import { describeViews, isRedundant, isServed, waitForConvergence } from "../timeline/converge.ts";
+import { commandHost } from "../timeline/operate.ts";
+import { finalReadsUs, patienceUs, redundantWithinMs } from "../timeline/spans.ts";
 import { type ClusterOptions, loadOf, OUT_VARIABLE, planOf, SUITE_REPLAY } from "./options.ts";
 
 const HINT = "See docs/guides/suites.md.";

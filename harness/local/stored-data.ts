@@ -2,7 +2,7 @@
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname } from "node:path";
-import { openDiskFile, readDisk } from "../check/disk-image.ts";
+import { openDiskFile, readDisk } from "../check/disk/disk-image.ts";
 import { HarnessError } from "../errors.ts";
 import { makeFolder } from "../record/make-folder.ts";
 

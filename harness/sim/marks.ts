@@ -1,7 +1,7 @@
 /** Which rare branches a campaign must reach. */
 import { HOST_MARKS, SWITCH_MARKS } from "../../node/core/marks.ts";
 
-/** What no random plan can bring about, and why (suites/core/rare-branches.test.ts tells schedules for many). */
+/** What no random plan can bring about, and why (suites/node/core/pair/rare-branches.test.ts tells schedules for many). */
 const STRANGERS = "the bed has one VM and one cluster, and nobody sends what is not his";
 const OPERATOR =
   "of an operator's words a plan draws those that move or dial the VM, and the one that settles a split brain";

@@ -18,7 +18,7 @@ export type Ending =
   /** May have happened, may still happen. */
   | { readonly kind: "info"; readonly error: string };
 
-/** Begins the error of a guest that has no room for what is written (harness/check/recovery.ts). */
+/** Begins the error of a guest that has no room for what is written (harness/check/recovery/recovery.ts). */
 const MEMORY_FULL = "OOM command not allowed";
 
 /** `full`: failed because the guest has no room. */

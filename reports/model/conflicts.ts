@@ -1,9 +1,13 @@
 /** Finds the operations behind a failed linearizability check by running the checker again. */
-import { shortened } from "../../harness/check/linear-reasons.ts";
-import { judgeLinearizability, type Violation } from "../../harness/check/linearizability.ts";
+
+import {
+  judgeLinearizability,
+  type Violation,
+} from "../../harness/check/linearizability/linearizability.ts";
+import { shortened } from "../../harness/check/linearizability/reasons.ts";
 import { type Operation, operationsOf } from "../../harness/check/operations.ts";
-import { findSplit, solePeriods } from "../../harness/check/sole-periods.ts";
-import { splitSides } from "../../harness/check/split-sides.ts";
+import { findSplit, solePeriods } from "../../harness/check/pair/sole-periods.ts";
+import { splitSides } from "../../harness/check/pair/split-sides.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
 import { seconds } from "./format.ts";
 

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { generateHistory, type HistoryPlan } from "../check/generated-history.ts";
+import { generateHistory, type HistoryPlan } from "../harness/check/generated-history.ts";
 
 /** One row of docs/measurements.md. */
 export interface CheckerRow {

@@ -1,5 +1,5 @@
 /** What the maps on a host's disk say, read by the harness's own reader. */
-import { readDisk, type VolumeImage } from "../../harness/check/disk-image.ts";
+import { readDisk, type VolumeImage } from "../../harness/check/disk/disk-image.ts";
 import type { DiskSource } from "../../harness/rig/rig.ts";
 
 /** Extents of a disk's maps, as `volume/extent`. */

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { median } from "simple-statistics";
-import { generateHistory } from "../check/generated-history.ts";
-import { toJepsen } from "../check/jepsen-writer.ts";
+import { generateHistory } from "../harness/check/generated-history.ts";
+import { toJepsen } from "../harness/check/jepsen-writer.ts";
 import type { Bench } from "./bench.ts";
 import type { CheckerRow } from "./checker.ts";
 

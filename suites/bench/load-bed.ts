@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { isServed } from "../../chaos/converge.ts";
+import { isServed } from "../../chaos/timeline/converge.ts";
 import { startLocal } from "../../harness/local/start-local.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { askLoad, loadSocketOf, type Usage } from "./load-port.ts";

@@ -1,7 +1,8 @@
 /** The reference pair of every row that starts a cluster of its own, and what the rows wait for. */
-import { isRedundant } from "../../chaos/converge.ts";
+
 import { VOLUME_BLOCKS } from "../../chaos/plan/choices.ts";
 import { workloadFor } from "../../chaos/plan/workloads.ts";
+import { isRedundant } from "../../chaos/timeline/converge.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import type { ClusterSpec, Rig, WorkloadSpec } from "../../harness/rig/rig.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import { VOLUME_BLOCKS } from "../../chaos/plan/choices.ts";
-import { auditDisks } from "../../harness/check/divergence.ts";
+import { auditDisks } from "../../harness/check/disk/divergence.ts";
 import type { DiskSource, Rig } from "../../harness/rig/rig.ts";
 import { BLOCK_SIZE } from "../../node/core/units.ts";
 import type { Bench } from "./bench.ts";

@@ -1,6 +1,6 @@
 /** What the bed in memory consists of, and what it can be told to do wrong. */
 import type { DiskSource, LinkName } from "../../harness/rig/rig.ts";
-import { buildDisk } from "../check/disk-builder.ts";
+import { buildDisk } from "../harness/check/disk-builder.ts";
 
 export interface Wrongs {
   /** The pair never gets duplex. */

@@ -1,6 +1,6 @@
 import type { Test } from "tap";
 import type { Plan } from "../../chaos/plan/plan.ts";
-import { runScenario } from "../../chaos/run.ts";
+import { runScenario } from "../../chaos/run/run.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { startSim } from "../../harness/sim/start-sim.ts";
 

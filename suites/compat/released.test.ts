@@ -11,7 +11,7 @@ import { readVerdict } from "../../harness/record/verdict-file.ts";
 import { openFileDevice } from "../../node/io/file-device.ts";
 import { openHostDisk } from "../../node/io/host-disk.ts";
 import { openQuorumStore } from "../../node/io/quorum-store.ts";
-import { commandHere } from "../cli/here.ts";
+import { commandHere } from "../chaos/cli/here.ts";
 
 const FIXTURES = "suites/compat/fixtures/0.1.0";
 const cluster = "c-0be9a416dbb79d66fe4d34331d53be28";

@@ -56,7 +56,7 @@ export const CLEAN: Sources = {
   "reports/line.ts":
     'import { RECORD_SCHEMA } from "../harness/record/types.ts";\n\nexport const line = String(RECORD_SCHEMA);\n',
   "chaos/cli/main.ts":
-    'import { run } from "../../chaos/run.ts";\nimport { line } from "../../reports/line.ts";\n\nprocess.stdout.write(String(run) + line);\n',
+    'import { run } from "../../chaos/run/run.ts";\nimport { line } from "../../reports/line.ts";\n\nprocess.stdout.write(String(run) + line);\n',
   "suites/command.test.ts": 'import "../chaos/cli/main.ts";\n',
 };
 

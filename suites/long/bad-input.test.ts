@@ -16,7 +16,7 @@ import {
   type Started,
   smallCluster,
   within,
-} from "../node/small-cluster.ts";
+} from "../e2e/node/small-cluster.ts";
 
 t.setTimeout(180_000);
 

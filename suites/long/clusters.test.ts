@@ -1,11 +1,11 @@
 /**
  * Goal: a session lives through everything that an operator does to a cluster at Level 3, and clusters beside each other leave each other alone.
- * Method: as suites/cli/cluster.test.ts.
+ * Method: as suites/e2e/cli/cluster.test.ts.
  */
 import t from "tap";
 import { listeningIn } from "../../harness/local/leftovers.ts";
-import { BOTH_DUPLEX, isGone, json, start, until, up } from "../cli/by-hand.ts";
-import { eventually, openClient } from "../local/echo.ts";
+import { BOTH_DUPLEX, isGone, json, start, until, up } from "../e2e/cli/by-hand.ts";
+import { eventually, openClient } from "../e2e/local/echo.ts";
 
 await t.test("one session outlives its host, a migration, a dial and a drain", async (t) => {
   const { running, cluster } = await up(t, "three", "--level", "3");

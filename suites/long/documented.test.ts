@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
 import { clusterFolder, findCluster } from "../../harness/cluster/cluster-file.ts";
-import { eventually, openClient } from "../local/echo.ts";
+import { eventually, openClient } from "../e2e/local/echo.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
 const cwd = realpathSync(mkdtempSync(join(tmpdir(), "faultline-documented-")));

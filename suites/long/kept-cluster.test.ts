@@ -5,8 +5,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { BOTH_DUPLEX, cwd, isThere, json, start, until, up } from "../cli/by-hand.ts";
-import { eventually, openClient } from "../local/echo.ts";
+import { BOTH_DUPLEX, cwd, isThere, json, start, until, up } from "../e2e/cli/by-hand.ts";
+import { eventually, openClient } from "../e2e/local/echo.ts";
 
 t.setTimeout(240_000);
 

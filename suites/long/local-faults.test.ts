@@ -8,7 +8,7 @@ import { inject } from "../../chaos/faults/registry.ts";
 import { startLocal } from "../../harness/local/start-local.ts";
 import { isStopped } from "../../harness/process/is-stopped.ts";
 import { findProxy } from "../../harness/proxy/find-proxy.ts";
-import { eventually } from "../local/echo.ts";
+import { eventually } from "../e2e/local/echo.ts";
 import {
   isOver,
   LINKS,
@@ -17,7 +17,7 @@ import {
   SECOND,
   SPEC,
   start,
-} from "../local/fake-bed.ts";
+} from "../e2e/local/fake-bed.ts";
 
 t.setTimeout(240_000);
 await findProxy({ env: process.env, onProgress: (line) => t.comment(line) });

@@ -130,7 +130,7 @@ await t.test("installed from a git URL, it runs the files that init writes", asy
 });
 
 await t.test("plain tap runs a TypeScript test of this repository", async (t) => {
-  const { stdout } = await execa("npx", ["tap", "suites/wire/hello.test.ts"], {
+  const { stdout } = await execa("npx", ["tap", "suites/node/wire/hello.test.ts"], {
     ...options,
     cwd: process.cwd(),
     env: { PATH: env["PATH"], HOME: env["HOME"] },

@@ -1,7 +1,7 @@
 /** The view model, checked against records whose right values are known. */
 import fc from "fast-check";
 import t from "tap";
-import { shortened } from "../../harness/check/linear-reasons.ts";
+import { shortened } from "../../harness/check/linearizability/reasons.ts";
 import { BlockMapBuilder } from "../../harness/record/block-map.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
@@ -129,7 +129,7 @@ await t.test("a violation marks the operations that conflict", async (t) => {
     "good-register": [],
   };
   for (const [name, calls] of Object.entries(expected)) {
-    const { lines } = readHistory(`suites/check/histories/linearizability/${name}.ndjson`);
+    const { lines } = readHistory(`suites/harness/check/histories/linearizability/${name}.ndjson`);
     const marked = conflictsOf(lines, [], false)
       .flatMap(({ operations }) => operations)
       .filter(({ role }) => role !== "context");

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import t from "tap";
 import { renderReport } from "../../reports/html/report.ts";
 import { renderVerdict } from "../../reports/line.ts";
-import { commandHere } from "../cli/here.ts";
+import { commandHere } from "../chaos/cli/here.ts";
 import { RELEASED, storeRun } from "./sample-runs.ts";
 
 const reportIn = (cwd: string): string => readFileSync(join(cwd, ".faultline/report.html"), "utf8");

@@ -1,7 +1,7 @@
 /** Run folders for the report tests. */
 import { cpSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { checkLinearizability } from "../../harness/check/linearizability.ts";
+import { checkLinearizability } from "../../harness/check/linearizability/linearizability.ts";
 import { readEvents } from "../../harness/record/reader.ts";
 import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
 import { readVerdict } from "../../harness/record/verdict-file.ts";

@@ -9,7 +9,7 @@ import { factsOfMachine } from "../../../harness/record/origin.ts";
 import { invariant } from "../../../node/core/invariant.ts";
 import { bedStarter } from "../../batch/beds.ts";
 import { runPoint } from "../../limits/run-point.ts";
-import { runScenario } from "../../run.ts";
+import { runScenario } from "../../run/run.ts";
 import { type Cluster, type Injected, openCluster } from "../../suite/cluster.ts";
 import type { CallerCalls, WorkerCalls } from "../protocol.ts";
 

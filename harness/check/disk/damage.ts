@@ -2,7 +2,7 @@
  * Damage to a disk's metadata. Hosts react to it by resyncing everything it covers, which would
  * excuse any difference between the copies. An audit that finds damage therefore never passes.
  */
-import type { DiskImage, VmImage } from "../disk-image.ts";
+import type { DiskImage, VmImage } from "./disk-image.ts";
 
 /** One sentence for each damaged structure. */
 export function metadataDamage(side: "left" | "right", image: DiskImage): readonly string[] {

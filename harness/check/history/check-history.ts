@@ -1,8 +1,8 @@
 /** Checks a history on its own, without the plan or the events of a run. */
 import type { Truncation } from "../../record/reader.ts";
 import type { CheckResult } from "../../record/types.ts";
-import { checkDurability } from "../durability.ts";
-import { judgeLinearizability } from "../linearizability.ts";
+import { checkDurability } from "../durability/durability.ts";
+import { judgeLinearizability } from "../linearizability/linearizability.ts";
 import { countOperations } from "../operations.ts";
 import { composeVerdict } from "../verdict.ts";
 import type { History } from "./formats.ts";

@@ -1,8 +1,8 @@
 /** Evidence in a history that the machine was too busy to measure times well. */
 import type { HistoryLine, Micros, Recovery } from "../../record/types.ts";
 import { phaseStart } from "../operations.ts";
-import { RESOLUTION_MAX_MS } from "../recovery.ts";
 import { percentile } from "../stats.ts";
+import { RESOLUTION_MAX_MS } from "./recovery.ts";
 
 /** Limit for the p90 of the clients' worst event-loop lag per 100 ms. */
 const USUAL_LAG_MAX_MS = 10;

@@ -6,7 +6,7 @@
  */
 import t from "tap";
 import type { BootBlock, GuestWrite, Segment } from "../../../node/core/machine/entry.ts";
-import { command, kvFactory, startRig, volumeAfter } from "../../machine/rig.ts";
+import { command, kvFactory, startRig, volumeAfter } from "../../node/machine/rig.ts";
 
 const LARGE = { memoryPages: 64, volumeBlocks: 16_384 };
 const CHANGES = 1_000_000;

@@ -4,12 +4,12 @@
  * over, living hosts find each other again; more is not owed, since a storm may leave nobody with the right to run.
  */
 import t from "tap";
-import { auditDisks } from "../../../harness/check/divergence.ts";
-import { checkDurability } from "../../../harness/check/durability.ts";
+import { auditDisks } from "../../../harness/check/disk/divergence.ts";
+import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
-import { checkLinearizability } from "../../../harness/check/linearizability.ts";
-import { checkOneRunner } from "../../../harness/check/one-runner.ts";
+import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
+import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
 import { type Draws, forkDraws } from "../../../harness/sim/draws.ts";
 import type { SimRigMore } from "../../../harness/sim/sim-rig.ts";

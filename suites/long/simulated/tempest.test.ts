@@ -3,12 +3,12 @@
  * Method: seeded tempests (tempest.ts) under all invariants and outside checkers. Seeds that once failed are named with what they found.
  */
 import t from "tap";
-import { auditDisks } from "../../../harness/check/divergence.ts";
-import { checkDurability } from "../../../harness/check/durability.ts";
+import { auditDisks } from "../../../harness/check/disk/divergence.ts";
+import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
-import { checkLinearizability } from "../../../harness/check/linearizability.ts";
-import { checkOneRunner } from "../../../harness/check/one-runner.ts";
+import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
+import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
 import { rage, type Tempest } from "./tempest.ts";
 

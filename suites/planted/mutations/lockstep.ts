@@ -199,7 +199,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [{ file: TAKEOVER, find: "const term = vm.term + 1;", replace: "const { term } = vm;" }],
     beyondPlans: {
       why: "The pair rearms when the switch ignores it, so clients see only a short delay",
-      suite: "suites/core/attack-lan.test.ts",
+      suite: "suites/node/core/host/exactly-once.test.ts",
     },
   },
   {

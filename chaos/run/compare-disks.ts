@@ -1,0 +1,40 @@
+/** The audit of a bed's two disks. The hosts are quiesced, or dead. */
+import { AUDIT, auditFields } from "../../harness/check/disk/audit-event.ts";
+import { auditDisks, type DivergenceFigures } from "../../harness/check/disk/divergence.ts";
+import { type Guarded, guardChecker } from "../../harness/check/verdict.ts";
+import type { Rig } from "../../harness/rig/rig.ts";
+
+/** Whatever it finds or cannot read becomes its verdict. */
+export function compareDisks(
+  rig: Pick<Rig, "disks">,
+  by: { readonly name: string; readonly mustBeEqual: boolean; readonly isSplitExpected?: boolean },
+): Guarded<DivergenceFigures> {
+  const disks = rig.disks();
+  try {
+    return guardChecker(by.name, () => {
+      const [left, right] = disks;
+      if (left === undefined || right === undefined) throw new Error("the audit needs two disks");
+      return auditDisks(left, right, by);
+    });
+  } finally {
+    for (const disk of disks) disk.close();
+  }
+}
+
+/**
+ * Pauses the hosts, compares their disks and records the result. If the hosts still have writes
+ * queued, blocks that they know to differ prove neither divergence nor equality.
+ */
+export async function recordAudit(rig: Rig, by: Parameters<typeof compareDisks>[1]): Promise<void> {
+  const seen = rig.events().length;
+  await rig.quiesce();
+  const isQueued = rig
+    .events()
+    .slice(seen)
+    .some(({ what }) => what === "not-quiet");
+  const found = compareDisks(rig, { ...by, mustBeEqual: by.mustBeEqual && !isQueued });
+  const differing = found.figures?.divergence.knownBlocks ?? 0;
+  const isOpen = isQueued && by.mustBeEqual && differing > 0 && found.check.verdict === "pass";
+  const doubt = { verdict: "unknown", why: `${found.check.why}; writes were still queued` };
+  rig.report(AUDIT, { ...auditFields(found), ...(isOpen ? doubt : {}) });
+}

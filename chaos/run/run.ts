@@ -1,0 +1,390 @@
+/**
+ * One run: plan → bed → load → faults → convergence → final reads → audit of the disks → teardown → verdict. The folder is written from
+ * the first moment, and whatever goes wrong, the bed is torn down and a verdict stands in it.
+ */
+import { existsSync, statfsSync } from "node:fs";
+import { HarnessError } from "../../harness/errors.ts";
+import { readHistory } from "../../harness/record/reader.ts";
+import type { HistoryLine, Micros, VerdictDocument } from "../../harness/record/types.ts";
+import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
+import { isSilentOnDisk } from "../faults/fault.ts";
+import { evidenceOf, HANDED_OVER } from "../judge/evidence.ts";
+import { isSplitExpected, judge, judgeUnfinished, NOTHING_JUDGED } from "../judge/judge.ts";
+import type { Plan } from "../plan/plan.ts";
+import { describeViews, isRedundant, waitForConvergence } from "../timeline/converge.ts";
+import { finalReadsUs, patienceUs, redundantWithinMs } from "../timeline/spans.ts";
+import { createTimeline, type OpenFault, type Timeline } from "../timeline/timeline.ts";
+import { recordAudit } from "./compare-disks.ts";
+import { Interrupted, interruptibleRig } from "./interruptible-rig.ts";
+import { openRunRecord, type RunRecord, unwrittenRecord } from "./run-record.ts";
+
+/** Less than this left in a run's file system may have failed any write of the run. Unit: bytes. */
+const SPACE_LEFT_MIN = 256 * 1024;
+
+/** Brings up the bed that the plan names. The run's folder exists; the bed writes `history.ndjson` and logs into it. */
+export type StartBed = (
+  spec: ClusterSpec,
+  run: {
+    /** Empty: nothing is to be written. */
+    readonly runDir: string;
+    readonly scenario: string;
+    readonly plan: Plan;
+    readonly onProgress: (line: string) => void;
+    /** Aborted: nobody waits for the bed any more; it may reject with anything. */
+    readonly signal?: AbortSignal | undefined;
+  },
+) => Promise<Rig>;
+
+export interface RunOptions {
+  readonly startBed: StartBed;
+  /** The run's folder is made in `<runRoot>/runs/`. */
+  readonly runRoot: string;
+  readonly startedAt: Date;
+  /** Of the program, for the record. */
+  readonly commit: string;
+  /** Facts of the machine, for `environment.json`. */
+  readonly environment: Readonly<Record<string, unknown>>;
+  /** A command that can be pasted, by the run's folder. */
+  readonly replayOf: (folder: string) => string;
+  /** One line for people, without its end. */
+  readonly onProgress: (line: string) => void;
+  /** Hands the cluster to a person before everything is ended, if the run has not passed; everything waits for it, and nothing of it is judged. */
+  readonly keep?: (rig: Rig, left: LeftBehind) => Promise<void>;
+  /** False: nothing is written; for a simulated run, which can be had again at any time. Default: true. */
+  readonly isRecorded?: boolean;
+  /** Ends the run early: the bed is torn down, the record is kept, the verdict is `unknown`. */
+  readonly signal?: AbortSignal;
+}
+
+/** What a run that did not pass leaves to the person who looks at its cluster. */
+export interface LeftBehind {
+  readonly verdict: VerdictDocument;
+  readonly faults: readonly OpenFault[];
+}
+
+export interface RunOutcome {
+  readonly verdict: VerdictDocument;
+  readonly folder: string;
+  /** `signal` ended it. */
+  readonly isInterrupted: boolean;
+  readonly covered: Covered;
+}
+
+/** How far a run went. */
+export interface Covered {
+  /** Run clock at its end. Unit: microseconds. */
+  readonly us: Micros;
+  /** Steps of the bed; 0 where they are not counted. */
+  readonly steps: number;
+  /** Rare branches of the core that were reached, by name: how often. Empty where they are not counted. */
+  readonly marks: Readonly<Record<string, number>>;
+}
+
+/** Rejects with HarnessError RUN_FOLDER when nothing can be recorded; everything else becomes a verdict. */
+export async function runScenario(plan: Plan, options: RunOptions): Promise<RunOutcome> {
+  const { runRoot: root, startedAt, environment } = options;
+  const record =
+    options.isRecorded === false
+      ? unwrittenRecord()
+      : openRunRecord({ root, startedAt, plan, environment });
+  const began = performance.now();
+  const run = await perform(plan, record, options);
+  const kept = await handOver(plan, { run, record, options });
+  const leftover = await endOf(run);
+  if (kept !== null && leftover !== null) options.onProgress(messageOf(leftover));
+  const ended = { ...run, failure: run.failure ?? leftover };
+  const verdict = kept ?? conclude(plan, { run: ended, record, options });
+  record.close(verdict, { tookMs: Math.round(performance.now() - began) });
+  return {
+    verdict,
+    folder: record.folder,
+    isInterrupted: run.failure instanceof Interrupted,
+    covered: coveredBy(run.rig),
+  };
+}
+
+/** What a run came to, however far it got. */
+interface Performed {
+  readonly rig: Rig | null;
+  readonly timeline: Timeline | null;
+  /** It got as far as its audit. */
+  readonly isFinished: boolean;
+  /** What kept it from its end, or from ending everything. */
+  readonly failure: unknown;
+}
+
+async function perform(plan: Plan, record: RunRecord, options: RunOptions): Promise<Performed> {
+  const { onProgress, startBed, signal } = options;
+  let rig: Rig | null = null;
+  let timeline: Timeline | null = null;
+  let isFinished = false;
+  let failure: unknown = null;
+  try {
+    const { folder: runDir } = record;
+    const { scenario, topology } = plan;
+    rig = await startBed(topology, { runDir, scenario, plan, onProgress, signal });
+    record.follow(rig.events.bind(rig));
+    const driven = signal === undefined ? rig : interruptibleRig(rig, signal);
+    timeline = createTimeline(driven, plan, onProgress);
+    await drive(plan, { rig: driven, timeline, onProgress });
+    isFinished = true;
+  } catch (error: unknown) {
+    const isCutOff = rig === null && signal?.aborted === true;
+    failure = isCutOff ? new Interrupted("interrupted", { cause: error }) : error;
+  }
+  return { rig, timeline, isFinished, failure };
+}
+
+function coveredBy(rig: Rig | null): Covered {
+  if (rig === null) return { us: 0, steps: 0, marks: {} };
+  return { us: rig.now(), steps: rig.steps ?? 0, marks: Object.fromEntries(rig.marks ?? []) };
+}
+
+/** The verdict of a run whose cluster a person was given: it was made before. Null: nobody was. */
+async function handOver(plan: Plan, of: Concluded): Promise<VerdictDocument | null> {
+  const { rig, timeline, failure } = of.run;
+  const { keep, onProgress } = of.options;
+  if (rig === null || keep === undefined || failure instanceof Interrupted) return null;
+  let verdict: VerdictDocument;
+  try {
+    verdict = conclude(plan, of);
+  } catch {
+    // The record cannot be written: the same is found when everything is ended.
+    return null;
+  }
+  if (verdict.verdict === "pass") return null;
+  rig.report(HANDED_OVER, {});
+  const left = { verdict, faults: timeline?.open() ?? [] };
+  // Who looks at it must not keep it from being ended.
+  await keep(rig, left).catch((error: unknown) => onProgress(messageOf(error)));
+  return verdict;
+}
+
+async function drive(
+  plan: Plan,
+  run: {
+    readonly rig: Rig;
+    readonly timeline: Timeline;
+    readonly onProgress: (line: string) => void;
+  },
+): Promise<void> {
+  const { rig, timeline, onProgress } = run;
+  await untilRedundant(rig, plan);
+  onProgress(`redundant after ${seconds(rig.now())} s`);
+  const { spec } = plan.workload;
+  const workload = await rig.startWorkload(spec);
+  onProgress(`load: ${plan.workload.name}, ${describeLoad(plan)}`);
+  await rig.until(rig.now() + spec.warmUpMs * 1_000);
+  await workload.phase("calm");
+  await rig.until(rig.now() + spec.calmMs * 1_000);
+  await workload.phase("fault");
+  await timeline.run(workload, () => isRedundant(rig.hosts(), plan.topology));
+  const hasConverged = await untilConverged(plan, { rig, timeline, onProgress });
+  // A resync that is still running fails `convergence`; its backlog is not divergence.
+  const mustBeEqual = hasConverged && isEqualityOwed(plan);
+  // Whatever the plan waited for: of a pair that says that it is whole no intent excuses a difference, only a fault that it cannot see.
+  const isWhole =
+    (plan.swarm || timeline.injected().length > 0) &&
+    isRedundant(rig.hosts(), plan.topology) &&
+    !timeline.open().some(({ fault }) => isSilentOnDisk(fault));
+  const split = { isSplitExpected: isSplitExpected(plan) };
+  // The clients wait meanwhile; nothing is measured any more.
+  await recordAudit(rig, { ...split, name: "divergence", mustBeEqual: mustBeEqual || isWhole });
+  await rig.release();
+  onProgress("reading back");
+  await timeline.healAll();
+  await workload.finish(rig.now() + finalReadsUs(plan.topology));
+  onProgress("comparing the disks");
+  await recordAudit(rig, { ...split, name: "divergence-at-end", mustBeEqual });
+}
+
+/** Whether the pair converged. False also if no fault was injected. */
+async function untilConverged(
+  plan: Plan,
+  run: {
+    readonly rig: Rig;
+    readonly timeline: Timeline;
+    readonly onProgress: (line: string) => void;
+  },
+): Promise<boolean> {
+  const { rig, timeline, onProgress } = run;
+  const injected = timeline.injected();
+  if (injected.length === 0 && !plan.swarm) {
+    rig.report("not-redundant", { hosts: describeViews(rig.hosts()) });
+    onProgress("no fault injected: the pair is not redundant");
+    return false;
+  }
+  const last = Math.max(rig.now(), ...injected.map(({ at }) => at));
+  const convergedAt = await waitForConvergence(rig, plan, last + patienceUs(plan));
+  if (convergedAt !== null) await untilAnswering(rig, convergedAt);
+  const reached = convergedAt === null ? "not-converged" : "converged";
+  const found = { converge: plan.converge, hosts: describeViews(rig.hosts()) };
+  rig.report(reached, convergedAt === null ? found : { ...found, convergedAtUs: convergedAt });
+  onProgress(convergedAt === null ? "the pair did not converge in time" : "converged");
+  return convergedAt !== null;
+}
+
+const ANSWERING_WITHIN_US = 2_000_000;
+/** Of answers one after the other: clients that have asked again have read the one before. */
+const ANSWERING_FOR_US = 20_000;
+
+/**
+ * What is measured ends with an answer, where there is one: on a busy machine a process gets no core for a while, and a service that was silent at the end would not be known to have
+ * come back. Simulated processes always have one.
+ */
+async function untilAnswering(rig: Rig, since: Micros): Promise<void> {
+  if (rig.bed === "sim") return;
+  const isAnswering = (): boolean => {
+    const last = rig.events().findLast(({ what }) => what === "outputs");
+    return last !== undefined && Number(last["lastAtUs"]) > since + ANSWERING_FOR_US;
+  };
+  await rig.waitFor(isAnswering, rig.now() + ANSWERING_WITHIN_US);
+}
+
+async function untilRedundant(rig: Rig, plan: Plan): Promise<void> {
+  const { topology } = plan;
+  const withinMs = redundantWithinMs(topology);
+  const deadline = rig.now() + withinMs * 1_000;
+  if (await rig.waitFor(() => isRedundant(rig.hosts(), topology), deadline)) return;
+  throw new HarnessError(
+    "NO_CONVERGENCE",
+    `the pair was not redundant within ${withinMs} ms of its start: ${describeViews(rig.hosts())}`,
+    { hint: "Read the hosts' logs in the run folder; the last alert gives the cause." },
+  );
+}
+
+/** Where the pair is redundant again, its disks are equal. */
+function isEqualityOwed({ converge }: Plan): boolean {
+  return converge === "duplex" || converge === "pre-elected" || converge === "resolved";
+}
+
+/** Heals and ends everything. Returns what could not be ended, as an error; null in a good run. */
+async function endOf({ rig, timeline, isFinished }: Performed): Promise<unknown> {
+  if (rig === null) return null;
+  try {
+    // A run that ended early may have left links cut on a proxy that outlives it.
+    if (!isFinished) await timeline?.healAll();
+  } catch {
+    // Nothing more can be mended; the teardown says what is left.
+  }
+  rig.report("teardown", {});
+  try {
+    const left = await rig.teardown();
+    if (left.length === 0) return null;
+    return new HarnessError("LEFTOVERS", `still running: ${left.join("; ")}`, {
+      hint: "Stop these processes manually before the next run.",
+    });
+  } catch (error: unknown) {
+    return error;
+  }
+}
+
+interface Concluded {
+  readonly run: Performed;
+  readonly record: RunRecord;
+  readonly options: RunOptions;
+}
+
+function conclude(plan: Plan, { run, record, options }: Concluded): VerdictDocument {
+  const history = historyOf(run.rig, record);
+  const failure = run.failure ?? history.failure;
+  const { scenario, seed, bed, level, schema } = plan;
+  const head = {
+    schema,
+    scenario,
+    seed,
+    bed,
+    level,
+    proxy: run.rig?.proxy ?? "none (not started)",
+    commit: options.commit,
+    replay: options.replayOf(record.folder),
+  };
+  if (isRuleOfCore(failure, plan)) {
+    const at = run.rig?.now() ?? 0;
+    const detail = "an assertion failed in the simulated process";
+    record.add({ at, source: "invariant", what: "violation", name: failure.message, detail });
+  }
+  const stuck = stuckAtStart(failure, plan);
+  if (stuck !== null)
+    record.add({ at: run.rig?.now() ?? 0, source: "harness", what: "never-served", why: stuck });
+  const broken = (why: unknown): VerdictDocument => {
+    return { ...head, ...NOTHING_JUDGED, verdict: "broken", broken: describeFailure(why) };
+  };
+  const full = bed === "sim" ? null : spaceFailure(record.folder);
+  if (run.isFinished && failure === null) {
+    const judged = judge(evidenceOf(plan, history.lines, record.events()));
+    if (judged.verdict !== "pass" && full !== null) return broken(full);
+    return { ...head, ...judged, broken: null };
+  }
+  if (failure instanceof Interrupted) {
+    const why = "the run was interrupted";
+    const check = { name: "run", verdict: "unknown", why } as const;
+    return { ...head, ...NOTHING_JUDGED, verdict: "unknown", checks: [check], broken: null };
+  }
+  if (full !== null) return broken(full);
+  const failed = judgeUnfinished(record.events());
+  if (failed !== null) return { ...head, ...failed, broken: null };
+  return broken(failure);
+}
+
+/** Processes write disks, stores and logs into the run's folder: where no space is left, their failures say nothing about them. Null: there is space. */
+function spaceFailure(folder: string): HarnessError | null {
+  const { bavail, bsize } = statfsSync(folder);
+  const left = bavail * bsize;
+  if (left >= SPACE_LEFT_MIN) return null;
+  const why = `${folder}: its file system has ${left} bytes left, which may have failed the run`;
+  return new HarnessError("RUN_FOLDER", why, {
+    hint: "Free some space, or choose another file system with --out.",
+  });
+}
+
+/** The core of a simulated host runs in this process: a rule that it breaks is a finding, not a failure of the rig. */
+function isRuleOfCore(failure: unknown, { bed }: Plan): failure is Error {
+  return bed === "sim" && failure instanceof Error && failure.name === "InvariantViolation";
+}
+
+/** In simulated time nothing of the rig keeps a pair from becoming redundant, or its guest from answering. */
+function stuckAtStart(failure: unknown, { bed }: Plan): string | null {
+  const isStuck =
+    failure instanceof HarnessError &&
+    (failure.code === "NO_CONVERGENCE" || failure.code === "WORKLOAD_FAILED");
+  return bed === "sim" && isStuck ? failure.message : null;
+}
+
+/** It is whole once the clients have finished, or the bed is torn down. */
+function historyOf(
+  rig: Rig | null,
+  { historyPath }: RunRecord,
+): { readonly lines: readonly HistoryLine[]; readonly failure: unknown } {
+  if (rig?.history !== undefined) return { lines: rig.history, failure: null };
+  if (!existsSync(historyPath)) return { lines: [], failure: null };
+  try {
+    return { lines: readHistory(historyPath).lines, failure: null };
+  } catch (failure: unknown) {
+    return { lines: [], failure };
+  }
+}
+
+function describeFailure(failure: unknown): VerdictDocument["broken"] {
+  if (failure instanceof HarnessError) {
+    const { code, message, hint } = failure;
+    return { code, message, hint };
+  }
+  const message = failure instanceof Error ? (failure.stack ?? failure.message) : String(failure);
+  return { code: "INTERNAL", message, hint: "This is a bug in Faultline. Please report it." };
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+function describeLoad({ workload }: Plan): string {
+  const { kind, clients } = workload.spec;
+  return kind === "reference"
+    ? `the probe and ${clients} client${clients === 1 ? "" : "s"}`
+    : "the probe only";
+}
+
+function seconds(us: Micros): string {
+  return (us / 1_000_000).toFixed(2);
+}

@@ -1,0 +1,111 @@
+/** A step in which an operator asks something of a host. */
+import { ASKED } from "../../harness/check/pair/choices.ts";
+import { HarnessError } from "../../harness/errors.ts";
+import type { Micros, RunEvent } from "../../harness/record/types.ts";
+import type { OperatorCommand, Rig } from "../../harness/rig/rig.ts";
+import type { ActiveFault, Proof } from "../faults/fault.ts";
+import { resolveHost } from "../faults/target.ts";
+import type { OperatorStep } from "../plan/steps.ts";
+
+/**
+ * Gives the command to the host `on`. It has bitten when the host says that it was done, or when a host ended while it was at it.
+ *
+ * @throws HarnessError BAD_SCENARIO for a target that does not exist, or a dead host
+ */
+export async function commandHost(step: OperatorStep, rig: Rig): Promise<ActiveFault> {
+  const target = resolveHost(step.on, rig);
+  const command = commandOf(step, rig);
+  if (command.op === "resolve")
+    rig.report(ASKED, { op: command.op, on: target, keep: command.keep });
+  const at = await rig.operator(target, command);
+  const answer = (): RunEvent | undefined => lastAnswer(step.operator, { target, at }, rig);
+  return {
+    target,
+    at,
+    isSettled: () => isAnswer(answer()) || isCutShort({ target, at }, answer(), rig),
+    heal: () => Promise.resolve(),
+    proof: () => {
+      const last = answer();
+      const said = proofOf(step.operator, target, last);
+      if (said.hasBitten || !isCutShort({ target, at }, last, rig)) return said;
+      return { hasBitten: true, why: `a host exited during ${step.operator}; ${said.why}` };
+    },
+  };
+}
+
+function isAnswer(last: RunEvent | undefined): boolean {
+  return last?.["state"] === "done" || last?.["state"] === "refused";
+}
+
+/** The command was taken, and a host ended before its end: one that is dead answers nothing, and one that is alone cannot do it. */
+function isCutShort(
+  { target, at }: { readonly target: string; readonly at: Micros },
+  last: RunEvent | undefined,
+  rig: Rig,
+): boolean {
+  const until = isAnswer(last) ? (last?.at ?? 0) : Number.POSITIVE_INFINITY;
+  const events = rig.events().filter((event) => event.at >= at);
+  const isTaken = events.some((event) => {
+    return event.source === `host ${target}` && event["state"] === "accepted" && event.at <= until;
+  });
+  const ends = events.filter(({ source, what }) => source === "harness" && what === "exit");
+  return isTaken && ends.some((end) => begunAt(end, events) <= until);
+}
+
+/** In real time the peer of a killed process knows of its end, and may answer for it, before the harness does: the deed counts. */
+function begunAt(end: RunEvent, events: readonly RunEvent[]): Micros {
+  const deeds = events
+    .filter(({ what, target }) => what === "fault" && target === end["process"])
+    .map(({ atInjectUs }) => Number(atInjectUs))
+    .filter((deed) => deed <= end.at);
+  return deeds.length === 0 ? end.at : Math.max(...deeds);
+}
+
+function commandOf(
+  { operator, keep, damaged, level = 3 }: OperatorStep,
+  rig: Rig,
+): OperatorCommand {
+  switch (operator) {
+    case "resolve":
+      return { op: "resolve", keep: resolveHost(keep ?? "", rig), damaged };
+    case "force-boot":
+      return { op: "force-boot", damaged };
+    case "level":
+      return { op: "level", level };
+    case "switch-over":
+    case "migrate":
+    case "drain":
+    case "undrain":
+      return { op: operator };
+    default:
+      return unreachable(operator);
+  }
+}
+
+function lastAnswer(
+  op: string,
+  { target, at }: { readonly target: string; readonly at: Micros },
+  rig: Rig,
+): RunEvent | undefined {
+  return rig
+    .events()
+    .findLast(
+      (event) =>
+        event.at >= at &&
+        event.source === `host ${target}` &&
+        event.what === "operator" &&
+        event["op"] === op,
+    );
+}
+
+function proofOf(op: string, target: string, last: RunEvent | undefined): Proof {
+  if (last === undefined) return { hasBitten: false, why: `${target} did not reply to ${op}` };
+  const why = `${target} replied to ${op}: ${String(last["state"])} (${String(last["why"])})`;
+  return { hasBitten: last["state"] === "done", why };
+}
+
+function unreachable(value: never): never {
+  throw new HarnessError("BAD_SCENARIO", `no such command: ${JSON.stringify(value)}`, {
+    hint: "Compare the step with docs/reference/scenarios.md.",
+  });
+}

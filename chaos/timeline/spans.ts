@@ -1,0 +1,45 @@
+/** How long a run waits for what its cluster does, by how far apart its hosts are and how long their guest boots. */
+import type { Micros } from "../../harness/record/types.ts";
+import type { Geography } from "../../harness/rig/rig.ts";
+import { timingOf } from "../../harness/rig/sites.ts";
+import type { Plan } from "../plan/plan.ts";
+
+type Topology = Geography & Pick<Plan["topology"], "bootDelayMs">;
+
+/** From the bed's start to a redundant pair, the guest's own boot aside. Unit: milliseconds. */
+const REDUNDANT_WITHIN_MS = 10_000;
+/** Allowance for handshake, registration, first resync and lockstep join. */
+const START_ROUND_TRIPS = 100;
+/** For clients to end and every key to be read, over links that take no time. Unit: milliseconds. */
+const FINAL_READS_MS = 10_000;
+/** Keys are read in batches, each of which takes a round trip: so much more for each millisecond one way. Unit: milliseconds. */
+const FINAL_READS_PER_DELAY_MS = 1_000;
+
+/** From the bed's start to a redundant pair. Unit: milliseconds. */
+export function redundantWithinMs(topology: Topology): number {
+  const { bootDelayMs, linkDelayMs, quorumRtt = 0 } = topology;
+  const roundTripMs = Math.ceil(Math.max(2 * linkDelayMs, quorumRtt));
+  const { claimWait } = timingOf(topology);
+  return (
+    Math.max(REDUNDANT_WITHIN_MS, 3 * claimWait) + bootDelayMs + START_ROUND_TRIPS * roundTripMs
+  );
+}
+
+/** For clients to end and every key to be read. */
+export function finalReadsUs({ linkDelayMs }: Topology): Micros {
+  return 1_000 * (FINAL_READS_MS + FINAL_READS_PER_DELAY_MS * Math.ceil(linkDelayMs));
+}
+
+/** How long what a plan waits for may take. */
+export function patienceUs({
+  deadlineMs,
+  topology,
+}: Pick<Plan, "deadlineMs" | "topology">): Micros {
+  return 1_000 * (deadlineMs + topology.bootDelayMs);
+}
+
+/** So long a fault may go unnoticed by hosts so far apart: whoever says that nothing is wrong must say so for longer. */
+export function unnoticedUs(topology: Topology): Micros {
+  const { silence, lateTick } = timingOf(topology);
+  return Math.ceil(1_000 * (silence + topology.linkDelayMs + 2 * lateTick));
+}

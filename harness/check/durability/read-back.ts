@@ -1,0 +1,115 @@
+/** Decides for each acknowledged write whether it was still there when somebody looked for the last time. */
+import type { Micros } from "../../record/types.ts";
+import { listValue, registerValue } from "../linearizability/models.ts";
+import type { Operation } from "../operations.ts";
+
+export type Judgement =
+  | { readonly kind: "kept" }
+  /** `seenAt`: end of the read that showed the loss. */
+  | { readonly kind: "lost"; readonly seenAt: Micros; readonly found: string }
+  /** It was asked for, and never answered. */
+  | { readonly kind: "unanswered" }
+  /** Nobody read it back, or another write may have hidden it. */
+  | { readonly kind: "unjudged" };
+
+export interface AcknowledgedWrite {
+  readonly operation: Operation;
+  readonly ackedAt: Micros;
+  readonly judgement: Judgement;
+}
+
+/**
+ * Acknowledged writes, appends and compare-and-sets in the order of their begins. Judged are writes to keys written once, and appends, at
+ * the last read of role `readback` that was answered, began after the acknowledgement and ended before any delete that may have come after
+ * the write. That another type of value is there is an answer too.
+ */
+export function judgeWrites(operations: readonly Operation[]): readonly AcknowledgedWrite[] {
+  const keys = new Map<string, KeyUse>();
+  for (const operation of operations) noteUse(keys, operation);
+  const judged: AcknowledgedWrite[] = [];
+  for (const operation of operations) {
+    const { f, end, key } = operation;
+    if (end.kind !== "ok" || (f !== "append" && !isWrite(operation))) continue;
+    const use = keys.get(key);
+    const isJudged = use !== undefined && (f === "append" || use.writes === 1);
+    const judgement = isJudged ? judge(operation, end.at, use) : UNJUDGED;
+    judged.push({ operation, ackedAt: end.at, judgement });
+  }
+  return judged;
+}
+
+const UNJUDGED: Judgement = { kind: "unjudged" };
+
+/** What was done to a key, as far as it may have happened. */
+interface KeyUse {
+  writes: number;
+  appends: number;
+  readonly deletes: Operation[];
+  /** Reads of role `readback`, refused ones too. */
+  readonly reads: Operation[];
+}
+
+function noteUse(keys: Map<string, KeyUse>, operation: Operation): void {
+  const { f, key, role, end } = operation;
+  const isLook = role === "readback" && (f === "read" || f === "list");
+  if (end.kind === "fail" && !isLook) return;
+  let use = keys.get(key);
+  if (use === undefined) {
+    use = { writes: 0, appends: 0, deletes: [], reads: [] };
+    keys.set(key, use);
+  }
+  if (isWrite(operation)) use.writes += 1;
+  else if (f === "append") use.appends += 1;
+  else if (f === "delete") use.deletes.push(operation);
+  else if (isLook) use.reads.push(operation);
+}
+
+function isWrite({ f }: Operation): boolean {
+  return f === "write" || f === "cas";
+}
+
+/** Error replies that begin so speak of the value: there is one, of another type. All others speak of the server, which may say more later. */
+const OTHER_TYPE = "WRONGTYPE";
+
+function judge(write: Operation, ackedAt: Micros, use: KeyUse): Judgement {
+  const wanted = write.f === "append" ? "list" : "read";
+  // Where the clients used the key as both, either type is right.
+  const isOfOneType = use.writes === 0 || use.appends === 0;
+  const hiddenFrom = hiddenSince(write, use.deletes);
+  let isAsked = false;
+  let last: { readonly at: Micros; readonly judgement: Judgement } | null = null;
+  for (const read of use.reads) {
+    const { f, invokedAt, end } = read;
+    const at = end.kind === "info" ? invokedAt : end.at;
+    if (f !== wanted || invokedAt < ackedAt || at > hiddenFrom) continue;
+    isAsked = true;
+    if (last !== null && at < last.at) continue;
+    if (end.kind === "ok") last = { at, judgement: compare(write, read, at) };
+    else if (end.kind === "fail" && end.error.startsWith(OTHER_TYPE)) {
+      const judgement = { kind: "lost", seenAt: at, found: "another type of value" } as const;
+      last = { at, judgement: isOfOneType ? judgement : UNJUDGED };
+    }
+  }
+  return last?.judgement ?? (isAsked ? { kind: "unanswered" } : UNJUDGED);
+}
+
+/** From the first delete on that may have come after the write. */
+function hiddenSince(write: Operation, deletes: readonly Operation[]): Micros {
+  let since = Number.POSITIVE_INFINITY;
+  for (const { end, invokedAt } of deletes) {
+    const mayComeAfter = end.kind !== "ok" || end.at >= write.invokedAt;
+    if (mayComeAfter) since = Math.min(since, invokedAt);
+  }
+  return since;
+}
+
+function compare(write: Operation, read: Operation, seenAt: Micros): Judgement {
+  if (write.f === "append") {
+    const elements = listValue(read);
+    if (elements.includes(write.value ?? "")) return { kind: "kept" };
+    return { kind: "lost", seenAt, found: `a list of ${elements.length} without it` };
+  }
+  const found = registerValue(read);
+  if (found === write.value) return { kind: "kept" };
+  return { kind: "lost", seenAt, found: found === null ? "nothing" : JSON.stringify(found) };
+}

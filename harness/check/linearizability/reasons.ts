@@ -1,0 +1,177 @@
+/**
+ * Says in one sentence why a key has no valid order, where a single read or a pair of them shows it. Looks for the read that ended first;
+ * null where only the whole search shows it. A cas that succeeded counts as a read of what it expected.
+ */
+
+import type { Operation } from "../operations.ts";
+import { listValue, registerValue } from "./models.ts";
+import { isOwed, type Step } from "./step.ts";
+
+/** Comparing every read with every pair of writes of a longer key would take longer than the search did. */
+const STEPS_MAX = 5_000;
+
+/** Operations that no order can reconcile. The first is the one whose result is impossible. */
+export interface Conflict {
+  readonly reason: string;
+  readonly operations: readonly Operation[];
+}
+
+function conflict(steps: readonly (Step | undefined)[], reason: string): Conflict {
+  return { reason, operations: steps.flatMap((step) => step?.operation ?? []) };
+}
+
+export function explainRegister(steps: readonly Step[]): Conflict | null {
+  if (steps.length > STEPS_MAX) return null;
+  const writes = steps.filter((step) => !step.isRead);
+  for (const read of readsByEnd(steps)) {
+    const value = seenValue(read.operation);
+    const writers = writes.filter((write) => write.operation.value === value);
+    const early = writers.filter((write) => write.invokedAt <= read.endedAt);
+    if (early.length === 0 && value !== null) {
+      const [late] = writers;
+      const why =
+        late === undefined ? "no client wrote it" : `it was written only later, ${named(late)}`;
+      return conflict([read, late], `${returned(read, value)}, but ${why}`);
+    }
+    // The latest writer first: it explains almost every read at once.
+    const origins = early.map((writer) => writer.endedAt).reverse();
+    if (value === null) origins.push(Number.NEGATIVE_INFINITY);
+    if (origins.some((writtenBy) => overwriterOf(writtenBy, read, writes) === null)) continue;
+    const killer = overwriterOf(origins[0] ?? Number.NEGATIVE_INFINITY, read, writes);
+    if (killer === null) continue;
+    return conflict(
+      [read, early.at(-1), killer],
+      `${returned(read, value)}, but that was overwritten before it began, by ${named(killer)}`,
+    );
+  }
+  return null;
+}
+
+export function explainList(steps: readonly Step[]): Conflict | null {
+  if (steps.length > STEPS_MAX) return null;
+  const reads = readsByEnd(steps);
+  const appends = steps.filter((step) => !step.isRead && !step.isReset);
+  const deletes = steps.filter((step) => step.isReset);
+  for (const read of reads) {
+    const elements = listValue(read.operation);
+    const foreign = elements.find(
+      (element) =>
+        !appends.some(
+          (append) => append.operation.value === element && append.invokedAt <= read.endedAt,
+        ),
+    );
+    if (foreign !== undefined) {
+      return conflict(
+        [read],
+        `${returned(read, elements)}, but no client had appended ${JSON.stringify(foreign)} by then`,
+      );
+    }
+    const missing = appends.find(
+      (append) =>
+        append.endedAt < read.invokedAt &&
+        !elements.includes(append.operation.value ?? "") &&
+        !deletes.some((gone) => gone.invokedAt <= read.endedAt && gone.endedAt >= append.invokedAt),
+    );
+    if (missing !== undefined) {
+      return conflict(
+        [read, missing],
+        `${returned(read, elements)}, but it lacks an earlier append, ${named(missing)}`,
+      );
+    }
+  }
+  return deletes.length === 0 ? explainOrder(reads) : null;
+}
+
+/** For a violation that only the search shows. `blocked` is where its best attempt stopped. */
+export function explainSearch(blocked: Step | null, states: number): Conflict {
+  const reason = `no order of its operations explains what the reads returned (${states} tried)`;
+  if (blocked === null) return conflict([], reason);
+  return conflict(
+    [blocked],
+    `${reason}; the longest valid order stops at ${subject(blocked.operation)}`,
+  );
+}
+
+function subject({ f, op, line }: Operation): string {
+  return line === undefined ? `the ${f} of operation ${op}` : `the ${f} on line ${line}`;
+}
+
+/** Without deletes, of two lists one begins with the other. */
+function explainOrder(reads: readonly Step[]): Conflict | null {
+  let longest: Step | undefined;
+  for (const read of reads) {
+    if (longest === undefined) {
+      longest = read;
+      continue;
+    }
+    const known = listValue(longest.operation);
+    const found = listValue(read.operation);
+    const shared = Math.min(known.length, found.length);
+    for (let index = 0; index < shared; index += 1) {
+      if (known[index] === found[index]) continue;
+      return conflict(
+        [read, longest],
+        `${returned(read, found)}, but ${returned(longest, known)}: they differ at element ${index}`,
+      );
+    }
+    if (found.length >= known.length) longest = read;
+  }
+  return null;
+}
+
+/** A write that certainly lies between the end of another write and the begin of this read. */
+function overwriterOf(writtenBy: number, read: Step, writes: readonly Step[]): Step | null {
+  const value = seenValue(read.operation);
+  const between = writes.findLast(
+    (write) =>
+      write.operation.value !== value &&
+      write.invokedAt > writtenBy &&
+      write.endedAt < read.invokedAt,
+  );
+  return between ?? null;
+}
+
+function readsByEnd(steps: readonly Step[]): readonly Step[] {
+  return steps
+    .filter(isOwed)
+    .sort((left, right) => left.endedAt - right.endedAt || left.operation.op - right.operation.op);
+}
+
+function seenValue(operation: Operation): string | null {
+  return operation.f === "cas" ? operation.expected : registerValue(operation);
+}
+
+function returned(read: Step, value: string | null | readonly string[]): string {
+  const span = `${milliseconds(read.invokedAt)}…${milliseconds(read.endedAt)}`;
+  const { f, line } = read.operation;
+  const verb = f === "cas" ? "found" : "returned";
+  const when = line === undefined ? ` at ${span} ms` : "";
+  return `${subject(read.operation)}${when} ${verb} ${shortened(value)}`;
+}
+
+function named(step: Step): string {
+  const { op, f, value, line } = step.operation;
+  const end = step.endedAt === Infinity ? "?" : milliseconds(step.endedAt);
+  const what = f === "delete" ? "" : ` of ${shortened(value)}`;
+  if (line !== undefined) return `the ${f}${what} on line ${line}`;
+  return `operation ${op} (${f}${what} at ${milliseconds(step.invokedAt)}…${end} ms)`;
+}
+
+/** A value as JSON of at most `length` characters. */
+export function shortened(value: string | null | readonly string[], length = 80): string {
+  const text = JSON.stringify(
+    typeof value === "string" ? unpadded(value) : (value?.map(unpadded) ?? null),
+  );
+  return text.length <= length ? text : `${text.slice(0, length - 3)}…`;
+}
+
+/** The workload pads a value by repeating its name: `c0.7|c0.7|c0`. A damaged value stays whole. */
+function unpadded(value: string): string {
+  const name = value.slice(0, value.indexOf("|") + 1);
+  const isPadded = value.length > 2 * name.length && name.padEnd(value.length, name) === value;
+  return isPadded ? `${name}…` : value;
+}
+
+function milliseconds(micros: number): string {
+  return (micros / 1_000).toFixed(3);
+}

@@ -1,0 +1,97 @@
+/**
+ * An operator chooses: of two hosts that went on alone, whose copy stays; of two that stand still since their machines differ, whose machine goes on.
+ * Nobody else may choose, and the word is not turned round: what the other side alone had acknowledged is excused by every other check.
+ */
+import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
+import { nameOf } from "../events.ts";
+import { areSplit, type SolePeriod, solePeriods } from "./sole-periods.ts";
+
+/** Event of the harness: an operator is about to ask something of a host (`op`, `on`, `keep`). */
+export const ASKED = "asked";
+
+/** Nothing where nobody was asked, and no host chose by itself. */
+export function checkChoices(recorded: readonly RunEvent[]): readonly CheckResult[] {
+  const name = "choices";
+  // Lines of different sources need not be in the order of their times.
+  const events = recorded.toSorted((left, right) => left.at - right.at);
+  const words = events.filter(
+    ({ source, what, op }) => source === "harness" && what === ASKED && op === "resolve",
+  );
+  const went = unchosen(events, words);
+  if (went !== null) return [{ name, verdict: "fail", why: went }];
+  const periods = solePeriods(events);
+  for (const own of periods) {
+    if (!own.isGivenUp || isOldImage(own, events)) continue;
+    const other = periods.find((one) => areSplit(own, one));
+    if (other === undefined) continue;
+    const since = Math.max(own.from, other.from);
+    const isChosen = words.some(
+      ({ at, keep }) => keep === other.host && at >= since && at <= own.until,
+    );
+    if (isChosen || (words.length === 0 && !hasToldOfSplit(own, since, events))) continue;
+    const when = (own.until / 1_000).toFixed(3);
+    const why = `host ${own.host} discarded its copy at ${when} ms, but no operator had chosen host ${other.host}`;
+    return [{ name, verdict: "fail", why }];
+  }
+  if (words.length === 0) return [];
+  return [{ name, verdict: "pass", why: `${words.length} resolve commands, none contradicted` }];
+}
+
+/** The host had left that generation: an earlier image of its disk was put back, which is no side of a split brain and is given up without a word. */
+function isOldImage({ host, n, from }: SolePeriod, events: readonly RunEvent[]): boolean {
+  return events.some(
+    (event) =>
+      event.at < from &&
+      event.source === `host ${host}` &&
+      event.what === "page" &&
+      Number(event["n"]) > n,
+  );
+}
+
+/** It knew of the other side, so that only an operator could choose. */
+function hasToldOfSplit(
+  { host, until }: SolePeriod,
+  since: Micros,
+  events: readonly RunEvent[],
+): boolean {
+  return events.some(
+    ({ source, what, derived, at }) =>
+      source === `host ${host}` &&
+      what === "state" &&
+      derived === "split-brain" &&
+      at >= since &&
+      at <= until,
+  );
+}
+
+/** States of a pair that is whole again. */
+const WHOLE: readonly unknown[] = ["duplex", "joining", "pre-elected"];
+
+/** A host that stood still and went on alone, though nobody had chosen its machine since the first of both said that they differ. */
+function unchosen(events: readonly RunEvent[], words: readonly RunEvent[]): string | null {
+  const stopped = new Set<string>();
+  /** Of those that stand still: whose disk says it, too. */
+  const noted = new Set<string>();
+  let since: Micros | null = null;
+  for (const { source, what, derived, right, at, process } of events) {
+    // A host that ended before its disk said it comes back without knowing.
+    if (what === "exit" && typeof process === "string" && !noted.has(process))
+      stopped.delete(process);
+    const host = nameOf(source, "host");
+    if (host === null) continue;
+    if (what === "page" && stopped.has(host)) noted.add(host);
+    if (what === "state" && derived === "stopped") {
+      since ??= at;
+      stopped.add(host);
+    } else if (what === "state" && WHOLE.includes(derived)) {
+      since = null;
+      stopped.clear();
+      noted.clear();
+    }
+    if (what !== "page" || right !== "sole" || since === null || !stopped.has(host)) continue;
+    const from = since;
+    if (words.some((word) => word["keep"] === host && word.at >= from && word.at <= at)) continue;
+    return `host ${host} left a mismatch stop and became standalone at ${(at / 1_000).toFixed(3)} ms, but no operator had chosen its machine`;
+  }
+  return null;
+}

@@ -1,0 +1,212 @@
+/**
+ * One runner: no output whose cause a host took in after another host had the right to go on alone. Judged from outside, from what the
+ * switches saw leave (`outputs`), what the quorum services granted (`granted`) and what the hosts persisted (`page`). Late outputs are
+ * legal, late *intake* is not. A switch that got two different bytes for one position of a session reports `byte-conflict`.
+ */
+import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
+import { nameOf, numberField, textField } from "../events.ts";
+import { grantedRights, type Right } from "./granted-rights.ts";
+import { areSplit, type SolePeriod, solePeriods } from "./sole-periods.ts";
+
+export interface OneRunnerOptions {
+  /**
+   * Two hosts go on alone by design: each may then take in input under its own generation, and neither under any other. Default false.
+   */
+  readonly isSplitExpected?: boolean;
+}
+
+export interface OneRunnerFigures {
+  readonly check: CheckResult;
+  /** Pairs (boot, generation, host) that put out anything. */
+  readonly outputs: number;
+  /** Grants and pages that gave a host the right to go on alone. */
+  readonly rights: number;
+}
+
+/** What one host put out under one generation, in one boot. */
+interface Output {
+  readonly boot: string;
+  readonly gen: string;
+  readonly n: number;
+  readonly host: string;
+  /** One per report: latest instant of intake, and when the switch said so. */
+  readonly intakes: readonly { readonly at: Micros; readonly saidAt: Micros }[];
+}
+
+/** @throws HarnessError BAD_RECORD for an event without the fields it must have */
+export function checkOneRunner(
+  events: readonly RunEvent[],
+  options: OneRunnerOptions = {},
+): OneRunnerFigures {
+  const outputs = outputsOf(events);
+  const periods = solePeriods(events);
+  const rights = rightsOf(events, periods);
+  const figures = { outputs: outputs.length, rights: rights.length };
+  const isSplitExpected = options.isSplitExpected === true;
+  const exemptUntil = (right: Right, output: Output): Micros =>
+    isSplitExpected ? splitUntil(right, output, periods) : Number.NEGATIVE_INFINITY;
+  const check = judge(events, { outputs, rights, exemptUntil });
+  const older =
+    isSplitExpected || check.verdict !== "pass"
+      ? null
+      : (olderBoot(outputs, events) ?? passedOn(outputs, events));
+  return { check: older ?? check, ...figures };
+}
+
+function judge(
+  events: readonly RunEvent[],
+  seen: {
+    readonly outputs: readonly Output[];
+    readonly rights: readonly Right[];
+    /** What was taken in up to here is a side's own. */
+    readonly exemptUntil: (right: Right, output: Output) => Micros;
+  },
+): CheckResult {
+  const name = "one-runner";
+  const { outputs, rights } = seen;
+  const conflict = events.find(
+    (event) => nameOf(event.source, "switch") !== null && event.what === "byte-conflict",
+  );
+  if (conflict !== undefined) {
+    const why = `two generations sent different bytes at the same stream offset: ${conflict.source} at ${ms(conflict.at)} ms`;
+    return { name, verdict: "fail", why };
+  }
+  for (const output of outputs) {
+    for (const right of rights) {
+      const intakeAt = forbiddenIntake(right, output, events, seen.exemptUntil(right, output));
+      if (intakeAt === undefined) continue;
+      const why =
+        `host ${output.host} replied in generation ${output.n} to input accepted at ${ms(intakeAt)} ms, ` +
+        `after generation ${right.n} was ${right.how} for host ${right.host} at ${ms(right.at)} ms`;
+      return { name, verdict: "fail", why };
+    }
+  }
+  if (outputs.length === 0) return { name, verdict: "unknown", why: "no switch saw an output" };
+  const looked = `outputs of ${outputs.length} (generation, host) pairs against ${rights.length} standalone grants`;
+  return { name, verdict: "pass", why: `${looked}: no host served after its peer took over` };
+}
+
+/**
+ * A grant forbids older generations only: one that was cancelled lies beside a joint generation of the same number, under which its
+ * asker's peer may run. A persisted right is never beside another one.
+ */
+function forbiddenIntake(
+  right: Right,
+  output: Output,
+  events: readonly RunEvent[],
+  exemptUntil: Micros,
+): Micros | undefined {
+  if (right.host === output.host) return undefined;
+  const { at, until } = right.gen === output.gen ? ownBoot(right, events) : right;
+  const isLater = right.how === "granted" ? right.n > output.n : right.n >= output.n;
+  if (!isLater && right.gen !== output.gen) return undefined;
+  const isHeld = wasInLockstep(output.host, at, events);
+  const from = Math.max(at, exemptUntil);
+  return output.intakes.find(
+    (it) => it.at > from && it.at < until && !(isHeld && it.saidAt > until),
+  )?.at;
+}
+
+/** Then outputs are held until the standby has their causes: what leaves when both have met again, both know. */
+function wasInLockstep(host: string, at: Micros, events: readonly RunEvent[]): boolean {
+  const last = events.findLast(
+    (event) => event.source === `host ${host}` && event.what === "lockstep" && event.at <= at,
+  );
+  return last?.["state"] === "on" || last?.["state"] === "took";
+}
+
+/** A host without a disk may run over the copy of the host that has the right, under its generation, until that one boots itself. */
+function ownBoot({ host, at }: Right, events: readonly RunEvent[]): Pick<Right, "at" | "until"> {
+  const boot = events.find(
+    (event) =>
+      event.at >= at &&
+      event.source === `host ${host}` &&
+      event.what === "vm" &&
+      event["state"] === "announced",
+  );
+  return { at: boot?.at ?? Number.POSITIVE_INFINITY, until: Number.POSITIVE_INFINITY };
+}
+
+/** Each side of a split serves by right, until it is given up. */
+function splitUntil(right: Right, output: Output, periods: readonly SolePeriod[]): Micros {
+  const own = periods.filter(({ host, gen }) => host === output.host && gen === output.gen);
+  const other = periods.filter(({ host, gen }) => host === right.host && gen === right.gen);
+  const sides = own.filter((one) => other.some((two) => areSplit(one, two)));
+  return sides.reduce(
+    (last, { isGivenUp, until }) => Math.max(last, isGivenUp ? until : Number.POSITIVE_INFINITY),
+    Number.NEGATIVE_INFINITY,
+  );
+}
+
+/** Where nobody is alone no right tells two runners apart: but a VM that boots is the end of every older one on the other host. */
+function olderBoot(outputs: readonly Output[], events: readonly RunEvent[]): CheckResult | null {
+  const begun = new Map<string, { readonly host: string; readonly at: Micros }>();
+  for (const { source, what, state, boot, at } of events) {
+    const host = what === "vm" && state === "announced" ? nameOf(source, "host") : null;
+    if (host !== null && typeof boot === "string" && !begun.has(boot))
+      begun.set(boot, { host, at });
+  }
+  for (const { boot, host, intakes } of outputs) {
+    const own = begun.get(boot);
+    if (own === undefined) continue;
+    for (const newer of begun.values()) {
+      const late = intakes.find(({ at }) => at > newer.at);
+      if (newer.host === host || newer.at <= own.at || late === undefined) continue;
+      const why = `host ${host} replied to input accepted at ${ms(late.at)} ms, after host ${newer.host} had rebooted the VM at ${ms(newer.at)} ms`;
+      return { name: "one-runner", verdict: "fail", why };
+    }
+  }
+  return null;
+}
+
+/**
+ * A VM that was passed on goes on elsewhere in the same boot: until the next one goes on with it that host alone takes anything in. What
+ * a switch saw later may be what the next one repeats from its log, taken in a moment before it says that it goes on.
+ */
+function passedOn(outputs: readonly Output[], events: readonly RunEvent[]): CheckResult | null {
+  const taken = events.flatMap(({ source, what, state, boot, at }) => {
+    const host = what === "vm" && state === "announced" ? nameOf(source, "host") : null;
+    return host === null ? [] : [{ host, boot, at }];
+  });
+  for (const { boot, host, at: from } of taken) {
+    const next = taken.filter((it) => it.boot === boot && it.at > from).map(({ at }) => at);
+    const until = Math.min(...next);
+    const intakesOf = (isIts: boolean): Output["intakes"] =>
+      outputs
+        .filter((output) => output.boot === boot && (output.host === host) === isIts)
+        .flatMap(({ intakes }) => intakes)
+        .filter(({ at }) => at > from && at < until);
+    const late = intakesOf(false).find(({ saidAt }) => saidAt < until);
+    // A host that was told late goes on with it in vain, and takes nothing in.
+    if (late === undefined || intakesOf(true).length === 0) continue;
+    const why = `another host replied to input accepted at ${ms(late.at)} ms, after host ${host} had taken over the VM at ${ms(from)} ms`;
+    return { name: "one-runner", verdict: "fail", why };
+  }
+  return null;
+}
+
+/** The counts of a switch are cumulative, and its latest intake only grows. */
+function outputsOf(events: readonly RunEvent[]): readonly Output[] {
+  const found = new Map<string, Output & { readonly intakes: Output["intakes"][number][] }>();
+  for (const event of events) {
+    if (nameOf(event.source, "switch") === null || event.what !== "outputs") continue;
+    const [gen, n] = [textField(event, "gen"), numberField(event, "n")];
+    const [host, boot] = [textField(event, "host"), textField(event, "boot")];
+    const key = [event.source, boot, gen, host].join("\n");
+    const output = found.get(key) ?? { boot, gen, n, host, intakes: [] };
+    output.intakes.push({ at: numberField(event, "maxIntakeAtUs"), saidAt: event.at });
+    found.set(key, output);
+  }
+  return [...found.values()];
+}
+
+function rightsOf(events: readonly RunEvent[], periods: readonly SolePeriod[]): readonly Right[] {
+  const persisted = periods.map(({ host, gen, n, from }): Right => {
+    return { gen, n, host, at: from, until: Number.POSITIVE_INFINITY, how: "persisted" };
+  });
+  return [...persisted, ...grantedRights(events)].sort((left, right) => left.at - right.at);
+}
+
+function ms(micros: Micros): string {
+  return (micros / 1_000).toFixed(3);
+}

@@ -1,0 +1,46 @@
+import type { Micros } from "../../record/types.ts";
+
+export interface Sample {
+  readonly at: Micros;
+  readonly took: Micros;
+}
+
+/**
+ * What was taken at least within `span` before an instant, or within `span` behind it if that is more. A change for good raises it at once, an outage shorter than the
+ * span never. 0 without samples.
+ */
+export function leastAround(samples: readonly Sample[], span: Micros): (at: Micros) => Micros {
+  const ordered = samples.toSorted((left, right) => left.at - right.at);
+  const before = leastBefore(ordered, span);
+  const mirrored = ordered.map(({ at, took }) => ({ at: -at, took })).reverse();
+  const behind = leastBefore(mirrored, span).reverse();
+  return (at) => {
+    const next = firstFrom(ordered, at);
+    const isNear = (index: number): boolean =>
+      Math.abs((ordered[index]?.at ?? Number.POSITIVE_INFINITY) - at) <= span;
+    const last = isNear(next - 1) ? (before[next - 1] ?? 0) : 0;
+    return Math.max(last, isNear(next) ? (behind[next] ?? 0) : 0);
+  };
+}
+
+/** Of each sample the least one within `span` before it, itself included. @param ordered by their instants */
+function leastBefore(ordered: readonly Sample[], span: Micros): Micros[] {
+  /** Those that may still be the least one, the least first. */
+  let candidates: readonly Sample[] = [];
+  return ordered.map((sample) => {
+    const kept = candidates.filter(({ at, took }) => at >= sample.at - span && took < sample.took);
+    candidates = [...kept, sample];
+    return (candidates[0] ?? sample).took;
+  });
+}
+
+/** Index of the first sample that is not before `at`. */
+function firstFrom(ordered: readonly Sample[], at: Micros): number {
+  let [low, high] = [0, ordered.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((ordered[middle]?.at ?? at) < at) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

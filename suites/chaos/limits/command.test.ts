@@ -1,0 +1,132 @@
+/** `faultline limits` from its flags to its files, in simulated time. */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { runProgram } from "../../../chaos/cli/program.ts";
+import { Load } from "../../../chaos/limits/load.ts";
+import { measurePoint } from "../../../chaos/limits/point.ts";
+import { settingsOf } from "../../../chaos/limits/settings.ts";
+import { simulatedTestbed } from "../../../chaos/limits/testbed.ts";
+import { planOf } from "../../../chaos/suite/options.ts";
+import type { Curve } from "../../../reports/limits/curves.ts";
+import { commandHere, inShell } from "../cli/here.ts";
+
+const QUICK = ["limits", "--bed", "sim", "--samples", "100"];
+const STORED = ["limits", "--from", ".faultline/limits/latest"];
+const parse = (out: string) => JSON.parse(out) as { curves: Curve[]; folder: string };
+
+await t.test("a sweep answers, stores its reports and can be checked again", async (t) => {
+  const dir = t.testdir({});
+  const swept = await commandHere(dir, ...QUICK, "--miles", "150,600", "--json");
+  t.equal(swept.status, 0);
+  const { curves, folder } = parse(swept.out);
+  t.equal(curves.length, 2);
+  for (const { fit, points, outcome } of curves) {
+    t.equal(outcome, "within");
+    t.ok(Math.abs((fit?.slope ?? 0) - 1) < 0.05, "a write takes one round trip");
+    t.has(points[0], { miles: 150, setRttMs: 3.549, lostWrites: 0, divergentBlocks: 0 });
+    t.ok((points[0]?.downtimeMs ?? 0) > 190, "a silent loss waits for the failure timeout");
+  }
+  const chart = readFileSync(join(folder, "limits.svg"), "utf8");
+  for (const label of [
+    "Level 2",
+    "Level 3",
+    "fibre floor",
+    "p99 &lt; 15ms",
+    "150 miles",
+    "10 ms",
+  ]) {
+    t.ok(chart.includes(label), label);
+  }
+  t.match(readFileSync(join(folder, "limits.csv"), "utf8"), /\r\n3,150,3.549,/);
+
+  const again = await commandHere(dir, ...STORED, "--objective", "read p50 < 8ms");
+  t.match(again.out.replaceAll("\n", " "), /^For read p50 < 8ms, Level 2 .* beyond .* 3 reaches 3/);
+  t.ok(again.out.split("\n").every(({ length }) => length <= 80));
+  t.equal(readFileSync(join(folder, "limits.svg"), "utf8"), chart, "the first chart is kept");
+});
+
+await t.test("Ctrl-C keeps the points so far", async (t) => {
+  const dir = t.testdir({});
+  const stop = new AbortController();
+  const err = (line: string) => (line.includes("point 2 of") ? stop.abort() : undefined);
+  const { status } = await inShell(dir, (shell) =>
+    runProgram(QUICK, "0", { ...shell, err, signal: stop.signal }),
+  );
+  t.equal(status, 130);
+  t.match((await commandHere(dir, ...STORED)).out, /stopped after 1 of 10 points/);
+});
+
+await t.test("packet loss lengthens the tail, and a thin link lowers throughput", async (t) => {
+  const dir = t.testdir({});
+  const pointWith = async (...flags: string[]) => {
+    const { out } = await commandHere(dir, ...QUICK, "--rtt=4", "--level=2", "--json", ...flags);
+    return parse(out).curves[0]?.points[0];
+  };
+  const lossy = await pointWith("--loss=2%", "--failure-timeout=2s");
+  t.ok((lossy?.writeMs.p99 ?? 0) > 50);
+  t.equal(lossy?.falseFailovers, 0);
+  t.ok(((await pointWith("--bandwidth=2Mbit"))?.writesPerSecond.at1 ?? Infinity) < 62);
+  t.ok(((await pointWith("--loss=30%"))?.falseFailovers ?? 0) > 0);
+});
+
+await t.test("a write that is acknowledged but not stored is counted as lost", async (t) => {
+  const spec = planOf({ seed: 1, rtt: 2 }).topology;
+  const honest = simulatedTestbed(spec);
+  const bed: typeof honest = {
+    ...honest,
+    connect(site, events) {
+      const real = honest.connect(site, events);
+      return {
+        isOpen: () => real.isOpen(),
+        close: () => real.close(),
+        send: (words, done) =>
+          real.send(words.join().startsWith("SET,k7,") ? ["PING"] : words, done),
+      };
+    },
+  };
+  const point = await measurePoint({
+    bed,
+    load: new Load(bed),
+    spec,
+    impairment: null,
+    samples: 20,
+  });
+  t.match(point, { lostWrites: 1, violations: [/^durability/] });
+});
+
+await t.test("flags take lists, ranges and units", async (t) => {
+  const rtts = (flags: object) => settingsOf(flags).sites.map((it) => 2 * it.linkDelayMs);
+  t.same(rtts({}), [0, 3.549, 7.097, 10.646, 14.194]);
+  t.same(rtts({ rtt: "0.1s, 0..4ms,2", points: "3" }), [0, 2, 4, 100]);
+  t.same(rtts({ km: "100", routeFactor: "1" }), [0.98]);
+  const rate = (bandwidth: string) => settingsOf({ bandwidth }).impairment?.rateKBps;
+  t.same(["8Mbit", "8Mb/s", "8MB/s"].map(rate), [1_000, 1_000, 8_000]);
+});
+
+await t.test("bad input gets exit 4 and an example, and starts nothing", async (t) => {
+  const dir = t.testdir({});
+  for (const flags of [
+    "--miles=600..0",
+    "--miles=1,000",
+    "--miles=",
+    "--rtt=5parsecs",
+    "--rtt=0..900",
+    "--points=1000",
+    "--miles=0..1,2..3 --points=40",
+    "--miles=1 --km=1",
+    "--objective=fast",
+    "--objective=downtime>1s",
+    "--level=1",
+    "--bandwidth=100",
+    "--samples=50",
+    "--rtt=0..100 --failure-timeout=200",
+    "--lease=soon",
+    "--from=nowhere",
+    "--from=. --miles=1",
+  ]) {
+    const ended = await commandHere(dir, "limits", ...flags.split(" "));
+    t.match(ended, { status: 4, err: /Example: faultline limits --/ }, flags);
+  }
+  t.same(readdirSync(dir), []);
+});

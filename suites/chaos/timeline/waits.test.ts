@@ -1,0 +1,31 @@
+/** Goal: a step that waits for what hosts say goes on when all that live say it. Method: a bed in memory whose hosts say what they are told to. */
+import { tmpdir } from "node:os";
+import t from "tap";
+import { planOf } from "../../../chaos/suite/options.ts";
+import { createCondition } from "../../../chaos/timeline/waits.ts";
+import type { HostView } from "../../../harness/rig/rig.ts";
+import { createFakeRig } from "../fake-rig.ts";
+
+const { topology } = planOf({ seed: 1, level: 3, mismatch: "stop" });
+
+await t.test("an operator speaks when both hosts have heard that they stand still", (t) => {
+  const says = (host: string, derived: string, alive = true): HostView => {
+    return { host, alive, derived, right: "open", runs: host === "a", suspended: false };
+  };
+  const goesOn = (after: "stopped" | "split-brain", ...views: readonly HostView[]): boolean => {
+    const rig = Object.assign(createFakeRig("a", tmpdir(), {}), { hosts: () => views });
+    const never = (): boolean => false;
+    const context = { rig, topology, since: 0, stepBefore: 0 };
+    return createCondition(
+      { after, plusMs: 0 },
+      { ...context, isInjected: never, isHealed: never },
+    )();
+  };
+  for (const word of ["stopped", "split-brain"] as const) {
+    t.notOk(goesOn(word, says("a", word), says("b", "duplex")), `${word}: one of two`);
+    t.ok(goesOn(word, says("a", word), says("b", word)), `${word}: both`);
+    t.ok(goesOn(word, says("a", word), says("b", "duplex", false)), `${word}: the only one`);
+    t.notOk(goesOn(word, says("a", word, false), says("b", "duplex", false)), `${word}: nobody`);
+  }
+  t.end();
+});

@@ -1,0 +1,65 @@
+/** Bed `compose` behind `run`, `limits` and `startCluster`. */
+import { join } from "node:path";
+import t from "tap";
+import { runProgram } from "../../../chaos/cli/program.ts";
+import { startCluster } from "../../../chaos/suite/index.ts";
+import { inShell } from "../../chaos/cli/here.ts";
+import { resourcesOf, skipWithoutDocker as skip } from "../../support/docker.ts";
+import { askGuest } from "../../support/guest.ts";
+
+t.setTimeout(900_000);
+const options = { skip, timeout: 600_000 };
+const faultline = (cwd: string, line: string, env = process.env) =>
+  inShell(cwd, (shell) => runProgram(line.split(" "), "0", { ...shell, env }));
+
+await t.test("without an engine the message says what to do", async (t) => {
+  const dir = t.testdir({});
+  const env = { ...process.env, DOCKER_HOST: `unix://${join(dir, "none.sock")}` };
+  t.match(await faultline(dir, "run level2/kill-active --bed compose", env), {
+    status: 3,
+    out: /NO_DOCKER[\s\S]*Start Docker/,
+  });
+});
+
+for (const level of [2, 3]) {
+  await t.test(`kill-active passes at Level ${level} and leaves a record`, options, async (t) => {
+    const dir = t.testdir({});
+    const ran = await faultline(
+      dir,
+      `run level${level}/kill-active --bed compose --workload short`,
+    );
+    t.match(ran, { status: 0, out: /^PASS.*bed compose/ });
+    const record = ".faultline/runs/latest";
+    t.match(await faultline(dir, `check ${record}`), { status: 0 });
+    t.match(await faultline(dir, `audit ${record}/disks/a.disk ${record}/disks/b.disk`), {
+      status: 0,
+    });
+    const [project = ""] = /faultline-[0-9a-f]{10}/.exec(ran.err) ?? [];
+    t.not(project, "");
+    t.equal(await resourcesOf(project), "");
+  });
+}
+
+await t.test("two clusters of a suite run side by side", options, async (t) => {
+  const start = () => startCluster({ bed: "compose", out: t.testdirName, failureTimeout: "1s" });
+  const [cluster, other] = await Promise.all([start(), start()]);
+  t.teardown(() => Promise.all([cluster.close(), other.close()]));
+  for (const client of cluster.clients) t.equal(await askGuest(client, "SET", "mine", "1"), "OK");
+  for (const client of other.clients) t.equal(await askGuest(client, "GET", "mine"), null);
+  await other.close();
+  await t.rejects(cluster.inject({ fault: "kill-host", on: "z" }), { code: "BAD_SCENARIO" });
+  await cluster.load("short");
+  const fault = await cluster.inject({ fault: "pause-host", on: "a" });
+  await cluster.waitFor(() => cluster.hosts().some(({ host, runs }) => host === "b" && runs));
+  t.ok(fault.proof().hasBitten);
+  await fault.heal();
+  t.has(await cluster.finish(), { verdict: "pass", bed: "compose" });
+});
+
+await t.test("limits measures a point", options, async (t) => {
+  const line =
+    "limits --bed compose --miles 150 --level 2 --samples 100 --failure-timeout 1s --json";
+  t.has(JSON.parse((await faultline(t.testdir({}), line)).out), {
+    curves: [{ points: [{ incomplete: null, lostWrites: 0, writeMs: { n: 100 } }] }],
+  });
+});

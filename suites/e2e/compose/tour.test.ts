@@ -1,0 +1,88 @@
+/** The tour of docs/guides/compose.md, with the shipped Dockerfile and compose file. */
+import t from "tap";
+import type { ClusterStatus } from "../../../harness/cluster/control.ts";
+import {
+  docker,
+  newProject,
+  resourcesOf,
+  skipWithoutDocker as skip,
+} from "../../support/docker.ts";
+import { askGuest } from "../../support/guest.ts";
+
+t.setTimeout(900_000);
+
+await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
+  const project = await newProject({ FAULTLINE_DISTANCE: "150mi" });
+  t.teardown(() => project.remove());
+  const compose = (line: string) => project.compose(...line.split(" "));
+  const faultline = (line: string) => compose(`exec -T controller faultline ${line}`);
+  const node = (service: string, code: string) =>
+    project.compose("exec", "-T", service, "node", "-e", code);
+  const redis = async (...words: string[]) => askGuest(await project.clientAddress("s1"), ...words);
+  const until = async (what: string, holds: (status: ClusterStatus) => boolean) => {
+    let last = "";
+    for (const end = Date.now() + 90_000; Date.now() < end; ) {
+      last = await faultline("status --json").catch(String);
+      if (last.startsWith("{") && holds(JSON.parse(last) as ClusterStatus)) return t.pass(what);
+    }
+    throw new Error(`not ${what}: ${last}\n${await compose("logs --tail 15")}`);
+  };
+  const redundant = (after: string) =>
+    until(`redundant after ${after}`, ({ hosts }) => hosts.every((it) => it.derived === "duplex"));
+  const runsOn = (name: string) =>
+    until(`the VM runs on ${name}`, ({ hosts }) => hosts.some((it) => it.host === name && it.runs));
+
+  await project.build();
+  await compose("up -d --wait");
+  t.equal(await redis("SET", "hello", "world"), "OK");
+  t.match(await compose("logs host-a"), /"level":30.*"msg":"started"/);
+
+  const idOfB = await compose("ps -q host-b");
+  const addressOfB = await docker(
+    "inspect",
+    "-f",
+    "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}",
+    idOfB,
+  );
+  const dial = `const end = (text) => () => { console.log(text); process.exit(); };
+    net.connect(7002, "${addressOfB}", end("open")).on("error", end("shut")).setTimeout(1000, end("shut"));`;
+  t.equal(await node("controller", dial), "open");
+  t.equal(await node("host-a", dial), "shut", "host a cannot bypass Toxiproxy");
+  t.equal(
+    await docker("inspect", "-f", "{{.Config.User}} {{.HostConfig.ReadonlyRootfs}}", idOfB),
+    "node true",
+  );
+
+  await compose("kill host-a");
+  await runsOn("b");
+  await compose("restart controller");
+  await runsOn("b");
+  t.equal(await redis("SET", "while", "away"), "OK");
+  await compose("start host-a");
+  await redundant("start");
+  await compose("pause host-b");
+  await runsOn("a");
+  await until("shown as paused", ({ paused }) => paused?.includes("b") === true);
+  t.equal(await redis("GET", "while"), "away");
+  await compose("unpause host-b");
+  await redundant("unpause");
+  await faultline("fault blackhole-link --on b --channels mgmt");
+  for (const service of ["host-b", "toxiproxy", "controller"]) {
+    await compose(`restart ${service}`);
+    t.equal(await redis("SET", "restarted", service), "OK");
+    await redundant(`restart ${service}`);
+  }
+  await faultline("fault cut-site-power --on site-a");
+  await runsOn("b");
+  await faultline("heal");
+  await redundant("heal");
+  await faultline("migrate vm1");
+  await runsOn("a");
+  t.match(await faultline("audit"), /^PASS/);
+
+  await compose("down");
+  await compose("up -d --wait");
+  t.equal(await redis("GET", "hello"), "world", "data survives down and up");
+  await compose("down -v");
+  t.equal(await resourcesOf(project.name), "");
+});

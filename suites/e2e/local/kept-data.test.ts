@@ -1,0 +1,116 @@
+/** `up --data` and `--port`, and the surroundings that a kept cluster has to tolerate. */
+import { once } from "node:events";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { join } from "node:path";
+import t from "tap";
+import { runProgram } from "../../../chaos/cli/program.ts";
+import { type ClusterFile, readClusters } from "../../../harness/cluster/cluster-file.ts";
+import { askCluster } from "../../../harness/cluster/control-client.ts";
+import { startControlServer } from "../../../harness/cluster/control-server.ts";
+import { membersOf } from "../../../harness/local/address-plan.ts";
+import { reserveClusterNumber } from "../../../harness/local/cluster-number.ts";
+import { requireLinux } from "../../../harness/local/start-local.ts";
+import { createRunFolder } from "../../../harness/record/run-folder.ts";
+import { inShell } from "../../chaos/cli/here.ts";
+import { askGuest } from "../../support/guest.ts";
+
+const address = "127.0.0.1";
+const FILE: ClusterFile = {
+  schema: 1,
+  name: "demo",
+  pid: 2 ** 30,
+  number: 1,
+  level: 2,
+  proxy: "",
+  secret: "secret",
+  control: { address, port: 1 },
+  clients: [],
+  runDir: "",
+  startedAt: "",
+};
+
+async function listen(host = address, port = 0) {
+  const server = createServer().listen(port, host);
+  await once(server, "listening");
+  return {
+    port: (server.address() as AddressInfo).port,
+    close: () => once(server.close(), "close"),
+  };
+}
+
+await t.test("data survives a restart, and no refusal touches it", async (t) => {
+  const dir = t.testdir({});
+  const { port, close } = await listen();
+  /** Runs `use` against the cluster, if it comes up, and then stops it. */
+  const up = (flags: string, use: () => Promise<unknown> = async () => t.fail("it started")) => {
+    const stop = new AbortController();
+    const out = (text: string) => {
+      if (text.includes("kept in data")) void use().finally(() => stop.abort());
+    };
+    const line = `up --data data --port ${port} ${flags}`.trim().split(" ");
+    return inShell(dir, (shell) =>
+      runProgram(line, "0", { ...shell, env: process.env, out, signal: stop.signal }),
+    );
+  };
+  t.match(await up(""), { status: 3, err: /PORT_TAKEN.*is in use/ });
+  await close();
+  await up("", async () => {
+    await askGuest({ address, port }, "SET", "hello", "world");
+    t.match(await up("--name second"), { status: 3, err: /a running cluster uses/ });
+  });
+  let value: string | null = null;
+  await up("--level 3", async () => {
+    value = await askGuest({ address, port }, "GET", "hello");
+  });
+  t.equal(value, "world");
+
+  const disk = join(dir, "data/b.disk");
+  writeFileSync(disk, "FLSUPER9", { flag: "r+" });
+  const before = readFileSync(disk);
+  t.match(await up(""), { status: 3, err: /BAD_DISK[\s\S]*newer Faultline/ });
+  t.ok(before.equals(readFileSync(disk)));
+});
+
+await t.test("a cluster takes another client port where 6379 is in use", async (t) => {
+  const members = membersOf({ quorum: "one", switches: "one" });
+  const first = await reserveClusterNumber(members, 77);
+  const [client] = first.plan.clients.values();
+  if (client?.port === 6_379) t.teardown((await listen(client.address, client.port)).close);
+  await first.release();
+  const second = await reserveClusterNumber(members, first.plan.number);
+  await second.release();
+  t.same([...second.plan.clients.values()], [{ ...client, port: 7_379 }]);
+});
+
+await t.test("the file of a cluster in another PID namespace is kept", async (t) => {
+  const dir = t.testdir({
+    "dead.json": JSON.stringify(FILE),
+    "demo.json": JSON.stringify({ ...FILE, pidNamespace: "pid:[1]" }),
+  });
+  t.equal(readClusters(dir).length, 1);
+  t.same(
+    ["dead", "demo"].map((name) => existsSync(join(dir, `${name}.json`))),
+    [false, true],
+  );
+});
+
+await t.test("status is answered while another request is pending", async (t) => {
+  const { port, close } = await listen();
+  await close();
+  const cluster = { ...FILE, control: { address, port } };
+  const server = await startControlServer(cluster.control, FILE.secret, async ({ op }) =>
+    op === "status" ? "answered" : askCluster(cluster, { op: "status" }),
+  );
+  t.teardown(() => server.close());
+  t.equal(await askCluster(cluster, { op: "audit" }), "answered");
+});
+
+await t.test("other systems are pointed to other beds, and need no symlinks", async (t) => {
+  t.throws(() => requireLinux("darwin"), {
+    message: /needs Linux/,
+    hint: /--bed compose.*--bed sim/,
+  });
+  const root = t.testdir({ runs: { latest: { "in-the-way": "" } } });
+  t.ok(existsSync(createRunFolder({ root, startedAt: new Date(), scenario: "s", seed: 1 }).path));
+});

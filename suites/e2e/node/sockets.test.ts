@@ -1,0 +1,113 @@
+/**
+ * Goal: neither clients that want much nor clients that are gone take the VM from all others.
+ * Method: a link between a server and a dialler in this process; and a small cluster of built processes (suites/e2e/node/small-cluster.ts).
+ */
+import { readFileSync } from "node:fs";
+import { connect } from "node:net";
+import t from "tap";
+import { encodeCommand } from "../../../harness/workload/resp.ts";
+import { startDialler } from "../../../node/io/dialler.ts";
+import { listenGreeted, type Self } from "../../../node/io/greeted-server.ts";
+import { freeEndpoint, SECRET, type Started, smallCluster, within } from "./small-cluster.ts";
+
+t.setTimeout(120_000);
+
+const SWITCH: Self = { cluster: "c-1", role: "switch", name: "s1", secret: SECRET };
+const HOST: Self = { ...SWITCH, role: "host", name: "a" };
+const FRAME_BYTES_MAX = 66_048;
+/** 75 MiB in all. */
+const FRAMES = 1_200;
+/** Of `tr` in /proc/net/tcp: the only timer of a connection on which nothing is on its way. */
+const KEEP_ALIVE = "02";
+
+await t.test("what a host says again to a switch in one turn arrives, however much", async (t) => {
+  // 1. Clients have not taken 75 MiB of answers. 2. The host's link to the switch breaks, or the VM fails over. 3. The host says all of it again in one step; more than 64 MiB wait at once, and
+  // the link was given up before a byte had left. 4. It is dialled anew, and so for ever: no client of that switch is served.
+  const endpoint = await freeEndpoint();
+  let arrived = 0;
+  let greetings = 0;
+  let end = (): void => undefined;
+  const whole = new Promise<void>((resolve) => {
+    end = resolve;
+  });
+  const server = await listenGreeted({
+    endpoint,
+    self: SWITCH,
+    kind: "binary",
+    frameBytesMax: FRAME_BYTES_MAX,
+    admit: () => ({ ok: true, value: null }),
+    greeted(_hello, createOn) {
+      createOn({
+        message() {
+          arrived += 1;
+          if (arrived === FRAMES) end();
+        },
+        closed: () => end(),
+      });
+    },
+    refused: () => undefined,
+  });
+  t.teardown(() => server.close());
+  const dialler = startDialler({
+    endpoint,
+    from: null,
+    self: HOST,
+    peer: { role: "switch", name: "s1", path: null },
+    frameBytesMax: FRAME_BYTES_MAX,
+    redialMs: 20,
+    greeted(createOn) {
+      greetings += 1;
+      const link = createOn({ message: () => undefined, closed: () => undefined });
+      if (greetings > 1) return;
+      for (let frame = 0; frame < FRAMES; frame += 1) link.send(new Uint8Array(65_536));
+    },
+    refused: () => undefined,
+    foreign: () => undefined,
+  });
+  t.teardown(() => dialler.close());
+  await within(whole, "end of the stream");
+  t.equal(arrived, FRAMES);
+  t.equal(greetings, 1, "over one connection");
+});
+
+const isAnnounced = (host: Started) =>
+  host.event((it) => it.what === "vm" && it.fields["state"] === "announced", "announced");
+const isFollowed = (site: Started) =>
+  site.event((it) => it.what === "announce" && it.fields["state"] === "accepted", "accepted");
+
+await t.test(
+  "a client that vanished without a word is noticed",
+  { skip: process.platform === "linux" ? false : "reads /proc/net/tcp" },
+  async (t) => {
+    // A client that loses its power, or its way through a NAT, closes nothing. Its session stayed for ever, and the guest has 256: then every newcomer is reset.
+    const { files, client, start } = await smallCluster(t);
+    const s1 = await start(files.s1);
+    const [, a] = await Promise.all([start(files.q1), start(files.a), start(files.b)]);
+    await isAnnounced(a);
+    await isFollowed(s1);
+    const socket = connect({ host: client.address, port: client.port });
+    t.teardown(() => socket.destroy());
+    socket.on("error", () => undefined);
+    const answer = new Promise<string>((resolve) => {
+      socket.once("data", (data) => resolve(data.toString()));
+    });
+    socket.write(encodeCommand(["PING"]));
+    t.equal(await within(answer, "an answer"), "+PONG\r\n");
+    // Until the answer is acknowledged its own timer is shown.
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    t.equal(timerOf(client.port, socket.localPort ?? 0), KEEP_ALIVE, "the switch's kernel asks");
+  },
+);
+
+/** Which timer the kernel has set for the server's end of a connection on loopback. */
+function timerOf(port: number, clientPort: number): string | undefined {
+  const hex = (number: number): string => number.toString(16).toUpperCase().padStart(4, "0");
+  const rows = readFileSync("/proc/net/tcp", "utf8")
+    .split("\n")
+    .map((row) => row.trim().split(/\s+/));
+  const row = rows.find(
+    ([, local, remote]) =>
+      local?.endsWith(`:${hex(port)}`) === true && remote?.endsWith(`:${hex(clientPort)}`) === true,
+  );
+  return row?.[5]?.slice(0, 2);
+}

@@ -1,0 +1,99 @@
+/** Goal: two hosts that serve at once do not pass, whatever rights they hold. Method: records made by hand, each with its lawful neighbour. */
+import t from "tap";
+import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
+import type { EventStates } from "../../../harness/record/events.ts";
+import type { RunEvent } from "../../../harness/record/types.ts";
+import { splitEvents } from "./split-record.ts";
+
+const [G5, G6] = ["5".repeat(32), "6".repeat(32)];
+const page = (at: number, host: string, right: string, gen: string, n: number): RunEvent => ({
+  ...{ at, source: `host ${host}`, what: "page", copy: right === "sole" ? "ahead" : "in-sync" },
+  ...{ right, gen, n, why: "t" },
+});
+const runs = (at: number, host: string, boot: string): RunEvent => ({
+  ...{ at, source: `host ${host}`, what: "vm", state: "announced", boot, why: "runs" },
+});
+const outputs = (
+  host: string,
+  boot: string,
+  [gen, n]: readonly [string, number],
+  [first, last]: readonly [number, number],
+): RunEvent => ({
+  ...{ at: last + 1_000, source: host === "a" ? "switch s1" : "switch s2", what: "outputs" },
+  ...{ boot, gen, n, host, firstAtUs: first + 100, lastAtUs: last + 100, maxIntakeAtUs: last },
+});
+
+await t.test("two VMs serve at once under one joint generation", (t) => {
+  const judged = (last: number) =>
+    checkOneRunner([
+      page(100, "a", "open", G5, 5),
+      page(120, "b", "open", G5, 5),
+      runs(1_000, "a", "x"),
+      runs(20_000, "b", "y"),
+      outputs("a", "x", [G5, 5], [2_000, last]),
+      outputs("b", "y", [G5, 5], [21_000, 90_000]),
+    ]).check;
+  t.equal(judged(19_000).verdict, "pass", "the VM was moved");
+  t.equal(judged(80_000).verdict, "fail", judged(80_000).why);
+  t.end();
+});
+
+await t.test("a host runs the VM beside the sole one that went on without a boot", (t) => {
+  const { check } = checkOneRunner([
+    runs(1_000, "a", "x"),
+    page(10_000, "a", "sole", G6, 6),
+    runs(20_000, "b", "y"),
+    outputs("a", "x", [G6, 6], [11_000, 90_000]),
+    outputs("b", "y", [G6, 6], [21_000, 90_000]),
+  ]);
+  t.equal(check.verdict, "fail", check.why);
+  t.end();
+});
+
+await t.test("a host serves on after it has passed the VM on", (t) => {
+  const judged = (again: number, last: number) =>
+    checkOneRunner([
+      page(100, "a", "open", G5, 5),
+      page(120, "b", "open", G5, 5),
+      runs(1_000, "a", "x"),
+      runs(20_000, "b", "x"),
+      runs(again, "a", "x"),
+      outputs("a", "x", [G5, 5], [2_000, last]),
+      outputs("b", "x", [G5, 5], [21_000, 50_000]),
+    ]).check;
+  t.equal(judged(90_000, 19_000).verdict, "pass", "it left the VM alone");
+  t.equal(judged(90_000, 60_000).verdict, "fail", judged(90_000, 60_000).why);
+  t.equal(judged(60_020, 60_000).verdict, "pass", "it took over, and repeats what its log holds");
+  t.end();
+});
+
+await t.test("a VM that was moved is in lockstep where it runs", (t) => {
+  // A-links blink: `a` claims, gives that up, and meets `b` again, which then releases what it took in meanwhile.
+  const judged = (word: EventStates["lockstep"]) =>
+    checkOneRunner([
+      page(100, "a", "open", G5, 5),
+      page(120, "b", "open", G5, 5),
+      runs(1_000, "b", "x"),
+      { at: 1_000, source: "host b", what: "lockstep", state: word, entry: 2, why: "t" },
+      { at: 50_000, source: "host a", what: "claim", state: "sent", from: G5, gen: G6 },
+      { at: 51_000, source: "quorum q1", what: "granted", gen: G6, n: 6, holder: "a" },
+      { at: 52_000, source: "host a", what: "claim", state: "cancelled", from: G5, gen: G6 },
+      { at: 60_000, source: "host a", what: "session", state: "open", verdict: "D12" },
+      { ...outputs("b", "x", [G5, 5], [2_000, 55_000]), at: 61_000 },
+    ]).check;
+  t.equal(judged("on").verdict, "pass", judged("on").why);
+  t.equal(judged("took").verdict, "pass", judged("took").why);
+  t.equal(judged("off").verdict, "fail", "what left at Level 2 nobody else has");
+  t.end();
+});
+
+await t.test("a side of a split serves on after it was given up", (t) => {
+  const judged = (intake: number) => {
+    const late = outputs("b", "b", ["b".repeat(32), 6], [300_000, intake]);
+    const events = [...splitEvents({ resolvedAt: 350_000 }), late];
+    return checkOneRunner(events, { isSplitExpected: true }).check;
+  };
+  t.equal(judged(340_000).verdict, "pass");
+  t.equal(judged(450_000).verdict, "fail", judged(450_000).why);
+  t.end();
+});

@@ -1,0 +1,255 @@
+/**
+ * Goal: every rule that a simulated run asserts is able to fail, and holds in the lawful neighbour of each bad state. Method: forged states
+ * for each rule.
+ */
+import t from "tap";
+import {
+  bootHoldsAcknowledged,
+  newestBootRuns,
+} from "../../../harness/sim/invariants/acknowledged.ts";
+import {
+  dirtyBeforeAck,
+  epochGiven,
+  epochOrder,
+  intentFirst,
+  learnTorn,
+  noSilentDivergence,
+  peerCurrent,
+} from "../../../harness/sim/invariants/copies.ts";
+import type { BlockKey } from "../../../harness/sim/invariants/disk-image.ts";
+import { intakeHasRight, promiseCoversLease } from "../../../harness/sim/invariants/intake.ts";
+import { oneGrant, oneRight, oneRunner } from "../../../harness/sim/invariants/rights.ts";
+import { RULES } from "../../../harness/sim/invariants/rules.ts";
+import { sessionTruth } from "../../../harness/sim/invariants/session-truth.ts";
+import type { HostEffect } from "../../../node/core/host/contract.ts";
+import type { Right } from "../../../node/core/pair/page.ts";
+import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";
+import {
+  BOOT,
+  data,
+  type Forged,
+  GEN,
+  ledger,
+  look,
+  NEXT,
+  NOTHING_DONE,
+  OUTPUT,
+  pageOf,
+  pair,
+  RUNS,
+  sumOf,
+  write,
+  X,
+  Y,
+} from "./forged.ts";
+
+await t.test("one-runner", (t) => {
+  t.match(oneRunner(pair({ peek: RUNS }, { peek: RUNS })), /a \(open\) and b \(open\) both/);
+  t.equal(oneRunner(pair({ peek: RUNS }, { peek: { ...RUNS, mayIntake: () => false } })), null);
+  t.equal(oneRunner(pair({ peek: RUNS }, { peek: null })), null);
+  t.end();
+});
+
+await t.test("one-right", (t) => {
+  for (const [low, high] of [
+    ["sole", "sole"],
+    ["elected", "elected"],
+    ["sole", "elected"],
+    ["open", "elected"],
+    ["ceded", "ceded"],
+  ] as const) {
+    t.equal(
+      oneRight(pair({ right: low }, { right: high })),
+      `the persisted rights conflict: ${low} and ${high}`,
+    );
+  }
+  t.equal(oneRight(pair({ right: "sole" }, { right: "open" })), null);
+  t.equal(oneRight(pair({ right: "elected" }, { right: "ceded" })), null);
+  t.end();
+});
+
+await t.test("one-grant", (t) => {
+  const blank = { cluster: "c", vm: "vm1", counter: 1, instance: "1".repeat(32) };
+  const ungranted: QuorumRecord = { ...blank, gen: GEN, holder: null, from: null };
+  const toArmed: QuorumRecord = { ...blank, gen: NEXT, holder: "a", from: GEN };
+  const toSole: QuorumRecord = { ...blank, gen: NEXT, holder: "b", from: GEN };
+  const judged = (record: QuorumRecord): string | null =>
+    oneGrant(pair({ right: "open" }, { right: "sole", gen: NEXT }, { record }));
+  t.match(judged(ungranted), /would still grant the generation of a/);
+  t.match(judged(toArmed), /has granted the same generation to a/);
+  t.equal(judged(toSole), null);
+  t.end();
+});
+
+const RUN_INPUT: HostEffect = { kind: "machine-run", vmBoot: BOOT, entries: [] };
+
+await t.test("intake-has-right", (t) => {
+  const judged = (forged: Forged): string | null =>
+    intakeHasRight(pair(forged, {}), "a", RUN_INPUT);
+  t.match(judged({ peek: { leaseUntil: 999.9 } }), /without a lease/);
+  t.match(judged({ right: "ceded" }), /without a lease/);
+  t.match(judged({ right: "sole", copy: "behind" }), /on a copy that is behind/);
+  t.match(judged({ right: "none" }), /with no right/);
+  t.equal(judged({ peek: { leaseUntil: 1_000.1 } }), null);
+  t.equal(judged({ right: "sole", copy: "ahead" }), null);
+  t.end();
+});
+
+await t.test("promise-covers-lease", (t) => {
+  const judged = (leaseUntil: number, promiseUntil: number): string | null =>
+    promiseCoversLease(pair({ peek: { leaseUntil } }, { peek: { promiseUntil } }));
+  t.match(judged(1_100, 1_099), /the lease of a outlives the promise of b by 1\.000 ms/);
+  t.equal(judged(1_100, 1_100), null);
+  t.equal(judged(999, 0), null, "a lease that has ended needs no promise");
+  t.end();
+});
+
+await t.test("session-truth", (t) => {
+  const doubts = new Map();
+  const session = { id: "s", peerRight: "elected" as const, peerGen: GEN.id, sent: 3, received: 3 };
+  const back = { ...session, peerRight: "open" as const };
+  const at = (now: number, right: Right): string | null =>
+    sessionTruth(
+      pair({ peek: { session } }, { right, peek: { session: back } }, { now }),
+      doubts,
+      100,
+    );
+  t.equal(at(0, "open"), null, "a message may be under way");
+  t.equal(at(100, "open"), null);
+  t.match(at(101, "open"), /a believes .* that its peer is elected; its page says open/);
+  t.equal(at(102, "elected"), null);
+  t.equal(at(300, "open"), null, "the doubt begins anew");
+  const pageNext = pageOf({ right: "elected" });
+  const held = (commitsUnderWay: number): string | null => {
+    const peek = { session: back, pageNext, commitsUnderWay };
+    const look = pair({ peek: { session } }, { right: "open", peek }, { now: 500 });
+    return sessionTruth(look, new Map(doubts), 100);
+  };
+  t.equal(held(1), null, "the peer's disk stands still");
+  t.match(held(0), /a believes .* its page says open/, "nothing is on its way there");
+  const late = { ...session, received: 4 };
+  const met = pair({ peek: { session: late } }, { peek: { session: back } });
+  t.match(sessionTruth(met, new Map(), 100), /a received 4 frames .* its peer sent 3/);
+  t.end();
+});
+
+await t.test("no-lost-ack", (t) => {
+  const book = ledger();
+  const boots = (x: number, y: number): string | null =>
+    bootHoldsAcknowledged("b", book, [
+      { volume: 0, lba: X, data: data(x) },
+      { volume: 0, lba: Y, data: data(y) },
+    ]);
+  t.equal(boots(9, 9), null, "nothing was released yet");
+  t.match(book.release(BOOT, { session: 1, position: 1 }), { barrier: 2, cause: 1 });
+  t.match(boots(1, 0), /b boots with version 0 of block 0\/8, version 1 was acknowledged/);
+  t.match(boots(1, 9), /version -1 of block 0\/8/, "no guest wrote that");
+  t.equal(boots(9, 2), null, "torn by a newer write that nobody was shown");
+  t.equal(boots(1, 2), null);
+  t.equal(boots(3, 2), null, "a later version holds the earlier one");
+  const newer = { id: "c".repeat(32), n: 2 };
+  book.begin(newer);
+  t.equal(newestBootRuns(pair({ peek: RUNS }, {}), book), null);
+  book.execute(newer, { ...NOTHING_DONE, outputs: [{ ...OUTPUT, barrier: 0 }] });
+  book.release(newer, { session: 2, position: 0 });
+  t.match(newestBootRuns(pair({ peek: RUNS }, {}), book), /after a newer boot has served clients/);
+  t.end();
+});
+
+await t.test("peer-current", (t) => {
+  const book = ledger();
+  const completed = new Map([[X, 1]]);
+  const judged = (low: Forged, high: Forged): string | null =>
+    peerCurrent(pair(low, high).hosts, book, completed, [X]);
+  const holds = { sums: { [X]: sumOf(1) } };
+  const torn = { sums: { [X]: 77 } };
+  t.match(judged(holds, {}), /b holds version 0 of block 0\/7, version 1 is complete/);
+  t.match(judged(holds, torn), /version -1/);
+  t.equal(judged(holds, { ...torn, intents: [X] }), null, "torn by a write that its intent names");
+  for (const host of pair({ ...torn, intents: [X] }, holds).hosts) learnTorn(host, book, [X]);
+  t.equal(judged(torn, torn), null, "torn alike when the power failed");
+  t.match(judged(torn, { sums: { [X]: 78 } }), /b holds version -1/, "as nothing left it");
+  book.execute(BOOT, { ...NOTHING_DONE, writes: [write(4, 4, X, 4)] });
+  completed.set(X, 3);
+  t.match(judged(torn, torn), /a holds version 2 .* version 3/, "older than a write since");
+  completed.set(X, 1);
+  t.equal(judged(holds, { sums: { [X]: sumOf(3) } }), null, "a later one over it");
+  t.equal(judged({ ...holds, right: "sole" }, {}), null, "the one that is sole needs nobody");
+  t.end();
+});
+
+await t.test("no-silent-divergence", (t) => {
+  const judged = (low: Forged, high: Forged): string | null =>
+    noSilentDivergence(pair(low, high).hosts, [X]);
+  const sums = { [X]: sumOf(1) };
+  t.match(judged({ sums }, {}), /block 0\/7 differs but is not marked/);
+  t.match(judged({ sums, dirty: [X] }, {}), /is not marked/, "a dirty bit counts while sole");
+  t.equal(judged({ sums, intents: [X] }, {}), null);
+  t.equal(judged({ sums, right: "sole", dirty: [X] }, {}), null);
+  // A first write that the power failure tore: its bytes are there, its entry is not, and hosts read zeros.
+  t.equal(judged({ sums, unwritten: [X] }, {}), null);
+  t.end();
+});
+
+await t.test("intent-first", (t) => {
+  t.match(intentFirst(look("b", { intents: [Y] }), [], [Y, X]), /b writes block 0\/7 before/);
+  t.equal(intentFirst(look("b", { intents: [X, Y] }), [], [Y, X]), null);
+  const source = look("a", { right: "sole", copy: "ahead", gen: NEXT, dirty: [Y] });
+  const target = look("b", { copy: "inconsistent", resyncFrom: NEXT });
+  t.equal(intentFirst(target, [source], [Y]), null, "the source has marked it");
+  t.match(intentFirst(target, [source], [X]), /b writes block 0\/7 before/);
+  const late = look("b", { copy: "inconsistent", resyncFrom: GEN });
+  t.match(intentFirst(late, [source], [X]), /b writes block 0\/7 before/);
+  const image = { ...late, isForeign: true };
+  t.equal(intentFirst(image, [source], [X]), null, "it is copied anew, whole");
+  const pageless = { ...look("b"), image: { ...look("b").image, page: () => null } };
+  t.match(intentFirst(pageless, [source], [X]), /b writes block 0\/7 before/);
+  const lost = { ...pageless, isForeign: true };
+  t.equal(intentFirst(lost, [source], [X]), null, "its disk lied, and lost both pages");
+  t.end();
+});
+
+await t.test("dirty-before-ack", (t) => {
+  const book = ledger();
+  const first = book.boot(BOOT.id)?.write(1);
+  if (first === undefined) throw new Error("the ledger has no write");
+  const holds = { sums: { [X]: sumOf(1) } };
+  const judged = (own: Forged, peer: Forged): string | null =>
+    dirtyBeforeAck(look("a", { right: "sole", ...own }), look("b", peer), book, first);
+  t.match(judged({}, holds), /that its disk lacks/);
+  t.match(judged(holds, {}), /without marking it dirty/);
+  t.equal(judged({ ...holds, dirty: [X] }, {}), null);
+  t.equal(judged(holds, holds), null, "the peer has it");
+  t.end();
+});
+
+await t.test("epoch-order", (t) => {
+  const book = ledger();
+  const landed = (sums: Readonly<Record<BlockKey, number>>, keys: readonly BlockKey[]) =>
+    epochOrder(look("b", { sums }), book, new Map(), keys);
+  t.match(landed({ [Y]: sumOf(2) }, [Y]), /b holds epoch 2 and lacks block 0\/7 of epoch 1/);
+  t.match(landed({ [X]: sumOf(3) }, [X]), /holds epoch 3 and lacks block 0\/8 of epoch 2/);
+  t.equal(landed({ [X]: sumOf(1) }, [X]), null);
+  t.equal(landed({ [X]: sumOf(1), [Y]: sumOf(2) }, [Y]), null);
+  const given = (sums: Readonly<Record<BlockKey, number>>) =>
+    epochGiven(look("b", { sums }), book, new Map(), [{ key: Y, sum: sumOf(2) }]);
+  const other = { id: "c".repeat(32), n: 2 };
+  const writes = [write(1, 1, X, 9), write(2, 2, Y, 2)];
+  book.begin(other);
+  book.execute(other, { ...NOTHING_DONE, writes, flushes: 2 });
+  t.equal(landed({ [X]: sumOf(1), [Y]: sumOf(2) }, [Y]), null, "the bytes that both boots wrote");
+  t.equal(landed({ [X]: sumOf(9), [Y]: sumOf(2) }, [Y]), null, "of the other boot");
+  t.match(landed({ [Y]: sumOf(2) }, [Y]), /b holds epoch 2 and lacks/, "of neither");
+  t.match(given({}), /b submits a write of epoch 2 before block 0\/7 of epoch 1 is durable/);
+  t.equal(given({ [X]: sumOf(1) }), null);
+  t.end();
+});
+
+/** Of a host in lockstep whose log ends with entry `last`. */
+await t.test("every rule of the list has a test", async (t) => {
+  const { readFileSync } = await import("node:fs");
+  const files = ["./invariants.test.js", "./lockstep-rules.test.js", "./page-rules.test.js"];
+  const text = files.map((file) => readFileSync(new URL(file, import.meta.url), "utf8")).join("");
+  for (const rule of RULES) t.ok(text.includes(`t.test("${rule}"`), rule);
+  t.end();
+});

@@ -1,0 +1,28 @@
+/** Goal: a former runner lets nothing out that its successor lacks. Method: records made by hand, each with its lawful neighbour. */
+import t from "tap";
+import { createLedger } from "../../../harness/sim/invariants/ledger.ts";
+import { LockstepWatch, outputRule } from "../../../harness/sim/invariants/lockstep.ts";
+import type { LockstepPeek } from "../../../node/core/host/peek.ts";
+import { BOOT, look, NOTHING_DONE, OUTPUT, RUNS } from "./forged.ts";
+
+await t.test("a former runner lets out what its successor went on without", (t) => {
+  const lock = (role: "runner" | "standby", last: number): LockstepPeek => {
+    return { role, isOn: true, boot: BOOT, last };
+  };
+  const book = createLedger();
+  const watch = new LockstepWatch(book);
+  book.begin(BOOT);
+  book.execute(BOOT, { ...NOTHING_DONE, exec: 5, outputs: [{ ...OUTPUT, cause: 5 }] });
+  const standby = look("b", { peek: { lockstep: lock("standby", 4) } });
+  watch.follow(standby, BOOT, { ...NOTHING_DONE, exec: 4 });
+  const a = look("a", { peek: { ...RUNS, lastEntry: 5, lockstep: lock("runner", 5) } });
+  const b = look("b", { right: "sole", copy: "ahead", peek: { ...RUNS, lastEntry: 4 } });
+  const before = { now: 0, hosts: [a, standby], record: () => null };
+  t.match(outputRule(before, a, { cause: 5, barrier: 0 }), /its standby has 4/, "a moment before");
+  t.equal(watch.takenOver(b, 0), null, "nobody was told of entry 5 yet");
+  const after = { now: 0, hosts: [a, b], record: () => null };
+  const released = book.release(BOOT, { session: 2, position: 0 });
+  t.match(watch.leftBehind(after, a, released), /entry 5; b took over with 4/);
+  t.equal(watch.leftBehind(after, a, { cause: 4, barrier: 0 }), null);
+  t.end();
+});

@@ -1,0 +1,158 @@
+/**
+ * Goal: every rule on lockstep that a simulated run asserts is able to fail, and holds in the lawful neighbour of each bad state. Method: forged states for each
+ * rule.
+ */
+import t from "tap";
+import { createLedger } from "../../../harness/sim/invariants/ledger.ts";
+import { LockstepWatch, outputRule } from "../../../harness/sim/invariants/lockstep.ts";
+import { closedLog, LogWatch, silentStandby } from "../../../harness/sim/invariants/log-watch.ts";
+import type { LockstepPeek } from "../../../node/core/host/peek.ts";
+import type { Entry } from "../../../node/core/machine/entry.ts";
+import { BOOT, look, NOTHING_DONE, OUTPUT, pair, RUNS, watchFor } from "./forged.ts";
+
+const inLockstep = (role: "runner" | "standby", last: number): LockstepPeek => ({
+  role,
+  isOn: true,
+  boot: BOOT,
+  last,
+});
+
+await t.test("output-rule", (t) => {
+  const output = { cause: 5, barrier: 0 };
+  const judged = (
+    runner: Partial<LockstepPeek>,
+    standby: Partial<LockstepPeek>,
+    right: "open" | "sole" = "open",
+  ): string | null => {
+    const pairNow = pair(
+      { right, peek: { ...RUNS, lockstep: { ...inLockstep("runner", 5), ...runner } } },
+      { peek: { lockstep: { ...inLockstep("standby", 4), ...standby } } },
+    );
+    const [host] = pairNow.hosts;
+    return host === undefined ? "no host" : outputRule(pairNow, host, output);
+  };
+  t.match(judged({}, {}), /a releases output of entry 5; its standby has 4 entries/);
+  t.equal(judged({}, { last: 5 }), null);
+  t.match(judged({ isOn: false }, {}), /has 4 entries/, "until the standby knows of the end");
+  t.equal(judged({ isOn: false }, {}, "sole"), null, "it may not go on beside one that is alone");
+  t.equal(judged({ isOn: false }, { isOn: false }), null, "at Level 2 nothing rests on the log");
+  t.equal(judged({}, { boot: { id: "c".repeat(32), n: 2 } }), null, "it follows another boot");
+  t.end();
+});
+
+await t.test("later-holder", (t) => {
+  const judged = (lastEntry: number, released: boolean): string | null => {
+    const book = createLedger();
+    const watch = new LockstepWatch(book);
+    const result = { ...NOTHING_DONE, exec: 5, outputs: [{ ...OUTPUT, cause: 5 }] };
+    book.begin(BOOT);
+    book.execute(BOOT, result);
+    if (released) book.release(BOOT, { session: 2, position: 0 });
+    const standby = look("b", { peek: { lockstep: inLockstep("standby", 4) } });
+    t.ok(watch.follow(standby, BOOT, { ...NOTHING_DONE, exec: 4 }), "it only follows");
+    t.equal(watch.takenOver(standby, 0), null);
+    const runner = (may: boolean) =>
+      look("b", { peek: { ...RUNS, lastEntry, mayIntake: () => may } });
+    t.equal(watch.takenOver(runner(false), 0), null, "a pass that came late harms nobody");
+    return watch.takenOver(runner(true), 0);
+  };
+  t.match(
+    judged(4, true),
+    /b takes over with 4 entries, but output of entry 5 was already released/,
+  );
+  t.equal(judged(5, true), null);
+  t.equal(judged(4, false), null, "nobody was told of entry 5");
+  t.end();
+});
+
+await t.test("equal-state", (t) => {
+  const judged = (code: "machines-differ" | "disk-dead", mayFlip: boolean): readonly string[] => {
+    const found: string[] = [];
+    const watch = watchFor((name, detail) => found.push(`${name}: ${detail}`), mayFlip);
+    watch.effect("a", { kind: "note", note: { what: "alert", code, detail: "after entry 64" } });
+    return found;
+  };
+  t.same(judged("machines-differ", false), ["equal-state: a finds: after entry 64"]);
+  t.same(judged("machines-differ", true), [], "memory was flipped on purpose");
+  t.same(judged("disk-dead", false), []);
+  t.end();
+});
+
+/** After entry 1 at 1,000 us. */
+const next = (boot: string, entry: Pick<Entry, "i" | "t">) => {
+  const watch = new LogWatch();
+  watch.execute("a", BOOT.id, [{ kind: "tick", i: 1, t: 1_000 }]);
+  return watch.execute("a", boot, [{ kind: "tick", ...entry }]);
+};
+const OTHER_BOOT = "c".repeat(32);
+
+await t.test("log-order", (t) => {
+  t.match(next(BOOT.id, { i: 3, t: 1_000 }).order, /a executes entry 3 after 1/);
+  t.match(next(BOOT.id, { i: 1, t: 1_000 }).order, /a executes entry 1 after 1/);
+  t.equal(next(BOOT.id, { i: 2, t: 1_000 }).order, null);
+  t.equal(next(OTHER_BOOT, { i: 1, t: 0 }).order, null, "another boot begins anew");
+  t.end();
+});
+
+await t.test("time", (t) => {
+  t.match(next(BOOT.id, { i: 2, t: 999 }).time, /entry 2 is at 999, after 1000 us/);
+  t.equal(next(BOOT.id, { i: 2, t: 1_000 }).time, null);
+  t.equal(next(OTHER_BOOT, { i: 1, t: 0 }).time, null, "another boot begins anew");
+  t.end();
+});
+
+await t.test("input-kept", (t) => {
+  const log: readonly Entry[] = [
+    { kind: "session", session: 7, what: "open", i: 1, t: 0 },
+    {
+      kind: "input",
+      segments: [{ session: 7, position: 1, bytes: new Uint8Array(10) }],
+      ...{ i: 2, t: 0 },
+    },
+    // The switch says it again.
+    {
+      kind: "input",
+      segments: [{ session: 7, position: 1, bytes: new Uint8Array(10) }],
+      ...{ i: 3, t: 0 },
+    },
+    {
+      kind: "input",
+      segments: [{ session: 7, position: 11, bytes: new Uint8Array(1) }],
+      ...{ i: 4, t: 0 },
+    },
+  ];
+  const judged = (position: number, last: number, isOn = true) => {
+    const watch = new LogWatch();
+    watch.execute("a", BOOT.id, log);
+    const pairNow = pair(
+      { peek: { ...RUNS, lockstep: { ...inLockstep("runner", 3), isOn } } },
+      { peek: { lockstep: { ...inLockstep("standby", last), isOn } } },
+    );
+    const [host] = pairNow.hosts;
+    if (host === undefined) return "no host";
+    const free = () => watch.free(pairNow, host, { session: 7, position });
+    // Acknowledgements are repeated when a switch begins anew.
+    return free() ?? free();
+  };
+  t.match(judged(1, 0), /\(entry 1\); its standby has 0/, "the open");
+  t.match(judged(11, 1), /\(entry 2\); its standby has 1/, "the bytes");
+  t.equal(judged(11, 2), null);
+  t.equal(judged(11, 1, false), null, "at Level 2 the session dies with the host");
+  t.end();
+});
+
+await t.test("closed-log", (t) => {
+  const judged = (isClaiming: boolean) =>
+    closedLog(look("b", { peek: { isClaiming, lockstep: inLockstep("standby", 4) } }));
+  t.match(judged(true), /b acknowledges entries while it claims/);
+  t.equal(judged(false), null);
+  t.end();
+});
+
+await t.test("silent-standby", (t) => {
+  const judged = (role: "runner" | "standby") =>
+    silentStandby(look("b", { peek: { lockstep: inLockstep(role, 4) } }));
+  t.match(judged("standby"), /b is the standby but sends to clients/);
+  t.equal(judged("runner"), null);
+  t.end();
+});

@@ -1,0 +1,194 @@
+/**
+ * Goal: what a disk's page and record may say, beside the peer's and after what they said before, is asserted. Method: forged states for
+ * each rule, as in invariants.test.ts.
+ */
+import t from "tap";
+import {
+  appliedTrue,
+  clearedWhenEqual,
+  epochKept,
+  mapsJoined,
+} from "../../../harness/sim/invariants/copies.ts";
+import type { BlockKey } from "../../../harness/sim/invariants/disk-image.ts";
+import {
+  counterMonotone,
+  lineage,
+  singleArbiter,
+  staleNeverBoots,
+} from "../../../harness/sim/invariants/pages.ts";
+import { OrphanWatch } from "../../../harness/sim/invariants/rights.ts";
+import type { CopyState } from "../../../node/core/pair/page.ts";
+import {
+  ARBITER,
+  BOOT,
+  type Forged,
+  GEN,
+  ledger,
+  look,
+  NEXT,
+  NOTHING_DONE,
+  pageOf,
+  pair,
+  RUNS,
+  sumOf,
+  watchFor,
+  write,
+  X,
+  Y,
+} from "./forged.ts";
+
+await t.test("applied-true", (t) => {
+  const book = ledger();
+  const judged = (
+    number: number,
+    sums: Readonly<Record<BlockKey, number>>,
+    more: Forged & { readonly isApplied?: boolean } = {},
+  ): string | null => {
+    const { isApplied = false, ...forged } = more;
+    const host = look("b", { sums, applied: { boot: BOOT.id, number }, ...forged });
+    return appliedTrue(host, book, new Map(), { isApplied, blocks: [X] });
+  };
+  const old = { [X]: sumOf(1), [Y]: sumOf(2) };
+  t.match(judged(3, old), /b records 3 writes as applied but holds an older block 0\/7/);
+  t.equal(judged(2, old), null, "the third one comes again");
+  t.equal(judged(2, { ...old, [X]: sumOf(3) }), null, "a later one over it");
+  t.match(judged(2, { [X]: sumOf(1) }, { isApplied: true }), /holds an older block 0\/8/);
+  t.equal(judged(2, old, { isApplied: true }), null);
+  t.equal(judged(3, old, { copy: "inconsistent" }), null, "a target takes blocks in any order");
+  t.end();
+});
+
+await t.test("epoch-order, when a block goes back", (t) => {
+  const book = ledger();
+  const judged = (sums: Readonly<Record<BlockKey, number>>, before: number | null): string | null =>
+    epochKept(look("b", { sums }), book, { blocks: [X], before: [before] });
+  const later = { id: "c".repeat(32), n: 2 };
+  const writes = [write(1, 1, X, 5), write(2, 2, X, 6), write(3, 3, Y, 7)];
+  book.begin(later);
+  book.execute(later, { ...NOTHING_DONE, writes, flushes: 3 });
+  t.match(
+    judged({ [X]: sumOf(5), [Y]: sumOf(7) }, sumOf(6)),
+    /b holds epoch 3 and lacks block 0\/7 of epoch 2/,
+  );
+  t.equal(judged({ [X]: sumOf(5), [Y]: sumOf(2) }, sumOf(6)), null, "epoch 3 is not there either");
+  t.equal(judged({ [X]: sumOf(6), [Y]: sumOf(7) }, sumOf(5)), null);
+  t.end();
+});
+
+await t.test("lineage", (t) => {
+  const judged = (low: Forged, high: Forged): string | null => lineage(pair(low, high));
+  t.match(judged({}, { gen: NEXT }), /different generations: open in 3 and open in 4/);
+  t.match(judged({ right: "elected", gen: NEXT }, { right: "ceded" }), /generations: elected in 4/);
+  t.match(judged({ right: "ceded", gen: NEXT }, {}), /different generations/);
+  t.equal(judged({}, {}), null);
+  t.equal(judged({}, { gen: NEXT, right: "sole" }), null);
+  t.equal(judged({ right: "elected" }, { right: "ceded" }), null);
+  t.equal(judged({}, { gen: NEXT, parent: GEN, right: "ceded" }), null, "half-done T6");
+  t.equal(judged({ gen: NEXT, parent: GEN }, { right: "ceded" }), null, "half-done T5");
+  const found: string[] = [];
+  const watch = watchFor((name) => found.push(name));
+  watch.effect("a", { kind: "mark", mark: "reconnect-D7" });
+  t.same(found, []);
+  watch.effect("a", { kind: "mark", mark: "reconnect-D17" });
+  t.same(found, ["lineage"], "the verdict that correct hosts never come to");
+  t.end();
+});
+
+await t.test("single-arbiter", (t) => {
+  const other = { ...ARBITER, service: "q2" };
+  t.match(singleArbiter(pair({}, { arbiter: other })), /two quorum services: q1 and q2/);
+  t.match(singleArbiter(pair({}, { arbiter: null })), /two quorum services: q1 and none/);
+  t.equal(singleArbiter(pair({}, { arbiter: { ...ARBITER, counter: 2 } })), null);
+  t.equal(singleArbiter(pair({}, { arbiter: other, gen: NEXT })), null, "of another generation");
+  t.end();
+});
+
+await t.test("stale-never-boots", (t) => {
+  const judged = (copy: CopyState, running = true): string | null =>
+    staleNeverBoots(look("a", { copy, peek: { running } }));
+  t.match(judged("inconsistent"), /a runs the VM over a copy that is inconsistent/);
+  t.match(judged("behind"), /over a copy that is behind/);
+  t.equal(judged("ahead"), null);
+  t.equal(judged("behind", false), null);
+  t.end();
+});
+
+await t.test("maps-joined", (t) => {
+  const judged = (source: Forged): string | null => {
+    const { hosts } = pair({ right: "ceded", copy: "inconsistent" }, { right: "sole", ...source });
+    const [target] = hosts;
+    return target === undefined ? "no host" : mapsJoined(target, hosts, [X]);
+  };
+  t.match(judged({}), /a clears its intent for the extent of block 0\/7/);
+  t.match(judged({ right: "open", dirty: [X] }), /which its source has not marked/);
+  t.equal(judged({ dirty: [X] }), null);
+  t.end();
+});
+
+await t.test("cleared-when-equal", (t) => {
+  const book = ledger();
+  const judged = (
+    low: Forged,
+    cold: readonly BlockKey[],
+    differing: readonly BlockKey[],
+    high: Forged = {},
+  ) => {
+    const { hosts } = pair(low, high);
+    const [host] = hosts;
+    const cleared = { cold, differing: new Set(differing) };
+    return host === undefined ? "no host" : clearedWhenEqual(host, hosts, book, cleared);
+  };
+  const older = { sums: { [X]: sumOf(1) } };
+  t.match(judged(older, [0], [X]), /a clears its intent for block 0\/7, which differs/);
+  t.equal(judged(older, [64], [X]), null, "of another extent");
+  t.equal(judged(older, [0], []), null);
+  t.equal(judged({ ...older, right: "sole" }, [0], [X]), null, "the dirty map has it");
+  const newer = { sums: { [X]: sumOf(3) } };
+  const remembered = { ...newer, intents: [X] };
+  t.equal(judged(older, [0], [X], remembered), null, "written since at the other host");
+  t.match(judged(older, [0], [X], newer), /differs/, "which nobody remembers");
+  t.match(
+    judged(newer, [0], [X], { ...older, intents: [X] }),
+    /differs/,
+    "the other host lacks it",
+  );
+  t.end();
+});
+
+// 1. The guest writes a block for the first time. 2. Both hosts lose their power: a's disk has a part of the bytes and no entry in the checksum table, b's has nothing.
+// 3. They meet, both read zeros there, nothing differs: both clear their intents (found by a seed, `swarm/everything` 2532).
+await t.test("cleared-when-equal, after a first write that the power failure tore", (t) => {
+  const judged = (high: Forged): string | null => {
+    const torn = { sums: { [X]: sumOf(9) }, unwritten: [X] };
+    const { hosts } = pair(torn, high);
+    const [host] = hosts;
+    const cleared = { cold: [0], differing: new Set([X]) };
+    return host === undefined ? "no host" : clearedWhenEqual(host, hosts, ledger(), cleared);
+  };
+  t.equal(judged({}), null, "both read zeros");
+  t.match(judged({ sums: { [X]: sumOf(1) } }), /block 0\/7, which differs/, "b has the write");
+  t.end();
+});
+
+await t.test("counter-monotone", (t) => {
+  const page = (counter: number, instance = ARBITER.instance) =>
+    pageOf({ arbiter: { ...ARBITER, counter, instance } });
+  t.match(counterMonotone("a", page(2), page(1)), /a acts on record 1 of q1 after record 2/);
+  t.equal(counterMonotone("a", page(2), page(2)), null);
+  t.equal(counterMonotone("a", page(2), page(1, "2".repeat(32))), null, "the service forgot");
+  t.equal(counterMonotone("a", null, page(1)), null);
+  t.end();
+});
+
+await t.test("no-orphan-vm", (t) => {
+  const session = { id: "s", peerRight: "sole" as const, peerGen: null, sent: 3, received: 3 };
+  const watch = new OrphanWatch();
+  const at = (now: number, peek: Forged["peek"] = { ...RUNS, session }): string | null =>
+    watch.judge(pair({ peek: { ...RUNS, session } }, { peek }, { now }), 100);
+  t.equal(at(0), null, "one of them is about to end");
+  t.match(at(101), /both hosts run the VM/);
+  t.equal(at(102, { session }), null);
+  t.equal(at(103), null, "it counts anew");
+  t.equal(at(300, { ...RUNS, session: null }), null, "they have not met");
+  t.end();
+});

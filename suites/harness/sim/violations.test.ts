@@ -1,0 +1,77 @@
+/**
+ * Goal: a run ends at the first broken rule, and says which. Method: cores with one planted mistake in whole runs.
+ */
+import t from "tap";
+import { type MakeCore, makeCore } from "../../../harness/sim/core.ts";
+import { startSim } from "../../../harness/sim/start-sim.ts";
+import type { HostEffect } from "../../../node/core/host/contract.ts";
+
+/** A core whose effects pass through `change`. */
+const changed =
+  (change: (effect: HostEffect) => readonly HostEffect[]): MakeCore =>
+  (config) => {
+    const core = makeCore(config);
+    return { peek: () => core.peek(), step: (event) => core.step(event).flatMap(change) };
+  };
+
+async function violationOf(
+  planted: MakeCore,
+): Promise<{ readonly name: unknown; readonly isStill: boolean }> {
+  const rig = await startSim(
+    {
+      seed: 1,
+      quorum: "one",
+      switches: "one",
+      confirmAfterRestart: false,
+      preferred: "a",
+      memoryPages: 64,
+      volumeBlocks: 16_384,
+      peerLoss: "preferred",
+      release: "received",
+      mismatch: "keep-active",
+      level: 2,
+      bootDelayMs: 0,
+      linkDelayMs: 0,
+      stallMs: 0,
+    },
+    { scenario: "planted", runDir: null, makeCore: planted },
+  );
+  const spec = { clients: 4, thinkMs: 100, warmUpMs: 0, calmMs: 0, seed: 1 };
+  // The run may end before the guest answers.
+  await rig.startWorkload({ kind: "probe", ...spec }).catch(() => null);
+  await rig.until(3_000_000);
+  const found = rig.events().filter(({ source }) => source === "invariant");
+  t.equal(found.length, 1, "the first violation ends the run");
+  const before = rig.now();
+  const isMet = await rig.waitFor(() => rig.now() > before, before + 1_000_000);
+  return { name: found[0]?.["name"], isStill: !isMet && rig.now() === before };
+}
+
+await t.test(
+  "a core that leaves out intents is found in a run, which stands still then",
+  async (t) => {
+    const planted = changed((effect) =>
+      effect.kind === "commit"
+        ? [{ ...effect, ops: effect.ops.filter(({ op }) => op !== "intents") }]
+        : [effect],
+    );
+    t.same(await violationOf(planted), { name: "intent-first", isStill: true });
+    t.end();
+  },
+);
+
+await t.test("a core whose lease never ends is found in a run", async (t) => {
+  const planted: MakeCore = (config) =>
+    makeCore({ ...config, timing: { ...config.timing, lease: config.timing.lease + 30 } });
+  t.same(await violationOf(planted), { name: "promise-covers-lease", isStill: true });
+  t.end();
+});
+
+await t.test("a standby that says wrote before it has written is found in a run", async (t) => {
+  const planted = changed((effect) => {
+    if (effect.kind !== "commit") return [effect];
+    return [{ ...effect, ops: effect.ops.filter(({ op }) => op !== "block") }];
+  });
+  t.same(await violationOf(planted), { name: "peer-current", isStill: true });
+  t.end();
+});

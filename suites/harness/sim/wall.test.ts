@@ -1,0 +1,108 @@
+/**
+ * Goal: at Level 3 the guest's time of day never steps back, whichever host runs it and whatever its clock says.
+ * Method: a client of the simulated pair asks for TIME all the while. Wall clocks of the hosts are seconds apart and jump; the VM is moved, its hosts die.
+ */
+import t from "tap";
+import { createSimConnection } from "../../../harness/sim/sim-connection.ts";
+import { type SimParts, startParts } from "../../../harness/sim/start-sim.ts";
+
+const MS = 1_000;
+const SPEC = {
+  quorum: "one",
+  switches: "one",
+  confirmAfterRestart: false,
+  preferred: "a",
+  memoryPages: 64,
+  volumeBlocks: 4_096,
+  peerLoss: "preferred",
+  release: "received",
+  mismatch: "keep-active",
+  level: 3,
+  bootDelayMs: 0,
+  linkDelayMs: 0,
+  stallMs: 0,
+} as const;
+const ASK_EVERY = 5 * MS;
+/** Of a host's clock and of the guest's pace, beside the run's clock. */
+const PACE_BOUND = 0.011;
+
+interface Told {
+  /** When the answer came, on the run's clock, and what it said; unit: microseconds. */
+  readonly at: number;
+  readonly wall: number;
+}
+
+/** Asks one question after the other, over a connection that comes back by itself. */
+function watchTime({ world, cluster }: SimParts): readonly Told[] {
+  const told: Told[] = [];
+  const lan = cluster.switches.get("s1");
+  if (lan === undefined) throw new Error("there is no switch");
+  const connection = createSimConnection(world, lan);
+  const ask = (): void =>
+    connection.send(["TIME"], (answer) => {
+      if (answer.kind === "reply" && answer.reply.kind === "array") {
+        const [seconds, micros] = (answer.reply.items ?? []).map((item) =>
+          item.kind === "bulk" ? Number(item.text) : Number.NaN,
+        );
+        told.push({ at: world.clock.now(), wall: Number(seconds) * 1e6 + Number(micros) });
+      }
+      world.clock.after(ASK_EVERY, ask);
+    });
+  ask();
+  return told;
+}
+
+async function until({ rig }: SimParts, what: string, holds: () => boolean): Promise<void> {
+  if (await rig.waitFor(holds, rig.now() + 20_000 * MS)) return;
+  throw new Error(`not within 20 s: ${what}; ${JSON.stringify(rig.events().slice(-5))}`);
+}
+
+/** In lockstep, and `host` runs the VM; null: any does. */
+const isWhole = ({ rig }: SimParts, host: string | null): boolean =>
+  ["a", "b"].some((name) => {
+    const lockstep = rig.peek(name)?.lockstep;
+    const isRunner = lockstep?.role === "runner" && lockstep.isOn;
+    return isRunner && (host === null || host === name) && rig.peek(name)?.derived === "duplex";
+  });
+
+await t.test("TIME never goes back, over takeovers and migrations", async (t) => {
+  let behind = 0;
+  for (const seed of [1, 2, 3]) {
+    const parts = startParts({ ...SPEC, seed }, { scenario: "wall", runDir: null });
+    const { rig, cluster, world } = parts;
+    const told = watchTime(parts);
+    await until(parts, "lockstep", () => isWhole(parts, null));
+    for (const how of ["die", "move", "move", "die", "die", "move"]) {
+      const [from, to] = isWhole(parts, "a") ? ["a", "b"] : ["b", "a"];
+      if (how === "die") await rig.kill(from);
+      else await rig.operator(from, { op: "migrate" });
+      const before = told.at(-1)?.wall ?? 0;
+      if ((cluster.hosts.get(to)?.clock.wall(world.clock.now()) ?? 0) * 1e3 < before) behind += 1;
+      await until(parts, `${to} runs the VM`, () => rig.peek(to)?.running === true);
+      const count = told.length;
+      await until(parts, "answers", () => told.length > count + 20);
+      if (how === "die") await rig.start(from);
+      await until(parts, `lockstep after "${how}"`, () => isWhole(parts, to));
+    }
+    t.same(
+      rig.events().filter(({ what }) => what === "violation"),
+      [],
+      `seed ${seed}: the rules`,
+    );
+    const spans = told.slice(1).map(({ at, wall }, index) => {
+      const last = told[index] ?? { at, wall };
+      return { span: at - last.at, step: wall - last.wall };
+    });
+    t.ok(spans.length > 500, `${spans.length + 1} answers`);
+    t.same(
+      spans.filter(({ step }) => step < 0),
+      [],
+      `seed ${seed}: none is earlier than the last`,
+    );
+    const { at: from = 0, wall: begin = 0 } = told[0] ?? {};
+    const { at: to = 0, wall: end = 0 } = told.at(-1) ?? {};
+    const wrong = Math.abs(end - begin - (to - from));
+    t.ok(wrong < (to - from) * PACE_BOUND, `and all along a second took a second: ${wrong} us off`);
+  }
+  t.ok(behind > 3, `${behind} times the next host's clock was behind what the client knew`);
+});

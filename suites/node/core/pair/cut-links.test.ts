@@ -1,0 +1,146 @@
+/**
+ * Goal: a cut of the links between two good hosts, however they close and open, costs the protection and not the VM.
+ * Method: schedules found by attacking the finished core, told to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ */
+
+import t from "tap";
+import { timingFor } from "../../../../node/core/timing.ts";
+import { answersOf, ask, cut, FORCE, locked, watchTwice, written } from "../support/courses.ts";
+import { boot, cutService, inputEvery, openAll, stand } from "../support/world.ts";
+import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
+
+for (const how of ["close", "swallow all bytes", "close (and no switch reaches b)"] as const) {
+  await t.test(`all links ${how}, at any moment: the VM stays where it runs`, (t) => {
+    let stopped = 0;
+    let count = 0;
+    for (const lag of [0, 3, 7]) {
+      for (let moment = 0; moment < 25; moment += 4) {
+        const world = createWorld();
+        boot(world, "a");
+        at(world, lag, () => boot(world, "b"));
+        at(world, lag + 5, () => openAll(world));
+        if (how === "close (and no switch reaches b)")
+          at(world, 1_000, () => world.reached.delete("b"));
+        inputEvery(world, 900, 2_500, 20);
+        at(world, 1_500 + moment, () => {
+          if (how === "swallow all bytes") world.onSend = () => null;
+          else cut(world);
+        });
+        runTo(world, 2_500);
+        count += 1;
+        if (!stand(world, "a").intake) stopped += 1;
+      }
+    }
+    t.equal(stopped, 0, `of ${count} cuts ${stopped} stop a healthy VM, which is booted at b`);
+    t.end();
+  });
+}
+
+for (const [up, down] of [
+  [40, 100],
+  [40, 150],
+  [25, 100],
+] as const) {
+  await t.test(
+    `10 ms one way; all links are up for ${up} ms, down for ${down}, up for ${up} …`,
+    (t) => {
+      const world = written(createWorld(timingFor({ peer: 20, quorum: 0 })));
+      world.delay = () => 10;
+      inputEvery(world, 1_000, 15_000, 50);
+      for (let time = 4_000; time < 14_000; time += up + down) {
+        at(world, time, () => cut(world));
+        at(world, time + down, () => openAll(world));
+      }
+      let served = 0;
+      for (let time = 4_000; time < 14_000; time += 10) {
+        runTo(world, time);
+        if (HOSTS.some((host) => stand(world, host).intake)) served += 10;
+      }
+      t.ok(served >= 7_000, `served for ${served} of 10,000 ms`);
+      t.end();
+    },
+  );
+}
+
+for (const how of ["close", "swallow all bytes"] as const)
+  await t.test(`lockstep is on, no switch reaches b, all links ${how}`, (t) => {
+    let lost = 0;
+    let count = 0;
+    for (let moment = 0; moment < 25; moment += 3) {
+      const world = locked();
+      inputEvery(world, 1_500, 5_000, 20);
+      at(world, 1_700, () => world.reached.delete("b"));
+      at(world, 3_000 + moment, () => {
+        if (how === "swallow all bytes") world.onSend = () => null;
+        else cut(world);
+      });
+      runTo(world, 2_999);
+      if (world.hosts.a.core.peek().lockstep?.isOn !== true) t.fail("lockstep is on");
+      runTo(world, 5_000);
+      count += 1;
+      if (!stand(world, "a").intake) lost += 1;
+    }
+    t.equal(lost, 0, `of ${count} cuts ${lost} take the VM from a, which alone has clients`);
+    t.end();
+  });
+
+for (const took of [50, 60, 70, 80])
+  await t.test(`all links are cut, and disks take ${took} ms for a commit`, (t) => {
+    let stopped = 0;
+    let count = 0;
+    for (let moment = 0; moment < 25; moment += 2) {
+      const world = written();
+      inputEvery(world, 1_000, 6_000, 20);
+      at(world, 1_200, () => {
+        world.commitTime = () => took;
+      });
+      at(world, 3_000 + moment, () => cut(world));
+      runTo(world, 6_000);
+      count += 1;
+      if (!stand(world, "a").intake) stopped += 1;
+    }
+    t.equal(stopped, 0, `of ${count} cuts ${stopped} stop a healthy VM, which is booted at b`);
+    t.end();
+  });
+
+await t.test("links and service are away, the links return: the VM goes on at once", (t) => {
+  const waits: number[] = [];
+  for (let back = 12_000; back < 16_000; back += 500) {
+    const world = written();
+    inputEvery(world, 1_000, 20_000, 50);
+    at(world, 10_000, () => {
+      cutService(world);
+      cut(world);
+    });
+    at(world, back, () => openAll(world));
+    runTo(world, back);
+    while (!HOSTS.some((host) => stand(world, host).intake) && world.now < back + 6_000)
+      runTo(world, world.now + 5);
+    waits.push(world.now - back);
+  }
+  t.ok(Math.max(...waits) < 500, `ms without service after the links are back: ${waits.join(" ")}`);
+  t.end();
+});
+
+await t.test("b, cut off, is forced after the links are back, beside a, which serves", (t) => {
+  for (let after = 5; after < 2_000; after += 400) {
+    const world = written();
+    inputEvery(world, 1_000, 20_000, 50);
+    at(world, 2_000, () => ask(world, "a", { op: "switch-over" }));
+    // All that b has but its switch swallows bytes; a is granted, and serves.
+    at(world, 10_000, () => {
+      cut(world);
+      world.hosts.b.serviceConns.q1 = null;
+    });
+    const twice = watchTwice(world);
+    at(world, 12_600, () => openAll(world));
+    at(world, 12_600 + after, () => ask(world, "b", FORCE));
+    runTo(world, 12_599);
+    t.match(stand(world, "a"), { right: "sole", intake: true });
+    t.match(stand(world, "b"), { running: true, intake: false });
+    runTo(world, 20_000);
+    const said = answersOf(world, "b").join();
+    t.equal(twice.count, 0, `links up for ${after} ms; never both (${said})`);
+  }
+  t.end();
+});

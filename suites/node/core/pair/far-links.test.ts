@@ -1,0 +1,50 @@
+/**
+ * Goal: links on which no lease outlasts its own way cost the protection, not the service, also where nobody runs the VM at that moment.
+ * Method: as lockstep/progress.test.ts. Times are milliseconds of virtual time.
+ */
+import t from "tap";
+import { ask, cut, isDuplex, NO_SERVICE, written } from "../support/courses.ts";
+import { boot, inputEvery, kill, openAll, stand } from "../support/world.ts";
+import { createWorld, HOSTS, runTo, type World } from "../support/world-state.ts";
+
+/** One way: a beat is back after 184 ms, and its lease lasted 180; no path is silent for 200. */
+const FAR = 92;
+
+const isServed = (world: World): boolean => HOSTS.some((host) => stand(world, host).intake);
+
+for (const policies of [undefined, NO_SERVICE]) {
+  const where = policies === undefined ? "" : ", without a service";
+  for (const op of ["switch-over", "drain"] as const)
+    await t.test(`a VM at Level 2 is moved (${op}) over far links${where}`, (t) => {
+      // 1. The links become slow; `a`, elected, serves on. 2. An operator moves the VM: it ends on `a`. 3. `b` is to boot it with a lease, and each one has run out when it comes.
+      const world = written(createWorld(undefined, policies));
+      runTo(world, 2_000);
+      world.delay = () => FAR;
+      inputEvery(world, 2_000, 20_000, 50);
+      runTo(world, 6_000);
+      t.match(stand(world, "a"), { right: "elected", running: true, intake: true });
+      ask(world, "a", { op });
+      runTo(world, 12_000);
+      t.ok(isServed(world), "somebody serves");
+      world.delay = () => 0.3;
+      runTo(world, 22_000);
+      t.ok(isServed(world));
+      if (op === "switch-over" && policies === undefined)
+        isDuplex(t, world, stand(world, "a").running ? "a" : "b");
+      t.end();
+    });
+
+  await t.test(`both hosts have lost their power, and the links are far${where}`, (t) => {
+    const world = written(createWorld(undefined, policies));
+    runTo(world, 3_000);
+    for (const host of HOSTS) kill(world, host);
+    cut(world);
+    runTo(world, 4_000);
+    world.delay = () => FAR;
+    for (const host of HOSTS) boot(world, host);
+    openAll(world);
+    runTo(world, 10_000);
+    t.ok(isServed(world), "somebody serves");
+    t.end();
+  });
+}

@@ -1,0 +1,206 @@
+/**
+ * Goal: that a peer may be there, and greets late, costs a good host no more than the time in which nobody can tell.
+ * Method: schedules found by attacking the finished core, told to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ */
+import t from "tap";
+import { ask, cut, die, isDuplex, NO_SERVICE, watchTwice, written } from "../support/courses.ts";
+import {
+  boot,
+  close,
+  cutService,
+  inputEvery,
+  kill,
+  open,
+  openAll,
+  stand,
+} from "../support/world.ts";
+import { at, createWorld, HOSTS, LAN_MS, runTo, type World } from "../support/world-state.ts";
+
+/** `b` is away from 3,000 to 3,500; its disk takes 5 ms for a commit as it starts. The second A-link comes up `later` than the first one: each is dialled anew by itself. */
+function returned(later: number, level: 2 | 3): World {
+  const world = written();
+  world.commitTime = (host) => (host === "b" && world.now < 3_600 ? 5 : 0.5);
+  inputEvery(world, 1_000, 12_000, 50);
+  if (level === 3) at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+  at(world, 3_000, () => die(world, "b"));
+  at(world, 3_500, () => boot(world, "b"));
+  at(world, 3_502, () => open(world, "alink0"));
+  at(world, 3_502 + later, () => {
+    open(world, "alink1");
+    open(world, "mgmt");
+  });
+  return world;
+}
+
+for (const level of [2, 3] as const) {
+  for (const later of [0, 4]) {
+    await t.test(`Level ${level}, second link ${later} ms later: a dies without a word`, (t) => {
+      const world = returned(later, level);
+      runTo(world, 7_000);
+      isDuplex(t, world, "a");
+      // Power loss: no connection closes.
+      kill(world, "a");
+      let served = 0;
+      world.afterEach = () => {
+        if (served === 0 && stand(world, "b").intake) served = world.now;
+      };
+      runTo(world, 10_000);
+      t.ok(served > 0 && served < 7_500, "b serves within half a second");
+      t.end();
+    });
+  }
+}
+
+for (const later of [0, 4]) {
+  await t.test(`second link ${later} ms later: b runs the VM, all links swallow bytes`, (t) => {
+    const world = returned(later, 2);
+    at(world, 6_000, () => ask(world, "a", { op: "switch-over" }));
+    runTo(world, 7_000);
+    t.match(stand(world, "b"), { running: true, intake: true, session: true }, "b serves");
+    world.onSend = () => null;
+    runTo(world, 10_000);
+    t.match(stand(world, "b"), { running: true, intake: true }, "the VM stays where it runs");
+    t.end();
+  });
+}
+
+/** One link of three closes for 20 ms, again and again. */
+function flap(world: World, from: number, every: number): void {
+  for (let time = from; time < 20_000; time += every) {
+    at(world, time, () => close(world, "alink0"));
+    at(world, time + 20, () => open(world, "alink0"));
+  }
+}
+
+/** @returns for how long from then on nobody served; the end is at 20,000 */
+function unserved(world: World, from: number): number {
+  for (let time = from; time < 20_000; time += 10) {
+    runTo(world, time);
+    if (HOSTS.some((host) => stand(world, host).intake)) return time - from;
+  }
+  return 20_000 - from;
+}
+
+for (const took of [900, 1_000_000])
+  for (const every of [null, 1_000, 1_900])
+    await t.test(
+      `a's process restarts, its disk takes ${took} ms; alink0 closes every ${every} ms`,
+      (t) => {
+        const world = written();
+        inputEvery(world, 1_000, 20_000, 50);
+        const twice = watchTwice(world);
+        at(world, 6_000, () => {
+          world.commitTime = (host) => (host === "a" ? took : 0.5);
+          die(world, "a");
+        });
+        at(world, 6_030, () => {
+          boot(world, "a");
+          openAll(world);
+        });
+        if (every !== null) flap(world, 6_500, every);
+        const span = unserved(world, 6_010);
+        t.ok(span < 1_000, `nobody served for ${span} ms, beside a good b that sees the service`);
+        t.equal(twice.count, 0);
+        t.end();
+      },
+    );
+
+await t.test("the guest traps at a alone, and links blink once before b has claimed", (t) => {
+  const world = written();
+  inputEvery(world, 1_000, 20_000, 50);
+  let isDone = false;
+  world.trapsIn = (host) => {
+    if (isDone || host !== "a" || world.now < 5_000) return false;
+    isDone = true;
+    return true;
+  };
+  at(world, 5_100, () => cut(world));
+  at(world, 5_110, () => openAll(world));
+  const span = unserved(world, 5_010);
+  t.ok(span < 1_000, `nobody served for ${span} ms`);
+  t.end();
+});
+
+await t.test(
+  "no service; elected b runs the VM, a restarts on a disk that stands still; alink0 closes every 1,000 ms",
+  (t) => {
+    const world = written(createWorld(undefined, NO_SERVICE));
+    inputEvery(world, 1_000, 20_000, 50);
+    at(world, 2_000, () => ask(world, "a", { op: "switch-over" }));
+    at(world, 6_000, () => {
+      t.match(stand(world, "b"), { right: "elected", intake: true });
+      world.commitTime = (host) => (host === "a" ? 1_000_000 : 0.5);
+      die(world, "a");
+    });
+    at(world, 6_030, () => {
+      boot(world, "a");
+      openAll(world);
+    });
+    flap(world, 6_500, 1_000);
+    let last = 0;
+    world.onSwitchFrame = ({ kind }, from) => {
+      if (kind === "data" && from === "b") last = world.now;
+    };
+    runTo(world, 20_000);
+    t.ok(last > 19_000, `the last client was answered at ${last} of 20,000`);
+    t.end();
+  },
+);
+
+for (const first of [null, 6_600, 6_750, 6_900])
+  await t.test(
+    `a's VM is idle, its disk takes 900 ms; b is back on a disk that stands still; alink0 closes every second from ${first} on`,
+    (t) => {
+      // 1. `a` suspects `b`, and asks its disk. 2. alink0 opens: `a` is to greet first, and did not, for that question is a page on its way. 3. It greets when the page is durable; the silence begins anew.
+      const world = written();
+      inputEvery(world, 6_500, 20_000, 50);
+      at(world, 6_000, () => {
+        world.commitTime = (host) => (host === "a" ? 900 : 1_000_000);
+        die(world, "b");
+      });
+      at(world, 6_030, () => {
+        boot(world, "b");
+        openAll(world);
+      });
+      if (first !== null)
+        for (let time = first; time < 20_000; time += 1_000) {
+          at(world, time, () => close(world, "alink0"));
+          at(world, time + 20, () => open(world, "alink0"));
+        }
+      runTo(world, 6_500);
+      const span = unserved(world, 6_500);
+      t.ok(span < 3_000, `nobody served for ${span} ms, beside a good disk, though a slow one`);
+      t.end();
+    },
+  );
+
+await t.test("no service; a jammed link lets old hellos through behind a new one", (t) => {
+  // 1. `a` greets over alink0 in vain, twice. 2. alink0 is free, and `a` greets over alink1, which is faster: `b` answers, and then answers both old hellos. 3. `a` opens the session
+  // of the first answer, in which `b` is no more.
+  const waits: number[] = [];
+  for (let after = 99; after <= 106; after += 0.5) {
+    const world = written();
+    inputEvery(world, 1_000, 9_000, 10);
+    const back = 5_255;
+    const free = back + after;
+    at(world, 5_000, () => {
+      cutService(world);
+      for (const way of ["alink1", "mgmt"] as const) close(world, way);
+      world.delay = (way, from) => {
+        const jammed = way === "alink0" ? free - world.now + (from === "a" ? 0.5 : 0) : 0;
+        return Math.max(0, jammed) + LAN_MS;
+      };
+    });
+    at(world, back, () => {
+      for (const way of ["alink1", "mgmt"] as const) open(world, way);
+    });
+    let idle = 0;
+    for (let time = free + 10; time < 9_000; time += 20) {
+      runTo(world, time);
+      if (!HOSTS.some((host) => stand(world, host).intake)) idle += 20;
+    }
+    waits.push(idle);
+  }
+  t.ok(Math.max(...waits) < 100, `with all links there nobody serves for ${waits.join(", ")} ms`);
+  t.end();
+});

@@ -1,0 +1,163 @@
+/**
+ * Goal: what no random plan brings about (harness/sim/marks.ts) does no harm either.
+ * Method: schedules told to the small world of world.ts. In most of them a frame of the ordered stream carries another body than its sender meant. The host must
+ * say that it came there by its mark, and the pair must serve on with equal copies.
+ */
+import t from "tap";
+import type { HostMark } from "../../../../node/core/marks.ts";
+import type { PeerBody } from "../../../../node/core/pair/frames.ts";
+import { BLOCK_SIZE } from "../../../../node/core/units.ts";
+import { codesOf, isDuplex, resyncing, written } from "../support/courses.ts";
+import { close, cutService, inputEvery, mendService, open, stand } from "../support/world.ts";
+import { at, type Host, runTo } from "../support/world-state.ts";
+
+const GEN = { n: 9, id: "9".repeat(32), kind: "joint", by: "a" } as const;
+const BOOT = { n: 9, id: "8".repeat(32) };
+const DATA = new Uint8Array(BLOCK_SIZE);
+const WRITE = { number: 9_999, epoch: 9, cause: 9, volume: 0, lba: 9, data: DATA, sum: 0 };
+const BLOCK = { lba: 9, sum: 0, data: DATA };
+
+interface Mistake {
+  readonly mark: HostMark;
+  readonly body: PeerBody;
+}
+
+/** Told to the standby. */
+const BY_THE_RUNNER: readonly Mistake[] = [
+  { mark: "armed-ignored", body: { kind: "armed", gen: GEN, arbiter: null } },
+  {
+    mark: "pair-ignored",
+    body: { kind: "pair", gen: GEN, parent: GEN, history: [], vmBoot: null },
+  },
+  { mark: "ready-ignored", body: { kind: "ready", intents: [] } },
+  { mark: "merged-ignored", body: { kind: "merged", extents: [] } },
+  { mark: "copy-ignored", body: { kind: "copy", volume: 0, blocks: [BLOCK] } },
+  { mark: "discard-ignored", body: { kind: "discard" } },
+  { mark: "maps-ignored", body: { kind: "maps", base: null, dirty: [], intents: [] } },
+  { mark: "mapped-ignored", body: { kind: "mapped", blocks: [] } },
+  { mark: "log-without-a-machine", body: { kind: "log", entries: [] } },
+  { mark: "machine-part-late", body: { kind: "machine-part", bytes: DATA, isLast: true } },
+  { mark: "lockstep-ignored", body: { kind: "lockstep" } },
+  { mark: "pass-ignored", body: { kind: "pass", term: 9, level: 2 } },
+];
+
+/** Told to the runner. */
+const BY_THE_STANDBY: readonly Mistake[] = [
+  { mark: "cede-ignored", body: { kind: "cede", gen: GEN } },
+  { mark: "ceded-ignored", body: { kind: "ceded", gen: GEN } },
+  { mark: "paired-ignored", body: { kind: "paired", gen: GEN } },
+  { mark: "handover-ignored", body: { kind: "handover", vmBoot: BOOT } },
+  { mark: "write-not-taken", body: { kind: "write", write: WRITE, isMoreDue: false } },
+  {
+    mark: "join-refused",
+    body: { kind: "join", vmBoot: BOOT, last: 9, time: 9, term: 9, level: 2, ended: [] },
+  },
+  {
+    mark: "logged-ignored",
+    body: { kind: "logged", received: 9, exec: 9, chains: [], pages: [] },
+  },
+];
+
+/** Frames whose content the pair can do without for a while: the next ones say it again. */
+const SPARED = { a: "clean-to", b: "wrote" } as const satisfies Record<Host, PeerBody["kind"]>;
+
+for (const [from, mistakes] of [
+  ["a", BY_THE_RUNNER],
+  ["b", BY_THE_STANDBY],
+] as const) {
+  for (const { mark, body } of mistakes) {
+    await t.test(`${body.kind} from ${from}: ${mark}`, (t) => {
+      const world = written();
+      inputEvery(world, 1_000, 2_500, 50);
+      let isDue = true;
+      world.onSend = (frame, sender) => {
+        if (!isDue || world.now < 1_200 || sender !== from) return frame;
+        if (frame.body.kind !== SPARED[from]) return frame;
+        isDue = false;
+        return { ...frame, body };
+      };
+      runTo(world, 1_400);
+      t.equal(isDue, false, "it was sent");
+      t.ok(world.marks.has(mark), [...world.marks].join(", "));
+      // A session that is to have an answer has it in the next one.
+      at(world, 1_450, () => close(world, "alink0"));
+      at(world, 1_460, () => open(world, "alink0"));
+      runTo(world, 6_000);
+      isDuplex(t, world, "a");
+      t.end();
+    });
+  }
+}
+
+await t.test("a target that names a block which nobody sent it", (t) => {
+  const world = resyncing();
+  inputEvery(world, 10_100, 10_900, 50);
+  world.onSend = ({ body, ...frame }) => ({
+    ...frame,
+    body: body.kind === "copied" ? { ...body, blocks: [...body.blocks, [77, 0]] } : body,
+  });
+  runTo(world, 15_000);
+  t.ok(world.marks.has("copied-unasked"), [...world.marks].join(", "));
+  isDuplex(t, world, "a");
+  t.end();
+});
+
+await t.test("an answer to a beat that was never sent gives no lease", (t) => {
+  const world = written();
+  world.onSend = ({ body, ...frame }) => ({
+    ...frame,
+    body: body.kind === "beat-ok" && world.now > 1_200 ? { ...body, seq: 0 } : body,
+  });
+  runTo(world, 1_600);
+  t.ok(world.marks.has("beat-ok-late"));
+  t.match(stand(world, "a"), { running: true, intake: false }, "a takes in nothing more");
+  t.end();
+});
+
+await t.test("an answer that never comes costs one timeout of its step", (t) => {
+  for (const [answer, mark] of [
+    ["paired", "step-timeout-pair"],
+    ["ceded", "step-timeout-cede"],
+  ] as const) {
+    const world = resyncing();
+    inputEvery(world, 10_100, 10_900, 50);
+    // The pair is to disarm, too: its arbiter is gone for a while.
+    at(world, 20_000, () => cutService(world));
+    at(world, 23_000, () => mendService(world));
+    let isLost = false;
+    world.onSend = (frame) => {
+      if (isLost || frame.body.kind !== answer) return frame;
+      isLost = true;
+      return { ...frame, body: { kind: "clean-to", number: 0 } };
+    };
+    runTo(world, 32_000);
+    t.ok(world.marks.has(mark), `${answer}: ${[...world.marks].join(", ")}`);
+    isDuplex(t, world, "a");
+  }
+  t.end();
+});
+
+await t.test("a pair goes back to its preferred quorum service when that has stayed", (t) => {
+  const world = written();
+  at(world, 1_000, () => cutService(world, "q1"));
+  at(world, 1_000, () => mendService(world, "q2"));
+  at(world, 4_000, () => mendService(world, "q1"));
+  runTo(world, 13_000);
+  t.equal(world.hosts.a.core.peek().page.arbiter?.service, "q2", "it has not stayed for 10 s");
+  runTo(world, 16_000);
+  t.ok(world.marks.has("disarm-preferred-back"));
+  t.equal(world.hosts.a.core.peek().page.arbiter?.service, "q1");
+  isDuplex(t, world, "a");
+  t.end();
+});
+
+await t.test("what differs although no map names it is told, and made equal", (t) => {
+  const world = resyncing();
+  inputEvery(world, 10_100, 10_900, 50);
+  at(world, 10_500, () => world.hosts.b.disk.blocks.set(1_000, new Uint8Array(BLOCK_SIZE).fill(7)));
+  runTo(world, 16_000);
+  t.ok(world.marks.has("silent-divergence"), [...world.marks].join(", "));
+  t.ok(codesOf(world, 10_000).includes("silent-divergence"), "an operator is told");
+  isDuplex(t, world, "a");
+  t.end();
+});

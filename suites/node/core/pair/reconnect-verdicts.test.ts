@@ -1,0 +1,317 @@
+/**
+ * Goal: what follows when two hosts meet is what the reconnect table says.
+ * Method: pairs of views with what the verdict must hold, judged from both sides.
+ */
+import t from "tap";
+import type { Generation } from "../../../../node/core/identity.ts";
+import type { HelloView } from "../../../../node/core/pair/frames.ts";
+import type { CopyState } from "../../../../node/core/pair/page.ts";
+import { reconnect } from "../../../../node/core/pair/reconnect.ts";
+import {
+  g1,
+  g2,
+  g3,
+  gen,
+  LONG,
+  memoryOf,
+  remembering,
+  s3,
+  sole,
+  synced,
+  view,
+  withMemory,
+} from "./reconnect-views.ts";
+
+const quarantined = (
+  host: string,
+  copy: CopyState,
+  resyncFrom: Generation | null = null,
+): HelloView => view(host, { right: "none", copy, gen: g1, resyncFrom });
+const boot = (n: number) => ({ id: `${n}`.padStart(32, "0"), n });
+const open = (host: string, extra: Partial<HelloView> = {}): HelloView =>
+  synced(host, "open", g2, null, extra);
+const DIFFERS = { digests: [1] };
+
+const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: HelloView][] = [
+  [
+    "beside a blank copy the armed host goes alone",
+    { row: "D2", survivor: "b", quarantine: [] },
+    view("a", {}),
+    open("b"),
+  ],
+  [
+    "beside a blank copy a ceded host waits for an operator",
+    { row: "D2", survivor: null },
+    view("a", {}),
+    synced("b", "ceded", g2),
+  ],
+  [
+    "a sole host fills a blank copy in full",
+    { kind: "resync", row: "D2", source: "b", isFull: true },
+    view("a", {}),
+    sole("b", s3, g2),
+  ],
+  [
+    "an old image is quarantined, and its peer goes alone",
+    { row: "D4", quarantine: ["b"], keep: "inconsistent", survivor: "a" },
+    remembering("a", 5, "x"),
+    view("b", { right: "open", copy: "in-sync", gen: g2, starts: 4, startId: "y" }),
+  ],
+  [
+    "so is one whose generation both had left",
+    { row: "D4", quarantine: ["a"], survivor: "b" },
+    synced("a", "open", g1),
+    view("b", { right: "open", copy: "in-sync", gen: g3, parent: g2, history: [g2, g1] }),
+  ],
+  [
+    "a quarantined copy is not found to be old again",
+    { row: "D16", quarantine: [], survivor: "a" },
+    remembering("a", 5, "x"),
+    view("b", { right: "none", copy: "inconsistent", gen: g2, starts: 4, startId: "y" }),
+  ],
+  [
+    "a loser named by an operator gives up its copy",
+    { kind: "discard", loser: "b", keeper: "a" },
+    sole("a", s3, g2),
+    view("b", { ...sole("b", g3, g2).page, hold: { kind: "discard", wallMs: null } }),
+  ],
+  [
+    "two losers are a split brain",
+    { kind: "split-brain", row: "D5" },
+    view("a", { ...sole("a", s3, g2).page, hold: { kind: "discard", wallMs: null } }),
+    view("b", { ...sole("b", g3, g2).page, hold: { kind: "discard", wallMs: null } }),
+  ],
+  [
+    "a VM whose disk is dead goes on over the copy that holds its boot",
+    { kind: "redirect", disk: "b", runner: "a" },
+    open("a", { running: true, diskGood: false, vmBoot: boot(4) }),
+    view("b", { ...sole("b", s3, g2).page, vmBoot: boot(4) }),
+  ],
+  [
+    "not over a copy that has booted since (P24)",
+    { kind: "refuse", code: "disk-dead", survivor: null },
+    open("a", { running: true, diskGood: false, vmBoot: boot(4) }),
+    view("b", { ...sole("b", s3, g2).page, vmBoot: boot(5) }),
+  ],
+  [
+    "beside a dead disk the armed host goes alone",
+    { kind: "refuse", code: "disk-dead", survivor: "b" },
+    open("a", { running: true, diskGood: false, vmBoot: boot(4) }),
+    open("b"),
+  ],
+  [
+    "beside a dead disk a ceded host waits",
+    { kind: "refuse", code: "disk-dead", survivor: null },
+    synced("a", "elected", g2, null, { running: true, diskGood: false, vmBoot: boot(4) }),
+    synced("b", "ceded", g2),
+  ],
+  [
+    "a copy whose base is known gets a delta",
+    { kind: "resync", row: "D7", source: "a", isFull: false },
+    sole("a", s3, g2),
+    synced("b", "ceded", g3, g2),
+  ],
+  [
+    "an interrupted resync of this very source goes on",
+    { kind: "resync", row: "D7", isFull: false },
+    sole("a", s3, g2),
+    view("b", { right: "ceded", copy: "inconsistent", gen: gen(1, "8"), resyncFrom: s3 }),
+  ],
+  [
+    "an interrupted resync of another source begins anew",
+    { kind: "resync", row: "D8", isFull: true },
+    sole("a", s3, g2),
+    view("b", { right: "ceded", copy: "inconsistent", gen: g2, resyncFrom: gen(9, "7") }),
+  ],
+  [
+    "a quarantined copy is filled in full",
+    { kind: "resync", row: "D16", isFull: true },
+    sole("a", s3, g2),
+    quarantined("b", "inconsistent"),
+  ],
+  [
+    "or further, where that was begun",
+    { kind: "resync", row: "D16", isFull: false },
+    sole("a", s3, g2),
+    quarantined("b", "inconsistent", s3),
+  ],
+  [
+    "a former sole host from an old image waits for an operator",
+    { kind: "refuse", row: "D16", survivor: null },
+    sole("a", s3, g2),
+    quarantined("b", "behind"),
+  ],
+  [
+    "one that came back from an old image is put into quarantine, and the other goes alone",
+    { row: "D9", quarantine: ["a"], keep: "behind", survivor: "b" },
+    sole("a", g1, gen(0, "9")),
+    view("b", { right: "open", copy: "in-sync", gen: g3, parent: g2, history: [g2, g1] }),
+  ],
+  [
+    "so is one that was alone, beside a peer that is alone now",
+    { row: "D9", quarantine: ["a"], keep: "behind", survivor: null },
+    sole("a", g1, gen(0, "9")),
+    sole("b", s3, g2, [g2, g1]),
+  ],
+  [
+    "two that went alone from one joint generation are a split brain",
+    { kind: "split-brain", row: "D6" },
+    sole("a", s3, g2, [g2, g1]),
+    sole("b", gen(3, "b"), g2, [g2, g1]),
+  ],
+  [
+    "what an old image remembers of an exchanged disk does not count",
+    { row: "D9", quarantine: ["a"], survivor: null },
+    withMemory(sole("a", g1, gen(0, "9"))),
+    sole("b", s3, g2, [g2, g1]),
+  ],
+  [
+    "nor beside one at par: only the old image is found to be one",
+    { row: "D4", quarantine: ["a"], survivor: "b" },
+    withMemory(synced("a", "open", g1)),
+    view("b", { right: "open", copy: "in-sync", gen: g3, parent: g2, history: [g2, g1] }),
+  ],
+  [
+    "nor what it remembers of a pairing that was given up: the only good copy was put into quarantine with it",
+    { row: "D4", quarantine: ["a"], survivor: "b" },
+    withMemory(synced("a", "open", g1), gen(1, "given up")),
+    view("b", { right: "open", copy: "in-sync", gen: g3, parent: g2, history: [g2, g1] }),
+  ],
+  [
+    "nor where that copy is alone: the old image is filled from it",
+    { kind: "resync", row: "D8", source: "b", isFull: true },
+    withMemory(synced("a", "open", g1), gen(1, "given up")),
+    sole("b", s3, g2, [g2, g1]),
+  ],
+  [
+    "what is remembered of the peer's last generation counts, whatever one's own is",
+    { row: "D4", quarantine: ["b"], survivor: null },
+    withMemory(view("a", { right: "ceded", copy: "behind", gen: g1 }), s3),
+    sole("b", s3, g2, [g2, g1]),
+  ],
+  [
+    "what was heard of a blank peer counts as long as its copy has not been further than one's own",
+    { row: "D4", quarantine: ["b"], survivor: "a" },
+    withMemory(synced("a", "open", g3, g2), null),
+    view("b", { right: "open", copy: "in-sync", gen: g3, parent: g2, history: [g2, g1] }),
+  ],
+  [
+    "and not beside one that has left it",
+    { row: "D4", quarantine: ["a"], survivor: "b" },
+    withMemory(synced("a", "open", g1), null),
+    view("b", { right: "open", copy: "in-sync", gen: g3, parent: g2, history: [g2, g1] }),
+  ],
+  [
+    "not what a target remembers of a generation that its peer has left since",
+    { kind: "resync", row: "D16", source: "b" },
+    withMemory(view("a", { right: "none", copy: "inconsistent", gen: g1 })),
+    sole("b", s3, g2, [g2, g1]),
+  ],
+  [
+    "an old image of an elected host is filled too: the other one left that generation with it",
+    { kind: "resync", row: "D8", source: "b", isFull: true },
+    synced("a", "elected", g1),
+    sole("b", s3, g2, [g2, g1]),
+  ],
+  [
+    "an old image of a pairing that its copy alone had written down is filled: for ever unrelated",
+    { kind: "resync", row: "D8", source: "b", isFull: true },
+    synced("a", "ceded", gen(2, "half"), g1),
+    sole("b", s3, g2, [g2, g1]),
+  ],
+  [
+    "and found to be one beside a copy at par",
+    { row: "D4", quarantine: ["a"], survivor: "b" },
+    synced("a", "ceded", gen(2, "half"), g1),
+    view("b", { right: "open", copy: "in-sync", gen: g3, parent: g2, history: [g2, g1] }),
+  ],
+  [
+    "an elected host that nobody has left is no stranger's target",
+    { kind: "refuse", row: "D10", quarantine: [] },
+    synced("a", "elected", g2, g1),
+    sole("b", s3, g2, [g2, g1]),
+  ],
+  [
+    "an image older than a whole history is one too, beside a copy at par",
+    { row: "D4", quarantine: ["a"], survivor: "b" },
+    synced("a", "open", g1),
+    view("b", { right: "open", copy: "in-sync", gen: gen(99, "9"), history: LONG }),
+  ],
+  [
+    "and beside one that is alone",
+    { kind: "resync", row: "D8", source: "b", isFull: true },
+    synced("a", "open", g1),
+    sole("b", gen(99, "9"), gen(98, "8"), LONG),
+  ],
+  ["equal copies at par boot", { kind: "par", equalise: null, silent: [] }, open("a"), open("b")],
+  [
+    "with no VM, a difference is made good from the copy with more writes",
+    { kind: "par", equalise: "b", silent: [] },
+    open("a", { ...DIFFERS, intents: [{ volume: 0, extents: [0] }], applied: 4 }),
+    open("b", { applied: 5 }),
+  ],
+  [
+    "from the newer boot before that",
+    { kind: "par", equalise: "a" },
+    view(
+      "a",
+      { ...open("a").page, vmBoot: boot(3) },
+      { ...DIFFERS, intents: [{ volume: 0, extents: [0] }] },
+    ),
+    view("b", { ...open("b").page, vmBoot: boot(2) }, { applied: 5 }),
+  ],
+  [
+    "from the only one that has not lost its power since they last met, whatever the other one says it has",
+    { kind: "par", equalise: "b" },
+    view(
+      "a",
+      { ...open("a").page, starts: 2, startId: "y", lastStartId: "x", peer: memoryOf("z") },
+      { ...DIFFERS, intents: [{ volume: 0, extents: [0] }], applied: 9 },
+    ),
+    view("b", { ...open("b").page, starts: 1, startId: "z", peer: memoryOf("x") }),
+  ],
+  [
+    "from the elected one before all",
+    { kind: "par", row: "D11", equalise: "a" },
+    synced("a", "elected", g2, null, { ...DIFFERS, intents: [{ volume: 0, extents: [0] }] }),
+    synced("b", "ceded", g2, null, { applied: 5 }),
+  ],
+  [
+    "a running VM sends again what lies in the intent logs",
+    { kind: "par", equalise: null, silent: [] },
+    open("a", { ...DIFFERS, running: true, intents: [{ volume: 0, extents: [0] }] }),
+    open("b"),
+  ],
+  [
+    "to a standby that has restarted it does not: the runner's copy stays (a warm extent may hide an image put back)",
+    { kind: "par", equalise: "a", silent: [] },
+    view(
+      "a",
+      {
+        ...open("a").page,
+        peer: { gen: g2, right: "open", copy: "in-sync", starts: 1, startId: "x" },
+      },
+      { ...DIFFERS, running: true, intents: [{ volume: 0, extents: [0] }] },
+    ),
+    view("b", { ...open("b").page, starts: 2, startId: "y", lastStartId: "x" }),
+  ],
+  [
+    "a difference outside them is silent, and the runner's copy stays",
+    { kind: "par", equalise: "b", silent: [{ volume: 0, extents: [0] }] },
+    open("a", DIFFERS),
+    open("b", { running: true }),
+  ],
+  [
+    "a silent difference of equal copies is an operator's",
+    { kind: "refuse", row: "D12", code: "silent-divergence", survivor: null },
+    open("a", DIFFERS),
+    open("b"),
+  ],
+];
+
+await t.test("each verdict says what follows, whoever asks", async (t) => {
+  for (const [title, what, one, two] of CONSEQUENCES) {
+    t.match(reconnect(one, two), what, title);
+    t.same(reconnect(two, one), reconnect(one, two), `${title}: the same from the other side`);
+  }
+});

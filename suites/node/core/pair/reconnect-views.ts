@@ -1,0 +1,85 @@
+/** What hosts say of themselves when they meet, as the tests of the reconnect table tell it. */
+import type { Generation } from "../../../../node/core/identity.ts";
+import type { HelloView } from "../../../../node/core/pair/frames.ts";
+import { blankPage, type Page, type Right } from "../../../../node/core/pair/page.ts";
+import { MACHINE } from "../support/world-state.ts";
+
+const VOLUMES = [{ id: 0, blocks: 64 }];
+export const gen = (n: number, name: string, kind: "joint" | "alone" = "joint"): Generation => ({
+  n,
+  id: name.padStart(32, "0"),
+  kind,
+  by: "a",
+});
+export const g1 = gen(1, "1");
+export const g2 = gen(2, "2");
+export const g3 = gen(3, "3");
+export const s3 = gen(3, "5", "alone");
+
+export function view(host: string, page: Partial<Page>, extra: Partial<HelloView> = {}): HelloView {
+  return {
+    host,
+    page: { ...blankPage({ cluster: "c", vm: "vm1", volumes: VOLUMES }), ...page },
+    running: false,
+    suspended: false,
+    vmBoot: null,
+    applied: 0,
+    lastWrite: 0,
+    intents: [],
+    digests: [0],
+    diskGood: true,
+    rotten: [],
+    protect: false,
+    seen: [],
+    doubts: false,
+    mustRearm: false,
+    machine: MACHINE,
+    level: 2,
+    lockstep: null,
+    ...extra,
+  };
+}
+
+export const synced = (
+  host: string,
+  right: Right,
+  own: Generation,
+  parent: Generation | null = null,
+  extra: Partial<HelloView> = {},
+): HelloView =>
+  view(
+    host,
+    { right, copy: "in-sync", gen: own, parent, history: parent === null ? [] : [parent] },
+    extra,
+  );
+/** What a host remembers of its peer's first start. */
+export const memoryOf = (startId: string): Page["peer"] => {
+  return { gen: g2, right: "open", copy: "in-sync", starts: 1, startId };
+};
+export const sole = (
+  host: string,
+  own: Generation,
+  base: Generation,
+  history: readonly Generation[] = [base],
+): HelloView =>
+  view(host, {
+    right: "sole",
+    copy: "ahead",
+    gen: own,
+    parent: base,
+    base: { gen: base, parent: null },
+    history,
+  });
+export const LONG = Array.from({ length: 32 }, (_, index) => gen(98 - index, `L${index}`));
+/** Remembers more starts of its peer than the peer's disk has. */
+export const withMemory = (host: HelloView, last: Generation | null = g1): HelloView => {
+  const peer = { gen: last, right: "open", copy: "in-sync", starts: 9, startId: "x" } as const;
+  return { ...host, page: { ...host.page, peer } };
+};
+export const remembering = (host: string, starts: number, startId: string): HelloView =>
+  view(host, {
+    right: "open",
+    copy: "in-sync",
+    gen: g2,
+    peer: { gen: g2, right: "open", copy: "in-sync", starts, startId },
+  });

@@ -1,0 +1,165 @@
+/** Courses that many schedules of the small world of world.ts begin with, and what they are asked in the end. */
+import type { Test } from "tap";
+import type { OperatorCommand } from "../../../../node/core/host/contract.ts";
+import {
+  blocksOf,
+  boot,
+  close,
+  cutService,
+  inputEvery,
+  kill,
+  lackedByPeer,
+  mendService,
+  openAll,
+  stand,
+} from "./world.ts";
+import { tell } from "./world-effects.ts";
+import {
+  at,
+  createWorld,
+  HOSTS,
+  type Host,
+  otherOf,
+  type Policies,
+  WAYS,
+  type World,
+} from "./world-state.ts";
+
+/** No quorum service: of a pair one host is elected, the other one has ceded. Policies come last in the small world's configuration, so this takes the place of its services. */
+export const NO_SERVICE = {
+  release: "received",
+  mismatch: "keep-active",
+  services: [],
+} as const satisfies Policies;
+
+/** As above, and both hosts may go on alone by themselves. */
+export const CONTINUE = { ...NO_SERVICE, peerLoss: "continue" } as const satisfies Policies;
+
+/** Both hosts start on blank disks and meet at 5: protected and armed at 11, `a` runs from 194 on. */
+export function started(world = createWorld()): World {
+  for (const host of HOSTS) boot(world, host);
+  at(world, 5, () => openAll(world));
+  return world;
+}
+
+/** The same, and the guest took eleven inputs from 400 to 900. */
+export function written(world = createWorld()): World {
+  started(world);
+  inputEvery(world, 400, 900, 50);
+  return world;
+}
+
+/** As `written`; from 1,500 on at the latest the hosts run the VM in lockstep. */
+export function locked(): World {
+  const world = written();
+  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+  return world;
+}
+
+/** The guest rests until every extent is cold; `b` dies at 10,000, and returns at 11,000: the resync begins at 12,000. */
+export function resyncing(): World {
+  const world = written();
+  at(world, 10_000, () => die(world, "b"));
+  at(world, 11_000, () => boot(world, "b"));
+  at(world, 11_005, () => openAll(world));
+  return world;
+}
+
+export const FORCE = { op: "force-boot", damaged: false, wallMs: 1 } as const;
+
+/** Ways and service are cut at 10,000, `b` is forced, `a` is granted: both are alone, take writes, and meet at 13,000. */
+export function split(world: World): World {
+  inputEvery(world, 1_000, 15_000, 50);
+  at(world, 10_000, () => {
+    cutService(world);
+    cut(world);
+  });
+  at(world, 11_000, () => ask(world, "b", FORCE));
+  at(world, 11_500, () => mendService(world));
+  at(world, 13_000, () => openAll(world));
+  return world;
+}
+
+/** All links between the hosts. */
+export function cut(world: World): void {
+  for (const way of WAYS) close(world, way);
+}
+
+/** An operator says on `told` that the copy of `whose` stays. */
+export function keep(world: World, told: Host, whose: Host): void {
+  ask(world, told, { op: "resolve", keep: whose, damaged: false });
+}
+
+export function die(world: World, victim: Host): void {
+  kill(world, victim);
+  for (const way of WAYS) close(world, way, otherOf(victim));
+}
+
+export function ask(world: World, host: Host, command: OperatorCommand): void {
+  tell(world, world.hosts[host], { kind: "operator", command });
+}
+
+export function answersOf(world: World, host: Host): readonly string[] {
+  return world.notes.flatMap(({ host: of, note }) =>
+    of === host && note.what === "operator" ? [`${note.op} ${note.state}`] : [],
+  );
+}
+
+export const AT_PAR = {
+  ...{ right: "open", durableRight: "open" },
+  ...{ derived: "duplex", session: true },
+} as const;
+export const RUNS_ALONE = {
+  ...{ right: "sole", durableRight: "sole" },
+  ...{ running: true, intake: true },
+} as const;
+
+/** `a` serves and `b` backs it; writes may be under way. */
+export function isAtPar(t: Test, world: World): void {
+  t.match(stand(world, "a"), { ...AT_PAR, running: true, intake: true, barred: null }, "a serves");
+  t.match(stand(world, "b"), { ...AT_PAR, running: false, barred: null }, "b backs it");
+}
+
+/** `name` serves, backed by the other, and both hold the same. */
+export function isDuplex(t: Test, world: World, name: Host): void {
+  for (const host of HOSTS) {
+    const duplex = { right: "open", durableRight: "open", derived: "duplex", barred: null };
+    t.match(stand(world, host), { ...duplex, running: host === name }, `${host} is duplex`);
+  }
+  t.match(stand(world, name), { intake: true }, `${name} serves`);
+  t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
+}
+
+/** Collects writes that completed without the peer's disk while neither disk says `sole`. */
+export function watchPeerCurrent(world: World): ReadonlySet<string> {
+  const lacked = new Set<string>();
+  world.afterEach = () => {
+    if (HOSTS.some((host) => world.hosts[host].disk.page?.right === "sole")) return;
+    for (const write of lackedByPeer(world)) lacked.add(write);
+  };
+  return lacked;
+}
+
+/** Moments at which both hosts took in input, from now on. */
+export function watchTwice(world: World): { readonly count: number } {
+  const twice = { count: 0 };
+  world.afterEach = () => {
+    if (HOSTS.every((host) => stand(world, host).intake)) twice.count += 1;
+  };
+  return twice;
+}
+
+/** Answers that left each host for clients from now on. */
+export function watchAnswers(world: World): Readonly<Record<Host, number>> {
+  const answers = { a: 0, b: 0 };
+  world.onSwitchFrame = ({ kind }, from) => {
+    if (kind === "data") answers[from] += 1;
+  };
+  return answers;
+}
+
+export function codesOf(world: World, since: number): readonly string[] {
+  return world.notes.flatMap(({ time, note }) =>
+    time >= since && note.what === "alert" ? [note.code] : [],
+  );
+}

@@ -1,0 +1,329 @@
+/** A real switch beside the small world (world.ts), and the network device of a real machine on each host. Times are milliseconds of virtual time. */
+import type { HostCore } from "../../../../node/core/host/host.ts";
+import type { Entry, SessionId } from "../../../../node/core/machine/entry.ts";
+import type { SwitchEffect, SwitchEvent } from "../../../../node/core/switch/contract.ts";
+import type { FromSwitch, ToSwitch } from "../../../../node/core/switch/frames.ts";
+import { sessionOf } from "../../../../node/core/switch/home.ts";
+import { createSwitch, stepSwitch } from "../../../../node/core/switch/switch.ts";
+import { createNic, type Nic, untaken } from "../../../../node/machine/nic.ts";
+import { createOutbox } from "../../../../node/machine/outbox.ts";
+import { boot, openAll } from "./world.ts";
+import { tell } from "./world-effects.ts";
+import { after, at, createWorld, HOSTS, type Host, runTo, type World } from "./world-state.ts";
+
+export const SIX = sessionOf(1, 6);
+export const SEVEN = sessionOf(1, 7);
+export const FIRST_ROUTE = 1_000_000;
+/** The guest answers this with a MiB, and resets the client. */
+export const TOO_MUCH = "GET all";
+/** The guest answers this with a byte every 50 ms, for ever. */
+export const STREAM = "STREAM";
+const STREAM_EVERY_US = 50_000;
+const LAN_MS = 0.3;
+const SEEN_LATE_MS = 5;
+
+type Event = SwitchEvent extends infer It
+  ? It extends SwitchEvent
+    ? Omit<It, "nowUs">
+    : never
+  : never;
+
+export interface Lan {
+  /** What the VM has carried out on each host. */
+  readonly done: Readonly<Record<Host, string[]>>;
+  /** What the hosts have said to the switch. */
+  readonly said: ToSwitch[];
+  /** Clients that the switch has reset. */
+  readonly reset: SessionId[];
+  /** Known to a host's machine. */
+  sessionsOn(name: Host): readonly SessionId[];
+  happen(event: Event): void;
+  /** A client says this. */
+  say(session: SessionId, text: string): void;
+  /** A host is told this, as if its switch had said it. */
+  tellHost(name: Host, frame: FromSwitch): void;
+  /** What is on its way is lost. */
+  breakLink(name: Host): void;
+  dial(name: Host): void;
+  /** The same, and the switch sees the older connection end only later. */
+  redial(name: Host): void;
+  /** What the switch says to it waits in its link, until what is returned is called. */
+  jam(name: Host): () => void;
+  /** A new process of the switch. */
+  restart(firstRoute: number): void;
+  /** From this frame of a host on nothing that it says arrives, until its link is dialled anew. */
+  brokenFrom: ((frame: ToSwitch) => boolean) | null;
+  /** Clients that read nothing. */
+  readonly stuck: Set<SessionId>;
+  /** The switch's clock. */
+  tickEvery(span: number): void;
+  /** Sessions that the switch keeps. */
+  kept(): readonly SessionId[];
+  /** What the client's socket was given. */
+  readonly got: Map<SessionId, string>;
+}
+
+/** `a` runs the VM; `dialled` are connected at 400. */
+export function served(
+  dialled: readonly Host[] = ["a"],
+  world: World = createWorld(),
+): { readonly world: World; readonly lan: Lan } {
+  for (const host of HOSTS) boot(world, host);
+  const lan = lanOf(world);
+  at(world, 5, () => openAll(world));
+  runTo(world, 400);
+  for (const host of dialled) lan.dial(host);
+  runTo(world, 402);
+  return { world, lan };
+}
+
+/**
+ * So many clients of the other site's switch open and reset at `a`, which remembers the last 1,024 that ended.
+ *
+ * @param every after so many the world goes on for 5 ms; 0: all come at once
+ */
+export function comeAndGo(world: World, others: number, every = 0): void {
+  const host = world.hosts.a;
+  const { vmBoot } = host.core.peek();
+  if (vmBoot === null) throw new Error("host a runs the VM");
+  const of = { vm: "vm1", vmBoot, route: 1 } as const;
+  const say = (frame: FromSwitch): void =>
+    tell(world, host, { kind: "switch-frame", switch: "s1", conn: host.switchConn, frame });
+  say({ kind: "positions", ...of, term: 1, home: 2, sessions: [] });
+  for (let index = 1; index <= others; index += 1) {
+    const empty = { session: sessionOf(2, index), position: 0, bytes: new Uint8Array(0) };
+    for (const what of ["open", "reset"] as const) say({ kind: "client", ...of, ...empty, what });
+    if (every > 0 && index % every === 0) runTo(world, world.now + 5);
+  }
+}
+
+type Clients = Pick<Lan, "reset" | "got" | "stuck"> & {
+  /** What the client's end of the connection says to it; null: nothing. */
+  take(effect: SwitchEffect): Event | null;
+};
+
+function createClients(): Clients {
+  const reset: SessionId[] = [];
+  const got = new Map<SessionId, string>();
+  const stuck = new Set<SessionId>();
+  return {
+    ...{ reset, got, stuck },
+    take(effect) {
+      if (effect.kind === "reset-client") reset.push(effect.session);
+      if (effect.kind === "write-client") {
+        const text = Buffer.from(effect.bytes).toString("latin1").slice(0, 100);
+        got.set(effect.session, (got.get(effect.session) ?? "") + text);
+      }
+      if (effect.kind !== "write-client" && effect.kind !== "end-client") return null;
+      const { session, upTo } = effect;
+      return stuck.has(session) ? null : { kind: "client-drained", session, upTo };
+    },
+  };
+}
+
+type Links = Pick<Lan, "breakLink" | "dial" | "redial"> & {
+  /** Of each host's link, the connection that is, or was, the last one. */
+  readonly conns: Record<Host, number>;
+  readonly up: Set<number>;
+};
+
+function linksOf(world: World, happen: (event: Event) => void): Links {
+  const conns: Record<Host, number> = { a: 901, b: 902 };
+  const up = new Set<number>();
+  const connect = (name: Host): void => {
+    conns[name] += 10;
+    up.add(conns[name]);
+    happen({ kind: "host-up", conn: conns[name], host: name });
+    tell(world, world.hosts[name], { kind: "switch-up", switch: "s2", conn: conns[name] });
+  };
+  return {
+    ...{ conns, up },
+    breakLink(name) {
+      up.delete(conns[name]);
+      tell(world, world.hosts[name], { kind: "switch-down", switch: "s2", conn: conns[name] });
+    },
+    dial(name) {
+      happen({ kind: "host-down", conn: conns[name] });
+      connect(name);
+    },
+    redial(name) {
+      const conn = conns[name];
+      after(world, SEEN_LATE_MS, () => happen({ kind: "host-down", conn }));
+      connect(name);
+    },
+  };
+}
+
+function lanOf(world: World): Lan {
+  const done: Record<Host, string[]> = { a: [], b: [] };
+  const said: ToSwitch[] = [];
+  const clients = createClients();
+  const links = linksOf(world, (event) => happen(event));
+  const { conns, up } = links;
+  const mute = new Set<number>();
+  const jammed = new Map<Host, FromSwitch[]>();
+  const switchFrom = (firstRoute: number) =>
+    createSwitch({ site: 1, vms: ["vm1"], startedAtUs: FIRST_ROUTE, firstRoute });
+  let state = switchFrom(FIRST_ROUTE);
+  const toSwitch = (conn: number, frame: ToSwitch): void => {
+    if (lan.brokenFrom?.(frame) === true) {
+      mute.add(conn);
+      lan.brokenFrom = null;
+    }
+    if (mute.has(conn)) return;
+    said.push(frame);
+    after(world, LAN_MS, () => {
+      if (up.has(conn)) happen({ kind: "host-frame", conn, frame });
+    });
+  };
+  const tellHost = (name: Host, frame: FromSwitch): void =>
+    tell(world, world.hosts[name], {
+      ...{ kind: "switch-frame", switch: "s2", conn: conns[name], frame },
+    });
+  const happen = (event: Event): void => {
+    const effects = stepSwitch(state, { nowUs: world.now * 1_000, ...event } as SwitchEvent);
+    for (const effect of effects) {
+      if (effect.kind === "send-host") {
+        const { conn, frame } = effect;
+        const name = HOSTS.find((host) => conns[host] === conn);
+        after(world, LAN_MS, () => {
+          if (name === undefined || !up.has(conn)) return;
+          const waiting = jammed.get(name);
+          if (waiting === undefined) tellHost(name, frame);
+          else waiting.push(frame);
+        });
+      }
+      if (effect.kind === "want-turn") after(world, 0, () => happen({ kind: "turn" }));
+      const drained = clients.take(effect);
+      if (drained !== null) after(world, 0, () => happen(drained));
+    }
+  };
+  const guests = { a: guestOf(done.a), b: guestOf(done.b) };
+  for (const name of HOSTS) {
+    const host = world.hosts[name];
+    host.core = withMachine(host.core, { guests, name, toSwitch });
+  }
+  const lan: Lan = {
+    ...{ done, said, happen, tellHost, brokenFrom: null, ...clients, ...links },
+    tickEvery(span) {
+      happen({ kind: "tick" });
+      after(world, span, () => this.tickEvery(span));
+    },
+    kept: () => [...state.sessions.keys()],
+    sessionsOn: (name) => guests[name].nic.copy().sessions.map(({ id }) => id),
+    say: (session, text) => happen({ kind: "client-data", session, bytes: Buffer.from(text) }),
+    jam(name) {
+      const waiting: FromSwitch[] = [];
+      jammed.set(name, waiting);
+      return () => {
+        jammed.delete(name);
+        for (const frame of waiting) tellHost(name, frame);
+      };
+    },
+    restart(firstRoute) {
+      state = switchFrom(firstRoute);
+    },
+  };
+  return lan;
+}
+
+interface Guest {
+  nic: Nic;
+  readonly outbox: ReturnType<typeof createOutbox>;
+  /** When the machine was frozen last. */
+  frozen: ReturnType<Nic["copy"]>;
+  streamsTo: SessionId | null;
+  /** Virtual time of the last entry. */
+  time: number;
+  take(entry: Entry): void;
+}
+
+/** Carries out what it reads, answers, and closes when its client has ended: as node/guests/kv does. */
+function guestOf(done: string[]): Guest {
+  const outbox = createOutbox();
+  const nothing = { sessions: [], dropped: [] };
+  const guest: Guest = {
+    ...{
+      outbox,
+      nic: createNic(outbox, nothing),
+      frozen: nothing,
+      streamsTo: null,
+      time: 0,
+    },
+    take(entry) {
+      const { nic } = guest;
+      const stamp = { cause: entry.i, barrier: 0 };
+      guest.time = entry.t;
+      if (entry.kind === "tick" && guest.streamsTo !== null)
+        nic.send(guest.streamsTo, Buffer.from("."), stamp);
+      if (entry.kind === "sent-through") nic.sentThrough(entry.session, entry.position);
+      if (entry.kind === "input") {
+        for (const segment of entry.segments) {
+          const text = Buffer.from(nic.receive(segment)).toString();
+          if (text === "") continue;
+          done.push(text);
+          if (text === STREAM) guest.streamsTo = segment.session;
+          const answer = text === TOO_MUCH ? new Uint8Array(1024 * 1024) : Buffer.from("+OK");
+          nic.send(segment.session, answer, stamp);
+          if (text === TOO_MUCH) nic.reset(segment.session, stamp);
+          if (text === "QUIT") nic.close(segment.session, stamp);
+        }
+      }
+      if (entry.kind !== "session") return;
+      if (entry.what === "open") nic.open(entry.session, stamp);
+      if (entry.what === "fin" && nic.receiveFin(entry.session)) nic.close(entry.session, stamp);
+      if (entry.what === "reset") nic.receiveReset(entry.session);
+    },
+  };
+  return guest;
+}
+
+function withMachine(
+  core: HostCore,
+  bed: {
+    readonly guests: Readonly<Record<Host, Guest>>;
+    readonly name: Host;
+    readonly toSwitch: (conn: number, frame: ToSwitch) => void;
+  },
+): HostCore {
+  const own = bed.guests[bed.name];
+  const other = bed.guests[bed.name === "a" ? "b" : "a"];
+  const withDevice = (event: Parameters<HostCore["step"]>[0]): typeof event => {
+    if (event.kind === "machine-result")
+      return {
+        ...event,
+        result: { ...event.result, ...own.outbox.take(), timerAt: timerOf(own) },
+      };
+    if (event.kind !== "machine-restored") return event;
+    const { sessions } = own.nic.copy();
+    const outputs = untaken(sessions, { cause: event.state.exec, barrier: event.state.flushes });
+    const receives = sessions.map(({ id, nextReceive }) => ({
+      session: id,
+      position: nextReceive,
+    }));
+    return { ...event, state: { ...event.state, outputs, receives, timerAt: timerOf(own) } };
+  };
+  return {
+    peek: () => core.peek(),
+    step(event) {
+      const effects = core.step(withDevice(event));
+      for (const effect of effects) {
+        if (effect.kind === "machine-run") for (const entry of effect.entries) own.take(entry);
+        if (effect.kind === "machine-freeze") {
+          own.frozen = own.nic.copy();
+        }
+        if (effect.kind === "machine-restore") {
+          own.nic = createNic(own.outbox, other.frozen);
+          own.streamsTo = other.streamsTo;
+          own.time = other.time;
+        }
+        if (effect.kind === "send-switch" && effect.switch === "s2")
+          bed.toSwitch(effect.conn, effect.frame);
+      }
+      return effects;
+    },
+  };
+}
+
+const timerOf = ({ streamsTo, time }: Guest): number | null =>
+  streamsTo === null ? null : time + STREAM_EVERY_US;

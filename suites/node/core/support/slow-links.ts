@@ -1,0 +1,46 @@
+/** Links of the small world of world.ts that carry only so much. */
+import type { PeerFrame } from "../../../../node/core/pair/frames.ts";
+import { BLOCK_SIZE, type Instant } from "../../../../node/core/units.ts";
+import { close, open } from "./world.ts";
+import { at, WAYS, type World } from "./world-state.ts";
+
+/** Of a frame beside what it carries. Unit: bytes. */
+const FRAME_BYTES = 300;
+
+function sizeOf({ body }: PeerFrame, partBytes: number): number {
+  if (body.kind === "write") return BLOCK_SIZE + 100;
+  if (body.kind === "machine-part" && !body.isLast) return partBytes;
+  if (body.kind !== "log") return FRAME_BYTES;
+  let size = FRAME_BYTES;
+  for (const entry of body.entries)
+    if (entry.kind === "input") for (const { bytes } of entry.segments) size += bytes.length;
+  return size;
+}
+
+/**
+ * Each way carries so much in each direction, and one that a host gave up is dialled anew.
+ * @param rate unit: bytes a millisecond
+ * @param partBytes of a part of a machine's copy
+ */
+export function limitRate(world: World, rate: number, partBytes = FRAME_BYTES): void {
+  let size = 0;
+  const freeAt = new Map<string, Instant>();
+  world.onSend = (frame) => {
+    size = sizeOf(frame, partBytes);
+    return frame;
+  };
+  world.delay = (way, from) => {
+    const line = `${way} ${from} ${world.ways[way][from]}`;
+    const end = Math.max(world.now, freeAt.get(line) ?? 0) + size / rate;
+    freeAt.set(line, end);
+    return end - world.now + 0.3;
+  };
+  world.afterEach = () => {
+    for (const way of WAYS) {
+      const { a, b } = world.ways[way];
+      if ((a === null) === (b === null)) continue;
+      close(world, way);
+      at(world, world.now + 20, () => open(world, way));
+    }
+  };
+}

@@ -1,0 +1,205 @@
+/**
+ * Two real switches with a trunk of a given rate beside the small world (world.ts). The link of site 1 to the hosts is gone: its clients ride s1, trunk, s2, `a`. Times are milliseconds of virtual
+ * time.
+ */
+import type { HostCore } from "../../../../node/core/host/host.ts";
+import type { Entry, SessionId } from "../../../../node/core/machine/entry.ts";
+import type { SwitchEffect, SwitchEvent } from "../../../../node/core/switch/contract.ts";
+import type { FromSwitch, ToSwitch, TrunkFrame } from "../../../../node/core/switch/frames.ts";
+import { createSwitch, stepSwitch } from "../../../../node/core/switch/switch.ts";
+import { createNic } from "../../../../node/machine/nic.ts";
+import { createOutbox } from "../../../../node/machine/outbox.ts";
+import { boot, openAll } from "./world.ts";
+import { tell } from "./world-effects.ts";
+import { after, at, createWorld, HOSTS, runTo, type World } from "./world-state.ts";
+
+type Event = SwitchEvent extends infer It
+  ? It extends SwitchEvent
+    ? Omit<It, "nowUs">
+    : never
+  : never;
+const SITES = ["s2", "s1"] as const;
+type Site = (typeof SITES)[number];
+
+/** As a host cuts what it says. Unit: bytes. */
+const PIECE = 65_536;
+const LATENCY = 2;
+const LAN = 911;
+/** Of a frame beside its bytes, and of each position. */
+const HEAD_BYTES = 100;
+const POSITION_BYTES = 80;
+
+export interface TwoSites {
+  readonly world: World;
+  /** Bytes that each client has got. */
+  readonly got: ReadonlyMap<SessionId, number>;
+  readonly reset: readonly SessionId[];
+  /** Bytes that the trunk has carried, both ways. */
+  readonly sent: { readonly trunk: number };
+  accept(session: SessionId): void;
+  /** The VM answers with so many bytes. */
+  ask(session: SessionId, bytes: number): void;
+  cutTrunk(): void;
+  mendTrunk(): void;
+}
+
+/** @param trunkRate bytes that the trunk carries in a millisecond; `lanRate`: the link of `a` */
+export function twoSites(trunkRate: number, lanRate = trunkRate): TwoSites {
+  const world = createWorld();
+  for (const host of HOSTS) boot(world, host);
+  at(world, 5, () => openAll(world));
+  runTo(world, 400);
+  const host = world.hosts.a;
+  const wires = createWires(world, { trunk: trunkRate, lan: lanRate });
+  const pair = switchPair(wires, (frame) => {
+    tell(world, host, { kind: "switch-frame", switch: "s2", conn: LAN, frame });
+  });
+  host.core = withGuest(host.core, (frame) => {
+    for (const piece of piecesOf(frame)) {
+      wires.carry("lan", "from a", piece, () =>
+        pair.happen("s2", { kind: "host-frame", conn: LAN, frame: piece }),
+      );
+    }
+  });
+  pair.happen("s2", { kind: "host-up", conn: LAN, host: "a" });
+  tell(world, host, { kind: "switch-up", switch: "s2", conn: LAN });
+  const tick = (): void => {
+    for (const site of SITES) pair.happen(site, { kind: "tick" });
+    after(world, 20, tick);
+  };
+  tick();
+  pair.mendTrunk();
+  runTo(world, 500);
+  return {
+    ...pair,
+    world,
+    accept: (session) => pair.happen("s1", { kind: "client-accepted", vm: "vm1", session }),
+    ask: (session, bytes) =>
+      pair.happen("s1", { kind: "client-data", session, bytes: Buffer.from(String(bytes)) }),
+  };
+}
+
+interface Wires {
+  readonly world: World;
+  /** One frame after the other, each way for itself. */
+  carry(link: "trunk" | "lan", way: string, frame: AnyFrame, arrive: () => void): void;
+  /** What waits there is lost. */
+  clear(way: string): void;
+}
+
+function createWires(world: World, rates: Readonly<Record<"trunk" | "lan", number>>): Wires {
+  const busyUntil = new Map<string, number>();
+  return {
+    world,
+    carry(link, way, frame, arrive) {
+      const from = Math.max(busyUntil.get(way) ?? 0, world.now);
+      const until = from + sizeOf(frame) / rates[link];
+      busyUntil.set(way, until);
+      at(world, until + LATENCY, arrive);
+    },
+    clear: (way) => busyUntil.delete(way),
+  };
+}
+
+interface SwitchPair extends Pick<TwoSites, "got" | "reset" | "sent" | "cutTrunk" | "mendTrunk"> {
+  happen(site: Site, event: Event): void;
+}
+
+function switchPair(wires: Wires, toHost: (frame: FromSwitch) => void): SwitchPair {
+  const { world } = wires;
+  const started = { vms: ["vm1"], startedAtUs: 400_000, firstRoute: 1_000_000 };
+  const switches = {
+    s1: createSwitch({ ...started, site: 1 }),
+    s2: createSwitch({ ...started, site: 2 }),
+  };
+  const got = new Map<SessionId, number>();
+  const reset: SessionId[] = [];
+  const sent = { trunk: 0 };
+  let trunk = 0;
+  let isCut = true;
+
+  const happen = (site: Site, event: Event): void => {
+    const timed = { nowUs: world.now * 1_000, ...event } as SwitchEvent;
+    for (const effect of stepSwitch(switches[site], timed)) perform(site, effect);
+  };
+  function perform(site: Site, effect: SwitchEffect): void {
+    if (effect.kind === "send-trunk") {
+      const { conn, frame } = effect;
+      sent.trunk += sizeOf(frame);
+      wires.carry("trunk", site, frame, () => {
+        if (conn !== trunk || isCut) return;
+        happen(site === "s1" ? "s2" : "s1", { kind: "trunk-frame", conn, frame });
+      });
+    } else if (effect.kind === "send-host") {
+      wires.carry("lan", "to a", effect.frame, () => toHost(effect.frame));
+    } else if (effect.kind === "want-turn") {
+      after(world, 0, () => happen(site, { kind: "turn" }));
+    } else if (effect.kind === "reset-client") reset.push(effect.session);
+    else if (effect.kind === "write-client") {
+      const { session, upTo, bytes } = effect;
+      got.set(session, (got.get(session) ?? 0) + bytes.length);
+      after(world, 0, () => happen(site, { kind: "client-drained", session, upTo }));
+    }
+  }
+  return {
+    ...{ got, reset, sent, happen },
+    cutTrunk() {
+      isCut = true;
+      for (const site of SITES) happen(site, { kind: "trunk-down", conn: trunk });
+    },
+    mendTrunk() {
+      trunk += 1;
+      isCut = false;
+      for (const site of SITES) wires.clear(site);
+      for (const site of SITES) happen(site, { kind: "trunk-up", conn: trunk });
+    },
+  };
+}
+
+type AnyFrame = TrunkFrame | ToSwitch | FromSwitch;
+
+function sizeOf(frame: AnyFrame): number {
+  const inner = frame.kind === "from" || frame.kind === "to" ? frame.frame : frame;
+  const bytes = "bytes" in inner ? inner.bytes.length : 0;
+  return HEAD_BYTES + bytes + ("sessions" in inner ? POSITION_BYTES * inner.sessions.length : 0);
+}
+
+function piecesOf(frame: ToSwitch): readonly ToSwitch[] {
+  if (frame.kind !== "data" || frame.what !== "data") return [frame];
+  const count = Math.ceil(frame.bytes.length / PIECE);
+  return Array.from({ length: count }, (_, index) => {
+    const from = index * PIECE;
+    const bytes = frame.bytes.subarray(from, from + PIECE);
+    return { ...frame, position: frame.position + from, bytes };
+  });
+}
+
+/** Answers a number with so many bytes. */
+function withGuest(core: HostCore, toSwitch: (frame: ToSwitch) => void): HostCore {
+  const outbox = createOutbox();
+  const nic = createNic(outbox, { sessions: [], dropped: [] });
+  const take = (entry: Entry): void => {
+    const stamp = { cause: entry.i, barrier: 0 };
+    if (entry.kind === "sent-through") nic.sentThrough(entry.session, entry.position);
+    if (entry.kind === "session" && entry.what === "open") nic.open(entry.session, stamp);
+    if (entry.kind !== "input") return;
+    for (const segment of entry.segments) {
+      const text = Buffer.from(nic.receive(segment)).toString();
+      if (text !== "") nic.send(segment.session, new Uint8Array(Number(text)), stamp);
+    }
+  };
+  return {
+    peek: () => core.peek(),
+    step(event) {
+      const isResult = event.kind === "machine-result";
+      const effects = core.step(
+        isResult ? { ...event, result: { ...event.result, ...outbox.take() } } : event,
+      );
+      for (const effect of effects) {
+        if (effect.kind === "machine-run") effect.entries.forEach(take);
+        if (effect.kind === "send-switch" && effect.switch === "s2") toSwitch(effect.frame);
+      }
+      return effects;
+    },
+  };
+}

@@ -1,0 +1,54 @@
+/** What a disk of the small world of world.ts holds. */
+import { sumOfBlock } from "../../../../node/core/block-sum.ts";
+import type { DiskOp } from "../../../../node/core/disk/ops.ts";
+import { unreachable } from "../../../../node/core/invariant.ts";
+import { BLOCK_SIZE, ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
+import { BLOCKS, type Disk } from "./world-state.ts";
+
+export function apply(disk: Disk, op: DiskOp): void {
+  switch (op.op) {
+    case "page":
+      disk.page = op.page;
+      return;
+    case "applied":
+      disk.applied = { boot: op.boot, number: op.number };
+      return;
+    case "block":
+      disk.blocks.set(op.lba, op.data);
+      disk.table.set(op.lba, op.sum);
+      disk.rotten.delete(op.lba);
+      return;
+    case "intents":
+    case "dirty": {
+      const bits = disk[op.op].get(op.volume) ?? new Set();
+      for (const bit of op.set) bits.add(bit);
+      for (const bit of op.clear) bits.delete(bit);
+      disk[op.op].set(op.volume, bits);
+      return;
+    }
+    default:
+      unreachable(op);
+  }
+}
+
+/** What each block of the disk holds. */
+export function sumsOf({ blocks }: Disk): Uint32Array {
+  const sums = new Uint32Array(BLOCKS).fill(ZERO_BLOCK_SUM);
+  for (const [lba, data] of blocks) sums[lba] = sumOfBlock(data);
+  return sums;
+}
+
+/** What a guest writes. */
+export function blockOf(bootN: number, number: number): Uint8Array {
+  const data = new Uint8Array(BLOCK_SIZE);
+  const view = new DataView(data.buffer);
+  view.setUint32(0, bootN);
+  view.setUint32(4, number);
+  return data;
+}
+
+/** Which write a block holds: its boot's number and its own. */
+export function writeIn(data: Uint8Array): { readonly bootN: number; readonly number: number } {
+  const view = new DataView(data.buffer, data.byteOffset);
+  return { bootN: view.getUint32(0), number: view.getUint32(4) };
+}

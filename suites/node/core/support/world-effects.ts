@@ -1,0 +1,353 @@
+/** What the small world of world.ts does with the cores' effects. */
+
+import type { HostInput } from "../../../../harness/sim/core.ts";
+import { sumOfBlock } from "../../../../node/core/block-sum.ts";
+import type { HostEffect } from "../../../../node/core/host/contract.ts";
+import { invariant, unreachable } from "../../../../node/core/invariant.ts";
+import type {
+  Entry,
+  GuestWrite,
+  MachineOutput,
+  MachineResult,
+} from "../../../../node/core/machine/entry.ts";
+import type { QuorumEvent } from "../../../../node/core/quorum/service.ts";
+import type { ToSwitch } from "../../../../node/core/switch/frames.ts";
+import { BLOCK_SIZE, type Milliseconds } from "../../../../node/core/units.ts";
+import { apply, blockOf } from "./world-disk.ts";
+import {
+  after,
+  at,
+  draw,
+  type Guest,
+  HOSTS,
+  otherOf,
+  SERVICES,
+  type Service,
+  WAYS,
+  type World,
+  type WorldHost,
+} from "./world-state.ts";
+
+const COMMIT_MS = 0.5;
+const READ_MS = 1;
+const MACHINE_START_MS = 3;
+const MACHINE_RUN_MS = 0.1;
+/** A client's byte that the guest answers without a write. */
+export const READ = 1;
+/** The guest writes here at its boot. */
+const BOOT_LBA = 1_000;
+
+/** One step of a host's core; whatever it throws ends the test. */
+export function tell(world: World, host: WorldHost, event: HostInput): void {
+  if (!host.isAlive) return;
+  const { now } = world;
+  const wallMs = now + world.wallAhead(host.name);
+  for (const effect of host.core.step({ ...event, now, wallMs })) perform(world, host, effect);
+}
+
+function perform(world: World, host: WorldHost, effect: HostEffect): void {
+  switch (effect.kind) {
+    case "send-peer":
+      sendPeer(world, host, effect);
+      return;
+    case "close-path":
+      for (const way of WAYS) {
+        if (way === effect.path && world.ways[way][host.name] === effect.conn)
+          closeEnd(world, way, host);
+      }
+      return;
+    case "send-service":
+      toService(world, host, effect);
+      return;
+    case "commit":
+      commit(world, host, effect);
+      return;
+    case "read-volumes":
+      readVolumes(world, host, effect.token);
+      return;
+    case "read-blocks":
+      readBlocks(world, host, effect);
+      return;
+    case "save-blocks": {
+      const { token } = effect;
+      world.saved.push({ host: host.name, blocks: effect.blocks });
+      later(world, host, COMMIT_MS, () =>
+        tell(world, host, { kind: "blocks-saved", token, file: "saved" }),
+      );
+      return;
+    }
+    case "machine-start":
+      startMachine(world, host, effect);
+      return;
+    case "machine-run":
+      runMachine(world, host, effect.entries);
+      return;
+    case "machine-freeze":
+      freezeMachine(world, host);
+      return;
+    case "machine-read":
+      readMachine(world, host);
+      return;
+    case "machine-restore":
+      restoreMachine(world, host, effect);
+      return;
+    case "machine-stop":
+      host.guest = null;
+      return;
+    case "need-ids":
+      later(world, host, 0, () => tell(world, host, { kind: "ids", ids: draw(world, 32) }));
+      return;
+    case "note":
+      world.notes.push({ time: world.now, host: host.name, note: effect.note });
+      return;
+    case "send-switch":
+      toSwitch(world, host, effect.frame);
+      return;
+    case "mark":
+      world.marks.add(effect.mark);
+      return;
+    default:
+      unreachable(effect);
+  }
+}
+
+/** The switch follows every announcement, and tells its route anew. */
+function toSwitch(world: World, host: WorldHost, frame: ToSwitch): void {
+  if (frame.kind === "announce") {
+    host.term = frame.announcement.term;
+    host.routed = null;
+  }
+  world.onSwitchFrame(frame, host.name);
+}
+
+/** Unless the process ended meanwhile. */
+function later(world: World, host: WorldHost, span: Milliseconds, act: () => void): void {
+  const { process } = host;
+  after(world, span, () => {
+    if (host.isAlive && host.process === process) act();
+  });
+}
+
+export function closeEnd(world: World, way: (typeof WAYS)[number], host: WorldHost): void {
+  const conn = world.ways[way][host.name];
+  world.ways[way][host.name] = null;
+  if (conn !== null) tell(world, host, { kind: "path-down", path: way, conn });
+}
+
+function sendPeer(
+  world: World,
+  from: WorldHost,
+  { path, conn, frame }: HostEffect & { kind: "send-peer" },
+): void {
+  const way = WAYS.find((candidate) => candidate === path);
+  if (way === undefined || world.ways[way][from.name] !== conn) return;
+  const sent = world.onSend(frame, from.name);
+  if (sent === null) return;
+  const ends = world.ways[way];
+  const to = world.hosts[otherOf(from.name)];
+  const arrival = Math.max(ends.busyUntil[from.name], world.now + world.delay(way, from.name));
+  ends.busyUntil[from.name] = arrival;
+  at(world, arrival, () => {
+    if (ends[to.name] !== conn) return;
+    tell(world, to, { kind: "peer-frame", path: way, conn, frame: sent });
+  });
+}
+
+function toService(
+  world: World,
+  host: WorldHost,
+  { service: name, conn, frame }: HostEffect & { kind: "send-service" },
+): void {
+  const service = SERVICES.find((it) => it === name);
+  if (service === undefined) return;
+  after(world, delayOf(world, service), () => {
+    if (host.serviceConns[service] !== conn) return;
+    tellService(world, service, { kind: "frame", conn, frame });
+  });
+}
+
+const delayOf = ({ serviceDelays, serviceDelay }: World, service: Service): Milliseconds =>
+  serviceDelays.get(service) ?? serviceDelay;
+
+/** A service stores a change in half a millisecond; its store never fails. */
+export function tellService(world: World, service: Service, event: QuorumEvent): void {
+  for (const effect of world.services[service].step(event)) {
+    if (effect.kind === "persist") {
+      const { token } = effect;
+      after(world, COMMIT_MS, () => tellService(world, service, { kind: "persisted", token }));
+    } else if (effect.kind === "send") {
+      const { conn, frame } = effect;
+      after(world, delayOf(world, service), () => {
+        const host = HOSTS.map((name) => world.hosts[name]).find(
+          (it) => it.serviceConns[service] === conn,
+        );
+        if (host !== undefined) tell(world, host, { kind: "service-frame", service, conn, frame });
+      });
+    }
+  }
+}
+
+function commit(
+  world: World,
+  host: WorldHost,
+  { token, ops }: HostEffect & { kind: "commit" },
+): void {
+  host.diskFreeAt = Math.max(host.diskFreeAt, world.now + world.commitTime(host.name));
+  later(world, host, host.diskFreeAt - world.now, () => {
+    if (host.disk.isDead) {
+      tell(world, host, { kind: "disk-failed", token, code: "EIO" });
+      return;
+    }
+    for (const op of ops) apply(host.disk, op);
+    tell(world, host, { kind: "disk-done", token });
+  });
+}
+
+function readBlocks(
+  world: World,
+  host: WorldHost,
+  { token, lbas }: HostEffect & { kind: "read-blocks" },
+): void {
+  // Commits given before have landed by then.
+  later(world, host, Math.max(host.diskFreeAt - world.now, READ_MS), () => {
+    const blocks = lbas.map((lba) => {
+      const data = host.disk.blocks.get(lba) ?? new Uint8Array(BLOCK_SIZE);
+      const isBad = host.disk.rotten.has(lba);
+      return { volume: 0, lba, data, sum: sumOfBlock(data), isBad };
+    });
+    tell(world, host, { kind: "blocks-read", token, blocks });
+  });
+}
+
+function readVolumes(world: World, host: WorldHost, token: number): void {
+  const span = Math.max(host.diskFreeAt, world.now + READ_MS) - world.now;
+  later(world, host, span, () => {
+    const { blocks, rotten } = host.disk;
+    const found = [...blocks].map(([lba, data]) => ({ volume: 0, lba, data: data.slice() }));
+    const bad = found
+      .filter(({ lba }) => rotten.has(lba))
+      .map((block) => ({ ...block, sum: sumOfBlock(block.data) }));
+    tell(world, host, { kind: "volumes-read", token, blocks: found, bad });
+  });
+}
+
+function startMachine(
+  world: World,
+  host: WorldHost,
+  { vmBoot, delay }: HostEffect & { kind: "machine-start" },
+): void {
+  const guest: Guest = { vmBoot, writes: [], exec: 0, time: 0 };
+  host.guest = guest;
+  later(world, host, Math.max(delay, MACHINE_START_MS), () => {
+    if (host.guest !== guest) return;
+    tell(world, host, { kind: "machine-ready", vmBoot });
+    world.onMachineReady(host.name);
+  });
+}
+
+function runMachine(world: World, host: WorldHost, entries: readonly Entry[]): void {
+  const { guest } = host;
+  invariant(guest !== null, "a machine runs only after its start");
+  later(world, host, world.runTime(host.name), () => {
+    if (host.guest !== guest) return;
+    const before = guest.writes.length;
+    const trapped = entries.find(({ i }) => world.trapsIn(host.name, i)) ?? null;
+    const done = entries.filter(({ i }) => trapped === null || i < trapped.i);
+    const outputs = done.flatMap((entry) => execute(world, guest, entry));
+    const last = done.at(-1);
+    guest.exec = last?.i ?? guest.exec;
+    guest.time = last?.t ?? guest.time;
+    const result: MachineResult = {
+      exec: guest.exec,
+      writes: guest.writes.slice(before),
+      flushes: guest.writes.length,
+      outputs,
+      receives: receivesOf(done),
+      ended: [],
+      timerAt: null,
+      trap: trapped === null ? null : { at: trapped.i, why: "as told" },
+      chains: done
+        .filter((it) => world.policies.release === "compared" || it.i % 64 === 0 || it === last)
+        .map(({ i }) => ({ i, sum: world.sumOf(host.name, i) })),
+      pages: [],
+    };
+    tell(world, host, { kind: "machine-result", vmBoot: guest.vmBoot, result });
+  });
+}
+
+function freezeMachine(world: World, host: WorldHost): void {
+  const { guest } = host;
+  invariant(guest !== null, "a machine is copied only after its start");
+  later(world, host, MACHINE_RUN_MS, () => {
+    if (host.guest !== guest) return;
+    host.frozen = { ...guest, writes: [...guest.writes] };
+    tell(world, host, { kind: "machine-frozen", vmBoot: guest.vmBoot });
+  });
+}
+
+/** One part, then the end. */
+function readMachine(world: World, host: WorldHost): void {
+  const { guest } = host;
+  invariant(guest !== null, "a copy is read while its machine runs");
+  later(world, host, MACHINE_RUN_MS, () => {
+    if (host.guest !== guest) return;
+    const { vmBoot } = guest;
+    const isLast = host.frozen === null;
+    const bytes = isLast ? new Uint8Array() : Uint8Array.of(world.copies.length);
+    if (host.frozen !== null) world.copies.push(host.frozen);
+    host.frozen = null;
+    tell(world, host, { kind: "machine-part", vmBoot, bytes, isLast });
+  });
+}
+
+function restoreMachine(
+  world: World,
+  host: WorldHost,
+  { vmBoot, parts }: HostEffect & { kind: "machine-restore" },
+): void {
+  const copy = world.copies[parts[0]?.[0] ?? -1];
+  invariant(copy !== undefined, "what is restored was copied");
+  const guest: Guest = { ...copy, vmBoot, writes: [...copy.writes] };
+  host.guest = guest;
+  later(world, host, MACHINE_START_MS, () => {
+    if (host.guest !== guest) return;
+    const written = guest.writes.length;
+    const state = {
+      ...{ exec: guest.exec, time: guest.time, lastWrite: written, flushes: written },
+      ...{ timerAt: null, outputs: [], receives: [] },
+    };
+    tell(world, host, { kind: "machine-restored", vmBoot, state });
+  });
+}
+
+function receivesOf(entries: readonly Entry[]): MachineResult["receives"] {
+  const last = entries.flatMap((it) => (it.kind === "input" ? it.segments : [])).at(-1);
+  if (last === undefined) return [];
+  return [{ session: last.session, position: last.position + last.bytes.length }];
+}
+
+/** Each boot and each input: one write, one flush behind it; after an input one byte for the client, behind the flush. A `READ` is answered only. */
+function execute(world: World, guest: Guest, entry: Entry): readonly MachineOutput[] {
+  if (entry.kind !== "boot" && entry.kind !== "input") return [];
+  if (entry.kind === "input" && entry.segments[0]?.bytes[0] === READ) {
+    const barrier = guest.writes.length;
+    const at = { session: 1, position: entry.i, cause: entry.i, barrier } as const;
+    return [{ ...at, what: "data", bytes: new Uint8Array(1) }];
+  }
+  const number = guest.writes.length + 1;
+  const lba = entry.kind === "boot" ? BOOT_LBA : world.lbaOf(number);
+  const data = blockOf(guest.vmBoot.n, number);
+  const write: GuestWrite = {
+    number,
+    epoch: number,
+    cause: entry.i,
+    volume: 0,
+    lba,
+    data,
+    sum: sumOfBlock(data),
+  };
+  guest.writes.push(write);
+  if (entry.kind === "boot") return [];
+  const bytes = new Uint8Array(1);
+  return [{ session: 1, position: number, what: "data", bytes, cause: entry.i, barrier: number }];
+}

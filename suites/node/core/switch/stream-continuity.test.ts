@@ -1,0 +1,219 @@
+/**
+ * Goal: a client's bytes reach the VM, and all of them, whatever becomes of the links and the switches between.
+ * Method: schedules found by an attack on the finished core. Two switches with a trunk, a host core that runs the VM in the small world (world.ts), and the
+ * network device of a real machine; frames wait until the schedule lets them pass. The host is connected with s2 alone, the client with s1.
+ */
+import t from "tap";
+import type { HostCore } from "../../../../node/core/host/host.ts";
+import type { Entry } from "../../../../node/core/machine/entry.ts";
+import type { SwitchEvent } from "../../../../node/core/switch/contract.ts";
+import type { FromSwitch, ToSwitch, TrunkFrame } from "../../../../node/core/switch/frames.ts";
+import { sessionOf } from "../../../../node/core/switch/home.ts";
+import type { SwitchState } from "../../../../node/core/switch/state.ts";
+import { createSwitch, stepSwitch } from "../../../../node/core/switch/switch.ts";
+import { createNic } from "../../../../node/machine/nic.ts";
+import { createOutbox } from "../../../../node/machine/outbox.ts";
+import { play, playTwo } from "../support/switch-script.ts";
+import { boot, openAll } from "../support/world.ts";
+import { tell } from "../support/world-effects.ts";
+import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
+
+const SEVEN = sessionOf(1, 7);
+type Name = "s1" | "s2";
+type Event = SwitchEvent extends infer It
+  ? It extends SwitchEvent
+    ? Omit<It, "nowUs">
+    : never
+  : never;
+
+interface Sites {
+  /** What the VM has read of the client, and `|` where the client ended. */
+  readonly read: string[];
+  happen(name: Name, event: Event): void;
+  /** The other switch takes what this one said over the trunk. */
+  pass(from: Name): void;
+  /** Host a's link to s2 breaks, and it dials anew; what is on its way is lost. */
+  breakLink(): void;
+  dial(): void;
+  /** @param startedAtUs on a clock that begins anew with the switch's machine */
+  restart(name: Name, startedAtUs: number, firstRoute: number): void;
+  rest(): void;
+}
+
+function sites(): Sites {
+  const world = createWorld();
+  for (const name of HOSTS) boot(world, name);
+  at(world, 5, () => openAll(world));
+  runTo(world, 400);
+  const host = world.hosts.a;
+  const switches = new Map<Name, SwitchState>();
+  const trunk: Record<Name, TrunkFrame[]> = { s1: [], s2: [] };
+  const read: string[] = [];
+  let conn = 900;
+  let isUp = false;
+  const toHost = (to: number, frame: FromSwitch): void => {
+    if (isUp && to === conn) tell(world, host, { kind: "switch-frame", switch: "s2", conn, frame });
+  };
+  const toSwitch = (frame: ToSwitch): void => {
+    if (isUp) happen("s2", { kind: "host-frame", conn, frame });
+  };
+  const happen = (name: Name, event: Event): void => {
+    const state = switches.get(name);
+    if (state === undefined) throw new Error("no such switch");
+    const effects = stepSwitch(state, { nowUs: world.now * 1_000, ...event } as SwitchEvent);
+    for (const effect of effects) {
+      if (effect.kind === "send-trunk") trunk[name].push(effect.frame);
+      if (effect.kind === "send-host") toHost(effect.conn, effect.frame);
+    }
+  };
+  const restart = (name: Name, startedAtUs: number, firstRoute: number): void => {
+    const site = name === "s1" ? 1 : 2;
+    switches.set(name, createSwitch({ site, vms: ["vm1"], startedAtUs, firstRoute }));
+  };
+  host.core = withNic(host.core, read, toSwitch);
+  for (const name of ["s1", "s2"] as const) restart(name, 1_000_000, 1_000_000);
+  for (const name of ["s1", "s2"] as const) happen(name, { kind: "trunk-up", conn: 1 });
+  return {
+    read,
+    happen,
+    restart,
+    pass(from) {
+      const frames = trunk[from].splice(0);
+      for (const frame of frames)
+        happen(from === "s1" ? "s2" : "s1", { kind: "trunk-frame", conn: 1, frame });
+    },
+    breakLink() {
+      isUp = false;
+      tell(world, host, { kind: "switch-down", switch: "s2", conn });
+    },
+    dial() {
+      const older = conn;
+      conn += 1;
+      isUp = true;
+      happen("s2", { kind: "host-down", conn: older });
+      happen("s2", { kind: "host-up", conn, host: "a" });
+      tell(world, host, { kind: "switch-up", switch: "s2", conn });
+    },
+    rest: () => runTo(world, world.now + 100),
+  };
+}
+
+/** The machine's own network device takes in what the host gives the machine. */
+function withNic(core: HostCore, read: string[], say: (frame: ToSwitch) => void): HostCore {
+  const outbox = createOutbox();
+  const nic = createNic(outbox, { sessions: [], dropped: [] });
+  const take = (entry: Entry): void => {
+    if (entry.kind === "input")
+      for (const segment of entry.segments) read.push(Buffer.from(nic.receive(segment)).toString());
+    if (entry.kind !== "session") return;
+    if (entry.what === "open") nic.open(entry.session, { cause: entry.i, barrier: 0 });
+    if (entry.what === "fin" && nic.receiveFin(entry.session)) read.push("|");
+    if (entry.what === "reset" && nic.receiveReset(entry.session)) read.push("reset");
+  };
+  return {
+    ...core,
+    step(event) {
+      const isResult = event.kind === "machine-result";
+      const own = isResult ? { ...event, result: { ...event.result, ...outbox.take() } } : event;
+      const effects = core.step(own);
+      for (const effect of effects) {
+        if (effect.kind === "machine-run") for (const entry of effect.entries) take(entry);
+        if (effect.kind === "send-switch" && effect.switch === "s2") say(effect.frame);
+      }
+      return effects;
+    },
+  };
+}
+
+function exchange(world: Sites): void {
+  for (let turn = 0; turn < 3; turn += 1) {
+    for (const name of ["s2", "s1"] as const) world.pass(name);
+    world.rest();
+  }
+}
+
+const bytes = (text: string): Uint8Array => Buffer.from(text);
+
+await t.test(
+  "what was lost with a link of the other site is not skipped by the client's end",
+  async (t) => {
+    // 1. A client of s1 is served over the trunk and s2. 2. Its request is lost with a's link to s2, which a dials anew at once. 3. Its fin, sent before s1 hears of
+    // that, goes over the new link: the machine took it for the end of the stream, and the request, said again, for nothing.
+    const world = sites();
+    world.dial();
+    exchange(world);
+    world.happen("s1", { kind: "client-accepted", vm: "vm1", session: SEVEN });
+    world.happen("s1", { kind: "client-data", session: SEVEN, bytes: bytes("one ") });
+    exchange(world);
+    t.equal(world.read.join(""), "one ");
+    world.breakLink();
+    world.happen("s1", { kind: "client-data", session: SEVEN, bytes: bytes("two ") });
+    world.pass("s1");
+    world.dial();
+    world.happen("s1", { kind: "client-fin", session: SEVEN });
+    world.pass("s1");
+    world.rest();
+    exchange(world);
+    t.equal(world.read.join(""), "one two |");
+  },
+);
+
+await t.test(
+  "the clients of a site whose switch machine was started anew are served",
+  async (t) => {
+    // The routes of a switch began with its machine's uptime: after a reboot they were lower ones than the host remembers, for which all was late, for ever.
+    const world = sites();
+    world.dial();
+    exchange(world);
+    world.restart("s1", 5_000, 2_000_000);
+    for (const name of ["s1", "s2"] as const) world.happen(name, { kind: "trunk-up", conn: 1 });
+    exchange(world);
+    world.happen("s1", { kind: "client-accepted", vm: "vm1", session: SEVEN });
+    world.happen("s1", { kind: "client-data", session: SEVEN, bytes: bytes("one") });
+    exchange(world);
+    t.equal(world.read.join(""), "one");
+  },
+);
+
+await t.test("a client is not moved to the other side of a split brain", (t) => {
+  // At Level 3 both sides go on with one boot. The followed side's link breaks: its clients went on with the other machine, which never heard what they had said.
+  const { found, wanted } = play(`
+    a up
+    b up
+    a announces 2a 1c
+    b announces 2b 1c
+    7 connects
+    a accept 1c 7 0
+    ---
+    a down
+    - note a closed
+    - note b accepted
+    - 7 reset
+    - note 1 sessions reset
+    - b < positions
+  `);
+  t.strictSame(found, wanted);
+  t.end();
+});
+
+await t.test("a host that is heard over a trunk that does not answer is not followed", (t) => {
+  // The trunk swallows what s1 says and brings what s2 does. s1 followed a, which it could not reach, and ignored b on its own link.
+  const { found, wanted } = playTwo(`
+    trunk up
+    s1 b up
+    ticks 200
+    s1 b lives
+    ticks 200
+    s1 b lives
+    s2 a up
+    s2 a announces 2a 1c
+    s2 passes
+    ---
+    s1 b announces 2b 1d
+    - s1 > heard b 2b 1d
+    - s1 note b accepted 2b by lan
+    - s1 b < positions r1
+  `);
+  t.strictSame(found, wanted);
+  t.end();
+});

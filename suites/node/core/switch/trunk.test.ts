@@ -1,0 +1,332 @@
+/**
+ * Goal: two switches with a trunk serve the clients of both sites as one switch serves its own, whichever links and sites are lost.
+ * Method: scenarios of events with the effects that each must have, as lines of text; two hosts of one VM and clients as numbers.
+ */
+import t from "tap";
+import { playTwo } from "../support/switch-script.ts";
+
+/** Host a runs boot `1c` under generation `2a`, and both switches hear it. */
+const BOTH = `
+  trunk up
+  s1 a up
+  s2 a up
+  s1 a announces 2a 1c
+  s2 a announces 2a 1c
+  s1 passes
+  s2 passes
+`;
+
+/** Over the trunk; the clients of the other site are `7'`. */
+const TWO_SITES: Readonly<Record<string, string>> = {
+  "a switch tells what it hears itself and never what it was told": `
+    trunk up
+    s1 a up
+    s1 a announces 2a 1c
+    - s1 > heard a 2a 1c
+    - s1 note a accepted 2a by lan
+    - s1 a < positions r1
+    s1 passes
+    - s2 note a accepted 2a by trunk
+    - s2 > to a positions r1
+    trunk up
+    - s1 > heard a 2a 1c
+    - s2 note a closed
+    s1 passes
+    - s2 note a accepted 2a by trunk
+    - s2 > to a positions r2
+    s2 passes
+    - s1 a < positions r2
+  `,
+  "a client is served over the trunk, byte by byte as at home": `
+    trunk up
+    s2 a up
+    s2 a announces 2a 1c
+    s2 passes
+    s1 passes
+    ---
+    s1 7 connects
+    - s1 > to a open 7 0
+    s1 7 says hello
+    - s1 > to a data 7 1 hello
+    s1 passes
+    - s2 a < open 7 0
+    - s2 a < data 7 1 hello
+    s2 a accept 1c 7' 0
+    - s2 > from a accept 7 0
+    s2 a racks 1c 7' 6
+    - s2 > from a rack 7 6
+    s2 a data 1c 7' 1 world
+    - s2 > from a data 7 1
+    s2 passes
+    - s1 7 < world to 6
+    s1 7 took 6
+    s1 turn
+    - s1 > to a taken 7 6
+    s1 passes
+    - s2 a < taken 7 6
+  `,
+  "the own link is used while it is there, else the trunk, with everything that is not freed": `${BOTH}
+    s1 7 connects
+    s1 a accept 1c 7 0
+    s1 7 took 1
+    s1 turn
+    s1 7 says hello
+    s1 a racks 1c 7 3
+    ---
+    s1 a down
+    - s1 > unheard a
+    - s1 note a by trunk
+    - s1 > to a positions r2 7:1/3/6
+    - s1 > to a data 7 3 llo
+    s1 passes
+    - s2 a < positions r2 7:1/3/6
+    - s2 a < data 7 3 llo
+    s1 a up
+    s1 a announces 2a 1c
+    - s1 > heard a 2a 1c
+    - s1 note a accepted 2a by lan
+    - s1 note a by lan
+    - s1 a < positions r3 7:1/3/6
+    - s1 a < data 7 3 llo
+  `,
+  "what comes by the old way and the new is written once": `${BOTH}
+    s1 7 connects
+    s1 a accept 1c 7 0
+    s1 7 took 1
+    s1 turn
+    s2 a data 1c 7' 1 hello
+    s1 a data 1c 7 1 hel
+    ---
+    s2 passes
+    - s1 7 < lo to 6
+    s1 a data 1c 7 4 lo!
+    - s1 7 < ! to 7
+    s2 a data 1c 7' 9 gap
+    - s2 > from a data 7 9
+    s2 passes
+    s1 turn
+  `,
+  "a switch answers nothing about a session of the other one": `${BOTH}
+    s1 7 connects
+    s1 passes
+    ---
+    s2 a data 1c 7' 1 hello
+    - s2 > from a data 7 1
+    trunk down
+    s2 a data 1c 7' 1 hello
+    s1 a data 1c 9 0 -
+    - s1 a < reset 9 0
+  `,
+  "both sites number their clients, and neither takes the other's": `${BOTH}
+    ---
+    s1 7 connects
+    - s1 a < open 7 0
+    s2 7 connects
+    - s2 a < open 7 0
+    s1 a accept 1c 7 0
+    s2 a accept 1c 7 0
+    s1 a data 1c 7 1 one
+    - s1 7 < one to 4
+    s2 a data 1c 7 1 two
+    - s2 7 < two to 4
+  `,
+  "a host that died is believed by neither": `${BOTH}
+    ---
+    s1 a down
+    - s1 > unheard a
+    - s1 note a by trunk
+    - s1 > to a positions r2
+    s2 a down
+    - s2 > unheard a
+    - s2 note a by trunk
+    - s2 > to a positions r2
+    s1 passes
+    - s2 note a closed
+    s2 passes
+    - s1 note a closed
+    s1 7 connects
+    - s1 7 reset
+  `,
+  "a host that stopped its VM is believed by neither, whichever way it said so": `${BOTH}
+    ---
+    s1 a withdraws 1c
+    - s1 > unheard a
+    - s1 note a withdrawn
+    s1 passes
+    s2 7 connects
+    - s2 a < open 7 0
+    s2 a withdraws 1c
+    - s2 > unheard a
+    - s2 note a withdrawn
+  `,
+  "the trunk's word ends with the trunk": `
+    trunk up
+    s2 a up
+    s2 a announces 2a 1c
+    s2 passes
+    s1 b up
+    s1 b announces 2b 2d
+    s1 passes
+    ---
+    s1 7 connects
+    - s1 > to a open 7 0
+    trunk down
+    - s1 note a closed
+    - s1 note b accepted 2b by lan
+    - s1 7 reset
+    - s1 note 1 sessions reset
+    - s1 b < positions r2
+  `,
+  "frames of an older trunk are not taken": `
+    trunk up
+    s2 a up
+    s2 a announces 2a 1c
+    s2 a withdraws 1c
+    s2 a announces 2a 1c
+    ---
+    trunk up
+    - s2 > heard a 2a 1c
+    s2 passes
+    - s1 note a accepted 2a by trunk
+    - s1 > to a positions r1
+  `,
+  "a lan link that is connected and silent is left for the trunk, and taken again": `${BOTH}
+    s1 7 connects
+    ticks 100
+    s1 passes
+    s2 passes
+    s1 passes
+    s2 passes
+    s2 a lives
+    ticks 240
+    ---
+    s2 passes
+    - s1 > beat-ok
+    - s1 > beat-ok
+    s1 passes
+    - s2 > beat-ok
+    - s2 > beat-ok
+    s2 passes
+    s2 a lives
+    ticks 20
+    - s1 > unheard a
+    - s1 note a by trunk
+    - s1 > to a positions r2 7:0/0/1
+    - s1 > to a open 7 0
+    s1 passes
+    - s2 a < positions r2 7:0/0/1
+    - s2 a < open 7 0
+    s1 a lives
+    - s1 > heard a 2a 1c
+    - s1 note a accepted 2a by lan
+    - s1 note a by lan
+    - s1 a < positions r3 7:0/0/1
+    - s1 a < open 7 0
+  `,
+  "the word that a host has no VM any more comes when it has it again": `${BOTH}
+    s1 b up
+    s1 b announces 2a 1c 2
+    s1 passes
+    s2 a withdraws 1c
+    s2 passes
+    s1 b down
+    s1 passes
+    ---
+    s2 a announces 3x 1c
+    - s2 > heard a 3x 1c
+    - s2 note a accepted 3x by lan
+    - s2 a < positions r3
+    s2 passes
+    - s1 note a accepted 3x by trunk
+    - s1 a < positions r3
+    s1 a withdraws 1c
+    - s1 > unheard a
+    - s1 note a by trunk
+    - s1 > to a positions r4
+    s1 a down
+    s1 passes
+    - s2 a < positions r4
+    s1 7 connects
+    - s1 > to a open 7 0
+  `,
+  "a trunk that brings much and answers nothing is silent": `
+    trunk up
+    s2 a up
+    s2 a announces 2a 1c
+    s2 passes
+    s1 passes
+    ticks 340
+    s2 a lives
+    s2 passes
+    ---
+    s2 a announces 2a 1c
+    - s2 > heard a 2a 1c
+    - s2 note a accepted 2a by lan
+    - s2 a < positions r2
+    s2 passes
+    - s1 note a accepted 2a by trunk
+    - s1 > to a positions r2
+    ticks 20
+    - s1 note a silent
+    s1 7 connects
+    - s1 7 reset
+    s1 passes
+    - s2 > beat-ok
+    - s2 > beat-ok
+    - s2 > beat-ok
+    - s2 a < positions r2
+    s2 passes
+    - s1 note a accepted 2a by trunk
+    - s1 > to a positions r3
+  `,
+  "in a split brain each site keeps its own host, also when the trunk is back, and turns when that host stops": `${BOTH}
+    s1 b up
+    s2 b up
+    s1 7 connects
+    s2 8 connects
+    s1 b down
+    s2 a down
+    trunk down
+    ---
+    s1 a announces 3a 1c
+    - s1 note a accepted 3a by lan
+    - s1 a < positions r2 7:0/0/1
+    - s1 a < open 7 0
+    s2 b announces 3b 2d
+    - s2 note b accepted 3b by lan
+    - s2 8 reset
+    - s2 note 1 sessions reset
+    - s2 b < positions r3
+    trunk up
+    - s1 > heard a 3a 1c
+    - s2 > heard b 3b 2d
+    s1 passes
+    - s2 note a ignored 3a by trunk
+    - s2 > to a ignored
+    s2 passes
+    - s1 note b ignored 3b by trunk
+    - s1 > to b ignored
+    - s1 a < ignored
+    s2 9 connects
+    - s2 b < open 9 0
+    s2 a up
+    s2 a announces 3a 1c
+    - s2 > heard a 3a 1c
+    - s2 note a ignored 3a by lan
+    - s2 a < ignored
+    s2 b withdraws 2d
+    - s2 > unheard b
+    - s2 note b withdrawn
+    - s2 note a accepted 3a by lan
+    - s2 9 reset
+    - s2 note 1 sessions reset
+    - s2 a < positions r4
+  `,
+};
+
+for (const [title, script] of Object.entries(TWO_SITES)) {
+  await t.test(title, async (t) => {
+    const { found, wanted } = playTwo(script);
+    t.strictSame(found, wanted);
+  });
+}

@@ -1,0 +1,278 @@
+/**
+ * Goal: a copy of a machine is that machine. Fed with the same entries, both give equal results, sums and memory, whatever the copied one
+ * did while it was read.
+ * Method: the key-value guest under random work, its copy read part by part between the entries; guests of a few bytes for the rest.
+ */
+import t from "tap";
+import type {
+  Entry,
+  EntryPayload,
+  MachineOutput,
+  MachineResult,
+} from "../../../node/core/machine/entry.ts";
+import { createMachineFactory } from "../../../node/machine/machine.ts";
+import type { Machine, MachineFactory } from "../../../node/ports/machine.ts";
+import { chanceFrom, play, type Store } from "./lives.ts";
+import { KV_WASM, kvFactory, type Rig, startRig } from "./rig.ts";
+import { assembleGuest, type TinyGuest } from "./tiny-guest.ts";
+
+const KV = kvFactory({ memoryPages: 64, volumeBlocks: 512 });
+const TINY = { guest: "tiny", memoryPages: 2, volumes: [{ id: 0, blocks: 8 }] };
+
+interface Listened {
+  readonly rig: Rig;
+  readonly machine: Machine;
+  /** All that was run since the last call, with what came of it. */
+  readonly take: () => {
+    readonly entries: readonly Entry[];
+    readonly results: readonly MachineResult[];
+  };
+}
+
+/** A rig that hears of every run, after it. */
+function listen(
+  factory: MachineFactory,
+  seed: number,
+  heard: (machine: Machine) => void,
+): Listened {
+  let entries: Entry[] = [];
+  let results: MachineResult[] = [];
+  const machine = factory.start([]);
+  const listening: Machine = {
+    ...machine,
+    run(given) {
+      const result = machine.run(given);
+      entries.push(...given);
+      results.push(result);
+      heard(machine);
+      return result;
+    },
+  };
+  return {
+    rig: startRig({ seed }, [], { ...factory, start: () => listening }),
+    machine,
+    take() {
+      const taken = { entries, results };
+      entries = [];
+      results = [];
+      return taken;
+    },
+  };
+}
+
+const readable = (output: MachineOutput) => ({
+  ...output,
+  bytes: Buffer.from(output.bytes).toString("latin1"),
+});
+
+/** Results of many runs as if it had been one; sums of entries that only some cut reports are left out. */
+function merged(results: readonly MachineResult[]) {
+  const last = results.at(-1);
+  return {
+    ...{ exec: last?.exec, flushes: last?.flushes, timerAt: last?.timerAt, trap: last?.trap },
+    // `sum` is that of `data`.
+    writes: results.flatMap(({ writes }) => writes.map((it) => ({ ...it, data: null }))),
+    outputs: results.flatMap(({ outputs }) => outputs.map(readable)),
+    pages: results.flatMap(({ pages }) => pages),
+    chains: results
+      .flatMap(({ chains }) => chains)
+      .filter(({ i }) => i % 64 === 0 || i === last?.exec),
+  };
+}
+
+/** The same entries in runs of other lengths. */
+function runIn(machine: Machine, entries: readonly Entry[], length: number): MachineResult[] {
+  const results: MachineResult[] = [];
+  for (let at = 0; at < entries.length; at += length)
+    results.push(machine.run(entries.slice(at, at + length)));
+  return results;
+}
+
+const readAll = (machine: Machine): readonly Uint8Array[] => {
+  const parts: Uint8Array[] = [];
+  for (let part = machine.readFrozen(); part !== null; part = machine.readFrozen())
+    parts.push(part);
+  return parts;
+};
+
+await t.test(
+  "a copy that is read while the machine writes goes on as the machine did",
+  async (t) => {
+    for (const seed of [1, 2, 3]) {
+      const chance = chanceFrom(seed);
+      const parts: Uint8Array[] = [];
+      let isCopying = false;
+      const { rig, machine, take } = listen(KV, seed, (it) => {
+        if (!isCopying) return;
+        const part = it.readFrozen();
+        if (part === null) isCopying = false;
+        else parts.push(part);
+      });
+      const begun: Store = play(rig, new Map(), chance, 150).stores.at(-1) ?? new Map();
+      rig.enter({ kind: "sent-through", session: 1, position: 40 });
+      // Of the second word little is done when the copy is made.
+      rig.enter({ kind: "wall", offset: 1e15 }, { kind: "wall", offset: 1e15 + 1e6 });
+      rig.wait(1e6);
+      take();
+      machine.freeze();
+      const asFrozen = machine.digest();
+      isCopying = true;
+      const { writes } = rig;
+      const before = writes.length;
+      play(rig, begun, chance, 150);
+      t.notOk(isCopying, "all of it was read");
+      t.ok(writes.length > before + 100, `${writes.length - before} blocks were written meanwhile`);
+
+      const copy = KV.restore(parts);
+      t.equal(copy.machine.digest(), asFrozen, "the copy is the machine as it stood");
+      rig.enter({ kind: "wall", offset: 0 });
+      t.match(rig.ask(1, "TIME\r\n"), /^\*2\r\n\$10\r\n1000000001\r\n\$\d\r\n\d+\r\n$/);
+      const { entries, results } = take();
+      const again = runIn(copy.machine, entries, 7);
+      t.strictSame(merged(again), merged(results), "its results are those of the machine");
+      t.equal(copy.machine.digest(), machine.digest(), "and so is all of its memory");
+    }
+  },
+);
+
+await t.test("what a copy tells of itself is what its host needs to go on", async (t) => {
+  const { rig, machine } = listen(KV, 1, () => undefined);
+  rig.open(1);
+  rig.open(2);
+  rig.ask(1, "PING\r\nPING\r\n");
+  rig.ask(1, "SET a b\r\n");
+  rig.enter({ kind: "session", session: 1, what: "fin" });
+  rig.enter({ kind: "sent-through", session: 1, position: 4 });
+  machine.freeze();
+  const { state } = KV.restore(readAll(machine));
+  const last = rig.last();
+  t.match(state, { exec: 7, time: 70, flushes: last.flushes, timerAt: last.timerAt });
+  t.equal(state.lastWrite, rig.writes.length);
+  t.strictSame(state.receives, [
+    { session: 1, position: 23 },
+    { session: 2, position: 1 },
+  ]);
+  const stamp = { cause: 7, barrier: last.flushes };
+  t.strictSame(state.outputs.map(readable), [
+    { session: 1, position: 4, what: "data", bytes: "NG\r\n+PONG\r\n+OK\r\n", ...stamp },
+    { session: 1, position: 20, what: "fin", bytes: "", ...stamp },
+    { session: 2, position: 0, what: "accept", bytes: "", ...stamp },
+  ]);
+});
+
+await t.test("a copy does not bring back what the guest cleared of its own data", async (t) => {
+  const factory = createMachineFactory(assembleGuest({ data: [1, 2, 3, 4] }), TINY);
+  const { rig, machine } = listen(factory, 1, () => undefined);
+  rig.open(1);
+  rig.ask(1, "\0\0\0\0");
+  machine.freeze();
+  t.equal(factory.restore(readAll(machine)).machine.digest(), machine.digest());
+});
+
+await t.test("a new copy takes the place of one that was not read to its end", async (t) => {
+  const { rig, machine } = listen(KV, 1, () => undefined);
+  rig.open(1);
+  for (const value of ["1", "2"]) {
+    rig.ask(1, `SET a ${value}\r\n`);
+    machine.freeze();
+    t.ok(machine.readFrozen(), "a part");
+  }
+  rig.ask(1, "SET a 3\r\n");
+  machine.freeze();
+  const digest = machine.digest();
+  rig.ask(1, "SET a 4\r\n");
+  t.equal(KV.restore(readAll(machine)).machine.digest(), digest);
+  t.equal(machine.readFrozen(), null, "it is forgotten");
+});
+
+await t.test("memory made ready for a copy is left alone once there is one", async (t) => {
+  const { rig, machine } = listen(KV, 1, () => undefined);
+  rig.open(1);
+  t.ok(machine.reserve(), "4 MiB take more than one turn");
+  machine.freeze();
+  const digest = machine.digest();
+  rig.ask(1, "SET a b\r\n");
+  t.notOk(machine.reserve());
+  t.equal(KV.restore(readAll(machine)).machine.digest(), digest);
+});
+
+await t.test(
+  "sums do not depend on how entries are cut into runs, and any difference shows",
+  async (t) => {
+    const { rig, take } = listen(KV, 1, () => undefined);
+    play(rig, new Map(), chanceFrom(1), 150);
+    const { entries, results } = take();
+    const sums = merged(results).chains;
+    t.same(
+      sums.map(({ i }) => i),
+      [64, 128, entries.length],
+    );
+    for (const length of [1, 50, entries.length])
+      t.strictSame(merged(runIn(KV.start([]), entries, length)).chains, sums, `runs of ${length}`);
+
+    const volumes = [{ id: 0, blocks: 512 }];
+    const spec = { guest: "kv", memoryPages: 64, volumes, isEachSummed: true };
+    const each = createMachineFactory(KV_WASM, spec).start([]).run(entries).chains;
+    t.same(
+      each.map(({ i }) => i),
+      entries.map(({ i }) => i),
+      "by request there is one for each entry",
+    );
+    t.same(
+      each.filter(({ i }) => i % 64 === 0 || i === entries.length),
+      sums,
+    );
+
+    const late = entries.map((entry) => (entry.i > 100 ? { ...entry, t: entry.t + 1 } : entry));
+    const others = merged(runIn(KV.start([]), late, 9)).chains;
+    t.strictSame(others[0], sums[0]);
+    t.not(others[1]?.sum, sums[1]?.sum, "one microsecond is a difference");
+    t.not(others[2]?.sum, sums[2]?.sum, "for ever");
+  },
+);
+
+await t.test(
+  "a bit that flips is in the sum of its page, right after the entry that asks",
+  async (t) => {
+    const whole: EntryPayload = { kind: "digest", first: 0, count: 1_000 };
+    const [one, other] = [listen(KV, 1, () => undefined), listen(KV, 1, () => undefined)];
+    const expected = one.rig.enter(whole);
+    t.same(
+      expected.pages.map(({ i, page }) => [i, page]),
+      Array.from({ length: 64 }, (_, page) => [2, page]),
+    );
+    t.same(one.rig.enter({ kind: "digest", first: 60, count: 2 }).pages, [
+      { ...expected.pages[60], i: 3 },
+      { ...expected.pages[61], i: 3 },
+    ]);
+    other.machine.flip(9 * 65_536 + 5, 3);
+    const found = other.rig.enter(whole);
+    t.same(found.chains, expected.chains, "no output shows it yet");
+    t.same(
+      found.pages
+        .filter(({ page, sum }) => sum !== expected.pages[page]?.sum)
+        .map(({ page }) => page),
+      [9],
+    );
+  },
+);
+
+await t.test("random bytes after a new seed come from it alone", async (t) => {
+  const random: TinyGuest = {
+    imports: [
+      { module: "faultline", name: "random", signature: "(i32,i32)" },
+      { module: "faultline", name: "send", signature: "(i32,i32,i32)" },
+    ],
+    bodies: { session_data: [0x41, 0, 0x41, 8, 0x10, 0, 0x20, 0, 0x41, 0, 0x41, 8, 0x10, 1] },
+  };
+  const factory = createMachineFactory(assembleGuest(random), TINY);
+  const drawn = [1, 2].map((seed) => {
+    const { rig } = listen(factory, seed, () => undefined);
+    rig.open(1);
+    const before = rig.ask(1, "x");
+    rig.enter({ kind: "seed", seed: new Uint8Array(32).fill(7) });
+    return [before, rig.ask(1, "x")];
+  });
+  t.not(drawn[0]?.[0], drawn[1]?.[0]);
+  t.equal(drawn[0]?.[1], drawn[1]?.[1]);
+});

@@ -1,0 +1,116 @@
+/** The limit of sweeps whose right answer is known. */
+import fc from "fast-check";
+import t from "tap";
+import { overloadOf } from "../../../chaos/limits/overload.ts";
+import { objectivesOf } from "../../../chaos/limits/settings.ts";
+import { answerOf, warningsOf } from "../../../reports/limits/answer.ts";
+import { findingsOf } from "../../../reports/limits/curves.ts";
+import type { Measurement, Sweep } from "../../../reports/limits/sweep.ts";
+
+/** Writes take the round trip plus 2 ms. The proxy adds 1 ms to what was requested. */
+const point = (rtt: number, more: Partial<Measurement> = {}): Measurement => ({
+  level: 2,
+  setRttMs: rtt - 1,
+  rttBeforeMs: rtt,
+  rttAfterMs: rtt,
+  overload: [],
+  writesMs: Array<number>(100).fill(rtt + 2),
+  readsMs: [1, 1],
+  writesPerSecondAt32: 32_000 / (rtt + 2),
+  downtimeMs: 200 + 10 * rtt,
+  resyncMs: 1_000,
+  falseFailovers: 0,
+  lostWrites: 0,
+  divergentBlocks: 0,
+  incomplete: null,
+  violations: [],
+  ...more,
+});
+
+function check(measurements: Measurement[], ...objectives: string[]) {
+  const sweep: Sweep = {
+    schema: 1,
+    commit: "",
+    environment: {},
+    bed: "sim",
+    proxy: "",
+    seed: 1,
+    routeFactor: 1.5,
+    unit: "miles",
+    conditions: [],
+    objectives,
+    levels: [2],
+    rttsMs: [],
+    measurements,
+  };
+  const findings = findingsOf(sweep, objectivesOf(objectives));
+  return { ...findings.curves[0], answer: answerOf(findings), warnings: warningsOf(findings) };
+}
+
+const LINE = [1, 6, 11, 16].map((rtt) => point(rtt));
+
+await t.test("each kind of objective is interpolated on the measured round trip", async (t) => {
+  for (const objective of [
+    "write p99 < 10ms",
+    "Write P50≤0.01 s",
+    "throughput > 3200/s",
+    "throughput@1 >= 100",
+    "downtime < 280ms",
+  ]) {
+    t.same(check(LINE, objective).limit, { rttMs: 8, miles: 338.2, low: 8, high: 8 }, objective);
+  }
+  t.match(check(LINE, "write p50 < 9ms").fit, { slope: 1, offsetMs: 2 });
+});
+
+await t.test("the objective that breaks first is named", async (t) => {
+  t.match(check(LINE, "write p99 < 15ms", "downtime < 250ms"), {
+    limit: { rttMs: 5 },
+    answer: /reaches 211 miles.*"downtime < 250ms" breaks first/,
+  });
+});
+
+await t.test("a limit outside the range is not extrapolated", async (t) => {
+  t.has(check(LINE, "write p99 < 1s"), { outcome: "beyond", limit: null });
+  t.has(check(LINE, "write p99 < 3ms"), { outcome: "below", limit: null });
+  t.has(check(LINE, "write p99 <= 18ms"), { outcome: "beyond" });
+  t.match(check(LINE, "write p99.9 < 1s"), { outcome: "unknown", answer: /too few samples/ });
+});
+
+await t.test("an overloaded point is left out, unless it lost data", async (t) => {
+  const busy = { overload: ["busy"], writesMs: Array<number>(100).fill(99) };
+  t.match(check([...LINE, point(3, busy)], "write p50 < 10ms"), {
+    limit: { rttMs: 8 },
+    fit: { slope: 1 },
+    warnings: [/left out/],
+  });
+  t.match(check([point(3, busy)], "write p50 < 1s"), { outcome: "unknown", answer: /overloaded/ });
+  t.match(check([...LINE, point(3, { ...busy, violations: ["lost"] })], "write p50 < 1s"), {
+    limit: { rttMs: 1 },
+    breaksFirst: "data safety",
+  });
+});
+
+await t.test("a false failover or a missing takeover ends the viable range", async (t) => {
+  for (const fault of [{ falseFailovers: 1 }, { incomplete: "no takeover", downtimeMs: null }]) {
+    t.match(check([...LINE, point(20, fault)], "downtime < 1s").limit, { rttMs: 16, high: 20 });
+  }
+});
+
+await t.test("the limit lies in its interval and never beyond a failing point", async (t) => {
+  const noise = fc.array(fc.nat(8), { minLength: 5, maxLength: 5 });
+  const wrong = fc.sample(noise, { seed: 1, numRuns: 300 }).filter((added) => {
+    const noisy = added.map((ms, nth) => point(1 + 4 * nth, { downtimeMs: 4 * nth + ms }));
+    const { limit, points } = check(noisy, "downtime < 12ms");
+    const failing = points?.find(({ meets }) => meets === false)?.rttMs ?? 0;
+    return !limit || limit.low > limit.rttMs || limit.rttMs > Math.min(limit.high, failing);
+  });
+  t.same(wrong, []);
+});
+
+await t.test("busy cores, late timers and a drifting round trip each flag a point", async (t) => {
+  const calm = { cores: 2, idleCores: 1.7, lateMs: 1, driftMs: 0.1 };
+  t.same(overloadOf(calm), []);
+  t.same(overloadOf({ ...calm, idleCores: 0.4 }), ["0.4 of 2 cores idle"]);
+  t.same(overloadOf({ ...calm, lateMs: 40 }), ["timers 40 ms late"]);
+  t.same(overloadOf({ ...calm, driftMs: 2 }), ["round trip drifted by 2.0 ms"]);
+});
