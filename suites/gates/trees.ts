@@ -51,12 +51,12 @@ export const CLEAN: Sources = {
   "harness/record/types.ts": "export const RECORD_SCHEMA = 1;\n",
   "harness/check/audit.ts":
     'import { RECORD_SCHEMA } from "../record/types.ts";\n\nexport const audited = RECORD_SCHEMA;\n',
-  "chaos/run.ts":
+  "chaos/runner.ts":
     'import { audited } from "../harness/check/audit.ts";\nimport { rig } from "../harness/rig/rig.ts";\n\nexport const run = rig + audited;\n',
   "reports/line.ts":
     'import { RECORD_SCHEMA } from "../harness/record/types.ts";\n\nexport const line = String(RECORD_SCHEMA);\n',
   "chaos/cli/main.ts":
-    'import { run } from "../../chaos/run/run.ts";\nimport { line } from "../../reports/line.ts";\n\nprocess.stdout.write(String(run) + line);\n',
+    'import { run } from "../../chaos/runner.ts";\nimport { line } from "../../reports/line.ts";\n\nprocess.stdout.write(String(run) + line);\n',
   "suites/command.test.ts": 'import "../chaos/cli/main.ts";\n',
 };
 
@@ -104,7 +104,7 @@ export const IMPORTS_PLANTED: Readonly<Record<string, { path: string; source: st
   },
   "nobody-imports-the-roots": {
     path: "harness/rig/planted-command.ts",
-    source: 'import "../cli/main.ts";\n',
+    source: 'import "../../chaos/cli/main.ts";\n',
   },
   "cli-is-the-root": {
     path: "chaos/cli/planted-suite.ts",
