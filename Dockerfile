@@ -2,10 +2,10 @@ FROM node:24-slim AS build
 WORKDIR /app
 # A clone is built from source. An installed package has no lock file and is already built.
 COPY package*.json ./
-# Of the development tools, the build needs only the compiler and the bundler.
+# Of the development tools, the build needs only the compiler, the bundler and what it bundles.
 RUN npm pkg delete peerDependencies peerDependenciesMeta $(node -p " \
       Object.keys(require('./package.json').devDependencies) \
-        .filter((name) => !['typescript-native', '@types/node', 'esbuild'].includes(name)) \
+        .filter((name) => !['typescript-native', '@types/node', 'esbuild', 'preact', 'uplot'].includes(name)) \
         .map((name) => 'devDependencies.' + name).join(' ')") \
  && if [ -f package-lock.json ]; then npm ci --ignore-scripts --no-audit --no-fund; fi
 COPY . .
