@@ -52,6 +52,25 @@ export function renderCluster(
   return `${wrap(head, screen.width).join("\n")}\n\n${lines.join("\n")}\n\n`;
 }
 
+/** Redraws a table on a terminal. Elsewhere it prints one line for each change. */
+export function statusPrinter(
+  out: (text: string) => void,
+  screen: Screen,
+): (status: ClusterStatus) => void {
+  let shown = "";
+  let height = 0;
+  return (status) => {
+    if (screen.isTty) {
+      const lines = statusLines(status, screen);
+      out(drawAgain(lines, height));
+      height = lines.length;
+    } else if (renderHosts(status) !== shown) {
+      shown = renderHosts(status);
+      out(`${(status.now / 1_000_000).toFixed(1).padStart(7)} s  ${shown}\n`);
+    }
+  };
+}
+
 /** One line: `a duplex, right open; b duplex, right open, runs the VM`. */
 export function renderHosts({ hosts, others, faults }: ClusterStatus): string {
   const dead = others.filter(({ alive }) => !alive).map(({ name }) => `${name} dead`);

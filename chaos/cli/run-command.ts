@@ -24,7 +24,7 @@ import { readDataFile } from "../plan/data-file.ts";
 import { type Plan, parsePlan } from "../plan/plan.ts";
 import type { Protection } from "../plan/steps.ts";
 import type { LeftBehind } from "../run/run.ts";
-import { renderCluster } from "./cluster-text.ts";
+import { renderCluster, statusPrinter } from "./cluster-text.ts";
 import { UsageError } from "./failure.ts";
 import { progressTo } from "./progress.ts";
 import { publish } from "./publish.ts";
@@ -212,26 +212,24 @@ async function keepFailed(
   { verdict, faults: open }: LeftBehind,
   by: { readonly plan: Plan; readonly out: string; readonly shell: Shell },
 ): Promise<void> {
-  const { plan, out } = by;
-  // stdout holds the verdict alone.
-  const shell = { ...by.shell, out: by.shell.err, outScreen: by.shell.errScreen };
+  const { plan, out, shell } = by;
   const { LocalRig } = await import("../../harness/local/local-rig.ts");
   if (!(rig instanceof LocalRig)) return;
-  const { KeptCluster } = await import("./kept-cluster.ts");
+  const { ClusterService } = await import("../live/service.ts");
   const name = `kept-${plan.seed}`;
   const folder = clusterFolder(resolve(shell.cwd, out));
   const { runDir } = rig;
   const { level } = plan.topology;
-  const kept = new KeptCluster(rig, { name, folder, runDir, level, open, shell });
+  const onError = (message: string): void => shell.err(`${message}\n`);
+  await rig.release();
+  const kept = await ClusterService.open(rig, { name, folder, level, open, onError });
   try {
-    await rig.release();
-    await kept.open();
     shell.err(`${renderReason(verdict, shell.errScreen)}\n`);
     const place = { runDir: shortPath(runDir, shell.cwd), out };
     shell.err(renderCluster(kept.status(), place, shell.errScreen));
-    await kept.keep();
+    await kept.run(shell.signal, statusPrinter(shell.err, shell.errScreen));
   } finally {
-    kept.leave();
+    kept.close();
   }
 }
 

@@ -12,15 +12,7 @@ const REQUEST_WITHIN_MS = 1_000;
 /** How often slow connections are looked for. */
 const CHECK_EVERY_MS = 250;
 
-const fields = v.record(v.string(), v.unknown());
-const request = v.variant("op", [
-  v.strictObject({ op: v.literal("status") }),
-  v.strictObject({ op: v.literal("fault"), fields, forMs: v.nullable(v.number()) }),
-  v.strictObject({ op: v.literal("heal"), id: v.nullable(v.number()) }),
-  v.strictObject({ op: v.literal("operator"), host: v.nullable(v.string()), fields }),
-  v.strictObject({ op: v.literal("audit") }),
-  v.strictObject({ op: v.literal("down") }),
-]);
+const request = v.looseObject({ op: v.string() });
 
 export interface ControlServer {
   close(): void;
@@ -107,7 +99,8 @@ async function readText(incoming: IncomingMessage): Promise<string | null> {
   }
 }
 
-async function answerTo(
+/** Parses and handles one request. Errors become answers. */
+export async function answerTo(
   text: string,
   handle: (asked: ControlRequest) => Promise<unknown>,
 ): Promise<ControlAnswer> {

@@ -2,23 +2,11 @@
 import type { Micros } from "../record/types.ts";
 import type { HostView } from "../rig/rig.ts";
 
-export type ControlRequest =
-  | { readonly op: "status" }
-  /** `fields`: the fault and its data, as a step of a scenario names them. `forMs` null: until it is healed. */
-  | {
-      readonly op: "fault";
-      readonly fields: Readonly<Record<string, unknown>>;
-      readonly forMs: number | null;
-    }
-  /** `id` null: all. */
-  | { readonly op: "heal"; readonly id: number | null }
-  | {
-      readonly op: "operator";
-      readonly host: string | null;
-      readonly fields: Readonly<Record<string, unknown>>;
-    }
-  | { readonly op: "audit" }
-  | { readonly op: "down" };
+/** A request's name and its arguments. `chaos/live/requests.ts` defines them. */
+export interface ControlRequest {
+  readonly op: string;
+  readonly [argument: string]: unknown;
+}
 
 /** A fault that was injected by hand. */
 export interface FaultView {

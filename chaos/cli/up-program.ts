@@ -1,0 +1,64 @@
+/** The options of `faultline up`. */
+import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
+import { MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "../plan/choices.ts";
+import { OUT } from "./cluster-options.ts";
+import type { End } from "./exit-status.ts";
+import type { Shell } from "./shell.ts";
+import { SITE_FLAGS } from "./site-options.ts";
+import { parseLevel } from "./values.ts";
+
+export function addUp(program: Command, shell: Shell, end: End): void {
+  program
+    .command("up")
+    .description("Start a cluster and run it until Ctrl-C.")
+    .option("--name <name>", "name for other commands' --cluster", "demo")
+    .option("--level <n>", "protection: 2 or 3", parseLevel, 2 as const)
+    .addOption(
+      new Option("--quorum <n>", "quorum services").choices(QUORUMS).default("one" as const),
+    )
+    .addOption(
+      new Option("--sites <n>", "sites (default: two with a distance, else one)").choices(SWITCHES),
+    )
+    .option("--data <dir>", "keep the disks here and reuse them at the next start")
+    .option("--port <n>", "serve clients on this port of 127.0.0.1", parsePort)
+    .option("--controller", "run as the controller service of docker-compose.yml", false)
+    .option(...SITE_FLAGS.distance)
+    .option(...SITE_FLAGS.rtt)
+    .option(...SITE_FLAGS.routeFactor)
+    .option(...SITE_FLAGS.quorumSite)
+    .option(...SITE_FLAGS.quorumDistance)
+    .option(...SITE_FLAGS.quorumRtt)
+    .option(...SITE_FLAGS.failureTimeout)
+    .option(...SITE_FLAGS.lease)
+    .option(...SITE_FLAGS.assumedRtt)
+    .addOption(
+      new Option("--preferred <host>", "host that runs the VM first")
+        .choices(["a", "b"] as const)
+        .default("a" as const),
+    )
+    .addOption(
+      new Option("--peer-loss <policy>", "which host continues without a quorum service")
+        .choices(["preferred", "continue"] as const)
+        .default("preferred" as const),
+    )
+    .addOption(
+      new Option("--release <rule>", "Level 3: what a reply waits for")
+        .choices(RELEASES)
+        .default("received" as const),
+    )
+    .addOption(
+      new Option("--mismatch <policy>", "Level 3: action when the machines diverge")
+        .choices(MISMATCHES)
+        .default("keep-active" as const),
+    )
+    .option(...OUT)
+    .action(async (options) => {
+      const { upCommand } = await import("./up-command.ts");
+      end(await upCommand(options, shell));
+    });
+}
+
+function parsePort(text: string): number {
+  if (/^\d+$/.test(text) && Number(text) >= 1_024 && Number(text) < 65_535) return Number(text);
+  throw new InvalidArgumentError("Write a port from 1024 to 65534.");
+}

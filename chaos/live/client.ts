@@ -1,0 +1,75 @@
+/** Talks to a live cluster from another process. */
+import { open } from "node:fs/promises";
+import { join } from "node:path";
+import { StringDecoder } from "node:string_decoder";
+import {
+  type ClusterFile,
+  clusterFolder,
+  findCluster,
+  readClusters,
+} from "../../harness/cluster/cluster-file.ts";
+import { askCluster } from "../../harness/cluster/control-client.ts";
+import { HarnessError } from "../../harness/errors.ts";
+import { pause } from "../../harness/process/deadline.ts";
+import { UsageError } from "../../harness/usage-error.ts";
+import type { AnswerOf, ArgsOf, Op } from "./requests.ts";
+
+/** Generous, because a heavily loaded machine needs several seconds. */
+const GONE_WITHIN_MS = 20_000;
+const GONE_POLL_MS = 20;
+const LOG_POLL_MS = 500;
+const TAIL_BYTES = 65_536;
+
+export class ClusterClient {
+  readonly file: ClusterFile;
+  readonly #folder: string;
+
+  /** Finds the named cluster under the output folder, or the only one. Throws NO_CLUSTER. */
+  constructor(out: string, name?: string) {
+    this.#folder = clusterFolder(out);
+    this.file = findCluster(this.#folder, name ?? null);
+  }
+
+  async ask<Name extends Op>(op: Name, args: ArgsOf<Name>): Promise<AnswerOf<Name>> {
+    return (await askCluster(this.file, { ...args, op })) as AnswerOf<Name>;
+  }
+
+  /** Stops the cluster and waits until it is gone. */
+  async down(): Promise<void> {
+    const { name, pid } = this.file;
+    await this.ask("down", {});
+    const deadline = performance.now() + GONE_WITHIN_MS;
+    while (readClusters(this.#folder).some((cluster) => cluster.pid === pid)) {
+      if (performance.now() > deadline) {
+        const message = `cluster ${name} did not stop within ${GONE_WITHIN_MS} ms`;
+        const hint = `Kill process ${pid}; the cluster's other processes exit with it.`;
+        throw new HarnessError("LEFTOVERS", message, { hint });
+      }
+      await pause(GONE_POLL_MS);
+    }
+  }
+
+  /** Yields a process's log. With `followUntil`, yields its tail and then new text as it comes. */
+  async *log(name: string, followUntil?: AbortSignal): AsyncGenerator<string> {
+    const file = await open(join(this.file.runDir, `${name}.log`)).catch(() => {
+      throw new UsageError(
+        `${this.file.name} has no log of "${name}"`,
+        "Name a host: a or b; or q1, s1, toxiproxy. In containers, use docker compose logs.",
+      );
+    });
+    try {
+      const chunk = Buffer.alloc(TAIL_BYTES);
+      const decoder = new StringDecoder();
+      let at = followUntil === undefined ? 0 : Math.max(0, (await file.stat()).size - TAIL_BYTES);
+      while (followUntil?.aborted !== true) {
+        const { bytesRead } = await file.read(chunk, 0, chunk.length, at);
+        at += bytesRead;
+        if (bytesRead > 0) yield decoder.write(chunk.subarray(0, bytesRead));
+        else if (followUntil === undefined) return;
+        else await pause(LOG_POLL_MS);
+      }
+    } finally {
+      await file.close();
+    }
+  }
+}

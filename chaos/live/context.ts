@@ -1,0 +1,15 @@
+/** What request handlers and status fields know about a live cluster. */
+import type { LocalRig } from "../../harness/local/local-rig.ts";
+import type { HandFaults } from "../timeline/by-hand.ts";
+
+export interface LiveContext {
+  readonly name: string;
+  readonly rig: LocalRig;
+  readonly faults: HandFaults;
+  /** The protection level that was last requested. */
+  level: number;
+  /** Runs `act` after all earlier ones. Calls that change the rig must not overlap. */
+  exclusive<Value>(act: () => Promise<Value>): Promise<Value>;
+  /** Makes `ClusterService.run` return. */
+  stop(): void;
+}

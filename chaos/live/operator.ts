@@ -1,0 +1,27 @@
+/** Sends an operator command, such as `migrate`, to a host and waits for the outcome. */
+import * as v from "valibot";
+import { HarnessError } from "../../harness/errors.ts";
+import type { LiveContext } from "./context.ts";
+import { defineRequest, STEP_FIELDS } from "./request.ts";
+
+export const operator = defineRequest(
+  v.strictObject({ host: v.nullable(v.string()), fields: STEP_FIELDS }),
+  async (context, { host, fields }) => {
+    const settled = await context.exclusive(() =>
+      context.faults.operate(host ?? anyHost(context), fields),
+    );
+    // Wait outside `exclusive`: the outcome may depend on a fault being healed.
+    const outcome = await settled();
+    const { operator: command, level } = fields;
+    const isDone = outcome.proof?.hasBitten === true;
+    if (command === "level" && isDone && typeof level === "number") context.level = level;
+    return outcome;
+  },
+);
+
+function anyHost({ rig }: LiveContext): string {
+  const alive = rig.hosts().find((host) => host.alive);
+  if (alive !== undefined) return alive.host;
+  const hint = "Run faultline heal to restart the hosts.";
+  throw new HarnessError("BAD_SCENARIO", "no host is running", { hint });
+}

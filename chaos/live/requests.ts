@@ -1,0 +1,48 @@
+/** Every request that a live cluster serves, by name. The CLI and the web console both use them. */
+import * as v from "valibot";
+import { HarnessError } from "../../harness/errors.ts";
+import type { CheckResult } from "../../harness/record/types.ts";
+import { compareDisks } from "../run/compare-disks.ts";
+import type { LiveContext } from "./context.ts";
+import { operator } from "./operator.ts";
+import { defineRequest, NO_ARGS, STEP_FIELDS } from "./request.ts";
+import { statusOf } from "./status.ts";
+
+export const REQUESTS = {
+  status: defineRequest(NO_ARGS, statusOf),
+  /** Without `forMs` the fault lasts until it is healed. */
+  fault: defineRequest(
+    v.strictObject({ fields: STEP_FIELDS, forMs: v.nullable(v.number()) }),
+    (context, { fields, forMs }) => context.exclusive(() => context.faults.inject(fields, forMs)),
+  ),
+  /** Without `id` all faults are healed. */
+  heal: defineRequest(v.strictObject({ id: v.nullable(v.number()) }), (context, { id }) =>
+    context.exclusive(() => context.faults.heal(id)),
+  ),
+  operator,
+  audit: defineRequest(NO_ARGS, (context) => context.exclusive(() => audit(context))),
+  down: defineRequest(NO_ARGS, down),
+};
+
+export type Op = keyof typeof REQUESTS;
+export type ArgsOf<Name extends Op> = v.InferInput<(typeof REQUESTS)[Name]["args"]>;
+export type AnswerOf<Name extends Op> = Awaited<ReturnType<(typeof REQUESTS)[Name]["handle"]>>;
+
+/** Compares the disks. The hosts accept no work meanwhile. */
+async function audit({ rig }: LiveContext): Promise<CheckResult> {
+  try {
+    await rig.quiesce();
+    return compareDisks(rig, { name: "divergence", mustBeEqual: false }).check;
+  } finally {
+    await rig.release();
+  }
+}
+
+function down(context: LiveContext): null {
+  if (context.rig.bed === "compose") {
+    const hint = "Run docker compose down.";
+    throw new HarnessError("BAD_SCENARIO", "Docker Compose manages this cluster", { hint });
+  }
+  context.stop();
+  return null;
+}

@@ -1,0 +1,117 @@
+/** Serves requests to a running cluster: one from `faultline up`, or one kept after a failed run. */
+import { randomBytes } from "node:crypto";
+import { removeClusterFile, writeClusterFile } from "../../harness/cluster/cluster-file.ts";
+import type { ClusterStatus, ControlRequest } from "../../harness/cluster/control.ts";
+import { type ControlServer, startControlServer } from "../../harness/cluster/control-server.ts";
+import type { SavedDisk } from "../../harness/rig/rig.ts";
+import { HandFaults } from "../timeline/by-hand.ts";
+import type { OpenFault } from "../timeline/timeline.ts";
+import type { LiveContext } from "./context.ts";
+import { unknownRequest } from "./request.ts";
+import { type Op, REQUESTS } from "./requests.ts";
+import { statusOf } from "./status.ts";
+
+export interface ServiceOptions {
+  readonly name: string;
+  /** Where other commands look for cluster files. */
+  readonly folder: string;
+  readonly level: number;
+  /** Faults that a run left active. `heal` ends them too. */
+  readonly open?: readonly OpenFault[];
+  /** Receives errors that no request is waiting for, such as that of a timed heal. */
+  readonly onError: (message: string) => void;
+}
+
+const STATUS_EVERY_US = 200_000;
+const SECRET_BYTES = 16;
+
+export class ClusterService implements LiveContext {
+  readonly name: string;
+  readonly rig: LiveContext["rig"];
+  readonly faults: HandFaults;
+  level: number;
+  readonly #folder: string;
+  #server: ControlServer | null = null;
+  #last: Promise<unknown> = Promise.resolve();
+  #isStopped = false;
+  #isPublished = false;
+
+  /** Starts serving. The caller must `close` the service, and still owns the rig. */
+  static async open(rig: LiveContext["rig"], options: ServiceOptions): Promise<ClusterService> {
+    const images: SavedDisk[] = [];
+    for (const host of rig.topology.hosts) images.push(await rig.saveDisk(host));
+    const service = new ClusterService(rig, images, options);
+    try {
+      await service.#publish();
+    } catch (error: unknown) {
+      service.close();
+      throw error;
+    }
+    return service;
+  }
+
+  private constructor(rig: LiveContext["rig"], images: SavedDisk[], options: ServiceOptions) {
+    this.name = options.name;
+    this.rig = rig;
+    this.level = options.level;
+    this.#folder = options.folder;
+    this.faults = new HandFaults(rig, { images, open: options.open ?? [] }, (act) => {
+      this.exclusive(act).catch((error: unknown) => {
+        options.onError(error instanceof Error ? error.message : String(error));
+      });
+    });
+  }
+
+  status(): ClusterStatus {
+    return statusOf(this);
+  }
+
+  handle({ op, ...args }: ControlRequest): Promise<unknown> {
+    if (!Object.hasOwn(REQUESTS, op)) return Promise.reject(unknownRequest(op));
+    return REQUESTS[op as Op].handle(this, args);
+  }
+
+  /** Reports the status periodically until `down` or `signal`. Throws if the rig breaks. */
+  async run(signal: AbortSignal, onStatus: (status: ClusterStatus) => void): Promise<void> {
+    while (!signal.aborted && !this.#isStopped) {
+      onStatus(this.status());
+      await this.rig.until(this.rig.now() + STATUS_EVERY_US);
+    }
+  }
+
+  exclusive<Value>(act: () => Promise<Value>): Promise<Value> {
+    const turn = this.#last.then(act);
+    this.#last = turn.catch(() => undefined);
+    return turn;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  close(): void {
+    this.#server?.close();
+    this.faults.close();
+    if (this.#isPublished) removeClusterFile(this.#folder, this.name);
+  }
+
+  async #publish(): Promise<void> {
+    const { rig, name, level } = this;
+    const secret = randomBytes(SECRET_BYTES).toString("hex");
+    this.#server = await startControlServer(rig.control, secret, (asked) => this.handle(asked));
+    writeClusterFile(this.#folder, rig.privateDir, {
+      schema: 1,
+      name,
+      pid: process.pid,
+      number: rig.number,
+      level,
+      proxy: rig.proxy,
+      control: rig.control,
+      secret,
+      clients: [...rig.clients()],
+      runDir: rig.runDir,
+      startedAt: new Date().toISOString(),
+    });
+    this.#isPublished = true;
+  }
+}
