@@ -1,5 +1,6 @@
 import type { ClusterStatus } from "../../harness/cluster/control.ts";
 import type { LiveContext } from "./context.ts";
+import { vmStatusOf } from "./vm-status.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
@@ -10,6 +11,7 @@ export function statusOf(context: LiveContext): ClusterStatus {
     name,
     level,
     vm: rig.vm,
+    vms: [vmStatusOf(rig, rig.vm, level)],
     proxy: rig.proxy,
     now: rig.now(),
     hosts: rig.hosts(),

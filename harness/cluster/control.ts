@@ -21,11 +21,26 @@ export interface FaultView {
   readonly proof: { readonly hasBitten: boolean; readonly why: string } | null;
 }
 
+export interface VmStatus {
+  readonly vm: string;
+  /** Null for an unprotected VM. */
+  readonly level: number | null;
+  /** The host that serves the VM, if any. */
+  readonly active: string | null;
+  /** Another host is ready to take over. */
+  readonly redundant: boolean;
+  /** Null unless a resync is running. */
+  readonly resyncPercent: number | null;
+  readonly clients: ClusterStatus["clients"];
+  readonly hosts: readonly HostView[];
+}
+
 export interface ClusterStatus {
   readonly name: string;
   /** That the VM was last asked to be protected at. */
   readonly level: number;
   readonly vm: string;
+  readonly vms?: readonly VmStatus[];
   readonly proxy: string;
   /** Since the cluster began to start. Unit: microseconds. */
   readonly now: Micros;

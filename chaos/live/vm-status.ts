@@ -1,0 +1,34 @@
+import type { VmStatus } from "../../harness/cluster/control.ts";
+import type { HostView } from "../../harness/rig/rig.ts";
+import type { LiveContext } from "./context.ts";
+import { eventFold } from "./event-fold.ts";
+
+const resyncPercentOf = eventFold(
+  () => 0,
+  (percent, event) => {
+    if (event.what !== "resync") return percent;
+    return event.state === "progress" ? Number(event["percent"]) : 0;
+  },
+);
+
+/** The status of one VM on a pair. */
+export function vmStatusOf(rig: LiveContext["rig"], vm: string, level: number | null): VmStatus {
+  const hosts = rig.hosts();
+  // A paused host cannot report that it has lost the VM.
+  const awake = hosts.filter(({ host, alive }) => alive && !rig.isPaused(host));
+  const active = awake.find(({ runs, suspended }) => runs && !suspended)?.host ?? null;
+  const isCopying = awake.some(({ derived }) => derived === "resync-source");
+  return {
+    vm,
+    level,
+    active,
+    redundant: active !== null && awake.filter(isInSync).length >= 2,
+    resyncPercent: isCopying ? resyncPercentOf(rig) : null,
+    clients: rig.clients(),
+    hosts,
+  };
+}
+
+function isInSync({ derived }: HostView): boolean {
+  return derived === "duplex" || derived === "pre-elected";
+}
