@@ -3,9 +3,10 @@
  * written back early (the choice is the one of a real host's disk), and of a flush under way a drawn part.
  */
 import { destaged, type SectorRun } from "../../node/core/disk/destage.ts";
+import type { DiskCall, DiskFault } from "../../node/core/faults/hardware.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import { BLOCK_SIZE, SECTOR_SIZE } from "../../node/core/units.ts";
-import type { DiskCall, DiskFault, RawDisk } from "../../node/ports/disk.ts";
+import type { RawDisk } from "../../node/ports/disk.ts";
 import type { Micros } from "../record/types.ts";
 import type { DiskSource } from "../rig/rig.ts";
 import type { SimClock } from "./clock.ts";
@@ -20,6 +21,8 @@ export interface SimDisk extends RawDisk {
   powerOff(): void;
   /** Another disk in the place of this one, which has no power: its content, or null: a blank one. */
   replace(by: SparseBytes | null): void;
+  /** Hot-swaps the disk for a blank one. Every call fails until `reopen` or `powerOff`. */
+  swap(): void;
   /** A copy of what `source` shows. */
   save(): SparseBytes;
   /** From now on; replaces the fault before. What a stall held back ends as the new one has it. */
@@ -82,6 +85,7 @@ class Disk implements SimDisk {
   #bitten = 0;
   /** First failure of this life. */
   #failure: string | null = null;
+  #isUnplugged = false;
   /** End of the flush that a stall holds back. */
   #held: (() => void) | null = null;
   /** While flushes are answered falsely: what the medium holds for good, and what it only claims to hold, in order. */
@@ -143,12 +147,13 @@ class Disk implements SimDisk {
     const under = this.#flushing ?? 0;
     const { draws } = this.#options;
     const flushed = this.#cache.filter(({ write }) => write <= under);
-    if (flushed.length > 0) this.#land(remainsOf(flushed, draws));
+    if (flushed.length > 0 && !this.#isUnplugged) this.#land(remainsOf(flushed, draws));
     this.#cache = [];
     this.#waiting = [];
     this.#flushing = null;
     this.#held = null;
     this.#failure = null;
+    this.#isUnplugged = false;
     this.#loseClaimed();
     this.#visible.become(this.#durable);
   }
@@ -176,6 +181,21 @@ class Disk implements SimDisk {
     this.#durable.become(by ?? createBytes());
     this.#visible.become(this.#durable);
     this.#changedUntold();
+  }
+
+  swap(): void {
+    this.#isUnplugged = true;
+    this.#claimed = null;
+    this.#durable.become(createBytes());
+    this.#changedUntold();
+  }
+
+  reopen(): void {
+    invariant(this.#flushing === null, "a disk is reopened between flushes");
+    this.#cache = [];
+    this.#failure = null;
+    this.#isUnplugged = false;
+    this.#visible.become(this.#durable);
   }
 
   save(): SparseBytes {
@@ -216,6 +236,7 @@ class Disk implements SimDisk {
 
   /** Code with which this call fails; null: it does not. */
   #bite(call: DiskCall): string | null {
+    if (this.#isUnplugged) return "ENODEV";
     if (this.#fault.kind !== "error" || !this.#fault.on.includes(call)) return null;
     this.#bitten += 1;
     return this.#fault.code;

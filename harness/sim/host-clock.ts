@@ -1,3 +1,5 @@
+import type { ClockError, ClockFault } from "../../node/core/faults/hardware.ts";
+import { SkewedClock } from "../../node/core/faults/skewed-clock.ts";
 import type { ToSwitch } from "../../node/core/switch/frames.ts";
 import type { Timing } from "../../node/core/timing.ts";
 import type { Instant } from "../../node/core/units.ts";
@@ -12,6 +14,12 @@ export interface HostClock {
   when(instant: Instant): number;
   /** The time of day as this host has it. Unit: milliseconds since 1970, whole. */
   wall(at: Micros): number;
+}
+
+export interface FaultyHostClock extends HostClock {
+  /** A rate other than 1 replaces the clock's own random rate. */
+  setFault(fault: ClockFault, at: Micros): void;
+  lastError(): ClockError;
 }
 
 /** When runs begin, on a right clock: 2026-01-01. */
@@ -29,7 +37,7 @@ const SETTINGS = 16;
 export function drawHostClock(
   drawsOf: (clock: "clock" | "wall") => Draws,
   { rateBound }: Pick<Timing, "rateBound">,
-): HostClock {
+): FaultyHostClock {
   const draws = drawsOf("clock");
   const steps = 1_000;
   const extreme = draws.chance(500)
@@ -39,13 +47,24 @@ export function drawHostClock(
   const offset = draws.below(1_000_000);
   const walls = drawsOf("wall");
   const wrong = Array.from({ length: SETTINGS }, () => walls.between(-WRONG_MAX_MS, WRONG_MAX_MS));
+  const skew = new SkewedClock();
+  const healthy = (at: Micros): number => offset + (at / 1_000) * rate;
+  /** Follows the fault without the random rate, so that its error is the fault's alone. */
+  const injected = new SkewedClock();
   return {
-    read: (at) => offset + (at / 1_000) * rate,
-    when: (instant) => ((instant - offset) / rate) * 1_000,
+    read: (at) => skew.monotonic(healthy(at)),
+    when: (instant) => ((skew.trueTimeOf(instant) - offset) / rate) * 1_000,
     wall(at) {
       const setting = wrong[Math.floor(at / SET_EVERY_US) % SETTINGS] ?? 0;
-      return BEGIN_MS + setting + Math.floor((at / 1_000) * rate);
+      const wallMs = BEGIN_MS + setting + Math.floor((at / 1_000) * rate);
+      injected.wall(at / 1_000, wallMs);
+      return skew.wall(healthy(at), wallMs);
     },
+    setFault(fault, at) {
+      injected.set(fault, at / 1_000);
+      skew.set({ ...fault, rate: fault.rate === 1 ? 1 : fault.rate / rate }, healthy(at));
+    },
+    lastError: () => injected.lastError,
   };
 }
 

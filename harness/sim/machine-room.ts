@@ -13,6 +13,8 @@ export interface MachineRoom {
   perform(wish: MachineWish): void;
   /** @returns false when there is no machine */
   flip(at: number): boolean;
+  /** @returns false when there is no machine */
+  crash(): boolean;
   /** It ends nothing until `resume`, or until another one is in its place. */
   pause(): void;
   resume(): void;
@@ -60,6 +62,7 @@ export function createMachineRoom(world: World, options: MachineRoomOptions): Ma
   return {
     perform: (wish) => perform(wish, { thread, stallUs: stallOf(wish), options }),
     flip: (at) => thread.flip(at),
+    crash: () => thread.crash(),
     pause: () => thread.pause(),
     resume: () => thread.resume(),
     isPaused: () => thread.isPaused(),
@@ -145,6 +148,7 @@ interface Thread {
   /** Gives the machine something to do, behind what it was given before. */
   give(span: number, act: (machine: Machine) => MachineNews): void;
   flip(at: number): boolean;
+  crash(): boolean;
   pause(): void;
   resume(): void;
   isPaused(): boolean;
@@ -197,6 +201,10 @@ function createThread({ clock }: World, tell: (news: MachineNews) => void): Thre
     },
     flip(at) {
       machine?.flip(at, 0);
+      return machine !== null;
+    },
+    crash() {
+      machine?.crash();
       return machine !== null;
     },
     pause() {

@@ -1,8 +1,10 @@
 /** The control channel (node/wire/control.ts): events to every harness that attaches, and its requests. */
+import type { HardwareFaults } from "../core/faults/hardware.ts";
 import type { OperatorCommand } from "../core/host/contract.ts";
 import type { Endpoint } from "../ports/process-file.ts";
 import { type Check, count, flag, isRecord, name, oneOf, shape, variants } from "../wire/checks.ts";
 import type { ControlDone, ControlRequest } from "../wire/control.ts";
+import { hardwareFaults } from "../wire/hardware.ts";
 import { level } from "../wire/identity.ts";
 import { type Parsed, refuse } from "../wire/parsed.ts";
 import { type GreetedServer, listenGreeted, type Self } from "./greeted-server.ts";
@@ -23,6 +25,10 @@ export interface ControlHandlers {
   /** Calls `done` once the machine's thread stands still; false: there is none. */
   pauseMachine(done: (isPaused: boolean) => void): void;
   resumeMachine(): void;
+  /** False: there is no machine. */
+  crashMachine(): boolean;
+  setHardware(faults: HardwareFaults): void;
+  swapDisk(): void;
   status(): Fields;
   /** Calls `done`, then ends the process in good order. */
   stop(done: (fields: Fields) => void): void;
@@ -59,6 +65,9 @@ const request = variants<ControlRequest>({
   flip: { id: count, at: count },
   "pause-machine": { id: count },
   "resume-machine": { id: count },
+  "crash-machine": { id: count },
+  hardware: { id: count, faults: hardwareFaults },
+  "swap-disk": { id: count },
   status: { id: count },
   stop: { id: count },
 });
@@ -81,38 +90,7 @@ export function serveControl({
       link.close();
       return;
     }
-    const { kind, id } = parsed.value;
-    switch (kind) {
-      case "release":
-        handlers.release();
-        answer(link, id, {});
-        return;
-      case "operator":
-        answer(link, id, { isObeyed: handlers.operate(parsed.value.command) });
-        return;
-      case "flip":
-        answer(link, id, { hasFlipped: handlers.flip(parsed.value.at) });
-        return;
-      case "pause-machine":
-        handlers.pauseMachine((isPaused) => answer(link, id, { isPaused }));
-        return;
-      case "resume-machine":
-        handlers.resumeMachine();
-        answer(link, id, {});
-        return;
-      case "quiesce":
-        handlers.quiesce((fields) => answer(link, id, fields));
-        return;
-      case "status":
-        answer(link, id, handlers.status());
-        return;
-      case "stop":
-        handlers.stop((fields) => answer(link, id, fields));
-        return;
-      default:
-        kind satisfies never;
-        return;
-    }
+    handle(parsed.value, handlers, (fields) => answer(link, parsed.value.id, fields));
   };
   return listenGreeted({
     endpoint,
@@ -130,6 +108,56 @@ export function serveControl({
     },
     refused: (why) => reporter.mark(`control refused: ${why}`),
   });
+}
+
+function handle(
+  asked: ControlRequest,
+  handlers: ControlHandlers,
+  answer: (fields: Fields) => void,
+): void {
+  const { kind } = asked;
+  switch (kind) {
+    case "release":
+      handlers.release();
+      answer({});
+      return;
+    case "operator":
+      answer({ isObeyed: handlers.operate(asked.command) });
+      return;
+    case "flip":
+      answer({ hasFlipped: handlers.flip(asked.at) });
+      return;
+    case "pause-machine":
+      handlers.pauseMachine((isPaused) => answer({ isPaused }));
+      return;
+    case "resume-machine":
+      handlers.resumeMachine();
+      answer({});
+      return;
+    case "crash-machine":
+      answer({ hasCrashed: handlers.crashMachine() });
+      return;
+    case "hardware":
+      handlers.setHardware(asked.faults);
+      answer({});
+      return;
+    case "swap-disk":
+      handlers.swapDisk();
+      answer({});
+      return;
+    case "quiesce":
+      handlers.quiesce(answer);
+      return;
+    case "status":
+      answer(handlers.status());
+      return;
+    case "stop":
+      handlers.stop(answer);
+      return;
+    default:
+      kind satisfies never;
+      return;
+  }
 }
 
 function parseRequest(data: Uint8Array): Parsed<ControlRequest> {

@@ -45,86 +45,110 @@ export interface FileDevice extends RawDisk {
  * @throws EndProcess diskFailed when the file can neither be opened nor made
  */
 export function openFileDevice(path: string, destageSeed: number | null): FileDevice {
-  const file = openFile(path);
-  const cache = createWriteCache();
-  let size = fstatSync(file).size;
-  let failure: string | null = null;
-  let waiting: Done[] = [];
-  let isFlushing = false;
-  let isUnflushed = false;
-  const figures = { asked: 0, made: 0 };
-  const early = earlyRuns(destageSeed);
-  const readSector: ReadSector = (offset) => readPadded(file, offset, SECTOR_SIZE);
+  return new CachedFile(path, destageSeed);
+}
 
-  function attempt(action: () => void): void {
+class CachedFile implements FileDevice {
+  size: number;
+  readonly #path: string;
+  readonly #cache = createWriteCache();
+  readonly #figures = { asked: 0, made: 0 };
+  readonly #early: ReturnType<typeof earlyRuns>;
+  readonly #readSector: ReadSector = (offset) => readPadded(this.#file, offset, SECTOR_SIZE);
+  #file: number;
+  #failure: string | null = null;
+  #waiting: Done[] = [];
+  #isFlushing = false;
+  #isUnflushed = false;
+
+  constructor(path: string, destageSeed: number | null) {
+    this.#path = path;
+    this.#file = openFile(path);
+    this.#early = earlyRuns(destageSeed);
+    this.size = fstatSync(this.#file).size;
+  }
+
+  get isIdle(): boolean {
+    return !this.#isFlushing && this.#waiting.length === 0 && !this.#isUnflushed;
+  }
+
+  get figures(): FlushFigures {
+    return { ...this.#figures };
+  }
+
+  read(offset: number, length: number): Uint8Array {
+    // After a failure writes are lost, so the file may hold stale data.
+    const code = this.#failure;
+    if (code !== null) throw Object.assign(new Error(`the disk has failed: ${code}`), { code });
+    const bytes = readPadded(this.#file, offset, length);
+    this.#cache.overlay(offset, bytes);
+    return bytes;
+  }
+
+  write(offset: number, bytes: Uint8Array): void {
+    this.size = Math.max(this.size, offset + bytes.length);
+    this.#isUnflushed = true;
+    this.#unlessFailed(() => {
+      const runs = this.#early(offset, bytes);
+      writeRuns(this.#file, offset, bytes, runs);
+      // A write that only partly reached the file stays cached, and the flush repeats it whole.
+      if (runs[0]?.count === bytes.length / SECTOR_SIZE) this.#cache.drop(offset, bytes.length);
+      else this.#cache.put(offset, bytes, this.#readSector);
+    });
+  }
+
+  flush(done: Done): void {
+    this.#figures.asked += 1;
+    this.#waiting.push(done);
+    if (!this.#isFlushing) this.#flushNext();
+  }
+
+  reopen(): void {
+    const former = this.#file;
+    this.#file = openDurably(this.#path);
+    closeSync(former);
+    this.#cache.clear();
+    this.size = fstatSync(this.#file).size;
+    this.#failure = null;
+    this.#isUnflushed = false;
+  }
+
+  close(): void {
+    closeSync(this.#file);
+  }
+
+  #unlessFailed(action: () => void): void {
     try {
-      action();
+      if (this.#failure === null) action();
     } catch (error: unknown) {
-      failure ??= codeOf(error);
+      this.#failure = codeOf(error);
     }
   }
 
-  /** The cache goes to the kernel at once; later writes belong to the next flush. */
-  function destage(): void {
-    attempt(() => {
-      for (const { offset, length, buffers } of cache.runs()) {
-        if (writevSync(file, buffers, offset) !== length) failure ??= "SHORT_WRITE";
+  #flushNext(): void {
+    this.#isFlushing = true;
+    const served = this.#waiting;
+    this.#waiting = [];
+    this.#figures.made += 1;
+    // The cache goes to the kernel at once; later writes belong to the next flush.
+    this.#unlessFailed(() => {
+      for (const { offset, length, buffers } of this.#cache.runs()) {
+        if (writevSync(this.#file, buffers, offset) !== length) throw new Error("SHORT_WRITE");
       }
     });
-    cache.clear();
-    isUnflushed = false;
-  }
-
-  function flushNext(): void {
-    isFlushing = true;
-    const served = waiting;
-    waiting = [];
-    figures.made += 1;
-    if (failure === null) destage();
+    this.#cache.clear();
+    this.#isUnflushed = false;
     const end = (error: unknown): void => {
-      if (error !== null) failure ??= codeOf(error);
-      // What they write and flush now still joins the next flush.
+      if (error !== null) this.#failure ??= codeOf(error);
+      // What the callbacks write and flush still joins the next flush.
+      const failure = this.#failure;
       for (const done of served) done(failure);
-      isFlushing = false;
-      if (waiting.length > 0) flushNext();
+      this.#isFlushing = false;
+      if (this.#waiting.length > 0) this.#flushNext();
     };
-    if (failure === null) fdatasync(file, end);
+    if (this.#failure === null) fdatasync(this.#file, end);
     else setImmediate(end, null);
   }
-
-  return {
-    get size() {
-      return size;
-    },
-    get isIdle() {
-      return !isFlushing && waiting.length === 0 && !isUnflushed;
-    },
-    get figures() {
-      return { ...figures };
-    },
-    read(offset, length) {
-      const bytes = readPadded(file, offset, length);
-      cache.overlay(offset, bytes);
-      return bytes;
-    },
-    write(offset, bytes) {
-      size = Math.max(size, offset + bytes.length);
-      isUnflushed = true;
-      attempt(() => {
-        const runs = early(offset, bytes);
-        writeRuns(file, offset, bytes, runs);
-        // Of a write that goes early and whole the cache keeps nothing; else it keeps all, and the flush writes it again.
-        if (runs[0]?.count === bytes.length / SECTOR_SIZE) cache.drop(offset, bytes.length);
-        else cache.put(offset, bytes, readSector);
-      });
-    },
-    flush(done) {
-      figures.asked += 1;
-      waiting.push(done);
-      if (!isFlushing) flushNext();
-    },
-    close: () => closeSync(file),
-  };
 }
 
 /** Beyond the end of the file are zeros. */
@@ -166,12 +190,21 @@ function earlyRuns(
 
 function openFile(path: string): number {
   try {
-    const file = openOrMake(path);
-    // Also of a file that was there: whoever made it may have been killed before its name was durable.
+    return openDurably(path);
+  } catch (error: unknown) {
+    throw new EndProcess("diskFailed", `disk file ${path}: ${codeOf(error)}`, error);
+  }
+}
+
+/** Syncs the folder even for an existing file: its creator may have been killed before it did. */
+function openDurably(path: string): number {
+  const file = openOrMake(path);
+  try {
     syncFolder(dirname(path));
     return file;
   } catch (error: unknown) {
-    throw new EndProcess("diskFailed", `disk file ${path}: ${codeOf(error)}`, error);
+    closeSync(file);
+    throw error;
   }
 }
 

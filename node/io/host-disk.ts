@@ -32,7 +32,14 @@ export interface HostDisk {
   ): void;
   /** Once every commit given before is durable. Blocks of a disk that cannot be read come as an error. */
   readAll(done: (read: VolumesRead | { readonly error: string }) => void): void;
+  /**
+   * Reopens the disk after a failure and loads it as at a start, formatting a blank one. Waits
+   * for earlier commits, so it does not complete while the disk is stalled.
+   */
+  reload(done: (loaded: Loaded) => void): void;
 }
+
+type Loaded = { readonly contents: DiskContents } | { readonly error: string };
 
 export interface DiskOwner {
   readonly cluster: string;
@@ -44,6 +51,15 @@ export interface DiskOwner {
 /** @throws EndProcess diskFailed when the disk is somebody else's, or can be neither read nor formatted */
 export async function openHostDisk(device: FileDevice, owner: DiskOwner): Promise<HostDisk> {
   const store = createStore(device, crc32, owner);
+  const loaded = await load(device, store, owner);
+  if ("error" in loaded) throw new EndProcess("diskFailed", loaded.error);
+  return createHostDisk(device, store, {
+    contents: loaded.contents,
+    reopen: async () => attempt(() => void device.reopen()) ?? load(device, store, owner),
+  });
+}
+
+async function load(device: FileDevice, store: DiskStore, owner: DiskOwner): Promise<Loaded> {
   const opened = attempt(() => {
     const found = store.open();
     if (found.ok && found.seal === null) {
@@ -51,16 +67,16 @@ export async function openHostDisk(device: FileDevice, owner: DiskOwner): Promis
     }
     return found;
   });
-  if ("error" in opened) {
-    throw new EndProcess("diskFailed", `the disk cannot be read: ${opened.error}`);
-  }
-  if (!opened.ok) throw new EndProcess("diskFailed", `${opened.code}: ${opened.why}`);
-  await flushFirst(device);
-  if (opened.seal !== null) {
+  if ("error" in opened) return { error: `the disk cannot be read: ${opened.error}` };
+  if (!opened.ok) return { error: `${opened.code}: ${opened.why}` };
+  const flush = (): Promise<string | null> => new Promise((resolve) => device.flush(resolve));
+  let error = await flush();
+  if (error === null && opened.seal !== null) {
     opened.seal();
-    await flushFirst(device);
+    error = await flush();
   }
-  return createHostDisk(device, store, opened.contents);
+  if (error !== null) return { error: `the first flush failed: ${error}` };
+  return { contents: opened.contents };
 }
 
 /**
@@ -93,11 +109,6 @@ function writeAgain(
   }
 }
 
-async function flushFirst(device: FileDevice): Promise<void> {
-  const error = await new Promise<string | null>((resolve) => device.flush(resolve));
-  if (error !== null) throw new EndProcess("diskFailed", `the first flush failed: ${error}`);
-}
-
 interface Waiting {
   readonly ops: readonly DiskOp[];
   readonly done: (error: string | null) => void;
@@ -116,9 +127,13 @@ function countForFlush(commits: readonly Waiting[]): number {
   return rest === -1 ? commits.length : rest;
 }
 
-function createHostDisk(device: FileDevice, store: DiskStore, contents: DiskContents): HostDisk {
+function createHostDisk(
+  device: FileDevice,
+  store: DiskStore,
+  { contents, reopen }: { readonly contents: DiskContents; readonly reopen: () => Promise<Loaded> },
+): HostDisk {
   const commits: Waiting[] = [];
-  let reads: (() => void)[] = [];
+  const reads: (() => void)[] = [];
   let isFlushing = false;
   let reading = 0;
   /** Flushes that wrote blocks. */
@@ -138,14 +153,13 @@ function createHostDisk(device: FileDevice, store: DiskStore, contents: DiskCont
   }
 
   function goOn(): void {
-    if (isFlushing) return;
-    if (commits.length > 0) {
-      flushNext();
-      return;
-    }
-    const due = reads;
-    reads = [];
-    for (const read of due) read();
+    if (!isFlushing && commits.length > 0) flushNext();
+    while (!isFlushing && reads.length > 0) reads.shift()?.();
+  }
+
+  function whenFlushed(read: () => void): void {
+    reads.push(read);
+    goOn();
   }
 
   /** Some milliseconds a turn: the host goes on answering its peer. */
@@ -187,13 +201,20 @@ function createHostDisk(device: FileDevice, store: DiskStore, contents: DiskCont
       if (commits.length === 0) setImmediate(read);
       else commits.push({ ops: [], done: read });
     },
-    readAll(done) {
-      reads.push(() => {
+    readAll: (done) =>
+      whenFlushed(() => {
         reading += 1;
         readOn(store.readInTurns(), done);
-      });
-      goOn();
-    },
+      }),
+    reload: (done) =>
+      whenFlushed(() => {
+        isFlushing = true;
+        void reopen().then((loaded) => {
+          isFlushing = false;
+          done(loaded);
+          goOn();
+        });
+      }),
   };
 }
 

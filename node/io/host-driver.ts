@@ -3,9 +3,11 @@
  * what they bring comes back as events. The only mutable place beside the core.
  */
 import { randomBytes } from "node:crypto";
+import type { SkewedClock } from "../core/faults/skewed-clock.ts";
 import type { HostEffect, HostEvent } from "../core/host/contract.ts";
 import type { RandomId } from "../core/identity.ts";
 import { unreachable } from "../core/invariant.ts";
+import type { ToSwitch } from "../core/switch/frames.ts";
 import { monotonicMs } from "./clock.ts";
 import type { HostDisk } from "./host-disk.ts";
 import type { HostLinks } from "./host-links.ts";
@@ -29,6 +31,7 @@ export interface HostDriverOptions {
   readonly core: SteppedCore;
   readonly vm: string;
   readonly peer: string;
+  readonly clock: SkewedClock;
   readonly disk: HostDisk;
   readonly links: HostLinks;
   readonly machine: MachineClient;
@@ -44,7 +47,7 @@ export interface HostDriver {
 }
 
 export function createHostDriver(options: HostDriverOptions): HostDriver {
-  const { core, disk } = options;
+  const { core, disk, clock } = options;
   const queue: HostInput[] = [];
   // Until the core has started, what happens waits.
   let isStarted = false;
@@ -66,11 +69,12 @@ export function createHostDriver(options: HostDriverOptions): HostDriver {
   }
 
   function step(input: HostInput): void {
-    const now = monotonicMs();
-    const wallMs = Date.now();
-    if (isWork(input)) workedAt = now;
+    const at = monotonicMs();
+    const now = clock.monotonic(at);
+    const wallMs = clock.wall(at, Date.now());
+    if (isWork(input)) workedAt = at;
     for (const effect of core.step({ ...input, now, wallMs, isMoreDue: queue.length > 0 })) {
-      if (isWork(effect)) workedAt = now;
+      if (isWork(effect)) workedAt = at;
       perform(effect, options, loop);
     }
   }
@@ -211,7 +215,7 @@ type Sent = Extract<
   { readonly kind: "send-peer" | "close-path" | "send-service" | "send-switch" }
 >;
 
-function send(effect: Sent, { links, peer }: HostDriverOptions): void {
+function send(effect: Sent, { links, peer, clock }: HostDriverOptions): void {
   const { conn } = effect;
   switch (effect.kind) {
     case "send-peer":
@@ -224,11 +228,22 @@ function send(effect: Sent, { links, peer }: HostDriverOptions): void {
       links.sendService({ kind: "service", id: effect.service }, conn, effect.frame);
       return;
     case "send-switch":
-      links.sendSwitch({ kind: "switch", id: effect.switch }, conn, effect.frame);
+      links.sendSwitch(
+        { kind: "switch", id: effect.switch },
+        conn,
+        onTrueClock(effect.frame, clock),
+      );
       return;
     default:
       unreachable(effect);
   }
+}
+
+/** Checkers compare intake times across hosts, so a clock fault must not distort them. */
+function onTrueClock(frame: ToSwitch, clock: SkewedClock): ToSwitch {
+  if (frame.kind !== "data") return frame;
+  const intakeAtUs = Math.round(clock.trueTimeOf(frame.intakeAtUs / 1_000) * 1_000);
+  return intakeAtUs === frame.intakeAtUs ? frame : { ...frame, intakeAtUs };
 }
 
 function drawIds(): readonly RandomId[] {

@@ -9,7 +9,7 @@ import { ABI_VERSION } from "../machine/abi.ts";
 import type { HostFile, VmFile } from "../ports/process-file.ts";
 import { monotonicMs } from "./clock.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
-import { type FileDevice, openFileDevice } from "./file-device.ts";
+import type { FileDevice } from "./file-device.ts";
 import { type HostDisk, openHostDisk } from "./host-disk.ts";
 import {
   createHostDriver,
@@ -17,6 +17,7 @@ import {
   type HostDriverOptions,
   type HostInput,
 } from "./host-driver.ts";
+import { HostHardware } from "./host-hardware.ts";
 import { type ArrivedFrame, createHostLinks, type HostLinks, type Place } from "./host-links.ts";
 import { createLagMeter } from "./lag-meter.ts";
 import {
@@ -67,7 +68,8 @@ export async function runHost(
   if (vmFile === undefined || another !== undefined) {
     throw new EndProcess("badFile", "vms: this release holds exactly one VM on a disk");
   }
-  const device = openFileDevice(file.diskFile, file.destageSeed);
+  const hardware = new HostHardware(reporter);
+  const device = hardware.openDisk(file.diskFile, file.destageSeed);
   const hosted: Hosted[] = [];
   const links = createHostLinks({
     file,
@@ -84,7 +86,7 @@ export async function runHost(
       },
     },
   });
-  const vm = await host(vmFile, { ...options, ...parts, device, links });
+  const vm = await host(vmFile, { ...options, ...parts, hardware, device, links });
   hosted.push(vm);
   // Bound before the core starts: a host that cannot be reached changes nothing on its disk.
   await links.listen();
@@ -104,6 +106,7 @@ export async function runHost(
       return true;
     },
     machine: vm.machine,
+    hardware,
     farewell: () => undefined,
     status: () => ({
       ...statusOf(vm),
@@ -115,6 +118,7 @@ export async function runHost(
 }
 
 interface HostingOptions extends RoleOptions<HostFile>, HostParts {
+  readonly hardware: HostHardware;
   readonly device: FileDevice;
   readonly links: HostLinks;
 }
@@ -137,7 +141,8 @@ async function host(vmFile: VmFile, options: HostingOptions): Promise<Hosted> {
   });
   const { peer } = config;
   const save = createSaver(file.diskFile, disk);
-  const driver = options.createDriver({ core, vm, peer, disk, links, machine, reporter, save });
+  const ports = { clock: options.hardware.clock, disk, links, machine, reporter, save };
+  const driver = options.createDriver({ core, vm, peer, ...ports });
   return { vm, peer, core, disk, machine, driver };
 }
 

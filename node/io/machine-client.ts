@@ -49,6 +49,8 @@ export interface MachineClient {
   restore(vmBoot: VmBoot, parts: readonly Uint8Array[]): void;
   /** Flips a bit of this byte of the machine's memory. False: there is none. */
   flip(at: number): boolean;
+  /** Makes the guest trap in its next entry. False: there is no machine. */
+  crash(): boolean;
   /** Its thread stands still behind the run under way, and `done` is called when it does; false: there is no machine, or it was replaced. */
   pause(done: (isPaused: boolean) => void): void;
   /** A machine that was started meanwhile never stood still. */
@@ -116,8 +118,7 @@ export function createMachineClient(given: MachineClientOptions): MachineClient 
         machine.isDue = true;
         readyIfBoth(machine, options);
       }, delay);
-      const buffers = new Set(blocks.map(({ data }) => data.buffer as ArrayBuffer));
-      post(machine.worker, { kind: "start", runs: runsOfBlocks(blocks) }, [...buffers]);
+      giveBlocks(machine.worker, blocks);
     },
     run(vmBoot, entries) {
       if (running === null || running.vmBoot.id !== vmBoot.id) return;
@@ -136,11 +137,8 @@ export function createMachineClient(given: MachineClientOptions): MachineClient 
       machine.runFrom = 1;
       giveParts(machine.worker, parts, () => running === machine);
     },
-    flip(at) {
-      if (running === null) return false;
-      post(running.worker, { kind: "flip", at });
-      return true;
-    },
+    flip: (at) => tellAny(running, { kind: "flip", at }),
+    crash: () => tellAny(running, { kind: "crash" }),
     pause(done) {
       if (running === null || running.pausing !== null || running.dead !== null) done(false);
       else pause(running, gate, done);
@@ -313,8 +311,18 @@ function failRun(machine: Running, { result }: MachineClientOptions): void {
   });
 }
 
+function tellAny(running: Running | null, message: ToWorker): boolean {
+  if (running !== null) post(running.worker, message);
+  return running !== null;
+}
+
 function post(worker: Worker, message: ToWorker, transfer: ArrayBuffer[] = []): void {
   worker.postMessage(message, transfer);
+}
+
+function giveBlocks(worker: Worker, blocks: readonly BootBlock[]): void {
+  const buffers = new Set(blocks.map(({ data }) => data.buffer as ArrayBuffer));
+  post(worker, { kind: "start", runs: runsOfBlocks(blocks) }, [...buffers]);
 }
 
 /** @param isNeeded false: the machine was replaced meanwhile */

@@ -30,6 +30,7 @@ export type ToWorker =
   | { readonly kind: "read" }
   /** A bit of this byte of memory. */
   | { readonly kind: "flip"; readonly at: number }
+  | { readonly kind: "crash" }
   | { readonly kind: "pause" }
   /** Some parts of a copy, in their order; the last ones make the machine. */
   | { readonly kind: "restore"; readonly parts: readonly Uint8Array[]; readonly isLast: boolean };

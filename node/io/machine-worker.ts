@@ -75,6 +75,9 @@ port.on("message", (message: ToWorker) => {
     case "flip":
       machine?.flip(message.at, 0);
       return;
+    case "crash":
+      machine?.crash();
+      return;
     case "pause":
       post({ kind: "paused" });
       Atomics.wait(gate, 0, 1);

@@ -132,6 +132,9 @@ async function start(roles: Roles): Promise<void> {
       release: () => role?.release(),
       operate: (command) => role?.operate(command) ?? false,
       flip: (at) => role?.machine?.flip(at) ?? false,
+      crashMachine: () => role?.machine?.crash() ?? false,
+      setHardware: (faults) => role?.hardware?.set(faults),
+      swapDisk: () => role?.hardware?.swapDisk(),
       pauseMachine(done) {
         if (role?.machine === undefined) done(false);
         else role.machine.pause(done);

@@ -1,6 +1,7 @@
 import type { ProcessFile } from "../ports/process-file.ts";
 import type { ControlHandlers } from "./control-server.ts";
 import type { Self } from "./greeted-server.ts";
+import type { HostHardware } from "./host-hardware.ts";
 import type { MachineClient } from "./machine-client.ts";
 import type { Reporter } from "./reporter.ts";
 
@@ -17,7 +18,8 @@ export interface RoleOptions<File extends ProcessFile> {
 export interface RunningRole
   extends Pick<ControlHandlers, "quiesce" | "release" | "operate" | "status"> {
   /** Hosts alone: what faults take hold of. */
-  readonly machine?: Pick<MachineClient, "flip" | "pause" | "resume">;
+  readonly machine?: Pick<MachineClient, "flip" | "crash" | "pause" | "resume">;
+  readonly hardware?: HostHardware;
   /** Says what was not reported yet; the process ends next. */
   farewell(): void;
 }

@@ -158,6 +158,9 @@ function machineOf(parts: Parts): Machine {
       });
     },
     readFrozen: () => nextPart(),
+    crash() {
+      devices.trap ??= { at: devices.exec + 1, why: "injected crash" };
+    },
     flip(at, bit) {
       const whole = memory.all();
       const byte = at % whole.length;

@@ -1,3 +1,5 @@
+import type { DiskFault as InjectedFault } from "../core/faults/hardware.ts";
+
 /**
  * A host's disk below the format: bytes at offsets, behind a volatile write cache. What was written since the last flush that ended is lost
  * when the process is killed, in any subset and order of its 512-byte sectors; a sector is never torn.
@@ -24,23 +26,16 @@ export interface RawDisk {
    * Makes every write given before it durable. Calls end in the order of their beginning; waiting ones share one flush.
    *
    * @param done later, never inside this call; null: durable, else a code of the failure (`EIO`, `ENOSPC`, …). After the first
-   *   failure every flush fails: nobody knows what the disk holds of what it was given
+   *   failure every flush fails until `reopen`: nobody knows what the disk holds of what it was given
    */
   flush(done: (error: string | null) => void): void;
+  /**
+   * Drops the cache and forgets a failure, as a restart would. No flush may be under way. The disk
+   * may have been replaced meanwhile, and a fault that persists fails the next call again.
+   *
+   * @throws Error with a `code` when the disk cannot be opened
+   */
+  reopen(): void;
 }
 
-/** What is wrong with a disk below the port, until it is told otherwise. A failure is told by every flush of this life of the process. */
-export type DiskFault =
-  | { readonly kind: "none" }
-  /** These calls fail with this code: all of them with `ENODEV` for a disk that is gone, writes with `ENOSPC` for a full one. */
-  | { readonly kind: "error"; readonly on: readonly DiskCall[]; readonly code: string }
-  /** Flushes do not end. */
-  | { readonly kind: "stall" }
-  /** Each flush takes so much longer. Unit: milliseconds. */
-  | { readonly kind: "slow"; readonly ms: number }
-  /** Flushes end well, and what they cover is still lost with the power, in part or whole. */
-  | { readonly kind: "lost-flushes" }
-  /** The next write of a whole block at or behind `from` lands at `onto`, and is missing in its own place. Nobody is told. */
-  | { readonly kind: "misdirected"; readonly from: number; readonly onto: number };
-
-export type DiskCall = "read" | "write" | "flush";
+export type DiskFault = InjectedFault;

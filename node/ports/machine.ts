@@ -23,6 +23,8 @@ export interface Machine {
   readFrozen(): Uint8Array | null;
   /** Flips one bit of memory, as a fault of the hardware would. `at`: byte, modulo the size of the memory. */
   flip(at: number, bit: number): void;
+  /** Makes the guest trap in its next entry. */
+  crash(): void;
 }
 
 /** Starts machines of one compiled guest. */

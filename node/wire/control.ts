@@ -3,6 +3,7 @@
  * directly, so that no fault cuts the observer off. On attaching it receives every event since the process's start, then new ones.
  */
 
+import type { HardwareFaults } from "../core/faults/hardware.ts";
 import type { OperatorCommand } from "../core/host/contract.ts";
 
 /** A process's report. `atUs`: the machine's monotonic clock (process.hrtime), microseconds; `seq` counts from 1. */
@@ -26,6 +27,12 @@ export type ControlRequest =
   /** Hosts alone: the thread of its machine stands still behind the run under way; answered (`isPaused`) when it does. */
   | { readonly kind: "pause-machine"; readonly id: number }
   | { readonly kind: "resume-machine"; readonly id: number }
+  /** Hosts only: the guest traps at its next input (`hasCrashed`). */
+  | { readonly kind: "crash-machine"; readonly id: number }
+  /** Hosts only: replaces the injected disk and clock faults. */
+  | { readonly kind: "hardware"; readonly id: number; readonly faults: HardwareFaults }
+  /** Hosts only: erases the disk, which fails until the host reopens it. */
+  | { readonly kind: "swap-disk"; readonly id: number }
   /** Ask for a `done` with `fields` describing the process (right, copy, gen, derived state, positions, memory use, event-loop lag). */
   | { readonly kind: "status"; readonly id: number }
   /** End in good order: answered by `done`, then exit status 0. */

@@ -183,6 +183,7 @@ function machineOf(
   return {
     loaded: Promise.resolve(),
     isIdle: true,
+    crash: () => false,
     flip: () => false,
     pause: (done) => done(false),
     resume: () => undefined,

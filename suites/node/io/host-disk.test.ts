@@ -35,6 +35,7 @@ await t.test("copies that come together are flushed in parts", async (t) => {
       given = 0;
       setImmediate(done, null);
     },
+    reopen: () => undefined,
     close: () => undefined,
   };
   const disk = await openHostDisk(device, OWNER);
@@ -68,6 +69,7 @@ function memoryDevice(): FileDevice {
     read: (offset, length) => bytes.slice(offset, offset + length),
     write: (offset, part) => bytes.set(part, offset),
     flush: (done) => void setImmediate(done, null),
+    reopen: () => undefined,
     close: () => undefined,
   };
 }
