@@ -2,12 +2,14 @@
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { FAULTLINE, quoted, shortPath } from "../../harness/command-line.ts";
+import { isSimulated, usesChildProcesses, usesContainers } from "../../harness/record/beds.ts";
 import type { Gates } from "../../harness/record/types.ts";
+import { SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { loadScenario } from "../plan/catalogue.ts";
 import type { BedName, WorkloadName } from "../plan/choices.ts";
 import { type Plan, planRun } from "../plan/plan.ts";
-import type { Scenario } from "../plan/scenario.ts";
+import { type Scenario, scenarioFrom } from "../plan/scenario.ts";
 import type { Protection } from "../plan/steps.ts";
 import type { RunOptions, RunOutcome } from "../run/run.ts";
 import { planSwarm, profileNamed } from "../swarm/draw-plan.ts";
@@ -102,7 +104,8 @@ function plansOf(
   cwd: string,
 ): Pick<ScenarioRuns, "name" | "title" | "bed" | "planFor"> {
   const profile = profileNamed(name);
-  if (profile !== null) {
+  const system = SYSTEMS.find((it) => name === `swarm/${it.name}` && "randomScenario" in it);
+  if (profile !== null || system !== undefined) {
     if (workload !== undefined || bootMs !== 0) {
       throw new UsageError(
         "a profile draws the workload and the boot delay itself",
@@ -114,7 +117,16 @@ function plansOf(
       name,
       title: "Random faults",
       bed,
-      planFor: (seed) => planSwarm(profile, { seed, bed, level: level ?? 2 }),
+      planFor(seed) {
+        if (profile !== null) return planSwarm(profile, { seed, bed, level: level ?? 2 });
+        const fields = {
+          system: system?.name,
+          level,
+          swarm: true,
+          ...system?.randomScenario?.(seed),
+        };
+        return planRun(scenarioFrom(name, fields), { seed, bed });
+      },
     };
   }
   const scenario = loadScenario(/\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name);
@@ -132,10 +144,13 @@ function plansOf(
   };
 }
 
-function bedOf({ name, beds }: Scenario, bed: BedName | undefined): BedName {
+function bedOf({ name, beds, system }: Scenario, bed: BedName | undefined): BedName {
   const chosen = bed ?? beds[0];
-  if (chosen === "compose" && beds.includes("local")) return chosen;
-  if (chosen !== undefined && beds.includes(chosen)) return chosen;
+  // A scenario that is written for child processes runs in containers too.
+  const isListed = beds.some(
+    (it) => it === chosen || (usesContainers(chosen) && usesChildProcesses(it)),
+  );
+  if (chosen !== undefined && isListed && chosen in systemOf({ system }).start) return chosen;
   throw new NotRunnable(
     name,
     `${name} does not run in bed ${String(chosen)}`,
@@ -156,7 +171,7 @@ function refuseLower({ name, level: own }: Scenario, level: Protection | undefin
 /** A simulated run repeats from its seed; a real-time run repeats from its stored plan. */
 function replayCommand(asked: RunsAsked, { seed, bed, gates }: Plan, folder: string): string {
   const words = ["run", asked.name, "--seed", String(seed), "--bed", bed];
-  if (bed !== "sim") {
+  if (!isSimulated(bed)) {
     words.push("--plan", `${folder}/plan.json`);
     if (asked.hostCommand !== undefined) words.push("--host-command", asked.hostCommand.join(" "));
   } else {

@@ -1,5 +1,5 @@
 import * as v from "valibot";
-import type { Rig, SavedDisk } from "../../harness/rig/rig.ts";
+import type { RigWith, SavedDisk } from "../../harness/rig/rig.ts";
 import type { ActiveFault, Fault } from "./fault.ts";
 import { killProcesses, returnOf } from "./process-end.ts";
 import { resolveHost, targetSchema } from "./target.ts";
@@ -17,7 +17,8 @@ export interface BlankDiskSpec {
 }
 
 /** A disk array is replaced: the host is killed and comes back on a disk without a byte. */
-export const blankDisk: Fault<BlankDiskSpec> = {
+export const blankDisk: Fault<BlankDiskSpec, "disks"> = {
+  needs: ["disks"],
   summary: "kills a host and erases its disk; healing restarts it",
   effect: {
     local: "SIGKILL, then the disk file is removed",
@@ -31,7 +32,7 @@ export const blankDisk: Fault<BlankDiskSpec> = {
 export async function exchangeDisk(
   target: string,
   by: SavedDisk | null,
-  rig: Rig,
+  rig: RigWith<"disks">,
 ): Promise<ActiveFault> {
   const heal = returnOf(target, rig);
   const killed = await killProcesses([target], rig);

@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
 import { duration } from "../../harness/input/quantities.ts";
-import type { BrokenDisks, DiskFault, Rig } from "../../harness/rig/rig.ts";
+import type { BrokenDisks, DiskFault, RigWith } from "../../harness/rig/rig.ts";
 import type { Fault, Proof } from "./fault.ts";
 import { powerCycle } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
@@ -28,7 +28,8 @@ export interface BreakDiskSpec {
 const WHOLE: DiskFault = { kind: "none" };
 
 /** The disk of a living host fails under it. Healed, the disk is whole and the host has started again: one that lost its disk does not take it back. */
-export const breakDisk: Fault<BreakDiskSpec> = {
+export const breakDisk: Fault<BreakDiskSpec, "disks"> = {
+  needs: ["disks"],
   summary:
     "makes a disk fail, fill up, stall or slow down; healing repairs it and restarts the host",
   effect: {
@@ -57,7 +58,7 @@ export const breakDisk: Fault<BreakDiskSpec> = {
 };
 
 /** @throws HarnessError BAD_SCENARIO where the bed has none */
-export function disksOf({ brokenDisks, bed }: Rig): BrokenDisks {
+export function disksOf({ brokenDisks, bed }: RigWith<"disks">): BrokenDisks {
   if (brokenDisks !== undefined) return brokenDisks;
   throw new HarnessError("BAD_SCENARIO", `bed ${bed} does not support this disk fault`, {
     hint: "Run it with --bed sim.",

@@ -3,7 +3,7 @@
  * it works in every bed that has the thing it breaks.
  */
 import type { Micros } from "../../harness/record/types.ts";
-import type { Rig, SavedDisk } from "../../harness/rig/rig.ts";
+import type { Capability, RigWith, SavedDisk } from "../../harness/rig/rig.ts";
 
 /** Every fault there is; names of the record. */
 export type FaultKind =
@@ -73,7 +73,9 @@ export interface FaultContext {
   readonly images: readonly SavedDisk[];
 }
 
-export interface Fault<Spec> {
+export interface Fault<Spec, Needs extends Capability = never> {
+  /** A system without these capabilities refuses the fault. */
+  readonly needs?: readonly Needs[];
   /** One sentence for `list`. */
   readonly summary: string;
   /** How it is done in each bed; null: it is not there. */
@@ -85,5 +87,5 @@ export interface Fault<Spec> {
    *
    * @throws HarnessError BAD_SCENARIO for a target that does not exist
    */
-  inject(spec: Spec, rig: Rig, context: FaultContext): Promise<ActiveFault>;
+  inject(spec: Spec, rig: RigWith<Needs>, context: FaultContext): Promise<ActiveFault>;
 }

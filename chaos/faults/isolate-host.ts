@@ -31,9 +31,8 @@ export const isolateHost: Fault<IsolateHostSpec> = {
   proves: "every link stopped a probe",
   inject({ on, cut }, rig) {
     const target = resolveHost(on, rig);
-    const { links } = resolveLinks({ on: target, channels: CHANNELS, way: "both" }, rig);
+    const channels = rig.topology.links.map(({ channel }) => channel).filter((it) => it !== "lan");
+    const { links } = resolveLinks({ on: target, channels, way: "both" }, rig);
     return cutLinks({ name: target, links }, cut, rig);
   },
 };
-
-const CHANNELS = ["alink", "mgmt", "quorum"];

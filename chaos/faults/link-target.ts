@@ -5,7 +5,18 @@ import type { Direction, LinkName, Topology } from "../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../harness/rig/sites.ts";
 import { type Places, targetSchema } from "./target.ts";
 
-const CHANNELS = ["alink", "alink0", "alink1", "mgmt", "quorum", "lan", "trunk"] as const;
+const CHANNELS = [
+  "alink",
+  "alink0",
+  "alink1",
+  "mgmt",
+  "quorum",
+  "lan",
+  "trunk",
+  "peer",
+  "storage",
+  "wan",
+] as const;
 
 /** Fields that all faults of links have. */
 export const linkTargetEntries = {

@@ -13,7 +13,8 @@ export interface LoseFlushesSpec {
 }
 
 /** A disk says "durable" and holds everything in its cache. Healed, the host has lost its power: its copy has gone back, in places. */
-export const loseFlushes: Fault<LoseFlushesSpec> = {
+export const loseFlushes: Fault<LoseFlushesSpec, "disks"> = {
+  needs: ["disks"],
   summary:
     "makes a disk acknowledge flushes without performing them; healing power-cycles the host",
   effect: {

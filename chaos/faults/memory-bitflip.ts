@@ -25,7 +25,8 @@ export interface MemoryBitflipSpec {
 }
 
 /** Two machines in lockstep are not the same any more, and nothing but their sums can tell. */
-export const memoryBitflip: Fault<MemoryBitflipSpec> = {
+export const memoryBitflip: Fault<MemoryBitflipSpec, "machines"> = {
+  needs: ["machines"],
   summary: "flips one bit of VM memory on one host",
   effect: {
     local: "the VM's thread flips the bit between two batches of input",

@@ -20,7 +20,8 @@ export interface MisdirectWriteSpec {
 }
 
 /** A disk puts a block in the place of another one: one has lost its newest content, the other all of its own. Nobody notices before they are read. */
-export const misdirectWrite: Fault<MisdirectWriteSpec> = {
+export const misdirectWrite: Fault<MisdirectWriteSpec, "disks"> = {
+  needs: ["disks"],
   summary: "makes a disk write one block to the wrong address; healing power-cycles the host",
   effect: {
     local: null,

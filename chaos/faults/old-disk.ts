@@ -24,7 +24,8 @@ export interface OldDiskSpec {
 }
 
 /** Somebody restores a backup: the host is killed and comes back on what its disk held some time before. */
-export const oldDisk: Fault<OldDiskSpec> = {
+export const oldDisk: Fault<OldDiskSpec, "disks"> = {
+  needs: ["disks"],
   summary: "kills a host and restores an earlier disk snapshot; healing restarts it",
   effect: {
     local: "SIGKILL, then a copy of the disk file taken between two writes is restored",

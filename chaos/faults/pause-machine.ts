@@ -15,7 +15,8 @@ export interface PauseMachineSpec {
 }
 
 /** The VM hangs and its host does not: beats, mirror and links go on, and nothing but the machines' progress can tell. */
-export const pauseMachine: Fault<PauseMachineSpec> = {
+export const pauseMachine: Fault<PauseMachineSpec, "machines"> = {
+  needs: ["machines"],
   summary: "hangs the VM on one host; healing resumes it, or restarts a host that withdrew",
   effect: {
     local: "the VM's thread blocks after its current batch",

@@ -1,5 +1,12 @@
 import type * as v from "valibot";
-import type { Rig } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/errors.ts";
+import {
+  CAPABILITIES,
+  type Capability,
+  has,
+  type PairRig,
+  type Rig,
+} from "../../harness/rig/rig.ts";
 import { blackholeLink, blackholeLinkEntries } from "./blackhole-link.ts";
 import { type BlankDiskSpec, blankDisk, blankDiskEntries } from "./blank-disk.ts";
 import { type BreakDiskSpec, breakDisk, breakDiskEntries } from "./break-disk.ts";
@@ -93,7 +100,10 @@ export const faultEntries = <Span extends v.GenericSchema>(span: Span) =>
     "misdirect-write": misdirectWriteEntries,
   }) as const satisfies Record<FaultKind, object>;
 
-const FAULTS: { readonly [Kind in FaultKind]: Fault<Specs[Kind]> } = {
+/** A fault with any needs. The mapped type makes the compiler compare members, not `Needs`. */
+type AnyFault<Spec> = Omit<Fault<Spec, Capability>, never>;
+
+const FAULTS: { readonly [Kind in FaultKind]: AnyFault<Specs[Kind]> } = {
   "kill-host": killHost,
   "restart-host": restartHost,
   "pause-host": pauseHost,
@@ -128,6 +138,10 @@ export function describeFaults(): readonly FaultDescription[] {
     .sort((left, right) => (left.fault < right.fault ? -1 : 1));
 }
 
+export function needsOfFault(fault: FaultKind): readonly Capability[] {
+  return FAULTS[fault].needs ?? [];
+}
+
 /** Those that real processes can suffer. */
 export function describeRealFaults(): readonly FaultDescription[] {
   return describeFaults().filter(({ effect }) => effect.local !== null);
@@ -139,6 +153,9 @@ export async function inject<Kind extends FaultKind>(
   rig: Rig,
   context: FaultContext,
 ): Promise<ActiveFault> {
-  const fault: Fault<FaultSpec<Kind>> = FAULTS[spec.fault];
-  return fault.inject(spec, rig, context);
+  const fault: AnyFault<FaultSpec<Kind>> = FAULTS[spec.fault];
+  const missing = fault.needs?.find((need) => !has(rig, need));
+  if (missing === undefined) return fault.inject(spec, rig as PairRig, context);
+  const message = `this system does not support ${spec.fault}, which needs ${CAPABILITIES[missing]}`;
+  throw new HarnessError("BAD_SCENARIO", message, { hint: "Use a process or link fault." });
 }

@@ -25,7 +25,8 @@ export interface RotDiskSpec {
 }
 
 /** Bits of a disk flip, and nobody notices before the blocks are read. Healed, the host starts anew, and reads them. */
-export const rotDisk: Fault<RotDiskSpec> = {
+export const rotDisk: Fault<RotDiskSpec, "disks"> = {
+  needs: ["disks"],
   summary: "corrupts written blocks on a disk; healing power-cycles the host",
   effect: {
     local: "flips one bit per block in the disk file while the host runs",

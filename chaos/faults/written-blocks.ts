@@ -8,13 +8,17 @@ import {
 } from "../../harness/check/disk/disk-image.ts";
 import { HarnessError } from "../../harness/errors.ts";
 import { wholeNumber } from "../../harness/input/quantities.ts";
-import type { DiskSource, Rig } from "../../harness/rig/rig.ts";
+import type { DiskSource, RigWith } from "../../harness/rig/rig.ts";
 
 const SUM_BYTES = 16;
 const PLACES = 1_000;
 
 /** What `read` makes of the host's disk, as a power failure would leave it now. */
-export function lookAt<T>(host: string, rig: Pick<Rig, "disks">, read: (disk: DiskSource) => T): T {
+export function lookAt<T>(
+  host: string,
+  rig: Pick<RigWith<"disks">, "disks">,
+  read: (disk: DiskSource) => T,
+): T {
   const disks = rig.disks();
   try {
     const disk = disks.find((one) => one.host === host);

@@ -23,8 +23,10 @@ import { overloadIn } from "../../harness/check/recovery/overload.ts";
 import { checkRecovery, type RecoveryFigures } from "../../harness/check/recovery/recovery.ts";
 import { checkReplies } from "../../harness/check/replies.ts";
 import { composeVerdict, type Guarded, guardChecker } from "../../harness/check/verdict.ts";
+import { isSimulated } from "../../harness/record/beds.ts";
 import type { CheckResult, Micros, RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { type ProcessExit, WORKLOAD_PROCESS } from "../../harness/rig/rig.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import type { CheckName } from "../plan/choices.ts";
 import type { Plan } from "../plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../plan/steps.ts";
@@ -34,6 +36,7 @@ import { type Evidence, exitsOf } from "./evidence.ts";
 import { checkExpectations } from "./expectations.ts";
 import { checkGates, gatesOfRun } from "./gates.ts";
 import { outagesByDesign } from "./outages.ts";
+import { withSystemChecks } from "./system.ts";
 
 type Judged = Omit<
   VerdictDocument,
@@ -51,7 +54,8 @@ export function judge(evidence: Evidence): Judged {
   const operations = read.figures?.operations ?? [];
   const run = runCheckers(evidence, operations);
   const recovery = run.recovery.figures?.recovery ?? [];
-  const asked = plan.checks.map((name) => checkOf(name, evidence, run));
+  const builtIn = plan.checks.map((name) => checkOf(name, evidence, run));
+  const own = withSystemChecks(builtIn, evidence, operations);
   const counts = countOperations(operations);
   const expected = checkExpectations({
     bed: plan.bed,
@@ -59,7 +63,7 @@ export function judge(evidence: Evidence): Judged {
     events,
     faults: evidence.injected,
     recovery,
-    calmGapMs: plan.bed === "sim" ? 0 : (run.recovery.figures?.calmGapMs ?? 0),
+    calmGapMs: isSimulated(plan.bed) ? 0 : (run.recovery.figures?.calmGapMs ?? 0),
     operations: counts,
   });
   const availability = run.recovery.figures?.availability ?? null;
@@ -83,8 +87,9 @@ export function judge(evidence: Evidence): Judged {
       },
     ),
   ];
-  const checks = [...asked, ...premises];
+  const checks = [...own.checks, ...premises];
   return {
+    ...own,
     verdict: composeVerdict(checks),
     checks,
     recovery,
@@ -106,7 +111,8 @@ function circumstancesOf(
   operations: readonly Operation[],
 ): Pick<Judged, "intendedOutage" | "overload" | "unavailableByDesign"> {
   const { intendedOutage } = evidence.plan.expect;
-  const outages = outagesByDesign(evidence, operations);
+  const isPair = systemOf(evidence.plan.topology).capabilities.includes("pair");
+  const outages = isPair ? outagesByDesign(evidence, operations) : [];
   const overload = overloadIn(evidence.lines, recovery, evidence.watchedTo);
   return {
     ...(intendedOutage === undefined ? {} : { intendedOutage }),
@@ -212,7 +218,7 @@ function checkOf(name: CheckName, evidence: Evidence, run: Checked): CheckResult
     case "linearizability": {
       const sides = run.split.figures?.sides ?? null;
       // What a seed comes to must not depend on how fast this machine is.
-      const budget = plan.bed === "sim" ? { budgetMs: Number.POSITIVE_INFINITY } : {};
+      const budget = isSimulated(plan.bed) ? { budgetMs: Number.POSITIVE_INFINITY } : {};
       return guardChecker(name, () =>
         sides === null
           ? judgeLinearizability(run.operations, budget)
@@ -293,7 +299,7 @@ function checkUnfinishedWrites(
   const aimed = injected.filter(({ step }) => isFaultStep(step) && step.intoWriteUs !== null);
   return aimed.map(({ step, target, at }) => {
     const count = operations.filter((operation) => isWriteUnderWay(operation, at)).length;
-    const isMissed = count === 0 && plan.bed === "sim";
+    const isMissed = count === 0 && isSimulated(plan.bed);
     const why = `${count} writes were in flight at ${nameOfStep(step)} of ${target}`;
     return { name: "unfinished-write", verdict: isMissed ? "unknown" : "pass", why };
   });

@@ -1,7 +1,6 @@
 /** Words of a scenario that a command line offers too: apart from the schemas, for which `--help` would have to wait. */
 
-export const BEDS = ["local", "sim", "compose"] as const;
-export type BedName = (typeof BEDS)[number];
+export { BEDS, type BedName } from "../../harness/record/beds.ts";
 
 /** Checkers that a scenario may ask for. */
 export const CHECKS = [

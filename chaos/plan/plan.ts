@@ -32,6 +32,7 @@ import {
 } from "./scenario.ts";
 import { geographyEntries } from "./sites.ts";
 import { countSchema, PROTECTIONS, type Protection, planStepsSchema } from "./steps.ts";
+import { systemEntries } from "./system.ts";
 import { clusterSpec } from "./topology.ts";
 import { workloadFor } from "./workloads.ts";
 
@@ -47,6 +48,7 @@ const planSchema = v.strictObject({
   seed: seedSchema,
   bed: v.picklist(BEDS),
   topology: v.strictObject({
+    ...systemEntries,
     seed: seedSchema,
     quorum: v.picklist(QUORUMS),
     switches: v.optional(v.picklist(SWITCHES), "one"),
@@ -161,7 +163,11 @@ export function parsePlan(text: string, path: string): Plan {
 
 function clusterOf({ topology, ...scenario }: Scenario, options: PlanOptions): ClusterSpec {
   const { seed, bootDelayMs = 0, level = scenario.level } = options;
-  return clusterSpec(bootDelayMs > 0 ? { ...topology, bootDelayMs } : topology, { seed, level });
+  return clusterSpec(bootDelayMs > 0 ? { ...topology, bootDelayMs } : topology, {
+    ...scenario,
+    seed,
+    level,
+  });
 }
 
 function planStep(step: Scenario["steps"][number], seed: number, index: number): unknown {

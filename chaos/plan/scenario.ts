@@ -2,20 +2,27 @@
 import { parse } from "node:path";
 import * as v from "valibot";
 import { duration, wholeNumber } from "../../harness/input/quantities.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import { isSilentOnDisk } from "../faults/fault.ts";
 import { describeRealFaults } from "../faults/registry.ts";
 import { BEDS, type BedName, CHECKS, WORKLOADS } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
 import { expectationsSchema } from "./expectations-schema.ts";
+import { parseOptions } from "./problems.ts";
 import { levelSchema, type ScenarioStep, scenarioStepsSchema, spanSchema } from "./steps.ts";
-import { missingTargets } from "./targets.ts";
-import { topologySchema } from "./topology.ts";
+import {
+  defaultChecks,
+  parseSystem,
+  type Refusal,
+  systemEntries,
+  unsupportedIn,
+} from "./system.ts";
+import { missingTargets, mistakeOf } from "./targets.ts";
+import { clusterSpec, topologySchema } from "./topology.ts";
 
 /** The name becomes part of a run folder's name, which file systems limit to 255 bytes. */
 export const NAME_MAX = 200;
 export const DEADLINE_MS = 20_000;
-/** `split-brain` is left out: it requires that a split brain occurs. */
-export const DEFAULT_CHECKS = CHECKS.filter((name) => name !== "split-brain");
 
 /** Where the clients are, and whether the sites use the same keys. */
 export const clientsEntries = {
@@ -36,7 +43,14 @@ const clientsSchema = v.strictObject({
 });
 
 /** The state that ends the fault phase. */
-const CONVERGENCES = ["service", "duplex", "pre-elected", "resolved", "safety-only"] as const;
+const CONVERGENCES = [
+  "service",
+  "redundant",
+  "duplex",
+  "pre-elected",
+  "resolved",
+  "safety-only",
+] as const;
 export const convergeSchema = v.picklist(CONVERGENCES);
 export const budgetSchema = v.picklist(["inside", "outside"]);
 export const checksSchema = v.pipe(v.array(v.picklist(CHECKS)), v.minLength(1));
@@ -59,6 +73,7 @@ export const scenarioFields = v.strictObject({
   $schema: v.optional(v.string()),
   name: v.optional(nameSchema),
   title: v.optional(v.pipe(v.string(), v.minLength(1))),
+  ...systemEntries,
   level: v.optional(levelSchema, 2),
   /** The first is used unless `--bed` selects another. */
   beds: v.optional(v.pipe(v.array(v.picklist(BEDS)), v.minLength(1))),
@@ -75,15 +90,21 @@ export const scenarioFields = v.strictObject({
   budget: v.optional(budgetSchema),
   /** Longest time from the last fault to convergence. */
   deadlineMs: v.optional(deadlineSchema, DEADLINE_MS),
-  checks: v.optional(checksSchema, DEFAULT_CHECKS),
+  checks: v.optional(checksSchema),
   expect: v.nullish(expectationsSchema, {}),
 });
 
 const scenarioSchema = v.pipe(
   scenarioFields,
+  refusing((given) => {
+    const unknown = mistakeOf(() => systemOf(given));
+    const why = unknown ?? mistakeOf(() => parseSystem(given));
+    return why === null ? [] : [{ keys: [unknown === null ? "options" : "system"], why }];
+  }),
   v.transform((given) => ({
     ...given,
-    beds: given.beds ?? bedsFor(given.steps),
+    beds: given.beds ?? bedsFor(given.steps).filter((bed) => bed in systemOf(given).start),
+    checks: given.checks ?? defaultChecks(systemOf(given)),
     converge: given.converge ?? (given.budget === "outside" ? "safety-only" : "service"),
     budget: given.budget ?? (isOutsideBudget(given.converge) ? "outside" : "inside"),
   })),
@@ -125,18 +146,29 @@ const scenarioSchema = v.pipe(
     ),
     ["clients"],
   ),
-  v.rawCheck(({ dataset, addIssue }) => {
-    if (!dataset.typed) return;
-    const { value: input } = dataset;
-    for (const { step, field, why } of missingTargets(input)) {
-      const keys = ["steps", step, field].map((key) => {
-        return { type: "unknown", origin: "value", input, key, value: undefined } as const;
-      });
-      const [first, ...rest] = keys;
-      if (first !== undefined) addIssue({ message: why, path: [first, ...rest] });
-    }
+  refusing((given) => {
+    const unsupported = unsupportedIn(given, systemOf(given));
+    if (unsupported.length > 0) return unsupported;
+    const topology = clusterSpec(given.topology, { ...given, seed: 0 });
+    return missingTargets({ ...given, topology }).map(({ step, field, why }) => {
+      return { keys: ["steps", step, field], why };
+    });
   }),
 );
+
+/** A validation step that reports each refusal at its field. */
+function refusing<Input>(find: (input: Input) => readonly Refusal[]): v.RawCheckAction<Input> {
+  return v.rawCheck(({ dataset, addIssue }) => {
+    if (!dataset.typed) return;
+    const { value: input } = dataset;
+    for (const { keys, why } of find(input)) {
+      const [first, ...rest] = keys.map((key) => {
+        return { type: "unknown", origin: "value", input, key, value: undefined } as const;
+      });
+      if (first !== undefined) addIssue({ message: why, path: [first, ...rest] });
+    }
+  });
+}
 
 export type Scenario = v.InferOutput<typeof scenarioSchema> & {
   readonly name: string;
@@ -151,6 +183,16 @@ export function parseScenario(text: string, path: string): Scenario {
   const scenario = parseDataFile(text, path, scenarioSchema);
   const { name = nameOfFile(path), title = name } = scenario;
   return { ...scenario, name, title };
+}
+
+/**
+ * A scenario from fields that a program made.
+ *
+ * @throws HarnessError BAD_SCENARIO
+ */
+export function scenarioFrom(name: string, fields: object): Scenario {
+  const scenario = parseOptions(scenarioSchema, fields, "See docs/reference/scenarios.md.");
+  return { ...scenario, name, title: scenario.title ?? name };
 }
 
 function nameOfFile(path: string): string {

@@ -41,6 +41,7 @@ const AFTER = [
   "answered",
   "takeover",
   "service",
+  "redundant",
   "duplex",
   "pre-elected",
   "resync",

@@ -1,8 +1,8 @@
 /** Looks whether what the steps of a scenario name will be there, by the functions that a run resolves it with: before anything is started. */
 import { HarnessError } from "../../harness/errors.ts";
-import { membersOf, planAddresses } from "../../harness/local/address-plan.ts";
 import { resolveTarget } from "../../harness/local/targets.ts";
 import type { ClusterSpec, Topology } from "../../harness/rig/rig.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import { resolveLinks } from "../faults/link-target.ts";
 import { resolveSite } from "../faults/site-faults.ts";
 import { type Places, resolveHost, resolveService } from "../faults/target.ts";
@@ -20,19 +20,24 @@ const WHOLE = { quorum: "two", switches: "two" } as const;
 
 export function missingTargets(scenario: {
   readonly steps: readonly ScenarioStep[];
-  readonly topology: Pick<ClusterSpec, "quorum" | "switches" | "quorumSite">;
+  readonly topology: ClusterSpec;
   readonly swarm: boolean;
 }): readonly MissingTarget[] {
   const { steps, topology, swarm } = scenario;
   const places = placesOf({
-    ...planAddresses(1, membersOf(swarm ? WHOLE : topology)).topology,
+    ...systemOf(topology).topology(swarm ? { ...topology, ...WHOLE } : topology),
     quorumSite: topology.quorumSite,
   });
+  const { operators = [] } = systemOf(topology);
+  const isOwnCommand = (step: ScenarioStep): boolean =>
+    "operator" in step && operators.includes(step.operator);
   return steps.flatMap((step, index) =>
-    lookups(step).flatMap(({ field, look }): readonly MissingTarget[] => {
-      const why = mistakeOf(() => look(places));
-      return why === null ? [] : [{ step: index, field, why }];
-    }),
+    (isOwnCommand(step) ? [] : lookups(step)).flatMap(
+      ({ field, look }): readonly MissingTarget[] => {
+        const why = mistakeOf(() => look(places));
+        return why === null ? [] : [{ step: index, field, why }];
+      },
+    ),
   );
 }
 
@@ -83,7 +88,8 @@ function placesOf(topology: Topology): Places {
   return { topology, resolve };
 }
 
-function mistakeOf(look: () => unknown): string | null {
+/** The message with which `look` refuses a scenario, or null. */
+export function mistakeOf(look: () => unknown): string | null {
   try {
     look();
     return null;

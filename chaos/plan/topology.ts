@@ -6,6 +6,7 @@ import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from "./choices.ts";
 import { parseOptions } from "./problems.ts";
 import { resolveSites, siteEntries } from "./sites.ts";
+import { parseSystem } from "./system.ts";
 
 export const topologyEntries = {
   /** Number of quorum services. */
@@ -33,15 +34,21 @@ export const topologyEntries = {
 
 export const topologySchema = v.pipe(v.strictObject(topologyEntries), resolveSites());
 export type TopologyOptions = v.InferInput<typeof topologySchema>;
-type Run = Pick<ClusterSpec, "seed" | "level">;
+type Run = Pick<ClusterSpec, "seed" | "level" | "system" | "options">;
 
 export function clusterSpec(
   topology: v.InferOutput<typeof topologySchema>,
-  { seed, level }: Run,
+  { seed, level, ...system }: Run,
 ): ClusterSpec {
   const { preferred } = topology;
   const random = forkRandom(seed, "plan/preferred").below(2) === 0 ? "a" : "b";
-  return { ...topology, seed, level, preferred: preferred === "any" ? random : preferred };
+  return {
+    ...topology,
+    ...parseSystem(system),
+    seed,
+    level,
+    preferred: preferred === "any" ? random : preferred,
+  };
 }
 
 /**

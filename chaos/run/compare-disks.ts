@@ -2,13 +2,20 @@
 import { AUDIT, auditFields } from "../../harness/check/disk/audit-event.ts";
 import { auditDisks, type DivergenceFigures } from "../../harness/check/disk/divergence.ts";
 import { type Guarded, guardChecker } from "../../harness/check/verdict.ts";
+import { HarnessError } from "../../harness/errors.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
+import { has } from "../../harness/rig/rig.ts";
 
 /** Whatever it finds or cannot read becomes its verdict. */
 export function compareDisks(
-  rig: Pick<Rig, "disks">,
+  rig: Rig,
   by: { readonly name: string; readonly mustBeEqual: boolean; readonly isSplitExpected?: boolean },
 ): Guarded<DivergenceFigures> {
+  if (!has(rig, "disks")) {
+    throw new HarnessError("BAD_SCENARIO", "this system has no mirrored disks to audit", {
+      hint: "The audit compares the two disks of a pair.",
+    });
+  }
   const disks = rig.disks();
   try {
     return guardChecker(by.name, () => {
@@ -28,6 +35,8 @@ export function compareDisks(
 export async function recordAudit(rig: Rig, by: Parameters<typeof compareDisks>[1]): Promise<void> {
   const seen = rig.events().length;
   await rig.quiesce();
+  await rig.audit?.(by.name);
+  if (!has(rig, "disks")) return;
   const isQueued = rig
     .events()
     .slice(seen)

@@ -4,7 +4,8 @@
  */
 
 import { setImmediate } from "node:timers/promises";
-import type { Rig, Workload } from "../../harness/rig/rig.ts";
+import { isSimulated } from "../../harness/record/beds.ts";
+import type { PairRig, Rig, Workload } from "../../harness/rig/rig.ts";
 
 /** A person ended the run; nothing is wrong. */
 export class Interrupted extends Error {
@@ -25,50 +26,33 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     inFlightWrites: () => workload.inFlightWrites(),
     finish: (deadline) => wait(() => workload.finish(deadline)),
   });
-  const waits = rig.bed === "sim" ? slicedWaits(rig, signal) : rig;
-  const { brokenDisks, machines } = rig;
-  return {
-    ...(brokenDisks === undefined ? {} : { brokenDisks }),
-    bed: rig.bed,
-    topology: rig.topology,
-    proxy: rig.proxy,
-    now: () => rig.now(),
-    until: (at) => wait(() => waits.until(at)),
-    waitFor: (condition, deadline) => wait(() => waits.waitFor(condition, deadline)),
-    hosts: () => rig.hosts(),
-    resolve: (target) => rig.resolve(target),
-    events: () => rig.events(),
-    report: (what, fields) => rig.report(what, fields),
-    kill: (...processes) => finish(() => rig.kill(...processes)),
-    alive: (process) => rig.alive(process),
-    start: (process) => finish(() => rig.start(process)),
-    pause: (process) => finish(() => rig.pause(process)),
-    resume: (process) => rig.resume(process),
-    isPaused: (process) => rig.isPaused(process),
-    cut: (links, kind, direction) => finish(() => rig.cut(links, kind, direction)),
-    mend: (links) => rig.mend(links),
-    stopped: (link) => rig.stopped(link),
-    delay: (links, by, direction) => finish(() => rig.delay(links, by, direction)),
-    undelay: (links) => rig.undelay(links),
-    delayed: (link) => rig.delayed(link),
-    saveDisk: (host) => finish(() => rig.saveDisk(host)),
-    replaceDisk: (host, by) => finish(() => rig.replaceDisk(host, by)),
-    rotDisk: (host, offsets) => finish(() => rig.rotDisk(host, offsets)),
-    operator: (host, command) => finish(() => rig.operator(host, command)),
-    machines: {
-      flip: (host, at) => finish(() => machines.flip(host, at)),
-      pause: (host) => finish(() => machines.pause(host)),
-      resume: (host) => machines.resume(host),
-      isPaused: (host) => machines.isPaused(host),
+  const waits = isSimulated(rig.bed) ? slicedWaits(rig, signal) : rig;
+  const members = new Map<PropertyKey, unknown>(
+    Object.entries({
+      until: (at) => wait(() => waits.until(at)),
+      waitFor: (condition, deadline) => wait(() => waits.waitFor(condition, deadline)),
+      startWorkload: async (spec) => guarded(await finish(() => rig.startWorkload(spec))),
+    } satisfies Partial<Rig>),
+  );
+  // A proxy passes on whatever capabilities the system has.
+  return new Proxy(rig, {
+    get(_rig, name) {
+      const known = members.get(name);
+      if (known !== undefined) return known;
+      const member: unknown = Reflect.get(rig, name);
+      if (typeof member !== "function") return member;
+      const call = member.bind(rig) as (...args: unknown[]) => Promise<unknown>;
+      const checked: typeof call = (...args) => finish(() => call(...args));
+      return members.set(name, REFUSED.has(name) ? checked : call).get(name);
     },
-    startWorkload: async (spec) => guarded(await finish(() => rig.startWorkload(spec))),
-    quiesce: () => finish(() => rig.quiesce()),
-    release: () => rig.release(),
-    disks: () => rig.disks(),
-    exits: () => rig.exits(),
-    teardown: () => rig.teardown(),
-  };
+  });
 }
+
+/** Calls that are refused after an interruption. Those that observe or heal stay allowed. */
+const REFUSED: ReadonlySet<PropertyKey> = new Set<keyof PairRig>([
+  ...(["kill", "start", "pause", "cut", "delay", "quiesce"] as const),
+  ...(["saveDisk", "replaceDisk", "rotDisk", "operator", "command"] as const),
+]);
 
 /** Real time that a simulation may run before it yields. */
 const SLICE_MS = 50;

@@ -4,14 +4,16 @@
  */
 import { existsSync, statfsSync } from "node:fs";
 import { HarnessError } from "../../harness/errors.ts";
+import { isSimulated } from "../../harness/record/beds.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import type { HistoryLine, Micros, VerdictDocument } from "../../harness/record/types.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
 import { isSilentOnDisk } from "../faults/fault.ts";
 import { evidenceOf, HANDED_OVER } from "../judge/evidence.ts";
 import { isSplitExpected, judge, judgeUnfinished, NOTHING_JUDGED } from "../judge/judge.ts";
+import { identityOf } from "../judge/system.ts";
 import type { Plan } from "../plan/plan.ts";
-import { describeViews, isRedundant, waitForConvergence } from "../timeline/converge.ts";
+import { describeViews, waitForConvergence } from "../timeline/converge.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "../timeline/spans.ts";
 import { createTimeline, type OpenFault, type Timeline } from "../timeline/timeline.ts";
 import { recordAudit } from "./compare-disks.ts";
@@ -178,14 +180,14 @@ async function drive(
   await workload.phase("calm");
   await rig.until(rig.now() + spec.calmMs * 1_000);
   await workload.phase("fault");
-  await timeline.run(workload, () => isRedundant(rig.hosts(), plan.topology));
+  await timeline.run(workload, () => rig.isRedundant());
   const hasConverged = await untilConverged(plan, { rig, timeline, onProgress });
   // A resync that is still running fails `convergence`; its backlog is not divergence.
   const mustBeEqual = hasConverged && isEqualityOwed(plan);
   // Whatever the plan waited for: of a pair that says that it is whole no intent excuses a difference, only a fault that it cannot see.
   const isWhole =
     (plan.swarm || timeline.injected().length > 0) &&
-    isRedundant(rig.hosts(), plan.topology) &&
+    rig.isRedundant() &&
     !timeline.open().some(({ fault }) => isSilentOnDisk(fault));
   const split = { isSplitExpected: isSplitExpected(plan) };
   // The clients wait meanwhile; nothing is measured any more.
@@ -233,11 +235,7 @@ const ANSWERING_FOR_US = 20_000;
  * come back. Simulated processes always have one.
  */
 async function untilAnswering(rig: Rig, since: Micros): Promise<void> {
-  if (rig.bed === "sim") return;
-  const isAnswering = (): boolean => {
-    const last = rig.events().findLast(({ what }) => what === "outputs");
-    return last !== undefined && Number(last["lastAtUs"]) > since + ANSWERING_FOR_US;
-  };
+  const isAnswering = (): boolean => rig.hasRepliedSince?.(since + ANSWERING_FOR_US) ?? true;
   await rig.waitFor(isAnswering, rig.now() + ANSWERING_WITHIN_US);
 }
 
@@ -245,7 +243,7 @@ async function untilRedundant(rig: Rig, plan: Plan): Promise<void> {
   const { topology } = plan;
   const withinMs = redundantWithinMs(topology);
   const deadline = rig.now() + withinMs * 1_000;
-  if (await rig.waitFor(() => isRedundant(rig.hosts(), topology), deadline)) return;
+  if (await rig.waitFor(() => rig.isRedundant(), deadline)) return;
   throw new HarnessError(
     "NO_CONVERGENCE",
     `the pair was not redundant within ${withinMs} ms of its start: ${describeViews(rig.hosts())}`,
@@ -255,7 +253,7 @@ async function untilRedundant(rig: Rig, plan: Plan): Promise<void> {
 
 /** Where the pair is redundant again, its disks are equal. */
 function isEqualityOwed({ converge }: Plan): boolean {
-  return converge === "duplex" || converge === "pre-elected" || converge === "resolved";
+  return converge !== "service" && converge !== "safety-only";
 }
 
 /** Heals and ends everything. Returns what could not be ended, as an error; null in a good run. */
@@ -288,13 +286,9 @@ interface Concluded {
 function conclude(plan: Plan, { run, record, options }: Concluded): VerdictDocument {
   const history = historyOf(run.rig, record);
   const failure = run.failure ?? history.failure;
-  const { scenario, seed, bed, level, schema } = plan;
+  const { bed } = plan;
   const head = {
-    schema,
-    scenario,
-    seed,
-    bed,
-    level,
+    ...identityOf(plan),
     proxy: run.rig?.proxy ?? "none (not started)",
     commit: options.commit,
     replay: options.replayOf(record.folder),
@@ -310,7 +304,7 @@ function conclude(plan: Plan, { run, record, options }: Concluded): VerdictDocum
   const broken = (why: unknown): VerdictDocument => {
     return { ...head, ...NOTHING_JUDGED, verdict: "broken", broken: describeFailure(why) };
   };
-  const full = bed === "sim" ? null : spaceFailure(record.folder);
+  const full = isSimulated(bed) ? null : spaceFailure(record.folder);
   if (run.isFinished && failure === null) {
     const judged = judge(evidenceOf(plan, history.lines, record.events()));
     if (judged.verdict !== "pass" && full !== null) return broken(full);
@@ -340,7 +334,7 @@ function spaceFailure(folder: string): HarnessError | null {
 
 /** The core of a simulated host runs in this process: a rule that it breaks is a finding, not a failure of the rig. */
 function isRuleOfCore(failure: unknown, { bed }: Plan): failure is Error {
-  return bed === "sim" && failure instanceof Error && failure.name === "InvariantViolation";
+  return isSimulated(bed) && failure instanceof Error && failure.name === "InvariantViolation";
 }
 
 /** In simulated time nothing of the rig keeps a pair from becoming redundant, or its guest from answering. */
@@ -348,7 +342,7 @@ function stuckAtStart(failure: unknown, { bed }: Plan): string | null {
   const isStuck =
     failure instanceof HarnessError &&
     (failure.code === "NO_CONVERGENCE" || failure.code === "WORKLOAD_FAILED");
-  return bed === "sim" && isStuck ? failure.message : null;
+  return isSimulated(bed) && isStuck ? failure.message : null;
 }
 
 /** It is whole once the clients have finished, or the bed is torn down. */

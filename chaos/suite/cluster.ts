@@ -10,11 +10,13 @@ import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { CheckResult, Micros, RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { writeDocument } from "../../harness/record/writer.ts";
 import type { ClientAddress, HostView, Rig, SavedDisk, Workload } from "../../harness/rig/rig.ts";
+import { has, saveDisks } from "../../harness/rig/rig.ts";
 import { bedStarter } from "../batch/beds.ts";
 import { type ActiveFault, isSilentOnDisk, type Proof } from "../faults/fault.ts";
 import { inject } from "../faults/registry.ts";
 import { evidenceOf } from "../judge/evidence.ts";
 import { judge, NOTHING_JUDGED } from "../judge/judge.ts";
+import { identityOf } from "../judge/system.ts";
 import type { WorkloadName } from "../plan/choices.ts";
 import type { Plan } from "../plan/plan.ts";
 import { parseOptions } from "../plan/problems.ts";
@@ -27,7 +29,7 @@ import {
 } from "../plan/steps.ts";
 import { compareDisks, recordAudit } from "../run/compare-disks.ts";
 import { openRunRecord, type RunRecord } from "../run/run-record.ts";
-import { describeViews, isRedundant, isServed, waitForConvergence } from "../timeline/converge.ts";
+import { describeViews, isServed, waitForConvergence } from "../timeline/converge.ts";
 import { commandHost } from "../timeline/operate.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "../timeline/spans.ts";
 import { type ClusterOptions, loadOf, OUT_VARIABLE, planOf, SUITE_REPLAY } from "./options.ts";
@@ -144,7 +146,7 @@ class SuiteCluster implements Cluster {
   /** Once the pair is redundant its disks are kept, for `old-disk`. */
   async begin(): Promise<void> {
     await this.waitFor("redundant", redundantWithinMs(this.#plan.topology));
-    for (const host of this.#rig.topology.hosts) this.#images.push(await this.#rig.saveDisk(host));
+    this.#images.push(...(await saveDisks(this.#rig)));
   }
 
   hosts(): readonly HostView[] {
@@ -192,9 +194,8 @@ class SuiteCluster implements Cluster {
     within: number | string = WAIT_MS,
   ): Promise<void> {
     const withinMs = parseOptions(SPAN, within, HINT);
-    const { topology } = this.#plan;
     const isSo = {
-      redundant: () => isRedundant(this.#rig.hosts(), topology),
+      redundant: () => this.#rig.isRedundant(),
       served: () => isServed(this.#rig),
     };
     const condition = typeof what === "function" ? what : isSo[what];
@@ -307,8 +308,7 @@ class SuiteCluster implements Cluster {
   }
 
   #documentOf(judged: ReturnType<typeof judge>): VerdictDocument {
-    const { schema, scenario, seed, bed, level } = this.#plan;
-    const head = { schema, scenario, seed, bed, level, proxy: this.#rig.proxy };
+    const head = { ...identityOf(this.#plan), proxy: this.#rig.proxy };
     const replay = SUITE_REPLAY;
     return { ...head, commit: this.#commit, replay, ...judged, broken: null };
   }
@@ -330,7 +330,8 @@ class SuiteCluster implements Cluster {
     return { target, at, proof: () => active.proof(), heal };
   }
 
-  #redundantWord(): "duplex" | "pre-elected" {
+  #redundantWord(): Plan["converge"] {
+    if (!has(this.#rig, "pair")) return "redundant";
     const { quorum, peerLoss } = this.#plan.topology;
     return quorum === "none" && peerLoss === "preferred" ? "pre-elected" : "duplex";
   }

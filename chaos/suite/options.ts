@@ -3,18 +3,24 @@ import { randomInt } from "node:crypto";
 import * as v from "valibot";
 import { escapeControls } from "../../harness/input/escape.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import { BEDS, type BedName, SWITCHES, type WorkloadName } from "../plan/choices.ts";
 import { didYouMean } from "../plan/nearest.ts";
 import { type Plan, seedSchema } from "../plan/plan.ts";
 import { parseOptions } from "../plan/problems.ts";
-import { DEADLINE_MS, DEFAULT_CHECKS, nameSchema } from "../plan/scenario.ts";
+import { DEADLINE_MS, nameSchema } from "../plan/scenario.ts";
 import { levelSchema, type Protection } from "../plan/steps.ts";
+import { defaultChecks, systemEntries } from "../plan/system.ts";
 import { parseClusterSpec, type TopologyOptions, topologyEntries } from "../plan/topology.ts";
 import { workloadFor } from "../plan/workloads.ts";
 
 export interface ClusterOptions extends TopologyOptions {
   /** Names the run record: words of a-z, 0-9 and -, separated by /. Default `suite`. */
   readonly name?: string;
+  /** A built-in system, or the path of an adapter file. Default `pair`. */
+  readonly system?: string;
+  /** The system's own options. */
+  readonly options?: Readonly<Record<string, unknown>>;
   /** The test bed. Default `local`. */
   readonly bed?: BedName;
   /** Seeds the clients and `random` targets. Default: random, and stored in the record. */
@@ -43,6 +49,7 @@ const SEEDS = 1_000_000;
 
 const optionsSchema = v.object({
   name: v.nullish(nameSchema, "suite"),
+  ...systemEntries,
   bed: v.optional(v.picklist(BEDS), "local"),
   seed: v.optional(seedSchema, () => randomInt(SEEDS)),
   level: v.optional(levelSchema, 2),
@@ -78,7 +85,7 @@ export function planOf(options: ClusterOptions): Plan {
     ...knownOptions(parsed.topology, topologyEntries),
     ...knownOptions(options, { ...optionsSchema.entries, ...topologyEntries }),
   };
-  const topology = parseClusterSpec(fields, { seed, level });
+  const topology = parseClusterSpec(fields, parsed);
   return {
     schema: 1,
     scenario: name,
@@ -91,7 +98,7 @@ export function planOf(options: ClusterOptions): Plan {
     converge: "duplex",
     budget: "inside",
     deadlineMs: DEADLINE_MS,
-    checks: DEFAULT_CHECKS,
+    checks: defaultChecks(systemOf(topology)),
     expect: {},
     swarm: false,
   };

@@ -1,9 +1,13 @@
 /** When a pair counts as converged, judged by what its hosts say; what they say is judged by the checkers. */
 import { ASKED } from "../../harness/check/pair/choices.ts";
 import type { Micros } from "../../harness/record/types.ts";
-import type { HostView, Rig } from "../../harness/rig/rig.ts";
+import { isPreElected } from "../../harness/rig/pair-state.ts";
+import type { HostView, Rig, RigWith } from "../../harness/rig/rig.ts";
+import { has } from "../../harness/rig/rig.ts";
 import type { Plan } from "../plan/plan.ts";
 import { unnoticedUs } from "./spans.ts";
+
+export { isRedundant } from "../../harness/rig/pair-state.ts";
 
 /** Fault phase after the last heal where nothing is owed: time enough to claim, boot and be followed. Unit: microseconds. */
 const SETTLE_US = 2_000_000;
@@ -12,36 +16,6 @@ const COMPARED_US = 2_000_000;
 
 /** An operator's word is carried out in this time, blocks saved and copied, unless another one contradicts it. Unit: microseconds. */
 const OBEYED_US = 5_000_000;
-
-type Topology = Plan["topology"];
-
-/** Both hosts redundant, the VM served: duplex and armed, or pre-elected where there is no service. */
-export function isRedundant(views: readonly HostView[], topology: Topology): boolean {
-  if (topology.quorum === "none" && topology.peerLoss === "preferred") return isPreElected(views);
-  return (
-    views.every(({ alive, derived, right }) => alive && derived === "duplex" && right === "open") &&
-    views.length >= 2 &&
-    isRunning(views)
-  );
-}
-
-/**
- * Both hosts redundant and the VM served, without an arbiter: by its disk one host may go on by itself, and the other one never. What they say
- * of their state comes earlier than their pages.
- */
-export function isPreElected(views: readonly HostView[]): boolean {
-  const rights = views.map(({ right }) => right);
-  return (
-    views.every(({ alive, derived }) => alive && derived === "pre-elected") &&
-    rights.includes("elected") &&
-    rights.includes("ceded") &&
-    isRunning(views)
-  );
-}
-
-function isRunning(views: readonly HostView[]): boolean {
-  return views.some(({ alive, runs }) => alive && runs);
-}
 
 /** A host runs the VM and takes in what clients ask. */
 export function isServed(rig: Pick<Rig, "hosts" | "isPaused">): boolean {
@@ -68,13 +42,14 @@ export async function waitForConvergence(
   const { topology, workload } = plan;
   const holdUs = unnoticedUs(topology);
   switch (plan.converge) {
+    case "redundant":
     case "duplex":
       // A pair that has not noticed yet what it lost is not redundant.
-      return waitToLast(() => isRedundant(rig.hosts(), topology), holdUs, { rig, deadline });
+      return waitToLast(() => rig.isRedundant(), holdUs, { rig, deadline });
     case "pre-elected":
       return waitToLast(() => isPreElected(rig.hosts()), holdUs, { rig, deadline });
     case "resolved":
-      return untilResolved(rig, plan, deadline);
+      return has(rig, "pair") ? untilResolved(rig, plan, deadline) : null;
     case "service": {
       // Served, and still served a while later: a service that falls over at once was not back.
       const spanUs = Math.max(workload.afterServiceMs * 1_000, holdUs);
@@ -92,9 +67,13 @@ export async function waitForConvergence(
  * Redundant, once an operator has said whose copy stays of hosts that both went on alone, or whose machine of two that differ and stand still. Who is told first, and whom to keep, is
  * the seed's. What the other host was told before may contradict it: then he tells that one too. Of two machines the one he wants may not be able to go on: then he takes the other.
  */
-async function untilResolved(rig: Rig, plan: Plan, deadline: Micros): Promise<Micros | null> {
+async function untilResolved(
+  rig: RigWith<"pair">,
+  plan: Plan,
+  deadline: Micros,
+): Promise<Micros | null> {
   const { hosts } = rig.topology;
-  const isWhole = (): boolean => isRedundant(rig.hosts(), plan.topology);
+  const isWhole = (): boolean => rig.isRedundant();
   const isSplit = (): boolean => rig.hosts().every(({ derived }) => derived === "split-brain");
   const isStill = (): boolean => rig.hosts().some(({ derived }) => derived === "stopped");
   const pick = (index: number): string => hosts[index % hosts.length] ?? "";

@@ -3,6 +3,7 @@ import { ASKED } from "../../harness/check/pair/choices.ts";
 import { HarnessError } from "../../harness/errors.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
 import type { OperatorCommand, Rig } from "../../harness/rig/rig.ts";
+import { has } from "../../harness/rig/rig.ts";
 import type { ActiveFault, Proof } from "../faults/fault.ts";
 import { resolveHost } from "../faults/target.ts";
 import type { OperatorStep } from "../plan/steps.ts";
@@ -13,6 +14,9 @@ import type { OperatorStep } from "../plan/steps.ts";
  * @throws HarnessError BAD_SCENARIO for a target that does not exist, or a dead host
  */
 export async function commandHost(step: OperatorStep, rig: Rig): Promise<ActiveFault> {
+  const own = (await rig.command?.(step)) ?? null;
+  if (own !== null) return { ...own, heal: () => Promise.resolve() };
+  if (!has(rig, "pair")) return unsupported(step.operator);
   const target = resolveHost(step.on, rig);
   const command = commandOf(step, rig);
   if (command.op === "resolve")
@@ -31,6 +35,12 @@ export async function commandHost(step: OperatorStep, rig: Rig): Promise<ActiveF
       return { hasBitten: true, why: `a host exited during ${step.operator}; ${said.why}` };
     },
   };
+}
+
+function unsupported(operator: string): never {
+  throw new HarnessError("BAD_SCENARIO", `this system does not support ${operator}`, {
+    hint: "Compare the step with docs/reference/scenarios.md.",
+  });
 }
 
 function isAnswer(last: RunEvent | undefined): boolean {
@@ -78,7 +88,7 @@ function commandOf(
     case "undrain":
       return { op: operator };
     default:
-      return unreachable(operator);
+      return unsupported(operator);
   }
 }
 
@@ -102,10 +112,4 @@ function proofOf(op: string, target: string, last: RunEvent | undefined): Proof 
   if (last === undefined) return { hasBitten: false, why: `${target} did not reply to ${op}` };
   const why = `${target} replied to ${op}: ${String(last["state"])} (${String(last["why"])})`;
   return { hasBitten: last["state"] === "done", why };
-}
-
-function unreachable(value: never): never {
-  throw new HarnessError("BAD_SCENARIO", `no such command: ${JSON.stringify(value)}`, {
-    hint: "Compare the step with docs/reference/scenarios.md.",
-  });
 }

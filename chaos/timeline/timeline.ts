@@ -2,6 +2,7 @@
 import { HarnessError } from "../../harness/errors.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig, SavedDisk, Workload } from "../../harness/rig/rig.ts";
+import { has } from "../../harness/rig/rig.ts";
 import type { ActiveFault, Proof } from "../faults/fault.ts";
 import { inject } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -245,7 +246,7 @@ class Steps implements Timeline {
       if (!isFaultStep(step) || step.fault !== "old-disk") return false;
       return (step.image === "calm" ? 0 : step.image) === number;
     });
-    if (!isWanted) return;
+    if (!isWanted || !has(this.#rig, "disks")) return;
     const images: SavedDisk[] = [];
     for (const host of this.#rig.topology.hosts) {
       // Of a host that was alone: nobody but an operator may say what it is worth later.

@@ -1,10 +1,11 @@
 /** What a step of a plan may wait for, looked at in what the hosts say. */
 import type { EventStates } from "../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
+import { isPreElected } from "../../harness/rig/pair-state.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { PlanStep } from "../plan/steps.ts";
-import { isPreElected, isRedundant, isServed } from "./converge.ts";
+import { isServed } from "./converge.ts";
 
 type When = NonNullable<PlanStep["when"]>;
 
@@ -40,10 +41,12 @@ export function createCondition(when: When, context: WaitContext): () => boolean
       return () => isServed(rig);
     case "duplex": {
       // What a step before the last one has broken may still be so; what the last one has broken may not have been noticed.
-      const wasWhole = isRedundant(rig.hosts(), topology);
+      const wasWhole = rig.isRedundant();
       const isLost = saw(isLossOfDuplex);
-      return () => (!wasWhole || isLost()) && isRedundant(rig.hosts(), topology);
+      return () => (!wasWhole || isLost()) && rig.isRedundant();
     }
+    case "redundant":
+      return () => rig.isRedundant();
     case "pre-elected":
       return () => isPreElected(rig.hosts());
     case "resync": {
@@ -73,7 +76,7 @@ export function createCondition(when: When, context: WaitContext): () => boolean
 
 /** The system owes it, so waiting for it in vain is its failure and not the plan's. */
 export function isOwed({ after }: When): boolean {
-  return after === "service" || after === "duplex" || after === "pre-elected";
+  return ["service", "redundant", "duplex", "pre-elected"].includes(after);
 }
 
 /** Looks at each event once. */

@@ -2,12 +2,16 @@
 import { join } from "node:path";
 import { invariant } from "../../node/core/invariant.ts";
 import { HarnessError } from "../errors.ts";
-import { membersOf } from "../local/address-plan.ts";
 import { LocalRig } from "../local/local-rig.ts";
 import { LocalRun } from "../local/local-run.ts";
 import { startRunClock } from "../local/run-clock.ts";
-import { writeRunFiles } from "../local/run-files.ts";
-import { commandsOf, GUEST, type LocalOptions, proxyLinksOf } from "../local/start-local.ts";
+import {
+  commandsOf,
+  deploymentOf,
+  GUEST,
+  type LocalOptions,
+  proxyLinksOf,
+} from "../local/start-local.ts";
 import { startAgain, startProcess } from "../local/start-process.ts";
 import { builtFile } from "../package-paths.ts";
 import { pause } from "../process/deadline.ts";
@@ -32,10 +36,16 @@ type Agents = ReadonlyMap<string, AgentClient>;
  * @throws HarnessError as `startLocal`; BAD_DISK for a volume that cannot be used
  */
 export async function startCompose(spec: ClusterSpec, options: LocalOptions): Promise<LocalRig> {
+  const run = await startComposeRun(spec, options);
+  return new LocalRig(run);
+}
+
+/** As `startCompose`, for any deployment. */
+export async function startComposeRun(spec: ClusterSpec, options: LocalOptions): Promise<LocalRun> {
   const { runDir, scenario, env, isKept = false } = options;
-  const members = membersOf(spec);
+  const { members, writeFiles } = deploymentOf(spec, options);
   const plan = planServices(members);
-  const files = writeRunFiles({
+  const files = writeFiles({
     spec,
     members,
     plan,
@@ -59,15 +69,15 @@ export async function startCompose(spec: ClusterSpec, options: LocalOptions): Pr
     readyMs: READY_MS,
   });
   run.useFiles(files);
-  const rig = await bringUp(run, agents, isKept).catch(async (error: unknown) => {
+  await bringUp(run, agents, isKept).catch(async (error: unknown) => {
     await run.teardown();
     throw error;
   });
-  options.onProgress?.(`containers are up, linked through ${rig.proxy}`);
-  return rig;
+  options.onProgress?.(`containers are up, linked through ${run.proxyName}`);
+  return run;
 }
 
-async function bringUp(run: LocalRun, agents: Agents, isKept: boolean): Promise<LocalRig> {
+async function bringUp(run: LocalRun, agents: Agents, isKept: boolean): Promise<void> {
   await startLinks(run, isKept);
   const areUp = (): boolean => [...agents.values()].every((agent) => agent.isUp());
   await poll(areUp, isKept ? CONTAINERS_WITHIN_MS : READY_MS);
@@ -84,7 +94,6 @@ async function bringUp(run: LocalRun, agents: Agents, isKept: boolean): Promise<
   for (const host of rig.topology.hosts) {
     if (rig.alive(host)) await run.ask(host, { kind: "resume-machine" }, READY_MS);
   }
-  return rig;
 }
 
 async function startLinks(run: LocalRun, isKept: boolean): Promise<void> {

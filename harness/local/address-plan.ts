@@ -36,7 +36,9 @@ const PORT = {
 /** Cluster numbers run from 1 to this. */
 export const CLUSTER_NUMBER_MAX = 250;
 
-export interface Members {
+export interface Members extends Pick<Topology, "roles" | "sites"> {
+  /** Default: those of a pair, from `routesOf`. */
+  readonly routes?: readonly Route[];
   /** In order: the lower one dials the A-links. */
   readonly hosts: readonly string[];
   readonly services: readonly string[];
@@ -83,7 +85,8 @@ export interface AddressPlan {
 }
 
 export function planAddresses(number: number, members: Members): AddressPlan {
-  const { hosts, services, switches, vms } = members;
+  const { vms, routes: _routes, ...places } = members;
+  const { hosts, services, switches } = places;
   const place = placeOf(members);
   const links = planLinks(number, members, place);
   const control = [...hosts, ...services, ...switches].map(
@@ -105,7 +108,7 @@ export function planAddresses(number: number, members: Members): AddressPlan {
     links,
     vms,
     clients: new Map(clients),
-    topology: { hosts, services, switches, links: links.map(nameOfLink) },
+    topology: { ...places, links: links.map(nameOfLink) },
   };
 }
 
@@ -140,24 +143,20 @@ function placeOf({ hosts, services, switches }: Members): Place {
   return (name) => places.get(name) ?? 0;
 }
 
-interface Route {
-  readonly dialler: string;
-  readonly listener: string;
-  readonly channel: string;
+export interface Route extends Omit<LinkName, "id"> {
   readonly nic: Nic;
   readonly port: number;
 }
 
 function planLinks(number: number, members: Members, place: Place): readonly LinkPlan[] {
   const used = new Map<Nic, number>();
-  return routesOf(members).map(({ dialler, listener, channel, nic, port }) => {
+  return (members.routes ?? routesOf(members)).map(({ nic, port, ...link }) => {
+    const { dialler, listener, channel } = link;
     const nth = (used.get(nic) ?? 0) + 1;
     used.set(nic, nth);
     return {
       id: `${dialler}>${listener}/${channel}`,
-      dialler,
-      listener,
-      channel,
+      ...link,
       listen: { address: `127.${number}.${PROXY_SIDE + NIC[nic]}.${nth}`, port },
       upstream: { address: addressOf(number, nic, place(listener)), port },
       from: addressOf(number, nic, place(dialler)),
@@ -166,7 +165,7 @@ function planLinks(number: number, members: Members, place: Place): readonly Lin
 }
 
 /** Who dials whom: it decides what a one-way cut means. */
-function routesOf({ hosts, services, switches }: Members): readonly Route[] {
+export function routesOf({ hosts, services, switches }: Members): readonly Route[] {
   const pairs = hosts.flatMap((lower, index) =>
     hosts.slice(index + 1).map((higher) => ({ lower, higher })),
   );
@@ -203,6 +202,6 @@ function addressOf(number: number, nic: Nic, place: number): string {
   return `127.${number}.${NIC[nic]}.${place}`;
 }
 
-function nameOfLink({ id, dialler, listener, channel }: LinkPlan): LinkName {
-  return { id, dialler, listener, channel };
+function nameOfLink({ id, dialler, listener, channel, delayMs }: LinkPlan): LinkName {
+  return { id, dialler, listener, channel, ...(delayMs === undefined ? {} : { delayMs }) };
 }

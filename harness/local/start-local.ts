@@ -17,7 +17,19 @@ import { startRunClock } from "./run-clock.ts";
 import { writeRunFiles } from "./run-files.ts";
 import { startProcess } from "./start-process.ts";
 
+/** The processes of a system, and the files that they are started with. */
+export interface Deployment {
+  readonly members: Members;
+  readonly writeFiles: typeof writeRunFiles;
+}
+
+export function deploymentOf(spec: ClusterSpec, { deployment }: LocalOptions): Deployment {
+  return deployment ?? { members: membersOf(spec), writeFiles: writeRunFiles };
+}
+
 export interface LocalOptions {
+  /** Default: the pair. */
+  readonly deployment?: Deployment;
   /** Folder of the run's record; made if missing. One run, one folder. */
   readonly runDir: string;
   /** Name of the scenario, for the history's header. */
@@ -57,6 +69,11 @@ export const GUEST = "node/guests/kv.wasm";
  *   started, or the signal's reason; PROXY_FAILED at any time; PROCESS_NOT_READY, PROCESS_EXITED, CONTROL_LOST after
  */
 export async function startLocal(spec: ClusterSpec, options: LocalOptions): Promise<LocalRig> {
+  return new LocalRig(await startLocalRun(spec, options));
+}
+
+/** As `startLocal`, for any deployment. */
+export async function startLocalRun(spec: ClusterSpec, options: LocalOptions): Promise<LocalRun> {
   const { runDir, scenario, env, signal, onProgress = () => undefined } = options;
   requireLinux();
   const source = await findProxy({
@@ -67,7 +84,7 @@ export async function startLocal(spec: ClusterSpec, options: LocalOptions): Prom
   });
   const commandOf = commandsOf(options.commands ?? {});
   const guest = options.guest ?? (options.commands?.host === undefined ? builtFile(GUEST) : "");
-  const members = membersOf(spec);
+  const { members, writeFiles } = deploymentOf(spec, options);
   makeFolder(runDir);
   const clock = startRunClock();
   const number = await reserveProxiedNumber(source, members, options.port);
@@ -82,8 +99,8 @@ export async function startLocal(spec: ClusterSpec, options: LocalOptions): Prom
   onProgress(`cluster ${number.plan.number}: starting`);
   try {
     const { dataDir = join(runDir, "disks") } = options;
-    await bringUp(run, { source, dataDir, guest, members, onProgress });
-    return new LocalRig(run);
+    await bringUp(run, { source, dataDir, guest, members, writeFiles, onProgress });
+    return run;
   } catch (error: unknown) {
     await run.teardown();
     throw error;
@@ -98,11 +115,10 @@ export function requireLinux(platform: string = process.platform): void {
   });
 }
 
-interface BringUp {
+interface BringUp extends Deployment {
   readonly dataDir: string;
   readonly source: ProxySource;
   readonly guest: string;
-  readonly members: Members;
   readonly onProgress: (line: string) => void;
 }
 
@@ -115,7 +131,7 @@ async function bringUp(run: LocalRun, options: BringUp): Promise<void> {
   const all = [startLinks(run, source)];
   try {
     run.useFiles(
-      writeRunFiles({
+      options.writeFiles({
         spec,
         members,
         plan,

@@ -64,7 +64,7 @@ async function greet(run: LocalRun, child: Child): Promise<void> {
   const endpoint = run.plan.control.get(name);
   invariant(endpoint !== undefined, "every process has a control address");
   const { cluster, secret } = run.files;
-  const source = `${roleOf(run, name)} ${name}`;
+  const source = `${run.plan.topology.roles?.[name] ?? roleOf(run, name)} ${name}`;
   const client = await attachControl({
     process: name,
     endpoint,

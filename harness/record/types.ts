@@ -186,7 +186,15 @@ export interface VerdictDocument {
   readonly scenario: string;
   readonly seed: number;
   readonly bed: string;
+  /** 0 for a system without protection levels. */
   readonly level: number;
+  /** Absent for the pair. */
+  readonly system?: {
+    readonly name: string;
+    readonly version?: string;
+    readonly figures?: Readonly<Record<string, number | null>>;
+    readonly notes?: readonly string[];
+  };
   /** Which proxy ran: `toxiproxy 2.12.0`, `none (sim)`. */
   readonly proxy: string;
   readonly commit: string;

@@ -47,6 +47,14 @@ const verdict = v.looseObject({
   seed: number,
   bed: text,
   level: number,
+  system: v.exactOptional(
+    v.object({
+      name: text,
+      version: v.exactOptional(text),
+      figures: v.exactOptional(v.record(text, figure)),
+      notes: v.exactOptional(v.array(text)),
+    }),
+  ),
   proxy: text,
   commit: text,
   checks: v.array(

@@ -5,7 +5,7 @@
 import { type Distance, type Timing, timingFor } from "../../node/core/timing.ts";
 import type { Geography, LinkName, SiteName, Topology } from "./rig.ts";
 
-type Ends = Pick<LinkName, "dialler" | "listener">;
+type Ends = Pick<LinkName, "dialler" | "listener" | "delayMs">;
 type Places = Omit<Topology, "links">;
 
 const SITES = ["a", "b"] as const;
@@ -13,6 +13,8 @@ const SITES = ["a", "b"] as const;
 /** Null for a quorum service at a third site, and for everything in a cluster with one switch. */
 export function siteOf(process: string, places: Places): SiteName | null {
   const { hosts, switches, services, quorumSite } = places;
+  const given = places.sites?.[process];
+  if (given !== undefined) return given === "third" ? null : given;
   if (switches.length < 2) return null;
   const site = services.includes(process)
     ? quorumSite?.[services.indexOf(process)]
@@ -28,6 +30,7 @@ export function isBetweenSites({ dialler, listener }: Ends, places: Places): boo
 
 /** One-way delay of a link in milliseconds: 0 inside a site. */
 export function distanceOf(link: Ends, topology: Places, geography: Geography): number {
+  if (link.delayMs !== undefined) return link.delayMs;
   const { linkDelayMs, quorumSite, quorumRtt = 2 * linkDelayMs } = geography;
   const places = { ...topology, quorumSite };
   if (siteOf(link.listener, places) !== null) return isBetweenSites(link, places) ? linkDelayMs : 0;

@@ -1,12 +1,9 @@
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { createMachineFactory } from "../../node/machine/machine.ts";
 import type { MachineFactory } from "../../node/ports/machine.ts";
 import { EXIT } from "../../node/wire/control.ts";
 import { builtFile } from "../package-paths.ts";
-import { RUN_FILES } from "../record/run-folder.ts";
-import { RECORD_SCHEMA } from "../record/types.ts";
 import type { ClusterSpec } from "../rig/rig.ts";
 import { createClock } from "./clock.ts";
 import { buildCluster, type Cluster } from "./cluster.ts";
@@ -56,27 +53,9 @@ export interface SimParts {
 
 /** As `startSim`, with what the rig hides: a test may have clients of its own. */
 export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
-  setFlagsFromString(INLINE_LESS);
-  const clock = createClock(forkDraws(spec.seed, "ties"));
-  const log = createRunLog(clock, ["a", "b"]);
   let rig: SimRig | null = null;
-  const world: World = {
-    seed: spec.seed,
-    clock,
-    log,
-    cluster: `c-${forkDraws(spec.seed, "cluster").id()}`,
-    vm: "vm1",
-    isEncoded: options.isEncoded ?? forkDraws(spec.seed, "codecs").chance(ENCODED_PER_MILLE),
-    guarded(process, act) {
-      try {
-        act();
-      } catch (error: unknown) {
-        const why = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-        log.report("harness", "threw", { process, why, stack: stackOf(error) });
-        rig?.endedByItself(process, EXIT.invariant);
-      }
-    },
-  };
+  const world = createWorld(spec, { ...options, hosts: ["a", "b"], bed: () => rig });
+  const { clock, log } = world;
   const watch = createRuleWatch({
     now: () => clock.now(),
     hosts: () => [...cluster.hosts.values()],
@@ -102,16 +81,44 @@ export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
     watch,
     exited: (name, status) => rig?.endedByItself(name, status),
   });
-  const { scenario, runDir } = options;
   rig = new SimRig(world, cluster, {
-    probePeriodUs: millis(options.probePeriodMs ?? 10),
+    ...options,
+    spec,
     killAtEffectPerMille: options.killAtEffectPerMille ?? 500,
-    historyHeader: { type: "header", schema: RECORD_SCHEMA, scenario, seed: spec.seed },
     isOver: options.isOver ?? null,
-    historyFile: runDir === null ? null : join(runDir, RUN_FILES.history),
   });
   for (const process of cluster.processes.values()) process.start();
   return { rig, world, cluster };
+}
+
+/** The clock and log of a simulation. `bed` is asked when a process throws. */
+export function createWorld(
+  spec: ClusterSpec,
+  options: Pick<SimOptions, "isEncoded"> & {
+    readonly hosts: readonly string[];
+    readonly bed: () => Pick<SimRig, "endedByItself"> | null;
+  },
+): World {
+  setFlagsFromString(INLINE_LESS);
+  const clock = createClock(forkDraws(spec.seed, "ties"));
+  const log = createRunLog(clock, options.hosts);
+  return {
+    seed: spec.seed,
+    clock,
+    log,
+    cluster: `c-${forkDraws(spec.seed, "cluster").id()}`,
+    vm: "vm1",
+    isEncoded: options.isEncoded ?? forkDraws(spec.seed, "codecs").chance(ENCODED_PER_MILLE),
+    guarded(process, act) {
+      try {
+        act();
+      } catch (error: unknown) {
+        const why = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+        log.report("harness", "threw", { process, why, stack: stackOf(error) });
+        options.bed()?.endedByItself(process, EXIT.invariant);
+      }
+    },
+  };
 }
 
 const ENCODED_PER_MILLE = 125;
@@ -135,7 +142,7 @@ function stackOf(error: unknown): readonly string[] {
 let compiled: { readonly key: string; readonly factory: MachineFactory } | null = null;
 
 /** Compiled once for all runs of a process. */
-function builtFactory(spec: ClusterSpec): MachineFactory {
+export function builtFactory(spec: ClusterSpec): MachineFactory {
   const key = `${spec.memoryPages}/${spec.volumeBlocks}/${spec.release}`;
   if (compiled?.key !== key) {
     const guest = builtFile("node/guests/kv.wasm");

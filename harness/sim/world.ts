@@ -27,6 +27,12 @@ export interface SimProcess {
   /** Takes in no work any more, ends what is under way; `isQuiet` then tells when that is done. */
   quiesce(): void;
   isQuiet(): boolean;
+  /** Undoes `quiesce`. */
+  release?(): void;
+  /** SIGSTOP and SIGCONT, for a process that can hang. */
+  pause?(): void;
+  resume?(): void;
+  isPaused?(): boolean;
 }
 
 /** A process lives again, and takes in connections. `deaths`: how many lives it had before. */

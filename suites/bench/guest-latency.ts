@@ -10,7 +10,7 @@ import { percentile } from "../../harness/check/stats.ts";
 import { startLocal } from "../../harness/local/start-local.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
-import type { Rig } from "../../harness/rig/rig.ts";
+import type { PairRig } from "../../harness/rig/rig.ts";
 import type { Bench } from "./bench.ts";
 import { REFERENCE, referenceLoad, resyncSince, untilRedundant } from "./pair.ts";
 import { figure, type Row } from "./row.ts";
@@ -52,7 +52,7 @@ export async function guestLatency(bench: Bench): Promise<readonly Row[]> {
   }
 }
 
-async function oneTurn(rig: Rig): Promise<Turn> {
+async function oneTurn(rig: PairRig): Promise<Turn> {
   await rig.until(rig.now() + CALM_US);
   const from = rig.now();
   await rig.until(from + CALM_US);

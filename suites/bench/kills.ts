@@ -18,7 +18,7 @@ import { startLocal } from "../../harness/local/start-local.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { CheckResult, Divergence, Recovery, RunEvent } from "../../harness/record/types.ts";
-import type { Rig, Workload } from "../../harness/rig/rig.ts";
+import type { PairRig, Workload } from "../../harness/rig/rig.ts";
 import { spanOf } from "../../reports/batch.ts";
 import type { Bench } from "./bench.ts";
 import { interruptionRows, resolutionOf } from "./interruption.ts";
@@ -112,7 +112,7 @@ async function killInSeries(bench: Bench, series: Series): Promise<readonly Row[
 }
 
 async function killInTurn(
-  rig: Rig,
+  rig: PairRig,
   workload: Workload,
   { count, say }: { readonly count: number; readonly say: (line: string) => void },
 ): Promise<Driven> {
@@ -150,7 +150,7 @@ function processorTime(): { readonly busy: number; readonly all: number } {
 }
 
 async function killAndReturn(
-  rig: Rig,
+  rig: PairRig,
   workload: Workload,
   { host, number }: { readonly host: string; readonly number: number },
 ): Promise<void> {
@@ -169,7 +169,7 @@ async function killAndReturn(
 }
 
 function mark(
-  rig: Rig,
+  rig: PairRig,
   of: {
     readonly fault: string;
     readonly host: string;
@@ -181,7 +181,7 @@ function mark(
   rig.report("fault", { fault, target: host, step, state: "injected", atInjectUs: at });
 }
 
-function auditOf(rig: Rig, mustBeEqual: boolean): Divergence {
+function auditOf(rig: PairRig, mustBeEqual: boolean): Divergence {
   const disks = rig.disks();
   try {
     const [left, right] = disks;

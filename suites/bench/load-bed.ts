@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isServed } from "../../chaos/timeline/converge.ts";
 import { startLocal } from "../../harness/local/start-local.ts";
-import type { Rig } from "../../harness/rig/rig.ts";
+import type { PairRig } from "../../harness/rig/rig.ts";
 import { askLoad, loadSocketOf, type Usage } from "./load-port.ts";
 import { REFERENCE } from "./pair.ts";
 
@@ -13,7 +13,7 @@ const READY_WITHIN_US = 10_000_000;
 const HOSTS = ["a", "b"] as const;
 
 export interface LoadBed {
-  readonly rig: Rig;
+  readonly rig: PairRig;
   /** Asks the process that writes. Rejects when it ends first, or the pair is lost. */
   ask(request: object): Promise<unknown>;
   /** As `ask`, whatever becomes of the peer. */
@@ -59,7 +59,7 @@ export async function startLoadBed(program: LoadProgram): Promise<LoadBed> {
   }
 }
 
-async function untilReady(rig: Rig, program: LoadProgram): Promise<void> {
+async function untilReady(rig: PairRig, program: LoadProgram): Promise<void> {
   const isReady = (): boolean =>
     program === "bare-host"
       ? rig.events().filter(({ what }: { what: string }) => what === "bare-path-up").length ===
@@ -70,7 +70,7 @@ async function untilReady(rig: Rig, program: LoadProgram): Promise<void> {
 }
 
 /** Null: writes are mirrored. */
-function whyLost(rig: Rig, program: LoadProgram): string | null {
+function whyLost(rig: PairRig, program: LoadProgram): string | null {
   if (program === "bare-host") return null;
   const views = rig.hosts();
   const isDuplex = views.every(({ derived }) => derived === "duplex") && isServed(rig);

@@ -15,7 +15,7 @@ import { startLocal } from "../../harness/local/start-local.ts";
 import { within } from "../../harness/process/deadline.ts";
 import { findProxy, locateProxy, type ProxySource } from "../../harness/proxy/find-proxy.ts";
 import { spawnProxy } from "../../harness/proxy/proxy-server.ts";
-import type { Rig } from "../../harness/rig/rig.ts";
+import type { PairRig } from "../../harness/rig/rig.ts";
 import type { Bench } from "./bench.ts";
 import { REFERENCE, referenceLoad, untilRedundant } from "./pair.ts";
 import { fact, figure, type Row } from "./row.ts";
@@ -144,7 +144,7 @@ function nameOf(source: ProxySource): string {
   return source.kind === "embedded" ? "embedded" : source.path;
 }
 
-async function oneTurn(rig: Rig, socket: Socket): Promise<Turn> {
+async function oneTurn(rig: PairRig, socket: Socket): Promise<Turn> {
   try {
     await rig.until(rig.now() + SETTLE_US);
     const locked = await measure(rig, socket);
@@ -163,7 +163,7 @@ async function oneTurn(rig: Rig, socket: Socket): Promise<Turn> {
 const VALUE = "v".repeat(100);
 
 /** Writes and reads in turn, each as soon as the one before is answered. */
-async function measure(rig: Rig, socket: Socket): Promise<Latency> {
+async function measure(rig: PairRig, socket: Socket): Promise<Latency> {
   const spans: { readonly read: number[]; readonly write: number[] } = { read: [], write: [] };
   for (const end = rig.now() + WINDOW_US; rig.now() < end; ) {
     spans.write.push(await ask(socket, `SET latency ${VALUE}`, "+OK\r\n".length));

@@ -4,7 +4,7 @@ import { VOLUME_BLOCKS } from "../../chaos/plan/choices.ts";
 import { workloadFor } from "../../chaos/plan/workloads.ts";
 import { isRedundant } from "../../chaos/timeline/converge.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
-import type { ClusterSpec, Rig, WorkloadSpec } from "../../harness/rig/rig.ts";
+import type { ClusterSpec, PairRig, WorkloadSpec } from "../../harness/rig/rig.ts";
 
 export const REFERENCE: ClusterSpec = {
   seed: 1,
@@ -36,18 +36,18 @@ export function referenceLoad(bed: "local" | "sim", seed: number): WorkloadSpec 
 /** From a start or restart to a redundant pair. Unit: microseconds. */
 const REDUNDANT_WITHIN_US = 30_000_000;
 
-export function isPairRedundant(rig: Rig): boolean {
+export function isPairRedundant(rig: PairRig): boolean {
   return isRedundant(rig.hosts(), REFERENCE);
 }
 
 /** @throws Error naming `what` when it does not come about */
-export async function until(rig: Rig, what: string, condition: () => boolean): Promise<void> {
+export async function until(rig: PairRig, what: string, condition: () => boolean): Promise<void> {
   if (await rig.waitFor(condition, rig.now() + REDUNDANT_WITHIN_US)) return;
   const views = rig.hosts().map(({ host, derived }) => `${host} ${derived ?? "dead"}`);
   throw new Error(`not ${what} within ${REDUNDANT_WITHIN_US / 1e6} s: ${views.join(", ")}`);
 }
 
-export function untilRedundant(rig: Rig): Promise<void> {
+export function untilRedundant(rig: PairRig): Promise<void> {
   return until(rig, "redundant", () => isPairRedundant(rig));
 }
 

@@ -5,7 +5,7 @@
 
 import { VOLUME_BLOCKS } from "../../chaos/plan/choices.ts";
 import { auditDisks } from "../../harness/check/disk/divergence.ts";
-import type { DiskSource, Rig } from "../../harness/rig/rig.ts";
+import type { DiskSource, PairRig } from "../../harness/rig/rig.ts";
 import { BLOCK_SIZE } from "../../node/core/units.ts";
 import type { Bench } from "./bench.ts";
 import type { LoadSpec } from "./closed-loop.ts";
@@ -172,12 +172,15 @@ async function oneFull(pair: LoadBed): Promise<number> {
   return speedOf((after?.copyBytes ?? 0) - (before?.copyBytes ?? 0), to - from);
 }
 
-async function rejoin(rig: Rig): Promise<void> {
+async function rejoin(rig: PairRig): Promise<void> {
   await rig.start(STANDBY);
   await untilRedundant(rig);
 }
 
-function withDisks<Found>(rig: Rig, look: (left: DiskSource, right: DiskSource) => Found): Found {
+function withDisks<Found>(
+  rig: PairRig,
+  look: (left: DiskSource, right: DiskSource) => Found,
+): Found {
   const disks = rig.disks();
   try {
     const [left, right] = disks;

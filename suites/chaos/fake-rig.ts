@@ -5,6 +5,7 @@
 import { HarnessError } from "../../harness/errors.ts";
 import { asRunEvent } from "../../harness/record/events.ts";
 import type { EventName, Micros, RunEvent } from "../../harness/record/types.ts";
+import { isRedundant } from "../../harness/rig/pair-state.ts";
 import type {
   BrokenDisks,
   CutKind,
@@ -14,8 +15,8 @@ import type {
   LinkDelay,
   MachineFaults,
   OperatorCommand,
+  PairRig,
   ProcessExit,
-  Rig,
   SavedDisk,
   TargetWord,
   Workload,
@@ -24,7 +25,7 @@ import type {
 import { type FakeLoad, startFakeLoad } from "./fake-load.ts";
 import { disksOf, HOSTS, LINKS, type Wrongs } from "./fake-parts.ts";
 
-export interface FakeRig extends Rig {
+export interface FakeRig extends PairRig {
   /** Calls in their order, with what they were given. */
   readonly calls: readonly string[];
   readonly cutLinks: ReadonlyMap<string, string>;
@@ -91,6 +92,10 @@ class Bed implements FakeRig {
       const said = { derived: alive ? derived : null, right: alive ? "open" : null };
       return { host, alive, ...said, runs, suspended: false };
     });
+  }
+
+  isRedundant(): boolean {
+    return isRedundant(this.hosts(), { quorum: "one", peerLoss: "preferred" });
   }
 
   #derived(): string {

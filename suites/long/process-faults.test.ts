@@ -9,7 +9,7 @@ import t from "tap";
 import { listeningIn } from "../../harness/local/leftovers.ts";
 import { startLocal } from "../../harness/local/start-local.ts";
 import { findProxy } from "../../harness/proxy/find-proxy.ts";
-import type { Rig } from "../../harness/rig/rig.ts";
+import type { PairRig } from "../../harness/rig/rig.ts";
 import {
   clusterOf,
   isOver,
@@ -54,7 +54,7 @@ await t.test("a process that was killed has another life, in its own place", asy
   t.ok(await isOver(options.runDir), "no process");
 });
 
-function startsOf(rig: Rig) {
+function startsOf(rig: PairRig) {
   return rig.events().filter(({ source, what }) => source === "harness" && what === "started");
 }
 

@@ -11,7 +11,7 @@ import type { ActiveFault, FaultContext } from "../../../chaos/faults/fault.ts";
 import { resolveLinks } from "../../../chaos/faults/link-target.ts";
 import { describeFaults, type FaultSpec, inject } from "../../../chaos/faults/registry.ts";
 import { HarnessError } from "../../../harness/errors.ts";
-import type { Rig } from "../../../harness/rig/rig.ts";
+import type { PairRig } from "../../../harness/rig/rig.ts";
 import { startSim } from "../../../harness/sim/start-sim.ts";
 import type { Wrongs } from "../fake-parts.ts";
 import { createFakeRig, type FakeRig } from "../fake-rig.ts";
@@ -34,7 +34,7 @@ function fakeRig(wrongs: Wrongs = {}): FakeRig {
 }
 
 /** Lets the bed run for a while, so that a fault has its effect. */
-async function strike(spec: FaultSpec, rig: Rig, context = IMAGES): Promise<ActiveFault> {
+async function strike(spec: FaultSpec, rig: PairRig, context = IMAGES): Promise<ActiveFault> {
   const fault = await inject(spec, rig, context);
   await rig.until(rig.now() + 20_000);
   return fault;
@@ -211,7 +211,7 @@ await t.test("what does not exist, or is of another kind, is refused", async (t)
 });
 
 /** A simulated pair, redundant and under load. */
-async function simRig(seed: number, switches: "one" | "two" = "one"): Promise<Rig> {
+async function simRig(seed: number, switches: "one" | "two" = "one"): Promise<PairRig> {
   const rig = await startSim(
     {
       seed,

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Test } from "tap";
 import { type LocalOptions, startLocal } from "../../../harness/local/start-local.ts";
-import type { ClusterSpec, Rig } from "../../../harness/rig/rig.ts";
+import type { ClusterSpec, PairRig } from "../../../harness/rig/rig.ts";
 import { eventually } from "./echo.ts";
 
 export const FIXTURES = join(process.cwd(), "suites/e2e/local/fixtures");
@@ -48,7 +48,7 @@ export async function start(
   t: Test,
   spec: Partial<ClusterSpec> = {},
   hostMode = "ready",
-): Promise<Rig> {
+): Promise<PairRig> {
   const rig = await startLocal({ ...SPEC, ...spec }, optionsFor(t, hostMode));
   t.teardown(() => rig.teardown());
   return rig;

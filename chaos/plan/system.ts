@@ -1,0 +1,114 @@
+/** The `system` and `options` fields, and what each part of a scenario needs of its system. */
+import * as v from "valibot";
+import type { SystemDefinition } from "../../harness/rig/definition.ts";
+import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
+import { SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
+import { needsOfFault } from "../faults/registry.ts";
+import { CHECKS, type CheckName } from "./choices.ts";
+import type { Expectations } from "./expectations-schema.ts";
+import { parseOptions } from "./problems.ts";
+import type { PlanStep, ScenarioStep } from "./steps.ts";
+
+export const systemEntries = {
+  system: v.optional(v.pipe(v.string(), v.minLength(1))),
+  options: v.optional(v.record(v.string(), v.unknown())),
+};
+
+export type SystemChoice = Pick<ClusterSpec, "system" | "options">;
+
+/**
+ * Validates the options and fills in their defaults. The pair's plans have neither field.
+ *
+ * @throws HarnessError BAD_SCENARIO
+ */
+export function parseSystem({ system, options = {} }: SystemChoice): SystemChoice {
+  const definition = systemOf({ system });
+  const names = Object.keys(definition.options).join(", ");
+  const hint = `The options of ${definition.name}: ${names === "" ? "none" : names}.`;
+  const parsed = parseOptions(v.strictObject(definition.options), options, hint);
+  return definition === systemOf({}) ? {} : { system, options: parsed };
+}
+
+type Needs<Name extends string> = Readonly<Partial<Record<Name, Capability>>>;
+
+const CHECK_NEEDS: Needs<CheckName> = {
+  divergence: "disks",
+  "one-runner": "pair",
+  "split-brain": "pair",
+  invariants: "vm",
+};
+const EXPECTATION_NEEDS: Needs<string> = {
+  boots: "vm",
+  resets: "vm",
+  mustNotBoot: "vm",
+  alone: "pair",
+  mismatches: "pair",
+  resync: "pair",
+  inResync: "pair",
+  inJoin: "pair",
+} satisfies Needs<keyof Expectations>;
+/** Values of `converge` and `when.after` that only a pair reaches. */
+const PAIR_STATES = [
+  "duplex",
+  "pre-elected",
+  "resolved",
+  "resync",
+  "joining",
+  "stopped",
+  "split-brain",
+];
+
+/** Every check that the system supports, but `split-brain`, which requires that one occurs. */
+export function defaultChecks({ capabilities }: SystemDefinition): CheckName[] {
+  return CHECKS.filter((name) => {
+    const need = CHECK_NEEDS[name];
+    return name !== "split-brain" && (need === undefined || capabilities.includes(need));
+  });
+}
+
+export interface Refusal {
+  /** Path of the field in the scenario. */
+  readonly keys: readonly (string | number)[];
+  readonly why: string;
+}
+
+interface Demands {
+  readonly steps: readonly (ScenarioStep | PlanStep)[];
+  readonly checks: readonly CheckName[];
+  readonly converge: string;
+  readonly expect: Expectations;
+}
+
+/** Names each fault, command, check and expectation that the system cannot support. */
+export function unsupportedIn(asked: Demands, system: SystemDefinition): readonly Refusal[] {
+  const refusals: Refusal[] = [];
+  const refuse = (what: string, needs: string, keys: Refusal["keys"]): void => {
+    refusals.push({ keys, why: `${system.name} does not support ${what}, which needs ${needs}` });
+  };
+  const demand = (what: string, need: Capability | undefined, ...keys: Refusal["keys"]): void => {
+    if (need === undefined || system.capabilities.includes(need)) return;
+    refuse(what, CAPABILITIES[need], keys);
+  };
+  const state = (name: string, ...keys: Refusal["keys"]): void => {
+    if (PAIR_STATES.includes(name)) demand(`the state ${name}`, "pair", ...keys);
+  };
+  const command = (name: string, ...keys: Refusal["keys"]): void => {
+    if (system.operators?.includes(name) === true) return;
+    const owner = SYSTEMS.find(({ operators }) => operators?.includes(name) === true);
+    if (owner === undefined) demand(name, "pair", ...keys);
+    else refuse(name, `system ${owner.name}`, keys);
+  };
+  for (const [index, step] of asked.steps.entries()) {
+    state(step.when?.after ?? "", "steps", index, "when");
+    if ("operator" in step) command(step.operator, "steps", index, "operator");
+    else
+      for (const need of needsOfFault(step.fault))
+        demand(step.fault, need, "steps", index, "fault");
+  }
+  for (const name of asked.checks) demand(`the check ${name}`, CHECK_NEEDS[name], "checks");
+  for (const name of Object.keys(asked.expect)) {
+    demand(`expect.${name}`, EXPECTATION_NEEDS[name], "expect", name);
+  }
+  state(asked.converge, "converge");
+  return refusals;
+}

@@ -1,0 +1,133 @@
+/**
+ * A test bed: the clock, processes, network and disks that a system runs on. Calls are awaited one
+ * at a time. Those that inject a fault return the run clock immediately before it.
+ */
+import type { DiskFault as PortFault } from "../../node/ports/disk.ts";
+import type { BedName } from "../record/beds.ts";
+import type { EventName, Micros, RunEvent } from "../record/types.ts";
+
+export interface Bed extends Clock, Processes, Network {
+  readonly bed: BedName;
+  /** Simulator steps so far. */
+  readonly steps?: number;
+  /** How often each coverage point was reached, where the bed counts them. */
+  readonly marks?: ReadonlyMap<string, number>;
+  /** Everything reported so far, ordered by `at` within a source. */
+  events(): readonly RunEvent[];
+  /** Adds an event of source `harness`, stamped now. */
+  report(what: EventName, fields: Readonly<Record<string, unknown>>): void;
+  /** Stops everything and names what it could not stop. Idempotent. */
+  teardown(): Promise<readonly string[]>;
+}
+
+/** A virtual clock moves only inside `until` and `waitFor`. */
+interface Clock {
+  now(): Micros;
+  until(at: Micros): Promise<void>;
+  /** Runs until `condition` holds. False if `deadline` came first. */
+  waitFor(condition: () => boolean, deadline: Micros): Promise<boolean>;
+}
+
+interface Processes {
+  /** SIGKILL of these processes at one instant. Ignores dead ones. */
+  kill(...processes: readonly string[]): Promise<Micros>;
+  alive(process: string): boolean;
+  /**
+   * Restarts a dead process with the same addresses and data. The event `started` follows once it
+   * accepts connections. Ignores a running process.
+   */
+  start(process: string): Promise<Micros>;
+  /** SIGSTOP. Returns once the process has stopped. Throws BAD_SCENARIO for a dead one. */
+  pause(process: string): Promise<Micros>;
+  /** SIGCONT. Idempotent. */
+  resume(process: string): Promise<void>;
+  /** Observed from outside the process. */
+  isPaused(process: string): boolean;
+  exits(): readonly ProcessExit[];
+}
+
+interface Network {
+  /** The proxy that carries the links, as the record names it. */
+  readonly proxy: string;
+  /** A second cut of a link replaces the first. */
+  cut(links: readonly string[], kind: CutKind, direction: Direction): Promise<Micros>;
+  /** Undoes `cut`. Idempotent. */
+  mend(links: readonly string[]): Promise<void>;
+  /** Bytes or connections that cuts of this link have stopped: the proof that they took effect. */
+  stopped(link: string): number;
+  /** Replaces any delay that was added before in the same direction. */
+  delay(links: readonly string[], by: LinkDelay, direction: Direction): Promise<Micros>;
+  /** Undoes `delay` in both directions. Idempotent. */
+  undelay(links: readonly string[]): Promise<void>;
+  /** Frames or probes that added delays of this link have held back. */
+  delayed(link: string): number;
+  /** Measures round trips through a link's proxy, in milliseconds. Absent without a proxy. */
+  roundTrips?(link: string, count: number): Promise<readonly number[]>;
+}
+
+/** One disk per host, in Faultline's format. */
+export interface Disks {
+  disks(): readonly DiskSource[];
+  /** Saves what a power loss at this instant would leave. The host may be running. */
+  saveDisk(host: string): Promise<SavedDisk>;
+  /**
+   * Gives a dead host a saved image, or a blank disk for `null`. Returns the number of 4 KiB blocks
+   * that changed. Throws BAD_SCENARIO while the host runs.
+   */
+  replaceDisk(host: string, by: SavedDisk | null): Promise<number>;
+  /** Silently flips one bit at each offset. The host may be running. */
+  rotDisk(host: string, offsets: readonly number[]): Promise<Micros>;
+  /** Absent where disks cannot be broken. */
+  readonly brokenDisks?: BrokenDisks;
+}
+
+/** Bytes from the dialler to the listener, the other way, or both. */
+export type Direction = "forward" | "backward" | "both";
+
+/** `refuse`: down and noticed at once; `blackhole`: bytes vanish; `jam`: bytes queue and arrive on heal. */
+export type CutKind = "refuse" | "blackhole" | "jam";
+
+/** Added to what a link takes by itself: each frame waits latency ± jitter, drawn uniformly. */
+export interface LinkDelay {
+  /** Unit: milliseconds. */
+  readonly latencyMs: number;
+  /** Unit: milliseconds. The total delay never falls below zero. */
+  readonly jitterMs: number;
+  /** What a connection carries in one direction. Unit: 1,000 bytes a second, whole. 0: no limit. */
+  readonly rateKBps: number;
+  /** Share of the messages that stall, as for a retransmission. Later messages wait behind them. */
+  readonly lossPercent?: number | undefined;
+}
+
+/** What a host's disk held at an instant. Belongs to the rig that made it. */
+export interface SavedDisk {
+  readonly host: string;
+  readonly at: Micros;
+}
+
+/** What is wrong with a host's disk below its port. */
+export type DiskFault = PortFault;
+
+export interface BrokenDisks {
+  /** From now on, in place of what was; the host may be dead. Returns the run clock immediately before. */
+  set(host: string, fault: DiskFault): Promise<Micros>;
+  /** Calls of the host's disk that were made to fail, held back, slowed or answered falsely so far, for the proof that it bit. */
+  bitten(host: string): number;
+}
+
+/** A disk as the audit reads it. */
+export interface DiskSource {
+  readonly host: string;
+  readonly size: number;
+  /** Bytes past the end read as zeros. Never writes. */
+  read(offset: number, length: number): Uint8Array;
+  close(): void;
+}
+
+export interface ProcessExit {
+  readonly process: string;
+  readonly status: number | null;
+  readonly signal: string | null;
+  /** The harness ended it on purpose. */
+  readonly expected: boolean;
+}

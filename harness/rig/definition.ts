@@ -1,0 +1,72 @@
+/** What the harness knows about a kind of system before it starts one. */
+import type * as v from "valibot";
+import type { Operation } from "../check/operations.ts";
+import type { BedName } from "../record/beds.ts";
+import type { CheckResult, HistoryLine, RunEvent } from "../record/types.ts";
+import type { Capability, ClusterSpec, Rig, Topology } from "./rig.ts";
+
+export interface SystemDefinition {
+  readonly name: string;
+  /** One line for `faultline list`. */
+  readonly summary: string;
+  /** The protection level in verdicts; 0 for none. Default: the plan's. */
+  readonly level?: number;
+  readonly capabilities: readonly Capability[];
+  /** Schema of `options`. It must accept its own output, which plans store. */
+  readonly options: v.ObjectEntries;
+  /** Operator steps that the rig's `command` handles. */
+  readonly operators?: readonly string[];
+  /** Lets a scenario's targets be checked before anything starts. */
+  topology(spec: ClusterSpec): Topology;
+  /** One entry for each bed that the system runs on. Import the bed lazily. */
+  readonly start: { readonly [Bed in BedName]?: StartSystem };
+  /** The system's own checkers. They run on every record. */
+  check?(record: SystemRecord): SystemFindings;
+  /** Scenario fields for one seed of the random profile that has the system's name. */
+  randomScenario?(seed: number): Fields;
+  /** Configurations that `faultline compare` offers, by name. */
+  readonly contenders?: Readonly<Record<string, Contender>>;
+  /** The timeouts that decide how long a failover takes, in milliseconds by name. */
+  timeouts?(spec: ClusterSpec): Readonly<Record<string, number>>;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Returns scenario fields, `steps` among them, that put the system through the given fault step. */
+export type Contender = (step: Fields & { readonly fault: string }) => Fields;
+
+/** Returns once every process runs. If it throws, it leaves nothing running. */
+export type StartSystem = (spec: ClusterSpec, context: StartContext) => Promise<Rig>;
+
+export interface StartContext {
+  /** The run folder. Empty in a simulation that writes nothing. */
+  readonly runDir: string;
+  readonly scenario: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly probePeriodMs?: number;
+  readonly onProgress?: (line: string) => void;
+  readonly signal?: AbortSignal | undefined;
+  /** Replaces the built host program. */
+  readonly hostCommand?: readonly string[] | undefined;
+  /** The cluster stays up for a user, with the `--data` and `--port` of `faultline up`. */
+  readonly isKept?: boolean;
+  readonly dataDir?: string | undefined;
+  readonly port?: number | undefined;
+}
+
+export interface SystemRecord {
+  readonly spec: ClusterSpec;
+  readonly lines: readonly HistoryLine[];
+  readonly operations: readonly Operation[];
+  readonly events: readonly RunEvent[];
+}
+
+export interface SystemFindings {
+  /** A result replaces the built-in check of the same name. */
+  readonly checks: readonly CheckResult[];
+  /** Stored in the verdict under `system`. */
+  readonly figures?: Readonly<Record<string, number | null>>;
+  readonly version?: string;
+  /** Sentences that reports print with the figures. */
+  readonly notes?: readonly string[];
+}

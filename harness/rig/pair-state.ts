@@ -1,0 +1,32 @@
+/** Whether a pair is redundant, according to its hosts. */
+import type { ClusterSpec, HostView } from "./rig.ts";
+
+type Topology = Pick<ClusterSpec, "quorum" | "peerLoss">;
+
+/** Both hosts redundant, the VM served: duplex and armed, or pre-elected where there is no service. */
+export function isRedundant(views: readonly HostView[], topology: Topology): boolean {
+  if (topology.quorum === "none" && topology.peerLoss === "preferred") return isPreElected(views);
+  return (
+    views.every(({ alive, derived, right }) => alive && derived === "duplex" && right === "open") &&
+    views.length >= 2 &&
+    isRunning(views)
+  );
+}
+
+/**
+ * Both hosts redundant and the VM served, without an arbiter: by its disk one host may go on by itself, and the other one never. What they say
+ * of their state comes earlier than their pages.
+ */
+export function isPreElected(views: readonly HostView[]): boolean {
+  const rights = views.map(({ right }) => right);
+  return (
+    views.every(({ alive, derived }) => alive && derived === "pre-elected") &&
+    rights.includes("elected") &&
+    rights.includes("ceded") &&
+    isRunning(views)
+  );
+}
+
+function isRunning(views: readonly HostView[]): boolean {
+  return views.some(({ alive, runs }) => alive && runs);
+}

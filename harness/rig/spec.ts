@@ -1,0 +1,48 @@
+/** The cluster that a plan asks for, as plain data. */
+
+export type SiteName = "a" | "b";
+
+/** Distances and timeouts of a cluster (sites.ts). Times are milliseconds and may be fractional. */
+export interface Geography {
+  /** One-way delay between the sites; of every link in a cluster with one switch. */
+  readonly linkDelayMs: number;
+  /** The site of each quorum service. Default: `third`. */
+  readonly quorumSite?: readonly (SiteName | "third")[] | undefined;
+  /** Round trip from either site to the third. Default: the one between the sites. */
+  readonly quorumRtt?: number | undefined;
+  /** The round trip that timeouts are sized for. Default: the real one. */
+  readonly assumedRtt?: number | undefined;
+  /** Silence after which a host suspects its peer. */
+  readonly failureTimeout?: number | undefined;
+  /** How long an acknowledged heartbeat lets the active host serve. */
+  readonly lease?: number | undefined;
+}
+
+/** What a bed needs to come up. */
+export interface ClusterSpec extends Geography {
+  /** A built-in system, or the path of an adapter file. Absent: the pair. */
+  readonly system?: string | undefined;
+  /** The system's own options, validated by its definition and with defaults filled in. */
+  readonly options?: Readonly<Record<string, unknown>> | undefined;
+  readonly seed: number;
+  /** Quorum services: `q1`, preferred by both hosts, and `q2`. */
+  readonly quorum: "one" | "two" | "none";
+  /** Sites' switches: `s1` where host a is, `s2` where host b is, joined by the trunk. With one, both hosts are at its site. */
+  readonly switches: "one" | "two";
+  /** A quorum service that started anew grants nothing until both hosts confirmed, or the pair registered. */
+  readonly confirmAfterRestart: boolean;
+  /** Host that runs the VM first, and where `protect` is asked for. */
+  readonly preferred: "a" | "b";
+  readonly memoryPages: number;
+  readonly volumeBlocks: number;
+  readonly peerLoss: "preferred" | "continue";
+  /** At Level 3 an output leaves when the standby has its cause, or when both machines have made the same up to there. */
+  readonly release: "received" | "compared";
+  /** When the machines of both hosts differ the runner's goes on, or both stand still until an operator chooses. */
+  readonly mismatch: "keep-active" | "stop";
+  /** Level of protection that is wanted at the start. */
+  readonly level: 2 | 3;
+  readonly bootDelayMs: number;
+  /** Longest time for which a guest's thread gets no core now and then; only in `sim`. Unit: milliseconds; 0: never. */
+  readonly stallMs: number;
+}

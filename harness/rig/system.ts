@@ -1,0 +1,108 @@
+/** A running system under test: its nodes and links, which node is primary, and its health. */
+import type { OperatorCommand as HostCommand } from "../../node/core/host/contract.ts";
+import type { Micros } from "../record/types.ts";
+import type { Geography, SiteName } from "./spec.ts";
+
+export interface System {
+  readonly topology: Topology;
+  hosts(): readonly HostView[];
+  /** Resolves a target word now. Throws BAD_SCENARIO for a name that does not exist. */
+  resolve(target: TargetWord): string;
+  /** The system serves with all of its protection. A run starts in this state. */
+  isRedundant(): boolean;
+  /** Whether clients got a reply after `at`. Absent where a serving system always replies. */
+  hasRepliedSince?(at: Micros): boolean;
+  /** Stops accepting work and writes out what is queued, so that stored data can be inspected. */
+  quiesce(): Promise<void>;
+  /** Undoes `quiesce`. Idempotent. */
+  release(): Promise<void>;
+  /**
+   * Reports the events that the system's own checkers need. Called while quiesced, as `divergence`
+   * when the fault phase ends and as `divergence-at-end` after the final reads.
+   */
+  audit?(name: string): Promise<void>;
+  /** Starts one of the definition's `operators`. Null for any other command. */
+  command?(step: CommandStep): Promise<Command | null>;
+}
+
+/** An operator step of a plan. `on` may be a target word. */
+export interface CommandStep {
+  readonly operator: string;
+  readonly on: string;
+  readonly [field: string]: unknown;
+}
+
+export interface Command {
+  readonly target: string;
+  readonly at: Micros;
+  /** The command has completed or failed. */
+  isSettled(): boolean;
+  proof(): { readonly hasBitten: boolean; readonly why: string };
+}
+
+export interface PairOperator {
+  /** The host replies with an `operator` event. Throws BAD_SCENARIO for a dead host. */
+  operator(host: string, command: OperatorCommand): Promise<Micros>;
+}
+
+/** Words a plan uses for what it breaks; the rig resolves them at the fault instant, and the record keeps the answer. */
+export type TargetWord =
+  | "active"
+  | "standby"
+  | "quorum"
+  | "site-a"
+  | "site-b"
+  | "random"
+  /** Name of a process: a host, a quorum service, a switch. */
+  | (string & {});
+
+export interface Topology {
+  readonly hosts: readonly string[];
+  readonly services: readonly string[];
+  readonly switches: readonly string[];
+  readonly quorumSite?: Geography["quorumSite"];
+  /** Event source prefix of a process that is not a `host`, `quorum` or `switch`. */
+  readonly roles?: Readonly<Record<string, string>> | undefined;
+  /** Overrides the site that follows from a process's position in the lists above. */
+  readonly sites?: Readonly<Record<string, SiteName | "third">> | undefined;
+  /** Every proxied channel; `id` is `dialler>listener/channel`, e.g. `a>b/alink0`, `b>a/mgmt`, `a>q1/quorum`, `a>s1/lan`. */
+  readonly links: readonly LinkName[];
+}
+
+export interface LinkName {
+  readonly id: string;
+  readonly dialler: string;
+  readonly listener: string;
+  readonly channel: string;
+  /** One-way delay. Default: what follows from the sites of its ends. */
+  readonly delayMs?: number;
+}
+
+/** A host's state as the harness last heard it. Null: not heard yet, or the process is gone. */
+export interface HostView {
+  readonly host: string;
+  readonly alive: boolean;
+  readonly derived: string | null;
+  readonly right: string | null;
+  /** The VM runs here: its last announcement was not withdrawn. */
+  readonly runs: boolean;
+  /** The VM that runs here takes nothing in: its host has no right to serve for now. */
+  readonly suspended: boolean;
+}
+
+type WithoutWall<Command> = Command extends unknown ? Omit<Command, "wallMs"> : never;
+
+/** What an operator may ask of a host; the bed adds the wall clock where one is wanted. */
+export type OperatorCommand = WithoutWall<HostCommand>;
+
+/** What can go wrong with the machine that a host holds. Calls throw HarnessError BAD_SCENARIO for a dead host, but for `resume`. */
+export interface MachineFaults {
+  /** Flips one bit of the byte `at` (modulo the memory), as broken hardware would. Returns the run clock; null: there is no machine. */
+  flip(host: string, at: number): Promise<Micros | null>;
+  /** Its thread stands still behind what it does now; the host does not. Returns the run clock immediately before. */
+  pause(host: string): Promise<Micros>;
+  /** Idempotent, and nothing for a dead host. */
+  resume(host: string): Promise<void>;
+  /** The thread said that it stands still, and was not told to go on. */
+  isPaused(host: string): boolean;
+}

@@ -1,0 +1,31 @@
+/** The protected pair: Levels 2 and 3. */
+import { membersOf, planAddresses } from "../../local/address-plan.ts";
+import { builtFile } from "../../package-paths.ts";
+import type { SystemDefinition } from "../../rig/definition.ts";
+import { timingOf } from "../../rig/sites.ts";
+
+export const pair: SystemDefinition = {
+  name: "pair",
+  summary: "two hosts with a mirrored disk (Level 2) or in lockstep (Level 3)",
+  capabilities: ["vm", "pair", "disks", "machines"],
+  options: {},
+  topology: (spec) => planAddresses(1, membersOf(spec)).topology,
+  start: {
+    async local(spec, { hostCommand: host, ...context }) {
+      const { GUEST, startLocal } = await import("../../local/start-local.ts");
+      const commands = host === undefined ? {} : { commands: { host }, guest: builtFile(GUEST) };
+      return startLocal(spec, { ...context, ...commands });
+    },
+    sim: async (spec, context) => (await import("../../sim/start-sim.ts")).startSim(spec, context),
+    compose: async (spec, context) =>
+      (await import("../../compose/start-compose.ts")).startCompose(spec, context),
+  },
+  contenders: {
+    level2: (step) => ({ level: 2, steps: [step] }),
+    level3: (step) => ({ level: 3, steps: [step] }),
+  },
+  timeouts(spec) {
+    const { beat, lease, silence } = timingOf(spec);
+    return { heartbeat: beat, lease, "failure timeout": silence };
+  },
+};
