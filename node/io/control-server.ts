@@ -2,7 +2,17 @@
 import type { HardwareFaults } from "../core/faults/hardware.ts";
 import type { OperatorCommand } from "../core/host/contract.ts";
 import type { Endpoint } from "../ports/process-file.ts";
-import { type Check, count, flag, isRecord, name, oneOf, shape, variants } from "../wire/checks.ts";
+import {
+  type Check,
+  count,
+  flag,
+  isRecord,
+  name,
+  oneOf,
+  orAbsent,
+  shape,
+  variants,
+} from "../wire/checks.ts";
 import type { ControlDone, ControlRequest } from "../wire/control.ts";
 import { hardwareFaults } from "../wire/hardware.ts";
 import { level } from "../wire/identity.ts";
@@ -19,17 +29,17 @@ export interface ControlHandlers {
   /** Undoes `quiesce`. */
   release(): void;
   /** False: this process obeys no operator. */
-  operate(command: OperatorCommand): boolean;
+  operate(command: OperatorCommand, vm?: string): boolean;
   /** False: there is no machine whose memory this could be. */
-  flip(at: number): boolean;
+  flip(at: number, vm?: string): boolean;
   /** Calls `done` once the machine's thread stands still; false: there is none. */
-  pauseMachine(done: (isPaused: boolean) => void): void;
-  resumeMachine(): void;
+  pauseMachine(done: (isPaused: boolean) => void, vm?: string): void;
+  resumeMachine(vm?: string): void;
   /** False: there is no machine. */
-  crashMachine(): boolean;
+  crashMachine(vm?: string): boolean;
   setHardware(faults: HardwareFaults): void;
   swapDisk(): void;
-  status(): Fields;
+  status(vm?: string): Fields;
   /** Calls `done`, then ends the process in good order. */
   stop(done: (fields: Fields) => void): void;
 }
@@ -58,17 +68,19 @@ const command: Check<OperatorCommand> = (value) => {
   return COMMANDS[value["op"] as Op](value);
 };
 
+const vm = orAbsent(name);
+
 const request = variants<ControlRequest>({
   quiesce: { id: count },
   release: { id: count },
-  operator: { id: count, command },
-  flip: { id: count, at: count },
-  "pause-machine": { id: count },
-  "resume-machine": { id: count },
-  "crash-machine": { id: count },
+  operator: { id: count, command, vm },
+  flip: { id: count, at: count, vm },
+  "pause-machine": { id: count, vm },
+  "resume-machine": { id: count, vm },
+  "crash-machine": { id: count, vm },
   hardware: { id: count, faults: hardwareFaults },
   "swap-disk": { id: count },
-  status: { id: count },
+  status: { id: count, vm },
   stop: { id: count },
 });
 
@@ -122,20 +134,20 @@ function handle(
       answer({});
       return;
     case "operator":
-      answer({ isObeyed: handlers.operate(asked.command) });
+      answer({ isObeyed: handlers.operate(asked.command, asked.vm) });
       return;
     case "flip":
-      answer({ hasFlipped: handlers.flip(asked.at) });
+      answer({ hasFlipped: handlers.flip(asked.at, asked.vm) });
       return;
     case "pause-machine":
-      handlers.pauseMachine((isPaused) => answer({ isPaused }));
+      handlers.pauseMachine((isPaused) => answer({ isPaused }), asked.vm);
       return;
     case "resume-machine":
-      handlers.resumeMachine();
+      handlers.resumeMachine(asked.vm);
       answer({});
       return;
     case "crash-machine":
-      answer({ hasCrashed: handlers.crashMachine() });
+      answer({ hasCrashed: handlers.crashMachine(asked.vm) });
       return;
     case "hardware":
       handlers.setHardware(asked.faults);
@@ -149,7 +161,7 @@ function handle(
       handlers.quiesce(answer);
       return;
     case "status":
-      answer(handlers.status());
+      answer(handlers.status(asked.vm));
       return;
     case "stop":
       handlers.stop(answer);

@@ -10,6 +10,7 @@ import {
   isSameSecret,
   parseHello,
 } from "../wire/hello.ts";
+import type { DialQueue, DialResult } from "./dial-queue.ts";
 import type { Self } from "./greeted-server.ts";
 import { createLink, type Link, type LinkHandlers } from "./link.ts";
 
@@ -22,6 +23,8 @@ export interface DiallerOptions {
   readonly peer: Pick<Hello, "role" | "name" | "path">;
   readonly frameBytesMax: number;
   readonly redialMs: number;
+  /** Shared with other diallers of the same address. */
+  readonly queue?: DialQueue | undefined;
   /** Both hellos were exchanged. The dialler dials again once this link has closed. */
   greeted(createOn: (handlers: LinkHandlers) => Link): void;
   /** A dial was refused, or accepted and closed before the other side's hello. */
@@ -41,52 +44,24 @@ export function startDialler(options: DiallerOptions): Dialler {
   let current: WebSocket | null = null;
 
   function dialIn(ms: number): void {
-    if (!isClosed) timer = setTimeout(dial, ms);
+    if (!isClosed) timer = setTimeout(begin, ms);
   }
 
-  function dial(): void {
-    const dialledAt = performance.now();
-    const socket = openSocket(options);
-    current = socket;
-    // Silence, as behind a cut link, is no refusal.
-    let isGivenUp = false;
-    let isGreeted = false;
-    let carrier: Socket | null = null;
-    const giveUp = (): void => {
-      isGivenUp = true;
-      socket.terminate();
-    };
-    const deadline = setTimeout(giveUp, HELLO_WITHIN_MS);
-    socket.on("error", () => undefined);
-    socket.once("upgrade", (response) => {
-      carrier = response.socket;
-    });
-    socket.once("open", () => {
-      // The upgrade and the hello each take a round trip, so each gets the full time.
-      deadline.refresh();
-      socket.send(encodeHello({ ...options.self, path: options.peer.path }));
-    });
-    socket.once("message", (data: Buffer, isBinary: boolean) => {
-      clearTimeout(deadline);
-      const why = isBinary ? "no hello" : judge(data, options);
-      if (why !== null || carrier === null) {
-        options.foreign(why ?? "no upgrade");
-        return giveUp();
-      }
-      isGreeted = true;
-      const carried = { socket, carrier };
-      return options.greeted((handlers) => createLink(carried, "binary", handlers));
-    });
-    socket.once("close", () => {
-      clearTimeout(deadline);
-      if (!isGivenUp && !isGreeted && !isClosed) options.refused();
-      // At once when a connection that lived breaks; in turns when each one ends as soon as it began.
-      const isShort = performance.now() - dialledAt < options.redialMs;
-      dialIn(isGreeted && !isShort ? 0 : options.redialMs);
-    });
+  function refused(): void {
+    if (!isClosed) options.refused();
   }
 
-  dial();
+  function begin(): void {
+    if (options.queue === undefined) dial(() => undefined);
+    else options.queue({ dial, refused });
+  }
+
+  function dial(ended: (result: DialResult) => void): void {
+    if (isClosed) ended("unanswered");
+    else current = attempt({ ...options, refused }, ended, dialIn);
+  }
+
+  begin();
   return {
     close() {
       isClosed = true;
@@ -94,6 +69,55 @@ export function startDialler(options: DiallerOptions): Dialler {
       current?.terminate();
     },
   };
+}
+
+/** One dial and its handshake. Calls `dialIn` once the socket has closed. */
+function attempt(
+  options: DiallerOptions,
+  ended: (result: DialResult) => void,
+  dialIn: (ms: number) => void,
+): WebSocket {
+  const dialledAt = performance.now();
+  const socket = openSocket(options);
+  // Silence, as behind a cut link, is no refusal.
+  let isGivenUp = false;
+  let isGreeted = false;
+  let carrier: Socket | null = null;
+  const giveUp = (): void => {
+    isGivenUp = true;
+    socket.terminate();
+  };
+  const deadline = setTimeout(giveUp, HELLO_WITHIN_MS);
+  socket.on("error", () => undefined);
+  socket.once("upgrade", (response) => {
+    carrier = response.socket;
+  });
+  socket.once("open", () => {
+    // The upgrade and the hello each take a round trip, so each gets the full time.
+    deadline.refresh();
+    socket.send(encodeHello({ ...options.self, path: options.peer.path }));
+  });
+  socket.once("message", (data: Buffer, isBinary: boolean) => {
+    clearTimeout(deadline);
+    const why = isBinary ? "no hello" : judge(data, options);
+    if (why !== null || carrier === null) {
+      options.foreign(why ?? "no upgrade");
+      return giveUp();
+    }
+    isGreeted = true;
+    ended("connected");
+    const carried = { socket, carrier };
+    return options.greeted((handlers) => createLink(carried, "binary", handlers));
+  });
+  socket.once("close", () => {
+    clearTimeout(deadline);
+    if (!isGivenUp && !isGreeted) options.refused();
+    if (!isGreeted) ended(isGivenUp ? "unanswered" : "refused");
+    // At once when a connection that lived breaks; in turns when each one ends as soon as it began.
+    const isShort = performance.now() - dialledAt < options.redialMs;
+    dialIn(isGreeted && !isShort ? 0 : options.redialMs);
+  });
+  return socket;
 }
 
 function openSocket({ endpoint, from, frameBytesMax }: DiallerOptions): WebSocket {

@@ -34,6 +34,8 @@ export interface GreetedServerOptions {
   readonly self: Self;
   readonly kind: MessageKind;
   readonly frameBytesMax: number;
+  /** Handshakes that peers start at once, if more than the default 16 must fit. */
+  readonly handshakes?: number;
   /** Cluster and secret are right; are role, name and path? */
   readonly admit: (hello: Hello) => Parsed<null>;
   /** Both hellos were exchanged. Called in the turn of the first one. */
@@ -57,6 +59,7 @@ export async function listenGreeted(options: GreetedServerOptions): Promise<Gree
     maxPayload: options.frameBytesMax,
   });
   const pending = new Map<Duplex, NodeJS.Timeout>();
+  const pendingMax = Math.max(PENDING_MAX, options.handshakes ?? 0);
   const open = new Set<Duplex>();
   const leave = (socket: Duplex): void => {
     clearTimeout(pending.get(socket));
@@ -75,7 +78,7 @@ export async function listenGreeted(options: GreetedServerOptions): Promise<Gree
       leave(socket);
     });
     const oldest = pending.keys().next().value;
-    if (pending.size >= PENDING_MAX && oldest !== undefined) turnAway(oldest, "crowded out");
+    if (pending.size >= pendingMax && oldest !== undefined) turnAway(oldest, "crowded out");
     pending.set(socket, setTimeout(turnAway, HELLO_WITHIN_MS, socket, "no hello in time"));
   });
   http.on("request", (_request, response) => {

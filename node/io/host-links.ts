@@ -1,6 +1,9 @@
 /**
- * A host's connections: paths to its peers, quorum services, switches. Each has one connection at a time, known by a number that is new for every
- * connection of this process. What arrives is parsed here; a frame that is none of ours ends its connection.
+ * A host's connections to its peer, quorum services and switches. Each has a number that is unique
+ * in this process. Frames are parsed here, and an invalid one closes its connection.
+ *
+ * Every VM has its own connection on each peer path, so that its resync or a path that it closes
+ * affects no other VM. The VMs share the connections to quorum services and switches.
  */
 
 import type { PeerFrame } from "../core/pair/frames.ts";
@@ -13,6 +16,7 @@ import { type Parsed, refuse } from "../wire/parsed.ts";
 import { encodePeerFrame, parsePeerFrame } from "../wire/peer.ts";
 import { encodeQuorumRequest, parseQuorumAnswer } from "../wire/quorum.ts";
 import { encodeToSwitch, parseFromSwitch } from "../wire/switch.ts";
+import { createDialQueue, type DialQueue } from "./dial-queue.ts";
 import { startDialler } from "./dialler.ts";
 import { type GreetedServer, listenGreeted, type Self } from "./greeted-server.ts";
 import type { Link, LinkHandlers } from "./link.ts";
@@ -20,9 +24,12 @@ import type { Reporter } from "./reporter.ts";
 
 /** What a connection is for: a path by peer and path, a service or switch by its id. */
 export type Place =
-  | { readonly kind: "path"; readonly peer: string; readonly id: string }
+  /** `vm` is absent if the host has only one. */
+  | { readonly kind: "path"; readonly peer: string; readonly id: string; readonly vm?: string }
   | { readonly kind: "service"; readonly id: string }
   | { readonly kind: "switch"; readonly id: string };
+
+type PathPlace = Extract<Place, { readonly kind: "path" }>;
 
 export type ArrivedFrame =
   | { readonly kind: "path"; readonly frame: PeerFrame }
@@ -69,12 +76,10 @@ export function createHostLinks(options: HostLinksOptions): HostLinks {
       }
     },
     dial() {
-      for (const { place, endpoint, from, peer } of dialled(file)) {
+      for (const { place, ...target } of dialled(file)) {
         startDialler({
-          endpoint,
-          from,
+          ...target,
           self,
-          peer,
           frameBytesMax: place.kind === "path" ? PEER_FRAME_BYTES_MAX : FRAME_BYTES_MAX,
           redialMs: file.timing.redial,
           greeted: (createOn) => connections.attach(place, createOn),
@@ -117,18 +122,19 @@ interface Connection {
 
 function createConnections(reporter: Reporter, events: LinkEvents): Connections {
   const connections = new Map<string, Connection>();
+  const byNumber = new Map<number, Connection>();
   let lastConn = 0;
   let isPaused = false;
 
   function leave(place: Place, conn: number): void {
-    if (connections.get(keyOf(place))?.conn !== conn) return;
+    if (!byNumber.delete(conn)) return;
     connections.delete(keyOf(place));
     events.down(place, conn);
   }
 
   function take(place: Place, conn: number, data: Uint8Array): void {
-    const connection = connections.get(keyOf(place));
-    if (connection?.conn !== conn) return;
+    const connection = byNumber.get(conn);
+    if (connection === undefined) return;
     const arrived = parseArrived(place, data);
     if (arrived.ok) {
       events.frame(place, conn, arrived.value);
@@ -149,7 +155,9 @@ function createConnections(reporter: Reporter, events: LinkEvents): Connections 
       // A peer that dials anew knows that its old connection is gone before this host does.
       const older = connections.get(keyOf(place));
       connections.set(keyOf(place), { place, conn, link });
+      byNumber.set(conn, { place, conn, link });
       if (older !== undefined) {
+        byNumber.delete(older.conn);
         older.link.close();
         events.down(place, older.conn);
       }
@@ -157,8 +165,8 @@ function createConnections(reporter: Reporter, events: LinkEvents): Connections 
       events.up(place, conn);
     },
     find(place, conn) {
-      const connection = connections.get(keyOf(place));
-      return connection?.conn === conn ? connection.link : null;
+      const connection = byNumber.get(conn);
+      return connection?.place.id === place.id ? connection.link : null;
     },
     flush() {
       for (const { link } of connections.values()) link.flush();
@@ -180,25 +188,44 @@ function listenAt(
   connections: Connections,
 ): Promise<GreetedServer> {
   const paths = file.paths.filter(({ listen }) => isSame(listen, endpoint));
-  const isPath = ({ name, path }: Hello): boolean =>
-    paths.some(({ peer, id }) => peer === name && id === path);
+  const places = paths.flatMap((path) => placesOf(path, file.vms));
+  const placeOf = ({ name, path }: Hello): PathPlace | undefined =>
+    places.find((place) => place.peer === name && pathName(place) === path);
   return listenGreeted({
     endpoint,
     self,
     kind: "binary",
     frameBytesMax: PEER_FRAME_BYTES_MAX,
+    handshakes: places.length,
     admit: (hello) =>
-      hello.role === "host" && isPath(hello)
+      hello.role === "host" && placeOf(hello) !== undefined
         ? { ok: true, value: null }
         : refuse("no path of ours"),
-    greeted: ({ name, path }, createOn) =>
-      connections.attach({ kind: "path", peer: name, id: path ?? "" }, createOn),
+    greeted(hello, createOn) {
+      const place = placeOf(hello);
+      if (place !== undefined) connections.attach(place, createOn);
+    },
     refused: (why) => reporter.mark(`refused: ${why}`),
   });
 }
 
+function placesOf(
+  { id, peer }: HostFile["paths"][number],
+  vms: HostFile["vms"],
+): readonly PathPlace[] {
+  const place = { kind: "path", peer, id } as const;
+  return vms.length === 1 ? [place] : vms.map(({ vm }) => ({ ...place, vm }));
+}
+
+/** As the handshake names it. */
+function pathName({ id, vm }: PathPlace): string {
+  return vm === undefined ? id : `${id}.${vm}`;
+}
+
 function keyOf(place: Place): string {
-  return place.kind === "path" ? `path ${place.peer} ${place.id}` : `${place.kind} ${place.id}`;
+  return place.kind === "path"
+    ? `path ${place.peer} ${pathName(place)}`
+    : `${place.kind} ${place.id}`;
 }
 
 function parseArrived(place: Place, data: Uint8Array): Parsed<ArrivedFrame> {
@@ -227,14 +254,19 @@ interface Dialled {
   readonly endpoint: Endpoint;
   readonly from: string | null;
   readonly peer: Pick<Hello, "role" | "name" | "path">;
+  readonly queue?: DialQueue | undefined;
 }
 
-function dialled({ paths, services, switches }: HostFile): readonly Dialled[] {
+function dialled({ paths, services, switches, vms, timing }: HostFile): readonly Dialled[] {
   return [
-    ...paths.flatMap(({ id, peer, dial, from }): readonly Dialled[] => {
-      if (dial === null) return [];
-      const place = { kind: "path", peer, id } as const;
-      return [{ place, endpoint: dial, from, peer: { role: "host", name: peer, path: id } }];
+    ...paths.flatMap((path): readonly Dialled[] => {
+      const { dial: endpoint, from } = path;
+      if (endpoint === null) return [];
+      const queue = vms.length === 1 ? undefined : createDialQueue(timing.redial);
+      return placesOf(path, vms).map((place) => {
+        const peer = { role: "host", name: path.peer, path: pathName(place) } as const;
+        return { place, endpoint, from, peer, queue };
+      });
     }),
     ...services.map(
       ({ id, dial }): Dialled => ({

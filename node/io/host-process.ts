@@ -1,33 +1,15 @@
 /** The role `host`: disk, machine, connections and one core per VM, put together. */
-import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
-import type { HostConfig } from "../core/host/contract.ts";
-import { createHost, type HostCore } from "../core/host/host.ts";
+
 import { unreachable } from "../core/invariant.ts";
-import type { MachineBuild } from "../core/machine/entry.ts";
-import { ABI_VERSION } from "../machine/abi.ts";
-import type { HostFile, VmFile } from "../ports/process-file.ts";
+import type { HostFile } from "../ports/process-file.ts";
 import { monotonicMs } from "./clock.ts";
-import { codeOf, EndProcess } from "./end-process.ts";
-import type { FileDevice } from "./file-device.ts";
-import { type HostDisk, openHostDisk } from "./host-disk.ts";
-import {
-  createHostDriver,
-  type HostDriver,
-  type HostDriverOptions,
-  type HostInput,
-} from "./host-driver.ts";
+import type { HostInput } from "./host-driver.ts";
 import { HostHardware } from "./host-hardware.ts";
 import { type ArrivedFrame, createHostLinks, type HostLinks, type Place } from "./host-links.ts";
+import { type Hosted, type HostParts, hostVm, PARTS } from "./hosted-vm.ts";
 import { createLagMeter } from "./lag-meter.ts";
-import {
-  createMachineClient,
-  type MachineClient,
-  type MachineClientOptions,
-} from "./machine-client.ts";
 import type { Fields } from "./reporter.ts";
 import type { RoleOptions, RunningRole } from "./running-process.ts";
-import { createSaver } from "./saved-blocks.ts";
 
 /** Work has ended when none began for so long: at least twice the longest round trip of the preset (a beat is half of it). */
 const QUIET_MS_MIN = 50;
@@ -36,40 +18,13 @@ const QUIET_BEATS = 4;
 const PEER_MS_MAX = 2_000;
 const QUIESCE_POLL_MS = 5;
 
-/** One VM on this host. */
-interface Hosted {
-  readonly vm: string;
-  readonly peer: string;
-  readonly core: HostCore;
-  readonly disk: HostDisk;
-  readonly machine: MachineClient;
-  readonly driver: HostDriver;
-}
-
-/** Parts that a measurement replaces; everything else of a host stays what it is. */
-export interface HostParts {
-  createMachine(options: Omit<MachineClientOptions, "wasm">): MachineClient;
-  createDriver(options: HostDriverOptions): HostDriver;
-}
-
-const PARTS: HostParts = {
-  createMachine: (options) =>
-    createMachineClient({ ...options, wasm: readGuest(options.spec.guest) }),
-  createDriver: createHostDriver,
-};
-
 /** Returns once everything is bound, the disk is open, the core runs and its guest can. */
 export async function runHost(
   options: RoleOptions<HostFile>,
   parts: HostParts = PARTS,
 ): Promise<RunningRole> {
   const { file, reporter } = options;
-  const [vmFile, another] = file.vms;
-  if (vmFile === undefined || another !== undefined) {
-    throw new EndProcess("badFile", "vms: this release holds exactly one VM on a disk");
-  }
   const hardware = new HostHardware(reporter);
-  const device = hardware.openDisk(file.diskFile, file.destageSeed);
   const hosted: Hosted[] = [];
   const links = createHostLinks({
     file,
@@ -80,118 +35,46 @@ export async function runHost(
       down: (place, conn) => tellOf(hosted, place, (it) => changeOf(it, "down", conn)),
       refused: (place) => tellOf(hosted, place, refusalOf),
       frame(place, conn, arrived) {
-        const vm = hosted.find((it) => it.vm === arrived.frame.vm);
+        const vm = find(arrived.frame.vm);
         if (vm === undefined) return reporter.mark("frame of an unknown VM");
         return vm.driver.dispatch(inputOf(place, conn, arrived));
       },
     },
   });
-  const vm = await host(vmFile, { ...options, ...parts, hardware, device, links });
-  hosted.push(vm);
+  const hosting = { ...options, ...parts, hardware, links };
+  hosted.push(...(await Promise.all(file.vms.map((vm) => hostVm(vm, hosting)))));
+  const find = (name: string | undefined): Hosted | undefined =>
+    name === undefined ? hosted[0] : hosted.find(({ vm }) => vm === name);
   // Bound before the core starts: a host that cannot be reached changes nothing on its disk.
   await links.listen();
-  vm.driver.start();
+  for (const { driver } of hosted) driver.start();
   links.dial();
   const lag = createLagMeter(file.timing.tick);
   setInterval(() => {
     lag.tick(monotonicMs());
     for (const { driver } of hosted) driver.dispatch({ kind: "tick" });
   }, file.timing.tick);
-  await vm.machine.loaded;
+  await Promise.all(hosted.map(({ machine }) => machine.loaded));
   return {
-    quiesce: (done) => quiesce({ hosted, links, device, file }, done),
+    quiesce: (done) => quiesce({ hosted, links, file }, done),
     release: () => links.resumeSwitches(),
-    operate(command) {
-      for (const { driver } of hosted) driver.dispatch({ kind: "operator", command });
-      return true;
+    operate(command, name) {
+      const vm = find(name);
+      vm?.driver.dispatch({ kind: "operator", command });
+      return vm !== undefined;
     },
-    machine: vm.machine,
+    machine: (name) => find(name)?.machine,
     hardware,
     farewell: () => undefined,
-    status: () => ({
-      ...statusOf(vm),
+    status: (name) => ({
+      ...statusOf(find(name)),
       lag: lag.take(),
-      flushes: device.figures,
       marks: reporter.marks(),
     }),
   };
 }
 
-interface HostingOptions extends RoleOptions<HostFile>, HostParts {
-  readonly hardware: HostHardware;
-  readonly device: FileDevice;
-  readonly links: HostLinks;
-}
-
-async function host(vmFile: VmFile, options: HostingOptions): Promise<Hosted> {
-  const { file, device, links, reporter, fatal } = options;
-  const { vm, volumes, guest, memoryPages } = vmFile;
-  const disk = await openHostDisk(device, { cluster: file.cluster, host: file.host, vm, volumes });
-  const config = configOf(vmFile, file);
-  const core = createHost(config);
-  const machine: MachineClient = options.createMachine({
-    spec: { guest, memoryPages, volumes, isEachSummed: config.release === "compared" },
-    ready: (vmBoot) => driver.dispatch({ kind: "machine-ready", vmBoot }),
-    result: (vmBoot, result) => driver.dispatch({ kind: "machine-result", vmBoot, result }),
-    frozen: (vmBoot) => driver.dispatch({ kind: "machine-frozen", vmBoot }),
-    part: (vmBoot, bytes) =>
-      driver.dispatch({ kind: "machine-part", vmBoot, bytes, isLast: bytes.length === 0 }),
-    restored: (vmBoot, state) => driver.dispatch({ kind: "machine-restored", vmBoot, state }),
-    fatal,
-  });
-  const { peer } = config;
-  const save = createSaver(file.diskFile, disk);
-  const ports = { clock: options.hardware.clock, disk, links, machine, reporter, save };
-  const driver = options.createDriver({ core, vm, peer, ...ports });
-  return { vm, peer, core, disk, machine, driver };
-}
-
-function readGuest(path: string): Uint8Array {
-  try {
-    return new Uint8Array(readFileSync(path));
-  } catch (error: unknown) {
-    throw new EndProcess("badFile", `guest ${path}: ${codeOf(error)}`, error);
-  }
-}
-
-function buildOf({ guest, memoryPages }: VmFile): MachineBuild {
-  return {
-    guest: createHash("sha256").update(readGuest(guest)).digest("hex"),
-    abi: ABI_VERSION,
-    memoryPages,
-    engine: `V8 ${process.versions.v8}`,
-    processor: process.arch,
-  };
-}
-
-function configOf(vm: VmFile, file: HostFile): HostConfig {
-  const peer = vm.hosts.find((name) => name !== file.host);
-  if (peer === undefined)
-    throw new EndProcess("badFile", "vms.0.hosts: must name another host too");
-  return {
-    cluster: file.cluster,
-    vm: vm.vm,
-    host: file.host,
-    peer,
-    volumes: vm.volumes,
-    paths: file.paths
-      .filter((path) => path.peer === peer)
-      .map(({ id, role, dial }) => ({ id, role, dials: dial !== null })),
-    services: file.services.map(({ id }) => id),
-    switches: file.switches.map(({ id }) => id),
-    preferred: vm.preferred,
-    protect: vm.protect === file.host,
-    peerLoss: vm.peerLoss,
-    release: vm.release,
-    mismatch: vm.mismatch,
-    level: vm.level,
-    machine: buildOf(vm),
-    bootDelay: vm.bootDelayMs,
-    timing: file.timing,
-  };
-}
-
-/** A path concerns the VMs of its peer; services and switches concern all. */
+/** A connection to the peer concerns one VM; services and switches concern all. */
 function tellOf(
   hosted: readonly Hosted[],
   place: Place,
@@ -199,8 +82,9 @@ function tellOf(
 ): void {
   const input = inputFor(place);
   if (input === null) return;
-  for (const { peer, driver } of hosted) {
-    if (place.kind !== "path" || place.peer === peer) driver.dispatch(input);
+  for (const { vm, peer, driver } of hosted) {
+    if (place.kind !== "path" || (place.peer === peer && (place.vm ?? vm) === vm))
+      driver.dispatch(input);
   }
 }
 
@@ -234,7 +118,9 @@ function inputOf({ id }: Place, conn: number, arrived: ArrivedFrame): HostInput 
   }
 }
 
-function statusOf({ vm, core }: Hosted): Fields {
+function statusOf(hosted: Hosted | undefined): Fields {
+  if (hosted === undefined) return {};
+  const { vm, core, device } = hosted;
   const { page, right, copy, running, vmBoot, derived, barred, durable, completed } = core.peek();
   const { gen } = page;
   const memory = process.memoryUsage();
@@ -247,6 +133,7 @@ function statusOf({ vm, core }: Hosted): Fields {
     barred,
     running,
     vmBoot,
+    flushes: device.figures,
     positions: { durable, completed },
     memory: { rss: memory.rss, heapUsed: memory.heapUsed, external: memory.external },
   };
@@ -255,12 +142,11 @@ function statusOf({ vm, core }: Hosted): Fields {
 interface Quiescing {
   readonly hosted: readonly Hosted[];
   readonly links: HostLinks;
-  readonly device: FileDevice;
   readonly file: HostFile;
 }
 
 /** Clients' data waits at the switches; what was taken in before runs to its end, on both hosts. */
-function quiesce({ hosted, links, device, file }: Quiescing, done: (fields: Fields) => void): void {
+function quiesce({ hosted, links, file }: Quiescing, done: (fields: Fields) => void): void {
   links.pauseSwitches();
   const quietMs = Math.max(QUIET_MS_MIN, QUIET_BEATS * file.timing.beat);
   const askedAt = monotonicMs();
@@ -268,10 +154,10 @@ function quiesce({ hosted, links, device, file }: Quiescing, done: (fields: Fiel
     const since = Math.max(askedAt, ...hosted.map(({ driver }) => driver.workedAt));
     const isPatient = monotonicMs() - askedAt < PEER_MS_MAX;
     const isIdle = hosted.every(
-      ({ core, disk, machine }) =>
-        disk.isIdle && machine.isIdle && !(isPatient && core.peek().isOwing),
+      ({ core, device, disk, machine }) =>
+        device.isIdle && disk.isIdle && machine.isIdle && !(isPatient && core.peek().isOwing),
     );
-    if (!isIdle || !device.isIdle || monotonicMs() - since < quietMs) return;
+    if (!isIdle || monotonicMs() - since < quietMs) return;
     clearInterval(poll);
     done({ quietMs });
   }, QUIESCE_POLL_MS);

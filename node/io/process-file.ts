@@ -74,6 +74,8 @@ const vm = v.object({
   mismatch: v.picklist(["keep-active", "stop"]),
   level: v.picklist([2, 3]),
   bootDelayMs: count,
+  diskFile: v.optional(path),
+  startsUnprotected: v.optional(v.boolean()),
 });
 
 interface End {
@@ -112,6 +114,9 @@ const FileSchema = v.variant("role", [
     destageSeed: v.pipe(v.number(), v.safeInteger()),
     timing,
     vms: v.pipe(v.array(vm), v.minLength(1)),
+    hardware: v.optional(
+      v.partial(v.object({ memoryMiB: count, diskMiB: count, processor: name })),
+    ),
     paths: v.array(hostPath),
     services: v.pipe(v.array(dialled), v.maxLength(16)),
     switches: v.array(dialled),
@@ -157,7 +162,7 @@ export function readSecret(file: string): string {
 
 function checkHostFile(
   file: string,
-  { host, vms, paths, services, switches, timing: table }: HostFile,
+  { host, diskFile, vms, paths, services, switches, timing: table }: HostFile,
 ): void {
   for (const [index, { hosts, preferred, protect, volumes }] of vms.entries()) {
     // A hello has a digest of each extent: with more of them the hosts would never meet.
@@ -174,6 +179,7 @@ function checkHostFile(
   }
   const lists = {
     vms: vms.map((it) => it.vm),
+    "vms.diskFile": vms.map((it) => it.diskFile ?? diskFile),
     paths: paths.map((it) => `${it.peer} ${it.id}`),
     services: services.map((it) => it.id),
     switches: switches.map((it) => it.id),

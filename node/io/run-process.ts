@@ -130,17 +130,18 @@ async function start(roles: Roles): Promise<void> {
         else role.quiesce(done);
       },
       release: () => role?.release(),
-      operate: (command) => role?.operate(command) ?? false,
-      flip: (at) => role?.machine?.flip(at) ?? false,
-      crashMachine: () => role?.machine?.crash() ?? false,
+      operate: (command, vm) => role?.operate(command, vm) ?? false,
+      flip: (at, vm) => role?.machine?.(vm)?.flip(at) ?? false,
+      crashMachine: (vm) => role?.machine?.(vm)?.crash() ?? false,
       setHardware: (faults) => role?.hardware?.set(faults),
       swapDisk: () => role?.hardware?.swapDisk(),
-      pauseMachine(done) {
-        if (role?.machine === undefined) done(false);
-        else role.machine.pause(done);
+      pauseMachine(done, vm) {
+        const machine = role?.machine?.(vm);
+        if (machine === undefined) done(false);
+        else machine.pause(done);
       },
-      resumeMachine: () => role?.machine?.resume(),
-      status: () => ({ role: file.role, pid: process.pid, ...role?.status() }),
+      resumeMachine: (vm) => role?.machine?.(vm)?.resume(),
+      status: (vm) => ({ role: file.role, pid: process.pid, ...role?.status(vm) }),
       stop(done) {
         role?.farewell();
         done({});

@@ -18,7 +18,7 @@ export interface RoleOptions<File extends ProcessFile> {
 export interface RunningRole
   extends Pick<ControlHandlers, "quiesce" | "release" | "operate" | "status"> {
   /** Hosts alone: what faults take hold of. */
-  readonly machine?: Pick<MachineClient, "flip" | "crash" | "pause" | "resume">;
+  machine?(vm?: string): Pick<MachineClient, "flip" | "crash" | "pause" | "resume"> | undefined;
   readonly hardware?: HostHardware;
   /** Says what was not reported yet; the process ends next. */
   farewell(): void;

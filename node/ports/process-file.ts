@@ -41,6 +41,17 @@ export interface VmFile {
   readonly mismatch: "keep-active" | "stop";
   readonly level: Level;
   readonly bootDelayMs: number;
+  /** Each VM has its own file. Default: the host's `diskFile`. */
+  readonly diskFile?: string | undefined;
+  /** A new VM runs on one host until an operator protects it. */
+  readonly startsUnprotected?: boolean | undefined;
+}
+
+/** What a host offers its VMs. Defaults come from the real machine. */
+export interface Hardware {
+  readonly memoryMiB?: number | undefined;
+  readonly diskMiB?: number | undefined;
+  readonly processor?: string | undefined;
 }
 
 export interface HostFile extends ProcessFileBase {
@@ -51,6 +62,7 @@ export interface HostFile extends ProcessFileBase {
   readonly destageSeed: number;
   readonly timing: Timing;
   readonly vms: readonly VmFile[];
+  readonly hardware?: Hardware | undefined;
   /** Paths to the peer, in order; `listen` for those the peer dials, `dial` (a proxy's address) for the others. */
   readonly paths: readonly {
     readonly id: PathId;

@@ -15,26 +15,31 @@ export interface ControlEvent {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
+interface ForVm {
+  /** Default: the first VM of the host. */
+  readonly vm?: string | undefined;
+}
+
 export type ControlRequest =
   /** Answered by `done` after everything of this process in flight is on its disk and no new work is taken in: for the audit. */
   | { readonly kind: "quiesce"; readonly id: number }
   /** The way back: new work is taken in again. */
   | { readonly kind: "release"; readonly id: number }
   /** Hosts alone: answered by `done` when the host has it; what comes of it is an event `operator`. */
-  | { readonly kind: "operator"; readonly id: number; readonly command: OperatorCommand }
+  | ({ readonly kind: "operator"; readonly id: number; readonly command: OperatorCommand } & ForVm)
   /** Hosts alone: a bit of this byte of its machine's memory is flipped (`hasFlipped`), as broken hardware would. */
-  | { readonly kind: "flip"; readonly id: number; readonly at: number }
+  | ({ readonly kind: "flip"; readonly id: number; readonly at: number } & ForVm)
   /** Hosts alone: the thread of its machine stands still behind the run under way; answered (`isPaused`) when it does. */
-  | { readonly kind: "pause-machine"; readonly id: number }
-  | { readonly kind: "resume-machine"; readonly id: number }
+  | ({ readonly kind: "pause-machine"; readonly id: number } & ForVm)
+  | ({ readonly kind: "resume-machine"; readonly id: number } & ForVm)
   /** Hosts only: the guest traps at its next input (`hasCrashed`). */
-  | { readonly kind: "crash-machine"; readonly id: number }
+  | ({ readonly kind: "crash-machine"; readonly id: number } & ForVm)
   /** Hosts only: replaces the injected disk and clock faults. */
   | { readonly kind: "hardware"; readonly id: number; readonly faults: HardwareFaults }
   /** Hosts only: erases the disk, which fails until the host reopens it. */
   | { readonly kind: "swap-disk"; readonly id: number }
   /** Ask for a `done` with `fields` describing the process (right, copy, gen, derived state, positions, memory use, event-loop lag). */
-  | { readonly kind: "status"; readonly id: number }
+  | ({ readonly kind: "status"; readonly id: number } & ForVm)
   /** End in good order: answered by `done`, then exit status 0. */
   | { readonly kind: "stop"; readonly id: number };
 

@@ -1,0 +1,117 @@
+/** One VM on a real host: its disk file, machine thread, core and driver. */
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import type { HostConfig } from "../core/host/contract.ts";
+import { createHost, type HostCore } from "../core/host/host.ts";
+import type { MachineBuild } from "../core/machine/entry.ts";
+import { ABI_VERSION } from "../machine/abi.ts";
+import type { HostFile, VmFile } from "../ports/process-file.ts";
+import { codeOf, EndProcess } from "./end-process.ts";
+import type { FileDevice } from "./file-device.ts";
+import { type HostDisk, openHostDisk } from "./host-disk.ts";
+import { createHostDriver, type HostDriver, type HostDriverOptions } from "./host-driver.ts";
+import type { HostHardware } from "./host-hardware.ts";
+import type { HostLinks } from "./host-links.ts";
+import {
+  createMachineClient,
+  type MachineClient,
+  type MachineClientOptions,
+} from "./machine-client.ts";
+import type { RoleOptions } from "./running-process.ts";
+import { createSaver } from "./saved-blocks.ts";
+
+export interface Hosted {
+  readonly vm: string;
+  readonly peer: string;
+  readonly core: HostCore;
+  readonly device: FileDevice;
+  readonly disk: HostDisk;
+  readonly machine: MachineClient;
+  readonly driver: HostDriver;
+}
+
+/** Parts that a measurement replaces; everything else of a host stays what it is. */
+export interface HostParts {
+  createMachine(options: Omit<MachineClientOptions, "wasm">): MachineClient;
+  createDriver(options: HostDriverOptions): HostDriver;
+}
+
+export const PARTS: HostParts = {
+  createMachine: (options) =>
+    createMachineClient({ ...options, wasm: readGuest(options.spec.guest) }),
+  createDriver: createHostDriver,
+};
+
+interface HostingOptions extends RoleOptions<HostFile>, HostParts {
+  readonly hardware: HostHardware;
+  readonly links: HostLinks;
+}
+
+export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<Hosted> {
+  const { file, links, reporter, fatal } = options;
+  const { vm, volumes, guest, memoryPages, diskFile = file.diskFile } = vmFile;
+  const device = options.hardware.openDisk(diskFile, file.destageSeed + file.vms.indexOf(vmFile));
+  const disk = await openHostDisk(device, { cluster: file.cluster, host: file.host, vm, volumes });
+  const config = configOf(vmFile, file);
+  const core = createHost(config);
+  const machine: MachineClient = options.createMachine({
+    spec: { guest, memoryPages, volumes, isEachSummed: config.release === "compared" },
+    ready: (vmBoot) => driver.dispatch({ kind: "machine-ready", vmBoot }),
+    result: (vmBoot, result) => driver.dispatch({ kind: "machine-result", vmBoot, result }),
+    frozen: (vmBoot) => driver.dispatch({ kind: "machine-frozen", vmBoot }),
+    part: (vmBoot, bytes) =>
+      driver.dispatch({ kind: "machine-part", vmBoot, bytes, isLast: bytes.length === 0 }),
+    restored: (vmBoot, state) => driver.dispatch({ kind: "machine-restored", vmBoot, state }),
+    fatal,
+  });
+  const { peer } = config;
+  const save = createSaver(diskFile, disk);
+  const ports = { clock: options.hardware.clock, disk, links, machine, reporter, save };
+  const driver = options.createDriver({ core, vm, peer, ...ports });
+  return { vm, peer, core, device, disk, machine, driver };
+}
+
+function readGuest(path: string): Uint8Array {
+  try {
+    return new Uint8Array(readFileSync(path));
+  } catch (error: unknown) {
+    throw new EndProcess("badFile", `guest ${path}: ${codeOf(error)}`, error);
+  }
+}
+
+function buildOf({ guest, memoryPages }: VmFile, { hardware }: HostFile): MachineBuild {
+  return {
+    guest: createHash("sha256").update(readGuest(guest)).digest("hex"),
+    abi: ABI_VERSION,
+    memoryPages,
+    engine: `V8 ${process.versions.v8}`,
+    processor: hardware?.processor ?? process.arch,
+  };
+}
+
+function configOf(vm: VmFile, file: HostFile): HostConfig {
+  const peer = vm.hosts.find((name) => name !== file.host);
+  if (peer === undefined)
+    throw new EndProcess("badFile", "vms.0.hosts: must name another host too");
+  return {
+    cluster: file.cluster,
+    vm: vm.vm,
+    host: file.host,
+    peer,
+    volumes: vm.volumes,
+    paths: file.paths
+      .filter((path) => path.peer === peer)
+      .map(({ id, role, dial }) => ({ id, role, dials: dial !== null })),
+    services: file.services.map(({ id }) => id),
+    switches: file.switches.map(({ id }) => id),
+    preferred: vm.preferred,
+    protect: vm.protect === file.host,
+    peerLoss: vm.peerLoss,
+    release: vm.release,
+    mismatch: vm.mismatch,
+    level: vm.level,
+    machine: buildOf(vm, file),
+    bootDelay: vm.bootDelayMs,
+    timing: file.timing,
+  };
+}
