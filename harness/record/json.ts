@@ -70,8 +70,8 @@ export function encodeHistoryLine(line: HistoryLine): string {
     }
     case "invoke": {
       // An absent field stays absent.
-      const { type, at, process, op, f, key, value, expected, role, site } = line;
-      return JSON.stringify({ type, at, process, op, f, key, value, expected, role, site });
+      const { type, at, process, op, f, key, value, expected, role, site, vm } = line;
+      return JSON.stringify({ type, at, process, op, f, key, value, expected, role, site, vm });
     }
     case "ok": {
       const { type, at, process, op, value } = line;

@@ -117,7 +117,7 @@ function parseInvoke(
   fields: Fields,
   common: { readonly at: number; readonly process: number; readonly op: number },
 ): Parsed<HistoryLine> {
-  const { f, key, expected, site } = fields;
+  const { f, key, expected, site, vm } = fields;
   const value = fields["value"] ?? null;
   const role = fields["role"] ?? "load";
   if (!isOneOf(OPERATIONS, f)) return wrong(`"f" must be one of ${names(OPERATIONS)}`);
@@ -128,8 +128,10 @@ function parseInvoke(
   }
   if (!isOneOf(ROLES, role)) return wrong(`"role" must be one of ${names(ROLES)}`);
   if (site !== undefined && typeof site !== "string") return wrong('"site" must be a string');
+  if (vm !== undefined && typeof vm !== "string") return wrong('"vm" must be a string');
   const invoke = { type: "invoke", ...common, f, key, value, role } as const;
-  const placed = site === undefined ? invoke : { ...invoke, site };
+  const sited = site === undefined ? invoke : { ...invoke, site };
+  const placed = vm === undefined ? sited : { ...sited, vm };
   if (f !== "cas") return right(placed);
   if (expected !== null && typeof expected !== "string") {
     return wrong('"expected" of a cas must be a string or null');

@@ -40,6 +40,8 @@ export type HistoryEvent = {
       readonly role: "probe" | "load" | "readback";
       /** Switch whose address of the VM the client used: `s1`. Absent where there is only one. */
       readonly site?: string;
+      /** Absent if the cluster has one VM. */
+      readonly vm?: string;
     }
   /** `value`: what a read returned (null: no such key), the elements of a list, else null. */
   | { readonly type: "ok"; readonly value: string | null | readonly string[] }
@@ -138,6 +140,8 @@ export interface Recovery {
   readonly target: string;
   /** Whose probe saw it: the site's switch. Absent where there is one probe. */
   readonly site?: string;
+  /** Absent if the cluster has one VM. */
+  readonly vm?: string;
   /** Null: unknown (no durable ack after the fault, silence at the end, or too coarse a resolution). */
   readonly interruptionMs: number | null;
   /** The same gap even where the resolution makes it unknown: percentiles then count `measuredMs` + `resolutionMs`. Null: no durable ack after the fault. */
@@ -179,6 +183,14 @@ export interface SplitBrain {
   readonly bothBlocks: number | null;
 }
 
+/** One VM's share of a verdict. */
+export interface VmVerdict
+  extends Pick<VerdictDocument, "verdict" | "operations" | "lost" | "divergence" | "availability"> {
+  readonly vm: string;
+  /** At the start of the run. Null: unprotected. */
+  readonly level: number | null;
+}
+
 /** `verdict.json`, and what `run --json` prints. */
 export interface VerdictDocument {
   readonly schema: number;
@@ -217,6 +229,8 @@ export interface VerdictDocument {
     readonly p99: number | null;
     readonly max: number | null;
   };
+  /** Absent with one VM. With several, the other figures are totals or those of the worst VM. */
+  readonly vms?: readonly VmVerdict[];
   /** Absent if the run has no gates. */
   readonly gates?: readonly GateResult[];
   /** The scenario's reason for its outage. It exempts the run from gate flags. */

@@ -22,7 +22,7 @@ export type RunUntil = (condition: () => boolean, deadline: Micros) => boolean;
 
 export interface SimWorkloadOptions {
   readonly spec: WorkloadSpec;
-  /** One entry a site. */
+  /** One entry for each VM and site. */
   readonly targets: readonly SiteTarget<SimSwitch>[];
   readonly runUntil: RunUntil;
   /** Unit: microseconds. */
@@ -101,8 +101,8 @@ export function startSimWorkload(world: World, options: SimWorkloadOptions): Wor
 
 function awaitGuest(world: World, { targets, runUntil }: SimWorkloadOptions): void {
   let unanswered = targets.length;
-  const connections = targets.map(({ target }) => {
-    const connection = createSimConnection(world, target);
+  const connections = targets.map((target) => {
+    const connection = dial(world, target);
     const ping = (): void => {
       connection.send(["PING"], (answer) => {
         if (answer.kind === "reply" && answer.reply.kind === "simple") unanswered -= 1;
@@ -126,6 +126,14 @@ function awaitGuest(world: World, { targets, runUntil }: SimWorkloadOptions): vo
 
 type SimPlace = Place<SimSwitch>;
 
+function dial(
+  world: World,
+  { target, vm = world.vm }: Pick<SimPlace, "target" | "vm">,
+  events: { readonly opened?: () => void } = {},
+): Connection {
+  return createSimConnection({ ...world, vm }, target, events);
+}
+
 /** A place's open loop. */
 interface Probing {
   readonly place: SimPlace;
@@ -133,9 +141,9 @@ interface Probing {
   readonly probed: string[];
 }
 
-function connect(running: Running, { target }: SimPlace, opened?: () => void): Connection {
+function connect(running: Running, place: SimPlace, opened?: () => void): Connection {
   const events = opened === undefined ? {} : { opened };
-  const connection = createSimConnection(running.world, target, events);
+  const connection = dial(running.world, place, events);
   running.connections.push(connection);
   return connection;
 }
@@ -239,7 +247,7 @@ class Reading {
     this.#lanes = places.flatMap((place) => {
       const slots = createSlotPool(place.recorder);
       return Array.from({ length: READ_CONNECTIONS }, (): ReadingLane => {
-        const connection = createSimConnection(world, place.target, { opened });
+        const connection = dial(world, place, { opened });
         return { inFlight: 0, slots, connection };
       });
     });

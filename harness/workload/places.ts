@@ -8,10 +8,13 @@ import type { Recorder } from "./recorder.ts";
 /** The VM's address at a site; `site` names the site's switch. */
 export interface SiteTarget<Target> {
   readonly site: string;
+  /** Absent if the cluster has one VM. */
+  readonly vm?: string | undefined;
   readonly target: Target;
 }
 
 export interface Place<Target> {
+  readonly vm?: string | undefined;
   readonly target: Target;
   /** Names the site in the history where there are several. */
   readonly recorder: Recorder;
@@ -55,21 +58,47 @@ export function placesOf<Target>(
   targets: readonly SiteTarget<Target>[],
   recorder: Recorder,
 ): readonly Place<Target>[] {
-  const isNamed = targets.length > 1;
-  return targets.map(({ site, target }, index) => ({
+  const firstSite = targets[0]?.site;
+  const hasSites = targets.some(({ site }) => site !== firstSite);
+  return targets.map(({ site, vm, target }) => ({
+    vm,
     target,
-    recorder: isNamed ? recorder.at(site) : recorder,
-    prefix: index === 0 ? "" : `${site}.`,
+    recorder: recorder.at({ ...(hasSites ? { site } : {}), ...(vm === undefined ? {} : { vm }) }),
+    // Distinct keys let the history of several VMs be checked as a whole, too.
+    prefix: (vm === undefined ? "" : `${vm}.`) + (site === firstSite ? "" : `${site}.`),
   }));
 }
 
+/** The longest probe period that still resolves a short downtime. */
+const SHARED_PERIOD_MAX_MS = 20;
+
+/** The VMs share the probe's rate, so that adding VMs does not multiply the load. */
+export function sharedProbePeriodMs(periodMs: number, vms: number): number {
+  return Math.max(periodMs, Math.min(periodMs * vms, SHARED_PERIOD_MAX_MS));
+}
+
+type Load = Pick<WorkloadSpec, "kind" | "seed" | "clients" | "keys" | "valueBytes">;
+
 /**
- * Clients are dealt out over the places in turn.
+ * Divides the clients among the VMs, rounding up, and then among each VM's sites in turn.
  *
- * @param onceLiveMax of all spaces together
+ * @param onceLiveMax of all spaces of one VM together
  */
 export function keySpacesOf<Target>(
-  spec: Pick<WorkloadSpec, "kind" | "seed" | "clients" | "keys" | "valueBytes">,
+  spec: Load,
+  places: readonly Place<Target>[],
+  onceLiveMax: number,
+): readonly KeySpace<Target>[] {
+  const vms = [...new Set(places.map(({ vm }) => vm))];
+  const clients = Math.ceil(spec.clients / vms.length);
+  return vms.flatMap((vm) => {
+    const own = places.filter((place) => place.vm === vm);
+    return keySpacesOfVm({ ...spec, clients }, own, onceLiveMax);
+  });
+}
+
+function keySpacesOfVm<Target>(
+  spec: Load,
   places: readonly Place<Target>[],
   onceLiveMax: number,
 ): readonly KeySpace<Target>[] {

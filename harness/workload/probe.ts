@@ -24,6 +24,7 @@ export interface ProbeOptions {
   readonly late: (lateUs: number) => void;
   /** Begin of every key. Default: none. */
   readonly prefix?: string;
+  readonly periodUs?: number;
 }
 
 const CONNECTIONS = 4;
@@ -33,7 +34,7 @@ const VALUE_SIZE = 8;
 
 /** The timetable begins when the first connection is open. */
 export function startProbe(options: ProbeOptions): Probe {
-  const { target, recorder, now, late, prefix = "" } = options;
+  const { target, recorder, now, late, prefix = "", periodUs = PROBE_PERIOD_US } = options;
   const live = createAgedQueue<string>();
   const slots = createSlotPool(recorder);
   let startedAt: Micros | null = null;
@@ -52,10 +53,10 @@ export function startProbe(options: ProbeOptions): Probe {
 
   function wake(from: Micros): void {
     const at = now();
-    late(at - from - slot * PROBE_PERIOD_US);
-    for (; from + slot * PROBE_PERIOD_US <= at; slot += 1) issue();
+    late(at - from - slot * periodUs);
+    for (; from + slot * periodUs <= at; slot += 1) issue();
     // Rounded up: a timer that fires too early would only have to be set again.
-    const waitMs = Math.ceil((from + slot * PROBE_PERIOD_US - at) / 1_000);
+    const waitMs = Math.ceil((from + slot * periodUs - at) / 1_000);
     timer = setTimeout(() => wake(from), waitMs);
   }
 

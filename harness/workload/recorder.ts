@@ -14,10 +14,15 @@ export interface Slot {
   start(choice: Choice, connection: Connection | null, ended: (ending: Ending) => void): void;
 }
 
+interface Labels {
+  readonly site?: string;
+  readonly vm?: string;
+}
+
 export interface Recorder {
   slot(): Slot;
-  /** The same history and counts; operations carry the site. */
-  at(site: string): Recorder;
+  /** The same history and counts; operations carry these labels. */
+  at(labels: Labels): Recorder;
   phase(name: HistoryPhase["phase"]): void;
   lag(lagUs: number): void;
   /** Writes, appends and deletes invoked and not yet ended. */
@@ -34,8 +39,8 @@ export function createRecorder(write: (line: HistoryLine) => void, now: () => Mi
     counts: { ok: 0, fail: 0, info: 0 },
     idleWaiters: [],
   };
-  const recorderAt = (site: string | null): Recorder => ({
-    slot: () => new RecordedSlot(book, site),
+  const recorderAt = (labels: Labels): Recorder => ({
+    slot: () => new RecordedSlot(book, labels),
     at: recorderAt,
     phase: (phase) => write({ type: "phase", at: now(), phase }),
     lag: (lagUs) => write({ type: "lag", at: now(), lagUs }),
@@ -47,7 +52,7 @@ export function createRecorder(write: (line: HistoryLine) => void, now: () => Mi
       }),
     counts: () => ({ ...book.counts }),
   });
-  return recorderAt(null);
+  return recorderAt({});
 }
 
 /** What all slots of a recorder share. */
@@ -77,13 +82,13 @@ interface UnderWay {
 
 class RecordedSlot implements Slot {
   readonly #book: Book;
-  readonly #place: { readonly site?: string };
+  readonly #place: Labels;
   #process: number | null = null;
   #underWay: UnderWay | null = null;
 
-  constructor(book: Book, site: string | null) {
+  constructor(book: Book, labels: Labels) {
     this.#book = book;
-    this.#place = site === null ? {} : { site };
+    this.#place = labels;
   }
 
   start(choice: Choice, connection: Connection | null, ended: (ending: Ending) => void): void {

@@ -23,8 +23,11 @@ const WorkloadFileSchema = v.object({
     keys: v.optional(v.picklist(["shared", "disjoint"]), "shared"),
     valueBytes: v.optional(v.pipe(count, v.minValue(1)), VALUE_BYTES),
   }),
-  /** One a site. */
-  targets: v.pipe(v.array(v.object({ site: v.string(), target })), v.minLength(1)),
+  /** One for each VM and site. */
+  targets: v.pipe(
+    v.array(v.object({ site: v.string(), vm: v.optional(v.string()), target })),
+    v.minLength(1),
+  ),
   historyFile: v.pipe(v.string(), v.minLength(1)),
   /** Where the run clock reads 0 on the machine's monotonic clock (`process.hrtime`). Unit: microseconds. */
   runStartUs: count,

@@ -6,8 +6,15 @@ import type { Choice } from "./choice.ts";
 import { type ClosedLoopClient, startClient } from "./client.ts";
 import { createConnection, type Target } from "./connection.ts";
 import { startLagMeter } from "./lag-meter.ts";
-import { type KeySpace, keySpacesOf, type Place, placesOf, type SiteTarget } from "./places.ts";
-import { type Probe, startProbe } from "./probe.ts";
+import {
+  type KeySpace,
+  keySpacesOf,
+  type Place,
+  placesOf,
+  type SiteTarget,
+  sharedProbePeriodMs,
+} from "./places.ts";
+import { PROBE_PERIOD_US, type Probe, startProbe } from "./probe.ts";
 import { type ProbeCleaner, startProbeCleaner } from "./probe-cleaner.ts";
 import type { Recorder } from "./recorder.ts";
 
@@ -20,7 +27,7 @@ export interface RunningWorkload {
 
 export interface WorkloadOptions {
   readonly spec: Omit<WorkloadSpec, "sites">;
-  /** One entry a site. */
+  /** One entry for each VM and site. */
   readonly targets: readonly SiteTarget<Target>[];
   readonly recorder: Recorder;
   readonly now: () => Micros;
@@ -99,9 +106,11 @@ function startProbes(
   places: readonly Place<Target>[],
   late: (lateUs: number) => void,
 ): readonly Probing[] {
+  const vms = new Set(places.map(({ vm }) => vm)).size;
+  const periodUs = 1_000 * sharedProbePeriodMs(PROBE_PERIOD_US / 1_000, vms);
   return places.map((place) => {
-    const probe = startProbe({ ...place, now, late });
-    const own = Math.ceil(liveMax / places.length);
+    const probe = startProbe({ ...place, now, late, periodUs });
+    const own = Math.ceil((liveMax * vms) / places.length);
     const cleaner = startProbeCleaner({ ...place, live: probe.live, liveMax: own });
     return { place, probe, cleaner };
   });
