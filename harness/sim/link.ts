@@ -256,28 +256,22 @@ class Link<Forward, Backward> implements SimLink<Forward, Backward> {
   }
 
   #open(): Connection<Forward, Backward> {
-    const shared = {
-      clock: this.#clock,
-      draws: this.#draws,
-      stopped: () => {
-        this.#stopped += 1;
-      },
-    };
+    const lane = <Frame>(way: Way, arrive: (item: Item<Frame>) => void): Lane<Frame> =>
+      createLane({
+        clock: this.#clock,
+        draws: this.#draws,
+        delay: () => this.#delay(way),
+        sending: (item) => this.#slow.sending(way, item),
+        stopped: () => {
+          this.#stopped += 1;
+        },
+        arrive,
+      });
     const connection: Connection<Forward, Backward> = {
       id: this.#options.nextConn(),
       dialledAt: this.#clock.now(),
-      forward: createLane<Forward>({
-        ...shared,
-        delay: () => this.#delay("forward"),
-        sending: (item) => this.#slow.sending("forward", item),
-        arrive: (item) => this.#arriveForward(connection, item),
-      }),
-      backward: createLane<Backward>({
-        ...shared,
-        delay: () => this.#delay("backward"),
-        sending: (item) => this.#slow.sending("backward", item),
-        arrive: (item) => this.#arriveBackward(connection, item),
-      }),
+      forward: lane("forward", (item) => this.#arriveForward(connection, item)),
+      backward: lane("backward", (item) => this.#arriveBackward(connection, item)),
       dialler: "waiting",
       listener: "waiting",
     };

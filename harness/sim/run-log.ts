@@ -27,7 +27,10 @@ export function createRunLog(clock: SimClock, hosts: readonly string[]): RunLog 
     views,
     marks,
     report(source, what, fields) {
-      const event: RunEvent = asRunEvent({ ...fields, at: clock.now(), source, what });
+      // In V8, a literal that starts with a spread and adds fields gets a new hidden class each
+      // time, which slows down every later read of the event.
+      const head = { at: clock.now(), source, what };
+      const event = asRunEvent(Object.assign({ what }, fields, head));
       events.push(event);
       views.take(event);
     },

@@ -164,25 +164,24 @@ class Switch implements SimSwitch {
 
   connect(vm: VmId, events: ClientSocketEvents): ClientSocket {
     this.#sessions += 1;
-    const lane = {
-      clock: this.#world.clock,
-      draws: this.#draws,
-      delay: () => this.#draws.between(CLIENT_US.min, CLIENT_US.max),
-      sending: () => 0,
-      stopped: () => undefined,
-    };
+    const lane = (arrive: (item: Item<Uint8Array>) => void): Lane<Uint8Array> =>
+      createLane({
+        clock: this.#world.clock,
+        draws: this.#draws,
+        delay: () => this.#draws.between(CLIENT_US.min, CLIENT_US.max),
+        sending: () => 0,
+        stopped: () => undefined,
+        arrive,
+      });
     const client: Client = {
       vm,
       session: sessionOf(this.#options.site, this.#sessions),
       events,
       isDeaf: false,
       paused: null,
-      toClient: createLane<Uint8Array>({ ...lane, arrive: (item) => tellClient(client, item) }),
+      toClient: lane((item) => tellClient(client, item)),
     };
-    const toSwitch = createLane<Uint8Array>({
-      ...lane,
-      arrive: (item) => this.#arrive(client, item),
-    });
+    const toSwitch = lane((item) => this.#arrive(client, item));
     if (this.#isAlive) toSwitch.send({ kind: "greeting" });
     else client.toClient.send({ kind: "close" });
     return {

@@ -30,9 +30,7 @@ class Bytes implements SparseBytes {
   readonly #own = new Set<number>();
 
   read(offset: number, length: number): Uint8Array {
-    const first = Math.floor(offset / CHUNK);
-    if (length === CHUNK && first * CHUNK === offset) return copyOf(this.#chunks.get(first));
-    const result = new Uint8Array(length);
+    const result = allocate(length);
     eachPiece(offset, length, (index, from, at, count) => {
       const chunk = this.#chunks.get(index);
       if (chunk !== undefined) result.set(chunk.subarray(from, from + count), at);
@@ -98,7 +96,23 @@ class Bytes implements SparseBytes {
   }
 }
 
-/** Of a buffer, too: its `slice` would share the bytes. */
+const SLAB = 16 * CHUNK;
+let slab = new ArrayBuffer(SLAB);
+let slabUsed = 0;
+
+/** Returns zeroed bytes. Small reads share a buffer, since creating one costs more than the read. */
+function allocate(length: number): Uint8Array {
+  if (length > CHUNK) return new Uint8Array(length);
+  if (slabUsed + length > SLAB) {
+    slab = new ArrayBuffer(SLAB);
+    slabUsed = 0;
+  }
+  const bytes = new Uint8Array(slab, slabUsed, length);
+  slabUsed += Math.ceil(length / 8) * 8;
+  return bytes;
+}
+
+/** Avoids `slice`, which shares the bytes if the chunk is a Buffer. */
 function copyOf(chunk: Uint8Array | undefined): Uint8Array {
   return chunk === undefined ? new Uint8Array(CHUNK) : new Uint8Array(chunk);
 }

@@ -1,12 +1,16 @@
-/** MurmurHash3 (x86, 32 bits, seed 0) of a block, as docs/protocol/disk-format.md names it: written anew here, so that a mistake of the hosts' own is seen. */
+/**
+ * MurmurHash3 (x86, 32 bits, seed 0) of a block; see docs/protocol/disk-format.md. It is separate
+ * from the hosts' implementation so that the audit can detect a bug there.
+ */
 export function blockSum(bytes: Buffer): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let state = 0;
   for (let at = 0; at < bytes.length; at += 4) {
     const scrambled = Math.imul(
-      rotated(Math.imul(bytes.readInt32LE(at), 0xcc9e2d51), 15),
+      rotated(Math.imul(view.getInt32(at, true), 0xcc9e2d51), 15),
       0x1b873593,
     );
-    state = Math.imul(rotated(state ^ scrambled, 13), 5) + 0xe6546b64;
+    state = (Math.imul(rotated(state ^ scrambled, 13), 5) + 0xe6546b64) | 0;
   }
   return finished(state ^ bytes.length);
 }

@@ -32,9 +32,10 @@ export function latencyAround(
   const over = Math.min(resumed?.invokedAt ?? until, until);
   const next = faultsAt.find((at) => at > fault.healedAt) ?? until;
   const first = faultsAt[0] ?? fault.at;
+  const ends = sent.map((write) => Math.min(endOf(write, record), until));
   const latency = (isInside: (from: Micros, to: Micros) => boolean): Latency =>
     latencyOf(
-      sent.filter((write) => isInside(write.invokedAt, Math.min(endOf(write, record), until))),
+      sent.filter(({ invokedAt }, index) => isInside(invokedAt, ends[index] ?? until)),
       record,
     );
   return {

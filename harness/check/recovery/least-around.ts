@@ -25,11 +25,12 @@ export function leastAround(samples: readonly Sample[], span: Micros): (at: Micr
 
 /** Of each sample the least one within `span` before it, itself included. @param ordered by their instants */
 function leastBefore(ordered: readonly Sample[], span: Micros): Micros[] {
-  /** Those that may still be the least one, the least first. */
-  let candidates: readonly Sample[] = [];
+  // Samples that can still be the minimum, ascending by both time and duration.
+  const candidates: Sample[] = [];
   return ordered.map((sample) => {
-    const kept = candidates.filter(({ at, took }) => at >= sample.at - span && took < sample.took);
-    candidates = [...kept, sample];
+    while ((candidates.at(-1)?.took ?? Number.NEGATIVE_INFINITY) >= sample.took) candidates.pop();
+    candidates.push(sample);
+    while ((candidates[0] ?? sample).at < sample.at - span) candidates.shift();
     return (candidates[0] ?? sample).took;
   });
 }

@@ -99,6 +99,7 @@ class Image implements DiskImage {
   #layout: VmLayout | null = null;
   #volumes: readonly Volume[] = [];
   #page: Page | null = null;
+  #pageJson: string | undefined;
   /** As `VmLayout.applied`. */
   readonly #records: (AppliedSlot | null)[] = [null, null];
   #applied: AppliedSlot | null = null;
@@ -188,6 +189,8 @@ class Image implements DiskImage {
   #readPage({ page: slots, pageSize }: VmLayout): void {
     const read = (at: number): Uint8Array => this.#disk.read(at, pageSize);
     const slot = newest(slots.map((at) => decodeSlot(crc32, PAGE_MAGIC, read(at))));
+    if (slot?.json === this.#pageJson) return;
+    this.#pageJson = slot?.json;
     const parsed = slot === null ? null : parsePage(slot.json);
     this.#page = parsed?.ok === true ? parsed.value : null;
   }
@@ -197,7 +200,9 @@ class Image implements DiskImage {
     let isReached = false;
     for (const [index, at] of applied.entries()) {
       if (offset >= at + SECTOR_SIZE || offset + bytes.length <= at) continue;
-      this.#records[index] = decodeApplied(crc32, this.#disk.read(at, SECTOR_SIZE));
+      const isWhole = offset === at && bytes.length === SECTOR_SIZE;
+      const sector = isWhole ? bytes : this.#disk.read(at, SECTOR_SIZE);
+      this.#records[index] = decodeApplied(crc32, sector);
       isReached = true;
     }
     return isReached;

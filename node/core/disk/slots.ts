@@ -17,6 +17,9 @@ const HEAD_SIZE = 32;
 const SUMMED_HEAD_SIZE = 20;
 const APPLIED_SUM_OFFSET = 40;
 
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder();
+
 export interface Slot {
   readonly sequence: number;
   readonly json: string;
@@ -30,7 +33,7 @@ export interface AppliedSlot {
 
 /** @returns whole sectors, no more than the text needs: what lies behind it in the slot is never read */
 export function encodeSlot(crc32: Crc32, magic: string, slot: Slot, size: number): Uint8Array {
-  const body = new TextEncoder().encode(slot.json);
+  const body = ENCODER.encode(slot.json);
   const length = HEAD_SIZE + body.length;
   invariant(length <= size, "a record fits its slot");
   const bytes = new Uint8Array(Math.ceil(length / SECTOR_SIZE) * SECTOR_SIZE);
@@ -52,7 +55,7 @@ export function decodeSlot(crc32: Crc32, magic: string, bytes: Uint8Array): Slot
   const body = bytes.subarray(HEAD_SIZE, HEAD_SIZE + length);
   const sum = crc32(body, crc32(bytes.subarray(0, SUMMED_HEAD_SIZE)));
   if (sum !== view.getUint32(20, true)) return null;
-  return { sequence: Number(view.getBigUint64(8, true)), json: new TextDecoder().decode(body) };
+  return { sequence: countAt(view, 8), json: DECODER.decode(body) };
 }
 
 /** @param bytes a sector that held nothing but such records; it is returned */
@@ -77,9 +80,9 @@ export function decodeApplied(crc32: Crc32, bytes: Uint8Array): AppliedSlot | nu
   const sum = crc32(bytes.subarray(0, APPLIED_SUM_OFFSET));
   if (sum !== view.getUint32(APPLIED_SUM_OFFSET, true)) return null;
   return {
-    sequence: Number(view.getBigUint64(8, true)),
-    boot: idOfBytes(bytes.subarray(16, 32)),
-    number: Number(view.getBigUint64(32, true)),
+    sequence: countAt(view, 8),
+    boot: idAt(bytes, 16),
+    number: countAt(view, 32),
   };
 }
 
@@ -121,6 +124,10 @@ function putCount(view: DataView, at: number, value: number): void {
   view.setUint32(at + 4, Math.floor(value / WORD), true);
 }
 
+function countAt(view: DataView, at: number): number {
+  return view.getUint32(at, true) + view.getUint32(at + 4, true) * WORD;
+}
+
 /** ASCII. */
 function putText(bytes: Uint8Array, text: string): void {
   for (let index = 0; index < text.length; index += 1) bytes[index] = text.charCodeAt(index);
@@ -140,10 +147,10 @@ function digitAt(id: RandomId, index: number): number {
   return code - 0x61 + 10;
 }
 
-const DIGITS = "0123456789abcdef";
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
-function idOfBytes(bytes: Uint8Array): RandomId {
+function idAt(bytes: Uint8Array, at: number): RandomId {
   let id = "";
-  for (const byte of bytes) id += `${DIGITS[byte >> 4]}${DIGITS[byte & 15]}`;
+  for (let index = at; index < at + ID_SIZE; index += 1) id += HEX[bytes[index] ?? 0];
   return id;
 }
