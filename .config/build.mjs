@@ -79,6 +79,23 @@ function writeLicenses(inputs) {
   writeFileSync(join(DIST, LICENSES), texts.join("\n---\n\n"));
 }
 
+async function bundleConsole() {
+  const files = ["index.html", "icon.svg", "main.tsx", "console.css"];
+  const { metafile } = await build({
+    absWorkingDir: ROOT,
+    metafile: true,
+    entryPoints: files.map((name) => `reports/console/page/${name}`),
+    outdir: join(DIST, "bin/console"),
+    loader: { ".html": "copy", ".svg": "copy" },
+    bundle: true,
+    minify: true,
+    format: "esm",
+    target: "es2023",
+    logLevel: "warning",
+  });
+  return metafile.inputs;
+}
+
 async function bundle() {
   const { metafile } = await build({
     absWorkingDir: ROOT,
@@ -97,7 +114,7 @@ async function bundle() {
     },
     logLevel: "warning",
   });
-  writeLicenses(Object.keys(metafile.inputs));
+  writeLicenses(Object.keys({ ...metafile.inputs, ...(await bundleConsole()) }));
 }
 
 const start = performance.now();

@@ -7,10 +7,16 @@ import { existsSync } from "node:fs";
 
 const FOLDERS = ["node", "harness", "chaos", "suites", "reports"].filter((it) => existsSync(it));
 
+/** Browser code is checked on its own, so that DOM globals stay unknown everywhere else. */
+const PAGE = "reports/console/page";
+
 /** `looked` finds in a gate's output how many files it read; a gate without it fails by itself when there are none. */
 const GATES = [
   // The native compiler takes a sixth of the time; dependency-cruiser needs the other one.
   { name: "types", tool: "../typescript-native/bin/tsc", flags: ["-p", "."] },
+  ...(existsSync(PAGE)
+    ? [{ name: "page-types", tool: "../typescript-native/bin/tsc", flags: ["-p", PAGE] }]
+    : []),
   {
     name: "lint",
     tool: "biome",

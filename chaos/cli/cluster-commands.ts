@@ -1,4 +1,4 @@
-/** `status`, `logs`, `audit` and `down` on a live cluster. */
+/** `status`, `console`, `logs`, `audit` and `down` on a live cluster. */
 import { resolve } from "node:path";
 import { EXIT_STATUS } from "../../harness/check/verdict.ts";
 import { pause } from "../../harness/process/deadline.ts";
@@ -6,6 +6,7 @@ import { canonicalJson } from "../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
 import { ClusterClient } from "../live/client.ts";
 import { statusLines, statusPrinter } from "./cluster-text.ts";
+import { UsageError } from "./failure.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
 export interface ClusterOptions {
@@ -45,6 +46,17 @@ export async function statusCommand(
     await pause(WATCH_EVERY_MS);
     if (signal.aborted) return STATUS.interrupted;
   }
+}
+
+export async function consoleCommand(options: ClusterOptions, shell: Shell): Promise<number> {
+  const cluster = connect(options, shell);
+  const url = await cluster.ask("console", {});
+  if (url === null) {
+    const hint = "Start it with faultline up --console.";
+    throw new UsageError(`cluster ${cluster.file.name} has no web console`, hint);
+  }
+  shell.out(`${options.json ? canonicalJson({ url }, 2) : url}\n`);
+  return STATUS.done;
 }
 
 export async function clusterAudit(options: ClusterOptions, shell: Shell): Promise<number> {

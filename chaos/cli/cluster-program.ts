@@ -10,6 +10,7 @@ import { addUp } from "./up-program.ts";
 export function addClusterCommands(program: Command, shell: Shell, end: End): void {
   addUp(program, shell, end);
   addStatus(program, shell, end);
+  addConsole(program, shell, end);
   addFault(program, shell, end);
   addHeal(program, shell, end);
   addLogs(program, shell, end);
@@ -28,6 +29,19 @@ function addStatus(program: Command, shell: Shell, end: End): void {
     .action(async (options) => {
       const { statusCommand } = await import("./cluster-commands.ts");
       end(await statusCommand(options, shell));
+    });
+}
+
+function addConsole(program: Command, shell: Shell, end: End): void {
+  program
+    .command("console")
+    .description("Print the link to the cluster's web console.")
+    .option(...CLUSTER)
+    .option(...OUT)
+    .option(...JSON_ONLY)
+    .action(async (options) => {
+      const { consoleCommand } = await import("./cluster-commands.ts");
+      end(await consoleCommand(options, shell));
     });
 }
 

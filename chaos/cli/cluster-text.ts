@@ -19,7 +19,13 @@ export function renderCluster(
     runDir,
     out,
     data,
-  }: { readonly runDir: string; readonly out: string; readonly data?: string | undefined },
+    consoleUrl = null,
+  }: {
+    readonly consoleUrl?: string | null;
+    readonly runDir: string;
+    readonly out: string;
+    readonly data?: string | undefined;
+  },
   screen: Screen,
 ): string {
   const { name, clients, hosts, others, proxy, level } = status;
@@ -32,6 +38,7 @@ export function renderCluster(
     .join(", ");
   const command = (words: string): string => commandFor(words, out);
   const rows: readonly (readonly [string, string])[] = [
+    ...(consoleUrl === null ? [] : [["console", consoleUrl] as const]),
     ["the VM", `${status.vm} at ${vm}`],
     ["use it", `redis-cli -h ${first?.address ?? ""} -p ${first?.port ?? ""}`],
     [

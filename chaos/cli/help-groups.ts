@@ -6,7 +6,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Run chaos tests:": ["run", "sim", "suite", "merge"],
   "Find latency limits:": ["limits"],
   "Inspect results:": ["report", "trace", "replay", "shrink", "check", "audit"],
-  "Run a cluster:": ["up", "status", "fault", "heal", "logs", "down"],
+  "Run a cluster:": ["up", "status", "console", "fault", "heal", "logs", "down"],
   "Operate a running cluster:": ["migrate", "level", "drain", "undrain", "resolve", "force-boot"],
 };
 

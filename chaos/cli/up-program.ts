@@ -17,10 +17,15 @@ export function addUp(program: Command, shell: Shell, end: End): void {
       new Option("--quorum <n>", "quorum services").choices(QUORUMS).default("one" as const),
     )
     .addOption(
-      new Option("--sites <n>", "sites (default: two with a distance, else one)").choices(SWITCHES),
+      new Option("--sites <n>", "sites (default: two with a distance or the console)").choices(
+        SWITCHES,
+      ),
     )
     .option("--data <dir>", "keep the disks here and reuse them at the next start")
     .option("--port <n>", "serve clients on this port of 127.0.0.1", parsePort)
+    .option("--console [port]", "serve the web console (default: on a free port)", (text) =>
+      text === "0" ? 0 : parsePort(text),
+    )
     .option("--controller", "run as the controller service of docker-compose.yml", false)
     .option(...SITE_FLAGS.distance)
     .option(...SITE_FLAGS.rtt)

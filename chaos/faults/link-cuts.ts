@@ -12,6 +12,10 @@ interface Cut {
 
 const cutsOf = createOverlaps<Cut>();
 
+export function isCut(link: string, rig: Rig): boolean {
+  return cutsOf(link, rig).length > 0;
+}
+
 /** Cuts these links until healed. When it throws, none of them stays cut by it. */
 export async function cutLinks(
   { name, links }: LinkTarget,

@@ -8,6 +8,10 @@ export interface LiveContext {
   readonly faults: HandFaults;
   /** The protection level that was last requested. */
   level: number;
+  /** Fibre length over straight-line distance. */
+  readonly routeFactor: number;
+  /** With its token. Null without a web console. */
+  readonly consoleUrl: string | null;
   /** Runs `act` after all earlier ones. Calls that change the rig must not overlap. */
   exclusive<Value>(act: () => Promise<Value>): Promise<Value>;
   /** Makes `ClusterService.run` return. */

@@ -4,6 +4,7 @@ import { HarnessError } from "../../harness/errors.ts";
 import type { CheckResult } from "../../harness/record/types.ts";
 import { compareDisks } from "../run/compare-disks.ts";
 import type { LiveContext } from "./context.ts";
+import { distance } from "./distance.ts";
 import { operator } from "./operator.ts";
 import { defineRequest, NO_ARGS, STEP_FIELDS } from "./request.ts";
 import { statusOf } from "./status.ts";
@@ -20,6 +21,8 @@ export const REQUESTS = {
     context.exclusive(() => context.faults.heal(id)),
   ),
   operator,
+  distance,
+  console: defineRequest(NO_ARGS, ({ consoleUrl }) => consoleUrl),
   audit: defineRequest(NO_ARGS, (context) => context.exclusive(() => audit(context))),
   down: defineRequest(NO_ARGS, down),
 };

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { removeClusterFile, writeClusterFile } from "../../harness/cluster/cluster-file.ts";
 import type { ClusterStatus, ControlRequest } from "../../harness/cluster/control.ts";
 import { type ControlServer, startControlServer } from "../../harness/cluster/control-server.ts";
+import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import type { SavedDisk } from "../../harness/rig/rig.ts";
 import { HandFaults } from "../timeline/by-hand.ts";
 import type { OpenFault } from "../timeline/timeline.ts";
@@ -16,6 +17,7 @@ export interface ServiceOptions {
   /** Where other commands look for cluster files. */
   readonly folder: string;
   readonly level: number;
+  readonly routeFactor?: number;
   /** Faults that a run left active. `heal` ends them too. */
   readonly open?: readonly OpenFault[];
   /** Receives errors that no request is waiting for, such as that of a timed heal. */
@@ -30,6 +32,8 @@ export class ClusterService implements LiveContext {
   readonly rig: LiveContext["rig"];
   readonly faults: HandFaults;
   level: number;
+  readonly routeFactor: number;
+  consoleUrl: string | null = null;
   readonly #folder: string;
   #server: ControlServer | null = null;
   #last: Promise<unknown> = Promise.resolve();
@@ -54,6 +58,7 @@ export class ClusterService implements LiveContext {
     this.name = options.name;
     this.rig = rig;
     this.level = options.level;
+    this.routeFactor = options.routeFactor ?? ROUTE_FACTOR.default;
     this.#folder = options.folder;
     this.faults = new HandFaults(rig, { images, open: options.open ?? [] }, (act) => {
       this.exclusive(act).catch((error: unknown) => {

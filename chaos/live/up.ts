@@ -8,6 +8,7 @@ import { startCompose } from "../../harness/compose/start-compose.ts";
 import { requireLinux, startLocal } from "../../harness/local/start-local.ts";
 import { lockDataFolder } from "../../harness/local/stored-data.ts";
 import { copyEvents } from "../../harness/record/event-copy.ts";
+import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { createRunFolder, RUN_FILES } from "../../harness/record/run-folder.ts";
 import { openEvents } from "../../harness/record/writer.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
@@ -95,7 +96,13 @@ async function runCluster(options: UpOptions, host: UpEnvironment, use: Use): Pr
     );
     if (!isUp) onProgress(`not redundant: ${describeViews(rig.hosts())}. ${BLOCKED_HINT}`);
     if (signal.aborted) return;
-    const service = await ClusterService.open(rig, { name, folder, level: spec.level, onError });
+    const service = await ClusterService.open(rig, {
+      name,
+      folder,
+      level: spec.level,
+      routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),
+      onError,
+    });
     if (controller) reportHealthOnceServed(rig);
     await use(service).finally(() => service.close());
   } finally {

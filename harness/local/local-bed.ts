@@ -87,6 +87,11 @@ export abstract class LocalBed implements Rig {
     return this.run.plan.number;
   }
 
+  /** Reads and changes the distance between the sites. */
+  get links(): Pick<LocalLinks, "geography" | "move"> {
+    return this.#links;
+  }
+
   now(): Micros {
     return this.run.clock.now();
   }

@@ -1,7 +1,7 @@
 /** The links of a run: cuts and delays by the proxy, and probes from outside that tell whether they bite. */
 import { HarnessError } from "../errors.ts";
 import type { Micros } from "../record/types.ts";
-import type { CutKind, Direction, LinkDelay } from "../rig/rig.ts";
+import type { CutKind, Direction, Geography, LinkDelay } from "../rig/rig.ts";
 import { distanceOf } from "../rig/sites.ts";
 import type { LinkPlan } from "./address-plan.ts";
 import { type CutWatch, watchCut } from "./cut-watch.ts";
@@ -18,8 +18,8 @@ const WHOLE_WITHIN_MS = 1_000;
 
 interface LinkState {
   readonly plan: LinkPlan;
-  /** Of the distance that the cluster was made with. One way, in milliseconds. */
-  readonly ownMs: number;
+  /** The one-way delay of the distance alone, without faults. */
+  ownMs: number;
   /** It let a probe through when it was last seen whole: silence then proves a cut. */
   answered: boolean;
   watch: CutWatch | null;
@@ -35,8 +35,10 @@ interface LinkState {
 export class LocalLinks {
   readonly #run: LocalRun;
   readonly #links: ReadonlyMap<string, LinkState>;
+  #geography: Geography;
 
   constructor(run: LocalRun) {
+    this.#geography = run.spec;
     this.#run = run;
     this.#links = new Map(
       run.plan.links.map((plan) => [
@@ -44,6 +46,20 @@ export class LocalLinks {
         newState(plan, distanceOf(plan, run.plan.topology, run.spec)),
       ]),
     );
+  }
+
+  get geography(): Geography {
+    return this.#geography;
+  }
+
+  /** Gives every link the delay of a new distance. Active faults stay on top of it. */
+  async move(geography: Geography): Promise<void> {
+    this.#geography = geography;
+    for (const state of this.#links.values()) {
+      const before = state.ownMs;
+      state.ownMs = distanceOf(state.plan, this.#run.plan.topology, geography);
+      if (state.ownMs !== before) await this.#applyDelay(state);
+    }
   }
 
   async cut(links: readonly string[], kind: CutKind, direction: Direction): Promise<Micros> {

@@ -1,40 +1,14 @@
 /** Host states, latency and throughput on one time axis, with faults shaded. */
 import * as Plot from "@observablehq/plot";
 import { ms, whole } from "../model/format.ts";
+import { DOWN, STATE_GROUPS } from "../model/host-states.ts";
 import type { FaultSpan, HostSpan, Span, Timeline } from "../model/timeline.ts";
 import type { Interval, Traffic } from "../model/traffic.ts";
-import type { HostState } from "../trace/columns.ts";
 import { chart, decades } from "./chart.ts";
 import { legend, note, section } from "./parts.ts";
 import { type Content, type Html, html } from "./template.ts";
 
-const REDUNDANT = { label: "redundant", colour: "var(--green)" };
-const STANDALONE = { label: "standalone", colour: "var(--amber)" };
-const SYNCING = { label: "syncing", colour: "var(--blue)" };
-const WAITING = { label: "starting or waiting", colour: "var(--grey)" };
-const DIVERGED = { label: "diverged", colour: "var(--purple)" };
-const DOWN = { label: "down or hung", colour: "var(--red)" };
-
 const AUDIT = { label: "paused for the disk audit", colour: "var(--line)" };
-
-const STATE_GROUPS: Readonly<Record<HostState, typeof DOWN>> = {
-  duplex: REDUNDANT,
-  "pre-elected": REDUNDANT,
-  simplex: STANDALONE,
-  redirect: { label: "using the peer's disk", colour: "var(--teal)" },
-  joining: SYNCING,
-  "resync-source": SYNCING,
-  "resync-target": SYNCING,
-  unheard: WAITING,
-  starting: WAITING,
-  blocked: WAITING,
-  suspended: WAITING,
-  unknown: WAITING,
-  stopped: DIVERGED,
-  "split-brain": DIVERGED,
-  paused: DOWN,
-  dead: DOWN,
-};
 
 const LATENCIES = [
   { field: "writeMaxMs", label: "slowest write", colour: "var(--purple)" },

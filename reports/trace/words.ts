@@ -282,6 +282,7 @@ const HARNESS: Tellers = new Map<string, Teller>([
     },
   ],
   ["handed-over", () => "interactive from here on: later events are not checked"],
+  ["distance", (it) => ({ text: `sites moved ${wordOf(it["miles"])} mi apart`, mark: "command" })],
   ["teardown", () => "teardown started"],
   [
     "threw",

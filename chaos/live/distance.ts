@@ -1,0 +1,39 @@
+/** Moves the sites of a running cluster. Link delays follow; the hosts keep their timeouts. */
+import * as v from "valibot";
+import { HarnessError } from "../../harness/errors.ts";
+import { rttOfMiles } from "../../harness/record/fibre.ts";
+import { assumedDistance } from "../../harness/rig/sites.ts";
+import type { Distance } from "../../reports/console/view.ts";
+import { refusalOf } from "../plan/sites.ts";
+import type { LiveContext } from "./context.ts";
+import { defineRequest } from "./request.ts";
+
+/** Null unless the cluster has two sites. */
+export function distanceNow({ rig, routeFactor }: LiveContext): Distance | null {
+  if (rig.topology.switches.length < 2) return null;
+  const { geography } = rig.links;
+  const assumedRttMs = assumedDistance(geography).peer;
+  return { rttMs: 2 * geography.linkDelayMs, routeFactor, assumedRttMs };
+}
+
+export const distance = defineRequest(
+  v.strictObject({ miles: v.pipe(v.number(), v.minValue(0)) }),
+  (context, { miles }) => context.exclusive(() => move(context, miles)),
+);
+
+async function move(context: LiveContext, miles: number): Promise<void> {
+  const { rig, routeFactor } = context;
+  const before = distanceNow(context);
+  const rttMs = Number(rttOfMiles(miles, routeFactor).toFixed(3));
+  const moved = {
+    ...rig.links.geography,
+    linkDelayMs: rttMs / 2,
+    assumedRtt: before?.assumedRttMs,
+  };
+  const refusal = before === null ? "the cluster has one site" : refusalOf(moved);
+  if (refusal !== null) {
+    const hint = "Start the cluster with --distance.";
+    throw new HarnessError("BAD_SCENARIO", refusal, { hint });
+  }
+  await rig.links.move(moved);
+}

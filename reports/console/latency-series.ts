@@ -1,0 +1,99 @@
+/** Reduces a probe's writes to the last minute of latency and the last downtime. */
+import { percentile } from "../../harness/check/stats.ts";
+import type { Fact } from "../model/fact.ts";
+import { ms, whole } from "../model/format.ts";
+import type { FaultSpan, Span } from "../model/timeline.ts";
+import { CHART_SECONDS, type ChartView, type LatencyPoint } from "./view.ts";
+
+export const PROBE_PERIOD_MS = 10;
+/** A gap is attributed to a fault if it starts within this many seconds of the injection. */
+const ATTRIBUTION = 1;
+/** Without a fault or a failed write, a gap shorter than this many seconds is only latency. */
+const STALL = 0.25;
+
+/** The time between two consecutive acknowledgements. */
+interface Gap extends Span {
+  readonly hasFailure: boolean;
+}
+
+const lengthOf = ({ from, to }: Span): number => to - from;
+
+/** Times are seconds. */
+export class LatencySeries {
+  #points: readonly LatencyPoint[] = [];
+  #latencies: number[] = [];
+  /** Recent gaps are kept because a fault is reported only after it has been injected. */
+  #gaps: Gap[] = [];
+  #startedAt = 0;
+  #acknowledgedAt: number | null = null;
+  #hasFailure = false;
+  #downtime: { readonly gap: Gap; readonly cause: FaultSpan | undefined } | null = null;
+
+  /** Call when the probe starts: the time in which nothing was measured is not downtime. */
+  restart(now: number): void {
+    this.#startedAt = now;
+    this.#acknowledgedAt = null;
+    this.#latencies = [];
+    this.#gaps = [];
+  }
+
+  acknowledge(sentAt: number, now: number): void {
+    const from = this.#acknowledgedAt;
+    if (from !== null) this.#gaps.push({ from, to: now, hasFailure: this.#hasFailure });
+    this.#latencies.push(1_000 * (now - sentAt));
+    this.#acknowledgedAt = now;
+    this.#hasFailure = false;
+  }
+
+  fail(): void {
+    this.#hasFailure = true;
+  }
+
+  /** Ends the current point of the chart. `faults` are in the order of their injection. */
+  advance(now: number, faults: readonly FaultSpan[]): Pick<ChartView, "points" | "facts"> {
+    const latencies = this.#latencies.splice(0);
+    const [writeP50Ms, writeMaxMs] = [percentile(latencies, 0.5), percentile(latencies, 1)];
+    const kept = this.#points.filter(({ to }) => to > now - CHART_SECONDS);
+    this.#points = [...kept, { to: now, writeP50Ms, writeMaxMs }];
+    const observed = faults.filter(({ from }) => from >= this.#startedAt);
+    for (const gap of this.#gaps) this.#consider(gap, observed);
+    this.#gaps = this.#gaps.filter(({ to }) => to > now - 2 * ATTRIBUTION);
+    return { points: this.#points, facts: [this.#downtimeFact(now), this.#latencyFact(now)] };
+  }
+
+  #consider(gap: Gap, faults: readonly FaultSpan[]): void {
+    const last = this.#downtime;
+    if (last !== null && gap.to < last.gap.to) return;
+    const cause = faults.findLast(({ from }) => from < gap.to && gap.from < from + ATTRIBUTION);
+    if (cause === undefined) {
+      if (gap === last?.gap || (!gap.hasFailure && lengthOf(gap) < STALL)) return;
+    } else if (last?.cause?.from === cause.from && lengthOf(gap) < lengthOf(last.gap)) return;
+    this.#downtime = { gap, cause };
+  }
+
+  #downtimeFact(now: number): Fact {
+    const label = "last downtime";
+    const silence = now - (this.#acknowledgedAt ?? this.#startedAt);
+    if (silence > 2 * STALL) {
+      const value = `${silence.toFixed(1)} s so far`;
+      return { label, value, detail: "no write is being acknowledged", tone: "fail" };
+    }
+    if (this.#downtime === null) return { label, value: "none", detail: "while a page was open" };
+    const { gap, cause } = this.#downtime;
+    const when = cause === undefined ? `at ${whole(gap.from)} s` : `after ${cause.label}`;
+    const value = `${whole(1_000 * lengthOf(gap))} ms`;
+    return { label, value, detail: `longest gap between replies ${when}, ± ${PROBE_PERIOD_MS} ms` };
+  }
+
+  #latencyFact(now: number): Fact {
+    const label = "write latency";
+    const recent = this.#points.filter(({ to }) => to > now - 2);
+    const median = percentile(
+      recent.flatMap(({ writeP50Ms }) => writeP50Ms ?? []),
+      0.5,
+    );
+    if (median === null) return { label, value: "no replies", detail: "in the last 2 s" };
+    const slowest = Math.max(...recent.map(({ writeMaxMs }) => writeMaxMs ?? 0));
+    return { label, value: ms(median), detail: `typical of the last 2 s; slowest ${ms(slowest)}` };
+  }
+}

@@ -1,0 +1,116 @@
+/** The live latency chart, in the colours of the report's. */
+import type { ComponentChild } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import UPlot from "uplot";
+import { ms } from "../../model/format.ts";
+import { CHART_SECONDS, type ChartView } from "../view.ts";
+import { Panel } from "./parts.tsx";
+
+const HEIGHT = 170;
+const FONT_PIXELS = 11;
+const LABEL_ROWS = 3;
+
+export function Chart(props: {
+  view: ChartView;
+  onWatch: (target: string) => void;
+}): ComponentChild {
+  const { view, onWatch } = props;
+  const box = useRef<HTMLElement>(null);
+  const plot = useRef<UPlot | null>(null);
+  const latest = useRef(view);
+  useLayoutEffect(() => {
+    if (box.current === null) return;
+    latest.current = view;
+    plot.current ??= new UPlot(optionsFor(latest), [[], [], []], box.current);
+    const width = box.current.clientWidth;
+    if (width !== plot.current.width) plot.current.setSize({ width, height: HEIGHT });
+    plot.current.setData([
+      view.points.map(({ to }) => to - view.now),
+      view.points.map(({ writeMaxMs }) => writeMaxMs),
+      view.points.map(({ writeP50Ms }) => writeP50Ms),
+    ]);
+  }, [view]);
+  const choice = (
+    <select
+      aria-label="Measured VM and site"
+      value={view.target}
+      onChange={(event) => onWatch(event.currentTarget.value)}
+    >
+      {view.targets.map((target) => (
+        <option key={target}>{target}</option>
+      ))}
+    </select>
+  );
+  const marked = view.faults.map(({ label }) => label).join(", ") || "nothing";
+  return (
+    <Panel title="Client latency" tools={choice}>
+      <figure ref={box} aria-label={`Write latency in the last minute. Marked: ${marked}`} />
+    </Panel>
+  );
+}
+
+/** Looked up at every draw, so that the canvas follows a change to dark mode. */
+function colour(name: string): () => string {
+  return () => getComputedStyle(document.body).getPropertyValue(`--${name}`);
+}
+
+function optionsFor(latest: { readonly current: ChartView }): UPlot.Options {
+  const axis: UPlot.Axis = {
+    stroke: colour("muted"),
+    font: `${FONT_PIXELS}px system-ui`,
+    grid: { stroke: colour("line"), width: 1 },
+    ticks: { show: false },
+  };
+  const series: UPlot.Series = {
+    points: { show: false },
+    value: (_, value: number | null) => (value === null ? "" : ms(value)),
+  };
+  return {
+    width: 0,
+    height: HEIGHT,
+    padding: [8, 14, 0, 0],
+    cursor: { y: false, drag: { x: false } },
+    scales: {
+      x: { time: false, range: () => [-CHART_SECONDS, 0] },
+      y: { distr: 3, range: (_, min, max) => [min < 1 ? 0.1 : 1, max > 1_000 ? 10_000 : 1_000] },
+    },
+    axes: [
+      { ...axis, size: 22, values: (_, ticks) => ticks.map((at) => (at < 0 ? `${at} s` : "now")) },
+      {
+        ...axis,
+        size: 52,
+        splits: (_, _axis, min, max) =>
+          [0.1, 1, 10, 100, 1_000, 10_000].filter((tick) => tick >= min && tick <= max),
+        filter: (_, ticks) => ticks,
+        values: (_, ticks) => ticks.map((at) => (at < 1_000 ? `${at} ms` : `${at / 1_000} s`)),
+      },
+    ],
+    series: [
+      {},
+      { ...series, label: "slowest write", stroke: colour("purple"), width: 1 },
+      { ...series, label: "median write", stroke: colour("blue"), width: 2 },
+    ],
+    hooks: { drawAxes: [(plot) => drawFaults(plot, latest.current)] },
+  };
+}
+
+function drawFaults(plot: UPlot, { faults, now }: ChartView): void {
+  const { ctx, bbox } = plot;
+  const unit = UPlot.pxRatio;
+  const xOf = (at: number): number => Math.max(bbox.left, plot.valToPos(at - now, "x", true));
+  ctx.save();
+  ctx.font = `${FONT_PIXELS * unit}px system-ui`;
+  ctx.textAlign = "left";
+  ctx.textBaseline = "top";
+  for (const [index, { label, from, to }] of faults.entries()) {
+    ctx.fillStyle = colour(from === to ? "teal" : "red")();
+    ctx.globalAlpha = 0.1;
+    ctx.fillRect(xOf(from), bbox.top, xOf(to) - xOf(from), bbox.height);
+    ctx.globalAlpha = 1;
+    ctx.fillRect(xOf(from), bbox.top, unit, bbox.height);
+    const width = ctx.measureText(label).width + 8 * unit;
+    const x = xOf(from) + width > bbox.left + bbox.width ? xOf(from) - width : xOf(from);
+    ctx.fillText(label, x + 4 * unit, bbox.top + (3 + 13 * (index % LABEL_ROWS)) * unit);
+  }
+  ctx.restore();
+}

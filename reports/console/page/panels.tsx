@@ -1,0 +1,110 @@
+/** The panels that are plain lists: figures, alerts, sites, VMs, links and events. */
+import type { ComponentChild, ComponentChildren } from "preact";
+import type { Fact } from "../../model/fact.ts";
+import { instant } from "../../model/format.ts";
+import type { ClusterView, Item, Site } from "../view.ts";
+import { Buttons } from "./actions.tsx";
+import { Badge, Legend, Panel } from "./parts.tsx";
+
+export function Cards({ facts }: { facts: readonly Fact[] }): ComponentChild {
+  return (
+    <dl class="cards">
+      {facts.map(({ label, value, detail, tone = "" }) => (
+        <div key={label}>
+          <dt>{label}</dt>
+          <dd class={`value ${tone}`}>{value}</dd>
+          <dd>{detail}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+export function Alerts({ alerts, healAll }: ClusterView): ComponentChild {
+  return (
+    <Panel title="Alerts" tools={<Buttons actions={[healAll]} />}>
+      <ul class="list filling alerts">
+        {alerts.length === 0 && <li class="muted empty">No alerts and no active faults.</li>}
+        {alerts.map(({ message, hint, actions }) => (
+          <li key={message} class="callout unknown bar">
+            <div>
+              <strong>{message}</strong>
+              <div class="detail">{hint}</div>
+            </div>
+            <Buttons actions={actions} />
+          </li>
+        ))}
+      </ul>
+    </Panel>
+  );
+}
+
+function Entry({ item, children }: { item: Item; children?: ComponentChildren }): ComponentChild {
+  return (
+    <li class="entry" aria-label={item.name}>
+      <strong>{item.name}</strong>
+      <Badge {...item.state} />
+      <span class="detail">{item.detail}</span>
+      {children}
+      <Buttons actions={item.actions} />
+    </li>
+  );
+}
+
+export function SitePanel({ name, nodes, actions }: Site): ComponentChild {
+  return (
+    <Panel title={name} tools={<Buttons actions={actions} />}>
+      <ul class="list nodes">
+        {nodes.map((node) => (
+          <Entry key={node.id} item={node}>
+            {node.components.length > 0 && <Legend entries={node.components} />}
+          </Entry>
+        ))}
+      </ul>
+    </Panel>
+  );
+}
+
+export function Vms({ vms }: ClusterView): ComponentChild {
+  return (
+    <Panel title="Virtual machines">
+      <ul class="list ruled vms">
+        {vms.map((vm) => (
+          <Entry key={vm.name} item={vm}>
+            {vm.resyncPercent !== null && (
+              <progress aria-label={`Resync of ${vm.name}`} max={100} value={vm.resyncPercent} />
+            )}
+          </Entry>
+        ))}
+      </ul>
+    </Panel>
+  );
+}
+
+export function Links({ links }: ClusterView): ComponentChild {
+  return (
+    <Panel title="Links" tools={<span class="muted">measured round trip</span>}>
+      <ul class="list ruled links">
+        {links.map((link) => (
+          <Entry key={link.name} item={link} />
+        ))}
+      </ul>
+    </Panel>
+  );
+}
+
+export function Log({ log }: ClusterView): ComponentChild {
+  return (
+    <Panel title="Events" tools={<span class="muted">newest first</span>}>
+      <ol class="list ruled filling log">
+        {log.map(({ at, who, text, isNotable }) => (
+          <li key={`${at} ${text}`}>
+            <span class="muted">{instant(at * 1_000)}</span>
+            <span>{who}</span>
+            {isNotable ? <strong>{text}</strong> : <span>{text}</span>}
+          </li>
+        ))}
+      </ol>
+    </Panel>
+  );
+}

@@ -1,0 +1,125 @@
+/** What the web console's server and its page exchange. Times are seconds on the run's clock. */
+import type { Fact } from "../model/fact.ts";
+import type { FaultSpan } from "../model/timeline.ts";
+import type { Interval } from "../model/traffic.ts";
+
+/** The page offers this WebSocket subprotocol, and its token as a second one. */
+export const PROTOCOL = "faultline-console";
+/** The WebSocket close code for a missing or wrong token. */
+export const UNAUTHORIZED = 4401;
+export const CHART_SECONDS = 60;
+
+export interface State {
+  readonly label: string;
+  /** One of the report's colours, such as `var(--green)`. */
+  readonly colour: string;
+}
+
+/** A request to the live cluster, the same as the CLI sends. */
+export interface Request {
+  readonly op: string;
+  readonly [argument: string]: unknown;
+}
+
+export interface Action {
+  /** On the button: "Kill". */
+  readonly label: string;
+  /** Unambiguous on its own: "Kill host a". */
+  readonly title: string;
+  /** Null while the action is not possible. */
+  readonly request: Request | null;
+  /** The consequence of a destructive action, which the user must confirm. */
+  readonly warning?: string;
+}
+
+export interface Item {
+  readonly name: string;
+  readonly state: State;
+  readonly detail: string;
+  readonly actions: readonly Action[];
+}
+
+export interface NodeItem extends Item {
+  /** The process name, as links use it. */
+  readonly id: string;
+  readonly components: readonly State[];
+}
+
+export interface Site {
+  readonly name: string;
+  readonly nodes: readonly NodeItem[];
+  readonly actions: readonly Action[];
+}
+
+export interface VmItem extends Item {
+  readonly resyncPercent: number | null;
+}
+
+export interface LinkItem extends Item {
+  readonly ends: readonly [string, string];
+  readonly rttMs: number | null;
+  readonly isDown: boolean;
+}
+
+export interface Alert {
+  readonly message: string;
+  readonly hint: string;
+  readonly actions: readonly Action[];
+}
+
+export interface Distance {
+  readonly rttMs: number;
+  readonly routeFactor: number;
+  /** The round trip that the hosts' timeouts were sized for. */
+  readonly assumedRttMs: number;
+}
+
+export interface LogLine {
+  readonly at: number;
+  readonly who: string;
+  readonly text: string;
+  readonly isNotable: boolean;
+}
+
+export interface ClusterView {
+  readonly name: string;
+  readonly state: State;
+  readonly facts: readonly Fact[];
+  readonly sites: readonly Site[];
+  readonly vms: readonly VmItem[];
+  readonly links: readonly LinkItem[];
+  readonly alerts: readonly Alert[];
+  readonly healAll: Action;
+  /** Null unless the cluster has two sites. */
+  readonly distance: Distance | null;
+  readonly log: readonly LogLine[];
+}
+
+export type LatencyPoint = Pick<Interval, "to" | "writeP50Ms" | "writeMaxMs">;
+
+export interface ChartView {
+  /** The VM and site that the latency is measured at, one of `targets`. */
+  readonly target: string;
+  readonly targets: readonly string[];
+  readonly now: number;
+  readonly points: readonly LatencyPoint[];
+  readonly faults: readonly FaultSpan[];
+  readonly facts: readonly Fact[];
+}
+
+export interface Outcome {
+  readonly title: string;
+  /** Null if the action succeeded. */
+  readonly error: string | null;
+}
+
+/** Each message replaces the parts that it carries. */
+export interface ServerMessage {
+  readonly cluster?: ClusterView;
+  readonly chart?: ChartView;
+  readonly outcome?: Outcome;
+}
+
+export type PageMessage =
+  | { readonly watch: string }
+  | { readonly title: string; readonly request: Request };
