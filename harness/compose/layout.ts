@@ -30,7 +30,10 @@ export function planServices(members: Members): AddressPlan {
   const renamed = (endpoints: ReadonlyMap<string, Endpoint>): ReadonlyMap<string, Endpoint> =>
     new Map(
       [...endpoints].map(([key, { port }]) => {
-        return [key, { address: serviceOf(key.split("/")[0] ?? ""), port }];
+        const [process = "", vm] = key.split("/");
+        // A switch has one address, so its VMs take consecutive ports.
+        const offset = vm === undefined ? 0 : members.vms.indexOf(vm);
+        return [key, { address: serviceOf(process), port: port + offset }];
       }),
     );
   return {

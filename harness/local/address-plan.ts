@@ -8,8 +8,10 @@
  *
  * Ports are the same on every host, as on real machines, and below 32768, outside the range that kernels hand out.
  */
+
 import type { Endpoint } from "../../node/ports/process-file.ts";
 import type { ClusterSpec, LinkName, Topology } from "../rig/rig.ts";
+import { vmNamesOf } from "../rig/vms.ts";
 
 const NIC = { alink0: 1, alink1: 2, mgmt: 3, business: 4 } as const;
 type Nic = keyof typeof NIC;
@@ -51,12 +53,16 @@ export interface Members extends Pick<Topology, "roles" | "sites"> {
 const SERVICES = { none: [], one: ["q1"], two: ["q1", "q2"] } as const;
 const SWITCHES = { one: ["s1"], two: ["s1", "s2"] } as const;
 
-export function membersOf({ quorum, switches }: Pick<ClusterSpec, "quorum" | "switches">): Members {
+export function membersOf({
+  quorum,
+  switches,
+  vms,
+}: Pick<ClusterSpec, "quorum" | "switches" | "vms">): Members {
   return {
     hosts: ["a", "b"],
     services: SERVICES[quorum],
     switches: SWITCHES[switches],
-    vms: ["vm1"],
+    vms: vmNamesOf({ vms }),
   };
 }
 
@@ -93,8 +99,8 @@ export function planAddresses(number: number, members: Members): AddressPlan {
     (name) =>
       [name, { address: addressOf(number, "mgmt", place(name)), port: PORT.control }] as const,
   );
-  const clients = switches.flatMap((name, site) =>
-    vms.map((vm, index) => {
+  const clients = vms.flatMap((vm, index) =>
+    switches.map((name, site) => {
       const address = `127.${number}.${CLIENT_SIDE + site + 1}.${index + 1}`;
       return [`${name}/${vm}`, { address, port: PORT.client }] as const;
     }),
@@ -108,7 +114,7 @@ export function planAddresses(number: number, members: Members): AddressPlan {
     links,
     vms,
     clients: new Map(clients),
-    topology: { ...places, links: links.map(nameOfLink) },
+    topology: { ...places, ...(vms.length > 1 ? { vms } : {}), links: links.map(nameOfLink) },
   };
 }
 

@@ -1,3 +1,4 @@
+import { concerns } from "../record/by-vm.ts";
 import type { RunEvent } from "../record/types.ts";
 import type { HostView } from "../rig/rig.ts";
 
@@ -15,12 +16,29 @@ export interface HostViews {
   take(event: RunEvent): void;
   /** A new life of this host begins: what its former ones said is not true of it. */
   begin(host: string): void;
-  views(isAlive: (host: string) => boolean): readonly HostView[];
+  views(isAlive: (host: string) => boolean, vm?: string): readonly HostView[];
   /** The living host that runs the VM; of two (a split brain) the one that announced it last. Null: none. */
-  active(isAlive: (host: string) => boolean): string | null;
+  active(isAlive: (host: string) => boolean, vm?: string): string | null;
 }
 
-export function createHostViews(hosts: readonly string[]): HostViews {
+/** With several VMs each has its own views. The first VM is the default. */
+export function createHostViews(hosts: readonly string[], vms: readonly string[] = []): HostViews {
+  const first = createViewsOfVm(hosts);
+  if (vms.length <= 1) return first;
+  const all = new Map(vms.map((vm, index) => [vm, index === 0 ? first : createViewsOfVm(hosts)]));
+  return {
+    take(event) {
+      for (const [vm, views] of all) if (concerns(event, vm)) views.take(event);
+    },
+    begin(host) {
+      for (const views of all.values()) views.begin(host);
+    },
+    views: (isAlive, vm = "") => (all.get(vm) ?? first).views(isAlive),
+    active: (isAlive, vm = "") => (all.get(vm) ?? first).active(isAlive),
+  };
+}
+
+function createViewsOfVm(hosts: readonly string[]): HostViews {
   const heard = new Map(hosts.map((host) => [`host ${host}`, blank()]));
   let announcements = 0;
   /** As last asked for; empty: something was heard since. A simulated run asks after every step. */

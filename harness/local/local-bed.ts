@@ -2,6 +2,7 @@ import { invariant } from "../../node/core/invariant.ts";
 import type { Endpoint } from "../../node/ports/process-file.ts";
 import { HarnessError } from "../errors.ts";
 import { waitForEnd } from "../process/child.ts";
+import { concerns } from "../record/by-vm.ts";
 import type { EventName, Micros, RunEvent } from "../record/types.ts";
 import type {
   ClientAddress,
@@ -47,18 +48,24 @@ export abstract class LocalBed implements Rig {
     this.#random = forkRandom(run.spec.seed, "targets");
   }
 
-  abstract isRedundant(): boolean;
+  abstract isRedundant(vm?: string): boolean;
 
   hasRepliedSince(at: Micros): boolean {
-    const last = this.events().findLast(({ what }) => what === "outputs");
-    return last !== undefined && Number(last["lastAtUs"]) > at;
+    return this.run.plan.vms.every((vm) => {
+      const last = this.events().findLast(
+        (event) => event.what === "outputs" && concerns(event, vm),
+      );
+      return last !== undefined && Number(last["lastAtUs"]) > at;
+    });
   }
 
-  clients(): readonly ClientAddress[] {
-    return [...this.run.plan.clients].map(([key, at]) => ({
-      site: key.split("/")[0] ?? "",
-      ...at,
-    }));
+  clients(vm: string = this.vm): readonly ClientAddress[] {
+    return [...this.run.plan.clients]
+      .filter(([key]) => key.endsWith(`/${vm}`))
+      .map(([key, at]) => ({
+        site: key.split("/")[0] ?? "",
+        ...at,
+      }));
   }
 
   /** Where a cluster that is kept running takes requests. */
@@ -113,14 +120,14 @@ export abstract class LocalBed implements Rig {
     }
   }
 
-  hosts(): readonly HostView[] {
-    return this.run.views.views((host) => this.alive(host));
+  hosts(vm?: string): readonly HostView[] {
+    return this.run.views.views((host) => this.alive(host), vm);
   }
 
-  resolve(target: TargetWord): string {
+  resolve(target: TargetWord, vm?: string): string {
     return resolveTarget(target, {
       topology: this.topology,
-      active: this.run.views.active((host) => this.alive(host)),
+      active: this.run.views.active((host) => this.alive(host), vm),
       random: this.#random,
       named: (name) => this.run.child(name).name,
     });
@@ -208,12 +215,13 @@ export abstract class LocalBed implements Rig {
     this.#workloads += 1;
     invariant(this.#workloads === 1, "a run has one workload: it has one history");
     const { env, runDir, clock, scenario, plan } = this.run;
-    const [vm] = plan.vms;
-    const targets = switchesOf(spec, this.topology).map((site) => {
-      const target = plan.clients.get(`${site}/${vm}`);
-      invariant(target !== undefined, "a VM has an address at every site");
-      return { site, target };
-    });
+    const targets = switchesOf(spec, this.topology).flatMap((site) =>
+      plan.vms.map((vm) => {
+        const target = plan.clients.get(`${site}/${vm}`);
+        invariant(target !== undefined, "a VM has an address at every site");
+        return plan.vms.length > 1 ? { site, vm, target } : { site, target };
+      }),
+    );
     return startWorkloadProcess({
       command: this.run.commandOf("workload"),
       env,

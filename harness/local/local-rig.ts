@@ -2,87 +2,102 @@ import { existsSync, rmSync } from "node:fs";
 import { invariant } from "../../node/core/invariant.ts";
 import { HarnessError } from "../errors.ts";
 import type { Micros } from "../record/types.ts";
-import { isRedundant } from "../rig/pair-state.ts";
+import { hasWantedRedundancy } from "../rig/pair-state.ts";
 import type { DiskSource, OperatorCommand, PairRig, SavedDisk } from "../rig/rig.ts";
 import { copySparse, countDifferent } from "./disk-copy.ts";
 import { blankDisk, flipBits, openFileDisk } from "./file-disk.ts";
 import { LocalBed } from "./local-bed.ts";
 import { LocalMachines } from "./local-machines.ts";
+import { diskFileOf } from "./run-files.ts";
 
 const OPERATOR_DEADLINE_MS = 2_000;
 
 /** The pair as real processes. */
 export class LocalRig extends LocalBed implements PairRig {
-  readonly #saved = new Map<SavedDisk, string>();
+  /** Paths of the images, by VM. */
+  readonly #saved = new Map<SavedDisk, ReadonlyMap<string, string>>();
+  readonly #machines = new Map<string, LocalMachines>();
+  readonly machines = this.machinesOf(this.vm);
 
-  readonly machines = new LocalMachines({
-    ask: (host, request) => {
-      this.run.throwIfBroken();
-      this.throwIfDead(host);
-      return this.run.ask(host, request, OPERATOR_DEADLINE_MS);
-    },
-    isAlive: (host) => this.alive(host),
-    now: () => this.now(),
-  });
+  machinesOf(vm: string): LocalMachines {
+    const machines =
+      this.#machines.get(vm) ??
+      new LocalMachines({
+        ask: (host, request) => {
+          this.run.throwIfBroken();
+          this.throwIfDead(host);
+          return this.run.ask(host, { ...request, vm }, OPERATOR_DEADLINE_MS);
+        },
+        isAlive: (host) => this.alive(host),
+        now: () => this.now(),
+      });
+    this.#machines.set(vm, machines);
+    return machines;
+  }
 
-  isRedundant(): boolean {
-    return isRedundant(this.hosts(), this.run.spec);
+  isRedundant(vm?: string): boolean {
+    return hasWantedRedundancy(this, this.run.spec, vm);
   }
 
   async saveDisk(host: string): Promise<SavedDisk> {
     this.run.throwIfBroken();
-    const path = this.#diskOf(host);
+    const first = this.#diskOf(host);
     const saved: SavedDisk = { host, at: this.now() };
-    const image = this.run.newImage(host);
+    const images = new Map(this.run.plan.vms.map((vm) => [vm, this.run.newImage(host)]));
     // Between two writes of the process, as a power failure would find it.
     const isRunning = this.alive(host) && !this.isPaused(host);
     if (isRunning) await this.run.standStill(host);
     try {
-      await copySparse(path, image);
+      for (const [vm, image] of images) await copySparse(diskFileOf(first, vm), image);
     } finally {
       if (isRunning) await this.run.goOn(host);
     }
-    this.#saved.set(saved, image);
+    this.#saved.set(saved, images);
     return saved;
   }
 
-  async replaceDisk(host: string, by: SavedDisk | null): Promise<number> {
+  async replaceDisk(host: string, by: SavedDisk | null, only?: string): Promise<number> {
     this.run.throwIfBroken();
-    const path = this.#diskOf(host);
-    const image = by === null ? null : this.#saved.get(by);
-    invariant(image !== undefined, "an image is put back into the run that it was made in");
+    const first = this.#diskOf(host);
+    const images = by === null ? null : this.#saved.get(by);
+    invariant(images !== undefined, "an image is put back into the run that it was made in");
     if (this.alive(host)) {
       throw new HarnessError("BAD_SCENARIO", `${host} is running: its disk cannot be replaced`, {
         hint: "Kill it first.",
       });
     }
-    const count = await countDifferent(existsSync(path) ? path : null, image);
-    rmSync(path, { force: true });
-    if (image !== null) await copySparse(image, path);
+    let count = 0;
+    for (const vm of only === undefined ? this.run.plan.vms : [only]) {
+      const [path, image] = [diskFileOf(first, vm), images?.get(vm) ?? null];
+      count += await countDifferent(existsSync(path) ? path : null, image);
+      rmSync(path, { force: true });
+      if (image !== null) await copySparse(image, path);
+    }
     return count;
   }
 
-  async rotDisk(host: string, offsets: readonly number[]): Promise<Micros> {
+  async rotDisk(host: string, offsets: readonly number[], vm?: string): Promise<Micros> {
     this.run.throwIfBroken();
     const at = this.now();
-    flipBits(this.#diskOf(host), offsets);
+    flipBits(diskFileOf(this.#diskOf(host), vm), offsets);
     return at;
   }
 
-  async operator(host: string, command: OperatorCommand): Promise<Micros> {
+  async operator(host: string, command: OperatorCommand, vm?: string): Promise<Micros> {
     this.run.throwIfBroken();
     this.throwIfDead(host);
     const at = this.now();
     const said = command.op === "force-boot" ? { ...command, wallMs: Date.now() } : command;
-    await this.run.ask(host, { kind: "operator", command: said }, OPERATOR_DEADLINE_MS);
+    await this.run.ask(host, { kind: "operator", command: said, vm }, OPERATOR_DEADLINE_MS);
     return at;
   }
 
-  disks(): readonly DiskSource[] {
+  disks(vm?: string): readonly DiskSource[] {
     // A blank disk has no file before its host starts on it.
-    return [...this.run.files.disks].map(([host, path]) =>
-      existsSync(path) || this.alive(host) ? openFileDisk(host, path) : blankDisk(host),
-    );
+    return [...this.run.files.disks].map(([host, first]) => {
+      const path = diskFileOf(first, vm);
+      return existsSync(path) || this.alive(host) ? openFileDisk(host, path) : blankDisk(host);
+    });
   }
 
   #diskOf(host: string): string {

@@ -91,7 +91,7 @@ export class LocalRun {
     this.privateDir = join(options.runDir, ".private");
     this.commandOf = options.commandOf;
     this.readyMs = options.readyMs;
-    this.views = createHostViews(this.plan.topology.hosts);
+    this.views = createHostViews(this.plan.topology.hosts, this.plan.vms);
     this.#isKept = options.isKept;
     this.supervisor = options.supervisor;
     process.once("exit", this.#killAll);

@@ -9,9 +9,11 @@ import type {
   SwitchFile,
 } from "../../node/ports/process-file.ts";
 import { HarnessError } from "../errors.ts";
+import { vmName } from "../record/by-vm.ts";
 import { makeFolder } from "../record/make-folder.ts";
 import type { ClusterSpec } from "../rig/rig.ts";
 import { timingOf } from "../rig/sites.ts";
+import { vmsOf } from "../rig/vms.ts";
 import { forkRandom } from "../workload/forked-random.ts";
 import type { AddressPlan, LinkPlan, Members } from "./address-plan.ts";
 import { requireAccess, storedClusterId } from "./stored-data.ts";
@@ -26,7 +28,7 @@ export interface RunFiles {
   readonly secret: string;
   /** By process name: the file given to it with `--file`. */
   readonly processFiles: ReadonlyMap<string, string>;
-  /** By host, in host order. */
+  /** The first VM's files by host, in host order. */
   readonly disks: ReadonlyMap<string, string>;
 }
 
@@ -56,7 +58,10 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
   for (const name of [...members.hosts, ...members.services]) makeFolder(dataDirOf(name));
   for (const name of members.services) requireAccess(join(dataDirOf(name), `${name}.store`));
   const secretFile = join(privateDir, "secret");
-  const { cluster, secret } = identityOf(secretFile, [...disks.values()]);
+  const { cluster, secret } = identityOf(
+    secretFile,
+    [...disks.values()].flatMap((first) => members.vms.map((vm) => diskFileOf(first, vm))),
+  );
   const base = (name: string) => {
     const control = plan.control.get(name);
     invariant(control !== undefined, "every process has a control address");
@@ -100,6 +105,11 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
   return { cluster, secret, processFiles, disks };
 }
 
+/** The first VM's file is `a.disk`. The others are beside it: `a.vm2.disk`. */
+export function diskFileOf(first: string, vm: string = vmName(0)): string {
+  return vm === vmName(0) ? first : first.replace(/disk$/, `${vm}.disk`);
+}
+
 /** A restarted cluster keeps the name on its disks; a restarted controller keeps the secret. */
 function identityOf(
   secretFile: string,
@@ -133,18 +143,18 @@ function hostFile(
     diskFile,
     destageSeed: forkRandom(spec.seed, `destage ${name}`).below(SEEDS),
     timing: timingOf(spec),
-    vms: members.vms.map((vm) => ({
-      vm,
+    hardware: spec.hardware?.[name],
+    vms: vmsOf(spec).map((vm) => ({
+      ...vm,
+      diskFile: diskFileOf(diskFile, vm.vm),
       hosts: [lower, higher],
       volumes: [{ id: 0, blocks: spec.volumeBlocks }],
       guest,
       memoryPages: spec.memoryPages,
-      preferred: spec.preferred,
-      protect: spec.preferred,
+      protect: vm.preferred,
       peerLoss: spec.peerLoss,
       release: spec.release,
       mismatch: spec.mismatch,
-      level: spec.level,
       bootDelayMs: spec.bootDelayMs,
     })),
     paths: pathsOf(name, plan.links),

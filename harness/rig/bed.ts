@@ -67,16 +67,18 @@ interface Network {
 
 /** One disk per host, in Faultline's format. */
 export interface Disks {
-  disks(): readonly DiskSource[];
+  // Each VM has a file on a host's disk. Without `vm`, `saveDisk` and `replaceDisk` cover all
+  // files and the other calls the first.
+  disks(vm?: string): readonly DiskSource[];
   /** Saves what a power loss at this instant would leave. The host may be running. */
   saveDisk(host: string): Promise<SavedDisk>;
   /**
    * Gives a dead host a saved image, or a blank disk for `null`. Returns the number of 4 KiB blocks
    * that changed. Throws BAD_SCENARIO while the host runs.
    */
-  replaceDisk(host: string, by: SavedDisk | null): Promise<number>;
+  replaceDisk(host: string, by: SavedDisk | null, vm?: string): Promise<number>;
   /** Silently flips one bit at each offset. The host may be running. */
-  rotDisk(host: string, offsets: readonly number[]): Promise<Micros>;
+  rotDisk(host: string, offsets: readonly number[], vm?: string): Promise<Micros>;
   /** Absent where disks cannot be broken. */
   readonly brokenDisks?: BrokenDisks;
 }

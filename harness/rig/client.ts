@@ -7,8 +7,8 @@ export interface Client {
   startWorkload(spec: WorkloadSpec): Promise<Workload>;
   /** Absent where the history goes straight to the run folder. */
   readonly history?: readonly HistoryLine[];
-  /** Absent where the bed has no addresses. */
-  clients?(): readonly ClientAddress[];
+  /** Absent where the bed has no addresses. Default: those of the first VM. */
+  clients?(vm?: string): readonly ClientAddress[];
 }
 
 export interface WorkloadSpec {

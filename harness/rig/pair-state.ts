@@ -1,5 +1,5 @@
 /** Whether a pair is redundant, according to its hosts. */
-import type { ClusterSpec, HostView } from "./rig.ts";
+import type { ClusterSpec, HostView, Rig } from "./rig.ts";
 
 type Topology = Pick<ClusterSpec, "quorum" | "peerLoss">;
 
@@ -25,6 +25,21 @@ export function isPreElected(views: readonly HostView[]): boolean {
     rights.includes("ceded") &&
     isRunning(views)
   );
+}
+
+/** The VM runs without a second copy, as its operator chose, and both hosts know it. */
+export function isUnprotected(views: readonly HostView[]): boolean {
+  return views.every(({ derived }) => derived === "unprotected") && isRunning(views);
+}
+
+/** The VM, or else every VM, has the redundancy that its operator asked for. */
+export function hasWantedRedundancy(rig: Rig, topology: Topology, vm?: string): boolean {
+  const { vms } = rig.topology;
+  if (vm === undefined && vms !== undefined) {
+    return vms.every((each) => hasWantedRedundancy(rig, topology, each));
+  }
+  const views = rig.hosts(vm);
+  return isRedundant(views, topology) || isUnprotected(views);
 }
 
 function isRunning(views: readonly HostView[]): boolean {

@@ -1,5 +1,7 @@
 /** The cluster that a plan asks for, as plain data. */
 
+import type { Hardware } from "../../node/ports/process-file.ts";
+
 export type SiteName = "a" | "b";
 
 /** Distances and timeouts of a cluster (sites.ts). Times are milliseconds and may be fractional. */
@@ -45,4 +47,15 @@ export interface ClusterSpec extends Geography {
   readonly bootDelayMs: number;
   /** Longest time for which a guest's thread gets no core now and then; only in `sim`. Unit: milliseconds; 0: never. */
   readonly stallMs: number;
+  /** `vm1`, `vm2` and so on. Default: one protected VM. */
+  readonly vms?: readonly VmSpec[] | undefined;
+  /** By host. `protect` checks a VM's needs against it. */
+  readonly hardware?: Readonly<Record<string, Hardware | undefined>> | undefined;
+}
+
+/** How one VM differs from the cluster's settings. */
+interface VmSpec {
+  readonly level?: 2 | 3 | undefined;
+  readonly preferred?: "a" | "b" | undefined;
+  readonly protected?: boolean | undefined;
 }

@@ -5,11 +5,14 @@ import type { Geography, SiteName } from "./spec.ts";
 
 export interface System {
   readonly topology: Topology;
-  hosts(): readonly HostView[];
+  /** `vm` defaults to the first VM, here and in `resolve`. `onVm` fills it in. */
+  hosts(vm?: string): readonly HostView[];
   /** Resolves a target word now. Throws BAD_SCENARIO for a name that does not exist. */
-  resolve(target: TargetWord): string;
+  resolve(target: TargetWord, vm?: string): string;
   /** The system serves with all of its protection. A run starts in this state. */
-  isRedundant(): boolean;
+  isRedundant(vm?: string): boolean;
+  /** The `machines` of one of several VMs. */
+  machinesOf?(vm: string): MachineFaults;
   /** Whether clients got a reply after `at`. Absent where a serving system always replies. */
   hasRepliedSince?(at: Micros): boolean;
   /** Stops accepting work and writes out what is queued, so that stored data can be inspected. */
@@ -42,7 +45,7 @@ export interface Command {
 
 export interface PairOperator {
   /** The host replies with an `operator` event. Throws BAD_SCENARIO for a dead host. */
-  operator(host: string, command: OperatorCommand): Promise<Micros>;
+  operator(host: string, command: OperatorCommand, vm?: string): Promise<Micros>;
 }
 
 /** Words a plan uses for what it breaks; the rig resolves them at the fault instant, and the record keeps the answer. */
@@ -60,6 +63,8 @@ export interface Topology {
   readonly hosts: readonly string[];
   readonly services: readonly string[];
   readonly switches: readonly string[];
+  /** Absent unless there are several. */
+  readonly vms?: readonly string[];
   readonly quorumSite?: Geography["quorumSite"];
   /** Event source prefix of a process that is not a `host`, `quorum` or `switch`. */
   readonly roles?: Readonly<Record<string, string>> | undefined;

@@ -1,4 +1,5 @@
 /** Builds the pair of hosts, its quorum services, the sites' switches and the links between them. */
+
 import type { HostConfig, PathConfig } from "../../node/core/host/contract.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import type { PeerFrame } from "../../node/core/pair/frames.ts";
@@ -12,7 +13,9 @@ import { encodeQuorumRequest, parseQuorumRequest } from "../../node/wire/quorum.
 import { encodeToSwitch, parseToSwitch } from "../../node/wire/switch.ts";
 import type { ClusterSpec, LinkName, Topology } from "../rig/rig.ts";
 import { distanceOf, timingOf } from "../rig/sites.ts";
+import { type Vm, vmNamesOf, vmsOf } from "../rig/vms.ts";
 import type { MakeCore } from "./core.ts";
+import { groupHosts, groupLinks, type HostGroup, worldOfVm } from "./host-group.ts";
 import { type AnyLink, createLink, type LinkEnd, type SimLink } from "./link.ts";
 import { createSimHost, type Outlet, type SimHost } from "./sim-host.ts";
 import { createSimQuorum, type SimQuorum } from "./sim-quorum.ts";
@@ -28,10 +31,18 @@ import {
   type World,
 } from "./world.ts";
 
+/** One VM on both hosts. */
+interface SimVm {
+  readonly world: World;
+  readonly watch: Watch;
+  readonly hosts: ReadonlyMap<string, SimHost>;
+}
+
 export interface Cluster {
   readonly topology: Topology;
   readonly timing: Timing;
-  readonly hosts: ReadonlyMap<string, SimHost>;
+  readonly hosts: ReadonlyMap<string, HostGroup>;
+  readonly vms: readonly SimVm[];
   readonly services: ReadonlyMap<string, SimQuorum>;
   /** One a site, in the order of the sites. */
   readonly switches: ReadonlyMap<string, SimSwitch>;
@@ -44,7 +55,7 @@ export interface ClusterOptions {
   readonly spec: ClusterSpec;
   readonly factory: MachineFactory;
   readonly makeCore: MakeCore;
-  readonly watch: Watch;
+  readonly watchOf: (world: World, hosts: SimVm["hosts"]) => Watch;
   readonly exited: (process: string, status: number) => void;
 }
 
@@ -54,23 +65,20 @@ const SERVICES = { none: [], one: ["q1"], two: ["q1", "q2"] } as const;
 const SWITCHES = { one: ["s1"], two: ["s1", "s2"] } as const;
 
 export function buildCluster(world: World, options: ClusterOptions): Cluster {
-  const { spec, factory, makeCore, watch, exited } = options;
+  const { spec } = options;
   const topology = topologyOf(spec);
   const timing = timingOf(spec);
   const links = new Map<string, AnyLink>();
-  const hosts = new Map(
-    HOSTS.map((name): [string, SimHost] => {
-      const config = configOf(world, { spec, topology, timing, name });
-      const host = createSimHost(world, {
-        ...{ config, factory, makeCore, watch, machines: spec },
-        ready: () => {
-          for (const link of links.values()) link.ready(name);
-        },
-        exited: (status) => exited(name, status),
-      });
-      return [name, host];
-    }),
-  );
+  const ready = (name: string): void => {
+    for (const link of links.values()) link.ready(name);
+  };
+  const vms = buildVms(world, { ...options, topology, timing, ready });
+  const hosts = new Map(HOSTS.map((name) => [name, groupHosts(vmsOn(name, vms))]));
+  const watch = {
+    recorded(service: string): void {
+      for (const vm of vms) vm.watch.recorded(service);
+    },
+  };
   const services = new Map(
     topology.services.map((name): [string, SimQuorum] => [
       name,
@@ -79,15 +87,13 @@ export function buildCluster(world: World, options: ClusterOptions): Cluster {
   );
   const switches = new Map(
     topology.switches.map((name, index): [string, SimSwitch] => {
-      const ready = (): void => {
-        for (const link of links.values()) link.ready(name);
-      };
-      return [name, createSimSwitch(world, { name, site: index + 1, ready })];
+      const own = { name, site: index + 1, vms: vmNamesOf(spec), ready: () => ready(name) };
+      return [name, createSimSwitch(world, own)];
     }),
   );
   const makeLink = linkMaker(world, { spec, topology, timing });
   for (const name of topology.links) {
-    const link = join(world, makeLink, { name, hosts, services, switches });
+    const link = join(world, makeLink, { name, hosts, vms, services, switches });
     links.set(link.id, link);
   }
   const processes = [...hosts.values(), ...services.values(), ...switches.values()];
@@ -95,6 +101,7 @@ export function buildCluster(world: World, options: ClusterOptions): Cluster {
     topology,
     timing,
     hosts,
+    vms,
     services,
     switches,
     processes: new Map(processes.map((process) => [process.name, process])),
@@ -102,7 +109,46 @@ export function buildCluster(world: World, options: ClusterOptions): Cluster {
   };
 }
 
-function topologyOf({ quorum, switches: count, quorumSite }: ClusterSpec): Topology {
+function buildVms(
+  shared: World,
+  options: ClusterOptions &
+    Pick<Cluster, "topology" | "timing"> & { readonly ready: (host: string) => void },
+): readonly SimVm[] {
+  const { spec, topology, timing, factory, makeCore } = options;
+  const vms = vmsOf(spec).map((vm): SimVm => {
+    const world = topology.vms === undefined ? shared : worldOfVm(shared, vm.vm);
+    const hosts = new Map<string, SimHost>();
+    const watch = options.watchOf(world, hosts);
+    for (const name of HOSTS) {
+      const config = configOf(world, { spec: { ...spec, ...vm }, topology, timing, name });
+      const host = createSimHost(world, {
+        ...{ config, factory, makeCore, watch, machines: spec },
+        ready() {
+          // A host connects once it has opened the files of all its VMs.
+          if (vms.every((each) => each.hosts.get(name)?.core() !== null)) options.ready(name);
+        },
+        exited: (status) => options.exited(name, status),
+      });
+      hosts.set(name, host);
+    }
+    return { world, watch, hosts };
+  });
+  return vms;
+}
+
+/** What runs on a host, by VM. Empty if there is no such host. */
+function vmsOn(name: string, vms: readonly SimVm[]): ReadonlyMap<string, SimHost> {
+  return new Map(
+    vms.flatMap(({ world, hosts }) => {
+      const host = hosts.get(name);
+      return host === undefined ? [] : [[world.vm, host] as const];
+    }),
+  );
+}
+
+function topologyOf(spec: ClusterSpec): Topology {
+  const { quorum, switches: count, quorumSite } = spec;
+  const vms = vmNamesOf(spec);
   const services = SERVICES[quorum];
   const switches = SWITCHES[count];
   const [lower, higher] = HOSTS;
@@ -118,6 +164,7 @@ function topologyOf({ quorum, switches: count, quorumSite }: ClusterSpec): Topol
     services,
     switches,
     quorumSite,
+    ...(vms.length > 1 ? { vms } : {}),
     links: [
       ...ALINKS.map((channel) => link(lower, higher, channel)),
       link(higher, lower, "mgmt"),
@@ -134,7 +181,7 @@ const MACHINE = { guest: "kv", abi: ABI_VERSION, engine: "simulated", processor:
 function configOf(
   world: World,
   by: {
-    readonly spec: ClusterSpec;
+    readonly spec: ClusterSpec & Vm;
     readonly topology: Topology;
     readonly timing: Timing;
     readonly name: string;
@@ -169,7 +216,11 @@ function configOf(
     release: spec.release,
     mismatch: spec.mismatch,
     level: spec.level,
-    machine: { ...MACHINE, memoryPages: spec.memoryPages },
+    machine: {
+      ...MACHINE,
+      processor: spec.hardware?.[name]?.processor ?? MACHINE.processor,
+      memoryPages: spec.memoryPages,
+    },
     bootDelay: spec.bootDelayMs,
     timing,
   };
@@ -178,7 +229,7 @@ function configOf(
 function join(
   world: World,
   makeLink: LinkMaker,
-  by: Pick<Cluster, "hosts" | "services" | "switches"> & { readonly name: LinkName },
+  by: Pick<Cluster, "hosts" | "vms" | "services" | "switches"> & { readonly name: LinkName },
 ): AnyLink {
   const { name, hosts, services, switches } = by;
   const dialler = hosts.get(name.dialler);
@@ -189,7 +240,7 @@ function join(
     return joinService(world, makeLink(name), { dialler, service });
   }
   if (dialler !== undefined && listener !== undefined) {
-    return joinHosts(world, makeLink(name), { channel: name.channel, dialler, listener });
+    return groupLinks(by.vms.map((vm) => joinHosts(vm, makeLink(name, vm.world), name)));
   }
   invariant(lan !== undefined, "hosts, services and switches are all there is");
   if (dialler !== undefined) return joinSwitch(world, makeLink(name), { dialler, lan });
@@ -200,7 +251,10 @@ function join(
   return trunk;
 }
 
-type LinkMaker = <Forward, Backward>(name: LinkName) => SimLink<Forward, Backward>;
+type LinkMaker = <Forward, Backward>(
+  name: LinkName,
+  drawnFrom?: World,
+) => SimLink<Forward, Backward>;
 
 function linkMaker(
   world: World,
@@ -212,13 +266,13 @@ function linkMaker(
     conns += 1;
     return conns;
   };
-  return ({ id, dialler, listener }) =>
+  return ({ id, dialler, listener }, drawnFrom = world) =>
     createLink({
       id,
       dialler,
       listener,
       clock: world.clock,
-      draws: drawsOf(world, `link ${id}`),
+      draws: drawsOf(drawnFrom, `link ${id}`),
       delayUs: millis(distanceOf({ dialler, listener }, topology, spec)),
       redialUs: millis(timing.redial),
       nextConn,
@@ -226,9 +280,9 @@ function linkMaker(
 }
 
 function joinHosts(
-  world: World,
+  { world, hosts }: SimVm,
   link: SimLink<PeerFrame, PeerFrame>,
-  by: { readonly channel: string; readonly dialler: SimHost; readonly listener: SimHost },
+  by: LinkName,
 ): AnyLink {
   const codec = { encode: encodePeerFrame, parse: parsePeerFrame };
   const forward: Outlet<PeerFrame> = {
@@ -240,14 +294,16 @@ function joinHosts(
     close: (conn) => link.close("listener", conn),
   };
   const { channel } = by;
-  link.attach(by.dialler.attachPath(channel, forward), by.listener.attachPath(channel, backward));
+  const [dialler, listener] = [hosts.get(by.dialler), hosts.get(by.listener)];
+  invariant(dialler !== undefined && listener !== undefined, "a VM is on both hosts");
+  link.attach(dialler.attachPath(channel, forward), listener.attachPath(channel, backward));
   return link;
 }
 
 function joinService(
   world: World,
   link: SimLink<QuorumFrame<QuorumRequest>, QuorumFrame<QuorumAnswer>>,
-  by: { readonly dialler: SimHost; readonly service: SimQuorum },
+  by: { readonly dialler: HostGroup; readonly service: SimQuorum },
 ): AnyLink {
   const codec = { encode: encodeQuorumRequest, parse: parseQuorumRequest };
   const outlet: Outlet<QuorumFrame<QuorumRequest>> = {
@@ -262,7 +318,7 @@ function joinService(
 function joinSwitch(
   world: World,
   link: SimLink<ToSwitch, FromSwitch>,
-  by: { readonly dialler: SimHost; readonly lan: SimSwitch },
+  by: { readonly dialler: HostGroup; readonly lan: SimSwitch },
 ): AnyLink {
   const outlet: Outlet<ToSwitch> = {
     send(conn, frame) {

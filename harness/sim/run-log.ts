@@ -16,11 +16,15 @@ export interface RunLog {
   mark(name: string): void;
 }
 
-export function createRunLog(clock: SimClock, hosts: readonly string[]): RunLog {
+export function createRunLog(
+  clock: SimClock,
+  hosts: readonly string[],
+  vms?: readonly string[],
+): RunLog {
   const events: RunEvent[] = [];
   const history: HistoryLine[] = [];
   const marks = new Map<string, number>();
-  const views = createHostViews(hosts);
+  const views = createHostViews(hosts, vms);
   return {
     events,
     history,

@@ -80,7 +80,7 @@ export abstract class SimBed implements Rig {
     world.log.record({ type: "header", schema: RECORD_SCHEMA, scenario, seed: world.seed });
   }
 
-  abstract isRedundant(): boolean;
+  abstract isRedundant(vm?: string): boolean;
 
   get history(): readonly HistoryLine[] {
     return this.#world.log.history;
@@ -102,14 +102,14 @@ export abstract class SimBed implements Rig {
     return this.runUntil(condition, deadline);
   }
 
-  hosts(): readonly HostView[] {
-    return this.#world.log.views.views((host) => this.alive(host));
+  hosts(vm?: string): readonly HostView[] {
+    return this.#world.log.views.views((host) => this.alive(host), vm);
   }
 
-  resolve(target: TargetWord): string {
+  resolve(target: TargetWord, vm?: string): string {
     return resolveTarget(target, {
       topology: this.topology,
-      active: this.#world.log.views.active((host) => this.alive(host)),
+      active: this.#world.log.views.active((host) => this.alive(host), vm),
       random: this.#targets,
       named: (name) => this.#process(name).name,
     });
@@ -218,10 +218,10 @@ export abstract class SimBed implements Rig {
   async startWorkload(spec: WorkloadSpec): Promise<Workload> {
     this.#workloads += 1;
     invariant(this.#workloads === 1, "a run has one workload: it has one history");
-    const targets = switchesOf(spec, this.topology).map((site) => {
+    const targets = switchesOf(spec, this.topology).flatMap((site) => {
       const target = this.#cluster.switches.get(site);
       invariant(target !== undefined, "every site has its switch");
-      return { site, target };
+      return (this.topology.vms ?? [undefined]).map((vm) => ({ site, vm, target }));
     });
     const workload = startSimWorkload(this.#world, {
       spec,

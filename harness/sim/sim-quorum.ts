@@ -32,7 +32,7 @@ const CODEC = { encode: encodeQuorumAnswer, parse: parseQuorumAnswer };
 export interface SimQuorumOptions {
   readonly name: string;
   readonly confirmAfterRestart: boolean;
-  readonly watch: Watch;
+  readonly watch: Pick<Watch, "recorded">;
 }
 
 class Service implements SimQuorum {

@@ -1,8 +1,9 @@
 import type { HostPeek } from "../../node/core/host/peek.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import { HarnessError } from "../errors.ts";
+import { vmName } from "../record/by-vm.ts";
 import type { HistoryLine, Micros } from "../record/types.ts";
-import { isRedundant } from "../rig/pair-state.ts";
+import { hasWantedRedundancy } from "../rig/pair-state.ts";
 import type {
   BrokenDisks,
   ClusterSpec,
@@ -26,7 +27,7 @@ export interface SimRigMore extends PairRig {
   /** Rare branches of the core, by name: how often. */
   readonly marks: ReadonlyMap<string, number>;
   /** A look inside a host's core, for tests; null: no process. */
-  peek(host: string): HostPeek | null;
+  peek(host: string, vm?: string): HostPeek | null;
   /** What happened so far, counted in steps of the clock. */
   readonly steps: number;
 }
@@ -51,7 +52,7 @@ export class SimRig extends SimBed implements SimRigMore {
   readonly #cluster: Cluster;
   readonly #options: SimRigOptions;
   readonly #kills: Draws;
-  readonly #saved = new Map<SavedDisk, SparseBytes>();
+  readonly #saved = new Map<SavedDisk, readonly SparseBytes[]>();
 
   constructor(world: World, cluster: Cluster, options: SimRigOptions) {
     super(world, cluster, options);
@@ -63,26 +64,37 @@ export class SimRig extends SimBed implements SimRigMore {
     if (isOver !== null) this.isOver = (next) => isOver(this, next);
   }
 
-  readonly machines = new SimMachines({
-    any: (name) => this.#host(name),
-    living: (name) => this.#livingHost(name),
-    now: () => this.now(),
-  });
+  readonly #machines = new Map<string, SimMachines>();
+  readonly machines = this.machinesOf(vmName(0));
+
+  machinesOf(vm: string): SimMachines {
+    const machines =
+      this.#machines.get(vm) ??
+      new SimMachines({
+        any: (name) => this.#host(name, vm),
+        living: (name) => this.#livingHost(name, vm),
+        now: () => this.now(),
+      });
+    this.#machines.set(vm, machines);
+    return machines;
+  }
 
   readonly brokenDisks: BrokenDisks = {
     set: (name, fault) => {
-      this.#host(name).rawDisk().setFault(fault);
+      // The offsets of a misdirected write refer to the first VM's file.
+      const hit = fault.kind === "misdirected" ? [this.#host(name)] : this.#allOn(name);
+      for (const host of hit) host.rawDisk().setFault(fault);
       return Promise.resolve(this.now());
     },
-    bitten: (name) => this.#host(name).rawDisk().bitten(),
+    bitten: (name) => this.#allOn(name).reduce((sum, host) => sum + host.rawDisk().bitten(), 0),
   };
 
-  peek(host: string): HostPeek | null {
-    return this.#cluster.hosts.get(host)?.core()?.peek() ?? null;
+  peek(host: string, vm: string = vmName(0)): HostPeek | null {
+    return this.#find(host, vm)?.core()?.peek() ?? null;
   }
 
-  isRedundant(): boolean {
-    return isRedundant(this.hosts(), this.#options.spec);
+  isRedundant(vm?: string): boolean {
+    return hasWantedRedundancy(this, this.#options.spec, vm);
   }
 
   override kill(...names: readonly string[]): Promise<Micros> {
@@ -105,7 +117,7 @@ export class SimRig extends SimBed implements SimRigMore {
 
   override async pause(name: string): Promise<Micros> {
     if (!this.#cluster.hosts.has(name)) return super.pause(name);
-    this.#livingHost(name).hold("paused");
+    for (const { world } of this.#cluster.vms) this.#livingHost(name, world.vm).hold("paused");
     return this.now();
   }
 
@@ -122,27 +134,36 @@ export class SimRig extends SimBed implements SimRigMore {
 
   async saveDisk(name: string): Promise<SavedDisk> {
     const saved: SavedDisk = { host: name, at: this.now() };
-    this.#saved.set(saved, this.#host(name).rawDisk().save());
+    this.#saved.set(
+      saved,
+      this.#allOn(name).map((host) => host.rawDisk().save()),
+    );
     return saved;
   }
 
-  async replaceDisk(name: string, by: SavedDisk | null): Promise<number> {
-    const host = this.#host(name);
+  async replaceDisk(name: string, by: SavedDisk | null, vm?: string): Promise<number> {
+    const host = this.#host(name, vm);
     const content = by === null ? null : this.#saved.get(by);
     invariant(content !== undefined, "an image is put back into the run that it was made in");
-    if (!host.isAlive()) return host.replaceDisk(content);
+    if (!host.isAlive()) {
+      return this.#allOn(name)
+        .map((each, index) =>
+          vm === undefined || each === host ? each.replaceDisk(content?.[index] ?? null) : 0,
+        )
+        .reduce((sum, blocks) => sum + blocks, 0);
+    }
     throw new HarnessError("BAD_SCENARIO", `${name} is running: its disk cannot be replaced`, {
       hint: "Kill it first.",
     });
   }
 
-  async rotDisk(name: string, offsets: readonly number[]): Promise<Micros> {
-    for (const offset of offsets) this.#host(name).rawDisk().rot(offset);
+  async rotDisk(name: string, offsets: readonly number[], vm?: string): Promise<Micros> {
+    for (const offset of offsets) this.#host(name, vm).rawDisk().rot(offset);
     return this.now();
   }
 
-  async operator(name: string, command: OperatorCommand): Promise<Micros> {
-    const host = this.#livingHost(name);
+  async operator(name: string, command: OperatorCommand, vm?: string): Promise<Micros> {
+    const host = this.#livingHost(name, vm);
     const at = this.now();
     const wallMs = Math.floor(at / 1_000);
     host.operate(command.op === "force-boot" ? { ...command, wallMs } : command);
@@ -165,20 +186,29 @@ export class SimRig extends SimBed implements SimRigMore {
     }
   }
 
-  disks(): readonly DiskSource[] {
-    return [...this.#cluster.hosts.values()].map((host) => host.disk());
+  disks(vm?: string): readonly DiskSource[] {
+    return this.topology.hosts.map((name) => this.#host(name, vm).disk());
   }
 
-  #host(name: string): SimHost {
-    const host = this.#cluster.hosts.get(name);
+  /** Every VM's part of a host. */
+  #allOn(name: string): readonly SimHost[] {
+    return this.#cluster.vms.map(({ world }) => this.#host(name, world.vm));
+  }
+
+  #find(name: string, vm: string): SimHost | undefined {
+    return this.#cluster.vms.find(({ world }) => world.vm === vm)?.hosts.get(name);
+  }
+
+  #host(name: string, vm: string = vmName(0)): SimHost {
+    const host = this.#find(name, vm);
     if (host !== undefined) return host;
     throw new HarnessError("BAD_SCENARIO", `${name} is no host`, {
       hint: `Use ${this.topology.hosts.join(", ")}, or a word like "active".`,
     });
   }
 
-  #livingHost(name: string): SimHost {
-    const host = this.#host(name);
+  #livingHost(name: string, vm?: string): SimHost {
+    const host = this.#host(name, vm);
     if (host.isAlive()) return host;
     throw new HarnessError("BAD_SCENARIO", `${name} is dead`, { hint: "Start it first." });
   }

@@ -65,6 +65,8 @@ interface Client {
 export interface SimSwitchOptions {
   readonly name: string;
   readonly site: SiteNumber;
+  /** Default: the world's VM. */
+  readonly vms?: readonly VmId[];
   /** Called when the switch takes in and makes connections. */
   readonly ready: () => void;
 }
@@ -295,7 +297,8 @@ class Switch implements SimSwitch {
 
   #newState(): SwitchState {
     const startedAtUs = this.#world.clock.now() + 1;
-    return createSwitch({ site: this.#options.site, vms: [this.#world.vm], startedAtUs });
+    const { site, vms = [this.#world.vm] } = this.#options;
+    return createSwitch({ site, vms, startedAtUs });
   }
 }
 

@@ -5,8 +5,9 @@ import type { MachineFactory } from "../../node/ports/machine.ts";
 import { EXIT } from "../../node/wire/control.ts";
 import { builtFile } from "../package-paths.ts";
 import type { ClusterSpec } from "../rig/rig.ts";
+import { vmNamesOf } from "../rig/vms.ts";
 import { createClock } from "./clock.ts";
-import { buildCluster, type Cluster } from "./cluster.ts";
+import { buildCluster, type Cluster, type ClusterOptions } from "./cluster.ts";
 import { type MakeCore, makeCore } from "./core.ts";
 import { forkDraws } from "./draws.ts";
 import { createRuleWatch } from "./invariants/rule-watch.ts";
@@ -55,30 +56,30 @@ export interface SimParts {
 export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
   let rig: SimRig | null = null;
   const world = createWorld(spec, { ...options, hosts: ["a", "b"], bed: () => rig });
-  const { clock, log } = world;
-  const watch = createRuleWatch({
-    now: () => clock.now(),
-    hosts: () => [...cluster.hosts.values()],
-    record: (service) =>
-      cluster.services
-        .get(service)
-        ?.durable()
-        .find(({ vm }) => vm === world.vm) ?? null,
-    stepUs: SLOWEST_STEP_US,
-    mayFlip: () => rig?.machines.hasFlipped ?? false,
-    maySplit: spec.peerLoss === "continue" && spec.quorum === "none",
-    isCompared: spec.release === "compared",
-    violated(name, detail) {
-      if (rig?.isStopped !== false) return;
-      log.report("invariant", "violation", { name, detail });
-      rig.isStopped = true;
-    },
-  });
+  const watchOf: ClusterOptions["watchOf"] = ({ clock, log, vm }, hosts) =>
+    createRuleWatch({
+      now: () => clock.now(),
+      hosts: () => [...hosts.values()],
+      record: (service) =>
+        cluster.services
+          .get(service)
+          ?.durable()
+          .find((record) => record.vm === vm) ?? null,
+      stepUs: SLOWEST_STEP_US,
+      mayFlip: () => rig?.machinesOf(vm).hasFlipped ?? false,
+      maySplit: spec.peerLoss === "continue" && spec.quorum === "none",
+      isCompared: spec.release === "compared",
+      violated(name, detail) {
+        if (rig?.isStopped !== false) return;
+        log.report("invariant", "violation", { name, detail });
+        rig.isStopped = true;
+      },
+    });
   const cluster: Cluster = buildCluster(world, {
     spec,
     factory: options.factory ?? builtFactory(spec),
     makeCore: options.makeCore ?? makeCore,
-    watch,
+    watchOf,
     exited: (name, status) => rig?.endedByItself(name, status),
   });
   rig = new SimRig(world, cluster, {
@@ -96,12 +97,13 @@ export function createWorld(
   spec: ClusterSpec,
   options: Pick<SimOptions, "isEncoded"> & {
     readonly hosts: readonly string[];
+    readonly vms?: readonly string[];
     readonly bed: () => Pick<SimRig, "endedByItself"> | null;
   },
 ): World {
   setFlagsFromString(INLINE_LESS);
   const clock = createClock(forkDraws(spec.seed, "ties"));
-  const log = createRunLog(clock, options.hosts);
+  const log = createRunLog(clock, options.hosts, options.vms ?? vmNamesOf(spec));
   return {
     seed: spec.seed,
     clock,

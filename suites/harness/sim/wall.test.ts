@@ -77,7 +77,8 @@ await t.test("TIME never goes back, over takeovers and migrations", async (t) =>
       if (how === "die") await rig.kill(from);
       else await rig.operator(from, { op: "migrate" });
       const before = told.at(-1)?.wall ?? 0;
-      if ((cluster.hosts.get(to)?.clock.wall(world.clock.now()) ?? 0) * 1e3 < before) behind += 1;
+      if ((cluster.vms[0]?.hosts.get(to)?.clock.wall(world.clock.now()) ?? 0) * 1e3 < before)
+        behind += 1;
       await until(parts, `${to} runs the VM`, () => rig.peek(to)?.running === true);
       const count = told.length;
       await until(parts, "answers", () => told.length > count + 20);
