@@ -2,8 +2,8 @@
 import { resolve } from "node:path";
 import { factsOfMachine } from "../../harness/record/origin.ts";
 import type { Plan } from "../plan/plan.ts";
+import { bedStarter } from "../run/beds.ts";
 import { type RunOptions, type RunOutcome, runScenario } from "../run/run.ts";
-import { bedStarter } from "./beds.ts";
 import type { Place } from "./types.ts";
 
 export interface PlanRunsAsked {

@@ -1,20 +1,16 @@
 /** `faultline check`: prints the verdict of each history or stored run. */
-import { existsSync, statSync } from "node:fs";
-import { join, resolve } from "node:path";
-import { checkHistory, type HistoryResult } from "../../harness/check/history/check-history.ts";
-import { parseHistory } from "../../harness/check/history/formats.ts";
-import { maxHistoryBytes } from "../../harness/check/history/size-limit.ts";
+
+import type { HistoryResult } from "../../harness/check/history/check-history.ts";
 import { EXIT_STATUS } from "../../harness/check/verdict.ts";
 import { counted, grouped } from "../../harness/check/wording.ts";
 import { HarnessError } from "../../harness/errors.ts";
-import { readText } from "../../harness/input/text-file.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
-import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import { RECORD_SCHEMA, type Verdict } from "../../harness/record/types.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { renderVerdict } from "../../reports/line.ts";
 import type { Screen } from "../../reports/screen.ts";
 import type { Recheck } from "../judge/recheck.ts";
+import { checkPath, nameOf } from "../replay/check-path.ts";
 import { headline, type Row, renderRows } from "./findings.ts";
 import type { Shell } from "./shell.ts";
 
@@ -24,7 +20,6 @@ export interface CheckCommandOptions {
   readonly json: boolean;
 }
 
-type Result = HistoryResult | Recheck;
 type Summary = Pick<Recheck, "verdict" | "checks"> & Partial<Pick<Recheck, "broken">>;
 
 const WORST_FIRST: readonly Verdict[] = ["fail", "broken", "unknown", "pass"];
@@ -40,7 +35,7 @@ export async function checkCommand(
 ): Promise<number> {
   const [only] = paths;
   if (only === undefined || paths.length > 1) return checkSeveral(paths, options, shell);
-  const result = await checkPath(only, options, shell);
+  const result = await checkPath(only, options.budgetMs, shell);
   if (options.json) shell.out(`${canonicalJson({ schema: RECORD_SCHEMA, ...result }, 2)}\n`);
   else if ("format" in result) shell.out(renderHistory(only, result, shell.outScreen));
   else shell.out(renderRun(result, shell.outScreen));
@@ -57,7 +52,7 @@ async function checkSeveral(
   }
   const counts = { pass: 0, fail: 0, unknown: 0, broken: 0 };
   for (const path of paths) {
-    const result = await checkPath(path, options, shell).catch(asBroken);
+    const result = await checkPath(path, options.budgetMs, shell).catch(asBroken);
     counts[result.verdict] += 1;
     if (options.json) shell.out(`${canonicalJson({ schema: RECORD_SCHEMA, path, ...result })}\n`);
     else shell.out(renderSummary(path, result, shell.outScreen));
@@ -68,25 +63,6 @@ async function checkSeveral(
   return EXIT_STATUS[WORST_FIRST.find((verdict) => counts[verdict] > 0) ?? "unknown"];
 }
 
-async function checkPath(
-  given: string,
-  { budgetMs }: CheckCommandOptions,
-  { cwd, signal }: Shell,
-): Promise<Result> {
-  const path = given === "-" ? given : resolve(cwd, given);
-  const hint = "Name a history file or a run folder (docs/reference/check.md).";
-  if (given !== "-" && !existsSync(path)) throw new UsageError(`${given} does not exist`, hint);
-  if (given === "-" || !statSync(path).isDirectory()) {
-    const text = await readText(path, { maxBytes: maxHistoryBytes(), signal });
-    return checkHistory(parseHistory(text, nameOf(given)), budgetMs);
-  }
-  if (!existsSync(join(path, RUN_FILES.plan))) {
-    throw new UsageError(`${given} is a folder without ${RUN_FILES.plan}`, hint);
-  }
-  const { recheckRun } = await import("../judge/recheck.ts");
-  return recheckRun(path, given);
-}
-
 function asBroken(error: unknown): Summary {
   if (!(error instanceof HarnessError || error instanceof UsageError)) throw error;
   const code = error instanceof HarnessError ? error.code : "USAGE";
@@ -95,10 +71,6 @@ function asBroken(error: unknown): Summary {
     checks: [],
     broken: { code, message: error.message, hint: error.hint },
   };
-}
-
-function nameOf(path: string): string {
-  return path === "-" ? "standard input" : path;
 }
 
 function checkRows(checks: Summary["checks"]): Row[] {

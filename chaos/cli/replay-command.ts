@@ -1,26 +1,29 @@
-/** Runs the plan of a recorded run again: in simulated time it must come out the same to the byte, in real time to the same verdict. */
-import { existsSync } from "node:fs";
-import { join } from "node:path";
+/** `faultline replay`: prints how a repeated run compares with its record. */
+
 import { EXIT_STATUS } from "../../harness/check/verdict.ts";
-import { FAULTLINE, quoted, shortPath } from "../../harness/command-line.ts";
-import { type Difference, firstDifference } from "../../harness/record/first-difference.ts";
+import { shortPath } from "../../harness/command-line.ts";
+import type { Difference } from "../../harness/record/first-difference.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import { commitOf } from "../../harness/record/origin.ts";
-import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
 import { renderVerdict } from "../../reports/line.ts";
 import { painter } from "../../reports/screen.ts";
-import { planRunner, type RunPlan } from "../batch/plan-runs.ts";
+import { planRunner } from "../batch/plan-runs.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { RunOutcome } from "../run/run.ts";
-import { isSameReason, reasonOf } from "../shrink/reason.ts";
+import {
+  type ExactReplay,
+  type FileDifference,
+  type Replayer,
+  repeatRun,
+  replayExactly,
+} from "../replay/replay.ts";
+import { openStoredRun, type StoredRun } from "../replay/stored-run.ts";
 import { SUITE_REPLAY } from "../suite/options.ts";
 import { UsageError } from "./failure.ts";
 import { progressTo } from "./progress.ts";
 import { stopAt } from "./replay-until.ts";
 import { row } from "./rows.ts";
 import { type Shell, STATUS } from "./shell.ts";
-import { openStoredRun, type StoredRun } from "./stored-run.ts";
 
 export interface ReplayCommandOptions {
   /** Number of an event, or an instant: the run stops there. Bed `sim`. */
@@ -34,21 +37,21 @@ export interface ReplayCommandOptions {
   readonly json: boolean;
 }
 
-/** Of bed `local`, where one run proves little. */
+/** Default repetitions in real time, where one run proves little. */
 const TIMES = 5;
-/** Signs of a line shown before the first one that differs. */
+/** Characters shown before the first one that differs. */
 const SHOWN_BEFORE = 16;
 
 /**
  * @returns the exit status
- * @throws UsageError when there is no such run, or an option is for the other bed; HarnessError BAD_RECORD, BAD_SCENARIO, RUN_FOLDER
+ * @throws UsageError if the run does not exist or an option does not fit its bed
  */
 export async function replayCommand(
   given: string,
   options: ReplayCommandOptions,
   shell: Shell,
 ): Promise<number> {
-  const stored = openStoredRun(given, shell);
+  const stored = openStoredRun(given, shell.cwd);
   const { plan } = stored;
   refuseOtherBed(plan, options);
   if (stored.verdict?.document["replay"] === SUITE_REPLAY) {
@@ -64,7 +67,8 @@ export async function replayCommand(
   }
   const hostCommand = options.hostCommand?.split(" ").filter((word) => word !== "");
   const runPlan = planRunner({ out: options.out, commit, hostCommand }, shell);
-  const by = { runPlan, commit, options, shell };
+  const progress = progressTo(shell, { isQuiet: options.json });
+  const by = { runPlan, commit, progress, cwd: shell.cwd, options, shell };
   return plan.bed === "sim" ? replaySim(stored, by) : replayLocal(stored, by);
 }
 
@@ -83,39 +87,21 @@ function refuseOtherBed({ bed }: Plan, { until, times, hostCommand }: ReplayComm
   }
 }
 
-interface By {
-  readonly runPlan: RunPlan;
-  readonly commit: string;
+interface By extends Replayer {
   readonly options: ReplayCommandOptions;
   readonly shell: Shell;
 }
 
-const runOnce = ({ runPlan, shell }: By, { plan }: StoredRun, progress: (line: string) => void) =>
-  runPlan(plan, {
-    replayOf: (folder) => `${FAULTLINE} replay ${quoted(shortPath(folder, shell.cwd))}`,
-    onProgress: progress,
-  });
-
-/** A file of both records, at the first place where they are not the same. */
-interface FoundDifference extends Difference {
-  readonly file: string;
-}
-
 async function replaySim(stored: StoredRun, by: By): Promise<number> {
   const { options, shell, commit } = by;
-  const progress = progressTo(shell, { isQuiet: options.json });
-  const { plan } = stored;
-  progress(`replaying ${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}`);
-  const outcome = await runOnce(by, stored, progress);
-  if (outcome.isInterrupted) return STATUS.interrupted;
+  const replay = await replayExactly(stored, by);
+  if (replay === null) return STATUS.interrupted;
+  const { outcome, difference, compared } = replay;
   const { verdict } = outcome;
   const folder = shortPath(outcome.folder, shell.cwd);
-  const { difference, compared } = compare(stored.folder, outcome.folder);
-  const storedCommit = stored.verdict?.commit ?? "unknown";
-  const isSameCommit = storedCommit === commit;
-  const status = statusOf({ difference, compared, isSameCommit, outcome });
+  const status = EXIT_STATUS[replay.result];
   if (options.json) {
-    const commits = { stored: stored.verdict === null ? null : storedCommit, now: commit };
+    const commits = { stored: stored.verdict?.commit ?? null, now: commit };
     const found = difference === null ? null : inJson(difference);
     const result = {
       isIdentical: compared.length > 0 && found === null,
@@ -126,22 +112,16 @@ async function replaySim(stored: StoredRun, by: By): Promise<number> {
     shell.out(`${canonicalJson(document, 2)}\n`);
     return status;
   }
-  const text = renderSim(outcome, { stored, difference, compared, commit, shell });
+  const text = renderSim(replay, stored, by);
   shell.out(`${text}\n\n${folder}\n`);
   return status;
 }
 
 function renderSim(
-  { verdict }: RunOutcome,
-  of: {
-    readonly stored: StoredRun;
-    readonly difference: FoundDifference | null;
-    readonly compared: readonly string[];
-    readonly commit: string;
-    readonly shell: Shell;
-  },
+  { outcome: { verdict }, difference, compared }: ExactReplay,
+  stored: StoredRun,
+  { commit, shell }: By,
 ): string {
-  const { stored, difference, compared, commit, shell } = of;
   const { outScreen } = shell;
   const paint = painter(outScreen);
   const head = (word: string, colour: "green" | "red" | "yellow", text: string): string =>
@@ -169,40 +149,11 @@ function renderSim(
   ].join("\n");
 }
 
-/** Another program may do it otherwise: that is no finding. A run that the rig could not bring to its end proves nothing. */
-function statusOf(of: {
-  readonly difference: FoundDifference | null;
-  readonly compared: readonly string[];
-  readonly isSameCommit: boolean;
-  readonly outcome: RunOutcome;
-}): number {
-  const { difference, compared, isSameCommit, outcome } = of;
-  const { verdict } = outcome.verdict;
-  if (compared.length === 0) return EXIT_STATUS[verdict];
-  if (difference === null) return STATUS.done;
-  if (verdict === "broken") return EXIT_STATUS.broken;
-  return isSameCommit ? EXIT_STATUS.fail : EXIT_STATUS.unknown;
-}
-
-const COMPARED = [RUN_FILES.events, RUN_FILES.history];
-
-function compare(
-  stored: string | null,
-  again: string,
-): { readonly difference: FoundDifference | null; readonly compared: readonly string[] } {
-  const compared = stored === null ? [] : COMPARED.filter((file) => existsSync(join(stored, file)));
-  for (const file of compared) {
-    const found = firstDifference(join(stored ?? "", file), join(again, file));
-    if (found !== null) return { difference: { file, ...found }, compared };
-  }
-  return { difference: null, compared };
-}
-
-function inJson({ file, line, left, right }: FoundDifference): object {
+function inJson({ file, line, left, right }: FileDifference): object {
   return { file, line, stored: left, again: right };
 }
 
-/** Both lines, from a little before the first sign that differs, as far as the screen goes. */
+/** Both lines, starting just before the difference and cut to the screen width. */
 function differenceRows({ column, left, right }: Difference, width: number): string[] {
   const begin = Math.max(0, column - SHOWN_BEFORE);
   const room = width - 16;
@@ -230,7 +181,6 @@ function commitRows(stored: string, now: string, { outScreen }: Shell): readonly
 async function replayLocal(stored: StoredRun, by: By): Promise<number> {
   const { options, shell } = by;
   const { plan } = stored;
-  const progress = progressTo(shell, { isQuiet: options.json });
   const times = options.times ?? TIMES;
   const wanted = stored.verdict;
   if (wanted === null) {
@@ -239,19 +189,7 @@ async function replayLocal(stored: StoredRun, by: By): Promise<number> {
       `Run it with: faultline run ${plan.scenario} --plan <file>`,
     );
   }
-  const runs: { verdict: string; reason: readonly string[]; isSame: boolean; folder: string }[] =
-    [];
-  let isInterrupted = false;
-  for (let time = 1; time <= times; time += 1) {
-    progress(`${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}: ${time} of ${times}`);
-    const outcome = await runOnce(by, stored, () => undefined);
-    isInterrupted = outcome.isInterrupted;
-    if (isInterrupted) break;
-    const { verdict, checks } = outcome.verdict;
-    const reason = reasonOf(checks);
-    const isSame = verdict === wanted.word && isSameReason(reason, wanted.reason);
-    runs.push({ verdict, reason, isSame, folder: shortPath(outcome.folder, shell.cwd) });
-  }
+  const runs = await repeatRun(plan, wanted, times, by);
   const same = runs.filter(({ isSame }) => isSame).length;
   if (options.json) {
     const aim = { verdict: wanted.word, reason: wanted.reason };
@@ -269,7 +207,7 @@ async function replayLocal(stored: StoredRun, by: By): Promise<number> {
     ];
     shell.out(`${lines.join("\n")}\n`);
   }
-  if (isInterrupted) return STATUS.interrupted;
+  if (runs.length < times) return STATUS.interrupted;
   return same === runs.length ? STATUS.done : EXIT_STATUS.fail;
 }
 

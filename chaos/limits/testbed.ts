@@ -8,8 +8,8 @@ import {
   createConnection,
 } from "../../harness/workload/connection.ts";
 import { invariant } from "../../node/core/invariant.ts";
-import { bedStarter } from "../batch/beds.ts";
 import type { BedName } from "../plan/choices.ts";
+import { bedStarter } from "../run/beds.ts";
 import { planOf } from "../suite/options.ts";
 
 export interface Testbed {

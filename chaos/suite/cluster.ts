@@ -11,7 +11,6 @@ import type { CheckResult, Micros, RunEvent, VerdictDocument } from "../../harne
 import { writeDocument } from "../../harness/record/writer.ts";
 import type { ClientAddress, HostView, Rig, SavedDisk, Workload } from "../../harness/rig/rig.ts";
 import { has, saveDisks } from "../../harness/rig/rig.ts";
-import { bedStarter } from "../batch/beds.ts";
 import { type ActiveFault, isSilentOnDisk, type Proof } from "../faults/fault.ts";
 import { inject } from "../faults/registry.ts";
 import { evidenceOf } from "../judge/evidence.ts";
@@ -27,6 +26,7 @@ import {
   handOperatorSchema,
   type PlanStep,
 } from "../plan/steps.ts";
+import { bedStarter } from "../run/beds.ts";
 import { compareDisks, recordAudit } from "../run/compare-disks.ts";
 import { openRunRecord, type RunRecord } from "../run/run-record.ts";
 import { describeViews, isServed, waitForConvergence } from "../timeline/converge.ts";

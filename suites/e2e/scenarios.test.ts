@@ -9,9 +9,9 @@ import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
 import * as v from "valibot";
-import { bedStarter } from "../../chaos/batch/beds.ts";
 import { loadScenario } from "../../chaos/plan/catalogue.ts";
 import { type Plan, type PlanOptions, planRun } from "../../chaos/plan/plan.ts";
+import { bedStarter } from "../../chaos/run/beds.ts";
 import { runScenario } from "../../chaos/run/run.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 

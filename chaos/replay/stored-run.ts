@@ -1,18 +1,17 @@
-/** A run that was recorded, as a command line names it: by its folder, or by a plan file alone. */
+/** Opens a recorded run from its folder or from a plan file. */
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { readDocument } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { CheckResult } from "../../harness/record/types.ts";
+import { UsageError } from "../../harness/usage-error.ts";
 import { planIn } from "../judge/recheck.ts";
 import { readDataFile } from "../plan/data-file.ts";
 import { type Plan, parsePlan } from "../plan/plan.ts";
-import { reasonOf } from "../shrink/reason.ts";
-import { UsageError } from "./failure.ts";
-import type { Shell } from "./shell.ts";
+import { reasonOf } from "./reason.ts";
 
 export interface StoredRun {
-  /** Of the run, with no link on the way: `latest` will be another run soon. Null: a plan file without a record beside it. */
+  /** Symlinks are resolved, since `latest` moves. Null for a plan file without a record. */
   readonly folder: string | null;
   readonly plan: Plan;
   /** Null: the run left no verdict. */
@@ -21,15 +20,15 @@ export interface StoredRun {
 
 export interface StoredVerdict {
   readonly document: Readonly<Record<string, unknown>>;
-  /** `pass`, `fail`, `unknown`, `broken`, or whatever stands there. */
+  /** `pass`, `fail`, `unknown`, `broken`, or any other stored value. */
   readonly word: string;
   readonly commit: string;
   /** Why it failed; empty: it did not. */
   readonly reason: readonly string[];
 }
 
-/** @throws UsageError when there is no such file; HarnessError BAD_RECORD, or BAD_SCENARIO for a plan file with mistakes */
-export function openStoredRun(given: string, { cwd }: Pick<Shell, "cwd">): StoredRun {
+/** @throws UsageError if the path does not exist; HarnessError BAD_RECORD or BAD_SCENARIO */
+export function openStoredRun(given: string, cwd: string): StoredRun {
   const path = resolve(cwd, given);
   const stat = statSync(path, { throwIfNoEntry: false });
   const hint = "Pass a run folder, such as .faultline/runs/latest, or a plan file.";

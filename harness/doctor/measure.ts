@@ -1,14 +1,14 @@
-/** What this machine takes for the things that every figure of bed `local` rests on. */
+/** Measures the flush, timer and proxy latency that every real-time figure depends on. */
 import { closeSync, fdatasync, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { proxyNameOf } from "../../harness/local/link-names.ts";
-import { reserveProxiedNumber } from "../../harness/local/proxied-number.ts";
-import type { ProxySource } from "../../harness/proxy/find-proxy.ts";
-import { spawnProxy } from "../../harness/proxy/proxy-server.ts";
 import type { Endpoint } from "../../node/ports/process-file.ts";
+import { proxyNameOf } from "../local/link-names.ts";
+import { reserveProxiedNumber } from "../local/proxied-number.ts";
+import type { ProxySource } from "../proxy/find-proxy.ts";
+import { spawnProxy } from "../proxy/proxy-server.ts";
 
 /** Unit: milliseconds. */
 export interface Times {
@@ -46,7 +46,7 @@ export async function measureFlush(folder: string): Promise<Times> {
   }
 }
 
-/** How late a timer of 5 ms is: what stops one process for longer stops a host. */
+/** Lateness of a 5 ms timer. Whatever stalls this process would also stall a host. */
 export async function measureLoop(): Promise<Times> {
   const late: number[] = [];
   let last = performance.now();
@@ -79,7 +79,7 @@ export async function measureProxy(
   const [link] = number.plan.links;
   if (link === undefined) throw new Error("a cluster has links");
   const echo = createServer((socket) => {
-    // The proxy ends it as it likes.
+    // The proxy may reset the connection when it stops.
     socket.on("error", () => undefined);
     socket.setNoDelay(true).pipe(socket);
   });

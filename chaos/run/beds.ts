@@ -1,7 +1,7 @@
 import type { StartContext } from "../../harness/rig/definition.ts";
 import { startSystem } from "../../harness/systems/registry.ts";
 import type { BedName } from "../plan/choices.ts";
-import type { StartBed } from "../run/run.ts";
+import type { StartBed } from "./run.ts";
 
 export function bedStarter(
   bed: BedName,
