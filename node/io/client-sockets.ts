@@ -4,14 +4,11 @@ import { createServer, type Server, type Socket } from "node:net";
 import type { VmId } from "../core/identity.ts";
 import { unreachable } from "../core/invariant.ts";
 import type { SessionId } from "../core/machine/entry.ts";
-import type { SwitchEffect, SwitchEvent } from "../core/switch/contract.ts";
+import type { SwitchEffect } from "../core/switch/contract.ts";
 import { SESSIONS_OF_SITE, type SiteNumber, sessionOf } from "../core/switch/home.ts";
 import type { Endpoint } from "../ports/process-file.ts";
+import { createClientEvents, type SwitchInput } from "./client-events.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
-
-type WithoutNow<Event> = Event extends unknown ? Omit<Event, "nowUs"> : never;
-/** An event before the driver has read the clock for it. */
-export type SwitchInput = WithoutNow<SwitchEvent>;
 
 export type ClientEffect = Extract<SwitchEffect, { readonly session: SessionId }>;
 
@@ -37,8 +34,9 @@ export interface ClientSockets {
 
 export function createClientSockets(
   site: SiteNumber,
-  dispatch: (input: SwitchInput) => void,
+  step: (input: SwitchInput) => void,
 ): ClientSockets {
+  const { dispatch, drained } = createClientEvents(step);
   const sockets = new Map<SessionId, Socket>();
   /** Those that the switch does not read now. */
   const paused = new Set<SessionId>();
@@ -79,7 +77,7 @@ export function createClientSockets(
       switch (effect.kind) {
         case "write-client":
           return void socket.write(effect.bytes, (error) => {
-            if (error == null) dispatch({ kind: "client-drained", session, upTo: effect.upTo });
+            if (error == null) drained(session, effect.upTo, effect.bytes.length);
           });
         case "end-client":
           return void socket.end(() => {

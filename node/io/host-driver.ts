@@ -63,6 +63,21 @@ export function createHostDriver(options: HostDriverOptions): HostDriver {
     dispatchNext: (input) => queue.unshift(input),
   };
 
+  /**
+   * Receipts for client data wait while the disk works, to share a packet with the reply that
+   * follows. They keep their order, and leave at the next tick at the latest.
+   */
+  const receipts: Sent[] = [];
+
+  function sendReceipts(): void {
+    if (receipts.length > 0) for (const receipt of receipts.splice(0)) send(receipt, options);
+  }
+
+  function sendOrHold(effect: Sent & { readonly kind: "send-switch" }): void {
+    receipts.push(effect);
+    if (effect.frame.kind !== "rack" || disk.isIdle) sendReceipts();
+  }
+
   function drain(): void {
     for (let next = queue.shift(); next !== undefined; next = queue.shift()) step(next);
     isDrainDue = false;
@@ -73,9 +88,16 @@ export function createHostDriver(options: HostDriverOptions): HostDriver {
     const now = clock.monotonic(at);
     const wallMs = clock.wall(at, Date.now());
     if (isWork(input)) workedAt = at;
-    for (const effect of core.step({ ...input, now, wallMs, isMoreDue: queue.length > 0 })) {
+    // Stamped in place: copying an event costs more than most steps.
+    const event = input as HostInput & { now: number; wallMs: number; isMoreDue: boolean };
+    event.now = now;
+    event.wallMs = wallMs;
+    event.isMoreDue = queue.length > 0;
+    if (input.kind === "tick") sendReceipts();
+    for (const effect of core.step(event)) {
       if (isWork(effect)) workedAt = at;
-      perform(effect, options, loop);
+      if (effect.kind === "send-switch") sendOrHold(effect);
+      else perform(effect, options, loop);
     }
   }
 

@@ -53,7 +53,7 @@ export function createLink(
   let corkedBytes = 0;
   /** All that was sent, and how much of it the peer had taken, when. */
   let sentBytes = 0;
-  let taken = { bytes: 0, at: performance.now() };
+  let taken: { readonly bytes: number; readonly at: number } | null = null;
   carrier.setKeepAlive(true, KEEP_ALIVE_MS);
   const flush = (): void => {
     if (!isCorked) return;
@@ -62,10 +62,14 @@ export function createLink(
     carrier.uncork();
   };
   const isStandingStill = (): boolean => {
-    const bytes = sentBytes - socket.bufferedAmount;
+    const waiting = socket.bufferedAmount;
+    if (waiting <= WAITING_BYTES_MAX) {
+      taken = null;
+      return false;
+    }
+    const bytes = sentBytes - waiting;
     const now = performance.now();
-    if (bytes > taken.bytes || socket.bufferedAmount <= WAITING_BYTES_MAX)
-      taken = { bytes, at: now };
+    if (taken === null || bytes > taken.bytes) taken = { bytes, at: now };
     return now - taken.at > STANDS_STILL_MS;
   };
   const close = (): void => {

@@ -15,6 +15,7 @@ import {
   type ToWorker,
   type WorkerInput,
 } from "./machine-messages.ts";
+import { packEntries, unpackResult } from "./machine-packing.ts";
 
 /** Starting a thread takes tens of milliseconds of a core, which a takeover under way needs more. */
 const SPARE_AFTER_MS = 2_000;
@@ -127,7 +128,7 @@ export function createMachineClient(given: MachineClientOptions): MachineClient 
       invariant(running.runFrom === null, "a machine has one run under way");
       running.runFrom = first.i;
       if (running.dead !== null) failRun(running, options);
-      else post(running.worker, { kind: "run", entries: entries.map(compact) });
+      else post(running.worker, { kind: "run", entries: packEntries(entries) });
     },
     freeze: (vmBoot) => tellIfRunning(vmBoot, { kind: "freeze" }),
     read: (vmBoot) => tellIfRunning(vmBoot, { kind: "read" }),
@@ -263,12 +264,14 @@ function takeMessage(machine: Running, message: FromWorker, options: MachineClie
       machine.isStarted = true;
       readyIfBoth(machine, options);
       return;
-    case "result":
+    case "result": {
+      const result = unpackResult(message.result);
       machine.runFrom = null;
-      machine.exec = message.result.exec;
-      machine.flushes = message.result.flushes;
-      options.result(machine.vmBoot, message.result);
+      machine.exec = result.exec;
+      machine.flushes = result.flushes;
+      options.result(machine.vmBoot, result);
       return;
+    }
     case "frozen":
       options.frozen(machine.vmBoot);
       return;
@@ -338,17 +341,6 @@ function giveParts(
   const isLast = end >= parts.length;
   post(worker, { kind: "restore", parts: some, isLast }, buffersOf(some));
   if (!isLast) setImmediate(giveParts, worker, parts, isNeeded, end);
-}
-
-/** A message copies the whole buffer behind a view, and segments are views of large ones. */
-function compact(entry: Entry): Entry {
-  if (entry.kind !== "input") return entry;
-  const segments = entry.segments.map((segment) => {
-    const { bytes } = segment;
-    const isWhole = bytes.byteLength === bytes.buffer.byteLength;
-    return isWhole ? segment : { ...segment, bytes: bytes.slice() };
-  });
-  return { ...entry, segments };
 }
 
 function endWorker(worker: Worker): void {

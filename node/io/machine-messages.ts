@@ -1,13 +1,8 @@
 /** What the host's loop and the thread of its virtual machine say to each other. One worker runs at most one machine in its life. */
 import type { VolumeId } from "../core/identity.ts";
-import type {
-  BootBlock,
-  Entry,
-  MachineResult,
-  MachineSpec,
-  RestoredMachine,
-} from "../core/machine/entry.ts";
+import type { BootBlock, MachineSpec, RestoredMachine } from "../core/machine/entry.ts";
 import { BLOCK_SIZE, type Lba } from "../core/units.ts";
+import type { Packed } from "./machine-packing.ts";
 
 export interface WorkerInput {
   readonly wasm: Uint8Array;
@@ -25,7 +20,7 @@ export interface BootRun {
 
 export type ToWorker =
   | { readonly kind: "start"; readonly runs: readonly BootRun[] }
-  | { readonly kind: "run"; readonly entries: readonly Entry[] }
+  | { readonly kind: "run"; readonly entries: Packed }
   | { readonly kind: "freeze" }
   | { readonly kind: "read" }
   /** A bit of this byte of memory. */
@@ -39,7 +34,7 @@ export type FromWorker =
   /** The guest is compiled; a machine starts in milliseconds. */
   | { readonly kind: "loaded" }
   | { readonly kind: "started" }
-  | { readonly kind: "result"; readonly result: MachineResult }
+  | { readonly kind: "result"; readonly result: Packed }
   | { readonly kind: "frozen" }
   /** Said before the thread stands still. */
   | { readonly kind: "paused" }

@@ -12,6 +12,7 @@ import {
   type ToWorker,
   type WorkerInput,
 } from "./machine-messages.ts";
+import { packResult, unpackEntries } from "./machine-packing.ts";
 
 const port = parentPort;
 if (port === null) throw new Error("this module runs in a worker thread");
@@ -61,7 +62,7 @@ port.on("message", (message: ToWorker) => {
       return;
     }
     case "run":
-      if (machine !== null) tellResult(machine.run(message.entries));
+      if (machine !== null) tellResult(machine.run(unpackEntries(message.entries)));
       return;
     case "freeze":
       machine?.freeze();
@@ -97,9 +98,6 @@ function reserveLater(of: Machine): void {
 }
 
 function tellResult(result: MachineResult): void {
-  const views = [
-    ...result.writes.map(({ data }) => data),
-    ...result.outputs.map(({ bytes }) => bytes),
-  ];
-  post({ kind: "result", result }, buffersOf(views));
+  const packed = packResult(result);
+  post({ kind: "result", result: packed }, [packed.buffer]);
 }

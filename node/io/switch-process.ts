@@ -1,11 +1,12 @@
 /** The role `switch`: its core over clients' TCP connections and the hosts' frames. */
 import { unreachable } from "../core/invariant.ts";
-import type { SwitchEffect } from "../core/switch/contract.ts";
+import type { SwitchEffect, SwitchEvent } from "../core/switch/contract.ts";
 import type { SwitchState } from "../core/switch/state.ts";
 import { createSwitch, stepSwitch } from "../core/switch/switch.ts";
 import type { SwitchFile } from "../ports/process-file.ts";
 import { encodeFromSwitch, parseToSwitch } from "../wire/switch.ts";
-import { createClientSockets, type SwitchInput } from "./client-sockets.ts";
+import type { SwitchInput } from "./client-events.ts";
+import { createClientSockets } from "./client-sockets.ts";
 import { monotonicMs, monotonicUs } from "./clock.ts";
 import { acceptHosts } from "./host-acceptor.ts";
 import { createLagMeter } from "./lag-meter.ts";
@@ -28,7 +29,7 @@ export async function runSwitch({
   const state = createSwitch({ site, vms, startedAtUs: monotonicUs(), firstRoute });
   let trunk: TrunkEnd | null = null;
   const dispatch = (input: SwitchInput): void => {
-    for (const effect of stepSwitch(state, { ...input, nowUs: monotonicUs() })) perform(effect);
+    for (const effect of stepSwitch(state, stamped(input))) perform(effect);
   };
   const perform = (effect: SwitchEffect): void => {
     switch (effect.kind) {
@@ -90,6 +91,13 @@ export async function runSwitch({
       return { switch: file.switch, vms, lag: lag.take(), marks: reporter.marks() };
     },
   };
+}
+
+/** In place: copying an event costs more than most steps. */
+function stamped(input: SwitchInput): SwitchEvent {
+  const event = input as SwitchInput & { nowUs: number };
+  event.nowUs = monotonicUs();
+  return event;
 }
 
 function statusOf(state: SwitchState): readonly Fields[] {

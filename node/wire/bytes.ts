@@ -7,12 +7,52 @@ import { type Parsed, refuse } from "./parsed.ts";
 export const ID_BYTES = 16;
 const WORD = 2 ** 32;
 
+/**
+ * The ids and names last seen. Nearly every frame repeats them, and comparing a few bytes is much
+ * cheaper than a native string conversion.
+ */
+interface Known {
+  readonly text: string;
+  readonly bytes: Uint8Array;
+}
+const KNOWN_MAX = 8;
+const ids: Known[] = [];
+const names: Known[] = [];
+
+function remember(known: Known[], text: string, bytes: Uint8Array): void {
+  if (known.unshift({ text, bytes: new Uint8Array(bytes) }) > KNOWN_MAX) known.pop();
+}
+
+function recall(known: readonly Known[], frame: Buffer, at: number, length: number): string | null {
+  for (const { text, bytes } of known) {
+    if (bytes.length !== length) continue;
+    let same = 0;
+    while (same < length && bytes[same] === frame[at + same]) same += 1;
+    if (same === length) return text;
+  }
+  return null;
+}
+
+/** Ids are lower-case hexadecimal. */
+const nibble = (code: number): number => (code & 15) + (code >> 6) * 9;
+
 export function putId(frame: Buffer, at: number, id: RandomId): void {
-  frame.write(id, at, ID_BYTES, "hex");
+  for (let index = 0; index < ID_BYTES; index += 1) {
+    frame[at + index] =
+      nibble(id.charCodeAt(2 * index)) * 16 + nibble(id.charCodeAt(2 * index + 1));
+  }
 }
 
 export function idAt(frame: Buffer, at: number): RandomId {
-  return frame.toString("hex", at, at + ID_BYTES);
+  const known = recall(ids, frame, at, ID_BYTES);
+  if (known !== null) return known;
+  const id = frame.toString("hex", at, at + ID_BYTES);
+  remember(ids, id, frame.subarray(at, at + ID_BYTES));
+  return id;
+}
+
+export function putName(frame: Buffer, at: number, name: string): void {
+  for (let index = 0; index < name.length; index += 1) frame[at + index] = name.charCodeAt(index);
 }
 
 /** Unsigned 64-bit integer below 2^53. */
@@ -32,8 +72,12 @@ export function firstUnsafe(fields: Readonly<Record<string, number>>): string | 
 }
 
 export function nameAt(frame: Buffer, at: number, length: number): Parsed<string> {
+  const known = recall(names, frame, at, length);
+  if (known !== null) return { ok: true, value: known };
   const text = frame.toString("latin1", at, at + length);
-  return nameCheck(text) === null ? { ok: true, value: text } : refuse("wrong name");
+  if (nameCheck(text) !== null) return refuse("wrong name");
+  remember(names, text, frame.subarray(at, at + length));
+  return { ok: true, value: text };
 }
 
 /** Word of a code byte; null for a byte that means nothing. */

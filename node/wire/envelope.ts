@@ -48,7 +48,9 @@ function bytesMaxOf(type: number): number {
  */
 export function openFrame(type: number, size: number, payloadAt = ENVELOPE_BYTES + size): Buffer {
   invariant(size <= bytesMaxOf(type) - ENVELOPE_BYTES, "a frame fits into its limit");
-  const frame = Buffer.allocUnsafe(ENVELOPE_BYTES + size).fill(0, 0, payloadAt);
+  const frame = Buffer.allocUnsafe(ENVELOPE_BYTES + size);
+  // Buffer's own `fill` validates its arguments for longer than a header takes to clear.
+  Uint8Array.prototype.fill.call(frame, 0, 0, payloadAt);
   frame[TYPE_AT] = type;
   return frame;
 }
@@ -64,7 +66,9 @@ export function openEnvelope(
   bytes: Uint8Array,
 ): Parsed<{ readonly type: number; readonly frame: Buffer }> {
   if (bytes.length < ENVELOPE_BYTES) return refuse(`${bytes.length} bytes are no frame`);
-  const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const frame = Buffer.isBuffer(bytes)
+    ? bytes
+    : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const type = frame.readUInt8(TYPE_AT);
   if (frame.length > bytesMaxOf(type)) return refuse(`${frame.length} bytes are above the limit`);
   if (frame.readUInt32LE(0) !== crc32(frame.subarray(TYPE_AT))) return refuse("wrong checksum");
@@ -73,7 +77,7 @@ export function openEnvelope(
 
 export function encodeJson(type: number, value: object): Buffer {
   const json = JSON.stringify(value);
-  const frame = openFrame(type, Buffer.byteLength(json));
+  const frame = openFrame(type, Buffer.byteLength(json), 0);
   frame.write(json, ENVELOPE_BYTES);
   return seal(frame);
 }

@@ -64,7 +64,8 @@ export function parseWrite(frame: Buffer): Parsed<PeerFrame> {
     sum,
   };
   const body = { kind: "write", write, isMoreDue: flags === IS_MORE_DUE } as const;
-  return { ok: true, value: { ...head.value, body } };
+  const { vm, session, number, from } = head.value;
+  return { ok: true, value: { vm, session, number, from, body } };
 }
 
 const COPY = { volume: 48, count: 50, flags: 51, vm: 52 } as const;

@@ -137,8 +137,13 @@ function send(vm: VmState, session: Session, piece: Piece, out: Out): void {
   if (followed === null || followed.way === null) return;
   const { announcement, route, way } = followed;
   const { vmBoot } = announcement;
-  const at = { vm: vm.vm, vmBoot, route, session: session.id } as const;
-  sendHost(way, { kind: "client", ...at, ...piece }, out);
+  const { position, what, bytes } = piece;
+  const { id } = session;
+  sendHost(
+    way,
+    { kind: "client", vm: vm.vm, vmBoot, route, session: id, position, what, bytes },
+    out,
+  );
 }
 
 function sendBytes(
