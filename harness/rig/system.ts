@@ -1,5 +1,5 @@
 /** A running system under test: its nodes and links, which node is primary, and its health. */
-import type { OperatorCommand as HostCommand } from "../../node/core/host/contract.ts";
+import type { OperatorCommand as HostCommand } from "../../node/core/pair/contract/contract.ts";
 import type { Micros } from "../record/types.ts";
 import type { Geography, SiteName } from "./spec.ts";
 

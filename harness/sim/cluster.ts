@@ -1,8 +1,8 @@
 /** Builds the pair of hosts, its quorum services, the sites' switches and the links between them. */
 
-import type { HostConfig, PathConfig } from "../../node/core/host/contract.ts";
 import { invariant } from "../../node/core/invariant.ts";
-import type { PeerFrame } from "../../node/core/pair/frames.ts";
+import type { HostConfig, PathConfig } from "../../node/core/pair/contract/contract.ts";
+import type { PeerFrame } from "../../node/core/pair/contract/frames.ts";
 import type { QuorumAnswer, QuorumFrame, QuorumRequest } from "../../node/core/quorum/messages.ts";
 import type { FromSwitch, ToSwitch, TrunkFrame } from "../../node/core/switch/frames.ts";
 import type { Timing } from "../../node/core/timing.ts";

@@ -1,7 +1,7 @@
 /** What the simulator needs of a host core, so that a changed one can stand in its place. */
-import type { HostConfig, HostEffect, HostEvent } from "../../node/core/host/contract.ts";
-import { createHost } from "../../node/core/host/host.ts";
-import type { HostPeek } from "../../node/core/host/peek.ts";
+import type { HostConfig, HostEffect, HostEvent } from "../../node/core/pair/contract/contract.ts";
+import { createHost } from "../../node/core/pair/host/host.ts";
+import type { HostPeek } from "../../node/core/pair/host/peek.ts";
 import type { Instant } from "../../node/core/units.ts";
 import type { Micros } from "../record/types.ts";
 import type { HostClock } from "./host-clock.ts";

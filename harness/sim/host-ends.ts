@@ -1,5 +1,5 @@
 /** How a host hears its links: whatever happens on one becomes an event of its core. */
-import type { PeerFrame } from "../../node/core/pair/frames.ts";
+import type { PeerFrame } from "../../node/core/pair/contract/frames.ts";
 import type { QuorumAnswer, QuorumFrame } from "../../node/core/quorum/messages.ts";
 import type { FromSwitch } from "../../node/core/switch/frames.ts";
 import type { HostInput } from "./core.ts";

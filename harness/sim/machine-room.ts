@@ -1,6 +1,7 @@
 /** The machine in line: runs at once, tells later. */
-import type { HostEffect } from "../../node/core/host/contract.ts";
+
 import { unreachable } from "../../node/core/invariant.ts";
+import type { HostEffect } from "../../node/core/pair/contract/contract.ts";
 import type { Machine, MachineFactory } from "../../node/ports/machine.ts";
 import type { HostInput } from "./core.ts";
 import type { Draws } from "./draws.ts";

@@ -2,9 +2,13 @@
 import { crc32 } from "node:zlib";
 import type { DiskContents } from "../../node/core/disk/ops.ts";
 import { createStore } from "../../node/core/disk/store.ts";
-import type { HostConfig, HostEffect, OperatorCommand } from "../../node/core/host/contract.ts";
 import { invariant, unreachable } from "../../node/core/invariant.ts";
-import type { PeerFrame } from "../../node/core/pair/frames.ts";
+import type {
+  HostConfig,
+  HostEffect,
+  OperatorCommand,
+} from "../../node/core/pair/contract/contract.ts";
+import type { PeerFrame } from "../../node/core/pair/contract/frames.ts";
 import type { QuorumAnswer, QuorumFrame, QuorumRequest } from "../../node/core/quorum/messages.ts";
 import type { FromSwitch, ToSwitch } from "../../node/core/switch/frames.ts";
 import type { MachineFactory } from "../../node/ports/machine.ts";

@@ -1,5 +1,5 @@
-import type { HostPeek } from "../../node/core/host/peek.ts";
 import { invariant } from "../../node/core/invariant.ts";
+import type { HostPeek } from "../../node/core/pair/host/peek.ts";
 import { HarnessError } from "../errors.ts";
 import { vmName } from "../record/by-vm.ts";
 import type { HistoryLine, Micros } from "../record/types.ts";

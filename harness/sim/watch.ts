@@ -1,7 +1,8 @@
 /** Who looks on while a run goes: told of everything before anybody can act on it. */
-import type { HostEffect } from "../../node/core/host/contract.ts";
+
 import type { VmBoot } from "../../node/core/identity.ts";
 import type { MachineResult } from "../../node/core/machine/entry.ts";
+import type { HostEffect } from "../../node/core/pair/contract/contract.ts";
 
 export interface Watch {
   /** Before the effect is performed. */

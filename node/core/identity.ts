@@ -36,3 +36,6 @@ export function sameGeneration(left: Generation | null, right: Generation | null
 export function sameBoot(left: VmBoot | null, right: VmBoot | null): boolean {
   return left !== null && right !== null && left.id === right.id;
 }
+
+/** Name of a switch in its cluster. */
+export type SwitchId = string;

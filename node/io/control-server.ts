@@ -1,6 +1,6 @@
 /** The control channel (node/wire/control.ts): events to every harness that attaches, and its requests. */
 import type { HardwareFaults } from "../core/faults/hardware.ts";
-import type { OperatorCommand } from "../core/host/contract.ts";
+import type { OperatorCommand } from "../core/pair/contract/contract.ts";
 import type { Endpoint } from "../ports/process-file.ts";
 import {
   type Check,

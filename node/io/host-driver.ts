@@ -4,9 +4,9 @@
  */
 import { randomBytes } from "node:crypto";
 import type { SkewedClock } from "../core/faults/skewed-clock.ts";
-import type { HostEffect, HostEvent } from "../core/host/contract.ts";
 import type { RandomId } from "../core/identity.ts";
 import { unreachable } from "../core/invariant.ts";
+import type { HostEffect, HostEvent } from "../core/pair/contract/contract.ts";
 import type { ToSwitch } from "../core/switch/frames.ts";
 import { monotonicMs } from "./clock.ts";
 import type { HostDisk } from "./host-disk.ts";

@@ -6,7 +6,7 @@
  * affects no other VM. The VMs share the connections to quorum services and switches.
  */
 
-import type { PeerFrame } from "../core/pair/frames.ts";
+import type { PeerFrame } from "../core/pair/contract/frames.ts";
 import type { QuorumAnswer, QuorumFrame, QuorumRequest } from "../core/quorum/messages.ts";
 import type { FromSwitch, ToSwitch } from "../core/switch/frames.ts";
 import type { Endpoint, HostFile } from "../ports/process-file.ts";

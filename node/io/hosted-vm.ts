@@ -1,9 +1,9 @@
 /** One VM on a real host: its disk file, machine thread, core and driver. */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import type { HostConfig } from "../core/host/contract.ts";
-import { createHost, type HostCore } from "../core/host/host.ts";
 import type { MachineBuild } from "../core/machine/entry.ts";
+import type { HostConfig } from "../core/pair/contract/contract.ts";
+import { createHost, type HostCore } from "../core/pair/host/host.ts";
 import { ABI_VERSION } from "../machine/abi.ts";
 import type { HostFile, VmFile } from "../ports/process-file.ts";
 import { codeOf, EndProcess } from "./end-process.ts";

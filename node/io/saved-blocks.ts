@@ -4,10 +4,10 @@
  */
 import { open, rm } from "node:fs/promises";
 import { dirname } from "node:path";
+import type { Page } from "../core/disk/page.ts";
 import type { VerifiedBlock } from "../core/disk/read-blocks.ts";
-import { blocksOfRuns } from "../core/mirror/keys.ts";
-import type { BlockRuns } from "../core/pair/frames.ts";
-import type { Page } from "../core/pair/page.ts";
+import type { BlockRuns } from "../core/pair/contract/frames.ts";
+import { blocksOfRuns } from "../core/pair/state/keys.ts";
 import { codeOf } from "./end-process.ts";
 import type { HostDisk } from "./host-disk.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import type { HardwareFaults } from "../core/faults/hardware.ts";
-import type { OperatorCommand } from "../core/host/contract.ts";
+import type { OperatorCommand } from "../core/pair/contract/contract.ts";
 
 /** A process's report. `atUs`: the machine's monotonic clock (process.hrtime), microseconds; `seq` counts from 1. */
 export interface ControlEvent {

@@ -1,7 +1,5 @@
 /** Checks of the types that several channels share. */
-import type { Generation, VmBoot } from "../core/identity.ts";
-import type { VolumeShape } from "../core/machine/entry.ts";
-import type { Level } from "../core/pair/frames.ts";
+
 import {
   type Arbiter,
   HISTORY_MAX,
@@ -9,7 +7,10 @@ import {
   type Page,
   type PeerMemory,
   type Right,
-} from "../core/pair/page.ts";
+} from "../core/disk/page.ts";
+import type { Generation, VmBoot } from "../core/identity.ts";
+import type { VolumeShape } from "../core/machine/entry.ts";
+import type { Level } from "../core/pair/contract/frames.ts";
 import {
   type Check,
   count,

@@ -3,7 +3,7 @@
  * a view of what arrived, for a copy would live no longer.
  */
 import { sumOfBlock } from "../core/block-sum.ts";
-import { COPY_MAX, type CopiedBlock, type PeerFrame } from "../core/pair/frames.ts";
+import { COPY_MAX, type CopiedBlock, type PeerFrame } from "../core/pair/contract/frames.ts";
 import { BLOCK_SIZE, ZERO_BLOCK_SUM } from "../core/units.ts";
 import { countAt, firstUnsafe, ownBlock, putCount, viewBlock } from "./bytes.ts";
 import { FRAME_TYPE, seal } from "./envelope.ts";

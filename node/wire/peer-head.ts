@@ -1,6 +1,6 @@
 /** What the binary frames between two hosts begin with; docs/protocol/wire.md has the offsets. */
 import type { RandomId } from "../core/identity.ts";
-import type { PeerBody, PeerFrame } from "../core/pair/frames.ts";
+import type { PeerBody, PeerFrame } from "../core/pair/contract/frames.ts";
 import { countAt, firstUnsafe, ID_BYTES, idAt, nameAt, putCount, putId } from "./bytes.ts";
 import { ENVELOPE_BYTES, openFrame } from "./envelope.ts";
 import { type Parsed, refuse } from "./parsed.ts";

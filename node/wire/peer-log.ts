@@ -4,7 +4,7 @@
  */
 import { invariant } from "../core/invariant.ts";
 import type { Entry, EntryPayload, Segment } from "../core/machine/entry.ts";
-import type { PeerFrame } from "../core/pair/frames.ts";
+import type { PeerFrame } from "../core/pair/contract/frames.ts";
 import { countAt, ID_BYTES, idAt, ownBytes, putCount, putId, wordOf } from "./bytes.ts";
 import { FRAME_TYPE, seal } from "./envelope.ts";
 import { type Parsed, refuse } from "./parsed.ts";

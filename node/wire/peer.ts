@@ -1,17 +1,18 @@
 /** Frames between two hosts. What carries blocks (peer-blocks.ts), the log or a machine (peer-log.ts) has a binary header, everything else is JSON. */
+
+import { HISTORY_MAX } from "../core/disk/page.ts";
 import type { ChainSum, MachineBuild, PageSum } from "../core/machine/entry.ts";
 import {
   type BlockRuns,
   COPIED_MAX,
-  ENDED_KEPT,
   type EndedSession,
   type ExtentList,
   type HelloView,
   type LockstepView,
   type PeerBody,
   type PeerFrame,
-} from "../core/pair/frames.ts";
-import { HISTORY_MAX } from "../core/pair/page.ts";
+} from "../core/pair/contract/frames.ts";
+import { ENDED_KEPT } from "../core/vm/state.ts";
 import {
   type Check,
   count,

@@ -1,6 +1,7 @@
 /** Frames between a host and a switch. Those that carry clients' bytes have a binary header, the others are JSON. */
+
+import { HISTORY_MAX } from "../core/disk/page.ts";
 import type { Generation, VmBoot } from "../core/identity.ts";
-import { HISTORY_MAX } from "../core/pair/page.ts";
 import { SESSIONS_MAX } from "../core/switch/contract.ts";
 import type {
   Announcement,

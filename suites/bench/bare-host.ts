@@ -2,7 +2,7 @@
  * The bare loops beside which the mirror and a resync are measured: two processes, the hosts' own connections and frames through the same proxy,
  * and on each side pwrite and fdatasync. No core, no cache, no checksum table, no intents: nothing but what any synchronous mirror must do.
  */
-import type { PeerBody, PeerFrame } from "../../node/core/pair/frames.ts";
+import type { PeerBody, PeerFrame } from "../../node/core/pair/contract/frames.ts";
 import { createHostLinks, type HostLinks, type Place } from "../../node/io/host-links.ts";
 import { runQuorum } from "../../node/io/quorum-process.ts";
 import { runProcess } from "../../node/io/run-process.ts";

@@ -1,7 +1,7 @@
 /** The bare loop of a resync: frames of 64 KiB with at most 8 MiB under way, pwrite, and one fdatasync for each mebibyte. */
 import { randomFillSync } from "node:crypto";
 import { sumOfBlock } from "../../node/core/block-sum.ts";
-import { COPY_MAX, type CopiedBlock, type PeerBody } from "../../node/core/pair/frames.ts";
+import { COPY_MAX, type CopiedBlock, type PeerBody } from "../../node/core/pair/contract/frames.ts";
 import { BLOCK_SIZE } from "../../node/core/units.ts";
 import type { BareDisk } from "./bare-disk.ts";
 import type { StreamResult, StreamSpec } from "./load-port.ts";

@@ -11,7 +11,7 @@ import type {
   MachineResult,
   ReceiveMark,
 } from "../../node/core/machine/entry.ts";
-import type { PeerBody } from "../../node/core/pair/frames.ts";
+import type { PeerBody } from "../../node/core/pair/contract/frames.ts";
 import type { Announcement, FromSwitch, ToSwitch } from "../../node/core/switch/frames.ts";
 import { sessionOf } from "../../node/core/switch/home.ts";
 import { BLOCK_SIZE } from "../../node/core/units.ts";

@@ -35,7 +35,7 @@ const CONFIGURATION = [
 /** One file for each folder that has a rule of its own. */
 export const CLEAN: Sources = {
   "node/core/units.ts": "export const BLOCK_SIZE = 4096;\n",
-  "node/core/pair/page.ts":
+  "node/core/disk/page.ts":
     'import { BLOCK_SIZE } from "../units.ts";\n\nexport const PAGE_SIZE = 2 * BLOCK_SIZE;\n',
   "node/ports/clock.ts":
     'import type { BLOCK_SIZE } from "../core/units.ts";\n\nexport type Size = typeof BLOCK_SIZE;\n',
@@ -47,7 +47,7 @@ export const CLEAN: Sources = {
     'import { level } from "../machine/wasm.ts";\nimport { hash } from "../wire/frame.ts";\n\nprocess.stdout.write(level + hash);\n',
   "node/main.ts": 'import "./io/machine-worker.ts";\n',
   "harness/rig/rig.ts":
-    'import { PAGE_SIZE } from "../../node/core/pair/page.ts";\n\nexport const rig = PAGE_SIZE;\n',
+    'import { PAGE_SIZE } from "../../node/core/disk/page.ts";\n\nexport const rig = PAGE_SIZE;\n',
   "harness/record/types.ts": "export const RECORD_SCHEMA = 1;\n",
   "harness/check/audit.ts":
     'import { RECORD_SCHEMA } from "../record/types.ts";\n\nexport const audited = RECORD_SCHEMA;\n',

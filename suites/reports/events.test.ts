@@ -2,7 +2,7 @@
 import t from "tap";
 import type { EventKind, RunEvent } from "../../harness/record/events.ts";
 import { parseEvent } from "../../harness/record/parse.ts";
-import type { HostNote } from "../../node/core/host/contract.ts";
+import type { HostNote } from "../../node/core/pair/contract/contract.ts";
 import type { SwitchNote } from "../../node/core/switch/contract.ts";
 
 // Checkers import nothing from the hosts, so this is where the two declarations meet.

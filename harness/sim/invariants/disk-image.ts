@@ -9,6 +9,7 @@ import {
   type VmLayout,
   type VolumeLayout,
 } from "../../../node/core/disk/layout.ts";
+import type { Page } from "../../../node/core/disk/page.ts";
 import { parsePage } from "../../../node/core/disk/parse-page.ts";
 import {
   type AppliedSlot,
@@ -21,7 +22,6 @@ import {
 } from "../../../node/core/disk/slots.ts";
 import { SUM_SIZE } from "../../../node/core/disk/sums.ts";
 import type { RandomId } from "../../../node/core/identity.ts";
-import type { Page } from "../../../node/core/pair/page.ts";
 import {
   BLOCK_SIZE,
   BLOCKS_PER_EXTENT,

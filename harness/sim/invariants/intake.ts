@@ -2,8 +2,9 @@
  * intake-has-right, promise-covers-lease. P2 and P4 are computed here once more, from the page on the disk and the clocks' true relation,
  * and compared with what the host does.
  */
-import type { HostEffect } from "../../../node/core/host/contract.ts";
+
 import { unreachable } from "../../../node/core/invariant.ts";
+import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
 import { type Finding, type HostLook, type PairLook, peerIn } from "./look.ts";
 
 /** Looked at when entries are given to the machine: that is when they are taken in. */

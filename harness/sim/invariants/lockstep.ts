@@ -3,9 +3,9 @@
  * one for each host that ran it.
  */
 
-import type { LockstepPeek } from "../../../node/core/host/peek.ts";
 import type { RandomId, VmBoot } from "../../../node/core/identity.ts";
 import type { MachineResult } from "../../../node/core/machine/entry.ts";
+import type { LockstepPeek } from "../../../node/core/pair/host/peek.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Ledger, ReleasedOutput } from "./ledger.ts";
 import {

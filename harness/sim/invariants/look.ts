@@ -1,5 +1,5 @@
 /** What the rules look at: the state of all hosts and services at one instant of true time. */
-import type { HostPeek, LockstepPeek } from "../../../node/core/host/peek.ts";
+import type { HostPeek, LockstepPeek } from "../../../node/core/pair/host/peek.ts";
 import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";
 import type { Micros } from "../../record/types.ts";
 import type { HostClock } from "../host-clock.ts";

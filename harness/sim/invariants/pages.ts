@@ -2,7 +2,7 @@
  * lineage, single-arbiter, counter-monotone, stale-never-boots: what two durable pages may say beside each other, one page after the other,
  * and beside a VM.
  */
-import type { Page } from "../../../node/core/pair/page.ts";
+import type { Page } from "../../../node/core/disk/page.ts";
 import type { Finding, HostLook, PairLook } from "./look.ts";
 
 /** Of two hosts neither of which is `sole` both are of one generation, or one of them is a step ahead (D11 to D14). */

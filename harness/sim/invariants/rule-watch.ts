@@ -3,8 +3,8 @@
  * disk. The first broken rule ends the run.
  */
 import type { DiskOp } from "../../../node/core/disk/ops.ts";
-import type { HostEffect } from "../../../node/core/host/contract.ts";
 import type { VmBoot } from "../../../node/core/identity.ts";
+import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
 import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";
 import type { ToSwitch } from "../../../node/core/switch/frames.ts";
 import { ZERO_BLOCK_SUM } from "../../../node/core/units.ts";

@@ -4,7 +4,7 @@
  * wait for. And nobody takes in more frames of a session than the peer has sent in it: one too many is of another session, or came twice.
  */
 
-import type { HostPeek } from "../../../node/core/host/peek.ts";
+import type { HostPeek } from "../../../node/core/pair/host/peek.ts";
 import type { Micros } from "../../record/types.ts";
 import { type Finding, type PairLook, peerIn } from "./look.ts";
 

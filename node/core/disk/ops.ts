@@ -1,7 +1,7 @@
 /** What the host core asks of its disk, above the format: the store (store.ts) turns these into sector writes. */
 import type { RandomId, VolumeId } from "../identity.ts";
-import type { Page } from "../pair/page.ts";
 import type { Lba } from "../units.ts";
+import type { Page } from "./page.ts";
 
 /** One change of the disk. Changes are made in order in the volatile cache; nothing is durable before the commit's flush ended. */
 export type DiskOp =

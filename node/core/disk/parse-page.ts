@@ -1,7 +1,6 @@
 /** The metadata page's JSON, checked field by field. */
 import type { Generation, GenerationKind, VmBoot } from "../identity.ts";
 import type { VolumeShape } from "../machine/entry.ts";
-import type { Arbiter, CopyState, Hold, Lineage, Page, PeerMemory, Right } from "../pair/page.ts";
 import {
   type Fields,
   type Fit,
@@ -14,6 +13,7 @@ import {
   text,
   unfit,
 } from "./fields.ts";
+import type { Arbiter, CopyState, Hold, Lineage, Page, PeerMemory, Right } from "./page.ts";
 
 const RIGHTS: readonly Right[] = ["open", "elected", "ceded", "sole", "none"];
 const COPIES: readonly CopyState[] = ["in-sync", "ahead", "behind", "inconsistent", "blank"];

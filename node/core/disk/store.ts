@@ -7,7 +7,6 @@
  */
 import type { VolumeId } from "../identity.ts";
 import { invariant, unreachable } from "../invariant.ts";
-import { blankPage, type Page } from "../pair/page.ts";
 import { BLOCK_SIZE, extentOf, type Lba, SECTOR_SIZE } from "../units.ts";
 import { type Bitmap, bitmapSectors, openBitmap } from "./bitmap.ts";
 import {
@@ -21,6 +20,7 @@ import {
   type VolumeLayout,
 } from "./layout.ts";
 import type { DiskContents, DiskOp, ReadBlock } from "./ops.ts";
+import { blankPage, type Page } from "./page.ts";
 import { parsePage } from "./parse-page.ts";
 import { type AllBlocks, readVolumes } from "./read-all.ts";
 import { readBlocks, type VerifiedBlock } from "./read-blocks.ts";

@@ -1,6 +1,7 @@
 /** Messages between a host and a quorum service. A request is repeated with the same id until it is answered or cancelled. */
+
+import type { Right } from "../disk/page.ts";
 import type { Generation, HostId, RandomId, VmId } from "../identity.ts";
-import type { Right } from "../pair/page.ts";
 
 /** A quorum service's word on one VM. `gen` null: nothing was registered yet. */
 export interface QuorumRecord {

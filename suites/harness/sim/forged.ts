@@ -10,16 +10,16 @@ import type { HostLook, PairLook } from "../../../harness/sim/invariants/look.ts
 import { createRuleWatch } from "../../../harness/sim/invariants/rule-watch.ts";
 import type { Watch } from "../../../harness/sim/watch.ts";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
-import type { HostPeek } from "../../../node/core/host/peek.ts";
-import type { Generation, RandomId } from "../../../node/core/identity.ts";
-import type { GuestWrite, MachineResult } from "../../../node/core/machine/entry.ts";
 import {
   type Arbiter,
   blankPage,
   type CopyState,
   type Page,
   type Right,
-} from "../../../node/core/pair/page.ts";
+} from "../../../node/core/disk/page.ts";
+import type { Generation, RandomId } from "../../../node/core/identity.ts";
+import type { GuestWrite, MachineResult } from "../../../node/core/machine/entry.ts";
+import type { HostPeek } from "../../../node/core/pair/host/peek.ts";
 import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";
 import { BLOCK_SIZE, ZERO_BLOCK_SUM } from "../../../node/core/units.ts";
 

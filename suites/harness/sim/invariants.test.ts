@@ -21,8 +21,8 @@ import { intakeHasRight, promiseCoversLease } from "../../../harness/sim/invaria
 import { oneGrant, oneRight, oneRunner } from "../../../harness/sim/invariants/rights.ts";
 import { RULES } from "../../../harness/sim/invariants/rules.ts";
 import { sessionTruth } from "../../../harness/sim/invariants/session-truth.ts";
-import type { HostEffect } from "../../../node/core/host/contract.ts";
-import type { Right } from "../../../node/core/pair/page.ts";
+import type { Right } from "../../../node/core/disk/page.ts";
+import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
 import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";
 import {
   BOOT,

@@ -2,7 +2,7 @@
 import t from "tap";
 import { createLedger } from "../../../harness/sim/invariants/ledger.ts";
 import { LockstepWatch, outputRule } from "../../../harness/sim/invariants/lockstep.ts";
-import type { LockstepPeek } from "../../../node/core/host/peek.ts";
+import type { LockstepPeek } from "../../../node/core/pair/host/peek.ts";
 import { BOOT, look, NOTHING_DONE, OUTPUT, RUNS } from "./forged.ts";
 
 await t.test("a former runner lets out what its successor went on without", (t) => {

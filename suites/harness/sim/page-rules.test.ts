@@ -17,7 +17,7 @@ import {
   staleNeverBoots,
 } from "../../../harness/sim/invariants/pages.ts";
 import { OrphanWatch } from "../../../harness/sim/invariants/rights.ts";
-import type { CopyState } from "../../../node/core/pair/page.ts";
+import type { CopyState } from "../../../node/core/disk/page.ts";
 import {
   ARBITER,
   BOOT,

@@ -4,7 +4,7 @@
 import t from "tap";
 import { type MakeCore, makeCore } from "../../../harness/sim/core.ts";
 import { startSim } from "../../../harness/sim/start-sim.ts";
-import type { HostEffect } from "../../../node/core/host/contract.ts";
+import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
 
 /** A core whose effects pass through `change`. */
 const changed =

@@ -7,7 +7,7 @@ import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import t from "tap";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
-import type { PeerBody } from "../../../node/core/pair/frames.ts";
+import type { PeerBody } from "../../../node/core/pair/contract/frames.ts";
 import { SESSIONS_MAX } from "../../../node/core/switch/contract.ts";
 import {
   FRAME_BYTES_MAX,

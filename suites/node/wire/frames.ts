@@ -1,6 +1,7 @@
 /** Generators of every frame of every channel, as their types allow it. */
 import fc from "fast-check";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
+import type { Arbiter, Page } from "../../../node/core/disk/page.ts";
 import type { Generation, VmBoot } from "../../../node/core/identity.ts";
 import type {
   Entry,
@@ -15,8 +16,7 @@ import type {
   LockstepView,
   PeerBody,
   PeerFrame,
-} from "../../../node/core/pair/frames.ts";
-import type { Arbiter, Page } from "../../../node/core/pair/page.ts";
+} from "../../../node/core/pair/contract/frames.ts";
 import type {
   QuorumAnswer,
   QuorumFrame,

@@ -1,14 +1,14 @@
 /** Two machines with one log: what may leave before the standby has its cause, what the standby keeps, and when each host writes its own copy. */
 import type { Mutation } from "./mutation.ts";
 
-const END = "node/core/lockstep/end.ts";
-const JOIN = "node/core/lockstep/join.ts";
-const MIRROR = "node/core/mirror/mirror.ts";
-const RUNNER = "node/core/lockstep/runner.ts";
-const STANDBY = "node/core/lockstep/standby.ts";
-const SUMS = "node/core/lockstep/sums.ts";
-const TAKEOVER = "node/core/lockstep/takeover.ts";
-const VM = "node/core/host/vm.ts";
+const END = "node/core/pair/session/end-lockstep.ts";
+const JOIN = "node/core/pair/lockstep/join.ts";
+const MIRROR = "node/core/pair/mirror/mirror.ts";
+const RUNNER = "node/core/pair/lockstep/active.ts";
+const STANDBY = "node/core/pair/lockstep/standby.ts";
+const SUMS = "node/core/pair/lockstep/checksums.ts";
+const TAKEOVER = "node/core/pair/lockstep/takeover.ts";
+const VM = "node/core/pair/guest/run.ts";
 
 export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
   {
@@ -16,9 +16,9 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     rule: "LS6",
     edits: [
       {
-        file: VM,
-        find: "({ barrier, cause }) => barrier > mirror.completedFlush || cause > known,",
-        replace: "({ barrier }) => barrier > mirror.completedFlush || known < 0,",
+        file: "node/core/vm/output.ts",
+        find: "cause > known",
+        replace: "known < 0",
       },
     ],
   },
@@ -34,8 +34,8 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
       },
       {
         file: RUNNER,
-        find: "knownToStandby, type RunnerLockstep }",
-        replace: "isLockstepOn, knownToStandby, type RunnerLockstep }",
+        find: "ActiveLockstep, knownToStandby }",
+        replace: "ActiveLockstep, isLockstepOn, knownToStandby }",
       },
     ],
   },
@@ -66,7 +66,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     rule: "LS6",
     edits: [
       {
-        file: "node/core/lockstep/state.ts",
+        file: "node/core/pair/state/lockstep.ts",
         find: "return Math.min(known, vm.lock.compared);",
         replace: "return known;",
       },
@@ -90,15 +90,14 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: VM,
-        find: "const known = releasableTo(vm, host.config.release);",
+        find: "releasableTo(vm, host.config.release)",
         replace:
-          'const known = host.session.kind === "open" ? releasableTo(vm, host.config.release) : Number.MAX_SAFE_INTEGER;',
+          'host.session.kind === "open" ? releasableTo(vm, host.config.release) : Number.MAX_SAFE_INTEGER',
       },
       {
         file: END,
-        find: 'import { dropQueued } from "../mirror/writer.ts";\n',
-        replace:
-          'import { settle } from "../mirror/complete.ts";\nimport { dropQueued } from "../mirror/writer.ts";\n',
+        find: "import { abandonWrites,",
+        replace: 'import { settle } from "../storage/complete.ts";\nimport { abandonWrites,',
       },
       {
         file: END,
@@ -139,13 +138,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
         file: STANDBY,
         find: "shadow.running = shadow.queue.slice(0, size);",
         replace:
-          'shadow.running = shadow.queue\n    .slice(0, size)\n    .map((entry) => (entry.kind === "wall" ? { ...entry, ...wallPayload(host, shadow.vm) } : entry));',
-      },
-      {
-        file: STANDBY,
-        find: 'import { newVm } from "../host/vm.ts";\n',
-        replace:
-          'import { newVm } from "../host/vm.ts";\nimport { wallPayload } from "../host/wall.ts";\n',
+          'shadow.running = shadow.queue\n    .slice(0, size)\n    .map((entry) => (entry.kind === "wall" ? { ...entry, offset: host.wall.microsAt(shadow.vm.bootedAt) } : entry));',
       },
     ],
   },
@@ -250,19 +243,19 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     rule: "LS15, P8",
     edits: [
       {
-        file: "node/core/pair/claims.ts",
-        find: '    host.session.kind === "none" &&\n    host.pendingHello === null &&\n',
+        file: "node/core/pair/authority/claims.ts",
+        find: '    host.session.kind === "none" &&\n    host.handshake.pending === null &&\n',
         replace: "",
       },
       {
-        file: "node/core/pair/claims.ts",
+        file: "node/core/pair/authority/claims.ts",
         find: '    invariant(host.session.kind === "none", "a claim is out only while no session is open");\n',
         replace: "",
       },
       {
-        file: "node/core/pair/pursue.ts",
-        find: '  if (isSuspected) closeSession(host, host.peerBarred?.why ?? "the peer is suspected");\n',
-        replace: "",
+        file: "node/core/pair/authority/suspect.ts",
+        find: 'closeSession(host, host.suspicion.exclusion?.why ?? "the peer is suspected");',
+        replace: ";",
       },
     ],
   },
@@ -271,7 +264,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     rule: "divergence",
     edits: [
       {
-        file: "node/core/lockstep/mismatch.ts",
+        file: "node/core/pair/lockstep/mismatch.ts",
         find: "const isOwn = keep === host.config.host;",
         replace: "const isOwn = keep !== host.config.host;",
       },

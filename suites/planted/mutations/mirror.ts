@@ -1,10 +1,10 @@
 /** Writes on their way to both copies: what is durable before what is told. */
 import type { Mutation } from "./mutation.ts";
 
-const COMPLETE = "node/core/mirror/complete.ts";
-const INTENTS = "node/core/mirror/intents.ts";
-const MIRROR = "node/core/mirror/mirror.ts";
-const WRITER = "node/core/mirror/writer.ts";
+const COMPLETE = "node/core/pair/storage/complete.ts";
+const INTENTS = "node/core/pair/storage/intents.ts";
+const MIRROR = "node/core/pair/mirror/mirror.ts";
+const WRITER = "node/core/pair/storage/writer.ts";
 
 export const MIRROR_MUTATIONS: readonly Mutation[] = [
   {
@@ -46,9 +46,9 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     rule: "P3",
     edits: [
       {
-        file: "node/core/host/vm.ts",
-        find: "barrier > mirror.completedFlush || cause > known",
-        replace: "barrier > mirror.flushes || cause > known",
+        file: "node/core/pair/guest/run.ts",
+        find: "releaseOutputs(host, vm, mirror.completedFlush,",
+        replace: "releaseOutputs(host, vm, mirror.flushes,",
       },
     ],
   },
@@ -57,19 +57,19 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     rule: "P3",
     edits: [
       {
-        file: "node/core/host/vm.ts",
+        file: "node/core/pair/guest/run.ts",
         find: "  vm.held.push(...result.outputs);\n",
         replace:
           "  const isRead = result.writes.length === 0;\n  vm.held.push(...result.outputs.map((one) => (isRead ? { ...one, barrier: 0 } : one)));\n",
       },
       {
-        file: "node/core/host/vm.ts",
+        file: "node/core/vm/output.ts",
         find: "  const free = stop === -1 ? vm.held : vm.held.slice(0, stop);\n",
         replace:
-          "  const free = vm.held.filter(({ barrier, cause }) => barrier <= mirror.completedFlush && cause <= known);\n",
+          "  const free = vm.held.filter(({ barrier, cause }) => barrier <= flushed && cause <= known);\n",
       },
       {
-        file: "node/core/host/vm.ts",
+        file: "node/core/vm/output.ts",
         find: "    vm.held = stop === -1 ? [] : vm.held.slice(stop);\n",
         replace: "    vm.held = vm.held.filter((one) => stop >= 0 && !free.includes(one));\n",
       },
@@ -135,7 +135,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     rule: "P1",
     edits: [
       {
-        file: "node/core/mirror/dirty.ts",
+        file: "node/core/pair/storage/dirty.ts",
         find: 'return set.length > 0 ? [{ op: "dirty", volume, set, clear: [] }] : [];',
         replace: "return [];",
       },
@@ -159,16 +159,16 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     rule: "P1, T1, T2",
     edits: [
       {
-        file: "node/core/pair/claims.ts",
+        file: "node/core/pair/authority/claims.ts",
         find: '    { kind: "sole", why },\n    ops,\n  );\n',
         replace:
           '    { kind: "sole", why },\n    ops,\n  );\n  forgetUnacked(host, Number.MAX_SAFE_INTEGER);\n',
       },
       {
-        file: "node/core/pair/claims.ts",
-        find: 'import { markIntentsDirty } from "../mirror/dirty.ts";\n',
+        file: "node/core/pair/authority/claims.ts",
+        find: 'import { markIntentsDirty } from "../storage/dirty.ts";\n',
         replace:
-          'import { forgetUnacked } from "../mirror/complete.ts";\nimport { markIntentsDirty } from "../mirror/dirty.ts";\n',
+          'import { forgetUnacked } from "../storage/complete.ts";\nimport { markIntentsDirty } from "../storage/dirty.ts";\n',
       },
     ],
   },

@@ -32,7 +32,7 @@ export const QUORUM_MUTATIONS: readonly Mutation[] = [
     rule: "P12",
     edits: [
       {
-        file: "node/core/pair/claims.ts",
+        file: "node/core/pair/authority/claims.ts",
         find: "  const service = serviceOf(host, arbiter.service);\n",
         replace: "  const service = host.services.find(({ conn }) => conn !== null);\n",
       },

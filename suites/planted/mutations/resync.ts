@@ -1,9 +1,9 @@
 /** Copies that meet again: what is compared, what is copied, which way, and when the target counts as current. */
 import type { Mutation } from "./mutation.ts";
 
-const PAIRING = "node/core/pair/pairing.ts";
-const RECONNECT = "node/core/pair/reconnect.ts";
-const SOURCE = "node/core/resync/source.ts";
+const PAIRING = "node/core/pair/resync/pairing.ts";
+const RECONNECT = "node/core/pair/reconnect/reconnect.ts";
+const SOURCE = "node/core/pair/resync/source.ts";
 
 export const RESYNC_MUTATIONS: readonly Mutation[] = [
   {
@@ -34,7 +34,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     rule: "P21",
     edits: [
       {
-        file: "node/core/mirror/mirror.ts",
+        file: "node/core/pair/mirror/mirror.ts",
         find: "    touch(resync, blockKey(write.volume, write.lba));\n    return false;\n",
         replace: "    host.mirror.writer.mirrored.add(write.number);\n    return true;\n",
       },
@@ -110,7 +110,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     rule: "P1, T3",
     edits: [
       {
-        file: "node/core/resync/target.ts",
+        file: "node/core/pair/resync/target.ts",
         find: '{ ...host.pageNext, copy: "inconsistent", resyncFrom: session.peerGenNow }',
         replace: "{ ...host.pageNext, resyncFrom: session.peerGenNow }",
       },
@@ -132,7 +132,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     rule: "P18, P19",
     edits: [
       {
-        file: "node/core/pair/equality.ts",
+        file: "node/core/pair/reconnect/equality.ts",
         find: "if (one.digests[at] === two.digests[at]) continue;",
         replace: "if (one.digests[at] !== undefined) continue;",
       },
@@ -188,7 +188,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     rule: "D4",
     edits: [
       {
-        file: "node/core/pair/verdicts.ts",
+        file: "node/core/pair/handshake/verdicts.ts",
         find: `
         ...host.pageNext,
         right: "none",
@@ -205,7 +205,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     rule: "P21, P1",
     edits: [
       {
-        file: "node/core/mirror/complete.ts",
+        file: "node/core/pair/storage/complete.ts",
         find: 'commit(host, addDirtyWrites(host, unacked), { kind: "marked", upTo: last.number });',
         replace: 'commit(host, [], { kind: "marked", upTo: last.number });',
       },

@@ -1,10 +1,10 @@
 /** Who may run and who may go on alone: leases, promises, the steps of the right, boots. */
 import type { Mutation } from "./mutation.ts";
 
-const BOOT = "node/core/host/boot.ts";
-const CLAIMS = "node/core/pair/claims.ts";
-const LEASE = "node/core/pair/lease.ts";
-const STEPS = "node/core/pair/steps.ts";
+const BOOT = "node/core/pair/guest/boot.ts";
+const CLAIMS = "node/core/pair/authority/claims.ts";
+const LEASE = "node/core/pair/session/heartbeats.ts";
+const STEPS = "node/core/pair/authority/steps.ts";
 
 export const RIGHTS_MUTATIONS: readonly Mutation[] = [
   {
@@ -15,7 +15,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
         file: CLAIMS,
         find: "    claimIfDue(host);\n",
         replace:
-          '    becomeSole(host, nextGeneration(host, "alone", drawId(host)), "granted");\n    if (host.now < 0) claimIfDue(host);\n',
+          '    becomeStandalone(host, nextGeneration(host, "alone", drawId(host)), "granted");\n    if (host.now < 0) claimIfDue(host);\n',
       },
     ],
   },
@@ -24,9 +24,9 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     rule: "P2, P4",
     edits: [
       {
-        file: LEASE,
-        find: "return host.leaseUntil !== null && now < host.leaseUntil;",
-        replace: "return host.leaseUntil !== null && now >= 0;",
+        file: "node/core/pair/state/lease.ts",
+        find: "return this.until !== null && now < this.until;",
+        replace: "return this.until !== null && now >= 0;",
       },
     ],
   },
@@ -36,8 +36,8 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: LEASE,
-        find: "const until = sentAt + host.config.timing.lease;",
-        replace: "const until = host.now + host.config.timing.lease;",
+        find: "host.lease.extend(sentAt);",
+        replace: "host.lease.extend(host.now);",
       },
     ],
   },
@@ -47,7 +47,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: CLAIMS,
-        find: "return host.now >= host.promiseUntil;",
+        find: "return host.now >= host.lease.promiseUntil;",
         replace: "return host.now >= 0;",
       },
     ],
@@ -57,9 +57,9 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     rule: "P5",
     edits: [
       {
-        file: "node/core/host/host.ts",
-        find: "host.promiseUntil = host.now + config.timing.claimWait;",
-        replace: "host.promiseUntil = host.now;",
+        file: "node/core/pair/host/start.ts",
+        find: "host.lease.promise(host.now);",
+        replace: "host.lease.endPromise(host.now);",
       },
     ],
   },
@@ -95,7 +95,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: STEPS,
-        find: '  session.peerRight = "open";\n  host.mustRearm = false;\n  persistTwice(\n    host,\n    { ...succeed(host.pageNext, body.gen), right: "ceded",',
+        find: '  session.peerRight = "open";\n  host.claim.rearmed();\n  persistTwice(\n    host,\n    { ...succeed(host.pageNext, body.gen), right: "ceded",',
         replace:
           '  session.peerRight = "open";\n  sendStream(host, session, { kind: "ceded", gen: body.gen }, from);\n  persistTwice(\n    host,\n    { ...succeed(host.pageNext, body.gen), right: "ceded",',
       },
@@ -119,8 +119,9 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: BOOT,
-        find: 'if (right === "sole") return isSoleBootTurn(host);',
-        replace: 'if (right === "sole" || copyOf(host) === "behind") return isSoleBootTurn(host);',
+        find: 'if (right === "sole") return isStandaloneBootTurn(host);',
+        replace:
+          'if (right === "sole" || copyOf(host) === "behind") return isStandaloneBootTurn(host);',
       },
     ],
   },
@@ -130,9 +131,9 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: BOOT,
-        find: 'if (right === "sole") return isSoleBootTurn(host);',
+        find: 'if (right === "sole") return isStandaloneBootTurn(host);',
         replace:
-          'if (right === "sole" || (copyOf(host) === "inconsistent" && host.session.kind === "none"))\n    return isSoleBootTurn(host);',
+          'if (right === "sole" || (copyOf(host) === "inconsistent" && host.session.kind === "none"))\n    return isStandaloneBootTurn(host);',
       },
     ],
   },
@@ -144,7 +145,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
         file: CLAIMS,
         find: '    mark(host, "claim-answer-late");\n',
         replace:
-          '    mark(host, "claim-answer-late");\n    if (answer.kind === "grant" && answer.record.gen !== null && rightOf(host) === "open" && !isRightMoving(host))\n      becomeSole(host, answer.record.gen, "granted");\n',
+          '    mark(host, "claim-answer-late");\n    if (answer.kind === "grant" && answer.record.gen !== null && rightOf(host) === "open" && !isRightChanging(host))\n      becomeStandalone(host, answer.record.gen, "granted");\n',
       },
     ],
   },
@@ -165,7 +166,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: CLAIMS,
-        find: '    cancelClaim(host, "the service does not answer");\n    host.claimAt = host.now + host.config.timing.claimRetry;\n    host.helloAt = host.now;\n    return;\n',
+        find: '    cancelClaim(host, "the service does not answer");\n    host.claim.schedule(host.now + host.config.timing.claimRetry);\n    host.handshake.schedule(host.now);\n    return;\n',
         replace:
           '    cancelClaim(host, "the service does not answer");\n    claimIfDue(host);\n    return;\n',
       },
@@ -176,12 +177,12 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     rule: "P26",
     edits: [
       {
-        file: "node/core/pair/session.ts",
+        file: "node/core/pair/handshake/hello.ts",
         find: 'if (session.kind !== "open" || frame.session !== session.id) {',
         replace: 'if (session.kind !== "open") {',
       },
       {
-        file: "node/core/pair/session.ts",
+        file: "node/core/pair/handshake/hello.ts",
         find: "    path.config.id !== session.path ||\n    path.conn !== session.conn ||\n    frame.number !== session.received + 1\n",
         replace: "    path.conn === null\n",
       },
@@ -192,7 +193,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     rule: "P1",
     edits: [
       {
-        file: "node/core/host/context.ts",
+        file: "node/core/pair/state/context.ts",
         find: "return POWER[pageNext.right] < POWER[page.right] ? pageNext.right : page.right;",
         replace: "return POWER[pageNext.right] < POWER[page.right] ? page.right : pageNext.right;",
       },

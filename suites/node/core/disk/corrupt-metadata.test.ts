@@ -4,7 +4,7 @@
  * milliseconds of virtual time.
  */
 import t from "tap";
-import type { Page } from "../../../../node/core/pair/page.ts";
+import type { Page } from "../../../../node/core/disk/page.ts";
 import {
   answersOf,
   ask,

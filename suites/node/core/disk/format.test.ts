@@ -5,8 +5,8 @@
 import { crc32 } from "node:zlib";
 import t from "tap";
 import { type DiskIdentity, layoutOf } from "../../../../node/core/disk/layout.ts";
+import { blankPage } from "../../../../node/core/disk/page.ts";
 import { createStore } from "../../../../node/core/disk/store.ts";
-import { blankPage } from "../../../../node/core/pair/page.ts";
 import { VOLUMES_MAX } from "../../../../node/wire/identity.ts";
 import {
   block,

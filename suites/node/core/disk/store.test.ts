@@ -8,7 +8,7 @@ import { readDisk } from "../../../../harness/check/disk/disk-image.ts";
 import { auditDisks } from "../../../../harness/check/disk/divergence.ts";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
-import type { Page } from "../../../../node/core/pair/page.ts";
+import type { Page } from "../../../../node/core/disk/page.ts";
 import {
   BOOT,
   block,

@@ -3,7 +3,7 @@
  * Method: as lockstep/progress.test.ts; each host's hello names an engine of its own. Times are milliseconds of virtual time.
  */
 import t from "tap";
-import { unlikeness } from "../../../../node/core/lockstep/unlike.ts";
+import { unlikeness } from "../../../../node/core/pair/lockstep/compatibility.ts";
 import { answersOf, ask, codesOf, die, isDuplex, written } from "../support/courses.ts";
 import { blocksOf, inputEvery, openAll, restart, stand } from "../support/world.ts";
 import { at, createWorld, MACHINE, runTo, type World } from "../support/world-state.ts";

@@ -4,7 +4,7 @@
  * Method: as lockstep/progress.test.ts, over links that are slow, or carry little (slow-links.ts). Times are milliseconds of virtual time.
  */
 import t from "tap";
-import type { Page } from "../../../../node/core/pair/page.ts";
+import type { Page } from "../../../../node/core/disk/page.ts";
 import { timingFor } from "../../../../node/core/timing.ts";
 import {
   ask,

@@ -3,7 +3,7 @@
  * Method: each course is told step by step to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
  */
 import t, { type Test } from "tap";
-import type { OperatorCommand } from "../../../../node/core/host/contract.ts";
+import type { OperatorCommand } from "../../../../node/core/pair/contract/contract.ts";
 import {
   blocksOf,
   boot,

@@ -4,7 +4,7 @@
  */
 
 import t, { type Test } from "tap";
-import type { HostCore } from "../../../../node/core/host/host.ts";
+import type { HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { Instant } from "../../../../node/core/units.ts";
 import {
   ask,

@@ -5,7 +5,7 @@
  */
 import t from "tap";
 import type { HostMark } from "../../../../node/core/marks.ts";
-import type { PeerBody } from "../../../../node/core/pair/frames.ts";
+import type { PeerBody } from "../../../../node/core/pair/contract/frames.ts";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
 import { codesOf, isDuplex, resyncing, written } from "../support/courses.ts";
 import { close, cutService, inputEvery, mendService, open, stand } from "../support/world.ts";

@@ -3,10 +3,10 @@
  * Method: pairs of views with what the verdict must hold, judged from both sides.
  */
 import t from "tap";
+import type { CopyState } from "../../../../node/core/disk/page.ts";
 import type { Generation } from "../../../../node/core/identity.ts";
-import type { HelloView } from "../../../../node/core/pair/frames.ts";
-import type { CopyState } from "../../../../node/core/pair/page.ts";
-import { reconnect } from "../../../../node/core/pair/reconnect.ts";
+import type { HelloView } from "../../../../node/core/pair/contract/frames.ts";
+import { reconnect } from "../../../../node/core/pair/reconnect/reconnect.ts";
 import {
   g1,
   g2,

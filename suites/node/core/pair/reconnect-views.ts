@@ -1,7 +1,8 @@
 /** What hosts say of themselves when they meet, as the tests of the reconnect table tell it. */
+
+import { blankPage, type Page, type Right } from "../../../../node/core/disk/page.ts";
 import type { Generation } from "../../../../node/core/identity.ts";
-import type { HelloView } from "../../../../node/core/pair/frames.ts";
-import { blankPage, type Page, type Right } from "../../../../node/core/pair/page.ts";
+import type { HelloView } from "../../../../node/core/pair/contract/frames.ts";
 import { MACHINE } from "../support/world-state.ts";
 
 const VOLUMES = [{ id: 0, blocks: 64 }];

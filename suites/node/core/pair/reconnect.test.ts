@@ -3,9 +3,9 @@
  * Method: every row of the table as a pair of views, judged from both sides; then all pairs of small views for symmetry.
  */
 import t from "tap";
-import type { HelloView } from "../../../../node/core/pair/frames.ts";
-import type { CopyState, Right } from "../../../../node/core/pair/page.ts";
-import { reconnect } from "../../../../node/core/pair/reconnect.ts";
+import type { CopyState, Right } from "../../../../node/core/disk/page.ts";
+import type { HelloView } from "../../../../node/core/pair/contract/frames.ts";
+import { reconnect } from "../../../../node/core/pair/reconnect/reconnect.ts";
 import { checkTiming, timingFor } from "../../../../node/core/timing.ts";
 import { g1, g2, g3, gen, remembering, s3, sole, synced, view } from "./reconnect-views.ts";
 

@@ -1,6 +1,6 @@
 /** Courses that many schedules of the small world of world.ts begin with, and what they are asked in the end. */
 import type { Test } from "tap";
-import type { OperatorCommand } from "../../../../node/core/host/contract.ts";
+import type { OperatorCommand } from "../../../../node/core/pair/contract/contract.ts";
 import {
   blocksOf,
   boot,

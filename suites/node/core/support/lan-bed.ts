@@ -1,6 +1,7 @@
 /** A real switch beside the small world (world.ts), and the network device of a real machine on each host. Times are milliseconds of virtual time. */
-import type { HostCore } from "../../../../node/core/host/host.ts";
+
 import type { Entry, SessionId } from "../../../../node/core/machine/entry.ts";
+import type { HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { SwitchEffect, SwitchEvent } from "../../../../node/core/switch/contract.ts";
 import type { FromSwitch, ToSwitch } from "../../../../node/core/switch/frames.ts";
 import { sessionOf } from "../../../../node/core/switch/home.ts";

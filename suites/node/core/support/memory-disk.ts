@@ -3,9 +3,9 @@ import { crc32 } from "node:zlib";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import { type DiskIdentity, layoutOf } from "../../../../node/core/disk/layout.ts";
 import type { DiskContents, DiskOp } from "../../../../node/core/disk/ops.ts";
+import { blankPage, type Page } from "../../../../node/core/disk/page.ts";
 import { createStore, type DiskBytes, type DiskStore } from "../../../../node/core/disk/store.ts";
 import type { Generation } from "../../../../node/core/identity.ts";
-import { blankPage, type Page } from "../../../../node/core/pair/page.ts";
 
 export const IDENTITY = {
   cluster: "c-1",

@@ -1,5 +1,5 @@
 /** The metadata pages that a host of the small world gives to its disk, which keeps one of them. */
-import type { Page } from "../../../../node/core/pair/page.ts";
+import type { Page } from "../../../../node/core/disk/page.ts";
 import type { Host, World } from "./world-state.ts";
 
 /** Every page that this process of a host gives to its disk, in order. They go to the two slots in turn. */

@@ -1,5 +1,5 @@
 /** Links of the small world of world.ts that carry only so much. */
-import type { PeerFrame } from "../../../../node/core/pair/frames.ts";
+import type { PeerFrame } from "../../../../node/core/pair/contract/frames.ts";
 import { BLOCK_SIZE, type Instant } from "../../../../node/core/units.ts";
 import { close, open } from "./world.ts";
 import { at, WAYS, type World } from "./world-state.ts";

@@ -2,8 +2,9 @@
  * Two real switches with a trunk of a given rate beside the small world (world.ts). The link of site 1 to the hosts is gone: its clients ride s1, trunk, s2, `a`. Times are milliseconds of virtual
  * time.
  */
-import type { HostCore } from "../../../../node/core/host/host.ts";
+
 import type { Entry, SessionId } from "../../../../node/core/machine/entry.ts";
+import type { HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { SwitchEffect, SwitchEvent } from "../../../../node/core/switch/contract.ts";
 import type { FromSwitch, ToSwitch, TrunkFrame } from "../../../../node/core/switch/frames.ts";
 import { createSwitch, stepSwitch } from "../../../../node/core/switch/switch.ts";

@@ -2,7 +2,6 @@
 
 import type { HostInput } from "../../../../harness/sim/core.ts";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
-import type { HostEffect } from "../../../../node/core/host/contract.ts";
 import { invariant, unreachable } from "../../../../node/core/invariant.ts";
 import type {
   Entry,
@@ -10,6 +9,7 @@ import type {
   MachineOutput,
   MachineResult,
 } from "../../../../node/core/machine/entry.ts";
+import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
 import type { QuorumEvent } from "../../../../node/core/quorum/service.ts";
 import type { ToSwitch } from "../../../../node/core/switch/frames.ts";
 import { BLOCK_SIZE, type Milliseconds } from "../../../../node/core/units.ts";

@@ -1,12 +1,12 @@
 /** What the small world of world.ts holds, and its clock. */
 import { createHash } from "node:crypto";
-import type { HostConfig, HostNote } from "../../../../node/core/host/contract.ts";
-import { createHost, type HostCore } from "../../../../node/core/host/host.ts";
+import { blankPage, type Page } from "../../../../node/core/disk/page.ts";
 import type { RandomId, VmBoot, VolumeId } from "../../../../node/core/identity.ts";
 import type { GuestWrite } from "../../../../node/core/machine/entry.ts";
 import type { HostMark } from "../../../../node/core/marks.ts";
-import type { BlockRuns, PeerFrame } from "../../../../node/core/pair/frames.ts";
-import { blankPage, type Page } from "../../../../node/core/pair/page.ts";
+import type { HostConfig, HostNote } from "../../../../node/core/pair/contract/contract.ts";
+import type { BlockRuns, PeerFrame } from "../../../../node/core/pair/contract/frames.ts";
+import { createHost, type HostCore } from "../../../../node/core/pair/host/host.ts";
 import { createQuorumService, type QuorumService } from "../../../../node/core/quorum/service.ts";
 import type { ToSwitch } from "../../../../node/core/switch/frames.ts";
 import { type Timing, timingFor } from "../../../../node/core/timing.ts";

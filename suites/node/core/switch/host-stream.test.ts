@@ -4,9 +4,9 @@
  * read as lines. Client 7 of site 1 has session 113.
  */
 import t from "tap";
-import type { HostCore } from "../../../../node/core/host/host.ts";
 import type { VmBoot } from "../../../../node/core/identity.ts";
 import type { Entry } from "../../../../node/core/machine/entry.ts";
+import type { HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { FromSwitch, ToSwitch } from "../../../../node/core/switch/frames.ts";
 import { homeOf, sessionOf } from "../../../../node/core/switch/home.ts";
 import { boot, openAll } from "../support/world.ts";

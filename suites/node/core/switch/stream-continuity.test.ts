@@ -4,8 +4,8 @@
  * network device of a real machine; frames wait until the schedule lets them pass. The host is connected with s2 alone, the client with s1.
  */
 import t from "tap";
-import type { HostCore } from "../../../../node/core/host/host.ts";
 import type { Entry } from "../../../../node/core/machine/entry.ts";
+import type { HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { SwitchEvent } from "../../../../node/core/switch/contract.ts";
 import type { FromSwitch, ToSwitch, TrunkFrame } from "../../../../node/core/switch/frames.ts";
 import { sessionOf } from "../../../../node/core/switch/home.ts";

@@ -1,0 +1,110 @@
+/** What the quorum services answer. */
+
+import { sameGeneration } from "../../identity.ts";
+import type { QuorumAnswer, QuorumFrame } from "../../quorum/messages.ts";
+import { mark } from "../../vm/host.ts";
+import { placeInPast } from "../reconnect/stale-snapshot.ts";
+import { arbiterNow, override, seenCounter } from "../session/services.ts";
+import { persistPage } from "../state/commits.ts";
+import { note } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { ServiceState } from "../state/session.ts";
+import { answerClaim, cancelClaim } from "./claims.ts";
+import { answerRegistration } from "./steps.ts";
+
+/** Requests end with their connection (P10). */
+export function serviceDown(host: HostState, service: ServiceState, conn: number): void {
+  if (service.conn !== conn) return;
+  service.conn = null;
+  if (host.claim.pending?.service === service.id)
+    cancelClaim(host, "the service's connection closed");
+}
+
+export function takeAnswer(
+  host: HostState,
+  service: ServiceState,
+  frame: QuorumFrame<QuorumAnswer>,
+): void {
+  if (frame.cluster !== host.config.cluster || frame.vm !== host.config.vm) {
+    mark(host, "answer-of-another-vm");
+    return;
+  }
+  service.heardAt = host.now;
+  const { body } = frame;
+  if (body.kind === "beat-ok") return;
+  if (!noteRecord(host, service, body)) return;
+  switch (body.kind) {
+    case "record":
+      return;
+    case "registered":
+    case "stale":
+      answerRegistration(host, service, frame.request, body);
+      return;
+    case "grant":
+    case "refused":
+    case "behind":
+      answerClaim(host, service, frame.request, body);
+      return;
+  }
+}
+
+/**
+ * Stores the service's record and checks it against this host's page. Returns false for a record
+ * older than one seen before, which must not be acted on.
+ */
+function noteRecord(
+  host: HostState,
+  service: ServiceState,
+  body: Exclude<QuorumAnswer, { kind: "beat-ok" }>,
+): boolean {
+  const { record } = body;
+  const seen = seenCounter(host, service.id);
+  const { right, gen } = host.page;
+  // A replaced store that already records this host's grant.
+  const isTold =
+    right === "sole" && record.holder === host.config.host && sameGeneration(record.gen, gen);
+  const isForgetful =
+    seen !== null &&
+    !isTold &&
+    (record.instance !== seen.instance || record.counter < seen.counter);
+  if (!isForgetful) service.isDoubted = false;
+  if (isForgetful && body.kind === "record" && !service.isDoubted) {
+    // The peer may have reported a newer counter while this reply was in flight. Ask again first.
+    service.isDoubted = true;
+    service.record = null;
+    return false;
+  }
+  if (isForgetful && body.kind !== "behind" && body.kind !== "registered") {
+    mark(host, "service-forgot");
+    note(host, {
+      what: "alert",
+      code: "quorum-behind",
+      detail: `${service.id} is at ${record.counter}, this host saw ${seen.counter}`,
+    });
+    host.claim.requireRearm();
+    service.record = record;
+    // Only this host can tell a reset service that the generation was already granted.
+    if (record.holder === null) override(host, service);
+    return body.kind === "stale" || body.kind === "record";
+  }
+  service.record = record;
+  const { page } = host;
+  // The service missed this host going standalone, and could still grant the peer's claim.
+  if (right === "sole" && record.holder === null && placeInPast(page, record.gen) !== null)
+    override(host, service);
+  const isOwnArbiter = page.right === "open" && page.arbiter?.service === service.id;
+  if (isOwnArbiter && body.kind !== "grant") rememberCounter(host);
+  if (isOwnArbiter && (record.gen?.id !== page.gen?.id || record.holder !== null))
+    host.claim.requireRearm();
+  return true;
+}
+
+/**
+ * Persists the service's counter, so that a store restored from backup is detected later. The
+ * counter of a grant is persisted with the standalone page.
+ */
+function rememberCounter(host: HostState): void {
+  const arbiter = arbiterNow(host);
+  if (!host.isStarted || arbiter === host.pageNext.arbiter) return;
+  persistPage(host, { ...host.pageNext, arbiter }, { kind: "nothing" });
+}

@@ -1,0 +1,255 @@
+/** Going standalone (T1, T2). Both transitions require that no session is open (P8). */
+
+import type { DiskOp } from "../../disk/ops.ts";
+import { succeed } from "../../disk/page.ts";
+import type { Generation, RandomId } from "../../identity.ts";
+import { invariant } from "../../invariant.ts";
+import type { QuorumAnswer } from "../../quorum/messages.ts";
+import { drawId, mark } from "../../vm/host.ts";
+import type { HostConfig } from "../contract/contract.ts";
+import { isForced } from "../reconnect/reconnect.ts";
+import { dropShadow } from "../session/end-lockstep.ts";
+import { isAwaitingHello, isLanLost, mustSendHello } from "../session/paths.ts";
+import { arbiterNow, ask, repeat, seenCounter, serviceOf } from "../session/services.ts";
+import { stopVm } from "../session/stop-vm.ts";
+import { persistPage, persistTwice } from "../state/commits.ts";
+import { copyOf, isHalted, isRightChanging, note, rightOf } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { ServiceState } from "../state/session.ts";
+import { markIntentsDirty } from "../storage/dirty.ts";
+
+/** The active host need not wait for this, nor a standby that takes over from memory (LS17). */
+export function isPromiseOver(host: HostState): boolean {
+  return host.now >= host.lease.promiseUntil;
+}
+
+export function nextGeneration(
+  host: HostState,
+  kind: Generation["kind"],
+  id: RandomId,
+): Generation {
+  return { n: (host.pageNext.gen?.n ?? 0) + 1, id, kind, by: host.config.host };
+}
+
+/** Switches never follow a lower generation number, so it must exceed every known one. */
+export function numberedAbove(
+  gen: Generation,
+  known: readonly (Generation | null | undefined)[],
+): Generation {
+  return { ...gen, n: Math.max(gen.n, ...known.map((it) => (it?.n ?? 0) + 1)) };
+}
+
+function mayGoStandalone(host: HostState): boolean {
+  return (
+    host.session.kind === "none" &&
+    host.handshake.pending === null &&
+    !mustSendHello(host) &&
+    !isAwaitingHello(host) &&
+    host.suspicion.isSuspected &&
+    host.isStarted &&
+    host.disk.isGood &&
+    host.eligibility.barred === null &&
+    (!isHalted(host) || host.mismatch.choice === "own") &&
+    !isRightChanging(host) &&
+    copyOf(host) === "in-sync" &&
+    (host.vm.kind === "running" ||
+      host.suspicion.isGone ||
+      host.shadow !== null ||
+      isPromiseOver(host))
+  );
+}
+
+/** A disk that answered within this time works. Unit: milliseconds. */
+const ANSWERED_WITHIN = 250;
+
+/**
+ * Checks the disk before claiming. A host that wins the claim but cannot persist it would block a
+ * healthy peer.
+ */
+export function isDiskAnswering(host: HostState): boolean {
+  const { now, disk, suspicion } = host;
+  if (disk.answeredAt >= suspicion.since && now - disk.answeredAt <= ANSWERED_WITHIN) return true;
+  // Write something: an empty flush succeeds even on a read-only file system.
+  if (host.disk.commits.size === 0) persistPage(host, host.pageNext, { kind: "nothing" });
+  return false;
+}
+
+/**
+ * Whether a reachable service records a forced boot of the peer. An elected host needs no grant and
+ * would otherwise serve a stale copy. A later `resolve` or pairing gets a higher number.
+ */
+export function isPeerForced({ services, page, config }: HostState): boolean {
+  return services.some(({ record }) => {
+    const gen = record?.holder === config.peer ? record.gen : null;
+    return isForced(gen) && (gen?.n ?? 0) > (page.gen?.n ?? 0);
+  });
+}
+
+export function goStandaloneIfDue(host: HostState): void {
+  if (!mayGoStandalone(host) || isLeadOfPeer(host) || isPeerForced(host) || !isDiskAnswering(host))
+    return;
+  const right = rightOf(host);
+  if (right === "elected" || isElectedInPassing(host)) {
+    becomeStandalone(
+      host,
+      nextGeneration(host, "alone", drawId(host)),
+      "elected, the peer is silent",
+    );
+  } else if (right === "open" && host.config.services.length > 0) {
+    claimIfDue(host);
+  } else if (right === "open" && host.config.peerLoss === "continue") {
+    mark(host, "alone-by-policy");
+    becomeStandalone(
+      host,
+      nextGeneration(host, "alone", drawId(host)),
+      "no service, policy continue",
+    );
+  }
+}
+
+/**
+ * An unanswered claim is cancelled for a while so that a handshake can run: the peer may be back
+ * while the service is not (P11).
+ */
+function claimIfDue(host: HostState): void {
+  const { arbiter, gen } = host.page;
+  if (arbiter === null || gen === null) return;
+  const service = serviceOf(host, arbiter.service);
+  if (service === undefined || service.conn === null || host.now < host.claim.dueAt) return;
+  const claim = host.claim.pending;
+  if (claim !== null && host.now - claim.sentAt >= host.config.timing.stepTimeout) {
+    mark(host, "claim-unanswered");
+    cancelClaim(host, "the service does not answer");
+    host.claim.schedule(host.now + host.config.timing.claimRetry);
+    host.handshake.schedule(host.now);
+    return;
+  }
+  if (claim !== null) {
+    repeatClaim(host, service);
+    return;
+  }
+  const next = nextGeneration(host, "alone", drawId(host));
+  const request = ask(host, service, {
+    kind: "claim",
+    from: gen,
+    gen: next,
+    seen: seenCounter(host, service.id),
+  });
+  if (request === null) return;
+  host.claim.sent({
+    service: service.id,
+    conn: service.conn,
+    request,
+    from: gen,
+    gen: next,
+    sentAt: host.now,
+  });
+  host.claim.schedule(host.now + host.config.timing.claimRetry);
+  note(host, { what: "claim", state: "sent", from: gen.id, gen: next.id });
+}
+
+/**
+ * In a partition both hosts suspect each other within a heartbeat. The standby lets the active host
+ * claim first, which saves a reboot.
+ */
+function isLeadOfPeer(host: HostState): boolean {
+  const { vm, shadow, suspicion, now, config } = host;
+  if (rightOf(host) !== "open" || config.services.length === 0) return false;
+  if (vm.kind === "running" || suspicion.isGone || suspicion.exclusion !== null) return false;
+  // A takeover from memory needs no reboot.
+  if (shadow !== null && !isLanLost(host)) return false;
+  const { beat, tick } = config.timing;
+  return now < suspicion.since + beat + 2 * tick;
+}
+
+/**
+ * While a pair is briefly armed without a quorum service, only the host that made the generation
+ * may go standalone.
+ */
+function isElectedInPassing({ page, pageNext, config }: HostState): boolean {
+  const isOwn = page.right === "open" && pageNext.right === "open" && page.arbiter === null;
+  return isOwn && page.gen?.by === config.host && !mayStayArmed(config);
+}
+
+/** Whether the policy lets both hosts go standalone without a quorum service. */
+export function mayStayArmed({ services, peerLoss }: HostConfig): boolean {
+  return services.length === 0 && peerLoss === "continue";
+}
+
+function repeatClaim(host: HostState, service: ServiceState): void {
+  const claim = host.claim.pending;
+  if (claim === null) return;
+  host.claim.schedule(host.now + host.config.timing.claimRetry);
+  repeat(host, service, claim.request, {
+    kind: "claim",
+    from: claim.from,
+    gen: claim.gen,
+    seen: seenCounter(host, service.id),
+  });
+}
+
+export function cancelClaim(host: HostState, why: string): void {
+  const claim = host.claim.pending;
+  if (claim === null) return;
+  host.claim.cancel();
+  mark(host, "claim-cancelled");
+  note(host, { what: "claim", state: "cancelled", from: why, gen: claim.gen.id });
+}
+
+export function answerClaim(
+  host: HostState,
+  service: ServiceState,
+  request: number,
+  answer: QuorumAnswer & { kind: "grant" | "refused" | "behind" },
+): void {
+  const claim = host.claim.pending;
+  if (claim?.service !== service.id || claim.request !== request || claim.conn !== service.conn) {
+    mark(host, "claim-answer-late");
+    return;
+  }
+  host.claim.answered();
+  const { record } = answer;
+  if (answer.kind === "grant" && record.gen !== null) {
+    invariant(host.session.kind === "none", "a claim is out only while no session is open");
+    note(host, { what: "claim", state: "granted", from: claim.from.id, gen: record.gen.id });
+    becomeStandalone(host, record.gen, "granted");
+    return;
+  }
+  note(host, { what: "claim", state: "refused", from: claim.from.id, gen: claim.gen.id });
+  mark(host, answer.kind === "behind" ? "claim-behind" : "claim-refused");
+  if (host.suspicion.exclusion !== null) {
+    // The peer may have won, so readmit it. The delay prevents a loop of handshakes and refusals.
+    host.suspicion.readmit();
+    host.handshake.schedule(host.now + host.config.timing.rejoin);
+  }
+  if (answer.kind !== "refused") return;
+  stopVm(host, "the claim was refused");
+  dropShadow(host, "the claim was refused");
+}
+
+/**
+ * Persists the standalone page and the dirty bits of all intent extents in one commit. Pending
+ * writes complete only after it.
+ */
+export function becomeStandalone(host: HostState, gen: Generation, why: string): void {
+  const page = host.pageNext;
+  invariant(page.gen !== null && page.copy === "in-sync", "only a copy in sync goes on alone");
+  const joint = page.gen.kind === "joint" ? page.gen : null;
+  const ops: DiskOp[] = markIntentsDirty(host);
+  // Unacknowledged writes of the last resync need dirty bits now.
+  host.mirror.writer.mirrored.clear();
+  const parent = page.parent?.kind === "joint" ? page.parent : null;
+  persistTwice(
+    host,
+    {
+      ...succeed(page, gen),
+      right: "sole",
+      copy: "ahead",
+      base: joint === null ? null : { gen: joint, parent },
+      arbiter: arbiterNow(host),
+      hold: page.hold?.kind === "mismatch" ? null : page.hold,
+    },
+    { kind: "sole", why },
+    ops,
+  );
+}

@@ -1,0 +1,219 @@
+/**
+ * Two standalone hosts meet. Copies are never merged: an operator keeps one, and the other's blocks
+ * are saved before they are overwritten (P25).
+ */
+
+import type { Lineage } from "../../disk/page.ts";
+import { type Generation, sameGeneration } from "../../identity.ts";
+import { mark } from "../../vm/host.ts";
+import type { BlockRuns, PeerBody } from "../contract/frames.ts";
+import { closeSession } from "../session/close.ts";
+import { sendStream } from "../session/send.ts";
+import { stopVm } from "../session/stop-vm.ts";
+import { commit, expectRead, persistPage } from "../state/commits.ts";
+import { emit, note } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import { blocksOfRuns, runsOf } from "../state/keys.ts";
+import type { OpenSession } from "../state/session.ts";
+import { addDirty, addDirtyAll, addDirtyExtents, blocksOf } from "../storage/dirty.ts";
+import { intentList } from "../storage/intents.ts";
+import { isWriterIdle } from "../storage/writer.ts";
+import { numberedAbove } from "./claims.ts";
+
+export function meetSplitBrain(host: HostState, session: OpenSession): void {
+  note(host, {
+    what: "alert",
+    code: "split-brain",
+    detail: "both hosts ran standalone: run resolve --keep to choose a copy",
+  });
+  if (isToStay(host)) {
+    sendStream(host, session, { kind: "discard" });
+    return;
+  }
+  // Keep an operator's choice, which may be newer than this handshake.
+  const held = host.pageNext.hold?.kind;
+  if (held === "split-brain" || held === "discard") return;
+  const hold = { kind: "split-brain", wallMs: null } as const;
+  persistPage(host, { ...host.pageNext, hold }, { kind: "nothing" });
+}
+
+/** An operator chose this copy. Each handshake repeats that until the peer discards its own. */
+function isToStay({ pageNext }: HostState): boolean {
+  return pageNext.hold?.kind === "keep";
+}
+
+/** Ends the hold once the peer has discarded its copy. */
+export function endHold(host: HostState): void {
+  const { hold } = host.pageNext;
+  if (hold?.kind !== "split-brain" && hold?.kind !== "discard") return;
+  mark(host, "hold-outlived");
+  const why = "the peer discarded its copy";
+  if (hold.kind === "discard")
+    note(host, { what: "operator", op: "resolve", state: "refused", why });
+  persistPage(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
+}
+
+/** A `resolve` command expires when its split brain ends. */
+export function expireResolve(host: HostState, { verdict }: OpenSession): void {
+  if (!isToStay(host) || verdict.kind === "split-brain") return;
+  persistPage(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
+  if (verdict.kind === "discard") return;
+  mark(host, "nothing-to-resolve");
+  const why = "the peer is not standalone";
+  note(host, { what: "operator", op: "resolve", state: "refused", why });
+}
+
+/** Persists the operator's choice of the peer's copy before acting on it. */
+export function discardOwn(host: HostState): void {
+  const hold = { kind: "discard", wallMs: null } as const;
+  persistPage(host, { ...host.pageNext, hold }, { kind: "chosen" });
+}
+
+export function takeDiscard(host: HostState, session: OpenSession): void {
+  if (session.verdict.kind !== "split-brain") {
+    mark(host, "discard-ignored");
+    return;
+  }
+  if (isToStay(host)) {
+    // Both commands stay in force until one is reversed.
+    mark(host, "words-contradict");
+    note(host, {
+      what: "alert",
+      code: "split-brain",
+      detail: "each host was told to keep its own copy: run resolve --keep again to choose one",
+    });
+    return;
+  }
+  stopVm(host, "an operator chose the peer's copy", true);
+  discardOwn(host);
+}
+
+/** An operator told the peer to keep this copy. That cancels an earlier discard here. */
+export function takeBack(host: HostState): void {
+  const { right, hold, gen } = host.pageNext;
+  if (right !== "sole") return;
+  const kept = { ...host.pageNext, gen: genAbovePeer(host) };
+  if (hold?.kind === "discard") persistPage(host, { ...kept, hold: null }, { kind: "kept" });
+  else if (kept.gen?.n !== gen?.n) persistPage(host, kept, { kind: "nothing" });
+}
+
+/**
+ * Renumbers the kept generation, because switches follow the highest number. A peer that was chosen
+ * earlier may have renumbered its own without reporting it.
+ */
+export function genAbovePeer({ pageNext, services }: HostState): Generation | null {
+  const { gen, peer, hold } = pageNext;
+  if (gen === null) return null;
+  const records = services.map(({ record }) => record?.gen ?? null);
+  const others = [peer?.gen ?? null, ...records].filter((it) => !sameGeneration(it, gen));
+  const own = hold?.kind === "discard" ? { ...gen, n: gen.n + 2 } : gen;
+  return numberedAbove(own, others);
+}
+
+/** Once its disk is idle, the discarding host sends the blocks that only it may hold. */
+export function sendMapsIfDue(host: HostState): void {
+  const { session } = host;
+  if (session.kind !== "open" || session.verdict.kind !== "discard" || session.areMapsSent) return;
+  if (session.verdict.loser !== host.config.host || !isWriterIdle(host)) return;
+  if (host.vm.kind !== "none" || host.pages.length > 0 || host.now < host.rejoin.saveAt) return;
+  session.areMapsSent = true;
+  sendStream(host, session, {
+    kind: "maps",
+    base: host.page.base,
+    dirty: [...host.mirror.dirty].map(([volume, blocks]) => runsOf(volume, blocks)),
+    intents: intentList(host),
+  });
+}
+
+/**
+ * The kept host marks these blocks first. Otherwise a crash could leave a resync target with
+ * differences that no map records.
+ */
+export function takeMaps(
+  host: HostState,
+  session: OpenSession,
+  body: PeerBody & { kind: "maps" },
+): void {
+  const { verdict } = session;
+  if (verdict.kind !== "discard" || verdict.keeper !== host.config.host) {
+    mark(host, "maps-ignored");
+    return;
+  }
+  const ops = doLineagesMeet(host.page.base, body.base)
+    ? [
+        ...body.dirty.flatMap((runs) =>
+          addDirty(host, runs.volume, blocksOfRuns(runs, blocksOf(host, runs.volume))),
+        ),
+        ...[...body.intents, ...intentList(host)].flatMap(({ volume, extents }) =>
+          addDirtyExtents(host, volume, extents),
+        ),
+      ]
+    : addDirtyAll(host);
+  commit(host, ops, { kind: "mapped", session: session.id });
+  if (host.pageNext.hold !== null && host.pageNext.hold.kind !== "discard")
+    persistPage(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
+}
+
+function doLineagesMeet(one: Lineage | null, two: Lineage | null): boolean {
+  if (one === null || two === null) return false;
+  return [one.gen, one.parent].some((left) =>
+    [two.gen, two.parent].some((right) => sameGeneration(left, right)),
+  );
+}
+
+export function sendMapped(host: HostState, session: OpenSession): void {
+  const blocks = [...host.mirror.dirty].map(([volume, dirty]) => runsOf(volume, dirty));
+  sendStream(host, session, { kind: "mapped", blocks });
+}
+
+export function takeMapped(
+  host: HostState,
+  session: OpenSession,
+  body: PeerBody & { kind: "mapped" },
+): void {
+  const { verdict } = session;
+  if (verdict.kind !== "discard" || verdict.loser !== host.config.host) {
+    mark(host, "mapped-ignored");
+    return;
+  }
+  const count = countBlocks(body.blocks);
+  const token = expectRead(host, { kind: "save", session: session.id, count });
+  emit(host, { kind: "save-blocks", token, page: host.page, blocks: body.blocks });
+}
+
+function countBlocks(lists: readonly BlockRuns[]): number {
+  let count = 0;
+  for (const { runs } of lists) for (let at = 1; at < runs.length; at += 2) count += runs[at] ?? 0;
+  return count;
+}
+
+/** The blocks are saved, so this copy can become a resync target. */
+export function giveUpCopy(
+  host: HostState,
+  session: OpenSession,
+  saved: { readonly file: string; readonly blocks: number },
+): void {
+  note(host, { what: "saved", ...saved });
+  persistPage(
+    host,
+    {
+      ...host.pageNext,
+      right: "ceded",
+      copy: "behind",
+      base: null,
+      hold: null,
+      resyncFrom: session.peerGenNow,
+    },
+    { kind: "discarded" },
+  );
+}
+
+export function couldNotSave(host: HostState, code: string): void {
+  host.rejoin.saveFailed(host.now);
+  note(host, {
+    what: "alert",
+    code: "save-failed",
+    detail: `could not save the blocks to discard (${code}): the copy is unchanged`,
+  });
+  closeSession(host, "the discarded blocks could not be saved");
+}

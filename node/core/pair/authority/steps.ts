@@ -1,0 +1,303 @@
+/**
+ * Arming (T5) and disarming (T6) the pair. Each step is requested once and ends with its reply, a
+ * timeout or the session. `from` is the generation that the step starts from (P7).
+ */
+
+import { succeed } from "../../disk/page.ts";
+import { type HostId, type RandomId, sameGeneration } from "../../identity.ts";
+import type { QuorumAnswer } from "../../quorum/messages.ts";
+import { drawId, mark } from "../../vm/host.ts";
+import type { PeerBody } from "../contract/frames.ts";
+import { closeSession } from "../session/close.ts";
+import { isLower, sendStream } from "../session/send.ts";
+import { ask, seenServices, unseenUntilLost } from "../session/services.ts";
+import { persistPage, persistTwice } from "../state/commits.ts";
+import { isHalted, isRightChanging, rightOf, syncedSession } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { OpenSession, PendingStep, ServiceState } from "../state/session.ts";
+import { isDiskAnswering, mayStayArmed, nextGeneration, numberedAbove } from "./claims.ts";
+
+export function endStepIfLate(host: HostState): void {
+  const { session } = host;
+  if (session.kind !== "open" || session.step === null || host.now < session.step.deadline) return;
+  mark(host, `step-timeout-${session.step.kind}`);
+  closeSession(host, `${session.step.kind} was not answered`);
+}
+
+function isFree(host: HostState, session: OpenSession): boolean {
+  return session.step === null && !isRightChanging(host) && host.eligibility.barred === null;
+}
+
+/**
+ * T5: the elected host registers the next generation with the first service that both hosts see.
+ */
+export function armIfDue(host: HostState): void {
+  const session = syncedSession(host);
+  if (session === null || !isFree(host, session) || rightOf(host) !== "elected") return;
+  if (resyncSourceOf(session) === host.config.host || session.isLeaving) return;
+  // An elected active host needs no lease.
+  if (host.vm.kind === "running" && host.lease.tooFarSince !== null) return;
+  const service = servicesSeenByBoth(host, session)[0];
+  if (service === undefined || service.record === null) {
+    if (mayStayArmed(host.config) || isPassing(host, session)) armAlone(host, session);
+    return;
+  }
+  const next = nextGeneration(host, "joint", drawId(host));
+  const gen = numberedAbove(next, [service.record.gen]);
+  const request = ask(host, service, { kind: "register", gen, counter: service.record.counter });
+  if (request === null || service.conn === null) return;
+  session.step = {
+    kind: "register",
+    gen,
+    deadline: host.now + host.config.timing.stepTimeout,
+    asked: { service: service.id, conn: service.conn, request },
+  };
+}
+
+/**
+ * Without a quorum service, the election moves by arming briefly and disarming again. That is
+ * needed when the peer has the better copy or runs the VM, when this host leaves, and when a switch
+ * requires a higher generation.
+ */
+function isPassing(host: HostState, session: OpenSession): boolean {
+  if (resyncSourceOf(session) !== null || session.isLeaveSent) return true;
+  if (host.claim.mustRearm && host.config.services.length === 0) return true;
+  return host.vm.kind === "none" && session.peerBoot !== null;
+}
+
+/** Arms without a quorum service. See `isElectedInPassing`. */
+function armAlone(host: HostState, session: OpenSession): void {
+  const gen = nextGeneration(host, "joint", drawId(host));
+  host.claim.rearmed();
+  persistTwice(
+    host,
+    { ...succeed(host.pageNext, gen), right: "open", arbiter: null },
+    { kind: "say-armed", session: session.id },
+  );
+}
+
+/** In the configured order. */
+function servicesSeenByBoth(host: HostState, session: OpenSession): readonly ServiceState[] {
+  const seen = seenServices(host);
+  return host.services.filter(
+    ({ id, conn, record }) =>
+      conn !== null && record !== null && seen.includes(id) && session.peerSeen.includes(id),
+  );
+}
+
+function resyncSourceOf({ verdict }: OpenSession): HostId | null {
+  return verdict.kind === "par" ? verdict.equalise : null;
+}
+
+/**
+ * The elected host goes standalone when the copies differ or the peer leaves. An `open` host first
+ * asks the peer to cede, so no quorum service is needed.
+ */
+export function partIfDue(host: HostState): void {
+  const session = syncedSession(host);
+  if (session === null || !isFree(host, session) || rightOf(host) !== "elected") return;
+  if (isHalted(host)) return;
+  const isDifferent = resyncSourceOf(session) === host.config.host;
+  if (!isDifferent && !session.isLeaving) return;
+  mark(host, isDifferent ? "part-to-equalise" : "part-from-leaver");
+  host.suspicion.excludeAsGone(isDifferent ? "the copies differ" : "it leaves", host.now);
+}
+
+export function answerRegistration(
+  host: HostState,
+  service: ServiceState,
+  request: number,
+  answer: QuorumAnswer & { kind: "registered" | "stale" },
+): void {
+  const session = syncedSession(host);
+  const step = session?.step ?? null;
+  if (session === null || step?.kind !== "register" || !isAnswerTo(step, service, request)) {
+    mark(host, "registration-answer-late");
+    return;
+  }
+  session.step = null;
+  if (answer.kind === "stale") {
+    mark(host, "registration-stale");
+    return;
+  }
+  const { instance, counter } = answer.record;
+  host.claim.rearmed();
+  persistTwice(
+    host,
+    {
+      ...succeed(host.pageNext, step.gen),
+      right: "open",
+      arbiter: { service: service.id, instance, counter },
+    },
+    { kind: "say-armed", session: session.id },
+  );
+}
+
+/** Each service counts the requests of each connection from 1. */
+function isAnswerTo({ asked }: PendingStep, { id, conn }: ServiceState, request: number): boolean {
+  return asked?.service === id && asked.conn === conn && asked.request === request;
+}
+
+/** Repeated on D14 with the same generations. */
+export function sendArmed(host: HostState, session: OpenSession): void {
+  const { gen, arbiter, parent } = host.page;
+  if (gen === null || parent === null) return;
+  session.peerRight = "open";
+  session.peerGenNow = gen;
+  sendStream(host, session, { kind: "armed", gen, arbiter }, parent.id);
+}
+
+export function takeArmed(
+  host: HostState,
+  session: OpenSession,
+  body: PeerBody & { kind: "armed" },
+  from: RandomId | null,
+): void {
+  if (rightOf(host) !== "ceded" || from !== host.page.gen?.id || isRightChanging(host)) {
+    mark(host, "armed-ignored");
+    return;
+  }
+  session.peerRight = "open";
+  session.peerGenNow = body.gen;
+  persistPage(
+    host,
+    { ...succeed(host.pageNext, body.gen), right: "open", arbiter: body.arbiter },
+    { kind: "nothing" },
+  );
+}
+
+/** T6: elects a survivor when the quorum service is lost or its record is in doubt. */
+export function disarmIfDue(host: HostState): void {
+  const session = syncedSession(host);
+  if (session === null || rightOf(host) !== "open") return;
+  const why = whyDisarm(host, session);
+  if (why === null || !isAsker(host, session) || !isFree(host, session)) return;
+  // The peer will leave this generation, so it must first be durable in both slots here.
+  if (session.peerRight !== "open" || host.pages.length > 0) return;
+  // A host that cannot persist its election would block a peer that has ceded.
+  if (host.disk.silentFor > 0 || !isDiskAnswering(host)) return;
+  const gen = nextGeneration(host, "joint", drawId(host));
+  session.step = {
+    kind: "cede",
+    gen,
+    deadline: host.now + host.config.timing.stepTimeout,
+    asked: null,
+  };
+  mark(host, `disarm-${why}`);
+  sendStream(host, session, { kind: "cede", gen });
+}
+
+type DisarmReason = "equalise" | "leave" | "arbiter-lost" | "too-far" | "rearm" | "preferred-back";
+
+function whyDisarm(host: HostState, session: OpenSession): DisarmReason | null {
+  // Both run on every step, because they measure durations.
+  const isLost = isServiceLost(host, session);
+  const isBack = isPreferredBack(host, session);
+  if (resyncSourceOf(session) !== null) return "equalise";
+  if (session.isLeaving) return "leave";
+  if (isLost) return "arbiter-lost";
+  if (isTooFar(host, session)) return "too-far";
+  if (host.claim.mustRearm) return "rearm";
+  return isBack ? "preferred-back" : null;
+}
+
+/** Leases arrive too late to keep the VM serving. An elected host needs none. */
+function isTooFar(host: HostState, { openedAt }: OpenSession): boolean {
+  const { vm, now, config } = host;
+  const { tooFarSince } = host.lease;
+  if (vm.kind !== "running" || tooFarSince === null) return false;
+  return now - Math.max(tooFarSince, openedAt) >= config.timing.quorumLost;
+}
+
+/** The host that asks is elected: usually the active host, else the lower one. */
+function isAsker(host: HostState, session: OpenSession): boolean {
+  const equaliser = resyncSourceOf(session);
+  if (equaliser !== null) return equaliser === host.config.host;
+  if (session.isLeaving) return true;
+  if (session.isLeaveSent) return false;
+  return host.vm.kind !== "none" || (session.peerBoot === null && isLower(host));
+}
+
+/** Another service arbitrates, and the preferred one has been seen by both for `quorumBack`. */
+function isPreferredBack(host: HostState, session: OpenSession): boolean {
+  const [preferred] = host.services;
+  const arbiter = host.page.arbiter?.service;
+  const isSeen =
+    preferred !== undefined &&
+    arbiter !== undefined &&
+    arbiter !== preferred.id &&
+    servicesSeenByBoth(host, session).includes(preferred);
+  return host.claim.preferredBack.hasHeld(isSeen, host.now, host.config.timing.quorumBack);
+}
+
+function isServiceLost(host: HostState, session: OpenSession): boolean {
+  // Armed only to move the election, which must now finish.
+  if (host.page.arbiter === null) return !mayStayArmed(host.config);
+  const arbiter = host.page.arbiter.service;
+  const isSeen = seenServices(host).includes(arbiter) && session.peerSeen.includes(arbiter);
+  return host.claim.serviceLost.hasHeld(!isSeen, host.now, unseenUntilLost(host));
+}
+
+export function takeCede(
+  host: HostState,
+  session: OpenSession,
+  body: PeerBody & { kind: "cede" },
+  from: RandomId | null,
+): void {
+  if (isRightChanging(host)) {
+    session.heldCede = { gen: body.gen, from };
+    return;
+  }
+  const isMeant = rightOf(host) === "open" && from === host.page.gen?.id;
+  const isRunner = host.vm.kind !== "none";
+  const isCrossing = session.step?.kind === "cede";
+  // When requests cross, the higher host's wins, since it asks only while it runs the VM.
+  if (!isMeant || isRunner || (isCrossing && !isLower(host))) {
+    mark(host, "cede-ignored");
+    if (isMeant && isRunner) {
+      // The active host asks instead. It cedes after all if the VM moves away first.
+      host.claim.requireRearm();
+      session.heldCede = { gen: body.gen, from };
+    }
+    return;
+  }
+  if (isCrossing) session.step = null;
+  session.peerRight = "open";
+  host.claim.rearmed();
+  persistTwice(
+    host,
+    { ...succeed(host.pageNext, body.gen), right: "ceded", arbiter: null },
+    { kind: "say-ceded", session: session.id, from },
+  );
+}
+
+/** Retries a `cede` that arrived during a page write or while the VM ran here. */
+export function takeHeldCede(host: HostState): void {
+  const { session } = host;
+  if (session.kind !== "open" || session.heldCede === null || isRightChanging(host)) return;
+  if (host.vm.kind !== "none" && host.claim.mustRearm) return;
+  const { gen, from } = session.heldCede;
+  session.heldCede = null;
+  takeCede(host, session, { kind: "cede", gen }, from);
+}
+
+export function takeCeded(
+  host: HostState,
+  session: OpenSession,
+  body: PeerBody & { kind: "ceded" },
+  from: RandomId | null,
+): void {
+  const { step } = session;
+  if (step?.kind !== "cede" || !sameGeneration(step.gen, body.gen) || from !== host.page.gen?.id) {
+    mark(host, "ceded-ignored");
+    return;
+  }
+  session.step = null;
+  session.peerRight = "ceded";
+  session.peerGenNow = body.gen;
+  persistPage(
+    host,
+    { ...succeed(host.pageNext, body.gen), right: "elected", arbiter: null },
+    { kind: "elected", session: session.id },
+  );
+}

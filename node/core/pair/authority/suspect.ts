@@ -1,0 +1,69 @@
+/** Decides when the peer counts as lost. */
+
+import { mark } from "../../vm/host.ts";
+import { closeSession } from "../session/close.ts";
+import { isPeerSilent } from "../session/paths.ts";
+import { isHalted, isRightChanging, note, rightOf, syncedSession } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+
+export function suspectIfDue(host: HostState): void {
+  expirePeerExclusion(host);
+  excludeUnstablePeerIfDue(host);
+  excludeDistantPeerIfDue(host);
+  const isSilent = isPeerSilent(host);
+  if (isSilent) host.handshake.peerLost();
+  if (host.suspicion.update(isSilent, host.now)) {
+    mark(host, "peer-suspected");
+
+    note(host, {
+      what: "suspect",
+      why: host.suspicion.exclusion?.why ?? "every path is silent",
+    });
+  }
+
+  if (host.suspicion.exclusion !== null) host.handshake.dropPending();
+  if (host.suspicion.isSuspected)
+    closeSession(host, host.suspicion.exclusion?.why ?? "the peer is suspected");
+}
+
+/** Excludes a peer whose links keep reconnecting but never last long enough for a lease. */
+function excludeUnstablePeerIfDue(host: HostState): void {
+  const { vm, suspicion, now, config } = host;
+  if (vm.kind !== "running" || !vm.isSuspended || suspicion.exclusion !== null || !host.disk.isGood)
+    return;
+  if (rightOf(host) !== "open" || isHalted(host)) return;
+  // A silent peer is already suspected, and is readmitted as soon as it returns.
+  if (host.suspicion.isSuspected) vm.suspendedAt = now;
+  if (now - vm.suspendedAt < config.timing.stepTimeout) return;
+  mark(host, "peer-useless");
+  vm.suspendedAt = now;
+  host.suspicion.exclude("sessions keep failing", host.now);
+}
+
+/**
+ * Excludes a peer whose confirmations are too late for the VM to boot. If this host has ceded, its
+ * silence lets the peer go standalone.
+ */
+function excludeDistantPeerIfDue(host: HostState): void {
+  const { vm, shadow, now, config } = host;
+  const { tooFarSince } = host.lease;
+  const session = syncedSession(host);
+  if (session?.verdict.kind !== "par" || session.verdict.equalise !== null) return;
+  if (vm.kind !== "none" || shadow !== null || tooFarSince === null || isHalted(host)) return;
+  if (session.turn !== config.host || session.peerBoot !== null || host.move.isDraining) return;
+  if (host.suspicion.exclusion !== null || session.step !== null || isRightChanging(host)) return;
+  if (now - Math.max(tooFarSince, session.openedAt) < config.timing.quorumLost) return;
+  mark(host, "peer-useless");
+  host.suspicion.exclude("leases expire before the VM can boot", host.now);
+}
+
+/** This host failed to go standalone. The next handshake decides again. */
+function expirePeerExclusion(host: HostState): void {
+  const { suspicion } = host;
+  if (suspicion.exclusion === null || host.claim.pending !== null || isRightChanging(host)) return;
+  if (host.now - suspicion.exclusion.since < host.config.timing.stepTimeout) return;
+  mark(host, "bar-in-vain");
+  host.suspicion.readmit();
+  host.handshake.require();
+  if (host.vm.kind === "running") host.vm.suspendedAt = host.now;
+}

@@ -1,0 +1,313 @@
+/**
+ * The host core's events and effects. A driver starts the effects of a step in order and awaits
+ * none; completions return as events. The drivers are node/io and harness/sim.
+ */
+
+import type { DiskContents, DiskOp, ReadBlock } from "../../disk/ops.ts";
+import type { Page } from "../../disk/page.ts";
+import type {
+  HostId,
+  RandomId,
+  ServiceId,
+  SwitchId,
+  VmBoot,
+  VmId,
+  VolumeId,
+} from "../../identity.ts";
+import type {
+  BootBlock,
+  MachineBuild,
+  MachineResult,
+  RestoredMachine,
+  VolumeShape,
+} from "../../machine/entry.ts";
+import type { QuorumAnswer, QuorumFrame, QuorumRequest } from "../../quorum/messages.ts";
+import type { FromSwitch } from "../../switch/frames.ts";
+import type { Timing } from "../../timing.ts";
+import type { Instant, Lba, Milliseconds } from "../../units.ts";
+import type { VmEffect, VmNote } from "../../vm/host.ts";
+import type { BlockRuns, Level, PathId, PeerFrame } from "./frames.ts";
+
+/** One path to the peer. */
+export interface PathConfig {
+  readonly id: PathId;
+  /** `alink` paths may carry the ordered stream; `mgmt` carries heartbeats only. */
+  readonly role: "alink" | "mgmt";
+  /** This host dials; else it waits for the peer's connection. */
+  readonly dials: boolean;
+}
+
+/** A host's configuration for one VM, with defaults applied. */
+export interface HostConfig {
+  readonly cluster: string;
+  readonly vm: VmId;
+  readonly host: HostId;
+  readonly peer: HostId;
+  readonly volumes: readonly VolumeShape[];
+  readonly paths: readonly PathConfig[];
+  /** Configured quorum services, preferred one first; empty: none configured. */
+  readonly services: readonly ServiceId[];
+  readonly switches: readonly SwitchId[];
+  /**
+   * Host that runs the VM when both could, and keeps the right when the pair is pre-elected without
+   * an active host.
+   */
+  readonly preferred: HostId;
+  /** `protect` was asked for on this host: it makes generation 1 of a blank pair. */
+  readonly protect: boolean;
+  readonly peerLoss: "preferred" | "continue";
+  /**
+   * Level 3 releases output once the standby has received its cause, or once both machines' results
+   * have been compared.
+   */
+  readonly release: "received" | "compared";
+  /** On a mismatch, keep the active machine or halt both until an operator chooses. */
+  readonly mismatch: "keep-active" | "stop";
+  /** The level at start. An operator can change it. */
+  readonly level: Level;
+  readonly machine: MachineBuild;
+  /** Models a longer guest boot; 0: none. */
+  readonly bootDelay: Milliseconds;
+  readonly timing: Timing;
+}
+
+export type HostEvent = {
+  readonly now: Instant;
+  /**
+   * The host's wall clock, read together with `now`; it may jump, either way. Unit: milliseconds
+   * since 1970.
+   */
+  readonly wallMs: number;
+  /** Another event follows at once, so batches of writes and input wait for it. */
+  readonly isMoreDue?: boolean;
+} & (
+  | { readonly kind: "start"; readonly disk: DiskContents; readonly ids: readonly RandomId[] }
+  /** Every `tick` ms. */
+  | { readonly kind: "tick" }
+  /** Answer to `need-ids`. */
+  | { readonly kind: "ids"; readonly ids: readonly RandomId[] }
+  /**
+   * A connection of this path passed the transport's hello. `conn` is new for every connection of
+   * this process.
+   */
+  | { readonly kind: "path-up"; readonly path: PathId; readonly conn: number }
+  | { readonly kind: "path-down"; readonly path: PathId; readonly conn: number }
+  /**
+   * A dial of this path was refused, or accepted and closed before its hello. The driver redials by
+   * itself every `redial` ms.
+   */
+  | { readonly kind: "path-refused"; readonly path: PathId }
+  | {
+      readonly kind: "peer-frame";
+      readonly path: PathId;
+      readonly conn: number;
+      readonly frame: PeerFrame;
+    }
+  | { readonly kind: "service-up"; readonly service: ServiceId; readonly conn: number }
+  | { readonly kind: "service-down"; readonly service: ServiceId; readonly conn: number }
+  | {
+      readonly kind: "service-frame";
+      readonly service: ServiceId;
+      readonly conn: number;
+      readonly frame: QuorumFrame<QuorumAnswer>;
+    }
+  | { readonly kind: "switch-up"; readonly switch: SwitchId; readonly conn: number }
+  | { readonly kind: "switch-down"; readonly switch: SwitchId; readonly conn: number }
+  | {
+      readonly kind: "switch-frame";
+      readonly switch: SwitchId;
+      readonly conn: number;
+      readonly frame: FromSwitch;
+    }
+  /** Everything given to the disk up to the commit with this token is durable. */
+  | { readonly kind: "disk-done"; readonly token: number }
+  /** A write or flush failed: the disk is dead for this VM. */
+  | { readonly kind: "disk-failed"; readonly token: number; readonly code: string }
+  /**
+   * Answer to `read-volumes`. `bad` lists the blocks whose checksum, address or entry is wrong,
+   * with the bytes as read and the CRC-32 of those; `blocks` holds them too. /
+   */
+  | {
+      readonly kind: "volumes-read";
+      readonly token: number;
+      readonly blocks: readonly BootBlock[];
+      readonly bad: readonly {
+        readonly volume: VolumeId;
+        readonly lba: Lba;
+        readonly data: Uint8Array;
+        readonly sum: number;
+      }[];
+    }
+  /** Answer to `read-blocks`, in the order asked for. */
+  | {
+      readonly kind: "blocks-read";
+      readonly token: number;
+      readonly blocks: readonly (ReadBlock & { readonly isBad: boolean })[];
+    }
+  /** Answer to `save-blocks`: durable outside the disk. */
+  | { readonly kind: "blocks-saved"; readonly token: number; readonly file: string }
+  | { readonly kind: "save-failed"; readonly token: number; readonly code: string }
+  | { readonly kind: "operator"; readonly command: OperatorCommand }
+  | { readonly kind: "machine-ready"; readonly vmBoot: VmBoot }
+  | { readonly kind: "machine-result"; readonly vmBoot: VmBoot; readonly result: MachineResult }
+  /** Answer to `machine-freeze`: the copy is the machine after every run that was given before. */
+  | { readonly kind: "machine-frozen"; readonly vmBoot: VmBoot }
+  /** Answer to `machine-read`, at most 256 KiB. */
+  | {
+      readonly kind: "machine-part";
+      readonly vmBoot: VmBoot;
+      readonly bytes: Uint8Array;
+      readonly isLast: boolean;
+    }
+  /** Answer to `machine-restore`. */
+  | { readonly kind: "machine-restored"; readonly vmBoot: VmBoot; readonly state: RestoredMachine }
+);
+
+export type HostEffect =
+  /**
+   * Best effort: dropped when that connection is gone. Frames of one connection keep their order.
+   */
+  | {
+      readonly kind: "send-peer";
+      readonly path: PathId;
+      readonly conn: number;
+      readonly frame: PeerFrame;
+    }
+  /** Drops the connection; the path's `path-down` follows. */
+  | { readonly kind: "close-path"; readonly path: PathId; readonly conn: number }
+  | {
+      readonly kind: "send-service";
+      readonly service: ServiceId;
+      readonly conn: number;
+      readonly frame: QuorumFrame<QuorumRequest>;
+    }
+  | VmEffect
+  /**
+   * Makes the ops in order, then flushes; `disk-done` with this token follows. Commits end in the
+   * order of their tokens.
+   */
+  | { readonly kind: "commit"; readonly token: number; readonly ops: readonly DiskOp[] }
+  /** Reads and verifies every block ever written, over all volumes. */
+  | { readonly kind: "read-volumes"; readonly token: number }
+  /**
+   * Reads blocks as they are with every commit given before; `isBad` when table and bytes disagree.
+   */
+  | {
+      readonly kind: "read-blocks";
+      readonly token: number;
+      readonly volume: VolumeId;
+      readonly lbas: readonly Lba[];
+    }
+  /** Writes these blocks, their checksums and the page to a new file beside the disk, flushed. */
+  | {
+      readonly kind: "save-blocks";
+      readonly token: number;
+      readonly page: Page;
+      readonly blocks: readonly BlockRuns[];
+    }
+
+  /**
+   * Begins a copy of the machine between two runs; `machine-frozen` follows. Replaces a copy that
+   * was begun.
+   */
+  | { readonly kind: "machine-freeze"; readonly vmBoot: VmBoot }
+  /**
+   * Asks for the next part of the copy; `machine-part` follows. At most one is asked for at a time.
+   */
+  | { readonly kind: "machine-read"; readonly vmBoot: VmBoot }
+  /** Makes a machine of a copy; `machine-restored` follows. Replaces a machine that runs. */
+  | {
+      readonly kind: "machine-restore";
+      readonly vmBoot: VmBoot;
+      readonly parts: readonly Uint8Array[];
+    }
+
+  /** For the record: the driver stamps it with the machine's monotonic clock. */
+  | { readonly kind: "note"; readonly note: HostNote };
+
+/** What a host reports of itself, in the order it happens. */
+export type HostNote =
+  | {
+      readonly what: "page";
+      readonly right: string;
+      readonly copy: string;
+      readonly gen: string | null;
+      readonly n: number;
+      readonly why: string;
+    }
+  | {
+      readonly what: "session";
+      readonly state: "open" | "closed";
+      readonly verdict: string | null;
+      readonly why: string;
+    }
+  | { readonly what: "suspect"; readonly why: string }
+  | {
+      readonly what: "claim";
+      readonly state: "sent" | "granted" | "refused" | "cancelled";
+      readonly from: string;
+      readonly gen: string;
+    }
+  | VmNote
+  | { readonly what: "state"; readonly derived: DerivedState }
+  | {
+      readonly what: "resync";
+      readonly state: ResyncNote;
+      readonly isFull: boolean;
+      readonly percent: number;
+    }
+  /** Reported by the active host. `entry` is a position in the input log. */
+  | {
+      readonly what: "lockstep";
+      readonly state: "joining" | "on" | "off" | "passed" | "took";
+      readonly entry: number;
+      readonly why: string;
+    }
+  /** The result of an operator's command. */
+  | {
+      readonly what: "operator";
+      readonly op: OperatorCommand["op"];
+      readonly state: "accepted" | "done" | "refused";
+      readonly why: string;
+    }
+  | { readonly what: "saved"; readonly file: string; readonly blocks: number };
+
+/** `progress` is reported at every tenth of the extents to compare. */
+export type ResyncNote = "started" | "progress" | "done" | "interrupted";
+
+/** What an operator may ask of one host. */
+export type OperatorCommand =
+  /** After a split brain: whose copy stays. `damaged`: even if it is inconsistent. */
+  | { readonly op: "resolve"; readonly keep: HostId; readonly damaged: boolean }
+  /** Boots this copy without peer and quorum service. `wallMs`: wall clock, for the page. */
+  | { readonly op: "force-boot"; readonly damaged: boolean; readonly wallMs: number }
+  /** Moves the VM to the peer: at Level 3 while it runs, at Level 2 by a boot there. */
+  | { readonly op: "switch-over" }
+  /** Moves the VM to the peer while it runs, at either level. */
+  | { readonly op: "migrate" }
+  /** Changes the protection level while the VM runs. */
+  | { readonly op: "level"; readonly level: Level }
+  /** Moves everything away, then leaves the pair. */
+  | { readonly op: "drain" }
+  /** Returns a drained host to the pair and resyncs it. */
+  | { readonly op: "undrain" };
+
+/** The state shown to operators. */
+export type DerivedState =
+  | "starting"
+  /** In sync but not yet in lockstep, so a failover would reboot the VM. */
+  | "joining"
+  /** Redundant as wanted. */
+  | "duplex"
+  | "pre-elected"
+  | "simplex"
+  | "resync-source"
+  | "resync-target"
+  | "redirect"
+  | "suspended"
+  | "blocked"
+  /** The machines differ and are halted until an operator chooses one. */
+  | "stopped"
+  | "split-brain";
+
+export type { SwitchId };

@@ -1,0 +1,231 @@
+/** Starting the VM on this host's own copy (P2). */
+
+import type { ReadBlock } from "../../disk/ops.ts";
+import { invariant } from "../../invariant.ts";
+import type { BootBlock } from "../../machine/entry.ts";
+import { drawId, mark } from "../../vm/host.ts";
+import { isPeerForced, isPromiseOver } from "../authority/claims.ts";
+import type { HostEvent } from "../contract/contract.ts";
+import type { CopiedBlock } from "../contract/frames.ts";
+import { backOff } from "../session/close.ts";
+import { beatNow } from "../session/heartbeats.ts";
+import { isPeerSilent, mustSendHello } from "../session/paths.ts";
+import { isPeerRunning, sendStream } from "../session/send.ts";
+import { noteSum, sumOf } from "../state/checksums.ts";
+import { commit, persistPage } from "../state/commits.ts";
+import {
+  copyOf,
+  emit,
+  isHalted,
+  isRightChanging,
+  note,
+  rightOf,
+  syncedSession,
+} from "../state/context.ts";
+import { noteCorrupt } from "../state/corrupt-blocks.ts";
+import type { HostState } from "../state/host-state.ts";
+import { blockKey } from "../state/keys.ts";
+import { touch } from "../state/resync.ts";
+import type { OpenSession } from "../state/session.ts";
+import type { VmState } from "../state/vm.ts";
+import { clearDirty, isDirtyEmpty } from "../storage/dirty.ts";
+import { intentCount } from "../storage/intents.ts";
+import { durableFor, forgetBoot, isWriterIdle } from "../storage/writer.ts";
+import { startRunning } from "./run.ts";
+
+type BootingVm = Extract<VmState, { readonly kind: "booting" }>;
+
+export function bootIfDue(host: HostState): void {
+  if (
+    host.vm.kind !== "none" ||
+    host.shadow !== null ||
+    !host.isStarted ||
+    !host.disk.isGood ||
+    host.eligibility.barred !== null
+  )
+    return;
+  if (isRightChanging(host) || !isPromiseOver(host) || !isWriterIdle(host) || isHeld(host)) return;
+  if (!isBootTurn(host)) return;
+  const { session } = host;
+  const peerN = session.kind === "open" ? session.peerBootN : 0;
+  const vmBoot = { id: drawId(host), n: Math.max(host.pageNext.vmBoot?.n ?? 0, peerN) + 1 };
+  forgetBoot(host);
+  const readToken = host.disk.nextToken();
+  host.vm = {
+    kind: "booting",
+    vmBoot,
+    readToken,
+    isPageDurable: false,
+    blocks: null,
+    rotten: new Map(),
+    lost: new Set(),
+    bad: [],
+    isStarted: false,
+  };
+  note(host, { what: "vm", state: "booting", boot: vmBoot.id, why: rightOf(host) });
+  alertEarlierMismatch(host);
+  persistPage(host, { ...host.pageNext, vmBoot }, { kind: "boot" });
+  emit(host, { kind: "read-volumes", token: readToken });
+}
+
+/** Warns that the VM boots from a copy which a diverged machine has written to. */
+function alertEarlierMismatch(host: HostState): void {
+  const { differedAt } = host.mismatch;
+  if (differedAt === null || rightOf(host) !== "sole") return;
+  host.mismatch.machineReplaced();
+  note(host, {
+    what: "alert",
+    code: "boot-after-mismatch",
+    detail: `${differedAt} the machines differed: this copy may hold writes of the faulty one`,
+  });
+}
+
+/** A hold applies as soon as it is requested. `force` and `keep` allow a boot. */
+function isHeld(host: HostState): boolean {
+  const { page, pageNext } = host;
+  const { isDraining } = host.move;
+  const isAsked = [page, pageNext].some(
+    ({ hold }) => hold !== null && hold.kind !== "force" && hold.kind !== "keep",
+  );
+  return isDraining || isHalted(host) || isAsked;
+}
+
+function isBootTurn(host: HostState): boolean {
+  const right = rightOf(host);
+  if (right === "sole") return isStandaloneBootTurn(host);
+  const par = syncedSession(host);
+  if (par === null || par.step !== null || copyOf(host) !== "in-sync") return false;
+  if (par.verdict.kind === "par" && par.verdict.equalise !== null) return false;
+  if (par.turn !== host.config.host || isPeerRunning(par, host)) return false;
+  if (intentCount(host) > 0 || !par.peerIntentsEmpty) return false;
+  // Even an elected host needs a lease, since its peer may have begun a boot in an earlier session.
+  return host.lease.isHeld(host.now);
+}
+
+/** A standalone host boots unless the peer runs the VM on this copy. */
+function isStandaloneBootTurn(host: HostState): boolean {
+  const { session, config } = host;
+  if (isLeftToPeer(host)) return false;
+  // After a forced boot of the peer, wait for an operator as in a split brain.
+  if (session.kind === "none") return !mustSendHello(host) && !isPeerForced(host);
+  if (session.kind !== "open") return false;
+  const { verdict } = session;
+  if (verdict.kind === "discard") return verdict.keeper === config.host;
+  return verdict.kind === "resync" || verdict.kind === "refuse";
+}
+
+/** After a VM failure here, a reachable peer gets a moment to resync and boot instead. */
+function isLeftToPeer(host: HostState): boolean {
+  const { pageNext, eligibility, now, config } = host;
+  const { failedBoot } = host.eligibility;
+  if (failedBoot === null || pageNext.vmBoot?.id !== failedBoot || isPeerSilent(host)) return false;
+  return now - eligibility.backOff.until < config.timing.stepTimeout;
+}
+
+export function volumesRead(host: HostState, event: HostEvent & { kind: "volumes-read" }): void {
+  const { vm } = host;
+  if (vm.kind !== "booting" || vm.readToken !== event.token) return;
+  vm.blocks = [...event.blocks];
+  vm.bad = event.bad;
+  const [first] = event.bad;
+  if (first === undefined) return;
+  const session = fetchSession(host);
+  note(host, {
+    what: "alert",
+    code: "bad-block",
+    detail: `${event.bad.length} blocks do not match their checksums, the first is ${first.volume}/${first.lba}`,
+  });
+  if (session === null) {
+    host.vm = { kind: "none" };
+    // A paired host is only reconnecting, and fetches the block on its next attempt.
+    if (rightOf(host) === "sole") host.eligibility.barForBlocks(event.bad);
+    return;
+  }
+  for (const { volume, lba } of event.bad) {
+    const key = blockKey(volume, lba);
+    // If only the stored checksum is corrupt, the peer has the same bytes.
+    const sum = host.mirror.rotten.get(key) ?? sumOf(host.mirror.sumsHere, volume, lba);
+    vm.rotten.set(key, sum);
+    sendStream(host, session, { kind: "fetch", volume, lba });
+  }
+}
+
+/** The session, if the peer may have a good copy of a corrupt block. */
+function fetchSession(host: HostState): OpenSession | null {
+  const { session } = host;
+  const isSource = session.kind === "open" && session.resync?.side === "source";
+  return isSource ? session : syncedSession(host);
+}
+
+/** Accepts the peer's block if it matches the checksum that was written here. */
+export function takeFetched(
+  host: HostState,
+  volume: number,
+  lba: number,
+  block: CopiedBlock | null,
+): void {
+  const { vm } = host;
+  const key = blockKey(volume, lba);
+  if (vm.kind !== "booting" || vm.blocks === null || !vm.rotten.has(key)) return;
+  if (block === null || block.sum !== vm.rotten.get(key)) vm.lost.add(key);
+  else repairBlock(host, vm, { volume, ...block });
+  if (vm.lost.size === 0 || vm.lost.size < vm.rotten.size) return;
+  giveUpBoot(
+    host,
+    vm.bad.filter((bad) => vm.lost.has(blockKey(bad.volume, bad.lba))),
+  );
+}
+
+/** Some blocks could not be repaired. An operator may force a boot without them. */
+function giveUpBoot(host: HostState, lost: readonly ReadBlock[]): void {
+  host.vm = { kind: "none" };
+  if (rightOf(host) === "sole") {
+    host.eligibility.barForBlocks(lost);
+    return;
+  }
+  // Record their real checksums, so that the next handshake finds the difference.
+  for (const { volume, lba, sum, data } of lost) {
+    const written =
+      host.mirror.rotten.get(blockKey(volume, lba)) ?? sumOf(host.mirror.sumsHere, volume, lba);
+    noteCorrupt(host, { volume, lba, sum: written, data });
+    noteSum(host.mirror.sumsHere, volume, lba, sum);
+  }
+  backOff(host, "bad-block");
+}
+
+function repairBlock(host: HostState, vm: BootingVm, { volume, lba, sum, data }: ReadBlock): void {
+  const { session } = host;
+  const key = blockKey(volume, lba);
+  mark(host, "block-repaired");
+  noteSum(host.mirror.sumsHere, volume, lba, sum);
+  commit(host, [{ op: "block", volume, lba, data, sum }], { kind: "clear" });
+  if (session.kind === "open" && session.resync?.side === "source") touch(session.resync, key);
+  const at = vm.blocks?.findIndex((own) => own.volume === volume && own.lba === lba) ?? -1;
+  // The disk and the machine each keep their buffer.
+  if (at !== -1) vm.blocks?.splice(at, 1, { volume, lba, data: data.slice() });
+  vm.rotten.delete(key);
+}
+
+export function startMachineIfDue(host: HostState): void {
+  const { vm } = host;
+  if (vm.kind !== "booting" || vm.isStarted || !vm.isPageDurable || vm.blocks === null) return;
+  if (vm.rotten.size > 0) {
+    // The peer was lost during the fetch. Start over.
+    if (fetchSession(host) === null) host.vm = { kind: "none" };
+    return;
+  }
+  vm.isStarted = true;
+  const blocks: readonly BootBlock[] = vm.blocks;
+  vm.blocks = null;
+  emit(host, { kind: "machine-start", vmBoot: vm.vmBoot, blocks, delay: host.config.bootDelay });
+}
+
+export function machineReady(host: HostState, event: HostEvent & { kind: "machine-ready" }): void {
+  const { vm } = host;
+  if (vm.kind !== "booting" || vm.vmBoot.id !== event.vmBoot.id) return;
+  invariant(durableFor(host) === 0, "a boot has written nothing before it runs");
+  if (host.page.right !== "sole" && !isDirtyEmpty(host)) clearDirty(host);
+  startRunning(host, vm.vmBoot);
+  const { session } = host;
+  if (session.kind === "open") beatNow(host, session);
+}

@@ -1,0 +1,127 @@
+/** Moves the VM to the peer, live or by a reboot. The hosts' rights do not change. */
+
+import type { RandomId, VmBoot } from "../../identity.ts";
+import { mark } from "../../vm/host.ts";
+import { isSettled } from "../lockstep/join.ts";
+import { passIfDue } from "../lockstep/takeover.ts";
+import { sendClean } from "../mirror/mirror.ts";
+import { barSelf, closeSession } from "../session/close.ts";
+import { endMove } from "../session/end-lockstep.ts";
+import { sendStream } from "../session/send.ts";
+import { stopVm } from "../session/stop-vm.ts";
+import { isRightChanging, note, syncedSession } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { OpenSession } from "../state/session.ts";
+import { clearIdleIntents, intentCount } from "../storage/intents.ts";
+
+/** A move ends with its session. Otherwise the VM could wait for a lost peer for ever. */
+export function endMoveIfCut(host: HostState): void {
+  if (host.move.handover === null && !host.move.isDraining) return;
+  // The next handshake shows whether the peer took the VM.
+  if (syncedSession(host) !== null || host.shadow?.isPasser === true) return;
+  mark(host, "move-cut");
+  endMove(host, "the session with the peer ended: try again");
+}
+
+/** Timeout of a live migration, in milliseconds. */
+const LIVE_MAX = 60_000;
+
+/** Hands the VM over once nothing is in flight. */
+export function handOverIfDue(host: HostState): void {
+  const { vm } = host;
+  const { handover } = host.move;
+  const session = syncedSession(host);
+  if (handover === null || vm.kind !== "running" || session === null) return;
+  if (session.isLeaving) {
+    endMove(host, "the peer is being drained");
+    return;
+  }
+  if (handover.isLive) {
+    if (host.now - handover.since < LIVE_MAX) passIfDue(host, session);
+    else endMove(host, "the peer could not join the running VM");
+    return;
+  }
+  if (!isSettled(host, vm)) return;
+  sendClean(host);
+  clearIdleIntents(host, 0);
+  if (intentCount(host) > 0) return;
+  const { vmBoot } = vm;
+  const { op } = handover;
+  host.move.endHandover();
+  stopVm(host, op ?? "no switch is heard");
+  passTurn(host, session, vmBoot);
+  if (op === "drain") host.move.beginDrain();
+  else if (op !== null)
+    note(host, { what: "operator", op, state: "done", why: "the VM was handed over" });
+}
+
+/** The peer stopped the VM with both copies in sync. This host boots once it has a lease. */
+export function takeHandover(host: HostState, session: OpenSession, vmBoot: VmBoot): void {
+  if (session.verdict.kind !== "par" || host.vm.kind !== "none") {
+    mark(host, "handover-ignored");
+    return;
+  }
+  if (session.peerBoot?.id !== vmBoot.id) mark(host, "handover-of-an-unseen-boot");
+  clearIdleIntents(host, 0);
+  session.peerBoot = null;
+  session.endedBoot = vmBoot.id;
+  session.turn = host.config.host;
+  host.lease.takeTurn(host.now);
+}
+
+/** The VM failed here and the peer could not go standalone. Once in sync, the peer boots it. */
+export function yieldTurnIfDue(host: HostState): void {
+  const { vm, pageNext } = host;
+  const { failedBoot } = host.eligibility;
+  const session = syncedSession(host);
+  if (failedBoot === null || session === null || vm.kind !== "none" || isRightChanging(host))
+    return;
+  if (session.verdict.kind !== "par" || session.verdict.equalise !== null || session.isLeaving)
+    return;
+  const { vmBoot } = pageNext;
+  host.eligibility.turnYielded();
+  const isLast = vmBoot?.id === failedBoot && session.peerBoot === null;
+  if (vmBoot === null || !isLast || session.turn !== host.config.host) return;
+  mark(host, "turn-yielded");
+  passTurn(host, session, vmBoot);
+}
+
+function passTurn(host: HostState, session: OpenSession, vmBoot: VmBoot): void {
+  host.lease.surrender();
+  session.turn = host.config.peer;
+  sendStream(host, session, { kind: "handover", vmBoot });
+}
+
+/** Asks the peer to continue without this host, once the VM has left. */
+export function leaveIfDue(host: HostState): void {
+  if (!host.move.isDraining || host.vm.kind !== "none") return;
+  const session = syncedSession(host);
+  if (session === null || session.isLeaveSent) return;
+  // Wait for the peer's boot, unless it is this host's turn and so no boot will come.
+  if (session.peerBoot === null && session.turn !== host.config.host) return;
+  session.isLeaveSent = true;
+  sendStream(host, session, { kind: "leave" });
+}
+
+/** Why a host that left the pair has no session. */
+export const DRAINED = "drained";
+
+/** A `bye` completes a drain if `from` is the generation in which this host ceded. */
+export function takeBye(
+  host: HostState,
+  session: OpenSession,
+  reason: string,
+  from: RandomId | null,
+): void {
+  const { right, gen } = host.page;
+  const isReleased =
+    host.move.isDraining && session.isLeaveSent && right === "ceded" && from === gen?.id;
+  if (isReleased) host.move.endDrain();
+  closeSession(host, `the peer said bye: ${reason}`);
+  host.handshake.schedule(host.now);
+  if (!isReleased) return;
+  // The VM may have been passed here while `leave` was in flight.
+  stopVm(host, DRAINED);
+  note(host, { what: "operator", op: "drain", state: "done", why: "the peer is elected" });
+  barSelf(host, DRAINED);
+}

@@ -1,0 +1,75 @@
+/** Handles the switches. An active host that loses them all migrates the VM to its peer. */
+
+import { announceTo, takeSwitchFrame, withdraw } from "../../vm/sessions.ts";
+import type { HostEvent } from "../contract/contract.ts";
+import { isLanLost } from "../session/paths.ts";
+import { isHalted, note, rightOf, syncedSession } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { OpenSession } from "../state/session.ts";
+
+const HEARD = 200;
+/** Milliseconds of LAN silence at the peer after which a requested move is refused. */
+const UNREACHED = 1_000;
+
+/** This automatic move is cancelled if a switch returns before the peer has the VM. */
+export function leaveSilentLanIfDue(host: HostState): void {
+  const { handover } = host.move;
+  if (host.vm.kind !== "running" || isHalted(host)) return;
+  if (!isLanLost(host)) {
+    if (handover?.op === null) host.move.endHandover();
+    return;
+  }
+  const session = syncedSession(host);
+  if (handover !== null || host.move.isDraining || session === null || session.isLeaving) return;
+  if (session.peerLanSilentFor === null || session.peerLanSilentFor >= HEARD) return;
+  if (session.verdict.kind === "par" && session.verdict.equalise !== null) return;
+  note(host, {
+    what: "alert",
+    code: "lan-lost",
+    detail: "no switch is reachable: moving the VM to the peer, which can reach one",
+  });
+  host.move.begin({ op: null, isLive: session.unlike === null, since: host.now });
+}
+
+export function isPeerUnreached(host: HostState, { peerLanSilentFor }: OpenSession): boolean {
+  return !isLanLost(host) && peerLanSilentFor !== null && peerLanSilentFor >= UNREACHED;
+}
+
+export function takeSwitch(
+  host: HostState,
+  event: HostEvent & { kind: "switch-up" | "switch-down" | "switch-frame" },
+): void {
+  const vm = host.vm.kind === "running" ? host.vm : null;
+  if (event.kind === "switch-up") {
+    host.lan.connected(event.switch, event.conn);
+    if (vm?.isAnnounced === true) announceTo(host, vm, event.switch);
+    return;
+  }
+  if (host.lan.switches.get(event.switch) !== event.conn) return;
+  if (event.kind === "switch-down") {
+    host.lan.disconnected(event.switch);
+    return;
+  }
+  const isRejected = takeSwitchFrame(host, vm, event.switch, event.frame);
+  // The peer is not running the VM, so the switch remembers older disks. Outnumber them.
+  if (isRejected && syncedSession(host) !== null && isArming(host)) host.claim.requireRearm();
+}
+
+/** Without a service an elected host arms the pair itself. */
+function isArming(host: HostState): boolean {
+  const right = rightOf(host);
+  return right === "open" || (right === "elected" && host.config.services.length === 0);
+}
+
+/** Milliseconds for a switch to learn of the VM's new host. */
+const PASSED_MAX = 1_000;
+
+/**
+ * Withdraws a migrated VM, or a switch that reaches only this host would keep accepting clients.
+ */
+export function withdrawPassedIfDue(host: HostState): void {
+  const { passedOn } = host.move;
+  if (passedOn === null || host.now - passedOn.at < PASSED_MAX) return;
+  host.move.withdrawn();
+  if (host.vm.kind === "none") withdraw(host, passedOn, false);
+}

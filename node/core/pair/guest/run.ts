@@ -1,0 +1,106 @@
+/** Runs the VM under the pair's rules for input and output. */
+
+import type { VmBoot } from "../../identity.ts";
+import { invariant } from "../../invariant.ts";
+import type { MachineResult } from "../../machine/entry.ts";
+import { mark } from "../../vm/host.ts";
+import { appendEntries, nextInput, runEntries, setSuspended } from "../../vm/input.ts";
+import { releaseOutputs } from "../../vm/output.ts";
+import { announceIfDue, endUnlisted, noteEnded } from "../../vm/sessions.ts";
+import {
+  acknowledgeKnown,
+  digestIfDue,
+  isLogHeld,
+  logEntries,
+  noteResult,
+} from "../lockstep/active.ts";
+import { isCopyDoubted } from "../lockstep/mismatch.ts";
+import { EPOCHS_MAX, takeWrites, WRITES_MAX } from "../mirror/mirror.ts";
+import { isInputToWait } from "../resync/source.ts";
+import { backOff } from "../session/close.ts";
+import { mayIntake } from "../session/heartbeats.ts";
+import { stopVm } from "../session/stop-vm.ts";
+import { isHalted, note } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import { isLockstepOn, releasableTo } from "../state/lockstep.ts";
+import { newPairVm, type RunningVm } from "../state/vm.ts";
+import { isStandalone } from "../storage/dirty.ts";
+
+export function startRunning(host: HostState, vmBoot: VmBoot): void {
+  host.vm = newPairVm(host, vmBoot);
+  note(host, { what: "vm", state: "ready", boot: vmBoot.id, why: "booted" });
+}
+
+/** Feeds input to the machine if this host may serve. One batch runs at a time. */
+export function pump(host: HostState): void {
+  const { vm, mirror } = host;
+  if (vm.kind !== "running") return;
+  setSuspended(host, vm, !mayIntake(host, host.now));
+  if (vm.isBusy || vm.isSuspended || host.isMoreDue) return;
+  // Back-pressure also applies to a guest that never flushes.
+  const isFull = mirror.lastWrite - mirror.completed >= WRITES_MAX;
+  if (isFull || mirror.flushes - mirror.completedFlush >= EPOCHS_MAX) {
+    mark(host, "epochs-full");
+    return;
+  }
+  if (vm.backlog.length > 0) {
+    runEntries(host, vm, vm.backlog);
+    vm.backlog = [];
+    return;
+  }
+  if (isMoving(host, vm) || isLogHeld(host, vm) || isCopyDoubted(host)) return;
+  if (isInputToWait(host)) return;
+  const payloads = nextInput(host, vm);
+  if (payloads.length === 0) return;
+  invariant(mayIntake(host, host.now), "input is taken in only with the right to it");
+  const entries = appendEntries(host, vm, [...payloads, ...digestIfDue(host, vm)]);
+  logEntries(host, vm, entries);
+  runEntries(host, vm, entries);
+}
+
+/** Input stops because the VM is about to move. */
+function isMoving(host: HostState, vm: RunningVm): boolean {
+  const { handover } = host.move;
+  if (handover === null || vm.last === 0) return false;
+  return !handover.isLive || isLockstepOn(vm);
+}
+
+export function machineResult(host: HostState, boot: VmBoot, result: MachineResult): void {
+  const { vm } = host;
+  if (vm.kind !== "running" || vm.vmBoot.id !== boot.id) return;
+  vm.isBusy = false;
+  vm.timerAt = result.timerAt;
+  const isDrained = vm.exec < vm.inheritedTo && result.exec >= vm.inheritedTo;
+  vm.exec = result.exec;
+  takeWrites(host, result);
+  vm.held.push(...result.outputs);
+  noteResult(host, vm, result);
+  noteEnded(vm, result.ended);
+  if (isDrained) endUnlisted(host, vm);
+  if (result.trap !== null) {
+    note(host, { what: "vm", state: "trapped", boot: vm.vmBoot.id, why: result.trap.why });
+    note(host, {
+      what: "alert",
+      code: "guest-trapped",
+      detail: `entry ${result.trap.at}: ${result.trap.why}`,
+    });
+    const isInherited = isStandalone(host) && result.trap.at <= vm.inheritedTo;
+    stopVm(host, "the guest trapped");
+    // An inherited entry would trap on either host, so reboot without a back-off.
+    if (!isInherited) backOff(host, "guest-trapped");
+    return;
+  }
+  announceIfDue(host, vm);
+}
+
+/**
+ * Releases output whose earlier flushes are complete and, in lockstep, whose cause the standby has
+ * (P3, LS6). The lease is not checked again.
+ */
+export function release(host: HostState): void {
+  const { vm, mirror } = host;
+  if (vm.kind !== "running" || isHalted(host)) return;
+  // Acknowledge first, or a switch could repeat an answered request after a failover.
+  acknowledgeKnown(host, vm);
+  releaseOutputs(host, vm, mirror.completedFlush, releasableTo(vm, host.config.release));
+}

@@ -1,0 +1,352 @@
+/** The handshake that opens a session, and the check of each frame against that session. */
+
+import type { RandomId } from "../../identity.ts";
+import { drawId, mark } from "../../vm/host.ts";
+import { cancelClaim } from "../authority/claims.ts";
+import type { HelloView, PathId, PeerBody, PeerFrame } from "../contract/frames.ts";
+import { isStalledTooLong } from "../health/failed-disk.ts";
+import { unlikeness } from "../lockstep/compatibility.ts";
+import { isCopyDoubted, isCopySuspect } from "../lockstep/mismatch.ts";
+import { lockstepView } from "../lockstep/takeover.ts";
+import { reconnect } from "../reconnect/reconnect.ts";
+import type { Verdict } from "../reconnect/verdict.ts";
+import { closeSession } from "../session/close.ts";
+import { heard, isUpAlink, pathOf } from "../session/paths.ts";
+import { isLower, sendLoose, sendStream } from "../session/send.ts";
+import { seenServices } from "../session/services.ts";
+import { digestsOf } from "../state/checksums.ts";
+import { persistPage } from "../state/commits.ts";
+import { note, rightOf, syncedSession } from "../state/context.ts";
+import { corruptExtents } from "../state/corrupt-blocks.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { OpenSession, PathState } from "../state/session.ts";
+import { isOwing } from "../storage/complete.ts";
+import { intentList } from "../storage/intents.ts";
+import { durableFor, isWriterIdle } from "../storage/writer.ts";
+import { enterVerdict } from "./verdicts.ts";
+
+/**
+ * A hello describes a settled disk: no page change or write of an old session is in flight (P17). A
+ * host with a failed disk connects only to keep its VM running on the peer's copy.
+ */
+function isReadyForHello(host: HostState): boolean {
+  if (!host.isStarted || host.suspicion.exclusion !== null || isSilent(host)) return false;
+  if (!host.disk.isGood) return host.vm.kind === "running";
+  // A page that only probes the disk changes nothing.
+  const isMoving = host.pages.some(
+    ({ page, after }) => page !== host.page || after.kind !== "nothing",
+  );
+  if (isMoving || isStalledTooLong(host)) return false;
+  return host.vm.kind === "running" || host.shadow !== null || isWriterIdle(host);
+}
+
+/** A standalone host never falls silent, since a peer that was elected earlier might take over. */
+function isSilent(host: HostState): boolean {
+  return host.eligibility.barred?.by === "own" && rightOf(host) !== "sole";
+}
+
+function viewOf(host: HostState): HelloView {
+  const { vm } = host;
+  return {
+    host: host.config.host,
+    page: host.page,
+    running: vm.kind === "running",
+    suspended: vm.kind === "running" && vm.isSuspended,
+    vmBoot: vm.kind === "running" ? vm.vmBoot : host.page.vmBoot,
+    applied: durableFor(host),
+    lastWrite: vm.kind === "running" ? host.mirror.lastWrite : 0,
+    doubts: vm.kind === "running" && isCopySuspect(host),
+    intents: intentList(host),
+    digests: digestsOf(host.mirror.sumsHere),
+    diskGood: host.disk.isGood,
+    rotten: corruptExtents(host),
+    protect: host.config.protect,
+    seen: seenServices(host),
+    mustRearm: host.claim.mustRearm,
+    machine: host.config.machine,
+    level: host.protection.level,
+    lockstep: lockstepView(host),
+  };
+}
+
+/**
+ * Reconnects to compare the copies once the peer has every write. A remaining difference comes from
+ * its machine.
+ */
+export function compareAgainIfDue(host: HostState): void {
+  const session = syncedSession(host);
+  if (session?.verdict.kind !== "par" || host.vm.kind !== "running" || isOwing(host)) return;
+  if (!isCopyDoubted(host) || host.vm.isBusy || session.verdict.equalise !== null) return;
+  // On a slow disk the new hello could be so late that the peer takes over.
+  if (!isReadyForHello(host)) return;
+  mark(host, "compared-again");
+  closeSession(host, "the copies are compared again");
+  host.handshake.schedule(host.now);
+}
+
+/**
+ * The lower host opens the session. Retries rotate over the A-links, since a black-holed link looks
+ * connected.
+ */
+export function openIfDue(host: HostState): void {
+  if (host.session.kind !== "none" || !isLower(host) || host.claim.pending !== null) return;
+  if (host.now < host.handshake.dueAt || !isReadyForHello(host)) return;
+  const up = host.paths.filter(isUpAlink);
+  const path = up[host.handshake.timeouts % up.length];
+  if (path === undefined || path.conn === null) return;
+  const nonce = drawId(host);
+  const view = viewOf(host);
+  host.session = {
+    kind: "hello-sent",
+    path: path.config.id,
+    conn: path.conn,
+    nonce,
+    view,
+    since: host.now,
+  };
+
+  // The peer's silence counts only from the first hello.
+  if (host.handshake.isRequired) for (const way of host.paths) if (way.conn !== null) heard(way);
+  host.handshake.sent(host.now + helloTimeout(host));
+  sendLoose(host, path, null, { kind: "hello", nonce, answers: null, view });
+}
+
+/**
+ * Half the failure timeout, or more on a slow link. Suspicion drops a pending hello, so a retry
+ * must go out between two suspicions.
+ */
+function helloTimeout(host: HostState): number {
+  // The VM waits until the peer is standalone, so retry quickly.
+  if (!host.disk.isGood) return host.config.timing.redial;
+  const { claimRetry, silence, stepTimeout } = host.config.timing;
+  return Math.max(claimRetry, silence / 2, Math.min(2 * host.handshake.roundTrip, stepTimeout));
+}
+
+/** A late reply shows that the peer is alive and the link slow. The next hello waits longer. */
+function learnFromLate(host: HostState, path: PathState, id: RandomId | null): boolean {
+  if (!host.handshake.answeredLate(id, host.now)) return false;
+  heard(path);
+  return true;
+}
+
+/** Times out a handshake, so that a retry or a claim can follow. */
+export function giveUpHelloIfDue(host: HostState): void {
+  const { session } = host;
+  if (session.kind !== "hello-sent" && session.kind !== "answered") return;
+  if (host.now < session.since + helloTimeout(host)) return;
+  host.handshake.timedOut(session);
+  host.session = { kind: "none" };
+}
+
+export function takeHello(
+  host: HostState,
+  path: PathState,
+  body: PeerBody & { kind: "hello" },
+): void {
+  heard(path);
+  if (path.conn === null || path.config.role !== "alink") return;
+  if (body.answers === null) {
+    if (isLower(host)) return;
+    if (host.suspicion.exclusion !== null) {
+      // Ignore an excluded peer, so that the pending claim stays valid.
+      mark(host, "hello-of-a-barred-peer");
+      return;
+    }
+    closeSession(host, "the peer opens a new session");
+    cancelClaim(host, "the peer started a handshake");
+    host.handshake.received({
+      path: path.config.id,
+      conn: path.conn,
+      nonce: body.nonce,
+      view: body.view,
+    });
+    return;
+  }
+  const { session } = host;
+  if (
+    session.kind !== "hello-sent" ||
+    session.nonce !== body.answers ||
+    session.conn !== path.conn
+  ) {
+    mark(host, "hello-answer-late");
+    if (learnFromLate(host, path, body.answers) && session.kind === "none")
+      host.handshake.schedule(host.now);
+    return;
+  }
+  host.handshake.completed(host.now - session.since);
+  const id = xorIds(session.nonce, body.nonce);
+  const { path: way, conn, view: mine } = session;
+  const open = openSession(host, { path: way, conn, id, mine, view: body.view });
+  sendStream(host, open, { kind: "opened" });
+  enterVerdict(host, open, mine, body.view);
+}
+
+/** Detects a one-way link: hellos keep arriving, but every reply is lost. */
+function isUnheard(host: HostState): boolean {
+  const right = rightOf(host);
+  // A standalone host needs no claim, but handshakes delay its boot.
+  const isWaiting = right === "sole" && host.vm.kind === "none";
+  if (!isWaiting && right !== "open" && right !== "elected") return false;
+  return host.handshake.replying(host.now, host.config.timing.stepTimeout);
+}
+
+/** The higher host replies but does not act yet, because the hello may be stale. */
+export function answerHelloIfDue(host: HostState): void {
+  const hello = host.handshake.pending;
+  if (hello === null) return;
+  const path = pathOf(host, hello.path);
+  if (path?.conn !== hello.conn) {
+    host.handshake.dropPending();
+    return;
+  }
+  if (host.claim.pending !== null || host.now < host.handshake.dueAt || !isReadyForHello(host))
+    return;
+  host.handshake.dropPending();
+  // Never go standalone beside a peer that already is.
+  if (hello.view.page.right !== "sole" && isUnheard(host)) {
+    host.suspicion.exclude("the peer does not receive handshake replies", host.now);
+    return;
+  }
+  const nonce = drawId(host);
+  const mine = viewOf(host);
+  sendLoose(host, path, null, { kind: "hello", nonce, answers: hello.nonce, view: mine });
+  const { conn, view } = hello;
+  const id = xorIds(hello.nonce, nonce);
+  host.session = { kind: "answered", path: hello.path, conn, id, mine, view, since: host.now };
+}
+
+function openSession(
+  host: HostState,
+  hello: {
+    readonly path: PathId;
+    readonly conn: number;
+    readonly id: RandomId;
+    readonly mine: HelloView;
+    readonly view: HelloView;
+  },
+): OpenSession {
+  const verdict = reconnect(hello.mine, hello.view);
+  const { page, running, vmBoot, intents, seen } = hello.view;
+  const session: OpenSession = {
+    kind: "open",
+    id: hello.id,
+    path: hello.path,
+    conn: hello.conn,
+    openedAt: host.now,
+    verdict,
+    sent: 0,
+    received: 0,
+    peerRight: page.right,
+    peerGenNow: page.gen,
+    peerBoot: running ? vmBoot : null,
+    peerBootN: page.vmBoot?.n ?? 0,
+    peerIntentsEmpty: intents.length === 0,
+    peerBeat: 0,
+    peerSeen: seen,
+    peerLanSilentFor: null,
+    unlike: unlikeness(hello.mine.machine, hello.view.machine),
+    isUnlikeReported: false,
+    step: null,
+    heldCede: null,
+    heldPair: null,
+    turn: host.config.preferred,
+    endedBoot: null,
+    resync: null,
+    isLeaving: false,
+    isLeaveSent: false,
+    areMapsSent: false,
+    levelSent: hello.mine.running ? hello.mine.level : null,
+  };
+  host.session = session;
+  host.lease.sessionOpened(host.now);
+  for (const path of host.paths) if (path.conn !== null) heard(path);
+  note(host, {
+    what: "session",
+    state: "open",
+    verdict: verdict.row,
+    why: verdict.kind === "refuse" ? verdict.why : verdict.kind,
+  });
+  if (isBelieved(verdict)) rememberPeer(host, hello.view);
+  return session;
+}
+
+/**
+ * A refused peer's view is not stored, because the stored view exposes stale snapshots (D4). Nor is
+ * one whose copy differs: if the session ends early, the next must see the restart again.
+ */
+function isBelieved(verdict: Verdict): boolean {
+  if (verdict.kind === "refuse") return false;
+  return verdict.kind !== "par" || verdict.equalise === null;
+}
+
+function rememberPeer(host: HostState, view: HelloView): void {
+  const { gen, right, copy, starts, startId } = view.page;
+  const known = host.pageNext.peer;
+  const isSame =
+    known !== null &&
+    known.gen?.id === gen?.id &&
+    known.gen?.n === gen?.n &&
+    known.right === right &&
+    known.copy === copy &&
+    known.startId === startId;
+  if (isSame) return;
+  persistPage(
+    host,
+    { ...host.pageNext, peer: { gen, right, copy, starts, startId } },
+    { kind: "nothing" },
+  );
+}
+
+/** Session id: equal on both sides, and new if either nonce is. */
+function xorIds(left: RandomId, right: RandomId): RandomId {
+  let id = "";
+  for (let at = 0; at < left.length; at += 1) {
+    const digit = Number.parseInt(left.charAt(at), 16) ^ Number.parseInt(right.charAt(at), 16);
+    id += digit.toString(16);
+  }
+  return id;
+}
+
+/**
+ * Checks that a frame belongs to the open session and continues its stream.
+ *
+ * @returns the session, or null when the frame is to be dropped
+ */
+export function acceptFrame(
+  host: HostState,
+  path: PathState,
+  frame: PeerFrame,
+): OpenSession | null {
+  openIfConfirmed(host, frame);
+  const { session } = host;
+  if (session.kind !== "open" || frame.session !== session.id) {
+    mark(host, "frame-of-another-session");
+    // Tell the opener at once that this handshake was abandoned, which saves it a timeout.
+    const isGivenUp = learnFromLate(host, path, frame.session);
+    if (isGivenUp || frame.body.kind === "opened")
+      sendLoose(host, path, frame.session, { kind: "bye", reason: "the handshake timed out" });
+    return null;
+  }
+  heard(path);
+  if (frame.number === 0) return session;
+  if (
+    path.config.id !== session.path ||
+    path.conn !== session.conn ||
+    frame.number !== session.received + 1
+  ) {
+    mark(host, "stream-gap");
+    closeSession(host, `frame ${frame.number} came after ${session.received}`);
+    return null;
+  }
+  session.received += 1;
+  return session;
+}
+
+/** A frame of the answered session proves that its opener is there and holds the answer. */
+function openIfConfirmed(host: HostState, frame: PeerFrame): void {
+  const { session } = host;
+  if (session.kind !== "answered" || frame.session !== session.id) return;
+  host.handshake.completed(host.now - session.since);
+  const open = openSession(host, session);
+  enterVerdict(host, open, session.mine, session.view);
+}

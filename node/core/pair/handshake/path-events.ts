@@ -1,0 +1,68 @@
+/** Connections to the peer come and go. */
+
+import { mark } from "../../vm/host.ts";
+import { cancelClaim } from "../authority/claims.ts";
+import type { PathId } from "../contract/frames.ts";
+import { closeSession } from "../session/close.ts";
+import { isUpAlink, pathOf } from "../session/paths.ts";
+import { isLower } from "../session/send.ts";
+import { emit } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { PathState } from "../state/session.ts";
+
+export function pathUp(host: HostState, id: PathId, conn: number): void {
+  const path = pathOf(host, id);
+  if (path === undefined) return;
+  if (path.conn !== null) pathDown(host, id, path.conn);
+  path.conn = conn;
+  path.silentFor = 0;
+  path.isRefused = false;
+  if (path.config.role !== "alink" || host.session.kind !== "none") return;
+  const isFirst = host.paths.every((other) => other === path || !isUpAlink(other));
+  host.handshake.linkUp(host.now, isFirst);
+  if (isLower(host) && host.suspicion.exclusion === null)
+    cancelClaim(host, "a link to the peer is up again");
+}
+
+export function pathDown(host: HostState, id: PathId, conn: number): void {
+  const path = pathOf(host, id);
+  if (path?.conn !== conn) return;
+  path.conn = null;
+  // A peer that dials gets `redial` to reconnect, unless it was already silent.
+  if (!path.config.dials && path.silentFor < host.config.timing.silence) path.silentFor = 0;
+  path.isRefused = false;
+  pathClosed(host, path, conn);
+}
+
+export function pathRefused(host: HostState, id: PathId): void {
+  const path = pathOf(host, id);
+  if (path !== undefined && path.conn === null) path.isRefused = true;
+}
+
+/**
+ * Closes connections that are silent during a session, since a black hole closes nothing. The
+ * session ends with its stream. Silence keeps counting, so suspicion is not delayed.
+ */
+export function giveUpSilentPaths(host: HostState): void {
+  const { session } = host;
+  if (session.kind !== "open") return;
+  for (const path of host.paths) {
+    const { conn, silentFor, config } = path;
+    if (conn === null || silentFor < host.config.timing.silence) continue;
+    mark(host, "silent-path");
+    emit(host, { kind: "close-path", path: config.id, conn });
+    path.conn = null;
+    path.isRefused = false;
+    if (config.id !== session.path) continue;
+    closeSession(host, `${config.id} is silent`);
+    host.handshake.schedule(host.now);
+  }
+}
+
+/** The session ends with its stream's connection. */
+function pathClosed(host: HostState, path: PathState, conn: number): void {
+  const { session } = host;
+  if (session.kind === "none" || session.conn !== conn || session.path !== path.config.id) return;
+  closeSession(host, `${path.config.id} closed`);
+  host.handshake.schedule(host.now);
+}

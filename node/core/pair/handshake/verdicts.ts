@@ -1,0 +1,193 @@
+/** What a host does when a session opens, by the verdict of the reconnect table. */
+
+import { succeed } from "../../disk/page.ts";
+import { extentOf } from "../../units.ts";
+import { mark } from "../../vm/host.ts";
+import { endHold, expireResolve, meetSplitBrain } from "../authority/split-brain.ts";
+import { sendArmed } from "../authority/steps.ts";
+import type { HelloView } from "../contract/frames.ts";
+import { checkPeerCopy } from "../lockstep/mismatch.ts";
+import { meetInLockstep } from "../lockstep/takeover.ts";
+import { appliedOf, resend } from "../mirror/mirror.ts";
+import { isExtentAlike } from "../reconnect/equality.ts";
+import type { AtPar, Refusal, Verdict } from "../reconnect/verdict.ts";
+import { protect } from "../resync/pairing.ts";
+import { beginSource, suspect } from "../resync/source.ts";
+import { beginTarget } from "../resync/target.ts";
+import { beatNow, followBoot } from "../session/heartbeats.ts";
+import { stopVm } from "../session/stop-vm.ts";
+import { commit, persistPage, persistTwice } from "../state/commits.ts";
+import { note, rightOf } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { OpenSession } from "../state/session.ts";
+import { clearAllIntents, nameIntents } from "../storage/intents.ts";
+
+export function enterVerdict(
+  host: HostState,
+  session: OpenSession,
+  mine: HelloView,
+  peer: HelloView,
+): void {
+  mark(host, `reconnect-${session.verdict.row}`);
+  host.eligibility.sessionOpened();
+  // The peer's copy is unusable, so only this host could serve.
+  const isSurvivor =
+    session.verdict.kind === "refuse" && session.verdict.survivor === host.config.host;
+  host.handshake.concluded(
+    session.verdict.kind === "refuse",
+    isSurvivor || isLeftToOperator(session),
+  );
+  expireResolve(host, session);
+  const isResumed = meetInLockstep(host, session, mine, peer);
+  if (host.session !== session || host.suspicion.exclusion !== null) return;
+  const { verdict } = session;
+  if (verdict.kind === "par" || verdict.kind === "resync") proveBlocks(host, mine, peer);
+  switch (verdict.kind) {
+    case "refuse":
+      refuse(host, verdict);
+      return;
+    case "protect":
+      protect(host, verdict.source);
+      return;
+    case "resync":
+      meetSole(host, session, verdict, { mine, peer });
+      return;
+    case "redirect":
+      if (verdict.runner === host.config.host) redirectToPeer(host, session, peer);
+      return;
+    case "split-brain":
+      meetSplitBrain(host, session);
+      return;
+    case "discard":
+      if (verdict.loser === host.config.host)
+        stopVm(host, "an operator chose the peer's copy", true);
+      return;
+    case "par":
+      meetInSync(host, session, verdict, { mine, peer, isResumed });
+      return;
+  }
+}
+
+/** Neither host may continue, so an operator must decide. A VM on a failed disk does not serve. */
+export function isLeftToOperator({ verdict, peerRight, peerBoot }: OpenSession): boolean {
+  if (verdict.kind !== "refuse" || verdict.row === "D1" || verdict.survivor !== null) return false;
+  if (verdict.row === "dead-disk") return true;
+  return peerRight !== "sole" && peerBoot === null;
+}
+
+/** Rewrites corrupt checksum entries where the peer holds the same bytes, so this copy can boot. */
+function proveBlocks(host: HostState, mine: HelloView, peer: HelloView): void {
+  const { unproven } = host.mirror;
+  if (unproven.size === 0) return;
+  const alike = [...unproven.values()].filter(({ volume, lba }) =>
+    isExtentAlike(mine, peer, { volume, extent: extentOf(lba) }),
+  );
+  if (alike.length === 0) return;
+  mark(host, "block-repaired");
+  commit(
+    host,
+    alike.map((block) => ({ op: "block", ...block })),
+    { kind: "clear" },
+  );
+}
+
+/**
+ * Both hosts keep their data. A survivor treats its peer as lost, a standalone host continues, and
+ * any other is barred until the next session.
+ */
+function refuse(host: HostState, verdict: Refusal): void {
+  const { host: self } = host.config;
+  const detail = `${verdict.row}: ${verdict.why}`;
+  if (host.handshake.refusedFor !== detail)
+    note(host, { what: "alert", code: verdict.code, detail });
+  host.handshake.refused(detail);
+  if (verdict.quarantine.includes(self)) {
+    stopVm(host, "this disk is a stale snapshot or a clone");
+    // A snapshot's resync source and its memory of the peer are stale too. They would cause an
+    // incomplete delta copy, or a rejection of the only good disk.
+    persistTwice(
+      host,
+      {
+        ...host.pageNext,
+        right: "none",
+        copy: verdict.keep,
+        resyncFrom: null,
+        peer: null,
+        hold: null,
+      },
+      { kind: "quarantined" },
+    );
+    return;
+  }
+  if (verdict.survivor === self) {
+    mark(host, "peer-worthless");
+    host.suspicion.exclude(verdict.why, host.now);
+    return;
+  }
+  if (!host.disk.isGood) stopVm(host, "the peer is standalone");
+  const isHindered = verdict.row === "D17" || (verdict.row !== "D1" && rightOf(host) !== "sole");
+  if (isHindered) host.eligibility.bar("verdict", verdict.row);
+}
+
+/** P24: the peer's copy holds this very boot. */
+function redirectToPeer(host: HostState, session: OpenSession, peer: HelloView): void {
+  if (host.vm.kind !== "running") return;
+  mark(host, "redirected");
+  host.vm.overGen = peer.page.gen;
+  resend(host, session, appliedOf(host, peer));
+}
+
+function meetSole(
+  host: HostState,
+  session: OpenSession,
+  verdict: Verdict & { kind: "resync" },
+  views: { readonly mine: HelloView; readonly peer: HelloView },
+): void {
+  if (verdict.source === host.config.host) {
+    endHold(host);
+    beginSource(host, session, { isFull: verdict.isFull, ...views });
+    return;
+  }
+  stopVm(host, "the peer is standalone");
+  beginTarget(session);
+}
+
+function meetInSync(
+  host: HostState,
+  session: OpenSession,
+  verdict: AtPar,
+  by: { readonly mine: HelloView; readonly peer: HelloView; readonly isResumed: boolean },
+): void {
+  const { mine, peer, isResumed } = by;
+  checkPeerCopy(host, mine, peer);
+  if (verdict.isRearmDue) host.claim.requireRearm();
+  if (verdict.silent.length > 0) suspect(host, verdict.silent);
+  if (verdict.equalise !== null) mark(host, "copies-differ");
+  // If the session ends now, the host whose copy is to stay claims first.
+  if (verdict.equalise === host.config.peer)
+    host.claim.schedule(host.now + host.config.timing.stepTimeout);
+  if (peer.running && peer.vmBoot !== null) {
+    followBoot(host, peer.vmBoot);
+    nameIntents(host, peer.lastWrite);
+  }
+  // The VM finished booting during the handshake. The peer must learn the boot before its writes.
+  const isReadySince = host.vm.kind === "running" && !mine.running;
+  if (isReadySince) beatNow(host, session);
+  if (!isReadySince && !mine.running && !peer.running && verdict.equalise === null && !isResumed) {
+    if (mine.intents.length > 0) mark(host, "intents-equal");
+    clearAllIntents(host);
+  }
+  if (verdict.row === "D13" && host.page.right === "open" && peer.page.gen !== null) {
+    persistPage(
+      host,
+      { ...succeed(host.pageNext, peer.page.gen), right: "elected" },
+      { kind: "elected", session: session.id },
+    );
+  }
+  if (verdict.row === "D13" && host.page.right === "ceded") {
+    session.peerRight = "elected";
+    session.peerGenNow = host.page.gen;
+  }
+  if (verdict.row === "D14" && host.page.right === "open") sendArmed(host, session);
+  if (host.session === session && !isResumed) resend(host, session, appliedOf(host, peer));
+}

@@ -1,0 +1,50 @@
+/** Checksums up a host's state in one word for operators. */
+
+import { mayStayArmed } from "../authority/claims.ts";
+import type { DerivedState } from "../contract/contract.ts";
+import { isHalted, note, rightOf } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+
+export function noteDerived(host: HostState): void {
+  const derived = derive(host);
+  if (derived === host.derived) return;
+  host.derived = derived;
+  note(host, { what: "state", derived });
+}
+
+function derive(host: HostState): DerivedState {
+  const { session, pageNext, vm } = host;
+  const right = rightOf(host);
+  if (!host.isStarted) return "starting";
+  if (isHalted(host)) return "stopped";
+  if (pageNext.hold?.kind === "split-brain" || pageNext.hold?.kind === "discard")
+    return "split-brain";
+  if (session.kind === "open") {
+    const { verdict, peerRight } = session;
+    if (verdict.kind === "split-brain") return "split-brain";
+    if (verdict.kind === "par" && verdict.equalise === null) {
+      // Armed without a quorum service, only one host could go standalone.
+      const isArmed = pageNext.arbiter !== null || mayStayArmed(host.config);
+      if (isPartOf(right) || isPartOf(peerRight) || !isArmed) return "pre-elected";
+      if (right === "open" && peerRight === "open") return isAsWanted(host) ? "duplex" : "joining";
+    }
+    if (verdict.kind === "redirect") return "redirect";
+    if (verdict.kind === "resync")
+      return verdict.source === host.config.host ? "resync-source" : "resync-target";
+  }
+  if (pageNext.copy === "behind" || pageNext.copy === "inconsistent") return "resync-target";
+  if (right === "sole") return "simplex";
+  return vm.kind === "running" ? "suspended" : "blocked";
+}
+
+/** At Level 3 a failover is one from memory only while lockstep is on. */
+function isAsWanted(host: HostState): boolean {
+  const { vm, shadow } = host;
+  const { level } = host.protection;
+  if (level === 2) return true;
+  return vm.kind === "running" ? vm.lock?.phase === "on" : shadow?.phase === "on";
+}
+
+function isPartOf(right: string): boolean {
+  return right === "elected" || right === "ceded";
+}

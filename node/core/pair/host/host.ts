@@ -1,0 +1,164 @@
+/**
+ * The host core for one VM: `step(event) → effects`. Pure but for its own private state. A driver
+ * performs the effects of a step in order and awaits none of them. /
+ */
+
+import { sameBoot } from "../../identity.ts";
+import { invariant, unreachable } from "../../invariant.ts";
+import { serviceDown, takeAnswer } from "../authority/answers.ts";
+import type { HostConfig, HostEffect, HostEvent } from "../contract/contract.ts";
+import { machineReady, volumesRead } from "../guest/boot.ts";
+import { takeSwitch, withdrawPassedIfDue } from "../guest/lan.ts";
+import { machineResult } from "../guest/run.ts";
+import { pathDown, pathRefused, pathUp } from "../handshake/path-events.ts";
+import { diskFailed, watchDisk } from "../health/failed-disk.ts";
+import { watchMachine, watchStandby } from "../lockstep/hang.ts";
+import { machineFrozen, machinePart } from "../lockstep/join.ts";
+import { machineRestored, shadowResult } from "../lockstep/standby.ts";
+import { tidyIntents } from "../mirror/mirror.ts";
+import { countSilence } from "../session/paths.ts";
+import { beatServices, serviceOf, serviceUp } from "../session/services.ts";
+import { type HostState, initialState } from "../state/host-state.ts";
+import { blocksRead, blocksSaved, committed } from "./durable.ts";
+import { takePeerFrame } from "./incoming.ts";
+import { takeCommand } from "./operator.ts";
+import { type HostPeek, peekInto } from "./peek.ts";
+import { reconcile } from "./reconcile.ts";
+import { start } from "./start.ts";
+
+export interface HostCore {
+  /** @returns effects in the order in which the driver is to start them */
+  step(event: HostEvent): readonly HostEffect[];
+  peek(): HostPeek;
+}
+
+export function createHost(config: HostConfig): HostCore {
+  const host = initialState(config);
+  const peek = peekInto(host);
+  return {
+    step(event) {
+      invariant(event.now >= host.now, "a host's clock never runs backwards");
+      host.now = event.now;
+      host.wall.read(event.wallMs, host.now);
+      host.isMoreDue = event.isMoreDue === true;
+      host.out = [];
+      take(host, event);
+      reconcile(host);
+      return host.out;
+    },
+    peek: () => peek,
+  };
+}
+
+function take(host: HostState, event: HostEvent): void {
+  switch (event.kind) {
+    case "start":
+      start(host, event);
+      return;
+    case "tick":
+      tick(host);
+      return;
+    case "ids":
+      host.ids.push(...event.ids);
+      return;
+    case "path-up":
+      pathUp(host, event.path, event.conn);
+      return;
+    case "path-down":
+      pathDown(host, event.path, event.conn);
+      return;
+    case "path-refused":
+      pathRefused(host, event.path);
+      return;
+    case "peer-frame":
+      takePeerFrame(host, event.path, event.conn, event.frame);
+      return;
+    case "service-up":
+    case "service-down":
+    case "service-frame":
+      takeService(host, event);
+      return;
+    case "switch-up":
+    case "switch-down":
+    case "switch-frame":
+      takeSwitch(host, event);
+      return;
+    case "disk-done":
+      committed(host, event.token);
+      return;
+    case "disk-failed":
+      diskFailed(host, event.code);
+      return;
+    case "volumes-read":
+      volumesRead(host, event);
+      return;
+    case "blocks-read":
+      blocksRead(host, event);
+      return;
+    case "blocks-saved":
+    case "save-failed":
+      blocksSaved(host, event);
+      return;
+    case "operator":
+      takeCommand(host, event.command);
+      return;
+    case "machine-ready":
+    case "machine-result":
+    case "machine-frozen":
+    case "machine-part":
+    case "machine-restored":
+      takeMachine(host, event);
+      return;
+    default:
+      unreachable(event);
+  }
+}
+
+type MachineEvent = Extract<HostEvent, { readonly kind: `machine-${string}` }>;
+
+function takeMachine(host: HostState, event: MachineEvent): void {
+  const { shadow } = host;
+  switch (event.kind) {
+    case "machine-ready":
+      machineReady(host, event);
+      return;
+    case "machine-result":
+      if (shadow !== null && sameBoot(shadow.vm.vmBoot, event.vmBoot))
+        shadowResult(host, shadow, event.result);
+      else machineResult(host, event.vmBoot, event.result);
+      return;
+    case "machine-frozen":
+      machineFrozen(host, event.vmBoot);
+      return;
+    case "machine-part":
+      machinePart(host, event);
+      return;
+    case "machine-restored":
+      machineRestored(host, event.vmBoot, event.state);
+      return;
+  }
+}
+
+function tick(host: HostState): void {
+  const counted = countSilence(host);
+  if (!host.isStarted) return;
+  host.lan.tick(counted);
+  withdrawPassedIfDue(host);
+  watchDisk(host, counted);
+  watchMachine(host, counted);
+  watchStandby(host, counted);
+  beatServices(host);
+
+  tidyIntents(host);
+}
+
+function takeService(
+  host: HostState,
+  event: HostEvent & { kind: "service-up" | "service-down" | "service-frame" },
+): void {
+  const service = serviceOf(host, event.service);
+  if (service === undefined) return;
+  if (event.kind === "service-up") serviceUp(host, service, event.conn);
+  else if (event.kind === "service-down") serviceDown(host, service, event.conn);
+  else if (service.conn === event.conn) takeAnswer(host, service, event.frame);
+}

@@ -1,0 +1,289 @@
+/** Operator commands. Each is accepted or refused at once by a note. */
+
+import type { DiskOp } from "../../disk/ops.ts";
+import { type Page, succeed } from "../../disk/page.ts";
+import { type Generation, sameGeneration } from "../../identity.ts";
+import { drawId } from "../../vm/host.ts";
+import { cancelClaim, nextGeneration, numberedAbove } from "../authority/claims.ts";
+import { discardOwn, genAbovePeer } from "../authority/split-brain.ts";
+import type { OperatorCommand } from "../contract/contract.ts";
+import { DRAINED } from "../guest/handover.ts";
+import { isPeerUnreached } from "../guest/lan.ts";
+import { isLeftToOperator } from "../handshake/verdicts.ts";
+import { unlikePeer } from "../lockstep/join.ts";
+import { choose } from "../lockstep/mismatch.ts";
+import { placeInPast } from "../reconnect/stale-snapshot.ts";
+import type { Verdict } from "../reconnect/verdict.ts";
+import { closeSession } from "../session/close.ts";
+import { endMove } from "../session/end-lockstep.ts";
+import { mayIntake } from "../session/heartbeats.ts";
+import { isPeerSilent, mustSendHello } from "../session/paths.ts";
+import { sendStream } from "../session/send.ts";
+import { stopVm } from "../session/stop-vm.ts";
+import { noteSum } from "../state/checksums.ts";
+import { persistPage, persistTwice } from "../state/commits.ts";
+import { isHalted, isRightChanging, note, syncedSession } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import { addDirty, markIntentsDirty } from "../storage/dirty.ts";
+
+export function takeCommand(host: HostState, command: OperatorCommand): void {
+  const why = refusalOf(host, command) ?? execute(host, command);
+  const state = why === null ? "accepted" : "refused";
+  note(host, { what: "operator", op: command.op, state, why: why ?? "" });
+  if (command.op === "undrain" && why === null)
+    note(host, { what: "operator", op: "undrain", state: "done", why: "reconnecting to the peer" });
+}
+
+/** @returns why the command is refused, or null */
+function refusalOf(host: HostState, command: OperatorCommand): string | null {
+  if (!host.isStarted) return "the host is starting";
+  if (!host.disk.isGood) return "the disk is dead";
+  if (isRightChanging(host)) return "a state change is being persisted: try again";
+  if (isHalted(host) && command.op !== "resolve" && command.op !== "force-boot")
+    return "the machines differ: run resolve --keep first";
+  switch (command.op) {
+    case "resolve":
+      return command.keep === host.config.host || command.keep === host.config.peer
+        ? null
+        : `there is no host ${command.keep} in this pair`;
+    case "force-boot":
+      return refusalOfForce(host, command.damaged);
+    case "switch-over":
+      return refusalOfMove(host) ?? refusalElsewhere(host);
+    case "migrate":
+      return refusalOfMove(host) ?? refusalElsewhere(host) ?? unlikePeer(host);
+    case "level":
+      return refusalElsewhere(host) ?? (command.level === 3 ? unlikePeer(host) : null);
+    case "drain":
+      return refusalOfMove(host);
+    case "undrain":
+      return host.eligibility.barred?.why === DRAINED || isBeingDrained(host)
+        ? null
+        : "this host was not drained";
+  }
+}
+
+function refusalOfMove(host: HostState): string | null {
+  const session = syncedSession(host);
+  if (session === null) return "no in-sync peer can take over";
+  if (session.verdict.kind === "par" && session.verdict.equalise !== null)
+    return "the copies differ";
+  if (isPeerUnreached(host, session))
+    return "no switch reaches the peer: the VM's clients would lose it";
+  if (host.move.handover !== null || host.move.isDraining) return "the VM is being moved already";
+  return null;
+}
+
+function refusalElsewhere({ vm }: HostState): string | null {
+  return vm.kind === "running" ? null : "the VM does not run here";
+}
+
+function refusalOfForce(host: HostState, damaged: boolean): string | null {
+  const { session } = host;
+  const { barred } = host.eligibility;
+  if (host.page.right === "sole" && barred?.why === "bad-block")
+    return damaged ? null : "a block is corrupt: use --damaged to boot this copy anyway";
+  if (session.kind === "open" && !isLeftToOperator(session))
+    return "the peer is connected: a forced boot could cause a split brain";
+  if (isMeeting(host)) return MEETING;
+  if (host.vm.kind === "booting" || mayIntake(host, host.now)) return "the VM runs here";
+  const { right, copy, gen } = host.page;
+  if (right === "sole") return "this host is standalone and boots without force";
+  if (gen === null || copy === "blank") return "this disk is blank";
+  if (copy === "inconsistent" && !damaged)
+    return "the copy is inconsistent: use --damaged to boot it anyway";
+  return null;
+}
+
+const MEETING = "still looking for the peer: try again";
+
+/**
+ * The peer is neither connected nor lost, and may be serving. This is bounded in time, because a
+ * one-way link or repeated refusals never give a session.
+ */
+function isMeeting(host: HostState): boolean {
+  const { session, now, handshake, config } = host;
+  if (session.kind === "open" || host.handshake.needsOperator || isPeerSilent(host)) return false;
+  return now - handshake.since < config.timing.stepTimeout;
+}
+
+/** @returns why it was not done; null when it is in flight */
+function execute(host: HostState, command: OperatorCommand): string | null {
+  switch (command.op) {
+    case "resolve":
+      return resolve(host, command.keep, command.damaged);
+    case "force-boot": {
+      const why = reconnectFirst(host);
+      if (why === null) force(host, command);
+      return why;
+    }
+    case "switch-over":
+    case "migrate": {
+      const isLive = command.op === "migrate" || isFollowed(host);
+      host.move.begin({ op: command.op, isLive, since: host.now });
+      return null;
+    }
+    case "level":
+      host.protection.request(command.level, host.now);
+      return null;
+    case "drain":
+      if (host.vm.kind === "none") host.move.beginDrain();
+      else host.move.begin({ op: "drain", isLive: isFollowed(host), since: host.now });
+      return null;
+    case "undrain":
+      undrain(host);
+      return null;
+  }
+}
+
+/** A sent `leave` cannot be withdrawn within its session, so cancelling it closes the session. */
+function undrain(host: HostState): void {
+  const { session } = host;
+  if (isBeingDrained(host)) {
+    endMove(host, "the drain was cancelled by undrain");
+    if (session.kind === "open" && session.isLeaveSent)
+      closeSession(host, "the drain was cancelled");
+  } else host.eligibility.lift();
+  host.handshake.schedule(host.now);
+}
+
+function isBeingDrained(host: HostState): boolean {
+  const { handover, isDraining } = host.move;
+  return isDraining || handover?.op === "drain";
+}
+
+/** Lockstep is running or requested. It can outlast a request for Level 2. */
+function isFollowed(host: HostState): boolean {
+  const { vm } = host;
+  const { level } = host.protection;
+  if (vm.kind === "running" && vm.lock !== null) return true;
+  return level === 3 && unlikePeer(host) === null;
+}
+
+function resolve(host: HostState, keep: string, damaged: boolean): string | null {
+  const { page, pageNext, session, config } = host;
+  if (isHalted(host)) return choose(host, keep, damaged);
+  if (page.right === "none" && page.copy === "behind" && keep === config.peer) {
+    // D9: the operator lets the copy of a stale snapshot become a target.
+    persistPage(host, { ...host.pageNext, copy: "inconsistent" }, { kind: "chosen" });
+    return null;
+  }
+  if (page.right !== "sole") {
+    return damaged && keep === config.host
+      ? "this copy can only be booted by force"
+      : "this host is not standalone: there is nothing to resolve";
+  }
+  if (keep === config.peer && session.kind === "open" && !isOfTwo(session.verdict))
+    return "the peer is not standalone: there is nothing to resolve";
+  if (keep === config.peer && isMeeting(host)) return MEETING;
+  if (keep === config.peer) {
+    stopVm(host, "an operator chose the peer's copy", true);
+    // The peer may have been told to discard its copy too.
+    if (session.kind === "open") sendStream(host, session, { kind: "keep" });
+    discardOwn(host);
+    return null;
+  }
+  const known = pageNext.hold?.kind;
+  const isDue = known === "split-brain" || known === "discard";
+  // Refuse a choice made in advance, when the peer's later writes cannot be known.
+  const isPeerGranted = host.services.some(
+    ({ record }) => record?.holder === config.peer && !isKnownPast(page, record.gen),
+  );
+  const isKnown = isDue || known === "keep" || isPeerGranted;
+  if (!isKnown && !(session.kind === "open" && isOfTwo(session.verdict)))
+    return `${config.peer} is not known to be standalone: send the command there, or retry after the hosts reconnect`;
+  const hold = { kind: "keep", wallMs: null } as const;
+  const kept = { ...host.pageNext, gen: genAbovePeer(host), hold };
+  persistPage(host, kept, { kind: "kept" });
+  if (session.kind === "open" && session.verdict.kind === "split-brain")
+    sendStream(host, session, { kind: "discard" });
+  else closeSession(host, "an operator chose this copy");
+  return null;
+}
+
+/** A grant from before the copies were last in sync is irrelevant. */
+function isKnownPast(page: Page, gen: Generation | null): boolean {
+  return sameGeneration(page.gen, gen) || placeInPast(page, gen) !== null;
+}
+
+/** Both hosts are standalone. */
+function isOfTwo({ kind }: Verdict): boolean {
+  return kind === "split-brain" || kind === "discard";
+}
+
+/** A host that barred itself must reconnect before a forced boot, since its peer may be serving. */
+function reconnectFirst(host: HostState): string | null {
+  const { handshake } = host;
+  const { barred } = host.eligibility;
+  if (barred?.by !== "own" || (handshake.pending === null && !mustSendHello(host))) return null;
+  if (barred.why === DRAINED)
+    return "this host was drained and its peer may be serving: undrain it first";
+  host.eligibility.lift();
+  host.handshake.schedule(host.now);
+  return "this host is reconnecting to its peer after a VM failure: try again";
+}
+
+/**
+ * Added to a forced generation's number. If this disk is a stale snapshot, the switches have
+ * followed generations that it does not know.
+ */
+const UNKNOWN_MAX = 1_000;
+
+/** Forces a boot. Once the page is durable, each reachable service is told to refuse the peer. */
+function force(host: HostState, command: OperatorCommand & { op: "force-boot" }): void {
+  // A pending claim or handshake describes the state before the force (P8).
+  cancelClaim(host, "an operator forces this copy");
+  stopVm(host, "an operator forces this copy");
+  closeSession(host, "an operator forces this copy");
+  host.eligibility.lift();
+  const { pageNext } = host;
+  const isDamaged = pageNext.copy === "inconsistent" || host.eligibility.badBlocks.length > 0;
+  const next = nextGeneration(host, isDamaged ? "damaged" : "forced", drawId(host));
+  const records = host.services.map(({ record }) => record?.gen);
+  const gen = numberedAbove({ ...next, n: next.n + UNKNOWN_MAX }, [pageNext.peer?.gen, ...records]);
+  const joint = pageNext.gen?.kind === "joint" ? pageNext.gen : null;
+  const parent = pageNext.parent?.kind === "joint" ? pageNext.parent : null;
+  const ops = [...markIntentsDirty(host), ...sealBadBlocks(host)];
+  note(host, {
+    what: "alert",
+    code: isDamaged ? "forced-damaged" : "forced",
+    detail: `an operator boots a copy that was ${pageNext.right}, ${pageNext.copy}`,
+  });
+  persistTwice(
+    host,
+    {
+      ...succeed(withoutHalfPairing(pageNext), gen),
+      right: "sole",
+      copy: "ahead",
+      base: joint === null ? baseOfLone(pageNext) : { gen: joint, parent },
+      resyncFrom: null,
+      hold: { kind: "force", wallMs: command.wallMs },
+    },
+    { kind: "sole", why: "forced" },
+    ops,
+  );
+}
+
+/** A copy that was already standalone keeps its dirty map. */
+function baseOfLone({ right, base }: Page): Page["base"] {
+  return right === "sole" ? base : null;
+}
+
+/** Accepts corrupt blocks as they are, for the guest and for the next resync. */
+function sealBadBlocks(host: HostState): readonly DiskOp[] {
+  const blocks = host.eligibility.takeBadBlocks();
+  return blocks.flatMap(({ volume, lba, data, sum }): readonly DiskOp[] => {
+    noteSum(host.mirror.sumsHere, volume, lba, sum);
+    return [{ op: "block", volume, lba, data, sum }, ...addDirty(host, volume, [lba])];
+  });
+}
+
+/**
+ * Drops a pairing that perhaps only this target persisted (T4). D9 would otherwise take the source,
+ * which may have kept serving, for a stale snapshot.
+ */
+function withoutHalfPairing(page: Page): Page {
+  const { right, parent, history } = page;
+  const isPerhapsHalf = right === "ceded" && parent !== null && parent.kind !== "joint";
+  return isPerhapsHalf ? { ...page, gen: parent, history: history.slice(1) } : page;
+}

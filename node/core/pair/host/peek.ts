@@ -1,0 +1,170 @@
+import type { CopyState, Page, Right } from "../../disk/page.ts";
+import type { RandomId, VmBoot, VolumeId } from "../../identity.ts";
+import type { Instant } from "../../units.ts";
+import type { DerivedState } from "../contract/contract.ts";
+import { mayIntake } from "../session/heartbeats.ts";
+import { copyOf, rightOf } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import { isLockstepOn } from "../state/lockstep.ts";
+import { isOwing } from "../storage/complete.ts";
+
+/** A live, read-only view of the host for invariants and tests. */
+export interface HostPeek {
+  readonly page: Page;
+  readonly pageNext: Page;
+  /** Right and copy that this host acts on now. */
+  readonly right: Right;
+  readonly copy: CopyState;
+  readonly running: boolean;
+  readonly vmBoot: VmBoot | null;
+  /** Highest entry in the log of the VM that runs here; 0: none does. */
+  readonly lastEntry: number;
+  readonly leaseUntil: Instant | null;
+  readonly promiseUntil: Instant;
+  readonly session: {
+    readonly id: RandomId;
+    readonly peerRight: Right;
+    readonly peerGen: RandomId | null;
+    /** Numbered frames of this session. */
+    readonly sent: number;
+    readonly received: number;
+  } | null;
+  /** Write number durable here, and complete wherever it must be. */
+  readonly durable: number;
+  readonly completed: number;
+  /** The VM runs here and has incomplete writes. */
+  readonly isOwing: boolean;
+  /** Computed when asked for. */
+  readonly intents: ReadonlyMap<VolumeId, ReadonlySet<number>>;
+  readonly derived: DerivedState;
+  readonly barred: string | null;
+  /** A claim is pending. */
+  readonly isClaiming: boolean;
+  /** Commits given to the disk and not yet durable. */
+  readonly commitsUnderWay: number;
+  /** Null without lockstep. */
+  readonly lockstep: LockstepPeek | null;
+  mayIntake(now: Instant): boolean;
+}
+
+export interface LockstepPeek {
+  readonly role: "runner" | "standby";
+  /** Each host writes its own copy, and the standby may take over from memory. */
+  readonly isOn: boolean;
+  readonly boot: VmBoot;
+  /** Highest entry in the log. */
+  readonly last: number;
+}
+
+export function peekInto(host: HostState): HostPeek {
+  return new Peek(host);
+}
+
+function lockstepOf({ vm, shadow }: HostState): LockstepPeek | null {
+  if (shadow !== null) {
+    const { vmBoot: boot, last } = shadow.vm;
+    return { role: "standby", isOn: shadow.phase === "on", boot, last };
+  }
+  if (vm.kind !== "running" || vm.lock === null) return null;
+  return { role: "runner", isOn: isLockstepOn(vm), boot: vm.vmBoot, last: vm.last };
+}
+
+/**
+ * Invariants read this after every step. It is a class because V8 stores object literals with
+ * accessors as dictionaries, which are much slower.
+ */
+class Peek implements HostPeek {
+  readonly #host: HostState;
+
+  constructor(host: HostState) {
+    this.#host = host;
+  }
+
+  get page(): Page {
+    return this.#host.page;
+  }
+
+  get pageNext(): Page {
+    return this.#host.pageNext;
+  }
+
+  get right(): Right {
+    return rightOf(this.#host);
+  }
+
+  get copy(): CopyState {
+    return copyOf(this.#host);
+  }
+
+  get running(): boolean {
+    return this.#host.vm.kind === "running";
+  }
+
+  get vmBoot(): VmBoot | null {
+    const { vm } = this.#host;
+    return vm.kind === "none" ? null : vm.vmBoot;
+  }
+
+  get lastEntry(): number {
+    const { vm } = this.#host;
+    return vm.kind === "running" ? vm.last : 0;
+  }
+
+  get leaseUntil(): Instant | null {
+    return this.#host.lease.until;
+  }
+
+  get promiseUntil(): Instant {
+    return this.#host.lease.promiseUntil;
+  }
+
+  get session(): HostPeek["session"] {
+    const { session } = this.#host;
+    if (session.kind !== "open") return null;
+    const { id, peerRight, peerGenNow, sent, received } = session;
+    return { id, peerRight, peerGen: peerGenNow?.id ?? null, sent, received };
+  }
+
+  get durable(): number {
+    return this.#host.mirror.writer.durable;
+  }
+
+  get completed(): number {
+    return this.#host.mirror.completed;
+  }
+
+  get isOwing(): boolean {
+    return this.#host.vm.kind === "running" && isOwing(this.#host);
+  }
+
+  get intents(): HostPeek["intents"] {
+    const { intents } = this.#host.mirror;
+    return new Map(
+      [...intents].map(([volume, extents]) => [volume, new Set(extents.keys())] as const),
+    );
+  }
+
+  get derived(): DerivedState {
+    return this.#host.derived;
+  }
+
+  get barred(): string | null {
+    return this.#host.eligibility.barred?.why ?? null;
+  }
+
+  get isClaiming(): boolean {
+    return this.#host.claim.pending !== null;
+  }
+
+  get lockstep(): LockstepPeek | null {
+    return lockstepOf(this.#host);
+  }
+
+  get commitsUnderWay(): number {
+    return this.#host.disk.commits.size;
+  }
+
+  mayIntake(now: Instant): boolean {
+    return mayIntake(this.#host, now);
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Derives the next transitions from the state, after every event. A lost message therefore costs a
+ * timeout and cannot wedge the pair.
+ *
+ * Each stage sees what the earlier ones decided:
+ * 1. Failure detection closes dead sessions before anything is sent on them.
+ * 2. The session and the right to serve are settled before the VM moves, boots or takes input.
+ * 3. The guest comes last, so that it batches everything this step has unblocked.
+ */
+
+import { announceIfDue } from "../../vm/sessions.ts";
+import { goStandaloneIfDue } from "../authority/claims.ts";
+import { sendMapsIfDue } from "../authority/split-brain.ts";
+import {
+  armIfDue,
+  disarmIfDue,
+  endStepIfLate,
+  partIfDue,
+  takeHeldCede,
+} from "../authority/steps.ts";
+import { suspectIfDue } from "../authority/suspect.ts";
+import { bootIfDue, startMachineIfDue } from "../guest/boot.ts";
+import { endMoveIfCut, handOverIfDue, leaveIfDue, yieldTurnIfDue } from "../guest/handover.ts";
+import { leaveSilentLanIfDue } from "../guest/lan.ts";
+import { pump, release } from "../guest/run.ts";
+import {
+  answerHelloIfDue,
+  compareAgainIfDue,
+  giveUpHelloIfDue,
+  openIfDue,
+} from "../handshake/hello.ts";
+import { giveUpSilentPaths } from "../handshake/path-events.ts";
+import { joinIfDue, reportLevelChangeIfDue, sendLevelIfDue } from "../lockstep/join.ts";
+import { executeIfDue } from "../lockstep/standby.ts";
+import { pairIfDue, takeHeldPair } from "../resync/pairing.ts";
+import { copyIfDue, mergeIfDue } from "../resync/source.ts";
+import { sendChecksumsIfDue, sendCopiedIfDue, stepDownIfDue } from "../resync/target.ts";
+import { endBackOffIfDue } from "../session/close.ts";
+import { beatIfDue } from "../session/heartbeats.ts";
+import type { HostState } from "../state/host-state.ts";
+import { startRoundIfDue } from "../storage/writer.ts";
+import { noteDerived } from "./derived-state.ts";
+
+export function reconcile(host: HostState): void {
+  detectFailures(host);
+  if (host.isStarted) {
+    connectOrClaim(host);
+    resync(host);
+    armIfDue(host);
+    disarmIfDue(host);
+    placeVm(host);
+    protectVm(host);
+    runVm(host);
+  }
+  noteDerived(host);
+}
+
+/** Exclusions precede suspicion, and suspicion of the peer precedes giving up single paths. */
+function detectFailures(host: HostState): void {
+  endBackOffIfDue(host);
+  if (host.isStarted) partIfDue(host);
+  suspectIfDue(host);
+  giveUpSilentPaths(host);
+}
+
+/**
+ * Answering a hello precedes a claim, because it proves that the peer is alive. A claim precedes
+ * sending a hello, because a pending hello blocks claims (P8).
+ */
+function connectOrClaim(host: HostState): void {
+  endStepIfLate(host);
+  takeHeldCede(host);
+  takeHeldPair(host);
+  answerHelloIfDue(host);
+  giveUpHelloIfDue(host);
+  goStandaloneIfDue(host);
+  compareAgainIfDue(host);
+  openIfDue(host);
+}
+
+/** In protocol order, so that one step can pass several phases. */
+function resync(host: HostState): void {
+  stepDownIfDue(host);
+  mergeIfDue(host);
+  copyIfDue(host);
+  sendChecksumsIfDue(host);
+  sendCopiedIfDue(host);
+  sendMapsIfDue(host);
+  pairIfDue(host);
+}
+
+/** Everything that gives the turn to the peer precedes the boot. */
+function placeVm(host: HostState): void {
+  endMoveIfCut(host);
+  leaveSilentLanIfDue(host);
+  handOverIfDue(host);
+  leaveIfDue(host);
+  yieldTurnIfDue(host);
+  bootIfDue(host);
+  startMachineIfDue(host);
+}
+
+/** Lockstep begins and ends between batches, so this precedes new input. */
+function protectVm(host: HostState): void {
+  beatIfDue(host);
+  joinIfDue(host);
+  reportLevelChangeIfDue(host);
+  sendLevelIfDue(host);
+  executeIfDue(host);
+}
+
+/** Finished output and queued writes go out before new input is accepted. */
+function runVm(host: HostState): void {
+  release(host);
+  startRoundIfDue(host);
+  pump(host);
+  if (host.vm.kind === "running") announceIfDue(host, host.vm);
+}

@@ -1,0 +1,45 @@
+/** Loads what the host finds on its disk. */
+
+import type { DiskOp } from "../../disk/ops.ts";
+import { blankPage, type Page } from "../../disk/page.ts";
+import { drawId, mark } from "../../vm/host.ts";
+import type { HostEvent } from "../contract/contract.ts";
+import { persistStart } from "../state/commits.ts";
+import { note } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import { markIntentsDirty } from "../storage/dirty.ts";
+import { loadMirror } from "../storage/transitions.ts";
+
+/**
+ * `starts` is durable before anything else happens (P1), and a host behaves as if it had promised
+ * just now (P5).
+ */
+export function start(host: HostState, event: HostEvent & { kind: "start" }): void {
+  const { config } = host;
+  const { disk } = event;
+  host.ids.push(...event.ids);
+  host.lease.promise(host.now);
+  host.handshake.begin(host.now);
+  const identity = { cluster: config.cluster, vm: config.vm, volumes: config.volumes };
+  if (disk.page === null) {
+    mark(host, "both-pages-bad");
+    note(host, { what: "alert", code: "quarantine", detail: "both metadata pages are unreadable" });
+  }
+  const found: Page = disk.page ?? { ...blankPage(identity), copy: "inconsistent" };
+  loadMirror(host, disk);
+  // Until the hosts meet, assume that the restart may have damaged this copy.
+  if (found.hold?.kind === "mismatch")
+    host.mismatch.blameRestart(found.hold.worn ?? host.config.host);
+  const page: Page = {
+    ...found,
+    starts: found.starts + 1,
+    startId: drawId(host),
+    lastStartId: found.startId,
+  };
+
+  if (disk.torn.length > 0) mark(host, "torn-blocks-sealed");
+  // A torn write was never acknowledged. Accept the block and correct its checksum.
+  const ops: DiskOp[] = disk.torn.map((block) => ({ op: "block", ...block }));
+  if (found.right === "sole") ops.push(...markIntentsDirty(host));
+  persistStart(host, found, page, ops);
+}

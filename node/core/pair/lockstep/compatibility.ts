@@ -1,0 +1,27 @@
+/** Lockstep is deterministic only between identical builds. */
+import type { MachineBuild } from "../../machine/entry.ts";
+
+const WORDS: Readonly<Record<keyof MachineBuild, string>> = {
+  guest: "guest",
+  abi: "guest ABI",
+  memoryPages: "memory, in pages,",
+  engine: "engine",
+  processor: "processor family",
+};
+
+/** @returns how the hosts differ, for people; null: they do not */
+export function unlikeness(here: MachineBuild, peer: MachineBuild): string | null {
+  const differing = (Object.keys(WORDS) as (keyof MachineBuild)[]).filter(
+    (key) => here[key] !== peer[key],
+  );
+  if (differing.length === 0) return null;
+  const each = differing.map(
+    (key) => `${WORDS[key]} ${short(here[key])} here and ${short(peer[key])} at the peer`,
+  );
+  return `lockstep needs matching hosts: ${each.join(", ")}`;
+}
+
+/** Shortens a hash. */
+function short(value: string | number): string {
+  return `${value}`.replace(/^([0-9a-f]{12})[0-9a-f]{52}$/, "$1…");
+}

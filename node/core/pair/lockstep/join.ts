@@ -1,0 +1,272 @@
+/** The active host enters and leaves lockstep while the VM runs. */
+
+import type { VmBoot } from "../../identity.ts";
+import { mark } from "../../vm/host.ts";
+import { guestTime } from "../../vm/input.ts";
+import type { EndedSession, PeerBody } from "../contract/frames.ts";
+import { resend } from "../mirror/mirror.ts";
+import { endLockstep, leaveLockstep } from "../session/end-lockstep.ts";
+import { sendStream } from "../session/send.ts";
+import { emit, isHalted, isLockstepWanted, note, syncedSession } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import { type ActiveLockstep, isLockstepOn, newLockstep } from "../state/lockstep.ts";
+import { JOIN_WAIT, JOIN_WAIT_MAX } from "../state/protection.ts";
+import type { OpenSession } from "../state/session.ts";
+import type { RunningVm } from "../state/vm.ts";
+import { isAllComplete } from "../storage/complete.ts";
+import { sendLog } from "./active.ts";
+import { doubtUncompared, isCopyDoubted } from "./mismatch.ts";
+
+/**
+ * Parts of the copy in flight at most: 1 MiB, so that heartbeats and entries find room between
+ * them.
+ */
+const PARTS_OUT_MAX = 4;
+/**
+ * Entries that the standby may lag when lockstep begins. On a long link it always lags by a round
+ * trip of input.
+ */
+const NEAR = 1_024;
+/** Timeout of a join, in milliseconds. */
+const JOIN_MAX = 60_000;
+/** Bytes of input that the standby may buffer before the join restarts with a newer copy. */
+const KEPT_MAX = 64 * 1024 * 1024;
+/** Milliseconds that input may wait for all writes to complete. */
+const MEET_MAX = 100;
+
+export function joinIfDue(host: HostState): void {
+  const { vm } = host;
+  const session = syncedSession(host);
+  if (isHalted(host)) return;
+  // Entries of a former active host that are not executed yet would be missing in the copy.
+  if (vm.kind !== "running" || session === null || vm.last === 0 || vm.backlog.length > 0) return;
+  const { lock } = vm;
+  if (lock !== null) {
+    goOn(host, session, vm, lock);
+    return;
+  }
+  const { verdict } = session;
+  if (verdict.kind !== "par" || verdict.equalise !== null) return;
+  if (isCopyDoubted(host)) return;
+  if (!isLockstepWanted(host) || session.isLeaving || !host.disk.isGood || isJoinPostponed(host))
+    return;
+  if (session.unlike !== null) {
+    alertIncompatible(host, session, session.unlike);
+    return;
+  }
+  vm.lock = newLockstep("freezing", host.now, vm.last);
+  emit(host, { kind: "machine-freeze", vmBoot: vm.vmBoot });
+}
+
+/** A migration ignores the back-off from earlier joins. */
+function isJoinPostponed(host: HostState): boolean {
+  const { now } = host;
+  const { joinAt } = host.protection;
+  const { handover } = host.move;
+  return now < joinAt && (handover === null || now < handover.since + JOIN_WAIT);
+}
+
+/** The VM stays at Level 2, which needs no machine at the peer. */
+function alertIncompatible(host: HostState, session: OpenSession, why: string): void {
+  if (session.isUnlikeReported) return;
+  session.isUnlikeReported = true;
+  note(host, { what: "alert", code: "hosts-unlike", detail: why });
+}
+
+function goOn(host: HostState, session: OpenSession, vm: RunningVm, lock: ActiveLockstep): void {
+  if (lock.phase === "leaving") return;
+  if (isStandbyHung(host, vm, lock)) {
+    leaveLockstep(host, "the standby's machine hangs");
+    return;
+  }
+  if (lock.phase === "on") {
+    if (host.now - lock.since >= JOIN_WAIT_MAX) host.protection.provedStable();
+    if (!isLockstepWanted(host) && isSettled(host, vm)) leaveLockstep(host, "Level 2 is wanted");
+    return;
+  }
+  if (host.now - lock.since > JOIN_MAX) {
+    leaveLockstep(host, "the standby did not catch up");
+    return;
+  }
+  if (lock.keptBytes > KEPT_MAX) {
+    mark(host, "log-outgrew-copy");
+    leaveLockstep(host, "input exceeded the standby's buffer");
+    return;
+  }
+  if (lock.phase === "following") {
+    if (lock.exec === 0 || vm.last - lock.exec > NEAR || host.now < lock.meetAt) return;
+    lock.phase = "meeting";
+    // The standby's acknowledgement of the last entry takes a round trip.
+    lock.meetAt = host.now + MEET_MAX + 3 * host.handshake.roundTrip;
+  }
+  if (lock.phase !== "meeting") return;
+  if (!isSettled(host, vm) || lock.exec < vm.last) {
+    if (host.now < lock.meetAt) return;
+    mark(host, "meeting-in-vain");
+    lock.phase = "following";
+    lock.meetAt = host.now + JOIN_WAIT;
+    return;
+  }
+  sendStream(host, session, { kind: "lockstep" });
+  lock.phase = "on";
+  lock.since = host.now;
+  lock.received = vm.last;
+  lock.compared = vm.last;
+  lock.log = [];
+  lock.logBytes = 0;
+  note(host, { what: "lockstep", state: "on", entry: vm.last, why: "the standby follows" });
+}
+
+/** Milliseconds without progress after which the standby's machine counts as hung. */
+const STILL_MAX = 1_000;
+
+/** Checked on every step, since input and output may be waiting. A restoring machine is exempt. */
+function isStandbyHung(host: HostState, vm: RunningVm, lock: ActiveLockstep): boolean {
+  if (lock.exec === 0 || lock.exec >= vm.exec) {
+    lock.stillSince = null;
+    return false;
+  }
+  lock.stillSince ??= host.now;
+  return host.now - lock.stillSince >= STILL_MAX;
+}
+
+/** Sends a level change to a peer outside lockstep, which would not learn of it otherwise. */
+export function sendLevelIfDue(host: HostState): void {
+  const { session, vm } = host;
+  const { level } = host.protection;
+  if (session.kind !== "open" || session.levelSent === level) return;
+  if (vm.kind !== "running" || vm.lock !== null) return;
+  session.levelSent = level;
+  sendStream(host, session, {
+    kind: "leave-lockstep",
+    level,
+    why: "this is the requested level",
+  });
+}
+
+/** Reports the result of an operator's `level` command. */
+export function reportLevelChangeIfDue(host: HostState): void {
+  const { vm } = host;
+  const { level } = host.protection;
+  if (!host.protection.isLevelChangePending) return;
+  const isHere = vm.kind === "running";
+  const isDone = isHere && (level === 3 ? vm.lock?.phase === "on" : vm.lock === null);
+  const unlike = level === 3 ? unlikePeer(host) : null;
+  if (isHere && !isDone && unlike === null) return;
+  host.protection.requestAnswered();
+  const why = isDone
+    ? `the VM is protected at Level ${level}`
+    : (unlike ?? "the VM does not run here any more");
+  note(host, { what: "operator", op: "level", state: isDone ? "done" : "refused", why });
+}
+
+/**
+ * Why the machine of the peer in session could not follow this host's; null: it could, or there is
+ * none.
+ */
+export function unlikePeer(host: HostState): string | null {
+  return host.session.kind === "open" ? host.session.unlike : null;
+}
+
+/**
+ * Nothing is in flight that only one host has: every entry executed, every write complete, every
+ * output released.
+ */
+export function isSettled(host: HostState, vm: RunningVm): boolean {
+  return (
+    !vm.isBusy &&
+    vm.backlog.length === 0 &&
+    vm.held.length === 0 &&
+    (vm.lock === null || vm.lock.receives.length === 0) &&
+    isAllComplete(host)
+  );
+}
+
+export function machineFrozen(host: HostState, vmBoot: VmBoot): void {
+  const joining = joiningOf(host, vmBoot);
+  if (joining === null || joining.lock.phase !== "freezing") return;
+  const { session, vm, lock } = joining;
+  lock.phase = "copying";
+  const { term } = vm;
+  const { copiedAt: last } = lock;
+  const time = guestTime(host, vm);
+  const ended = endedOf(vm);
+  sendStream(host, session, {
+    kind: "join",
+    vmBoot,
+    last,
+    time,
+    term,
+    level: host.protection.level,
+    ended,
+  });
+  sendLog(host, session, lock.log);
+  note(host, { what: "lockstep", state: "joining", entry: last, why: "the machine was copied" });
+  readNext(host, vm, lock);
+}
+
+/** Sessions that the machine has forgotten. The copy would treat their retransmissions as new. */
+function endedOf({ ended, received, sent, held }: RunningVm): readonly EndedSession[] {
+  return [...ended].map((session) => {
+    const last = held.findLast((it) => it.session === session) ?? sent.get(session)?.at(-1);
+    return { session, received: received.get(session) ?? 0, isReset: last?.what === "reset" };
+  });
+}
+
+function joiningOf(
+  host: HostState,
+  vmBoot: VmBoot,
+): { session: OpenSession; vm: RunningVm; lock: ActiveLockstep } | null {
+  const { vm } = host;
+  const session = syncedSession(host);
+  if (vm.kind !== "running" || vm.vmBoot.id !== vmBoot.id || vm.lock === null) return null;
+  return session === null ? null : { session, vm, lock: vm.lock };
+}
+
+function readNext(host: HostState, vm: RunningVm, lock: ActiveLockstep): void {
+  if (lock.isReading || lock.partsOut >= PARTS_OUT_MAX) return;
+  lock.isReading = true;
+  emit(host, { kind: "machine-read", vmBoot: vm.vmBoot });
+}
+
+export function machinePart(
+  host: HostState,
+  part: { readonly vmBoot: VmBoot; readonly bytes: Uint8Array; readonly isLast: boolean },
+): void {
+  const joining = joiningOf(host, part.vmBoot);
+  if (joining === null || joining.lock.phase !== "copying" || !joining.lock.isReading) {
+    mark(host, "machine-part-late");
+    return;
+  }
+  const { session, vm, lock } = joining;
+  lock.isReading = false;
+  lock.partsOut += 1;
+  const { bytes, isLast } = part;
+  sendStream(host, session, { kind: "machine-part", bytes, isLast });
+  if (isLast) lock.phase = "following";
+  else readNext(host, vm, lock);
+}
+
+export function takeNext(host: HostState): void {
+  const { vm } = host;
+  if (vm.kind !== "running" || vm.lock === null) return;
+  vm.lock.partsOut -= 1;
+  if (vm.lock.phase === "copying") readNext(host, vm, vm.lock);
+}
+
+/**
+ * The standby has no machine, and its disk is idle: what it did not write itself is mirrored to it.
+ */
+export function takeLeft(
+  host: HostState,
+  session: OpenSession,
+  { why }: PeerBody & { kind: "left-lockstep" },
+): void {
+  const { vm } = host;
+  if (vm.kind !== "running" || vm.lock === null) return;
+  const wasOn = isLockstepOn(vm);
+  if (wasOn) doubtUncompared(host, vm.lock, vm.lock.exec);
+  if (vm.lock.phase !== "leaving") host.protection.postponeJoin(host.now);
+  endLockstep(host, why);
+  if (wasOn) resend(host, session, host.mirror.peerDurable);
+}

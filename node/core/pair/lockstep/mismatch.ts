@@ -1,0 +1,175 @@
+/**
+ * The two machines have diverged, and neither host can tell which is wrong. By policy the active
+ * machine is kept, or both halt.
+ */
+
+import type { HostId } from "../../identity.ts";
+import { mark } from "../../vm/host.ts";
+import type { HelloView, PeerBody } from "../contract/frames.ts";
+import { halt, sendMismatch } from "../mirror/divergence.ts";
+import { differencesOf } from "../reconnect/equality.ts";
+import { hasRestarted, unbroken } from "../reconnect/reconnect.ts";
+import { leaveLockstep } from "../session/end-lockstep.ts";
+import { sendStream } from "../session/send.ts";
+import { persistPage } from "../state/commits.ts";
+import { isHalted, note, rightOf, syncedSession } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { ActiveLockstep } from "../state/lockstep.ts";
+import type { OpenSession } from "../state/session.ts";
+import type { RunningVm } from "../state/vm.ts";
+import { isOwing } from "../storage/complete.ts";
+import { trustStandbyWrites } from "../storage/transitions.ts";
+
+/** Found by the active host, which compares. `where` begins a sentence: "after entry 7". */
+export function machinesDiffer(host: HostState, vm: RunningVm, where: string): void {
+  const isStop = sendMismatch(host, vm, where);
+  const what = isStop
+    ? "both are halted until an operator runs resolve --keep"
+    : "keeping the active machine";
+  mark(host, "machines-differ");
+  note(host, {
+    what: "alert",
+    code: "machines-differ",
+    detail: `${where} the machines of boot ${vm.vmBoot.id} differ; ${what}`,
+  });
+  if (!isStop) leaveLockstep(host, "the machines differ");
+}
+
+/**
+ * Lockstep ends, and the standby may have executed up to `to`. Beyond the last compared entry it
+ * could have written anywhere.
+ */
+export function doubtUncompared(host: HostState, { compared }: ActiveLockstep, to: number): void {
+  if (compared < to) host.mismatch.doubtCopy();
+}
+
+/**
+ * Write checksums miss misplaced and extra writes, so input waits until the copies are compared.
+ */
+export function isCopyDoubted(host: HostState): boolean {
+  const { vm } = host;
+  const { peerCopy } = host.mismatch;
+  return peerCopy === "doubted" && vm.kind === "running" && vm.lock === null;
+}
+
+/** Any difference between the copies can be blamed on the standby's machine. */
+export function isCopySuspect(host: HostState): boolean {
+  return host.mismatch.peerCopy === "wrong" || (isCopyDoubted(host) && !isOwing(host));
+}
+
+/** Records the result of comparing the copies at the handshake. */
+export function checkPeerCopy(host: HostState, mine: HelloView, peer: HelloView): void {
+  const { inside, outside } = differencesOf(mine, peer);
+  if (mine.doubts) host.mismatch.rateCopy(inside > 0 ? "wrong" : "trusted");
+  // Equal copies prove those writes. Resending them would put older epochs over newer ones.
+  if (inside + outside.length === 0) trustStandbyWrites(host);
+}
+
+export function takeMismatch(
+  host: HostState,
+  { where, isStop }: PeerBody & { kind: "mismatch" },
+): void {
+  host.mismatch.diverged(where);
+  if (isStop) halt(host);
+  else if (host.shadow !== null) host.shadow.isDoubted = true;
+}
+
+/** The standby's guest trapped. That is a mismatch unless this guest traps at the same entry. */
+export function takeTrapped(host: HostState, { at }: PeerBody & { kind: "trapped" }): void {
+  const { vm } = host;
+  if (vm.kind !== "running" || vm.lock === null) return;
+  vm.lock.trappedAt = at;
+  checkTrap(host, vm, vm.lock);
+}
+
+export function checkTrap(host: HostState, vm: RunningVm, lock: ActiveLockstep): void {
+  const { trappedAt, differsAt } = lock;
+  if (trappedAt === null || differsAt !== null || vm.exec < trappedAt) return;
+  mark(host, "trapped-alone");
+  machinesDiffer(host, vm, `at entry ${trappedAt}, where only the standby's guest trapped,`);
+}
+
+/**
+ * If either host is halted at the handshake, both halt. The copies stay as they are until an
+ * operator chooses one.
+ */
+export function meetHalted(
+  host: HostState,
+  session: OpenSession,
+  mine: HelloView,
+  peer: HelloView,
+): boolean {
+  const { verdict } = session;
+  const isMet = isHalted(host) || peer.page.hold?.kind === "mismatch";
+  if (verdict.kind !== "par" || !isMet) return false;
+  session.verdict = { ...verdict, equalise: null };
+  endChoice(host, null, "the host could not become standalone: try again");
+  halt(host);
+  host.mismatch.blameRestart(wornOf(host, mine, peer));
+  rememberWorn(host);
+  return true;
+}
+
+/** Persists which host restarted first, which cannot be worked out after both have. */
+function rememberWorn(host: HostState): void {
+  const { pageNext } = host;
+  const { worn } = host.mismatch;
+  if (worn === null || pageNext.hold?.kind !== "mismatch" || pageNext.hold.worn === worn) return;
+  persistPage(host, { ...pageNext, hold: { ...pageNext.hold, worn } }, { kind: "nothing" });
+}
+
+/** The host whose restart may explain a difference between the copies. */
+function wornOf(host: HostState, mine: HelloView, peer: HelloView): HostId | null {
+  const { inside, outside } = differencesOf(mine, peer);
+  if (inside === 0 && outside.length === 0) return null;
+  const whole = unbroken(mine, peer);
+  if (whole !== null) return whole === mine ? peer.host : mine.host;
+  return hasRestarted(mine, peer) ? null : host.mismatch.worn;
+}
+
+/**
+ * Applies `resolve`: the chosen host goes standalone and the other is resynced. `damaged` accepts a
+ * copy that may be corrupt. Returns the reason for a refusal, or null.
+ */
+export function choose(host: HostState, keep: string, damaged: boolean): string | null {
+  const session = syncedSession(host);
+  const isOwn = keep === host.config.host;
+  // In a pre-elected pair there is no other choice to offer.
+  const isFree = (isOwn ? rightOf(host) : session?.peerRight) === "open";
+  if (isFree && host.mismatch.worn === keep && !damaged) {
+    return `${keep} has restarted and its copy may be corrupt: keep the other host, or use --damaged`;
+  }
+  if (isOwn) return goOn(host);
+  if (session === null)
+    return `${keep} is unreachable: keep this host, or try again when it is back`;
+  if (session.peerRight === "ceded") return NOT_ELECTED;
+  host.mismatch.choose("peer");
+  sendStream(host, session, { kind: "keep" });
+  return null;
+}
+
+const NOT_ELECTED =
+  "only the elected host can continue standalone: keep it, or try again when a quorum service is reachable";
+
+function goOn(host: HostState): string | null {
+  const right = rightOf(host);
+  if (host.eligibility.barred !== null)
+    return `this host cannot continue: ${host.eligibility.barred.why}`;
+  if (right !== "open" && right !== "elected") return NOT_ELECTED;
+  host.mismatch.choose("own");
+  host.suspicion.excludeAsGone("an operator chose this machine", host.now);
+  return null;
+}
+
+export function takeKeep(host: HostState): void {
+  const why = isHalted(host) ? goOn(host) : "this host is not halted";
+  if (why !== null) note(host, { what: "operator", op: "resolve", state: "refused", why });
+}
+
+/** @param kept the machine that continues, or null if both stay halted */
+export function endChoice(host: HostState, kept: "own" | "peer" | null, why: string): void {
+  if (host.mismatch.choice === null) return;
+  const state = host.mismatch.choice === kept ? "done" : "refused";
+  host.mismatch.choiceEnded();
+  note(host, { what: "operator", op: "resolve", state, why });
+}

@@ -1,0 +1,366 @@
+/**
+ * The reconnect table: what two hosts do about each other when a session opens. A pure function of
+ * the two views, so both compute the same. The first row that applies counts. /
+ */
+
+import type { Lineage } from "../../disk/page.ts";
+import { type Generation, type HostId, sameBoot, sameGeneration } from "../../identity.ts";
+import type { ExtentList, HelloView } from "../contract/frames.ts";
+import { countExtents, differencesOf, extentsIn } from "./equality.ts";
+import { hasLeft, isOldImage, placeInPast, placeOfCopy } from "./stale-snapshot.ts";
+import type { AtPar, Refusal, Row, Verdict } from "./verdict.ts";
+
+/** Commutative: `reconnect(x, y)` and `reconnect(y, x)` are the same verdict. */
+export function reconnect(one: HelloView, two: HelloView): Verdict {
+  const [low, high] = one.host < two.host ? [one, two] : [two, one];
+  return (
+    foreign(low, high) ??
+    blank(low, high) ??
+    remembered(low, high) ??
+    soleOfThePast(low, high) ??
+    splitBrain(low, high) ??
+    deadDisk(low, high) ??
+    besideSole(low, high) ??
+    beside(low, high) ??
+    atPar(low, high)
+  );
+}
+
+function refusal(
+  row: Row,
+  code: string,
+  why: string,
+  more: Partial<Pick<Refusal, "quarantine" | "keep" | "survivor">> = {},
+): Refusal {
+  return {
+    kind: "refuse",
+    row,
+    code,
+    why,
+    quarantine: [],
+    keep: "inconsistent",
+    survivor: null,
+    ...more,
+  };
+}
+
+/** The host, if it may go standalone once the session is closed. */
+function survivorOf(view: HelloView): HostId | null {
+  const { right, copy } = view.page;
+  const mayGo = right === "open" || right === "elected";
+  return mayGo && copy === "in-sync" && view.diskGood ? view.host : null;
+}
+
+function foreign(low: HelloView, high: HelloView): Verdict | null {
+  const same =
+    low.page.cluster === high.page.cluster &&
+    low.page.vm === high.page.vm &&
+    low.page.volumes.length === high.page.volumes.length &&
+    low.page.volumes.every((volume, index) => {
+      const other = high.page.volumes[index];
+      return other !== undefined && other.id === volume.id && other.blocks === volume.blocks;
+    });
+  return same ? null : refusal("D1", "foreign", "cluster, VM or volumes differ");
+}
+
+function blank(low: HelloView, high: HelloView): Verdict | null {
+  const blanks = [low, high].filter((view) => view.page.copy === "blank");
+  const [first] = blanks;
+  if (first === undefined) return null;
+  if (blanks.length === 1) return besideBlank(first === low ? high : low, first);
+  const source = [low, high].find((view) => view.protect);
+  return source === undefined
+    ? refusal("D3", "both-blank", "both copies are blank and neither was told to protect")
+    : { kind: "protect", row: "D3", source: source.host };
+}
+
+function besideBlank(other: HelloView, empty: HelloView): Verdict {
+  if (other.page.right === "sole" && other.page.hold?.kind !== "discard") {
+    return { kind: "resync", row: "D2", source: other.host, isFull: true };
+  }
+  const survivor = survivorOf(other);
+  const why = `the disk of ${empty.host} is blank`;
+  return refusal("D2", "blank-peer", why, { survivor });
+}
+
+/** D4: a disk with fewer starts than the peer remembers is a stale snapshot or a clone. */
+function remembered(low: HelloView, high: HelloView): Verdict | null {
+  const old = [[low, high] as const, [high, low] as const].flatMap(([watcher, seen]) =>
+    isOldImage(watcher.page, seen.page) ? [{ watcher, seen }] : [],
+  );
+  const [first] = old;
+  if (first === undefined) return null;
+  const quarantine = old.map(({ seen }) => seen.host);
+  const why = `the disk of ${quarantine.join(" and ")} is a stale snapshot or a clone`;
+  const survivor = old.length === 1 ? survivorOf(first.watcher) : null;
+  return refusal("D4", "old-image", why, { quarantine, survivor });
+}
+
+/** D9: a standalone page from a generation that the pair has since left. */
+function soleOfThePast(low: HelloView, high: HelloView): Verdict | null {
+  for (const [past, other] of [
+    [low, high],
+    [high, low],
+  ] as const) {
+    if (past.page.right !== "sole" || !hasLeft(other.page, past.page)) continue;
+    return refusal("D9", "old-image", `${past.host} restarted from a stale snapshot`, {
+      quarantine: [past.host],
+      keep: "behind",
+      survivor: survivorOf(other),
+    });
+  }
+  return null;
+}
+
+function splitBrain(low: HelloView, high: HelloView): Verdict | null {
+  if (isGivenUpTo(low, high) || isGivenUpTo(high, low)) return null;
+  const views = [low, high];
+  // P23: a failed disk's page does not count.
+  if (views.some(({ diskGood }) => !diskGood)) return null;
+  const losers = views.filter((view) => view.page.hold?.kind === "discard");
+  const [loser] = losers;
+  const areSole = views.every((view) => view.page.right === "sole");
+  if (loser !== undefined && losers.length === 1 && areSole) {
+    const keeper = loser === low ? high : low;
+    return { kind: "discard", row: "D5", keeper: keeper.host, loser: loser.host };
+  }
+  const isHeld = views.some((view) => view.page.hold?.kind === "split-brain");
+  if (areSole) return { kind: "split-brain", row: isHeld || losers.length > 0 ? "D5" : "D6" };
+  if (!isHeld && loser === undefined) return null;
+  // The peer never went standalone, so there is nothing to discard.
+  const isVoid = !isHeld && losers.length === 1 && loser?.page.right === "sole";
+  if (isVoid && views.every(({ page }) => page.right !== "none")) return null;
+  return refusal(
+    "D5",
+    "held",
+    "an operator decision is pending, but the other host is no longer standalone",
+  );
+}
+
+/** The discard has been carried out, so any remaining hold is void. */
+function isGivenUpTo(sole: HelloView, other: HelloView): boolean {
+  const { right, copy, resyncFrom } = other.page;
+  const isGivenUp = right === "ceded" && copy !== "in-sync";
+  return isGivenUp && sole.page.right === "sole" && sameGeneration(resyncFrom, sole.page.gen);
+}
+
+/** A running VM whose disk has failed. That disk's page does not count (P23). */
+function deadDisk(low: HelloView, high: HelloView): Verdict | null {
+  const dead = [low, high].filter((view) => !view.diskGood);
+  const [broken] = dead;
+  if (broken === undefined) return null;
+  if (dead.length === 2) return refusal("dead-disk", "disk-dead", "both disks are dead");
+  const other = broken === low ? high : low;
+  const why = `the disk of ${broken.host} is dead`;
+  if (other.page.right !== "sole") {
+    return refusal("dead-disk", "disk-dead", why, { survivor: survivorOf(other) });
+  }
+  // In lockstep the other host may have continued this same boot and crashed since.
+  const isSameMemory =
+    broken.running &&
+    broken.lockstep === null &&
+    broken.page.right !== "sole" &&
+    !other.running &&
+    sameBoot(other.page.vmBoot, broken.vmBoot);
+  return isSameMemory
+    ? { kind: "redirect", row: "dead-disk", disk: other.host, runner: broken.host }
+    : refusal("dead-disk", "disk-dead", `${why}, and ${other.host} has booted since`);
+}
+
+function besideSole(low: HelloView, high: HelloView): Verdict | null {
+  const sole = [low, high].find((view) => view.page.right === "sole");
+  if (sole === undefined) return null;
+  const other = sole === low ? high : low;
+  const source = sole.host;
+  if (other.page.right === "none") {
+    return other.page.copy === "behind"
+      ? refusal("D16", "old-image", `${other.host} is in quarantine until an operator decides`)
+      : { kind: "resync", row: "D16", source, isFull: !isDeltaValid(sole, other) };
+  }
+  const isHalfPaired =
+    other.page.right === "ceded" &&
+    other.page.copy === "in-sync" &&
+    sameGeneration(other.page.parent, sole.page.gen);
+  const mayFollow =
+    other.page.right === "ceded" ||
+    other.page.right === "open" ||
+    (other.page.right === "elected" && (isForced(sole.page.gen) || hasLeft(sole.page, other.page)));
+  if (mayFollow && isDeltaValid(sole, other)) {
+    return { kind: "resync", row: isHalfPaired ? "D15" : "D7", source, isFull: false };
+  }
+  const isDeeper = placeOfCopy(sole.page, other.page) !== null;
+  if (mayFollow && (isDeeper || other.page.copy === "inconsistent")) {
+    return { kind: "resync", row: "D8", source, isFull: true };
+  }
+  if (placeInPast(other.page, sole.page.gen) !== null) {
+    const why = `${source} restarted from a stale snapshot`;
+    const survivor = survivorOf(other);
+    return refusal("D9", "old-image", why, { quarantine: [source], keep: "behind", survivor });
+  }
+  return refusal("D10", "unrelated", "the copies share no history");
+}
+
+/** Whether an operator forced this generation. An elected peer completed no write without it. */
+export function isForced(gen: Generation | null): boolean {
+  return gen?.kind === "forced" || gen?.kind === "damaged";
+}
+
+/** P18: the blocks that differ lie in the standalone one's dirty map and both intent logs. */
+function isDeltaValid(sole: HelloView, other: HelloView): boolean {
+  const { copy, gen, parent, resyncFrom } = other.page;
+  if (sameGeneration(resyncFrom, sole.page.gen)) return true;
+  if (copy === "inconsistent") return false;
+  const known = [...lineage(sole.page.base), sole.page.gen];
+  return [gen, parent].some((own) => known.some((candidate) => sameGeneration(candidate, own)));
+}
+
+function lineage(base: Lineage | null): readonly (Generation | null)[] {
+  return base === null ? [] : [base.gen, base.parent];
+}
+
+/** A quarantined copy meets one that is not standalone. */
+function beside(low: HelloView, high: HelloView): Verdict | null {
+  const lost = [low, high].filter((view) => view.page.right === "none");
+  const [first] = lost;
+  if (first === undefined) return null;
+  const why = `the copy of ${first.host} is in quarantine`;
+  const survivor = lost.length === 1 ? survivorOf(first === low ? high : low) : null;
+  return refusal("D16", "quarantine", why, { survivor });
+}
+
+function atPar(low: HelloView, high: HelloView): Verdict {
+  const views = [low, high];
+  if (views.some((view) => view.page.copy !== "in-sync")) return leftBehind(low, high);
+  const isRearmDue = low.mustRearm || high.mustRearm;
+  const of = (right: string): HelloView | undefined =>
+    views.find((view) => view.page.right === right);
+  const elected = of("elected");
+  const ceded = of("ceded");
+  const open = of("open");
+  if (elected !== undefined && sameGeneration(elected.page.gen, ceded?.page.gen ?? null)) {
+    return compared(low, high, { row: "D11", isRearmDue: false, first: elected });
+  }
+  if (
+    low.page.right === "open" &&
+    high.page.right === "open" &&
+    sameGeneration(low.page.gen, high.page.gen)
+  ) {
+    return compared(low, high, { row: "D12", isRearmDue, first: null });
+  }
+  if (open !== undefined && ceded !== undefined) {
+    if (sameGeneration(ceded.page.parent, open.page.gen))
+      return compared(low, high, { row: "D13", isRearmDue: false, first: open });
+    if (sameGeneration(open.page.parent, ceded.page.gen))
+      return compared(low, high, { row: "D14", isRearmDue, first: null });
+  }
+  return leftBehind(low, high);
+}
+
+/**
+ * Both hosts persisted a later joint generation, so a copy from before it is a stale snapshot. This
+ * also finds snapshots taken since the last start, which D4 misses.
+ */
+function leftBehind(low: HelloView, high: HelloView): Verdict {
+  for (const [old, other] of [
+    [low, high],
+    [high, low],
+  ] as const) {
+    const isPast = placeOfCopy(other.page, old.page) !== null;
+    if (!isPast || other.page.copy !== "in-sync" || other.page.gen?.kind !== "joint") continue;
+    const why = `${old.host} restarted from an obsolete generation`;
+    const survivor = survivorOf(other);
+    return refusal("D4", "old-image", why, { quarantine: [old.host], survivor });
+  }
+  return impossible(low, high);
+}
+
+/** Compares two copies that claim to be in sync (P18). Only `first`, if set, may go standalone. */
+function compared(
+  low: HelloView,
+  high: HelloView,
+  by: {
+    readonly row: AtPar["row"];
+    readonly isRearmDue: boolean;
+    readonly first: HelloView | null;
+  },
+): Verdict {
+  const { row, isRearmDue } = by;
+  const { inside, outside } = differencesOf(low, high);
+  const par = { kind: "par", row, isRearmDue, silent: outside } as const;
+  const runner =
+    [low, high].find((view) => view.running) ??
+    [low, high].find((view) => view.lockstep?.isPasser === true);
+  if (runner !== undefined) {
+    const standby = runner === low ? high : low;
+    // Digests miss writes that are not yet on the active host's disk.
+    const isBehind = runner.applied < runner.lastWrite;
+    const isUntold =
+      (inside > 0 && runner.doubts) || ((inside > 0 || isBehind) && hasRestarted(runner, standby));
+    if (outside.length === 0 && !isUntold) return { ...par, equalise: null };
+    return { ...par, equalise: runner.host };
+  }
+  if (inside === 0 && outside.length === 0) return { ...par, equalise: null };
+  const source = by.first ?? sound(low, high) ?? unbroken(low, high) ?? newer(low, high);
+  if (source !== null) return { ...par, equalise: source.host };
+  if (!isRotAlone(outside, low, high)) {
+    const count = countExtents(outside);
+    return refusal(
+      row,
+      "silent-divergence",
+      `${count} extents differ and neither copy is known to be correct`,
+    );
+  }
+  // Either copy will do: the differences are unacknowledged writes or corrupt blocks.
+  return { ...par, equalise: low.protect === high.protect || low.protect ? low.host : high.host };
+}
+
+/**
+ * After a restart the standby may lack even acknowledged writes, for example if its disk was
+ * restored. Those are not resent, and can hide in extents whose intent bit is set.
+ */
+export function hasRestarted(runner: HelloView, standby: HelloView): boolean {
+  const memory = runner.page.peer;
+  return memory !== null && memory.startId !== standby.page.startId;
+}
+
+/** The only copy without corrupt blocks, and so the only one that can boot by itself. */
+function sound(low: HelloView, high: HelloView): HelloView | null {
+  const isLowRotten = low.rotten.length > 0;
+  if (isLowRotten === high.rotten.length > 0) return null;
+  return isLowRotten ? high : low;
+}
+
+/** Known corrupt blocks explain every difference. They are fetched from the other copy at boot. */
+function isRotAlone(outside: readonly ExtentList[], low: HelloView, high: HelloView): boolean {
+  return outside.every(({ volume, extents }) => {
+    const rotten = new Set([...extentsIn(low.rotten, volume), ...extentsIn(high.rotten, volume)]);
+    return extents.every((extent) => rotten.has(extent));
+  });
+}
+
+/**
+ * The only host that has not restarted since the last session. The other may have lost flushed data
+ * with its power, and its corrupt blocks look like torn writes.
+ */
+export function unbroken(low: HelloView, high: HelloView): HelloView | null {
+  // Recorded at the first restart during a mismatch halt.
+  const worn = low.page.hold?.worn ?? high.page.hold?.worn;
+  if (worn !== undefined) return worn === low.host ? high : low;
+  const isLowAnew = hasRestarted(high, low);
+  if (isLowAnew === hasRestarted(low, high)) return null;
+  return isLowAnew ? high : low;
+}
+
+/** The copy of the newer boot, or with more of its writes; null: they cannot be told apart. */
+function newer(low: HelloView, high: HelloView): HelloView | null {
+  const [lowN, highN] = [low.page.vmBoot?.n ?? 0, high.page.vmBoot?.n ?? 0];
+  if (lowN !== highN) return lowN > highN ? low : high;
+  if (low.applied === high.applied) return null;
+  return low.applied > high.applied ? low : high;
+}
+
+function impossible(low: HelloView, high: HelloView): Verdict {
+  const say = (view: HelloView): string =>
+    `${view.host} ${view.page.right}, ${view.page.copy}, ${view.page.gen?.id.slice(0, 8) ?? "no generation"}`;
+  return refusal("D17", "impossible", `${say(low)} beside ${say(high)}`);
+}

@@ -1,0 +1,161 @@
+/** Becoming a pair: the first protection, and T4, which ends every resync. */
+
+import { HISTORY_MAX, succeed } from "../../disk/page.ts";
+import {
+  type HostId,
+  type RandomId,
+  sameBoot,
+  sameGeneration,
+  type VmBoot,
+} from "../../identity.ts";
+import { drawId, mark } from "../../vm/host.ts";
+import { nextGeneration } from "../authority/claims.ts";
+import type { PeerBody } from "../contract/frames.ts";
+import { sendStream } from "../session/send.ts";
+import { persistPage } from "../state/commits.ts";
+import { isRightChanging, note } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { OpenSession } from "../state/session.ts";
+import { forgetBoot, isWriterIdle } from "../storage/writer.ts";
+import { isCopied } from "./source.ts";
+
+/** D3: the host that was told to protect makes generation 1. */
+export function protect(host: HostState, source: HostId): void {
+  if (source !== host.config.host) return;
+  const gen = nextGeneration(host, "alone", drawId(host));
+  persistPage(
+    host,
+    { ...succeed(host.pageNext, gen), right: "sole", copy: "ahead" },
+    { kind: "nothing" },
+  );
+}
+
+/** T4 at the source, once it is durably standalone and the target lacks nothing. */
+export function pairIfDue(host: HostState): void {
+  const { session } = host;
+  if (session.kind !== "open" || session.step !== null || isRightChanging(host)) return;
+  if (host.page.right !== "sole" || !isPairDue(host, session)) return;
+  // A host backing off from a VM failure still pairs, so that the peer can boot.
+  if (host.eligibility.barred !== null && !host.eligibility.isBackingOff) return;
+  const { gen: parent, history, vmBoot } = host.page;
+  if (parent === null) return;
+  const gen = nextGeneration(host, "joint", drawId(host));
+  session.step = {
+    kind: "pair",
+    gen,
+    deadline: host.now + host.config.timing.stepTimeout,
+    asked: null,
+  };
+  const past = [parent, ...history].slice(0, HISTORY_MAX);
+  sendStream(host, session, { kind: "pair", gen, parent, history: past, vmBoot });
+}
+
+/** A first protection copies nothing: both disks are blank, and no VM has run. */
+function isPairDue(host: HostState, session: OpenSession): boolean {
+  const { verdict } = session;
+  if (verdict.kind === "protect")
+    return verdict.source === host.config.host && host.vm.kind === "none";
+  return verdict.kind === "resync" && isCopied(host, session) && isCaughtUp(host, session);
+}
+
+/**
+ * The last copied block can be newer than mirrored writes still in flight. The target is not
+ * bootable until it has those (P15).
+ */
+function isCaughtUp({ mirror }: HostState, { resync }: OpenSession): boolean {
+  if (resync?.side !== "source") return false;
+  resync.copiedTo ??= mirror.lastWrite;
+  const [first] = mirror.unacked;
+  return first === undefined || first.number > resync.copiedTo;
+}
+
+export function takePair(
+  host: HostState,
+  session: OpenSession,
+  body: PeerBody & { kind: "pair" },
+  from: RandomId | null,
+): void {
+  if (session.resync?.side === "target" && session.resync.phase === "merging") {
+    session.heldPair = { body, from };
+    return;
+  }
+  if (!isTarget(host, session) || from !== body.parent.id || isRightChanging(host)) {
+    mark(host, "pair-ignored");
+    return;
+  }
+  const vmBoot = newerOf(session.peerBoot, body.vmBoot);
+  if (!sameBoot(host.pageNext.vmBoot, vmBoot)) {
+    if (!isWriterIdle(host)) {
+      mark(host, "pair-ignored");
+      return;
+    }
+    forgetBoot(host);
+  }
+  const { gen, parent, history } = body;
+  persistPage(
+    host,
+    {
+      ...host.pageNext,
+      ...{ gen, parent, history, vmBoot },
+      right: "ceded",
+      copy: "in-sync",
+      base: null,
+      resyncFrom: null,
+      hold: null,
+    },
+    { kind: "say-paired", session: session.id },
+  );
+}
+
+/** The source may have rebooted the VM while `pair` was held. */
+function newerOf(heard: VmBoot | null, named: VmBoot | null): VmBoot | null {
+  return heard !== null && heard.n > (named?.n ?? 0) ? heard : named;
+}
+
+/** With nothing to copy, `pair` can arrive before the target's page is durable. */
+export function takeHeldPair(host: HostState): void {
+  const { session } = host;
+  if (session.kind !== "open" || session.heldPair === null) return;
+  if (session.resync?.side !== "target" || session.resync.phase !== "receiving") return;
+  const { body, from } = session.heldPair;
+  session.heldPair = null;
+  mark(host, "nothing-to-copy");
+  takePair(host, session, body, from);
+}
+
+function isTarget(host: HostState, { verdict, resync }: OpenSession): boolean {
+  if (verdict.kind === "protect") return verdict.source !== host.config.host;
+  return verdict.kind === "resync" && resync?.side === "target" && resync.phase === "receiving";
+}
+
+export function takePaired(
+  host: HostState,
+  session: OpenSession,
+  body: PeerBody & { kind: "paired" },
+  from: RandomId | null,
+): void {
+  const { step } = session;
+  if (step?.kind !== "pair" || !sameGeneration(step.gen, body.gen) || from !== host.page.gen?.id) {
+    mark(host, "paired-ignored");
+    return;
+  }
+  session.step = null;
+  session.peerRight = "ceded";
+  session.peerGenNow = body.gen;
+  if (session.resync?.side === "source") {
+    const { isFull } = session.resync;
+    note(host, { what: "resync", state: "done", isFull, percent: 100 });
+  }
+  persistPage(
+    host,
+    {
+      ...succeed(host.pageNext, body.gen),
+      right: "elected",
+      copy: "in-sync",
+      base: null,
+      resyncFrom: null,
+      hold: null,
+    },
+    { kind: "elected", session: session.id },
+  );
+}

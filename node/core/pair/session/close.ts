@@ -1,0 +1,72 @@
+import { note } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { OpenSession } from "../state/session.ts";
+import { markUnacked } from "../storage/complete.ts";
+import { holdWrites } from "../storage/transitions.ts";
+import { dropQueued } from "../storage/writer.ts";
+import { cutLockstep, dropShadow } from "./end-lockstep.ts";
+import { pathOf } from "./paths.ts";
+import { sendLoose } from "./send.ts";
+
+/** Stops booting, claiming and sending, so that the peer takes over. */
+export function barSelf(host: HostState, why: string): void {
+  host.eligibility.bar("own", why);
+  host.handshake.dropPending();
+  // The peer's silence means nothing until the next hello.
+  host.handshake.require();
+  dropShadow(host, why);
+  closeSession(host, why);
+}
+
+/**
+ * The VM failed here, so the peer gets a chance to run it. This host tries again after a back-off
+ * in case the peer cannot. Repeated failures leave the VM down until a restart or a resync.
+ */
+export function backOff(host: HostState, why: string): void {
+  const boot = host.pageNext.vmBoot?.id ?? null;
+  if (host.eligibility.vmFailed(boot, host.now, host.config.timing.stepTimeout)) {
+    const detail =
+      "the VM keeps failing: it stays down here until this host restarts or has resynced its peer";
+    note(host, { what: "alert", code: "vm-left-down", detail });
+  }
+
+  barSelf(host, why);
+}
+
+export function endBackOffIfDue(host: HostState): void {
+  if (!host.eligibility.isBackingOff || host.now < host.eligibility.backOff.until) return;
+  host.eligibility.lift();
+  host.handshake.schedule(host.now);
+}
+
+/** Ends the session and drops the peer's queued writes. */
+export function closeSession(host: HostState, why: string): void {
+  const { session } = host;
+  if (session.kind === "none") return;
+  if (session.kind === "open") {
+    const path = pathOf(host, session.path);
+    if (path?.conn === session.conn)
+      sendLoose(host, path, session.id, { kind: "bye", reason: why });
+    note(host, { what: "session", state: "closed", verdict: session.verdict.row, why });
+    host.handshake.begin(host.now);
+  } else host.handshake.abandon(session);
+  host.session = { kind: "none" };
+  host.lease.sessionClosed();
+  holdWrites(host, false);
+  if (session.kind === "open" && session.resync !== null) leaveResync(host, session);
+  cutLockstep(host);
+  // A standby in lockstep keeps its own machine's writes.
+  if (host.vm.kind !== "running" && host.shadow === null) dropQueued(host);
+}
+
+/**
+ * The next resync waits longer if the path flaps: a session lost again, to the same process of the
+ * peer.
+ */
+function leaveResync(host: HostState, { resync, verdict }: OpenSession): void {
+  if (resync?.side === "source" && verdict.kind === "resync") {
+    note(host, { what: "resync", state: "interrupted", isFull: resync.isFull, percent: 0 });
+    markUnacked(host);
+  }
+  host.rejoin.interrupted(host.pageNext.peer?.startId ?? null, host.now);
+}

@@ -1,0 +1,64 @@
+/** Ends lockstep and moves, by request or with their session. */
+
+import { acknowledge } from "../../vm/output.ts";
+import { emit, note } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import { isLockstepOn } from "../state/lockstep.ts";
+import { JOIN_WAIT_MAX } from "../state/protection.ts";
+import { isShadowKept } from "../state/shadow.ts";
+import { abandonWrites, distrustStandbyWrites } from "../storage/transitions.ts";
+import { sendStream } from "./send.ts";
+
+/** Releases everything that was waiting for the standby. */
+export function endLockstep(host: HostState, why: string): void {
+  const { vm } = host;
+  if (vm.kind !== "running" || vm.lock === null) return;
+  const { receives, phase } = vm.lock;
+  vm.lock = null;
+  distrustStandbyWrites(host);
+  for (const { marks } of receives) acknowledge(host, vm, marks);
+  if (phase !== "freezing") note(host, { what: "lockstep", state: "off", entry: vm.last, why });
+}
+
+/** Asks the standby to drop its machine. It could still take over until it confirms. */
+export function leaveLockstep(host: HostState, why: string): void {
+  const { vm, session } = host;
+  if (vm.kind !== "running" || vm.lock === null || vm.lock.phase === "leaving") return;
+  const { lock } = vm;
+  if (lock.phase === "on" && host.now - lock.since >= JOIN_WAIT_MAX) host.protection.provedStable();
+  host.protection.joinFailed(host.now);
+  if (session.kind === "open" && lock.phase !== "freezing")
+    sendStream(host, session, { kind: "leave-lockstep", level: host.protection.level, why });
+  // Nothing depends on the standby during a join.
+  if (lock.phase === "on") lock.phase = "leaving";
+  else endLockstep(host, why);
+}
+
+export function dropShadow(host: HostState, why: string): void {
+  const { shadow } = host;
+  if (shadow === null) return;
+  host.shadow = null;
+  emit(host, { kind: "machine-stop" });
+  note(host, { what: "lockstep", state: "off", entry: shadow.vm.last, why });
+  if (shadow.isPasser) endMove(host, "the peer continued without confirming the migration");
+  if (shadow.phase === "on") abandonWrites(host);
+}
+
+/** Reports a move or drain as failed. */
+export function endMove(host: HostState, why: string): void {
+  if (host.move.handover === null && !host.move.isDraining) return;
+  const op = host.move.handover === null ? "drain" : host.move.handover.op;
+  host.move.endHandover();
+  host.move.endDrain();
+  if (op !== null) note(host, { what: "operator", op, state: "refused", why });
+}
+
+/** The session ended. Established lockstep can resume or take over; a join is abandoned. */
+export function cutLockstep(host: HostState): void {
+  const { vm, shadow } = host;
+  if (shadow !== null && !isShadowKept(shadow)) dropShadow(host, "the session ended");
+  if (vm.kind !== "running" || isLockstepOn(vm)) return;
+  // The copy itself may have overloaded the link.
+  if (vm.lock !== null) host.protection.joinFailed(host.now);
+  endLockstep(host, "the session ended");
+}

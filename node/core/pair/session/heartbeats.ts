@@ -1,0 +1,160 @@
+/** Heartbeats, which renew the lease and the promise (P4 to P6). */
+
+import { sameBoot, type VmBoot } from "../../identity.ts";
+import { mark } from "../../vm/host.ts";
+import type { PeerBody } from "../contract/frames.ts";
+import { persistPage } from "../state/commits.ts";
+import { copyOf, isHalted, isOverPeer, rightOf } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { OpenSession, PathState } from "../state/session.ts";
+import { isStandalone } from "../storage/dirty.ts";
+import { intentCount } from "../storage/intents.ts";
+import { forgetBoot, isWriterIdle } from "../storage/writer.ts";
+import { closeSession } from "./close.ts";
+import { isLower, isPeerRunning, sendLoose } from "./send.ts";
+import { seenServices } from "./services.ts";
+
+/**
+ * Heartbeats go out from the active host, or while none runs from the host whose turn it is to
+ * boot.
+ */
+function isBeater(host: HostState, session: OpenSession): boolean {
+  if (host.vm.kind !== "none") return true;
+  return session.turn === host.config.host && !isPeerRunning(session, host);
+}
+
+export function beatIfDue(host: HostState): void {
+  const { session } = host;
+  if (session.kind !== "open" || host.now < host.lease.beatAt || !isBeater(host, session)) return;
+  beatNow(host, session);
+}
+
+export function beatNow(host: HostState, session: OpenSession): void {
+  const seq = host.lease.beat(host.now);
+  const vmBoot = host.vm.kind === "running" ? host.vm.vmBoot : null;
+  const body: PeerBody = { kind: "beat", seq, vmBoot, seen: seenServices(host) };
+  for (const path of host.paths) sendLoose(host, path, session.id, body);
+}
+
+export function takeBeat(
+  host: HostState,
+  session: OpenSession,
+  path: PathState,
+  beat: PeerBody & { kind: "beat" },
+): void {
+  if (beat.vmBoot !== null && beat.vmBoot.id === session.endedBoot) {
+    mark(host, "beat-of-an-ended-boot");
+    return;
+  }
+  if (beat.seq < session.peerBeat) mark(host, "beat-overtaken");
+  else takeNews(host, session, beat);
+  if (host.session !== session) return;
+  const promised = mayConfirm(host, session, beat.vmBoot);
+  if (promised) host.lease.promise(host.now);
+  sendLoose(host, path, session.id, {
+    kind: "beat-ok",
+    seq: beat.seq,
+    promised,
+    gen: host.page.gen,
+    right: rightOf(host),
+    vmBoot: host.page.vmBoot,
+    intentsEmpty: intentCount(host) === 0,
+    seen: seenServices(host),
+    lanSilentFor: Math.round(host.lan.silentFor),
+  });
+}
+
+/** Only the newest heartbeat counts. One from a slower path could name an earlier boot. */
+function takeNews(host: HostState, session: OpenSession, beat: PeerBody & { kind: "beat" }): void {
+  session.peerBeat = beat.seq;
+  session.peerSeen = beat.seen;
+  session.peerBoot = beat.vmBoot;
+  if (beat.vmBoot !== null && isFollowing(session)) followBoot(host, beat.vmBoot);
+}
+
+/**
+ * Its copy takes the writes of the boot that heartbeats name: in sync, and as a target that has
+ * stepped down.
+ */
+function isFollowing({ verdict, resync }: OpenSession): boolean {
+  if (verdict.kind === "par") return true;
+  return resync?.side === "target" && resync.phase !== "stopping";
+}
+
+/** P6. A host that sends heartbeats makes no promise, or each would wait for the other. */
+function mayConfirm(host: HostState, session: OpenSession, vmBoot: VmBoot | null): boolean {
+  const { verdict } = session;
+  if (host.vm.kind !== "none" || host.claim.pending !== null || !host.disk.isGood) return false;
+  // If both hosts are configured as preferred, the lower one boots.
+  if (vmBoot === null && session.turn === host.config.host && isLower(host)) return false;
+  if (verdict.kind === "redirect") return isStandalone(host) && sameBoot(host.page.vmBoot, vmBoot);
+  return (
+    verdict.kind === "par" &&
+    verdict.equalise === null &&
+    host.eligibility.barred === null &&
+    copyOf(host) === "in-sync"
+  );
+}
+
+/**
+ * Switches the copy to a new boot. This precedes the boot's first write, because write numbers
+ * restart with each boot.
+ */
+export function followBoot(host: HostState, vmBoot: VmBoot): void {
+  if (sameBoot(host.pageNext.vmBoot, vmBoot) || host.vm.kind !== "none") return;
+  if (!isWriterIdle(host)) {
+    mark(host, "boot-amid-writes");
+    closeSession(host, "the peer boots anew while writes of its last boot are under way");
+    return;
+  }
+  forgetBoot(host);
+  persistPage(host, { ...host.pageNext, vmBoot }, { kind: "nothing" });
+}
+
+export function takeBeatOk(
+  host: HostState,
+  session: OpenSession,
+  answer: PeerBody & { kind: "beat-ok" },
+): void {
+  session.peerSeen = answer.seen;
+  session.peerLanSilentFor = answer.lanSilentFor;
+  session.peerIntentsEmpty = answer.intentsEmpty;
+  const sentAt = host.lease.answered(answer.seq, host.now);
+  if (sentAt === undefined) {
+    mark(host, "beat-ok-late");
+    return;
+  }
+
+  if (answer.gen?.id === session.peerGenNow?.id) session.peerRight = answer.right;
+  if (!answer.promised || !mayBelieve(host, session, answer)) return;
+  host.lease.extend(sentAt);
+}
+
+function mayBelieve(
+  host: HostState,
+  { verdict, turn }: OpenSession,
+  answer: PeerBody & { kind: "beat-ok" },
+): boolean {
+  if (verdict.kind === "redirect")
+    return host.vm.kind === "running" && sameBoot(answer.vmBoot, host.vm.vmBoot);
+  // After a handover the peer's lease counts, not this host's.
+  const isHandedOver = host.vm.kind === "none" && turn !== host.config.host;
+  return verdict.kind === "par" && !isHandedOver && copyOf(host) === "in-sync";
+}
+
+/** P2: this host may accept input of its VM now. */
+export function mayIntake(host: HostState, now: number): boolean {
+  if (host.vm.kind !== "running" || isHalted(host)) return false;
+  if (!host.disk.isGood) return isOverPeer(host) && host.lease.isHeld(now);
+  switch (rightOf(host)) {
+    case "sole":
+      return true;
+    case "elected":
+      return copyOf(host) === "in-sync";
+    case "open":
+    case "ceded":
+      return copyOf(host) === "in-sync" && host.lease.isHeld(now);
+    case "none":
+      return false;
+  }
+}

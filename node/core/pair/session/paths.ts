@@ -1,0 +1,105 @@
+/**
+ * Failure detection (P27). Silence is counted in on-time ticks, so a paused host suspects no one.
+ */
+
+import { mark } from "../../vm/host.ts";
+import type { PathId } from "../contract/frames.ts";
+import { note } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { PathState } from "../state/session.ts";
+import { isLower } from "./send.ts";
+
+export function pathOf(host: HostState, id: PathId): PathState | undefined {
+  return host.paths.find((path) => path.config.id === id);
+}
+
+/**
+ * Adds the gap since the last tick to every path's silence, unless the tick came late.
+ *
+ * @returns what was added; 0 after a late tick
+ */
+export function countSilence(host: HostState): number {
+  const last = host.ticks.last;
+  host.ticks.last = host.now;
+  if (last === null) return 0;
+  const gap = host.now - last;
+  if (gap > host.config.timing.lateTick) {
+    noteStarved(host, gap);
+    mark(host, "late-tick");
+    return 0;
+  }
+  for (const path of host.paths) path.silentFor += gap;
+  return gap;
+}
+
+const STARVED_WINDOW = 2_000;
+
+function noteStarved(host: HostState, gap: number): void {
+  if (host.now - host.ticks.starved.from > STARVED_WINDOW) {
+    host.ticks.starved = { from: host.now - gap, uncounted: 0, isReported: false };
+  }
+  host.ticks.starved.uncounted += gap;
+  if (host.ticks.starved.uncounted > STARVED_WINDOW / 2 && !host.ticks.starved.isReported) {
+    host.ticks.starved.isReported = true;
+    note(host, {
+      what: "alert",
+      code: "watcher-starved",
+      detail: `this host was stalled for ${Math.round(host.ticks.starved.uncounted)} ms of the last 2 s, which delays failure detection`,
+    });
+  }
+}
+
+export function heard(path: PathState): void {
+  path.silentFor = 0;
+}
+
+export const isUpAlink = ({ config, conn }: PathState): boolean =>
+  config.role === "alink" && conn !== null;
+
+/** The higher host only replies, so the lower one must send a hello before suspecting it. */
+export function mustSendHello(host: HostState): boolean {
+  return (
+    host.handshake.isRequired &&
+    isLower(host) &&
+    host.suspicion.exclusion === null &&
+    host.paths.some(isUpAlink)
+  );
+}
+
+/** The higher host waits for a hello, which comes late from a peer that starts on a slow disk. */
+export function isAwaitingHello(host: HostState): boolean {
+  if (!host.handshake.isRequired || isLower(host) || host.suspicion.exclusion !== null)
+    return false;
+  // A quorum service knows whether the peer is standalone.
+  if (host.page.right === "open" && host.page.arbiter !== null) return false;
+  return (
+    host.paths.some(isUpAlink) && host.now - host.handshake.since < host.config.timing.stepTimeout
+  );
+}
+
+/** Every path to the peer is silent. */
+export function isPeerSilent(host: HostState): boolean {
+  const dialled = host.paths.filter((path) => path.config.dials);
+  const isAllRefused =
+    dialled.length > 0 && dialled.every((path) => path.conn === null && path.isRefused);
+  return host.paths.every((path) => isSilent(host, path, isAllRefused));
+}
+
+function isSilent(host: HostState, path: PathState, isAllRefused: boolean): boolean {
+  const { timing } = host.config;
+  if (path.conn !== null) return path.silentFor >= timing.silence;
+  if (path.config.dials) return path.isRefused || path.silentFor >= timing.silence;
+  return isAllRefused || path.silentFor >= timing.redial;
+}
+
+/**
+ * Milliseconds of silence from all switches, which probe every 100 ms. If the switch itself were
+ * down, the peer would have missed a probe by then too.
+ */
+const LAN_LOST = 350;
+
+/** No switch is reachable. */
+export function isLanLost(host: HostState): boolean {
+  const { lan } = host;
+  return lan.silentFor >= LAN_LOST;
+}

@@ -1,0 +1,116 @@
+/** This host's connections to the quorum services: what it sees of them, and requests. */
+
+import type { Arbiter } from "../../disk/page.ts";
+import type { ServiceId } from "../../identity.ts";
+import type { QuorumFrame, QuorumRequest, SeenCounter } from "../../quorum/messages.ts";
+import { emit } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { ServiceState } from "../state/session.ts";
+
+export function serviceOf(host: HostState, id: ServiceId): ServiceState | undefined {
+  return host.services.find((service) => service.id === id);
+}
+
+/** Heartbeats of a service that may be missed before it counts as unseen. */
+const BEATS_MISSED = 3;
+
+/**
+ * For how long a quorum service must be unseen until it counts as lost, so that unseen and lost
+ * together take `quorumLost`.
+ */
+export function unseenUntilLost(host: HostState): number {
+  return host.config.timing.quorumLost - BEATS_MISSED * host.config.timing.quorumBeat;
+}
+
+/** Services that replied recently and whose record is known. */
+export function seenServices(host: HostState): readonly ServiceId[] {
+  const since = host.now - BEATS_MISSED * host.config.timing.quorumBeat;
+  return host.services
+    .filter(({ record, heardAt }) => record !== null && heardAt !== null && heardAt > since)
+    .map(({ id }) => id);
+}
+
+/** @returns the number of the request, or null when the service is not connected */
+export function ask(host: HostState, service: ServiceState, body: QuorumRequest): number | null {
+  if (service.conn === null) return null;
+  const request = service.nextRequest;
+  service.nextRequest += 1;
+  repeat(host, service, request, body);
+  return request;
+}
+
+/** Sends a request again under its old number. */
+export function repeat(
+  host: HostState,
+  service: ServiceState,
+  request: number,
+  body: QuorumRequest,
+): void {
+  if (service.conn === null) return;
+  const { cluster, vm } = host.config;
+  const frame: QuorumFrame<QuorumRequest> = { cluster, vm, host: host.config.host, request, body };
+  emit(host, { kind: "send-service", service: service.id, conn: service.conn, frame });
+}
+
+/**
+ * The generation's quorum service, with the highest counter seen. A lower one means a restored
+ * store.
+ */
+export function arbiterNow(host: HostState): Arbiter | null {
+  const { arbiter } = host.pageNext;
+  const record = arbiter === null ? null : serviceOf(host, arbiter.service)?.record;
+  if (arbiter === null || record?.instance !== arbiter.instance) return arbiter;
+  return record.counter > arbiter.counter ? { ...arbiter, counter: record.counter } : arbiter;
+}
+
+/** What this host remembers of the service's counter. */
+export function seenCounter(host: HostState, service: ServiceId): SeenCounter | null {
+  const { arbiter } = host.pageNext;
+  return arbiter?.service === service
+    ? { instance: arbiter.instance, counter: arbiter.counter }
+    : null;
+}
+
+export function serviceUp(host: HostState, service: ServiceState, conn: number): void {
+  service.conn = conn;
+  service.nextRequest = 1;
+  if (host.isStarted) watchService(host, service);
+}
+
+/** On each connection, as soon as this host has read its page. */
+export function watchService(host: HostState, service: ServiceState): void {
+  ask(host, service, watchBody(host, service));
+  tellForced(host, service);
+}
+
+/** A service that missed a forced boot would still grant the peer's claim. */
+function tellForced(host: HostState, service: ServiceState): void {
+  const { gen, hold } = host.page;
+  const isForced = gen?.kind === "forced" || gen?.kind === "damaged" || hold?.kind === "keep";
+  if (isForced) override(host, service);
+}
+
+/** Overwrites the service's record with this host's generation, if the host is standalone. */
+export function override(host: HostState, service: ServiceState): void {
+  const { right, gen } = host.page;
+  if (right === "sole" && gen !== null) ask(host, service, { kind: "override", gen });
+}
+
+export function beatServices(host: HostState): void {
+  for (const service of host.services) {
+    if (service.conn === null || host.now - service.beatAt < host.config.timing.quorumBeat)
+      continue;
+    service.beatAt = host.now;
+    ask(host, service, service.record === null ? watchBody(host, service) : { kind: "beat" });
+  }
+}
+
+/** Reports the newest page, so that a service which lost a grant still learns of its holder. */
+function watchBody(host: HostState, service: ServiceState): QuorumRequest {
+  return {
+    kind: "watch",
+    gen: host.pageNext.gen,
+    right: host.pageNext.right,
+    seen: seenCounter(host, service.id),
+  };
+}

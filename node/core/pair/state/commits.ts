@@ -1,0 +1,101 @@
+/** Submits changes to the disk, and keeps the metadata pages in order. */
+
+import type { DiskOp } from "../../disk/ops.ts";
+import type { Page } from "../../disk/page.ts";
+import { emit } from "./context.ts";
+import { forgetCorrupt } from "./corrupt-blocks.ts";
+import type { AfterPage, Continuation, ReadContinuation } from "./disk-health.ts";
+import type { HostState } from "./host-state.ts";
+
+export function commit(host: HostState, ops: readonly DiskOp[], then: Continuation): number {
+  const token = host.disk.nextToken();
+  if (!host.disk.isGood) return token;
+  host.disk.submitted(token, then);
+  if (host.mirror.rotten.size > 0) forgetCorrupt(host, ops);
+  // Bits that wait to be cleared go first: what `ops` sets stays set.
+  emit(host, { kind: "commit", token, ops: [...clearings(host), ...ops] });
+  return token;
+}
+
+function clearings({ mirror }: HostState): readonly DiskOp[] {
+  if (mirror.clearing.size === 0) return [];
+  const ops = [...mirror.clearing].map(
+    ([volume, clear]): DiskOp => ({ op: "dirty", volume, set: [], clear }),
+  );
+  mirror.clearing.clear();
+  return ops;
+}
+
+/** Reads come back as an event with this token. */
+export function expectRead(host: HostState, then: ReadContinuation): number {
+  const token = host.disk.nextToken();
+  host.disk.reads.set(token, then);
+  return token;
+}
+
+/**
+ * Gives a new page to the disk; `after` follows when it is durable. `ops` go into the same commit,
+ * before the page.
+ */
+export function persistPage(
+  host: HostState,
+  page: Page,
+  after: AfterPage,
+  ops: readonly DiskOp[] = [],
+): void {
+  if (!host.disk.isGood) return;
+  host.pageNext = page;
+  host.pages.push({ page, after, ops });
+  if (host.pages.length === 1) writeNextPage(host);
+}
+
+/**
+ * Writes both slots before `after`. Use it to give up a right or go standalone, so that one corrupt
+ * slot cannot restore the old right.
+ */
+export function persistTwice(
+  host: HostState,
+  page: Page,
+  after: AfterPage,
+  ops: readonly DiskOp[] = [],
+): void {
+  persistPage(host, page, { kind: "again", why: after.kind }, ops);
+  persistPage(host, page, after);
+}
+
+/** One page at a time: a power failure may tear the slot that is being written, never both. */
+function writeNextPage(host: HostState): void {
+  const [next] = host.pages;
+  if (next === undefined) return;
+  const { page, after, ops } = next;
+  commit(host, [...ops, { op: "page", page }], { kind: "page", page, after });
+}
+
+/** Adopts the page `found` on the disk and writes its successor. */
+export function persistStart(
+  host: HostState,
+  found: Page,
+  page: Page,
+  ops: readonly DiskOp[],
+): void {
+  host.page = found;
+  host.pageNext = page;
+  host.pages.push({ page, after: { kind: "nothing" }, ops });
+  commit(host, [...ops, { op: "page", page }], { kind: "started" });
+}
+
+/** A page is durable in one slot. Returns whether the host may act on it. */
+export function pageStored(host: HostState, page: Page, then: AfterPage): boolean {
+  host.pages.shift();
+  writeNextPage(host);
+  // Standalone needs both slots: if this one were corrupted, the dirty map would be ignored.
+  if (then.kind === "again" && then.why === "sole" && host.page.right !== "sole") return false;
+  host.page = page;
+  return true;
+}
+
+/** The disk failed. A hold stays in force without it. */
+export function abandonPages(host: HostState): void {
+  host.pages.length = 0;
+  host.pageNext = { ...host.page, hold: host.pageNext.hold };
+}

@@ -1,0 +1,97 @@
+/** Effects and queries shared by the pair's modules. */
+
+import type { CopyState, Right } from "../../disk/page.ts";
+import type { HostEffect, HostNote } from "../contract/contract.ts";
+import type { HostState } from "./host-state.ts";
+import type { OpenSession } from "./session.ts";
+
+export function emit(host: HostState, effect: HostEffect): void {
+  host.out.push(effect);
+}
+
+export function note(host: HostState, what: HostNote): void {
+  emit(host, { kind: "note", note: what });
+}
+
+/** After a mismatch nothing runs, boots or claims until an operator's choice is durable. */
+export function isHalted({ page, pageNext }: HostState): boolean {
+  return page.hold?.kind === "mismatch" || pageNext.hold?.kind === "mismatch";
+}
+
+const POWER = { none: 0, ceded: 1, open: 2, elected: 3, sole: 4 } as const satisfies Record<
+  Right,
+  number
+>;
+
+/** The right this host may act on: the weaker of the durable page and the one in flight. */
+export function rightOf(host: HostState): Right {
+  const { page, pageNext } = host;
+  return POWER[pageNext.right] < POWER[page.right] ? pageNext.right : page.right;
+}
+
+/**
+ * The copy as this host may present it: in sync only if both the durable page and the one in flight
+ * say so.
+ */
+export function copyOf(host: HostState): CopyState {
+  const { page, pageNext } = host;
+  return page.copy === "in-sync" || page.copy === "ahead" ? pageNext.copy : page.copy;
+}
+
+/** A change of right, copy state or generation is not yet durable. */
+export function isRightChanging(host: HostState): boolean {
+  return (
+    host.page.right !== host.pageNext.right ||
+    host.page.copy !== host.pageNext.copy ||
+    host.page.gen?.id !== host.pageNext.gen?.id
+  );
+}
+
+/**
+ * The session, if it carries the VM's writes: in sync, redirected, or resyncing after the merge.
+ */
+export function flowSession(host: HostState): OpenSession | null {
+  const { session } = host;
+  if (session.kind !== "open") return null;
+  switch (session.verdict.kind) {
+    case "par":
+    case "redirect":
+      return session;
+    case "resync":
+      return isFlowing(session) ? session : null;
+    case "refuse":
+    case "protect":
+    case "split-brain":
+    case "discard":
+      return null;
+  }
+}
+
+function isFlowing({ resync }: OpenSession): boolean {
+  if (resync === null) return false;
+  return resync.side === "source"
+    ? resync.phase === "copying"
+    : resync.phase === "merging" || resync.phase === "receiving";
+}
+
+/** The session, if it is open and its hosts are in sync. */
+export function syncedSession(host: HostState): OpenSession | null {
+  const { session } = host;
+  return session.kind === "open" && session.verdict.kind === "par" ? session : null;
+}
+
+/** The VM runs on the peer's copy. */
+export function isOverPeer({ session, config }: HostState): boolean {
+  return (
+    session.kind === "open" &&
+    session.verdict.kind === "redirect" &&
+    session.verdict.runner === config.host
+  );
+}
+
+/** Lockstep serves Level 3 and live migration. A move by reboot ends it. */
+export function isLockstepWanted(host: HostState): boolean {
+  const { level } = host.protection;
+  const { handover } = host.move;
+  return handover === null ? level === 3 : handover.isLive;
+}

@@ -1,0 +1,97 @@
+/** Calls in flight to this host's disk, and whether the disk still answers them. */
+
+import type { Page } from "../../disk/page.ts";
+import type { RandomId, VolumeId } from "../../identity.ts";
+import type { Instant, Milliseconds } from "../../units.ts";
+import type { CopiedBlockSum } from "../contract/frames.ts";
+
+/** What follows when blocks were read or saved. */
+export type ReadContinuation =
+  | { readonly kind: "copy"; readonly session: RandomId; readonly volume: VolumeId }
+  | { readonly kind: "fetch"; readonly session: RandomId; readonly volume: VolumeId }
+  | { readonly kind: "save"; readonly session: RandomId; readonly count: number };
+
+/** What follows when a commit is durable. */
+export type Continuation =
+  | { readonly kind: "started" }
+  | { readonly kind: "page"; readonly page: Page; readonly after: AfterPage }
+  | { readonly kind: "round" }
+  | { readonly kind: "clear" }
+  /** The dirty bits of mirrored writes whose session died. */
+  | { readonly kind: "marked"; readonly upTo: number }
+  | { readonly kind: "merged"; readonly session: RandomId }
+  | {
+      readonly kind: "copied";
+      readonly session: RandomId;
+      readonly volume: VolumeId;
+      readonly blocks: readonly CopiedBlockSum[];
+    }
+  | { readonly kind: "mapped"; readonly session: RandomId };
+
+export type AfterPage =
+  | { readonly kind: "nothing" }
+  /** The same page goes to the other slot, and then this follows. */
+  | { readonly kind: "again"; readonly why: AfterPage["kind"] }
+  | { readonly kind: "sole"; readonly why: string }
+  | { readonly kind: "quarantined" }
+  /** An operator's choice is durable, and the hosts reconnect. */
+  | { readonly kind: "chosen" }
+  /** The operator's choice of this copy is durable. */
+  | { readonly kind: "kept" }
+  | { readonly kind: "say-paired"; readonly session: RandomId }
+  | { readonly kind: "elected"; readonly session: RandomId | null }
+  | { readonly kind: "say-ceded"; readonly session: RandomId; readonly from: RandomId | null }
+  | { readonly kind: "say-armed"; readonly session: RandomId | null }
+  | { readonly kind: "boot" }
+  | { readonly kind: "stepped-down"; readonly session: RandomId }
+  | { readonly kind: "inconsistent"; readonly session: RandomId }
+  | { readonly kind: "discarded" };
+
+export class DiskHealth {
+  isGood = true;
+  readonly commits = new Map<number, Continuation>();
+  readonly reads = new Map<number, ReadContinuation>();
+  /** When a commit last completed. */
+  answeredAt: Instant = 0;
+  /** Counted time for which commits have been waiting and none has completed. */
+  silentFor: Milliseconds = 0;
+  #spareFor: Milliseconds = 0;
+  #token = 0;
+
+  nextToken(): number {
+    this.#token += 1;
+    return this.#token;
+  }
+
+  submitted(token: number, then: Continuation): void {
+    if (this.commits.size === 0) this.silentFor = 0;
+    this.commits.set(token, then);
+  }
+
+  completed(token: number, now: Instant): void {
+    this.commits.delete(token);
+    this.silentFor = 0;
+    this.answeredAt = now;
+  }
+
+  tick(counted: Milliseconds): void {
+    this.silentFor = this.commits.size === 0 ? 0 : this.silentFor + counted;
+  }
+
+  /** The disk is working, or the peer could not take over. */
+  keep(): void {
+    this.#spareFor = 0;
+  }
+
+  /** The disk is stalled and the peer could take over. Returns true after `grace` of that. */
+  spare(counted: Milliseconds, grace: Milliseconds): boolean {
+    const isOver = this.#spareFor >= grace;
+    this.#spareFor += counted;
+    return isOver;
+  }
+
+  fail(): void {
+    this.isGood = false;
+    this.commits.clear();
+  }
+}

@@ -1,0 +1,74 @@
+/** Whether this host may boot the VM or claim, and its back-off after the VM failed here. */
+
+import type { ReadBlock } from "../../disk/ops.ts";
+import type { RandomId } from "../../identity.ts";
+import type { Instant, Milliseconds } from "../../units.ts";
+
+const VM_FAILURES: readonly string[] = ["guest-trapped", "machine-hangs", "bad-block"];
+const BACK_OFF_MAX: Milliseconds = 60_000;
+const NO_BACK_OFF = { wait: 0, until: Number.NEGATIVE_INFINITY };
+
+export class Eligibility {
+  /**
+   * A barred host neither boots nor claims. A bar by `verdict` lasts until the next session. Under
+   * its `own` bar the host also stops sending, so that the peer takes over.
+   */
+  barred: { readonly by: "verdict" | "own"; readonly why: string } | null = null;
+  /** Corrupt blocks that bar a standalone host, as they were read. */
+  badBlocks: readonly ReadBlock[] = [];
+  backOff: { readonly wait: Milliseconds; readonly until: Instant } = NO_BACK_OFF;
+  /** The boot that failed here, until the peer has had its turn. */
+  failedBoot: RandomId | null = null;
+
+  get isBackingOff(): boolean {
+    return this.barred?.by === "own" && VM_FAILURES.includes(this.barred.why);
+  }
+
+  bar(by: "verdict" | "own", why: string): void {
+    this.barred = { by, why };
+  }
+
+  /** The host keeps connecting, because its peer may hold good copies of these blocks. */
+  barForBlocks(blocks: readonly ReadBlock[]): void {
+    this.badBlocks = blocks;
+    this.bar("verdict", "bad-block");
+  }
+
+  takeBadBlocks(): readonly ReadBlock[] {
+    const blocks = this.badBlocks;
+    this.badBlocks = [];
+    return blocks;
+  }
+
+  lift(): void {
+    this.barred = null;
+  }
+
+  /** Earlier findings expire. A forced boot must not write back blocks that were read long ago. */
+  sessionOpened(): void {
+    if (this.barred?.by === "verdict") this.lift();
+    this.badBlocks = [];
+  }
+
+  /** Doubles the back-off after a repeated failure. Returns true when the VM stays down here. */
+  vmFailed(boot: RandomId | null, now: Instant, firstWait: Milliseconds): boolean {
+    const { wait: before, until } = this.backOff;
+    const isAgain = now - until < BACK_OFF_MAX;
+    const isLeftDown = isAgain && before >= BACK_OFF_MAX;
+    const wait = isAgain ? Math.min(2 * before, BACK_OFF_MAX) : firstWait;
+    this.backOff = { wait, until: isLeftDown ? Number.POSITIVE_INFINITY : now + wait };
+    this.failedBoot = boot;
+    return isLeftDown;
+  }
+
+  turnYielded(): void {
+    this.failedBoot = null;
+  }
+
+  /** The peer can now boot the VM, so earlier failures no longer count. */
+  peerResynced(): void {
+    if (!this.isBackingOff) return;
+    this.lift();
+    this.backOff = NO_BACK_OFF;
+  }
+}

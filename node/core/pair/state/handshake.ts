@@ -1,0 +1,117 @@
+/** Progress of the handshake that opens a session. The host with the lower name sends first. */
+
+import type { RandomId } from "../../identity.ts";
+import type { Instant, Milliseconds } from "../../units.ts";
+import type { HelloView, PathId } from "../contract/frames.ts";
+import type { OpeningSession } from "./session.ts";
+
+export interface PendingHello {
+  readonly path: PathId;
+  readonly conn: number;
+  readonly nonce: RandomId;
+  readonly view: HelloView;
+}
+
+export class Handshake {
+  /**
+   * When this attempt to connect began: at start, at the end of a session or when a link came up.
+   */
+  since: Instant = 0;
+  /** No hello is sent or answered before this. */
+  dueAt: Instant = 0;
+  /** The peer's hello, not yet answered. */
+  pending: PendingHello | null = null;
+  /** No hello has been exchanged on the current links, so the peer's silence proves nothing. */
+  isRequired = false;
+  /** Hellos that timed out. Each retry takes the next A-link. */
+  timeouts = 0;
+  /** Of the last completed exchange, even one that had timed out. */
+  roundTrip: Milliseconds = 0;
+  /** Why the last session was refused. The same refusal raises one alert. */
+  refusedFor: string | null = null;
+  /** The last session showed that the peer cannot serve either, so a boot may be forced. */
+  needsOperator = false;
+  #abandoned: { readonly id: RandomId; readonly since: Instant } | null = null;
+  #unconfirmed: { readonly since: Instant; readonly last: Instant } | null = null;
+
+  begin(now: Instant): void {
+    this.since = now;
+  }
+
+  schedule(at: Instant): void {
+    this.dueAt = at;
+  }
+
+  require(): void {
+    this.isRequired = true;
+  }
+
+  /** A link that keeps reconnecting beside a stable one does not restart the attempt. */
+  linkUp(now: Instant, isOnlyLink: boolean): void {
+    this.dueAt = now;
+    if (isOnlyLink || !this.isRequired) this.since = now;
+    this.isRequired = true;
+  }
+
+  sent(retryAt: Instant): void {
+    this.dueAt = retryAt;
+    this.isRequired = false;
+  }
+
+  received(hello: PendingHello): void {
+    this.pending = hello;
+    this.isRequired = false;
+  }
+
+  dropPending(): void {
+    this.pending = null;
+  }
+
+  /** Counts a reply. Returns true once replies have gone unconfirmed for `limit`. */
+  replying(now: Instant, limit: Milliseconds): boolean {
+    const before = this.#unconfirmed;
+    const since = before !== null && now - before.last <= limit ? before.since : now;
+    const isLost = now - since >= limit;
+    this.#unconfirmed = isLost ? null : { since, last: now };
+    return isLost;
+  }
+
+  completed(roundTrip: Milliseconds): void {
+    this.roundTrip = roundTrip;
+    this.isRequired = false;
+    this.#unconfirmed = null;
+  }
+
+  abandon(attempt: OpeningSession): void {
+    const id = attempt.kind === "answered" ? attempt.id : attempt.nonce;
+    this.#abandoned = { id, since: attempt.since };
+  }
+
+  timedOut(attempt: OpeningSession): void {
+    this.timeouts += 1;
+    this.abandon(attempt);
+  }
+
+  /** Returns whether `id` names the attempt abandoned last. If so, it measures the round trip. */
+  answeredLate(id: RandomId | null, now: Instant): boolean {
+    if (this.#abandoned?.id !== id) return false;
+    this.roundTrip = now - this.#abandoned.since;
+    this.#abandoned = null;
+    this.#unconfirmed = null;
+    return true;
+  }
+
+  concluded(isRefused: boolean, needsOperator: boolean): void {
+    if (!isRefused) this.refusedFor = null;
+    this.needsOperator = needsOperator;
+  }
+
+  refused(why: string): void {
+    this.refusedFor = why;
+  }
+
+  /** A lost peer may come back able to serve. */
+  peerLost(): void {
+    this.needsOperator = false;
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * A host's memory for one VM. Each part has one owner. `Readonly` parts change only through their
+ * own methods; the others name the module that writes them.
+ */
+
+import type { DiskOp } from "../../disk/ops.ts";
+import { blankPage, type Page } from "../../disk/page.ts";
+import type { RandomId } from "../../identity.ts";
+import type { Instant } from "../../units.ts";
+import { Lan } from "../../vm/lan.ts";
+import { WallClock } from "../../vm/wall.ts";
+import type { DerivedState, HostConfig, HostEffect } from "../contract/contract.ts";
+import { Claim } from "./claim.ts";
+import { type AfterPage, DiskHealth } from "./disk-health.ts";
+import { Eligibility } from "./eligibility.ts";
+import { Handshake } from "./handshake.ts";
+import { Lease } from "./lease.ts";
+import { emptyMirror, type MirrorState } from "./mirror.ts";
+import { Mismatch } from "./mismatch.ts";
+import { Move } from "./move.ts";
+import { Protection } from "./protection.ts";
+import { Rejoin } from "./resync.ts";
+import type { PathState, ServiceState, SessionState } from "./session.ts";
+import type { Shadow } from "./shadow.ts";
+import { Suspicion } from "./suspicion.ts";
+import type { VmState } from "./vm.ts";
+
+export interface HostState {
+  readonly config: HostConfig;
+
+  /** The current step (host/). */
+  now: Instant;
+  /** Another event follows at once, so batches wait for it. */
+  isMoreDue: boolean;
+  out: HostEffect[];
+  isStarted: boolean;
+  derived: DerivedState;
+  readonly ids: RandomId[];
+
+  /** The durable metadata page (state/commits.ts). */
+  page: Page;
+  /** The page last submitted; the same as `page` when none is in flight. */
+  pageNext: Page;
+  /** Pages not yet durable. Only the first is in flight. */
+  readonly pages: {
+    readonly page: Page;
+    readonly after: AfterPage;
+    readonly ops: readonly DiskOp[];
+  }[];
+
+  readonly wall: WallClock;
+  readonly lan: Readonly<Lan>;
+  readonly handshake: Readonly<Handshake>;
+  readonly lease: Readonly<Lease>;
+  readonly claim: Readonly<Claim>;
+  readonly suspicion: Readonly<Suspicion>;
+  readonly disk: Readonly<DiskHealth>;
+  readonly eligibility: Readonly<Eligibility>;
+  readonly rejoin: Readonly<Rejoin>;
+  readonly move: Readonly<Move>;
+  readonly protection: Readonly<Protection>;
+  readonly mismatch: Readonly<Mismatch>;
+
+  /** Written in storage/ and mirror/. */
+  readonly mirror: MirrorState;
+  /** Opened in handshake/, closed in session/close.ts. */
+  session: SessionState;
+  readonly paths: readonly PathState[];
+  readonly services: readonly ServiceState[];
+  /** The last tick, and time lost to late ticks (session/paths.ts). */
+  readonly ticks: {
+    last: Instant | null;
+    starved: { from: Instant; uncounted: number; isReported: boolean };
+  };
+
+  /** Started in guest/boot.ts or lockstep/takeover.ts, stopped in session/stop-vm.ts. */
+  vm: VmState;
+  /** The standby's copy of the peer's running VM (lockstep/). `vm` is `none` meanwhile. */
+  shadow: Shadow | null;
+  /** Time spent at entry `exec`, and boots in a row that hung (lockstep/hang.ts). */
+  machineStill: { readonly exec: number; for: number; readonly hung: number };
+}
+
+export function initialState(config: HostConfig): HostState {
+  const page = blankPage({ cluster: config.cluster, vm: config.vm, volumes: config.volumes });
+  return {
+    config,
+    now: 0,
+    isMoreDue: false,
+    out: [],
+    isStarted: false,
+    derived: "starting",
+    ids: [],
+    page,
+    pageNext: page,
+    pages: [],
+    wall: new WallClock(),
+    lan: new Lan(),
+    handshake: new Handshake(),
+    lease: new Lease(config.timing),
+    claim: new Claim(),
+    suspicion: new Suspicion(),
+    disk: new DiskHealth(),
+    eligibility: new Eligibility(),
+    rejoin: new Rejoin(config.timing.rejoin),
+    move: new Move(),
+    protection: new Protection(config.level),
+    mismatch: new Mismatch(),
+    mirror: emptyMirror(config),
+    session: { kind: "none" },
+    paths: config.paths.map((it) => ({ config: it, conn: null, silentFor: 0, isRefused: false })),
+    services: config.services.map((id) => ({
+      id,
+      conn: null,
+      record: null,
+      heardAt: null,
+      nextRequest: 1,
+      beatAt: 0,
+      isDoubted: false,
+    })),
+    ticks: { last: null, starved: { from: 0, uncounted: 0, isReported: false } },
+    vm: { kind: "none" },
+    shadow: null,
+    machineStill: { exec: 0, for: 0, hung: 0 },
+  };
+}

@@ -1,0 +1,121 @@
+/** Connections to the peer and the quorum services, and the session between the hosts. */
+
+import type { Right } from "../../disk/page.ts";
+import type { Generation, HostId, RandomId, ServiceId, VmBoot } from "../../identity.ts";
+import type { QuorumRecord } from "../../quorum/messages.ts";
+import type { Instant } from "../../units.ts";
+import type { PathConfig } from "../contract/contract.ts";
+import type { HelloView, Level, PathId, PeerBody } from "../contract/frames.ts";
+import type { Verdict } from "../reconnect/verdict.ts";
+import type { SourceResync, TargetResync } from "./resync.ts";
+
+export interface PathState {
+  readonly config: PathConfig;
+  /** Connection in use; null while down. */
+  conn: number | null;
+  /** Accumulated by the watcher's ticks since the last valid frame, or since the path went down. */
+  silentFor: number;
+  /** A redial failed since the path went down. */
+  isRefused: boolean;
+}
+
+export interface ServiceState {
+  readonly id: ServiceId;
+  conn: number | null;
+  record: QuorumRecord | null;
+  heardAt: Instant | null;
+  nextRequest: number;
+  beatAt: Instant;
+  /** Its record looked stale once, which a delayed reply could explain. */
+  isDoubted: boolean;
+}
+
+/** A transition that waits for the peer or the service. */
+export interface PendingStep {
+  readonly kind: "pair" | "register" | "cede";
+  readonly gen: Generation;
+  readonly deadline: Instant;
+  /** `register`: the request, by its number on its connection. */
+  readonly asked: AskedOf | null;
+}
+
+export interface AskedOf {
+  readonly service: ServiceId;
+  readonly conn: number;
+  readonly request: number;
+}
+
+export type SessionState =
+  | { readonly kind: "none" }
+  /** The opening hello is out. */
+  | {
+      readonly kind: "hello-sent";
+      readonly path: PathId;
+      readonly conn: number;
+      readonly nonce: RandomId;
+      readonly view: HelloView;
+      readonly since: Instant;
+    }
+  /**
+   * The hello is answered; the session opens at the opener's first frame, which proves that its
+   * hello was not a late one.
+   */
+  | {
+      readonly kind: "answered";
+      readonly path: PathId;
+      readonly conn: number;
+      readonly id: RandomId;
+      readonly mine: HelloView;
+      readonly view: HelloView;
+      readonly since: Instant;
+    }
+  | OpenSession;
+
+export interface OpenSession {
+  readonly kind: "open";
+  readonly id: RandomId;
+  readonly path: PathId;
+  readonly conn: number;
+  readonly openedAt: Instant;
+  /** Becomes `par` when a pairing ends. */
+  verdict: Verdict;
+  sent: number;
+  received: number;
+  peerRight: Right;
+  peerGenNow: Generation | null;
+  /** Boot that runs at the peer; null: none. */
+  peerBoot: VmBoot | null;
+  /** Highest boot number in the peer's page; 0: none. */
+  readonly peerBootN: number;
+  peerIntentsEmpty: boolean;
+  /** Highest number of a heartbeat of the peer; 0: none was received. */
+  peerBeat: number;
+  peerSeen: readonly ServiceId[];
+  /** The peer's `Lan.silentFor`, once reported. */
+  peerLanSilentFor: number | null;
+  /** Why the hosts' machines cannot follow one log; null: they can. */
+  readonly unlike: string | null;
+  /** The alert has been raised. */
+  isUnlikeReported: boolean;
+  step: PendingStep | null;
+  /**
+   * A `cede` that came while a page was in flight, or that was refused for the VM that ran here.
+   */
+  heldCede: { readonly gen: Generation; readonly from: RandomId | null } | null;
+  /** A `pair` that came while the page `inconsistent` was in flight: nothing was to be copied. */
+  heldPair: { readonly body: PeerBody & { kind: "pair" }; readonly from: RandomId | null } | null;
+  /** The host that boots the VM: the preferred one, or the receiver of a handover. */
+  turn: HostId;
+  /** The boot that the peer handed over. Its late heartbeats are ignored. */
+  endedBoot: RandomId | null;
+  resync: SourceResync | TargetResync | null;
+  /** The peer is draining, so this host gets elected and goes standalone. */
+  isLeaving: boolean;
+  isLeaveSent: boolean;
+  /** The discarding host has sent its maps. */
+  areMapsSent: boolean;
+  /** What the peer was told of the VM's protection; null: nothing. */
+  levelSent: Level | null;
+}
+
+export type OpeningSession = Extract<SessionState, { readonly kind: "hello-sent" | "answered" }>;

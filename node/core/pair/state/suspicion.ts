@@ -1,0 +1,34 @@
+/** Whether this host treats its peer as lost. */
+import type { Instant } from "../../units.ts";
+
+export class Suspicion {
+  isSuspected = false;
+  since: Instant = 0;
+  /** An excluded peer counts as lost even while it responds. */
+  exclusion: { readonly why: string; readonly since: Instant } | null = null;
+  /** The peer cannot serve, so this host may claim before its promise ends. A boot still waits. */
+  isGone = false;
+
+  /** Returns true at the moment the peer becomes suspected. */
+  update(isSilent: boolean, now: Instant): boolean {
+    const wasSuspected = this.isSuspected;
+    this.isSuspected = isSilent || this.exclusion !== null;
+    if (wasSuspected || !this.isSuspected) return false;
+    this.since = now;
+    return true;
+  }
+
+  exclude(why: string, now: Instant): void {
+    this.exclusion = { why, since: now };
+  }
+
+  excludeAsGone(why: string, now: Instant): void {
+    this.exclude(why, now);
+    this.isGone = true;
+  }
+
+  readmit(): void {
+    this.exclusion = null;
+    this.isGone = false;
+  }
+}

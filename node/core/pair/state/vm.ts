@@ -1,0 +1,38 @@
+/** The VM of one host: none, one that boots, or one that runs. */
+
+import type { ReadBlock } from "../../disk/ops.ts";
+import type { VmBoot } from "../../identity.ts";
+import type { BootBlock } from "../../machine/entry.ts";
+import type { VmHost } from "../../vm/host.ts";
+import { newVm, type Vm } from "../../vm/state.ts";
+import type { ActiveLockstep } from "./lockstep.ts";
+
+/** A block of any volume as one number. */
+export type BlockKey = number;
+
+export type VmState =
+  | { readonly kind: "none" }
+  | {
+      readonly kind: "booting";
+      readonly vmBoot: VmBoot;
+      readonly readToken: number;
+      isPageDurable: boolean;
+      blocks: BootBlock[] | null;
+      /** Blocks asked of the peer, since they do not match their checksums here. */
+      readonly rotten: Map<BlockKey, number>;
+      /** Of these, what the peer does not have either. */
+      readonly lost: Set<BlockKey>;
+      /** As they were read. */
+      bad: readonly ReadBlock[];
+      isStarted: boolean;
+    }
+  | RunningVm;
+
+export interface RunningVm extends Vm {
+  /** Null at Level 2 and while standalone. */
+  lock: ActiveLockstep | null;
+}
+
+export function newPairVm(host: VmHost, vmBoot: VmBoot): RunningVm {
+  return Object.assign(newVm(host, vmBoot), { lock: null });
+}

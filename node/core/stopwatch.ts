@@ -1,0 +1,16 @@
+import type { Instant, Milliseconds } from "./units.ts";
+
+/** Measures how long a condition has held without a break. */
+export class Stopwatch {
+  #since: Instant | null = null;
+
+  /** Records whether the condition holds now, and returns whether it has held for `duration`. */
+  hasHeld(holds: boolean, now: Instant, duration: Milliseconds): boolean {
+    this.#since = holds ? (this.#since ?? now) : null;
+    return this.#since !== null && now - this.#since >= duration;
+  }
+
+  reset(): void {
+    this.#since = null;
+  }
+}

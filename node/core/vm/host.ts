@@ -1,0 +1,77 @@
+/**
+ * What a running VM needs from its host. This folder runs a machine and talks to the switches. The
+ * host decides when input may be accepted and when writes are durable.
+ */
+import type { Generation, HostId, RandomId, SwitchId, VmBoot, VmId } from "../identity.ts";
+import { invariant } from "../invariant.ts";
+import type { BootBlock, Entry } from "../machine/entry.ts";
+import type { HostMark } from "../marks.ts";
+import type { ToSwitch } from "../switch/frames.ts";
+import type { Instant, Milliseconds } from "../units.ts";
+import type { Lan } from "./lan.ts";
+import type { WallClock } from "./wall.ts";
+
+export type VmNote =
+  | {
+      readonly what: "vm";
+      readonly state:
+        | "booting"
+        | "ready"
+        | "announced"
+        | "suspended"
+        | "resumed"
+        | "stopped"
+        | "trapped";
+      readonly boot: string;
+      readonly why: string;
+    }
+  | { readonly what: "alert"; readonly code: string; readonly detail: string };
+
+export type VmEffect =
+  | {
+      readonly kind: "send-switch";
+      readonly switch: SwitchId;
+      readonly conn: number;
+      readonly frame: ToSwitch;
+    }
+  /** Starts a machine in place of any other. `machine-ready` follows after at least `delay`. */
+  | {
+      readonly kind: "machine-start";
+      readonly vmBoot: VmBoot;
+      readonly blocks: readonly BootBlock[];
+      readonly delay: Milliseconds;
+    }
+  /** Executes entries, one batch at a time. `machine-result` follows. */
+  | { readonly kind: "machine-run"; readonly vmBoot: VmBoot; readonly entries: readonly Entry[] }
+  /** Drops the machine, its memory and any results in flight. */
+  | { readonly kind: "machine-stop" }
+  | { readonly kind: "need-ids" }
+  /** Counts a coverage point. */
+  | { readonly kind: "mark"; readonly mark: HostMark };
+
+export interface VmHost {
+  readonly config: { readonly vm: VmId; readonly host: HostId };
+  readonly now: Instant;
+  /** Switches follow the host that announces the highest generation. */
+  readonly page: { readonly gen: Generation | null; readonly history: readonly Generation[] };
+  readonly lan: Readonly<Lan>;
+  readonly wall: WallClock;
+  readonly ids: RandomId[];
+  readonly out: { push(effect: VmEffect | { readonly kind: "note"; readonly note: VmNote }): void };
+}
+
+export function noteVm(host: VmHost, note: VmNote): void {
+  host.out.push({ kind: "note", note });
+}
+
+export function mark(host: VmHost, name: HostMark): void {
+  host.out.push({ kind: "mark", mark: name });
+}
+
+/** The driver supplies random ids. The core asks for more at half its stock. */
+export function drawId(host: VmHost): RandomId {
+  const id = host.ids.pop();
+  invariant(id !== undefined, "the stock of ids never runs out within a step");
+  if (host.ids.length === 16) host.out.push({ kind: "need-ids" });
+  return id;
+}

@@ -1,0 +1,118 @@
+/** Turns client bytes, receipts and timers into entries of the VM's input log. */
+
+import type { Entry, EntryPayload, Segment } from "../machine/entry.ts";
+import { BLOCK_SIZE, type Milliseconds } from "../units.ts";
+import { noteVm, type VmHost } from "./host.ts";
+import { isReceived } from "./sessions.ts";
+import { drawSeed, type Vm } from "./state.ts";
+
+/**
+ * Client bytes in one batch, at most: 64 blocks, so that a batch's log writes fit into one round.
+ */
+const BATCH_MAX = 64 * BLOCK_SIZE;
+
+/** How long a client's receipt may wait for an input to ride with. Unit: milliseconds. */
+const TAKEN_WAIT = 50;
+
+/** NTP polls at most this often (RFC 5905, MINPOLL), so a host's clock learns nothing sooner. */
+const WALL_EVERY: Milliseconds = 16_000;
+
+/** Takes the next batch of input. The first batch boots the guest. */
+export function nextInput(host: VmHost, vm: Vm): readonly EntryPayload[] {
+  return vm.last === 0 ? [bootPayload(vm), wallPayload(host, vm)] : takeInput(host, vm);
+}
+
+export function appendEntries(
+  host: VmHost,
+  vm: Vm,
+  payloads: readonly EntryPayload[],
+): readonly Entry[] {
+  const t = guestTime(host, vm);
+  vm.lastT = t;
+  return payloads.map((payload): Entry => {
+    vm.last += 1;
+    vm.intakeAt.set(vm.last, host.now);
+    return { i: vm.last, t, ...payload };
+  });
+}
+
+function wallPayload(host: VmHost, vm: Vm): EntryPayload {
+  vm.wallAt = host.now;
+  return { kind: "wall", offset: host.wall.microsAt(vm.bootedAt) };
+}
+
+/** Guest time in microseconds. It never decreases. */
+export function guestTime({ now }: VmHost, { lastT, bootedAt }: Vm): number {
+  return Math.max(lastT, Math.floor((now - bootedAt) * 1_000));
+}
+
+export function runEntries(host: VmHost, vm: Vm, entries: readonly Entry[]): void {
+  vm.isBusy = true;
+  host.out.push({ kind: "machine-run", vmBoot: vm.vmBoot, entries });
+}
+
+export function setSuspended(host: VmHost, vm: Vm, isSuspended: boolean): void {
+  if (isSuspended === vm.isSuspended) return;
+  vm.isSuspended = isSuspended;
+  vm.suspendedAt = host.now;
+  noteVm(host, {
+    what: "vm",
+    state: isSuspended ? "suspended" : "resumed",
+    boot: vm.vmBoot.id,
+    why: isSuspended ? "not allowed to accept input" : "allowed to accept input",
+  });
+}
+
+function bootPayload(vm: Vm): EntryPayload {
+  return { kind: "boot", vmBoot: vm.vmBoot, seed: vm.seed };
+}
+
+function takeInput(host: VmHost, vm: Vm): EntryPayload[] {
+  const payloads: EntryPayload[] = [];
+  let segments: Segment[] = [];
+  const endInput = (): void => {
+    if (segments.length > 0) payloads.push({ kind: "input", segments });
+    segments = [];
+  };
+  let size = 0;
+  let count = 0;
+  for (const frame of vm.inbox) {
+    if (size >= BATCH_MAX) break;
+    count += 1;
+    if (isReceived(vm, frame)) continue;
+    size += frame.bytes.length;
+    const { session, position, bytes } = frame;
+    if (frame.what === "data") {
+      segments.push({ session, position, bytes });
+      continue;
+    }
+    endInput();
+    payloads.push({ kind: "session", session, what: frame.what });
+  }
+  endInput();
+  vm.inbox = vm.inbox.slice(count);
+  payloads.unshift(...receipts(host, vm, payloads.length > 0));
+  payloads.push(...timerTick(host, vm));
+  if (payloads.length === 0) return payloads;
+  if (vm.isSeedDue) payloads.unshift({ kind: "seed", seed: drawSeed(host) });
+  vm.isSeedDue = false;
+  const isWallDue = vm.wallAt === null || host.now - vm.wallAt >= WALL_EVERY;
+  return isWallDue ? [wallPayload(host, vm), ...payloads] : payloads;
+}
+
+function receipts(host: VmHost, vm: Vm, isRiding: boolean): EntryPayload[] {
+  const isDue = vm.takenSince !== null && (isRiding || host.now - vm.takenSince >= TAKEN_WAIT);
+  if (!isDue) return [];
+  const payloads = [...vm.taken].map(
+    ([session, position]): EntryPayload => ({ kind: "sent-through", session, position }),
+  );
+  vm.taken.clear();
+  vm.takenSince = null;
+  return payloads;
+}
+
+function timerTick(host: VmHost, vm: Vm): EntryPayload[] {
+  if (vm.timerAt === null || (host.now - vm.bootedAt) * 1_000 < vm.timerAt) return [];
+  vm.timerAt = null;
+  return [{ kind: "tick" }];
+}
