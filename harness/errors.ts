@@ -73,6 +73,19 @@ export const HARNESS_ERRORS = {
     meaning: "Compose could not build or start the cluster, or its controller ended",
     todo: "read Compose's output in the message",
   },
+  NO_QUEUE: {
+    meaning:
+      "the server named by `--queue` is unreachable or refuses requests, or BullMQ is not installed",
+    todo: "check the URL and the server, then continue with `--resume`",
+  },
+  BUILD_MISMATCH: {
+    meaning: "a worker runs other code than the campaign on its queue",
+    todo: "install the same version on every machine",
+  },
+  WORKER_FAILED: {
+    meaning: "a campaign has no workers, or a range of seeds keeps failing on them",
+    todo: "read the workers' output, then continue with `--resume`",
+  },
   NOT_BUILT: {
     meaning: "a built file is missing",
     todo: "`npm run build`",

@@ -6,6 +6,7 @@ import {
   readCampaign,
 } from "../../harness/record/campaign-file.ts";
 import { makeFolder } from "../../harness/record/make-folder.ts";
+import type { CheckResult } from "../../harness/record/types.ts";
 import { writeDocument } from "../../harness/record/writer.ts";
 import { listedMarks } from "../../harness/sim/marks.ts";
 import { UsageError } from "../../harness/usage-error.ts";
@@ -13,16 +14,22 @@ import type { Protection } from "../plan/steps.ts";
 import type { RunOutcome } from "../run/run.ts";
 import type { SeedRange } from "./types.ts";
 
+/** What a campaign needs of a run's outcome. */
+interface SeedOutcome extends Pick<RunOutcome, "folder" | "covered"> {
+  readonly verdict: Pick<RunOutcome["verdict"], "verdict" | "broken" | "replay"> & {
+    readonly checks: readonly Pick<CheckResult, "name" | "verdict" | "why">[];
+  };
+}
+
 export class Campaign {
-  readonly #file: string;
+  readonly file: string;
   readonly #began = performance.now();
   readonly #tookBefore: number;
-  readonly #running = new Set<number>();
   #state: CampaignState;
   #nextToTake: number;
 
   private constructor(file: string, state: CampaignState) {
-    this.#file = file;
+    this.file = file;
     this.#state = state;
     this.#tookBefore = state.tookMs;
     this.#nextToTake = state.next;
@@ -54,6 +61,11 @@ export class Campaign {
     return Math.max(1, last - first + 1 - done);
   }
 
+  /** True if the seed's result has been added. */
+  has(seed: number): boolean {
+    return seed < this.#state.next || this.#state.early.includes(seed);
+  }
+
   /** The next seed that nobody runs; null: there is none. */
   take(): number | null {
     const { last, early } = this.#state;
@@ -61,17 +73,15 @@ export class Campaign {
     if (this.#nextToTake > last) return null;
     const seed = this.#nextToTake;
     this.#nextToTake += 1;
-    this.#running.add(seed);
     return seed;
   }
 
   /** @returns what is to be told at once; null: it passed */
   add(
     seed: number,
-    { verdict, folder, covered }: RunOutcome,
+    { verdict, folder, covered }: SeedOutcome,
     busyMs: number,
   ): CampaignFailure | null {
-    this.#running.delete(seed);
     const state = this.#state;
     const marks = { ...state.marks };
     for (const [mark, times] of Object.entries(covered.marks)) {
@@ -98,7 +108,7 @@ export class Campaign {
 
   /** @throws HarnessError RUN_FOLDER */
   save(): void {
-    writeDocument(this.#file, this.state(), false);
+    writeDocument(this.file, this.state(), false);
   }
 
   /** One line: seeds, speed, simulated time, coverage, failures. */
@@ -122,7 +132,7 @@ function advance(state: CampaignState, seed: number): Pick<CampaignState, "next"
 
 function failureOf(
   seed: number,
-  { verdict, checks, broken, replay }: RunOutcome["verdict"],
+  { verdict, checks, broken, replay }: SeedOutcome["verdict"],
   record: string,
 ): CampaignFailure | null {
   if (verdict === "pass") return null;

@@ -17,6 +17,14 @@ export interface CampaignOptions {
   readonly onFailure: (failure: CampaignFailure) => void;
 }
 
+/** How a campaign runs each seed, here or on a queue's worker. */
+export function campaignRuns({
+  profile,
+  ...rest
+}: Pick<RunsAsked, "level" | "out" | "commit"> & { readonly profile: string }): RunsAsked {
+  return { ...rest, name: `swarm/${profile}`, bootMs: 0, isLean: true };
+}
+
 export async function runCampaign(
   campaign: Campaign,
   { asked, jobs, minutes = Number.POSITIVE_INFINITY, keepGoing, onFailure }: CampaignOptions,

@@ -1,4 +1,5 @@
 /** Entry point of a worker thread that runs one seed at a time. */
+import { isDeepStrictEqual } from "node:util";
 import { parentPort, workerData } from "node:worker_threads";
 import { HarnessError } from "../../harness/errors.ts";
 import { invariant } from "../../node/core/invariant.ts";
@@ -11,12 +12,12 @@ invariant(port !== null, "this file runs as a thread");
 // The one who starts this thread is of the same program.
 const { cwd, env } = workerData as JobSetting;
 const interruption = new AbortController();
-/** The last scenario loaded. Within a batch, requests differ only in name and seed. */
+/** The last scenario loaded. */
 let runs: ScenarioRuns | undefined;
 
 async function answer(asked: RunsAsked, seed: number): Promise<JobAnswer> {
   try {
-    if (runs?.asked.name !== asked.name) {
+    if (runs === undefined || !isDeepStrictEqual(runs.asked, asked)) {
       runs = prepareRuns(asked, { cwd, env, signal: interruption.signal });
     }
     return { kind: "result", seed, result: await runs.run(runs.planFor(seed), () => undefined) };

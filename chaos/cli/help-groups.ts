@@ -3,7 +3,7 @@ import { type Command, Help } from "@commander-js/extra-typings";
 
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Get started:": ["init", "doctor", "list", "schema", "completion"],
-  "Run chaos tests:": ["run", "sim", "suite", "merge"],
+  "Run chaos tests:": ["run", "sim", "worker", "suite", "merge"],
   "Find latency limits:": ["limits"],
   "Inspect results:": ["report", "trace", "replay", "shrink", "check", "audit"],
   "Run a cluster:": ["up", "status", "console", "fault", "heal", "logs", "down"],

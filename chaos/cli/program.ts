@@ -13,6 +13,7 @@ import { addReport } from "./report-program.ts";
 import { addMerge, addRun, addSim, addSuite } from "./run-program.ts";
 import { type Shell, STATUS } from "./shell.ts";
 import { OUT_FOLDER } from "./values.ts";
+import { addWorker } from "./worker-program.ts";
 
 /** Runs one command line, without the program's own name. Returns the exit status. */
 export async function runProgram(
@@ -55,6 +56,7 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
   // Settings are handed down only to commands that are made by their parent.
   addRun(program, shell, end);
   addSim(program, shell, end);
+  addWorker(program, shell, end);
   addMerge(program, shell, end);
   addLimits(program, shell, end);
   addList(program, shell, end);

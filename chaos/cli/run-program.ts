@@ -90,6 +90,11 @@ export function addSim(program: Command, shell: Shell, end: End): void {
     )
     .option("--level <n>", "protection: 2 or 3", parseLevel, 2 as const)
     .option("--jobs <n>", "parallel runs (default: all cores)", parseJobs)
+    .addOption(
+      new Option("--queue <url>", "run on workers, through redis://host:6379")
+        .env("FAULTLINE_QUEUE")
+        .conflicts("jobs"),
+    )
     .option("--minutes <n>", "start no seed after this time (default: no limit)", parseMinutes)
     .option("--keep-going", "continue after a seed that did not pass", false)
     .option("--resume", "continue the same command where it stopped", false)

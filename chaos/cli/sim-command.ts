@@ -12,11 +12,12 @@ import type { RunSummary } from "../../reports/ci/summary.ts";
 import { Campaign } from "../batch/campaign.ts";
 import { coverageProblems } from "../batch/coverage.ts";
 import { prepareReports, type ReportOptions } from "../batch/reporters.ts";
-import { runCampaign } from "../batch/run-campaign.ts";
+import { campaignRuns, runCampaign } from "../batch/run-campaign.ts";
 import { shardOfSeeds } from "../batch/shard.ts";
 import { storedEntry } from "../batch/stored-entry.ts";
 import { hashOf } from "../batch/summary-file.ts";
 import type { Protection } from "../plan/steps.ts";
+import { needingBullMq } from "../queue/load.ts";
 import type { ProfileName } from "../swarm/profiles.ts";
 import { progressTo } from "./progress.ts";
 import { publish } from "./publish.ts";
@@ -28,6 +29,8 @@ export interface SimCommandOptions extends ReportOptions {
   readonly profile: ProfileName;
   readonly level: Protection;
   readonly jobs?: number | undefined;
+  /** A Redis URL. Its workers run the seeds in place of local threads. */
+  readonly queue?: string | undefined;
   /** No seed is begun after so long. */
   readonly minutes?: number | undefined;
   readonly keepGoing: boolean;
@@ -45,7 +48,7 @@ const TELL_EVERY = { tty: 2_000, log: 30_000 } as const;
  * @throws UsageError when there is nothing to resume; HarnessError RUN_FOLDER, NOT_BUILT
  */
 export async function simCommand(options: SimCommandOptions, shell: Shell): Promise<number> {
-  const { profile, level, out, json, shard, requireMarks } = options;
+  const { profile, level, out, json, shard, requireMarks, queue } = options;
   const seeds = shardOfSeeds(options.seeds, shard);
   const files = prepareReports(options, shell);
   const commit = commitOf(shell.packageRoot);
@@ -54,10 +57,11 @@ export async function simCommand(options: SimCommandOptions, shell: Shell): Prom
   const file = join(folder, "sim", `${words.join("-")}.json`);
   const isResumed = options.resume;
   const campaign = Campaign.open({ file, profile, level, seeds, commit, isResumed });
-  const asked = { name: `swarm/${profile}`, level, bootMs: 0, out, commit, isLean: true };
-  const jobs = Math.min(options.jobs ?? defaultJobs(), campaign.left());
+  const asked = campaignRuns({ profile, level, out, commit });
+  let jobs = Math.min(options.jobs ?? defaultJobs(), campaign.left());
   const progress = progressTo(shell, { isQuiet: json });
-  progress(`${asked.name}, seeds ${seeds.first}..${seeds.last}, ${jobs} at a time`);
+  const where = queue === undefined ? `${jobs} at a time` : "on the queue's workers";
+  progress(`${asked.name}, seeds ${seeds.first}..${seeds.last}, ${where}`);
   const every = shell.errScreen.isTty ? TELL_EVERY.tty : TELL_EVERY.log;
   const telling = setInterval(() => progress(campaign.progress()), every);
   const onFailure = ({ seed, verdict, why, replay }: CampaignFailure): void => {
@@ -65,7 +69,12 @@ export async function simCommand(options: SimCommandOptions, shell: Shell): Prom
     progress(`  ${replay}`);
   };
   try {
-    await runCampaign(campaign, { ...options, asked, jobs, onFailure }, shell);
+    const run = { ...options, asked, jobs, onFailure };
+    if (queue === undefined) await runCampaign(campaign, run, shell);
+    else {
+      const { runQueued } = await needingBullMq(import("../queue/coordinator.ts"));
+      jobs = await runQueued(campaign, { ...run, queue, onProgress: progress }, shell);
+    }
   } finally {
     clearInterval(telling);
   }
