@@ -26,6 +26,7 @@ export function renderVerdict(document: VerdictDocument, screen: Screen): string
     ...view.recoveries.map(({ fault, facts }) =>
       rows([{ label: "fault", value: fault }, ...facts], screen),
     ),
+    rows(view.vms, screen),
     rows(view.gates, screen),
     [...rows([...view.headline, ...view.details], screen), ...replayRow(view.replay, screen)],
   ]);

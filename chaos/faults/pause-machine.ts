@@ -1,6 +1,7 @@
 import * as v from "valibot";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
+import { vmOfView } from "../../harness/rig/vm-view.ts";
 import type { Fault } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 import { powerCycle } from "./power-cycle.ts";
@@ -26,7 +27,8 @@ export const pauseMachine: Fault<PauseMachineSpec, "machines"> = {
   async inject({ on }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
-    const pauses = pausesOf(target, rig);
+    const vm = vmOfView(rig);
+    const pauses = pausesOf(`${target} ${vm}`, rig);
     const at = await rig.machines.pause(target);
     const pause = { since: pauses[0]?.since ?? at };
     pauses.push(pause);
@@ -37,6 +39,8 @@ export const pauseMachine: Fault<PauseMachineSpec, "machines"> = {
       async heal() {
         if (!letGo(pauses, pause) || pauses.length > 0) return;
         await rig.machines.resume(target);
+        // A restart would hit the other VMs. This one returns by itself after its back-off.
+        if (vm !== undefined) return;
         if (hasGivenUp(target, pause.since, rig)) await powerCycle(target, rig, comeBack);
       },
       proof: () => ({

@@ -1,6 +1,8 @@
 /** Processes that a fault ends by SIGKILL, and the proof that it was the fault that ended them. */
+
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
+import { wholeRig } from "../../harness/rig/vm-view.ts";
 import type { Proof } from "./fault.ts";
 
 export interface KilledProcesses {
@@ -14,13 +16,13 @@ const finalKills = new WeakMap<Rig, Map<string, number>>();
 
 /** A host was killed and is to stay dead, whatever broke before and is healed later. */
 export function killForGood(host: string, rig: Rig): void {
-  const kills = finalKills.get(rig) ?? new Map<string, number>();
-  finalKills.set(rig, kills.set(host, (kills.get(host) ?? 0) + 1));
+  const kills = finalKills.get(wholeRig(rig)) ?? new Map<string, number>();
+  finalKills.set(wholeRig(rig), kills.set(host, (kills.get(host) ?? 0) + 1));
 }
 
 /** Asked when a fault begins. @returns its end: the host starts again, unless it was killed for good meanwhile */
 export function returnOf(host: string, rig: Rig): () => Promise<void> {
-  const count = (): number => finalKills.get(rig)?.get(host) ?? 0;
+  const count = (): number => finalKills.get(wholeRig(rig))?.get(host) ?? 0;
   const before = count();
   return async () => {
     if (count() === before) await rig.start(host);

@@ -7,6 +7,7 @@ import {
   type PairRig,
   type Rig,
 } from "../../harness/rig/rig.ts";
+import { onVm } from "../../harness/rig/vm-view.ts";
 import { blackholeLink, blackholeLinkEntries } from "./blackhole-link.ts";
 import { type BlankDiskSpec, blankDisk, blankDiskEntries } from "./blank-disk.ts";
 import { type BreakDiskSpec, breakDisk, breakDiskEntries } from "./break-disk.ts";
@@ -39,6 +40,7 @@ import {
   isolateSiteEntries,
   type SiteSpec,
 } from "./site-faults.ts";
+import { checkVmTarget } from "./vm-target.ts";
 
 /** Plain data of each fault. */
 interface Specs {
@@ -149,13 +151,14 @@ export function describeRealFaults(): readonly FaultDescription[] {
 
 /** @throws HarnessError BAD_SCENARIO for a target that does not exist */
 export async function inject<Kind extends FaultKind>(
-  spec: FaultSpec<Kind>,
+  spec: FaultSpec<Kind> & { readonly vm?: string | undefined },
   rig: Rig,
   context: FaultContext,
 ): Promise<ActiveFault> {
   const fault: AnyFault<FaultSpec<Kind>> = FAULTS[spec.fault];
+  checkVmTarget(spec.fault, spec.vm, rig.topology);
   const missing = fault.needs?.find((need) => !has(rig, need));
-  if (missing === undefined) return fault.inject(spec, rig as PairRig, context);
+  if (missing === undefined) return fault.inject(spec, onVm(rig, spec.vm) as PairRig, context);
   const message = `this system does not support ${spec.fault}, which needs ${CAPABILITIES[missing]}`;
   throw new HarnessError("BAD_SCENARIO", message, { hint: "Use a process or link fault." });
 }

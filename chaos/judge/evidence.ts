@@ -14,6 +14,8 @@ const FAULT_PHASE_ENDS = ["converged", "not-converged", "not-redundant"];
 
 export interface Evidence {
   readonly plan: Plan;
+  /** Set if this is one VM's part of a run with several. */
+  readonly vm?: string;
   readonly lines: readonly HistoryLine[];
   readonly events: readonly RunEvent[];
   readonly exits: readonly ProcessExit[];

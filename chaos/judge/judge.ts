@@ -32,19 +32,19 @@ import type { Plan } from "../plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../plan/steps.ts";
 import type { InjectedFault, MissedStep } from "../timeline/timeline.ts";
 import { isOwed } from "../timeline/waits.ts";
+import { type Judged, judgeByVm } from "./by-vm.ts";
 import { type Evidence, exitsOf } from "./evidence.ts";
 import { checkExpectations } from "./expectations.ts";
 import { checkGates, gatesOfRun } from "./gates.ts";
 import { outagesByDesign } from "./outages.ts";
 import { withSystemChecks } from "./system.ts";
 
-type Judged = Omit<
-  VerdictDocument,
-  "schema" | "scenario" | "seed" | "bed" | "level" | "proxy" | "commit" | "replay" | "broken"
->;
-
 /** Judges a run that went to its end. */
 export function judge(evidence: Evidence): Judged {
+  return judgeByVm(evidence, judgeOneVm);
+}
+
+function judgeOneVm(evidence: Evidence): Judged {
   const { plan, lines, events, audit } = evidence;
   const read = guardChecker("history", () => {
     const operations = operationsOf(lines);
@@ -248,7 +248,7 @@ function checkOf(name: CheckName, evidence: Evidence, run: Checked): CheckResult
 }
 
 /** A fault that did not bite, or never came, tests nothing. */
-function checkFaults({ plan, injected, missed, events }: Evidence): CheckResult {
+function checkFaults({ plan, injected, missed, events, vm }: Evidence): CheckResult {
   const name = "faults";
   const early = events.find(({ source, what }) => source === "harness" && what === "not-redundant");
   if (early !== undefined) {
@@ -260,7 +260,8 @@ function checkFaults({ plan, injected, missed, events }: Evidence): CheckResult 
     const why = `${injected.length} of ${plan.steps.length} random steps ran, ${bitten} took effect`;
     return { name, verdict: "pass", why };
   }
-  const isUnmoved = (one: InjectedFault): boolean => !hasMoved(one, events);
+  const isUnmoved = (one: InjectedFault): boolean =>
+    (vm === undefined || vm === one.step.vm) && !hasMoved(one, events);
   const toothless = injected.filter((one) => one.proof?.hasBitten !== true || isUnmoved(one));
   const said = injected.map((one) => {
     const { step, target, proof } = one;

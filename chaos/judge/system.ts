@@ -18,9 +18,11 @@ export function identityOf(plan: Plan): Identity {
 /** Adds the system's own checks to the built-in ones, and replaces those of the same name. */
 export function withSystemChecks(
   builtIn: readonly CheckResult[],
-  { plan: { topology: spec }, lines, events }: Evidence,
+  { plan: { topology: spec }, lines, events, vm }: Evidence,
   operations: readonly Operation[],
 ): Pick<VerdictDocument, "checks" | "system"> {
+  // They run once, on the whole record.
+  if (vm !== undefined) return { checks: builtIn };
   const system = systemOf(spec);
   const { name } = system;
   const { check, figures } = guardChecker(name, () => ({

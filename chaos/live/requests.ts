@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
 import type { CheckResult } from "../../harness/record/types.ts";
-import { compareDisks } from "../run/compare-disks.ts";
+import { checkDisks } from "../run/compare-disks.ts";
 import type { LiveContext } from "./context.ts";
 import { distance } from "./distance.ts";
 import { operator } from "./operator.ts";
@@ -35,7 +35,7 @@ export type AnswerOf<Name extends Op> = Awaited<ReturnType<(typeof REQUESTS)[Nam
 async function audit({ rig }: LiveContext): Promise<CheckResult> {
   try {
     await rig.quiesce();
-    return compareDisks(rig, { name: "divergence", mustBeEqual: false }).check;
+    return checkDisks(rig);
   } finally {
     await rig.release();
   }

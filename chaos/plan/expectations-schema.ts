@@ -45,7 +45,7 @@ export const gatesSchema = v.strictObject({
   maxWriteLatencyMs: v.exactOptional(limitMs),
 });
 
-export const expectationsSchema = v.strictObject({
+const ofOneVm = v.strictObject({
   /** Boots of the VM that are announced after the first fault. */
   boots: v.optional(countOrRange),
   /** Hosts that go on alone (`sole`) after the first fault. */
@@ -72,6 +72,12 @@ export const expectationsSchema = v.strictObject({
   inResync: v.optional(steps),
   /** Numbers of steps (from 1) whose fault instant lies inside the joining of a standby (Level 3). */
   inJoin: v.optional(steps),
+});
+
+export const expectationsSchema = v.strictObject({
+  ...ofOneVm.entries,
+  /** The other fields apply to each VM. These replace them for the VM that is named. */
+  vms: v.optional(v.record(v.string(), ofOneVm)),
 });
 
 export type Expectations = v.InferOutput<typeof expectationsSchema>;

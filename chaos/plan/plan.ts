@@ -3,12 +3,15 @@
  * Each choice has its own random stream, so that adding one does not change the others. Targets
  * such as `active` are resolved during the run.
  */
+
 import * as v from "valibot";
 import { wholeNumber } from "../../harness/input/quantities.ts";
 import { type Gates, RECORD_SCHEMA } from "../../harness/record/types.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
+import { sharedProbePeriodMs } from "../../harness/workload/places.ts";
 import {
   BEDS,
   type BedName,
@@ -34,6 +37,7 @@ import { geographyEntries } from "./sites.ts";
 import { countSchema, PROTECTIONS, type Protection, planStepsSchema } from "./steps.ts";
 import { systemEntries } from "./system.ts";
 import { clusterSpec } from "./topology.ts";
+import { vmEntries } from "./vms.ts";
 import { workloadFor } from "./workloads.ts";
 
 export const seedSchema = wholeNumber(Number.MIN_SAFE_INTEGER);
@@ -63,6 +67,7 @@ const planSchema = v.strictObject({
     bootDelayMs: countSchema,
     linkDelayMs: v.pipe(v.number(), v.minValue(0)),
     ...geographyEntries,
+    ...vmEntries,
     stallMs: v.optional(countSchema, 0),
   }),
   workload: v.strictObject({
@@ -117,14 +122,15 @@ export function completePlan(drawn: unknown): Plan {
 /** Equal arguments give equal plans. */
 export function planRun(scenario: Scenario, options: PlanOptions): Plan {
   const { seed, bed } = options;
+  const topology = clusterOf(scenario, options);
   return v.parse(planSchema, {
     schema: RECORD_SCHEMA,
     scenario: scenario.name,
     level: options.level ?? scenario.level,
     seed,
     bed,
-    topology: clusterOf(scenario, options),
-    workload: loadOf(scenario, options),
+    topology,
+    workload: sharedByVms(loadOf(scenario, options), topology),
     steps: scenario.steps.map((step, index) => planStep(step, seed, index)),
     converge: scenario.converge,
     budget: scenario.budget,
@@ -143,7 +149,19 @@ function expectedAt({ expect, level: own }: Scenario, { level = 2 }: PlanOptions
   return { ...expect, boots: { min: 0, max: typeof boots === "number" ? boots : boots.max } };
 }
 
-function loadOf({ clients, calmMs, workload, swarm }: Scenario, options: PlanOptions): unknown {
+/** Slows each VM's probe, so that several VMs share the load of one. */
+export function sharedByVms<Load extends { readonly probePeriodMs: number }>(
+  load: Load,
+  spec: ClusterSpec,
+): Load {
+  const count = systemOf(spec).topology(spec).vms?.length ?? 1;
+  return { ...load, probePeriodMs: sharedProbePeriodMs(load.probePeriodMs, count) };
+}
+
+function loadOf(
+  { clients, calmMs, workload, swarm }: Scenario,
+  options: PlanOptions,
+): { readonly probePeriodMs: number; readonly [field: string]: unknown } {
   const { seed, bed } = options;
   const name = options.workload ?? workload;
   const { count, ...places } = clients;

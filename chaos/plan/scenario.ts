@@ -1,7 +1,9 @@
 /** A scenario: the cluster, the faults and what must hold. See docs/reference/scenarios.md. */
+
 import { parse } from "node:path";
 import * as v from "valibot";
 import { duration, wholeNumber } from "../../harness/input/quantities.ts";
+import { indexOfVm } from "../../harness/rig/vm-view.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { isSilentOnDisk } from "../faults/fault.ts";
 import { describeRealFaults } from "../faults/registry.ts";
@@ -149,7 +151,14 @@ const scenarioSchema = v.pipe(
   refusing((given) => {
     const unsupported = unsupportedIn(given, systemOf(given));
     if (unsupported.length > 0) return unsupported;
-    const topology = clusterSpec(given.topology, { ...given, seed: 0 });
+    const specOf = () => clusterSpec(given.topology, { ...given, seed: 0 });
+    const unfit = mistakeOf(specOf);
+    if (unfit !== null) return [{ keys: ["topology"], why: unfit }];
+    const topology = specOf();
+    for (const vm of Object.keys(given.expect.vms ?? {})) {
+      const why = mistakeOf(() => indexOfVm(vm, systemOf(given).topology(topology)));
+      if (why !== null) return [{ keys: ["expect", "vms", vm], why }];
+    }
     return missingTargets({ ...given, topology }).map(({ step, field, why }) => {
       return { keys: ["steps", step, field], why };
     });

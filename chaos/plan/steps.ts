@@ -70,7 +70,11 @@ const planWhen = v.strictObject({
   plusMs: countSchema,
 });
 
+/** With several VMs: the one that the step acts on, and that `active` and `when` refer to. */
+const vm = v.optional(v.string());
+
 const operatorEntries = {
+  vm,
   /** What an operator asks of the host `on`. */
   operator: v.picklist([
     "resolve",
@@ -96,6 +100,7 @@ const scenarioTiming = {
 };
 const scenarioFaultTiming = {
   ...scenarioTiming,
+  vm,
   /** Healed so long after the fault instant. Absent: when the run ends. */
   forMs: v.optional(drawnSpan),
   /** From its instant on the fault waits for a write that has begun and not ended. */
@@ -111,6 +116,7 @@ const planTiming = {
 };
 const planFaultTiming = {
   ...planTiming,
+  vm,
   /** Null: healed when the run ends. */
   forMs: v.nullable(countSchema),
   /** The fault waits for an unfinished write, and hits it so long after its begin. Unit: microseconds. Null: it does not wait. */
@@ -139,7 +145,7 @@ const scenarioOperator = v.strictObject({ ...scenarioTiming, ...operatorEntries 
 const planFault = v.variant("fault", withTiming(planFaultTiming, faultEntries(countSchema)));
 const planOperator = v.strictObject({ ...planTiming, ...operatorEntries });
 
-const handTiming = { forMs: v.optional(spanSchema) };
+const handTiming = { vm, forMs: v.optional(spanSchema) };
 const byHand = faultEntries(v.optional(spanSchema, 0));
 /** A fault injected into a running cluster. Without `forMs` it lasts until it is healed. */
 export const handFaultSchema = v.variant("fault", withTiming(handTiming, byHand));

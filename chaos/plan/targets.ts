@@ -1,4 +1,5 @@
 /** Looks whether what the steps of a scenario name will be there, by the functions that a run resolves it with: before anything is started. */
+
 import { HarnessError } from "../../harness/errors.ts";
 import { resolveTarget } from "../../harness/local/targets.ts";
 import type { ClusterSpec, Topology } from "../../harness/rig/rig.ts";
@@ -6,12 +7,13 @@ import { systemOf } from "../../harness/systems/registry.ts";
 import { resolveLinks } from "../faults/link-target.ts";
 import { resolveSite } from "../faults/site-faults.ts";
 import { type Places, resolveHost, resolveService } from "../faults/target.ts";
+import { checkVmTarget } from "../faults/vm-target.ts";
 import type { ScenarioStep } from "./steps.ts";
 
 export interface MissingTarget {
   /** Index of the step. */
   readonly step: number;
-  readonly field: "on" | "keep" | "first";
+  readonly field: "on" | "keep" | "first" | "vm";
   readonly why: string;
 }
 
@@ -32,7 +34,7 @@ export function missingTargets(scenario: {
   const isOwnCommand = (step: ScenarioStep): boolean =>
     "operator" in step && operators.includes(step.operator);
   return steps.flatMap((step, index) =>
-    (isOwnCommand(step) ? [] : lookups(step)).flatMap(
+    (isOwnCommand(step) ? [] : [...lookups(step), vmLookup(step)]).flatMap(
       ({ field, look }): readonly MissingTarget[] => {
         const why = mistakeOf(() => look(places));
         return why === null ? [] : [{ step: index, field, why }];
@@ -44,6 +46,11 @@ export function missingTargets(scenario: {
 interface Lookup {
   readonly field: MissingTarget["field"];
   readonly look: (places: Places) => unknown;
+}
+
+function vmLookup(step: ScenarioStep): Lookup {
+  const name = "operator" in step ? step.operator : step.fault;
+  return { field: "vm", look: ({ topology }) => checkVmTarget(name, step.vm, topology) };
 }
 
 function lookups(step: ScenarioStep): readonly Lookup[] {

@@ -1,4 +1,5 @@
 /** Cluster options: one schema for a scenario's `topology`, for flags and for `startCluster`. */
+
 import * as v from "valibot";
 import { duration, wholeNumber } from "../../harness/input/quantities.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
@@ -7,11 +8,13 @@ import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from 
 import { parseOptions } from "./problems.ts";
 import { resolveSites, siteEntries } from "./sites.ts";
 import { parseSystem } from "./system.ts";
+import { admitVms, vmEntries } from "./vms.ts";
 
 export const topologyEntries = {
   /** Number of quorum services. */
   quorum: v.optional(v.picklist(QUORUMS), "one"),
   ...siteEntries,
+  ...vmEntries,
   /** A restarted quorum service grants nothing until both hosts have confirmed its state. */
   confirmAfterRestart: v.optional(v.boolean(), false),
   /** The host that runs the VM first. With `any`, the seed decides. */
@@ -42,13 +45,13 @@ export function clusterSpec(
 ): ClusterSpec {
   const { preferred } = topology;
   const random = forkRandom(seed, "plan/preferred").below(2) === 0 ? "a" : "b";
-  return {
+  return admitVms({
     ...topology,
     ...parseSystem(system),
     seed,
     level,
     preferred: preferred === "any" ? random : preferred,
-  };
+  });
 }
 
 /**

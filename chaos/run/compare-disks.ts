@@ -1,10 +1,15 @@
 /** The audit of a bed's two disks. The hosts are quiesced, or dead. */
+
 import { AUDIT, auditFields } from "../../harness/check/disk/audit-event.ts";
 import { auditDisks, type DivergenceFigures } from "../../harness/check/disk/divergence.ts";
+import { mergeVmChecks } from "../../harness/check/merge-vms.ts";
 import { type Guarded, guardChecker } from "../../harness/check/verdict.ts";
 import { HarnessError } from "../../harness/errors.ts";
+import type { CheckResult } from "../../harness/record/types.ts";
+import { isUnprotected } from "../../harness/rig/pair-state.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { has } from "../../harness/rig/rig.ts";
+import { eachVm, vmOfView } from "../../harness/rig/vm-view.ts";
 
 /** Whatever it finds or cannot read becomes its verdict. */
 export function compareDisks(
@@ -41,9 +46,23 @@ export async function recordAudit(rig: Rig, by: Parameters<typeof compareDisks>[
     .events()
     .slice(seen)
     .some(({ what }) => what === "not-quiet");
-  const found = compareDisks(rig, { ...by, mustBeEqual: by.mustBeEqual && !isQueued });
-  const differing = found.figures?.divergence.knownBlocks ?? 0;
-  const isOpen = isQueued && by.mustBeEqual && differing > 0 && found.check.verdict === "pass";
-  const doubt = { verdict: "unknown", why: `${found.check.why}; writes were still queued` };
-  rig.report(AUDIT, { ...auditFields(found), ...(isOpen ? doubt : {}) });
+  for (const vm of eachVm(rig)) {
+    // The second host may keep an old copy of an unprotected VM. Its differences must be known.
+    const mustBeEqual = by.mustBeEqual && !isUnprotected(vm.hosts());
+    const found = compareDisks(vm, { ...by, mustBeEqual: mustBeEqual && !isQueued });
+    const differing = found.figures?.divergence.knownBlocks ?? 0;
+    const isOpen = isQueued && mustBeEqual && differing > 0 && found.check.verdict === "pass";
+    const doubt = { verdict: "unknown", why: `${found.check.why}; writes were still queued` };
+    vm.report(AUDIT, { ...auditFields(found), ...(isOpen ? doubt : {}) });
+  }
+}
+
+/** Looks for undetected differences in the disks of every VM. */
+export function checkDisks(rig: Rig): CheckResult {
+  const by = { name: "divergence", mustBeEqual: false };
+  const vms = eachVm(rig);
+  if (vms.length === 1) return compareDisks(rig, by).check;
+  return mergeVmChecks(
+    vms.map((vm) => ({ ...compareDisks(vm, by).check, vm: vmOfView(vm) ?? "" })),
+  );
 }

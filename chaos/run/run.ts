@@ -13,7 +13,7 @@ import { evidenceOf, HANDED_OVER } from "../judge/evidence.ts";
 import { isSplitExpected, judge, judgeUnfinished, NOTHING_JUDGED } from "../judge/judge.ts";
 import { identityOf } from "../judge/system.ts";
 import type { Plan } from "../plan/plan.ts";
-import { describeViews, waitForConvergence } from "../timeline/converge.ts";
+import { describeHosts, waitForConvergence } from "../timeline/converge.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "../timeline/spans.ts";
 import { createTimeline, type OpenFault, type Timeline } from "../timeline/timeline.ts";
 import { recordAudit } from "./compare-disks.ts";
@@ -212,7 +212,7 @@ async function untilConverged(
   const { rig, timeline, onProgress } = run;
   const injected = timeline.injected();
   if (injected.length === 0 && !plan.swarm) {
-    rig.report("not-redundant", { hosts: describeViews(rig.hosts()) });
+    rig.report("not-redundant", { hosts: describeHosts(rig) });
     onProgress("no fault injected: the pair is not redundant");
     return false;
   }
@@ -220,7 +220,7 @@ async function untilConverged(
   const convergedAt = await waitForConvergence(rig, plan, last + patienceUs(plan));
   if (convergedAt !== null) await untilAnswering(rig, convergedAt);
   const reached = convergedAt === null ? "not-converged" : "converged";
-  const found = { converge: plan.converge, hosts: describeViews(rig.hosts()) };
+  const found = { converge: plan.converge, hosts: describeHosts(rig) };
   rig.report(reached, convergedAt === null ? found : { ...found, convergedAtUs: convergedAt });
   onProgress(convergedAt === null ? "the pair did not converge in time" : "converged");
   return convergedAt !== null;
@@ -246,7 +246,7 @@ async function untilRedundant(rig: Rig, plan: Plan): Promise<void> {
   if (await rig.waitFor(() => rig.isRedundant(), deadline)) return;
   throw new HarnessError(
     "NO_CONVERGENCE",
-    `the pair was not redundant within ${withinMs} ms of its start: ${describeViews(rig.hosts())}`,
+    `the pair was not redundant within ${withinMs} ms of its start: ${describeHosts(rig)}`,
     { hint: "Read the hosts' logs in the run folder; the last alert gives the cause." },
   );
 }

@@ -17,7 +17,7 @@ import { evidenceOf } from "../judge/evidence.ts";
 import { judge, NOTHING_JUDGED } from "../judge/judge.ts";
 import { identityOf } from "../judge/system.ts";
 import type { WorkloadName } from "../plan/choices.ts";
-import type { Plan } from "../plan/plan.ts";
+import { type Plan, sharedByVms } from "../plan/plan.ts";
 import { parseOptions } from "../plan/problems.ts";
 import {
   type HandFault,
@@ -27,9 +27,9 @@ import {
   type PlanStep,
 } from "../plan/steps.ts";
 import { bedStarter } from "../run/beds.ts";
-import { compareDisks, recordAudit } from "../run/compare-disks.ts";
+import { checkDisks, recordAudit } from "../run/compare-disks.ts";
 import { openRunRecord, type RunRecord } from "../run/run-record.ts";
-import { describeViews, isServed, waitForConvergence } from "../timeline/converge.ts";
+import { describeHosts, isServed, waitForConvergence } from "../timeline/converge.ts";
 import { commandHost } from "../timeline/operate.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "../timeline/spans.ts";
 import { type ClusterOptions, loadOf, OUT_VARIABLE, planOf, SUITE_REPLAY } from "./options.ts";
@@ -163,7 +163,7 @@ class SuiteCluster implements Cluster {
 
   async load(name: WorkloadName = "reference"): Promise<void> {
     const { bed, seed } = this.#plan;
-    const workload = loadOf(name, { bed, seed });
+    const workload = sharedByVms(loadOf(name, { bed, seed }), this.#plan.topology);
     this.#plan = { ...this.#plan, workload };
     this.#workload = await this.#rig.startWorkload(workload.spec);
     await this.run(workload.spec.warmUpMs);
@@ -201,7 +201,7 @@ class SuiteCluster implements Cluster {
     const condition = typeof what === "function" ? what : isSo[what];
     if (await this.#advance(condition, this.#rig.now() + withinMs * 1_000)) return;
     const wanted = typeof what === "function" ? "in the awaited state" : what;
-    const said = describeViews(this.#rig.hosts());
+    const said = describeHosts(this.#rig);
     throw new HarnessError("NO_CONVERGENCE", `not ${wanted} within ${withinMs} ms: ${said}`, {
       hint: `Read the hosts' logs in ${this.folder}.`,
     });
@@ -248,7 +248,7 @@ class SuiteCluster implements Cluster {
   async audit(): Promise<CheckResult> {
     try {
       await this.#rig.quiesce();
-      return compareDisks(this.#rig, { name: "divergence", mustBeEqual: false }).check;
+      return checkDisks(this.#rig);
     } finally {
       await this.#rig.release();
     }
@@ -266,7 +266,7 @@ class SuiteCluster implements Cluster {
     for (const { fault, heal } of this.#healing) if (isSilentOnDisk(fault)) await heal();
     const deadline = rig.now() + patienceUs(this.#plan);
     const convergedAt = await waitForConvergence(rig, this.#plan, deadline);
-    const found = { converge: this.#plan.converge, hosts: describeViews(rig.hosts()) };
+    const found = { converge: this.#plan.converge, hosts: describeHosts(rig) };
     if (convergedAt === null) rig.report("not-converged", found);
     else rig.report("converged", { ...found, convergedAtUs: convergedAt });
     const mustBeEqual = convergedAt !== null && converge !== "served";

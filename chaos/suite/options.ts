@@ -6,7 +6,7 @@ import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { BEDS, type BedName, SWITCHES, type WorkloadName } from "../plan/choices.ts";
 import { didYouMean } from "../plan/nearest.ts";
-import { type Plan, seedSchema } from "../plan/plan.ts";
+import { type Plan, seedSchema, sharedByVms } from "../plan/plan.ts";
 import { parseOptions } from "../plan/problems.ts";
 import { DEADLINE_MS, nameSchema } from "../plan/scenario.ts";
 import { levelSchema, type Protection } from "../plan/steps.ts";
@@ -93,7 +93,7 @@ export function planOf(options: ClusterOptions): Plan {
     seed,
     bed,
     topology,
-    workload: loadOf("short", { bed, seed }),
+    workload: sharedByVms(loadOf("short", { bed, seed }), topology),
     steps: [],
     converge: "duplex",
     budget: "inside",

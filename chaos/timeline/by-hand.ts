@@ -24,10 +24,12 @@ interface Injected {
   timers: NodeJS.Timeout[];
 }
 
-/** Fields that a fault takes, in the order of its schema; `forMs` aside. */
+/** Fields that a fault takes, in the order of its schema; `forMs` and `vm` aside. */
 export function faultFields(fault: string): readonly string[] {
   const found = handFaultSchema.options.find(({ entries }) => entries.fault.literal === fault);
-  return Object.keys(found?.entries ?? {}).filter((name) => name !== "fault" && name !== "forMs");
+  return Object.keys(found?.entries ?? {}).filter(
+    (name) => !["fault", "forMs", "vm"].includes(name),
+  );
 }
 
 /** Calls must not overlap: a rig has one flow of control. */

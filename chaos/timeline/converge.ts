@@ -1,9 +1,11 @@
 /** When a pair counts as converged, judged by what its hosts say; what they say is judged by the checkers. */
+
 import { ASKED } from "../../harness/check/pair/choices.ts";
 import type { Micros } from "../../harness/record/types.ts";
-import { isPreElected } from "../../harness/rig/pair-state.ts";
+import { isPreElected, isUnprotected } from "../../harness/rig/pair-state.ts";
 import type { HostView, Rig, RigWith } from "../../harness/rig/rig.ts";
 import { has } from "../../harness/rig/rig.ts";
+import { eachVm, vmOfView } from "../../harness/rig/vm-view.ts";
 import type { Plan } from "../plan/plan.ts";
 import { unnoticedUs } from "./spans.ts";
 
@@ -17,11 +19,15 @@ const COMPARED_US = 2_000_000;
 /** An operator's word is carried out in this time, blocks saved and copied, unless another one contradicts it. Unit: microseconds. */
 const OBEYED_US = 5_000_000;
 
-/** A host runs the VM and takes in what clients ask. */
-export function isServed(rig: Pick<Rig, "hosts" | "isPaused">): boolean {
-  return rig
-    .hosts()
-    .some(({ host, alive, runs, suspended }) => alive && runs && !suspended && !rig.isPaused(host));
+/** Every VM runs and accepts requests. */
+export function isServed(rig: Rig): boolean {
+  return eachVm(rig).every((vm) =>
+    vm
+      .hosts()
+      .some(
+        ({ host, alive, runs, suspended }) => alive && runs && !suspended && !rig.isPaused(host),
+      ),
+  );
 }
 
 /** How hosts are named in a message when they did not get where they should. */
@@ -31,6 +37,19 @@ export function describeViews(views: readonly HostView[]): string {
       ? `${host} ${derived ?? "silent"}, right ${right ?? "unknown"}${runs ? ", runs the VM" : ""}`
       : `${host} down`;
   return views.map(word).join("; ");
+}
+
+/** As `describeViews`. Of several VMs it lists those that lack redundancy. */
+export function describeHosts(rig: Rig): string {
+  const vms = eachVm(rig);
+  if (vms.length === 1) return describeViews(rig.hosts());
+  const degraded = vms.filter((vm) => !vm.isRedundant());
+  if (degraded.length === 0) return `all ${vms.length} VMs are protected as requested`;
+  return degraded.map((vm) => `${vmOfView(vm)}: ${describeViews(vm.hosts())}`).join("; ");
+}
+
+function isEachPreElected(rig: Rig): boolean {
+  return eachVm(rig).every((vm) => isPreElected(vm.hosts()) || isUnprotected(vm.hosts()));
 }
 
 /** What the plan owes was reached, at this instant; null: not before the deadline. */
@@ -47,9 +66,12 @@ export async function waitForConvergence(
       // A pair that has not noticed yet what it lost is not redundant.
       return waitToLast(() => rig.isRedundant(), holdUs, { rig, deadline });
     case "pre-elected":
-      return waitToLast(() => isPreElected(rig.hosts()), holdUs, { rig, deadline });
+      return waitToLast(() => isEachPreElected(rig), holdUs, { rig, deadline });
     case "resolved":
-      return has(rig, "pair") ? untilResolved(rig, plan, deadline) : null;
+      for (const vm of eachVm(rig)) {
+        if (!has(vm, "pair") || (await untilResolved(vm, plan, deadline)) === null) return null;
+      }
+      return rig.now();
     case "service": {
       // Served, and still served a while later: a service that falls over at once was not back.
       const spanUs = Math.max(workload.afterServiceMs * 1_000, holdUs);

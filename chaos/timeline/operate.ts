@@ -1,11 +1,14 @@
 /** A step in which an operator asks something of a host. */
+
 import { ASKED } from "../../harness/check/pair/choices.ts";
 import { HarnessError } from "../../harness/errors.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
-import type { OperatorCommand, Rig } from "../../harness/rig/rig.ts";
+import type { OperatorCommand, Rig, RigWith } from "../../harness/rig/rig.ts";
 import { has } from "../../harness/rig/rig.ts";
+import { eachVm, onVm, vmOfView } from "../../harness/rig/vm-view.ts";
 import type { ActiveFault, Proof } from "../faults/fault.ts";
 import { resolveHost } from "../faults/target.ts";
+import { checkVmTarget } from "../faults/vm-target.ts";
 import type { OperatorStep } from "../plan/steps.ts";
 
 /**
@@ -17,7 +20,47 @@ export async function commandHost(step: OperatorStep, rig: Rig): Promise<ActiveF
   const own = (await rig.command?.(step)) ?? null;
   if (own !== null) return { ...own, heal: () => Promise.resolve() };
   if (!has(rig, "pair")) return unsupported(step.operator);
-  const target = resolveHost(step.on, rig);
+  checkVmTarget(step.operator, step.vm, rig.topology);
+  const named = onVm(rig, step.vm);
+  const target = resolveHost(step.on, named);
+  return eachVm(named).length > 1
+    ? commandEachVm(step, target, named)
+    : commandVm(step, target, named);
+}
+
+/** A command such as `drain` that names no VM goes to every VM that uses the host. */
+async function commandEachVm(
+  step: OperatorStep,
+  target: string,
+  rig: RigWith<"pair">,
+): Promise<ActiveFault> {
+  const at = rig.now();
+  const given: { readonly vm: string | undefined; readonly command: ActiveFault }[] = [];
+  for (const view of eachVm(rig)) {
+    const own = view.hosts().find(({ host }) => host === target);
+    // An unprotected VM is never drained, but it must keep its own host from being emptied.
+    if (own?.derived === "unprotected" && (!own.runs || step.operator === "undrain")) continue;
+    given.push({ vm: vmOfView(view), command: await commandVm(step, target, view) });
+  }
+  return {
+    target,
+    at,
+    isSettled: () => given.every(({ command }) => command.isSettled?.()),
+    heal: () => Promise.resolve(),
+    proof() {
+      const open = given.filter(({ command }) => !command.proof().hasBitten);
+      const done = `${step.operator} of ${target} is done for ${given.length - open.length} of ${given.length} VMs`;
+      const reasons = open.map(({ vm, command }) => `${vm}: ${command.proof().why}`);
+      return { hasBitten: open.length === 0, why: [done, ...reasons].join("; ") };
+    },
+  };
+}
+
+async function commandVm(
+  step: OperatorStep,
+  target: string,
+  rig: RigWith<"pair">,
+): Promise<ActiveFault> {
   const command = commandOf(step, rig);
   if (command.op === "resolve")
     rig.report(ASKED, { op: command.op, on: target, keep: command.keep });

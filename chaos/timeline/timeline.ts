@@ -1,8 +1,10 @@
 /** Takes the steps of a plan in their order and heals each fault when its time has come, while other steps wait for theirs. */
+
 import { HarnessError } from "../../harness/errors.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig, SavedDisk, Workload } from "../../harness/rig/rig.ts";
 import { has } from "../../harness/rig/rig.ts";
+import { onVm } from "../../harness/rig/vm-view.ts";
 import type { ActiveFault, Proof } from "../faults/fault.ts";
 import { inject } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -216,7 +218,9 @@ class Steps implements Timeline {
     this.#active.push(entry);
     const named = { fault: nameOfStep(step), target, step: number };
     rig.report("fault", { ...named, state: "injected", atInjectUs: at });
-    this.#onProgress(`${nameOfStep(step)} of ${target}`);
+    this.#onProgress(
+      `${nameOfStep(step)} of ${step.vm === undefined ? "" : `${step.vm} on `}${target}`,
+    );
   }
 
   #begin(step: PlanStep): Promise<ActiveFault> {
@@ -304,7 +308,7 @@ class Steps implements Timeline {
     if (when === null) return true;
     const active = this.#active;
     const condition = createCondition(when, {
-      rig: this.#rig,
+      rig: onVm(this.#rig, step.vm),
       topology: this.#plan.topology,
       since: active.at(-1)?.at ?? start,
       stepBefore: active.length,

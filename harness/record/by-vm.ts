@@ -10,19 +10,12 @@ export function concerns(event: RunEvent, vm: string): boolean {
 }
 
 /** Removes the operations of other VMs. Unmatched lines stay, so that checkers reject them. */
-export function historyOfVm(lines: readonly HistoryLine[], vm: string): readonly HistoryLine[] {
+export function* linesOfVm(lines: Iterable<HistoryLine>, vm: string): Generator<HistoryLine> {
   const others = new Set<number>();
-  return lines.filter((line) => {
+  for (const line of lines) {
     if (line.type === "invoke" && (line.vm ?? vm) !== vm) others.add(line.op);
-    return !("op" in line && others.has(line.op));
-  });
-}
-
-/** The VMs that a history names, in order. Empty if the run had only one. */
-export function vmsIn(lines: readonly HistoryLine[]): readonly string[] {
-  const vms = new Set<string>();
-  for (const line of lines) if (line.type === "invoke" && line.vm !== undefined) vms.add(line.vm);
-  return [...vms].sort((left, right) => left.localeCompare(right, "en", { numeric: true }));
+    else if (!("op" in line && others.delete(line.op))) yield line;
+  }
 }
 
 /** Follows a growing event log and returns one VM's part. Each event is examined once. */

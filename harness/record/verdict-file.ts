@@ -22,6 +22,7 @@ const gate = v.object({
 const recovery = v.looseObject({
   fault: text,
   target: text,
+  vm: v.exactOptional(text),
   site: v.exactOptional(text),
   interruptionMs: figure,
   measuredMs: figure,
@@ -40,9 +41,20 @@ const splitBrain = v.object({
   bothBlocks: figure,
 });
 
+const outcome = {
+  verdict: v.picklist(["pass", "fail", "unknown", "broken"]),
+  operations: v.object({ ok: number, fail: number, info: number }),
+  lost: v.object({ acknowledged: number, oldestMs: figure }),
+  divergence: v.object({
+    knownBlocks: number,
+    silentBlocks: number,
+    way: v.picklist(["none", "one", "two"]),
+  }),
+  availability: figure,
+};
+
 const verdict = v.looseObject({
   schema: number,
-  verdict: v.picklist(["pass", "fail", "unknown", "broken"]),
   scenario: text,
   seed: number,
   bed: text,
@@ -61,15 +73,9 @@ const verdict = v.looseObject({
     v.object({ name: text, verdict: v.picklist(["pass", "fail", "unknown"]), why: text }),
   ),
   recovery: v.array(recovery),
-  operations: v.object({ ok: number, fail: number, info: number }),
-  lost: v.object({ acknowledged: number, oldestMs: figure }),
-  divergence: v.object({
-    knownBlocks: number,
-    silentBlocks: number,
-    way: v.picklist(["none", "one", "two"]),
-  }),
+  ...outcome,
+  vms: v.exactOptional(v.array(v.object({ vm: text, level: figure, ...outcome }))),
   splitBrain: v.exactOptional(v.nullable(splitBrain)),
-  availability: figure,
   availabilityOverMs: v.exactOptional(figure),
   calmWriteMs: v.exactOptional(percentiles),
   gates: v.exactOptional(v.array(gate)),

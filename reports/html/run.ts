@@ -62,6 +62,14 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
     headline(view),
     command("Replay", view.replay),
     remarks,
+    view.vms.length > 0 &&
+      section(
+        "VMs",
+        factList(view.vms),
+        details !== null &&
+          note(html`The charts and events below are those of ${details.vm}, which fared worst.
+<code>faultline trace --vm</code> shows another.`),
+      ),
     view.gates.length > 0 && section("Gates", factList(view.gates)),
     details === null
       ? withoutCharts(run)

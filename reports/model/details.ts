@@ -1,7 +1,9 @@
 /** Reads what a report shows beyond the verdict from a run folder. */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { HarnessError } from "../../harness/errors.ts";
+import { concerns, linesOfVm } from "../../harness/record/by-vm.ts";
 import { eventLines, historyLines, type Truncation } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
@@ -9,6 +11,7 @@ import { type Audit, auditsOf } from "./audits.ts";
 import { type ConflictView, conflictsOf } from "./conflicts.ts";
 import { type Timeline, timelineOf } from "./timeline.ts";
 import { type Traffic, trafficOf } from "./traffic.ts";
+import { worstVm } from "./vms.ts";
 
 export interface ReportedRun {
   readonly verdict: VerdictDocument;
@@ -18,6 +21,8 @@ export interface ReportedRun {
 }
 
 export interface RunDetails {
+  /** Of several VMs, the one that is shown. */
+  readonly vm: string | undefined;
   readonly timeline: Timeline;
   readonly traffic: Traffic;
   readonly audits: readonly Audit[];
@@ -32,9 +37,14 @@ export function hasRecord({ record }: ReportedRun): boolean {
 
 export function readDetails({ verdict, record }: ReportedRun): RunDetails {
   const damage = new Set<string>();
-  const events = [...intactLines(join(record, RUN_FILES.events), eventLines, damage)];
-  const history = (): Iterable<HistoryLine> =>
-    intactLines(join(record, RUN_FILES.history), historyLines, damage);
+  const vm = worstVm(verdict);
+  const events = [...intactLines(join(record, RUN_FILES.events), eventLines, damage)].filter(
+    (event) => vm === undefined || concerns(event, vm),
+  );
+  const history = (): Iterable<HistoryLine> => {
+    const lines = intactLines(join(record, RUN_FILES.history), historyLines, damage);
+    return vm === undefined ? lines : linesOfVm(lines, vm);
+  };
   const traffic = trafficOf(history());
   let conflicts: readonly ConflictView[] = [];
   if (
@@ -47,7 +57,7 @@ export function readDetails({ verdict, record }: ReportedRun): RunDetails {
     }
   }
   const timeline = timelineOf(events);
-  return { timeline, traffic, audits: auditsOf(events), conflicts, damage: [...damage] };
+  return { vm, timeline, traffic, audits: auditsOf(events), conflicts, damage: [...damage] };
 }
 
 function* intactLines<Line>(

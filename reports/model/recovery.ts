@@ -27,9 +27,10 @@ const STAGE_LABELS = [
 
 export function recoveryView(entry: Recovery): RecoveryView {
   const site = entry.site === undefined ? "" : `, clients at ${entry.site}`;
+  const vm = entry.vm === undefined ? "" : `; slowest VM: ${entry.vm}`;
   const stages = stagesOf(entry.stages);
   return {
-    fault: `${entry.fault} of ${entry.target}${site}`,
+    fault: `${entry.fault} of ${entry.target}${site}${vm}`,
     downtime: downtime(entry),
     stages,
     facts: [

@@ -1,10 +1,12 @@
 /** A verdict in words. The terminal and the HTML report both render this, so they agree. */
+
 import { storedCommand } from "../../harness/command-line.ts";
 import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
 import { longestOf } from "../batch.ts";
 import { type Fact, optional, unknown } from "./fact.ts";
 import { counted, instant, ms, whole } from "./format.ts";
 import { type RecoveryView, recoveryView, worstLatency } from "./recovery.ts";
+import { slowestRecoveries, vmFacts } from "./vms.ts";
 
 export interface SummaryView {
   readonly setting: string;
@@ -15,6 +17,8 @@ export interface SummaryView {
   /** The recovery with the longest downtime; null if none was measured. */
   readonly worst: RecoveryView | null;
   readonly worstLatency: readonly Fact[];
+  /** Empty unless the run had several VMs. */
+  readonly vms: readonly Fact[];
   readonly gates: readonly Fact[];
   /** Lost writes, divergence and availability. */
   readonly headline: readonly Fact[];
@@ -31,7 +35,8 @@ export function summaryView(document: VerdictDocument): SummaryView {
     setting: `seed ${seed}, bed ${bed}, level ${level}`,
     replay: storedCommand(document.replay),
     problems: problems(document),
-    recoveries: recovery.map(recoveryView),
+    recoveries: slowestRecoveries(document).map(recoveryView),
+    vms: vmFacts(document),
     worst: longest === null ? null : recoveryView(longest),
     headline: [lostWrites(document), divergence(document), availability(document)],
     worstLatency: worstLatency(recovery),

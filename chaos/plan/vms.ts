@@ -1,0 +1,76 @@
+/** The topology fields `vms` and `hardware`. */
+import * as v from "valibot";
+import { HarnessError } from "../../harness/errors.ts";
+import { valueOrMapping, wholeNumber } from "../../harness/input/quantities.ts";
+import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import { vmsOf } from "../../harness/rig/vms.ts";
+import { needsOf, Reservations } from "../../node/core/admission/reservations.ts";
+import { levelSchema } from "./steps.ts";
+
+const VMS_MAX = 32;
+const COUNT = `must list 1 to ${VMS_MAX} VMs`;
+
+const vm = v.strictObject({
+  level: v.optional(levelSchema),
+  preferred: v.optional(v.picklist(["a", "b"])),
+  protected: v.optional(v.boolean()),
+});
+type Vms = readonly v.InferOutput<typeof vm>[];
+
+const hardware = v.strictObject({
+  memoryMiB: v.optional(wholeNumber()),
+  diskMiB: v.optional(wholeNumber()),
+  processor: v.optional(
+    v.pipe(v.string(), v.regex(/^[a-z0-9][\w.-]{0,63}$/i, "must be a name such as arm64")),
+  ),
+});
+
+export const vmEntries = {
+  /** A number of VMs, or a list with each one's settings. They are named vm1, vm2 and so on. */
+  vms: v.optional(
+    v.pipe(
+      valueOrMapping(
+        wholeNumber(1, VMS_MAX),
+        v.pipe(v.array(vm), v.minLength(1, COUNT), v.maxLength(VMS_MAX, COUNT)),
+      ),
+      v.transform(
+        (vms): Vms => (typeof vms === "number" ? Array.from({ length: vms }, () => ({})) : vms),
+      ),
+    ),
+  ),
+  /** What each host offers its VMs. */
+  hardware: v.optional(v.strictObject({ a: v.optional(hardware), b: v.optional(hardware) })),
+};
+
+/** @throws HarnessError BAD_SCENARIO unless the hosts can start with these VMs */
+export function admitVms(spec: ClusterSpec): ClusterSpec {
+  const why = wrongSystem(spec) ?? overcommit(spec, "a") ?? overcommit(spec, "b") ?? mismatch(spec);
+  if (why === null) return spec;
+  throw new HarnessError("BAD_SCENARIO", why, { hint: "See docs/guides/vms.md." });
+}
+
+function wrongSystem({ system, vms, hardware }: ClusterSpec): string | null {
+  if (system === undefined || (vms ?? hardware) === undefined) return null;
+  return `vms and hardware describe a pair, not system ${system}`;
+}
+
+function overcommit(spec: ClusterSpec, host: string): string | null {
+  const reservations = new Reservations(spec.hardware?.[host] ?? {});
+  const needs = needsOf(spec.memoryPages, [{ blocks: spec.volumeBlocks }]);
+  for (const { vm, preferred, startsUnprotected } of vmsOf(spec)) {
+    if (startsUnprotected && preferred !== host) continue;
+    const shortage = reservations.shortage(vm, needs);
+    if (shortage !== null) return `host ${host} ${shortage}`;
+    reservations.hold(vm, needs);
+  }
+  return null;
+}
+
+function mismatch(spec: ClusterSpec): string | null {
+  const [a, b] = ["a", "b"].map((host) => spec.hardware?.[host]?.processor);
+  const inLockstep = vmsOf(spec).find(
+    ({ level, startsUnprotected }) => level === 3 && !startsUnprotected,
+  );
+  if (inLockstep === undefined || a === undefined || b === undefined || a === b) return null;
+  return `${inLockstep.vm} needs one processor family for Level 3, but a has ${a} and b has ${b}`;
+}
