@@ -27,6 +27,7 @@ import type { Timing } from "../../timing.ts";
 import type { Instant, Lba, Milliseconds } from "../../units.ts";
 import type { VmEffect, VmNote } from "../../vm/host.ts";
 import type { BlockRuns, Level, PathId, PeerFrame } from "./frames.ts";
+import type { Policy } from "./policy.ts";
 
 /** One path to the peer. */
 export interface PathConfig {
@@ -37,7 +38,7 @@ export interface PathConfig {
   readonly dials: boolean;
 }
 
-/** A host's configuration for one VM, with defaults applied. */
+/** A host's configuration for one VM. */
 export interface HostConfig {
   readonly cluster: string;
   readonly vm: VmId;
@@ -69,6 +70,7 @@ export interface HostConfig {
   /** Models a longer guest boot; 0: none. */
   readonly bootDelay: Milliseconds;
   readonly timing: Timing;
+  readonly policy?: Policy | undefined;
 }
 
 export type HostEvent = {

@@ -19,6 +19,12 @@ export class Eligibility {
   backOff: { readonly wait: Milliseconds; readonly until: Instant } = NO_BACK_OFF;
   /** The boot that failed here, until the peer has had its turn. */
   failedBoot: RandomId | null = null;
+  readonly #crashLimit: number;
+  #failures = 0;
+
+  constructor(crashLimit: number) {
+    this.#crashLimit = crashLimit;
+  }
 
   get isBackingOff(): boolean {
     return this.barred?.by === "own" && VM_FAILURES.includes(this.barred.why);
@@ -54,7 +60,8 @@ export class Eligibility {
   vmFailed(boot: RandomId | null, now: Instant, firstWait: Milliseconds): boolean {
     const { wait: before, until } = this.backOff;
     const isAgain = now - until < BACK_OFF_MAX;
-    const isLeftDown = isAgain && before >= BACK_OFF_MAX;
+    this.#failures = isAgain ? this.#failures + 1 : 1;
+    const isLeftDown = this.#failures > this.#crashLimit;
     const wait = isAgain ? Math.min(2 * before, BACK_OFF_MAX) : firstWait;
     this.backOff = { wait, until: isLeftDown ? Number.POSITIVE_INFINITY : now + wait };
     this.failedBoot = boot;

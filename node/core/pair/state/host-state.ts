@@ -10,6 +10,7 @@ import type { Instant } from "../../units.ts";
 import { Lan } from "../../vm/lan.ts";
 import { WallClock } from "../../vm/wall.ts";
 import type { DerivedState, HostConfig, HostEffect } from "../contract/contract.ts";
+import { DEFAULT_POLICY, type Policy } from "../contract/policy.ts";
 import { Claim } from "./claim.ts";
 import { type AfterPage, DiskHealth } from "./disk-health.ts";
 import { Eligibility } from "./eligibility.ts";
@@ -27,6 +28,7 @@ import type { VmState } from "./vm.ts";
 
 export interface HostState {
   readonly config: HostConfig;
+  readonly policy: Policy;
 
   /** The current step (host/). */
   now: Instant;
@@ -83,8 +85,10 @@ export interface HostState {
 
 export function initialState(config: HostConfig): HostState {
   const page = blankPage({ cluster: config.cluster, vm: config.vm, volumes: config.volumes });
+  const policy = config.policy ?? DEFAULT_POLICY;
   return {
     config,
+    policy,
     now: 0,
     isMoreDue: false,
     out: [],
@@ -101,7 +105,7 @@ export function initialState(config: HostConfig): HostState {
     claim: new Claim(),
     suspicion: new Suspicion(),
     disk: new DiskHealth(),
-    eligibility: new Eligibility(),
+    eligibility: new Eligibility(policy.guestCrashLimit),
     rejoin: new Rejoin(config.timing.rejoin),
     move: new Move(),
     protection: new Protection(config.level),
