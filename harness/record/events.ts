@@ -37,7 +37,8 @@ type ProcessEvent = "started" | "ended" | "failed" | "invariant" | "mark";
 type HostEvent = "page" | "suspect" | "state" | "saved" | "alert";
 type QuorumEvent = "granted" | "registered" | "overridden" | "refused" | "behind" | "stale";
 type SwitchEvent = "way" | "unfollowed" | "sessions-reset" | "outputs" | "byte-conflict";
-type StatelessEvent = HarnessEvent | ProcessEvent | HostEvent | QuorumEvent | SwitchEvent;
+type DrEvent = "dr-role" | "dr-lag" | "dr-synced" | "dr-saved";
+type StatelessEvent = DrEvent | HarnessEvent | ProcessEvent | HostEvent | QuorumEvent | SwitchEvent;
 
 export type EventKind =
   | { readonly what: StatelessEvent }

@@ -11,6 +11,8 @@ export interface BlockAddress {
 }
 
 export interface BlockCache {
+  /** A view that the next write may change. Undefined for a block that was never written. */
+  peek(at: BlockAddress): Uint8Array | undefined;
   /** @throws GuestFault when there is no such block */
   read(at: BlockAddress, target: Uint8Array): void;
   /** @throws GuestFault when there is no such block */
@@ -61,6 +63,7 @@ export function createBlockCache(
   }
 
   return {
+    peek: (at) => volumeAt(at).blocks[at.lba],
     read(at, target) {
       const block = volumeAt(at).blocks[at.lba];
       if (block === undefined) target.fill(0);

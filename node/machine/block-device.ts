@@ -8,7 +8,7 @@ import type { BootBlock, GuestWrite } from "../core/machine/entry.ts";
 import type { BlockAddress, BlockCache } from "./block-cache.ts";
 import type { Chain } from "./chain.ts";
 
-export interface BlockDevice {
+export interface BlockDevice extends Pick<BlockCache, "peek"> {
   /** @throws GuestFault when there is no such block */
   read(at: BlockAddress, target: Uint8Array): void;
   /** @throws GuestFault when there is no such block */
@@ -43,6 +43,7 @@ export function createBlockDevice(cache: BlockCache, registers: BlockRegisters):
   let { written: taken, flushes } = registers;
 
   return {
+    peek: (at) => cache.peek(at),
     read: (at, target) => cache.read(at, target),
     write(at, source, cause) {
       cache.write(at, source);

@@ -27,6 +27,7 @@ import { createGuestMemory, type GuestMemory, PAGE_BYTES } from "./guest-memory.
 import { GuestRefused } from "./guest-refused.ts";
 import { createNic, untaken } from "./nic.ts";
 import { createOutbox, type Outbox, type OutboxMark } from "./outbox.ts";
+import { SiteDevice } from "./site-device.ts";
 import { createWallClock } from "./wall-clock.ts";
 
 /**
@@ -70,7 +71,8 @@ const RESERVE_BYTES = 256 * 1024;
 
 interface Parts {
   readonly devices: Devices;
-  readonly guest: GuestExports;
+  guest: GuestExports;
+  readonly site: SiteDevice;
   readonly memory: GuestMemory;
   readonly outbox: Outbox;
   readonly chain: Chain;
@@ -96,7 +98,13 @@ function build(module: WebAssembly.Module, spec: MachineSpec, state: DeviceState
   };
   const guest = instantiate(module, guestImports(devices, memory), memory);
   const { isEachSummed = false } = spec;
-  return { devices, guest, memory, outbox, chain: createChain(chain), isEachSummed };
+  const site = new SiteDevice(devices, () => {
+    memory.all().fill(0);
+    parts.guest = instantiate(module, guestImports(devices, memory), memory);
+    parts.guest.boot();
+  });
+  const parts = { devices, guest, site, memory, outbox, chain: createChain(chain), isEachSummed };
+  return parts;
 }
 
 function machineOf(parts: Parts): Machine {
@@ -123,7 +131,8 @@ function machineOf(parts: Parts): Machine {
       const { exec, timerAt, trap } = devices;
       if (!isSummed) chains.push({ i: exec, sum: chain.sum() });
       const [writes, flushes] = [blocks.take(), blocks.flushes()];
-      return { exec, writes, flushes, ...outbox.take(), timerAt, trap, chains, pages };
+      const result = { exec, writes, flushes, ...outbox.take(), timerAt, trap, chains, pages };
+      return Object.assign(result, parts.site.take());
     },
     digest() {
       const hash = createHash("sha256").update(memory.all());
@@ -221,7 +230,7 @@ function execute(entry: Entry, parts: Parts): MachineResult["trap"] {
   devices.cause = entry.i;
   devices.time = entry.t;
   try {
-    perform(entry, parts);
+    if (!parts.site.intercept(entry)) perform(entry, parts);
     devices.exec = entry.i;
     sumUp(before, parts);
     return null;
@@ -278,6 +287,9 @@ function perform(entry: Entry, parts: Parts): void {
       return;
     case "wall":
       devices.wall.tell(entry.offset, entry.t);
+      return;
+    case "dr":
+      parts.site.serve(entry.request);
       return;
     case "digest":
       // It is summed when the entry is over.

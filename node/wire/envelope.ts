@@ -26,6 +26,7 @@ export const FRAME_TYPE = {
   peerFetched: 0x04,
   peerLog: 0x05,
   peerMachinePart: 0x06,
+  dr: 0x0d,
   quorumRequest: 0x11,
   quorumAnswer: 0x12,
   toSwitch: 0x21,

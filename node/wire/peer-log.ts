@@ -6,6 +6,7 @@ import { invariant } from "../core/invariant.ts";
 import type { Entry, EntryPayload, Segment } from "../core/machine/entry.ts";
 import type { PeerFrame } from "../core/pair/contract/frames.ts";
 import { countAt, ID_BYTES, idAt, ownBytes, putCount, putId, wordOf } from "./bytes.ts";
+import { encodeDr, parseCopyRequest } from "./dr.ts";
 import { FRAME_TYPE, seal } from "./envelope.ts";
 import { type Parsed, refuse } from "./parsed.ts";
 import { type BodyOf, headOf, openHeaded, vmLengthOf } from "./peer-head.ts";
@@ -30,6 +31,7 @@ const KINDS = [
   "seed",
   "digest",
   "wall",
+  "dr",
 ] as const;
 const SESSION_WORDS = ["open", "fin", "reset"] as const;
 /** Kind and time, which every entry begins with. */
@@ -75,6 +77,8 @@ function sizeOf(entry: EntryPayload): number {
       return ENTRY_BYTES + SEED_BYTES;
     case "digest":
       return ENTRY_BYTES + 8;
+    case "dr":
+      return ENTRY_BYTES + 4 + encodeDr(entry.request).length;
     case "wall":
       return ENTRY_BYTES + COUNT_BYTES;
     default:
@@ -109,6 +113,11 @@ function putPayload(frame: Buffer, at: number, entry: EntryPayload): void {
       frame.writeUInt32LE(entry.first, at);
       frame.writeUInt32LE(entry.count, at + 4);
       return;
+    case "dr": {
+      const request = encodeDr(entry.request);
+      frame.set(request, frame.writeUInt32LE(request.length, at));
+      return;
+    }
     case "wall":
       putCount(frame, at, entry.offset);
       return;
@@ -220,6 +229,12 @@ function takePayload(rest: Rest, kind: EntryPayload["kind"]): EntryPayload | nul
       const first = takeUint32(rest);
       const count = takeUint32(rest);
       return first === null || count === null ? null : { kind, first, count };
+    }
+    case "dr": {
+      const length = takeUint32(rest) ?? 0;
+      const at = take(rest, length);
+      const parsed = at === null ? null : parseCopyRequest(viewOf(rest.frame, at, length));
+      return parsed?.ok === true ? { kind, request: parsed.value } : null;
     }
     case "wall": {
       const offset = takeCount(rest);

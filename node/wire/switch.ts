@@ -26,6 +26,7 @@ import {
   flag,
   listOf,
   name,
+  orAbsent,
   positive,
   randomId,
   shape,
@@ -60,6 +61,7 @@ export const announcement: Check<Announcement> = shape<Announcement>({
   gen: generation,
   term: count,
   host: name,
+  epoch: orAbsent(positive),
 });
 
 const positions = shape<SessionPositions>({
@@ -86,7 +88,7 @@ const fromSwitchJson = variants<FromSwitchJson>({
     sessions: listOf(positions, SESSIONS_MAX),
   },
   ignored: { vm: name, vmBoot, gen: generation, term: count },
-  beat: { vm: name, isHeard: flag },
+  beat: { vm: name, isHeard: flag, epoch: orAbsent(positive) },
   taken: { vm: name, vmBoot, session: count, position: count },
 });
 

@@ -2,6 +2,8 @@
  * What goes into a virtual machine and what comes out. Both are plain data, so that a machine in a worker thread, one in line in
  * the simulator, and (at Level 3) one on each host are driven alike: equal entries give equal results.
  */
+
+import type { CopyReply, CopyRequest } from "../dr/messages.ts";
 import type { VmBoot, VolumeId } from "../identity.ts";
 import type { Lba } from "../units.ts";
 
@@ -37,6 +39,8 @@ export type EntryPayload =
   /** The client side took everything below `position`: the machine may forget those sent bytes. */
   | { readonly kind: "sent-through"; readonly session: SessionId; readonly position: Position }
   | { readonly kind: "tick" }
+  /** Reads or changes the volumes for disaster recovery. The guest does not see it. */
+  | { readonly kind: "dr"; readonly request: CopyRequest }
   /** Seeds the random bytes anew, 32 bytes: neither a copy of the machine nor a host that is gone may predict what comes. */
   | { readonly kind: "seed"; readonly seed: Uint8Array }
   /**
@@ -107,6 +111,8 @@ export interface MachineResult {
   readonly chains: readonly ChainSum[];
   /** What `digest` entries of the run asked for. */
   readonly pages: readonly PageSum[];
+  /** One for each `dr` entry of the run. */
+  readonly replies?: readonly CopyReply[];
 }
 
 /**

@@ -117,6 +117,7 @@ export type SwitchNote =
       readonly gen: RandomId;
       readonly n: number;
       readonly term: number;
+      readonly epoch?: number;
       readonly via: WayKind;
       readonly why: string;
     }

@@ -39,7 +39,8 @@ export function takeAnnouncement(
   // A trunk may bring words and swallow the answers: they are judged when it is heard again (LAN4).
   if (!isUsable(way)) return;
   const isAccepted = consider(state, vm, { way, announcement }, out);
-  if (isAccepted) return;
+  // A replaced site learns the epoch from the next probe; a higher generation would not help it.
+  if (isAccepted || announcement.epoch !== vm.followed?.announcement.epoch) return;
   const { vmBoot, gen, term } = announcement;
   sendHost(way, { kind: "ignored", vm: vm.vm, vmBoot, gen, term }, out);
 }
@@ -126,6 +127,7 @@ function consider(state: SwitchState, vm: VmState, heard: Heard, out: Out): bool
   const isSameBoot = sameBoot(bootOf(vm), announcement.vmBoot);
   if (
     !isSameBoot ||
+    before?.announcement.epoch !== announcement.epoch ||
     (vm.sessions.size > 0 && isOtherSide(before?.announcement.gen ?? null, announcement))
   )
     resetSessions(state, vm, out);
@@ -148,11 +150,14 @@ export function isOtherSide(other: Generation | null, { gen, past }: Announcemen
   return other.n === gen.n || (other.kind !== "joint" && !past.includes(other.id));
 }
 
-/** Higher generation, then higher (boot, term) of the same one. Of two with one number the announced one is kept: a split brain shows. */
+/** Higher epoch, then higher generation, then higher (boot, term) of the same one. Of two with one number the announced one is kept: a split brain shows. */
 function judge(followed: Followed | null, announcement: Announcement): Judgement {
   if (followed === null) return { isAccepted: true, why: "first" };
   const { announcement: last, way } = followed;
   const isAnnounced = way !== null;
+  const epochs = epochOrder(announcement, last);
+  if (epochs !== 0)
+    return { isAccepted: epochs > 0, why: epochs > 0 ? "higher epoch" : "lower epoch" };
   if (announcement.gen.n !== last.gen.n) {
     const isHigher = announcement.gen.n > last.gen.n;
     return { isAccepted: isHigher, why: isHigher ? "higher generation" : "lower generation" };
@@ -239,7 +244,21 @@ function judgeAgain(state: SwitchState, vm: VmState, out: Out): void {
 }
 
 function orderOf(left: Announcement, right: Announcement): number {
-  return left.gen.n - right.gen.n || left.vmBoot.n - right.vmBoot.n || left.term - right.term;
+  return (
+    epochOrder(left, right) ||
+    left.gen.n - right.gen.n ||
+    left.vmBoot.n - right.vmBoot.n ||
+    left.term - right.term
+  );
+}
+
+function epochOrder(left: Announcement, right: Announcement): number {
+  return (left.epoch ?? 0) - (right.epoch ?? 0);
+}
+
+/** The field is left out in a cluster without disaster recovery. */
+export function epochOf(announcement?: Announcement): { readonly epoch: number } | null {
+  return announcement?.epoch === undefined ? null : { epoch: announcement.epoch };
 }
 
 function isOf(boot: VmBoot, announcement: Announcement | undefined): boolean {
@@ -289,6 +308,7 @@ function noteAnnouncement({ way, announcement }: Heard, judgement: Judgement, ou
       gen: gen.id,
       n: gen.n,
       term,
+      ...epochOf(announcement),
       via: way.via,
       why,
     },

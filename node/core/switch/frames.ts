@@ -13,6 +13,8 @@ export interface Announcement {
   readonly gen: Generation;
   readonly term: number;
   readonly host: HostId;
+  /** With disaster recovery: the promotion that made the sender's site active. It ranks first. */
+  readonly epoch?: number;
   /** Generations in which a copy was alone that the sender's descends from: what was told to clients in any other such one its machine lacks. */
   readonly past: readonly RandomId[];
   /** Of each home, the highest route that this host knows: a switch whose clock was set back begins above its own. */
@@ -88,7 +90,13 @@ export type FromSwitch =
       readonly term: number;
     }
   /** Is the host there? Answered at once by every host, whether the VM runs there or not. `isHeard`: it counts as there until now. */
-  | { readonly kind: "beat"; readonly vm: VmId; readonly isHeard: boolean }
+  | {
+      readonly kind: "beat";
+      readonly vm: VmId;
+      readonly isHeard: boolean;
+      /** Of the followed announcement. A site with a lower one has been replaced. */
+      readonly epoch?: number;
+    }
   | {
       readonly kind: "client";
       readonly vm: VmId;

@@ -1,6 +1,6 @@
 /** Connected is not heard (LAN4): asks every link, counts their silence by own ticks, and takes silent ways out of use. */
 import { LAN_BEAT_US, LAN_SILENCE_US, LATE_TICK_US, TRUNK_BUSY_US } from "./contract.ts";
-import { loseWay, regainWay } from "./follow.ts";
+import { epochOf, loseWay, regainWay } from "./follow.ts";
 import type { Out, Silence, SwitchState, Trunk, Way } from "./state.ts";
 import { isUsable, tellTrunk } from "./ways.ts";
 
@@ -14,8 +14,9 @@ export function askAndCount(state: SwitchState, nowUs: number, out: Out): void {
     if (fellSilent(way.silence, countedUs)) loseWay(state, way, "silent", out);
     if (!isDue(way.silence, nowUs)) continue;
     const isHeard = isUsable(way);
-    for (const vm of state.vms.keys()) {
-      out.push({ kind: "send-host", conn: way.conn, frame: { kind: "beat", vm, isHeard } });
+    for (const { vm, followed } of state.vms.values()) {
+      const frame = { kind: "beat", vm, isHeard, ...epochOf(followed?.announcement) } as const;
+      out.push({ kind: "send-host", conn: way.conn, frame });
     }
   }
   const { trunk } = state;

@@ -1,0 +1,168 @@
+/**
+ * A site's copy of the guest's volume, with its site record and journal. This code runs inside the
+ * machine, so a pair mirrors its writes and replays it in lockstep like the guest itself.
+ *
+ * Volume 1 holds the site record, the journal's header, its index and one slot per guest block.
+ */
+import { sumOfBlock, sumOfWords } from "../block-sum.ts";
+import { invariant } from "../invariant.ts";
+import { BLOCK_SIZE, type Lba, SECTOR_SIZE } from "../units.ts";
+import type { Block, CopyReply, CopyRequest, Origin, SiteRecord, Sums } from "./messages.ts";
+
+export const GUEST_VOLUME = 0;
+export const DR_VOLUME = 1;
+
+const RECORD = 0;
+const HEADER = 1;
+const INDEX = 2;
+const INDEX_ENTRY_SIZE = 4;
+const ENTRIES_PER_BLOCK = BLOCK_SIZE / INDEX_ENTRY_SIZE;
+const ZEROS = new Uint8Array(BLOCK_SIZE);
+
+const BLANK: SiteRecord = {
+  role: "replica",
+  epoch: 0,
+  isForced: false,
+  hasUnshipped: false,
+  dataEpoch: 0,
+  lineage: "",
+  parentEpoch: 0,
+};
+
+/** Writes between two flushes may reach the disk in any order, torn at sector boundaries. */
+export interface CopyDevice {
+  readonly guestBlocks: number;
+  /** A view that the next write may change. Undefined for a block that was never written. */
+  peek(volume: number, lba: Lba): Uint8Array | undefined;
+  write(volume: number, lba: Lba, data: Uint8Array): void;
+  flush(): void;
+}
+
+interface Header extends Origin {
+  readonly count: number;
+  /** Covers the address and contents of each slot, so a half-written journal is ignored. */
+  readonly sum: number;
+}
+
+type Request<Kind> = Extract<CopyRequest, { readonly kind: Kind }>;
+
+const firstSlot = (guestBlocks: number): Lba => INDEX + Math.ceil(guestBlocks / ENTRIES_PER_BLOCK);
+const indexBlock = (slot: number): Lba => INDEX + Math.floor(slot / ENTRIES_PER_BLOCK);
+const indexOffset = (slot: number): number => (slot % ENTRIES_PER_BLOCK) * INDEX_ENTRY_SIZE;
+const viewOf = (block: Uint8Array): DataView => new DataView(block.buffer, block.byteOffset);
+
+export const drVolumeBlocks = (guestBlocks: number): number => firstSlot(guestBlocks) + guestBlocks;
+
+export function readRecord(device: CopyDevice): SiteRecord {
+  return readJson<SiteRecord>(device, RECORD) ?? BLANK;
+}
+
+/** DR2: completes a batch that a crash interrupted. Call it at boot. */
+export function recoverCopy(device: CopyDevice): void {
+  const header = readJson<Header>(device, HEADER);
+  if (header === null) return;
+  const blocks = readJournal(device, header.count);
+  if (sumOfJournal(blocks) === header.sum) apply(device, blocks, header);
+}
+
+export function serveCopy(
+  device: CopyDevice,
+  request: CopyRequest,
+): Pick<CopyReply, "sums" | "blocks"> {
+  switch (request.kind) {
+    case "inspect":
+      return {};
+    case "sums":
+      return { sums: sumsOf(device, request) };
+    case "read": {
+      const read = (lba: Lba): Uint8Array => (device.peek(GUEST_VOLUME, lba) ?? ZEROS).slice();
+      return { blocks: request.lbas.map((lba) => ({ lba, data: read(lba) })) };
+    }
+    case "stage":
+      stage(device, request);
+      return {};
+    case "assign":
+      assign(device, request);
+      return {};
+  }
+}
+
+function sumsOf(device: CopyDevice, { first, count }: Request<"sums">): Sums {
+  const sums: [Lba, number][] = [];
+  for (let lba = first; lba < Math.min(first + count, device.guestBlocks); lba += 1) {
+    const data = device.peek(GUEST_VOLUME, lba);
+    if (data !== undefined) sums.push([lba, sumOfBlock(data)]);
+  }
+  return sums;
+}
+
+function stage(device: CopyDevice, { blocks, slots, commit }: Request<"stage">): void {
+  invariant(readRecord(device).role === "replica", "only a replica stages blocks");
+  const index = new Map<Lba, Uint8Array>();
+  for (const [position, { lba, data }] of blocks.entries()) {
+    const slot = slots[position];
+    invariant(slot !== undefined, "every staged block has a slot");
+    device.write(DR_VOLUME, firstSlot(device.guestBlocks) + slot, data);
+    const at = indexBlock(slot);
+    const entries = index.get(at) ?? (device.peek(DR_VOLUME, at) ?? ZEROS).slice();
+    viewOf(entries).setUint32(indexOffset(slot), lba, true);
+    index.set(at, entries);
+  }
+  for (const [at, entries] of index) device.write(DR_VOLUME, at, entries);
+  if (commit === null) return;
+  const journal = readJournal(device, commit.count);
+  writeJson(device, HEADER, { ...commit, sum: sumOfJournal(journal) });
+  device.flush();
+  apply(device, journal, commit);
+}
+
+function apply(device: CopyDevice, blocks: readonly Block[], { dataEpoch, lineage }: Origin): void {
+  for (const { lba, data } of blocks) device.write(GUEST_VOLUME, lba, data);
+  const record = readRecord(device);
+  if (record.dataEpoch !== dataEpoch) writeJson(device, RECORD, { ...record, dataEpoch, lineage });
+  device.flush();
+}
+
+function assign(device: CopyDevice, { to, lineage }: Request<"assign">): void {
+  const record = readRecord(device);
+  // Once the guest has written, replaying the last batch would undo its writes.
+  writeJson(device, HEADER, null);
+  device.flush();
+  const promoted = {
+    parentEpoch: record.dataEpoch,
+    dataEpoch: to.epoch,
+    lineage: record.lineage || lineage,
+  };
+  writeJson(device, RECORD, { ...record, ...to, ...(to.role === "active" ? promoted : {}) });
+  device.flush();
+}
+
+function readJournal(device: CopyDevice, count: number): readonly Block[] {
+  const read = (lba: Lba): Uint8Array => device.peek(DR_VOLUME, lba) ?? ZEROS;
+  return Array.from({ length: count }, (_, slot) => ({
+    lba: viewOf(read(indexBlock(slot))).getUint32(indexOffset(slot), true),
+    data: read(firstSlot(device.guestBlocks) + slot),
+  }));
+}
+
+function sumOfJournal(blocks: readonly Block[]): number {
+  const words = Uint32Array.from(blocks.flatMap(({ lba, data }) => [lba, sumOfBlock(data)]));
+  return sumOfWords(words, 0, words.length);
+}
+
+/** Null for a blank block, and for a corrupt one that `force-boot --damaged` accepted. */
+function readJson<Value>(device: CopyDevice, lba: Lba): Value | null {
+  const block = device.peek(DR_VOLUME, lba) ?? ZEROS;
+  try {
+    return JSON.parse(new TextDecoder().decode(block.subarray(0, block.indexOf(0)))) as Value;
+  } catch {
+    return null;
+  }
+}
+
+function writeJson(device: CopyDevice, lba: Lba, value: SiteRecord | Header | null): void {
+  const block = new Uint8Array(BLOCK_SIZE);
+  const { written } = new TextEncoder().encodeInto(JSON.stringify(value), block);
+  invariant(written < SECTOR_SIZE, "a record fits one sector, so it is written atomically");
+  device.write(DR_VOLUME, lba, block);
+}

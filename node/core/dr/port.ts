@@ -1,0 +1,29 @@
+import type { Instant, Lba } from "../units.ts";
+import type { CopyReply, CopyRequest, DrCommand, DrConfig, DrNote } from "./messages.ts";
+
+type SiteNote =
+  | DrNote
+  | { readonly what: "alert"; readonly code: string; readonly detail: string }
+  | {
+      readonly what: "operator";
+      readonly op: DrCommand["op"];
+      readonly state: "accepted" | "done" | "refused";
+      readonly why: string;
+    };
+
+/**
+ * What replication needs from the host that runs the site's machine. Callbacks run in order, in a
+ * step of the core, and are dropped when the machine stops or moves.
+ */
+export interface SitePort {
+  readonly config: DrConfig;
+  readonly guestBlocks: number;
+  now(): Instant;
+  /** The reply is delivered before the guest writes of the same machine run. */
+  request(request: CopyRequest, done: (reply: CopyReply) => void): void;
+  /** Waits until all writes seen so far are durable on every disk of this site that needs them. */
+  whenDurable(done: () => void): void;
+  /** Copies guest blocks to a file beside the disk. `error` is null on success. */
+  save(name: string, lbas: readonly Lba[], done: (error: string | null) => void): void;
+  note(note: SiteNote): void;
+}

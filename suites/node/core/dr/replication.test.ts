@@ -1,0 +1,151 @@
+import t from "tap";
+import { forkRandom } from "../../../../harness/workload/forked-random.ts";
+import { recoverCopy } from "../../../../node/core/dr/copy.ts";
+import { BUFFER_BLOCKS } from "../../../../node/core/dr/shipper.ts";
+import { GUEST_BLOCKS, Sites, TestSite } from "./sites.ts";
+
+const PLANNED = { op: "dr-failover", force: false } as const;
+const FORCED = { op: "dr-failover", force: true } as const;
+
+function synced(blocks = 20): Sites {
+  const sites = new Sites().run(500);
+  sites.primary.write(0, blocks);
+  return sites.run(500);
+}
+
+await t.test(
+  "a crash at any flush leaves the replica at a state that the source had",
+  async (t) => {
+    const random = forkRandom(1, "crashes");
+    const sites = new Sites().run(500);
+    const { primary, recovery } = sites;
+    const states = [primary.device.fingerprint()];
+    const found: number[] = [];
+    recovery.device.beforeFlush = () => {
+      const device = recovery.device.crashed(random);
+      recoverCopy(device);
+      found.push(states.indexOf(device.fingerprint()));
+    };
+    for (let step = 0; step < 300; step += 1) {
+      // The burst overflows the buffer, so that it is sent in several batches.
+      const count = step === 290 ? BUFFER_BLOCKS + 100 : 1 + random.below(4);
+      primary.write(4_085 + random.below(20), count);
+      states.push(primary.device.fingerprint());
+      if (random.below(40) === 0) primary.sent.shift();
+      sites.isJammed = step < 250 && random.below(10) === 0;
+      sites.run(sites.isJammed ? random.below(3_000) : 10);
+    }
+    sites.run(1_000);
+    t.ok(new Set(found).size > 30, "many states were checked");
+    t.notOk(found.includes(-1));
+    t.same(
+      found,
+      found.toSorted((a, b) => a - b),
+      "the copy never goes back",
+    );
+    t.equal(recovery.device.fingerprint(), primary.device.fingerprint());
+  },
+);
+
+await t.test("a jammed WAN holds a bounded number of blocks, and the lag shows it", async (t) => {
+  const sites = synced();
+  const { primary, recovery } = sites;
+  sites.isJammed = true;
+  for (let step = 0; step < 10; step += 1) {
+    primary.write(300 * step, 300);
+    sites.run(100);
+  }
+  const queued = primary.sent.flatMap(({ frame }) =>
+    frame?.kind === "blocks" ? frame.blocks : [],
+  );
+  t.ok(queued.length <= 2 * BUFFER_BLOCKS, `${queued.length} of 3000 blocks`);
+  t.ok(Number(primary.last("dr-lag")?.["lagMs"]) >= 750);
+  sites.isJammed = false;
+  sites.run(2_000);
+  t.equal(recovery.device.fingerprint(), primary.device.fingerprint());
+  t.has(primary.last("dr-lag"), { lagMs: 0, link: "streaming" });
+});
+
+await t.test("after an outage only the changed blocks are sent", async (t) => {
+  const sites = synced(200);
+  sites.isJammed = true;
+  sites.run(3_000).primary.write(10, 7);
+  sites.isJammed = false;
+  t.has(sites.run(500).primary.last("dr-synced"), { differing: 7, written: 200 });
+});
+
+await t.test("a write is shipped only once it is durable at the source", async (t) => {
+  const sites = synced();
+  const before = sites.recovery.device.fingerprint();
+  sites.primary.isDiskStalled = true;
+  sites.primary.write(0);
+  t.equal(sites.run(500).recovery.device.fingerprint(), before);
+});
+
+await t.test("a planned failover moves every write and saves nothing", async (t) => {
+  const sites = synced();
+  const { primary, recovery } = sites;
+  t.equal(recovery.site.takeCommand(PLANNED), null);
+  for (; primary.site.record?.role === "active" && primary.now < 5_000; sites.run(10))
+    primary.write(3);
+  const last = primary.device.fingerprint();
+  sites.run(1_000);
+  t.has(recovery.site.record, { role: "active", epoch: 2, parentEpoch: 1, isForced: false });
+  t.has(primary.site.record, { role: "replica", epoch: 2 });
+  t.equal(recovery.device.fingerprint(), last);
+  t.same(primary.saved, []);
+  t.match(recovery.site.takeCommand(PLANNED), "already active");
+});
+
+await t.test("without the WAN a planned failover is refused", async (t) => {
+  const sites = synced();
+  sites.isJammed = true;
+  sites.run(3_000).recovery.site.takeCommand(PLANNED);
+  t.match(sites.run(10).recovery.last("operator"), { state: "refused", why: "--force" });
+  sites.isJammed = false;
+  t.equal(sites.run(1_000).primary.site.record?.role, "active");
+});
+
+await t.test("an empty copy cannot be promoted", async (t) => {
+  const sites = new Sites();
+  sites.isJammed = true;
+  t.match(sites.run(100).recovery.site.takeCommand(FORCED), "no complete copy");
+});
+
+await t.test("a returning site is overwritten only after its writes were saved", async (t) => {
+  const sites = synced();
+  const { primary, recovery } = sites;
+  sites.isJammed = true;
+  primary.write(15, 10);
+  recovery.site.takeCommand(FORCED);
+  sites.run(100).recovery.write(5, 2);
+  const [unshipped, promoted] = [primary.device.fingerprint(), recovery.device.fingerprint()];
+  primary.saveError = "ENOSPC";
+  sites.isJammed = false;
+  t.has(sites.run(1_000).primary.last("alert"), { code: "dr-save-failed" });
+  t.equal(primary.device.fingerprint(), unshipped);
+  primary.saveError = null;
+  t.same(sites.run(6_000).primary.saved, [unshipped]);
+  t.equal(primary.device.fingerprint(), promoted);
+  recoverCopy(recovery.device);
+  t.equal(recovery.device.fingerprint(), promoted, "nor does the old journal change the copy");
+});
+
+await t.test("a primary site on blank disks does not erase the copy", async (t) => {
+  const sites = synced();
+  const before = sites.recovery.device.fingerprint();
+  sites.primary = new TestSite("primary", "rebuilt");
+  t.has(sites.run(1_000).recovery.last("alert"), { code: "dr-unrelated-source" });
+  sites.recovery.site.takeCommand(FORCED);
+  t.equal(sites.run(1_000).primary.device.fingerprint(), before);
+});
+
+await t.test("a block outside the volume is refused", async (t) => {
+  const { site, wan } = synced().recovery;
+  const blocks = [{ lba: GUEST_BLOCKS, data: new Uint8Array(4_096) }];
+  const message = { kind: "blocks", blocks, end: "commit" } as const;
+  t.same(
+    [...wan.links.values()].map((link) => site.takeMessage(link, message)),
+    [false],
+  );
+});
