@@ -1,16 +1,16 @@
 /**
- * Runs built suites, each in a process of its own, two at a time, as one TAP stream. Tap's own runner hooks itself into every process that a suite starts: a
- * second of a core for each file, and hosts that start in three times their time.
+ * Runs built test files two at a time, each in its own process. tap's runner is not used because
+ * it loads its hooks into every child process, which triples the start time of a host.
  */
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 
-/** They start hosts and look at times: one at a time, beside one that does not. */
-const REAL_TIME = /\/(e2e|node\/io|harness\/(local|workload))\/|\/long\/(?!simulated\/)/;
+/** These files depend on real time, so no two of them run together. */
+const REAL_TIME = /\/(e2e|failover|node\/io|harness\/(local|workload))\/|\/long\/(?!simulated\/)/;
 
-/** For a suite that says nothing of its own; unit: seconds. */
+/** tap's default timeout, in seconds. */
 const TIMEOUT = "300";
-/** A suite that does not even keep its own; unit: milliseconds. */
+/** A file that ignores its timeout is killed after this many milliseconds. */
 const HUNG_AFTER = 1_500_000;
 
 /** Resolves to the file's stream, and whether it went well. */
@@ -34,10 +34,9 @@ async function runFile(file) {
 }
 
 /**
- * @param files as built; one that fails, crashes, hangs or asserts nothing is a failed point
- * @param print gets the stream line by line, a file at a time, as they end
+ * @param report gets the result of each file as a TAP subtest, and the line that closes it
  */
-export async function runSuites(files, print) {
+export async function runSuites(files, report) {
   let count = 0;
   const waiting = {
     realTime: files.filter((file) => REAL_TIME.test(file)),
@@ -47,16 +46,14 @@ export async function runSuites(files, print) {
     for (let file = next(); file !== undefined; file = next()) {
       const { lines, isGood, isEmpty, took } = await runFile(file);
       count += 1;
-      print(`# Subtest: ${file}`);
-      for (const line of lines) print(`    ${line}`);
       const remark = isEmpty ? "SKIP no tests found" : `time=${took}ms`;
-      print(`${isGood ? "" : "not "}ok ${count} - ${file} # ${remark}`);
+      const point = `${isGood ? "" : "not "}ok ${count} - ${file} # ${remark}`;
+      const body = lines.map((line) => `    ${line}\n`).join("");
+      report({ text: `# Subtest: ${file}\n${body}${point}\n`, point, isGood });
     }
   };
-  print("TAP version 14");
   await Promise.all([
     inTurn(() => waiting.realTime.shift() ?? waiting.others.shift()),
     inTurn(() => waiting.others.shift()),
   ]);
-  print(`1..${count}`);
 }

@@ -8,7 +8,7 @@
 import { spawnSync } from "node:child_process";
 import { createWriteStream, existsSync, mkdirSync, readdirSync } from "node:fs";
 import { runSuites } from "./run-suites.mjs";
-import { createTapCounter } from "./tap-counter.mjs";
+import { countTap } from "./tap-counter.mjs";
 
 const RAW_TAP = ".tap/last-run.tap";
 
@@ -35,13 +35,17 @@ function buildTap() {
 async function countSuites(files) {
   mkdirSync(".tap", { recursive: true });
   const raw = createWriteStream(RAW_TAP);
-  const counter = createTapCounter((line) => console.log(line));
-  await runSuites(files, (line) => {
-    raw.write(`${line}\n`);
-    counter.read(line);
+  const total = { passed: 0, failed: 0 };
+  raw.write("TAP version 14\n");
+  await runSuites(files, ({ text, point, isGood }) => {
+    raw.write(text);
+    const counts = countTap(text, console.log);
+    total.passed += counts.passed;
+    total.failed += Math.max(counts.failed, isGood ? 0 : 1);
+    console.log(point);
   });
-  raw.end();
-  return counter.end();
+  raw.end(`1..${files.length}\n`);
+  return total;
 }
 
 /**

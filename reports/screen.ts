@@ -1,4 +1,6 @@
-/** Where text goes. Handed in, so that a report can be tested for any screen. */
+import { styleText } from "node:util";
+
+/** The properties of an output stream. Tests pass their own. */
 export interface Screen {
   /** Unit: columns. */
   readonly width: number;
@@ -6,16 +8,14 @@ export interface Screen {
   readonly isTty: boolean;
 }
 
-const CODES = { green: "32", red: "31", yellow: "33", bold: "1", dim: "2" } as const;
-
-export type Paint = (style: keyof typeof CODES, text: string) => string;
+export type Paint = (style: "green" | "red" | "yellow" | "bold" | "dim", text: string) => string;
 
 /** Leaves the text as it is where there are no colours. */
 export function painter({ colour }: Screen): Paint {
-  return (style, text) => (colour ? `\u001b[${CODES[style]}m${text}\u001b[0m` : text);
+  return (style, text) => (colour ? styleText(style, text, { validateStream: false }) : text);
 }
 
-/** Breaks between words; a word longer than the width keeps a line of its own, so that paths and commands can be copied. */
+/** Wraps at spaces. A word longer than `width` stays whole, so that paths can be copied. */
 export function wrap(text: string, width: number): readonly string[] {
   const lines: string[] = [];
   for (const paragraph of text.split("\n")) {

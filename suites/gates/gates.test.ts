@@ -122,10 +122,8 @@ await t.test(
     ].join("\n");
     const script = `
     import { readFileSync } from "node:fs";
-    import { createTapCounter } from "./.config/tap-counter.mjs";
-    const counter = createTapCounter(() => undefined);
-    readFileSync(0, "utf8").split("\\n").forEach((line) => counter.read(line));
-    console.log(JSON.stringify(counter.end()));`;
+    import { countTap } from "./.config/tap-counter.mjs";
+    console.log(JSON.stringify(countTap(readFileSync(0, "utf8"), () => undefined)));`;
     const { output } = await runIn(clean, ["--input-type=module", "-e", script], stream);
     t.equal(
       output.trim(),

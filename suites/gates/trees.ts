@@ -53,10 +53,10 @@ export const CLEAN: Sources = {
     'import { RECORD_SCHEMA } from "../record/types.ts";\n\nexport const audited = RECORD_SCHEMA;\n',
   "chaos/runner.ts":
     'import { audited } from "../harness/check/audit.ts";\nimport { rig } from "../harness/rig/rig.ts";\n\nexport const run = rig + audited;\n',
-  "reports/line.ts":
+  "reports/summary.ts":
     'import { RECORD_SCHEMA } from "../harness/record/types.ts";\n\nexport const line = String(RECORD_SCHEMA);\n',
   "chaos/cli/main.ts":
-    'import { run } from "../../chaos/runner.ts";\nimport { line } from "../../reports/line.ts";\n\nprocess.stdout.write(String(run) + line);\n',
+    'import { run } from "../../chaos/runner.ts";\nimport { line } from "../../reports/summary.ts";\n\nprocess.stdout.write(String(run) + line);\n',
   "suites/command.test.ts": 'import "../chaos/cli/main.ts";\n',
 };
 
@@ -131,6 +131,8 @@ export function plantTree(...parts: readonly Sources[]): string {
     "assemblyscript",
     "esbuild",
     "tap",
+    "tap-parser",
+    "yaml",
     "typescript",
     "typescript-native",
   ];
