@@ -1,0 +1,89 @@
+/** The proxy server is found, installed and started, and its errors are reported. */
+import { chmodSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { findProxy } from "../../../harness/proxy/find-proxy.ts";
+import { createProxyLinks } from "../../../harness/proxy/proxy-links.ts";
+import { eventually } from "../local/echo.ts";
+import { echoes, REAL, setUp } from "./proxied-link.ts";
+
+await t.test("two servers side by side do not meet", async (t) => {
+  const one = await setUp(t, REAL, 141);
+  const two = await setUp(t, REAL, 141);
+  t.not(one.number.plan.number, two.number.plan.number);
+  await one.links.cut(one.name, "refuse", "both");
+  t.equal((await one.open()).state(), "ECONNREFUSED");
+  t.ok(await echoes(await two.open(), "untouched"), "the other's link is whole");
+  t.equal(await two.proxy.ready(), "toxiproxy 2.12.0");
+});
+
+await t.test("a failed call says what the server or the system said", async (t) => {
+  const { links, name, link, upstream } = await setUp(t, REAL, 161);
+  const again = links.create([{ name: `${name}-2`, listen: link, upstream, delayMs: 0 }]);
+  await t.rejects(again, { code: "PROXY_FAILED", message: /status 500: .*address already in use/ });
+  const nobody = createProxyLinks("http://127.161.9.9:8474");
+  const dead = nobody.create([{ name: "x", listen: link, upstream, delayMs: 0 }]);
+  await t.rejects(dead, { code: "PROXY_FAILED", message: /ECONNREFUSED 127\.161\.9\.9:8474/ });
+});
+
+await t.test(
+  "a proxy is found by name, on PATH and in the cache, else it is the embedded one",
+  async (t) => {
+    const dir = t.testdir({ cache: { "toxiproxy-2.12.0": {} }, bin: {} });
+    const releases = "http://127.0.0.1:9/none";
+    const find = (env: Record<string, string>) =>
+      findProxy({ env, cacheDir: join(dir, "cache"), releases });
+    const url = await find({ FAULTLINE_TOXIPROXY: "http://127.0.0.1:8474/", PATH: "" });
+    t.same(url, { kind: "url", url: "http://127.0.0.1:8474" });
+    const none = find({ FAULTLINE_TOXIPROXY: join(dir, "none"), PATH: "" });
+    await t.rejects(none, { code: "PROXY_NOT_FOUND" });
+    const nowhere = { PATH: join(dir, "bin") };
+    t.match(await find(nowhere), { kind: "embedded" }, "no server, no Go, no release");
+    const cached = join(dir, "cache", "toxiproxy-2.12.0", "toxiproxy-server");
+    const onPath = join(dir, "bin", "toxiproxy-server");
+    for (const path of [cached, onPath]) {
+      writeFileSync(path, "#!/bin/sh\n");
+      chmodSync(path, 0o755);
+    }
+    t.same(await find({ PATH: "" }), { kind: "binary", path: cached, version: "2.12.0" });
+    const found = await find({ PATH: join(dir, "bin") });
+    t.same(found, { kind: "binary", path: onPath, version: null });
+  },
+);
+
+await t.test("runs that need an install at once build it once", async (t) => {
+  const dir = t.testdir({
+    bin: { go: `#!/bin/sh\necho run >> "$COUNT"\nsleep 0.2\necho '#!/bin/sh' > "$GOBIN/server"\n` },
+    cache: {},
+  });
+  chmodSync(join(dir, "bin", "go"), 0o755);
+  const env = { PATH: `${join(dir, "bin")}:/usr/bin:/bin`, COUNT: join(dir, "count") };
+  const lines: string[] = [];
+  const options = { env, cacheDir: join(dir, "cache"), onProgress: (it: string) => lines.push(it) };
+  await Promise.all([findProxy(options), findProxy(options)]);
+  t.equal(lines.filter((line) => line.includes("once: about")).length, 1);
+  t.equal(lines.filter((line) => line.includes("waiting for it")).length, 1);
+  t.notOk(existsSync(join(dir, "cache", "toxiproxy-2.12.0", "install.lock")), "the lock is gone");
+});
+
+await t.test("an install that is interrupted ends at once, with all that it started", async (t) => {
+  const dir = t.testdir({
+    bin: {
+      go: `#!/bin/sh\nsleep 4321 &\necho $! > "$BEGUN.draft"\nmv "$BEGUN.draft" "$BEGUN"\nwait\n`,
+    },
+    cache: {},
+  });
+  chmodSync(join(dir, "bin", "go"), 0o755);
+  const begun = join(dir, "begun");
+  const env = { PATH: `${join(dir, "bin")}:/usr/bin:/bin`, BEGUN: begun };
+  const interruption = new AbortController();
+  const { signal } = interruption;
+  const found = findProxy({ env, cacheDir: join(dir, "cache"), signal });
+  const ended = t.rejects(found, { name: "AbortError" });
+  t.ok(await eventually(() => existsSync(begun)), "it builds");
+  interruption.abort();
+  await ended;
+  const compiler = Number(readFileSync(begun, "utf8"));
+  t.ok(await eventually(() => !existsSync(`/proc/${compiler}`)), "what it started is gone");
+  t.same(readdirSync(join(dir, "cache", "toxiproxy-2.12.0")), [], "no draft and no lock is left");
+});

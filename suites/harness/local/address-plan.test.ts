@@ -1,0 +1,37 @@
+import t from "tap";
+import { boundEndpoints, planAddresses } from "../../../harness/local/address-plan.ts";
+
+const MEMBERS = { hosts: ["a", "b"], services: ["q1"], switches: ["s1"], vms: ["vm1"] };
+
+await t.test("the plan gives every listener and proxy an address of its own", (t) => {
+  const { links, topology, control, clients } = planAddresses(7, MEMBERS);
+  const ids = ["a>b/alink0", "a>b/alink1", "b>a/mgmt", "a>q1/quorum", "b>q1/quorum"];
+  t.same(
+    topology.links.map(({ id }) => id),
+    [...ids, "a>s1/lan", "b>s1/lan"],
+  );
+  t.same(links[0]?.listen, { address: "127.7.101.1", port: 7002 });
+  t.same(links[0]?.upstream, { address: "127.7.1.2", port: 7002 });
+  t.equal(links[0]?.from, "127.7.1.1");
+  t.same(clients.get("s1/vm1"), { address: "127.7.201.1", port: 6379 });
+  const all = [...links.map(({ listen }) => listen), ...control.values(), ...clients.values()];
+  t.equal(new Set(all.map(({ address, port }) => `${address}:${port}`)).size, all.length);
+  t.ok(
+    all.every(({ port }) => port < 32_768),
+    "below what kernels hand out",
+  );
+  t.end();
+});
+
+await t.test("a second site and service add addresses and move none", (t) => {
+  const one = planAddresses(7, MEMBERS);
+  const two = planAddresses(7, { ...MEMBERS, services: ["q1", "q2"], switches: ["s1", "s2"] });
+  const more = ["a>q2/quorum", "b>q2/quorum", "a>s2/lan", "b>s2/lan", "s1>s2/trunk"];
+  const ids = two.topology.links.map(({ id }) => id);
+  t.same(new Set(ids), new Set([...one.topology.links.map(({ id }) => id), ...more]));
+  t.same(two.clients.get("s1/vm1"), one.clients.get("s1/vm1"));
+  t.same(two.clients.get("s2/vm1"), { address: "127.7.202.1", port: 6379 });
+  const bound = boundEndpoints(two).map(({ address, port }) => `${address}:${port}`);
+  t.equal(new Set(bound).size, bound.length, "no address twice");
+  t.end();
+});
