@@ -6,8 +6,8 @@ import type { Difference } from "../../harness/record/first-difference.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import { commitOf } from "../../harness/record/origin.ts";
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
-import { renderVerdict } from "../../reports/line.ts";
 import { painter } from "../../reports/screen.ts";
+import { renderVerdict } from "../../reports/text/line.ts";
 import { planRunner } from "../batch/plan-runs.ts";
 import type { Plan } from "../plan/plan.ts";
 import {

@@ -9,7 +9,7 @@ import { renderBatch, summarizeBatch } from "../../reports/batch.ts";
 import { summarizeResults } from "../../reports/ci/cases.ts";
 import type { Comparison, RunEntry, RunSummary } from "../../reports/ci/summary.ts";
 import { describeRun, renderComparison } from "../../reports/ci/text.ts";
-import { renderReason, renderVerdict } from "../../reports/line.ts";
+import { renderReason, renderVerdict } from "../../reports/text/line.ts";
 import { type Baseline, compareWithBaseline } from "../batch/baseline.ts";
 import { type GateOptions, gatesFrom, withGates } from "../batch/gate-flags.ts";
 import { loadSelection, planBatch, type Selection } from "../batch/plan-batch.ts";

@@ -1,7 +1,7 @@
 /** What somebody waits for who works with the command line and keeps clusters by hand. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { startCluster } from "../../chaos/suite/index.ts";
+import { startCluster } from "../../chaos/index.ts";
 import { packageRoot } from "../../harness/package-paths.ts";
 import type { Bench } from "./bench.ts";
 import { figure, type Row } from "./row.ts";

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import { WebSocket } from "ws";
-import { startCluster } from "../../chaos/suite/index.ts";
+import { startCluster } from "../../chaos/index.ts";
 import { operationsOf } from "../../harness/check/operations.ts";
 import { listeningIn } from "../../harness/local/leftovers.ts";
 import { readHistory } from "../../harness/record/reader.ts";

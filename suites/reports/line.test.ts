@@ -6,8 +6,8 @@ import { execFileSync } from "node:child_process";
 import t from "tap";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { type BatchResult, renderBatch, summarizeBatch } from "../../reports/batch.ts";
-import { renderVerdict } from "../../reports/line.ts";
 import { type Screen, wrap } from "../../reports/screen.ts";
+import { renderVerdict } from "../../reports/text/line.ts";
 
 const PLAIN: Screen = { width: 80, colour: false, isTty: false };
 const COLOURED: Screen = { width: 80, colour: true, isTty: true };

@@ -5,12 +5,12 @@ import { shortened } from "../../harness/check/linearizability/reasons.ts";
 import { BlockMapBuilder } from "../../harness/record/block-map.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
-import { renderVerdict } from "../../reports/line.ts";
 import { conflictsOf } from "../../reports/model/conflicts.ts";
 import { matrixOf } from "../../reports/model/matrix.ts";
 import { summaryView } from "../../reports/model/summary.ts";
 import { mostImportant, timelineOf } from "../../reports/model/timeline.ts";
 import { trafficOf } from "../../reports/model/traffic.ts";
+import { renderVerdict } from "../../reports/text/line.ts";
 import { RELEASED, RELEASED_EVENTS } from "./sample-runs.ts";
 
 const SEEDED = { seed: 1, numRuns: 50 };

@@ -3,7 +3,7 @@ import { appendFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { renderReport } from "../../reports/html/report.ts";
-import { renderVerdict } from "../../reports/line.ts";
+import { renderVerdict } from "../../reports/text/line.ts";
 import { commandHere } from "../chaos/cli/here.ts";
 import { RELEASED, storeRun } from "./sample-runs.ts";
 

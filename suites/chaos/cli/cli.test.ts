@@ -286,7 +286,7 @@ await t.test("a suite leaves its records where --out says, and they are listed",
   // With other plugins tap builds itself anew.
   copyFileSync(".taprc", join(cwd, ".taprc"));
   symlinkSync(join(process.cwd(), ".config"), join(cwd, ".config"));
-  const api = pathToFileURL(join(process.cwd(), "dist/chaos/suite/index.js")).href;
+  const api = pathToFileURL(join(process.cwd(), "dist/chaos/index.js")).href;
   writeFileSync(
     join(cwd, "mine.test.mjs"),
     `import t from "tap";

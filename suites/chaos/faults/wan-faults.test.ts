@@ -1,6 +1,6 @@
 /** Site faults and flapping links on a simulated pair, 150 miles apart. */
 import t from "tap";
-import { startCluster } from "../../../chaos/suite/index.ts";
+import { startCluster } from "../../../chaos/index.ts";
 
 for (const fault of ["cut-site-power", "isolate-site"] as const) {
   for (const quorumSite of ["third", "a", "b"]) {

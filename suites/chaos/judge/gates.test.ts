@@ -5,8 +5,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
+import { assertGates } from "../../../chaos/index.ts";
 import { checkGates, evaluateGates, gatesOfRun } from "../../../chaos/judge/gates.ts";
-import { assertGates } from "../../../chaos/suite/index.ts";
 import { overloadIn } from "../../../harness/check/recovery/overload.ts";
 import type { Gates, Recovery, VerdictDocument } from "../../../harness/record/types.ts";
 import { commandHere } from "../cli/here.ts";

@@ -3,7 +3,7 @@
  * Method: simulated clusters, and one of real processes, by the interface for own suites.
  */
 import t from "tap";
-import { startCluster } from "../../../chaos/suite/index.ts";
+import { startCluster } from "../../../chaos/index.ts";
 
 for (const fault of [
   { fault: "restart-host", on: "active", forMs: 500 },

@@ -18,9 +18,9 @@ import t from "tap";
 import { reportFailure } from "../../../chaos/cli/failure.ts";
 import { type ReplayCommandOptions, replayCommand } from "../../../chaos/cli/replay-command.ts";
 import { shrinkCommand } from "../../../chaos/cli/shrink-command.ts";
+import { startCluster } from "../../../chaos/index.ts";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
-import { startCluster } from "../../../chaos/suite/index.ts";
 import { planSwarm } from "../../../chaos/swarm/draw-plan.ts";
 import { differenceOf } from "../../../harness/record/first-difference.ts";
 

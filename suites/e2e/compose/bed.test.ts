@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
-import { startCluster } from "../../../chaos/suite/index.ts";
+import { startCluster } from "../../../chaos/index.ts";
 import { inShell } from "../../chaos/cli/here.ts";
 import { resourcesOf, skipWithoutDocker as skip } from "../../support/docker.ts";
 import { askGuest } from "../../support/guest.ts";

@@ -7,11 +7,11 @@ import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { describeDistance } from "../../reports/limits/answer.ts";
 import type { Sweep } from "../../reports/limits/sweep.ts";
 import { startSession } from "../compose/session.ts";
+import { saveSweep } from "../limits/folder.ts";
+import { type PointJob, type PointResult, runPoint } from "../limits/run-point.ts";
+import type { Settings } from "../limits/settings.ts";
+import type { Context } from "../limits/testbed.ts";
 import { planOf } from "../suite/options.ts";
-import { saveSweep } from "./folder.ts";
-import { type PointJob, type PointResult, runPoint } from "./run-point.ts";
-import type { Settings } from "./settings.ts";
-import type { Context } from "./testbed.ts";
 
 export interface SweepRun extends Context {
   readonly settings: Settings;

@@ -1,0 +1,23 @@
+/** What the package gives to somebody's own suites: docs/guides/suites.md. */
+import { type Cluster, openCluster } from "./suite/cluster.ts";
+import type { ClusterOptions } from "./suite/options.ts";
+
+export { HarnessError, type HarnessErrorCode } from "../harness/errors.ts";
+export type { CheckResult, Gates, Recovery, RunEvent } from "../harness/record/types.ts";
+export type { HostView } from "../harness/rig/rig.ts";
+export type { Proof } from "./faults/fault.ts";
+export type { HandFault, HandOperator } from "./plan/steps.ts";
+export { assertGates } from "./suite/assert-gates.ts";
+export type { Cluster, Injected, Verdict } from "./suite/cluster.ts";
+export type { ClusterOptions } from "./suite/options.ts";
+
+/**
+ * Brings up a cluster and returns when it is redundant and serves.
+ *
+ * @throws HarnessError with the code of what failed (docs/reference/errors.md); then nothing is left running
+ */
+export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  if (options.bed !== "compose") return openCluster(options, process.env);
+  const { openRemoteCluster } = await import("./compose/remote-cluster.ts");
+  return openRemoteCluster(options, process.env);
+}
