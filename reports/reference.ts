@@ -2,7 +2,6 @@
 
 const BEGIN = "<!-- made by: npm run docs -->";
 const END = "<!-- end -->";
-const NOT_THERE = "not supported";
 
 export interface DescribedFault {
   readonly fault: string;
@@ -21,7 +20,7 @@ export function faultTable(faults: readonly DescribedFault[]): string {
         "",
         `${upper(summary)}. Fields: ${takes.map((name) => `\`${name}\``).join(", ")}.`,
         "",
-        `- In \`local\`: ${effect.local ?? NOT_THERE}.`,
+        `- In \`local\` and \`compose\`: ${effect.local}.`,
         `- In \`sim\`: ${effect.sim}.`,
         `- Evidence: ${proves}.`,
       ].join("\n"),

@@ -13,6 +13,7 @@ is healed. Channels: alink0, alink1, alink (both), mgmt, quorum, lan, trunk.
 Examples:
   faultline fault kill-host --on active
   faultline fault blackhole-link --on 'a>b/alink0' --for 3s
+  faultline fault break-disk --on standby --how full --for 5s
   faultline fault delay-link --on between-sites --latency 5 --jitter 1`;
 
 export function addFault(program: Command, shell: Shell, end: End): void {
@@ -33,6 +34,15 @@ export function addFault(program: Command, shell: Shell, end: End): void {
     .option("--first <host>", "cut-power: host that restarts first")
     .option("--second-after <ms>", "cut-power: delay before the second host", parseSpan)
     .option("--cut <kind>", "isolate-*, flap-link: blackhole, refuse, jam")
+    .option("--how <kind>", "break-disk: offline, read-error, write-error, full, stall, slow")
+    .option("--slow <time>", "break-disk: added to each flush", parseDuration)
+    .option("--replace", "break-disk: heal with a blank disk")
+    .option("--restart", "disk faults: healing power-cycles the host")
+    .option("--no-restart", "disk faults: healing leaves the host running")
+    .option("--blocks <n>", "rot-disk: number of blocks")
+    .option("--place <0-999>", "rot-disk, misdirect-write: position in the data")
+    .option("--by <time>", "jump-clock: size of the step (5m, -60s)")
+    .option("--percent <n>", "drift-clock: rate error (1, -20)")
     .option(...CLUSTER)
     .option(...OUT)
     .option(...JSON_ONLY)

@@ -1,9 +1,8 @@
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
 import { duration } from "../../harness/input/quantities.ts";
-import type { BrokenDisks, DiskFault, RigWith } from "../../harness/rig/rig.ts";
+import type { DiskFault } from "../../harness/rig/rig.ts";
 import type { Fault, Proof } from "./fault.ts";
-import { powerCycle } from "./power-cycle.ts";
+import { powerCycle, restartEntry } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 
@@ -17,53 +16,58 @@ export const breakDiskEntries = {
   how: v.optional(v.picklist(HOW), "offline"),
   /** `slow` alone: added to each flush. Unit: milliseconds. */
   slowMs: v.optional(duration({ min: 1, max: 10_000 }), 50),
+  /** Healing puts in a blank disk instead of repairing this one. */
+  replace: v.optional(v.boolean()),
+  restart: restartEntry,
 };
 
 export interface BreakDiskSpec {
   readonly on: string;
   readonly how: (typeof HOW)[number];
   readonly slowMs: number;
+  readonly replace?: boolean | undefined;
+  readonly restart?: boolean | undefined;
 }
 
 const WHOLE: DiskFault = { kind: "none" };
 
-/** The disk of a living host fails under it. Healed, the disk is whole and the host has started again: one that lost its disk does not take it back. */
-export const breakDisk: Fault<BreakDiskSpec, "disks"> = {
-  needs: ["disks"],
+/** The disk fails under a running host. */
+export const breakDisk: Fault<BreakDiskSpec, "disks" | "hardware"> = {
+  needs: ["disks", "hardware"],
   summary:
-    "makes a disk fail, fill up, stall or slow down; healing repairs it and restarts the host",
+    "makes a disk fail, fill up, stall or slow down; healing repairs or replaces it",
   effect: {
-    local: null,
+    local: "calls to the disk file fail, hang or take longer inside the host process",
     sim: "disk calls return errors, hang or take longer",
   },
   proves: "at least one disk call was affected",
-  async inject({ on, how, slowMs }, rig) {
+  async inject({ on, how, slowMs, replace = false, restart = how !== "slow" && !replace }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
-    const disks = disksOf(rig);
+    const disks = rig.brokenDisks;
     const before = disks.bitten(target);
     const at = await disks.set(target, faultOf(how, slowMs));
+    let isHealed = false;
     return {
       target,
       at,
       async heal() {
+        if (isHealed) return;
+        isHealed = true;
+        if (replace && restart) await rig.kill(target);
+        if (replace && rig.alive(target)) await rig.hardware.swapDisk(target);
+        else if (replace) await rig.replaceDisk(target, null);
         await disks.set(target, WHOLE);
-        if (how === "slow") return;
-        // It may have ended by itself meanwhile, and a dead one stays so.
-        await powerCycle(target, rig, comeBack);
+        if (restart) await powerCycle(target, rig, comeBack);
+        // A host that started on the broken disk has exited by itself.
+        else if (rig.exits().findLast(({ process }) => process === target)?.expected === false) {
+          await comeBack();
+        }
       },
       proof: () => proofOf(disks.bitten(target) - before, how),
     };
   },
 };
-
-/** @throws HarnessError BAD_SCENARIO where the bed has none */
-export function disksOf({ brokenDisks, bed }: RigWith<"disks">): BrokenDisks {
-  if (brokenDisks !== undefined) return brokenDisks;
-  throw new HarnessError("BAD_SCENARIO", `bed ${bed} does not support this disk fault`, {
-    hint: "Run it with --bed sim.",
-  });
-}
 
 function faultOf(how: BreakDiskSpec["how"], slowMs: number): DiskFault {
   switch (how) {

@@ -25,6 +25,10 @@ export type FaultKind =
   | "break-disk"
   | "old-disk"
   | "memory-bitflip"
+  | "crash-guest"
+  | "jump-clock"
+  | "drift-clock"
+  | "restore-quorum"
   | "rot-disk"
   | "lose-flushes"
   | "misdirect-write";
@@ -78,8 +82,8 @@ export interface Fault<Spec, Needs extends Capability = never> {
   readonly needs?: readonly Needs[];
   /** One sentence for `list`. */
   readonly summary: string;
-  /** How it is done in each bed; null: it is not there. */
-  readonly effect: { readonly local: string | null; readonly sim: string };
+  /** How it is done in each bed. */
+  readonly effect: { readonly local: string; readonly sim: string };
   /** What must be seen before it counts as a fault that bit. */
   readonly proves: string;
   /**

@@ -1,5 +1,4 @@
 import * as v from "valibot";
-import { disksOf } from "./break-disk.ts";
 import type { Fault } from "./fault.ts";
 import { powerCycle } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
@@ -18,14 +17,14 @@ export const loseFlushes: Fault<LoseFlushesSpec, "disks"> = {
   summary:
     "makes a disk acknowledge flushes without performing them; healing power-cycles the host",
   effect: {
-    local: null,
+    local: "writes stay in the host's write cache, of which SIGKILL leaves a random subset",
     sim: "only a random subset of the affected writes survives the power cycle",
   },
   proves: "at least one flush was skipped",
   async inject({ on }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
-    const disks = disksOf(rig);
+    const disks = rig.brokenDisks;
     const before = disks.bitten(target);
     const at = await disks.set(target, { kind: "lost-flushes" });
     return {

@@ -1,7 +1,6 @@
 import * as v from "valibot";
-import { disksOf } from "./break-disk.ts";
 import type { Fault } from "./fault.ts";
-import { powerCycle } from "./power-cycle.ts";
+import { powerCycle, restartEntry } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 import { lookAt, placeEntry, writtenBlocks } from "./written-blocks.ts";
@@ -12,11 +11,13 @@ export const misdirectWriteEntries = {
   on: targetSchema,
   /** Which of the written blocks is hit: it lies behind so many thousandths of them. */
   place: placeEntry,
+  restart: restartEntry,
 };
 
 export interface MisdirectWriteSpec {
   readonly on: string;
   readonly place: number;
+  readonly restart?: boolean | undefined;
 }
 
 /** A disk puts a block in the place of another one: one has lost its newest content, the other all of its own. Nobody notices before they are read. */
@@ -24,24 +25,26 @@ export const misdirectWrite: Fault<MisdirectWriteSpec, "disks"> = {
   needs: ["disks"],
   summary: "makes a disk write one block to the wrong address; healing power-cycles the host",
   effect: {
-    local: null,
-    sim: "the next write of another block overwrites the chosen one",
+    local: "the next write of another block overwrites the chosen one",
+    sim: "the same with a simulated disk",
   },
   proves: "a write was misdirected",
-  async inject({ on, place }, rig) {
+  async inject({ on, place, restart = true }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
-    const disks = disksOf(rig);
+    const disks = rig.brokenDisks;
     const before = disks.bitten(target);
     const written = lookAt(target, rig, (disk) => writtenBlocks(disk, place));
     const [onto = 0] = written;
-    const at = await disks.set(target, { kind: "misdirected", from: Math.min(...written), onto });
+    // With no block written there is none to overwrite, and no offset qualifies.
+    const from = written.reduce((least, at) => Math.min(least, at), Number.MAX_SAFE_INTEGER);
+    const at = await disks.set(target, { kind: "misdirected", from, onto });
     return {
       target,
       at,
       async heal() {
         await disks.set(target, { kind: "none" });
-        await powerCycle(target, rig, comeBack);
+        if (restart) await powerCycle(target, rig, comeBack);
       },
       proof() {
         const writes = disks.bitten(target) - before;

@@ -1,4 +1,8 @@
+import * as v from "valibot";
 import type { Rig } from "../../harness/rig/rig.ts";
+
+/** Whether healing a disk fault power-cycles the host. */
+export const restartEntry = v.optional(v.boolean());
 
 /**
  * The host loses its power and has it again: what its disk really holds shows then. One that is dead is started.

@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { wholeNumber } from "../../harness/input/quantities.ts";
 import type { Fault } from "./fault.ts";
-import { powerCycle } from "./power-cycle.ts";
+import { powerCycle, restartEntry } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 import { lookAt, placeEntry, writtenBlocks } from "./written-blocks.ts";
@@ -16,12 +16,14 @@ export const rotDiskEntries = {
   blocks: v.optional(wholeNumber(1, BLOCKS_MAX), 1),
   /** Which of the written ones: the first lies behind so many thousandths of them. */
   place: placeEntry,
+  restart: restartEntry,
 };
 
 export interface RotDiskSpec {
   readonly on: string;
   readonly blocks: number;
   readonly place: number;
+  readonly restart?: boolean | undefined;
 }
 
 /** Bits of a disk flip, and nobody notices before the blocks are read. Healed, the host starts anew, and reads them. */
@@ -33,7 +35,7 @@ export const rotDisk: Fault<RotDiskSpec, "disks"> = {
     sim: "the same with a simulated disk",
   },
   proves: "the disk's blocks changed",
-  async inject({ on, blocks, place }, rig) {
+  async inject({ on, blocks, place, restart = true }, rig) {
     const target = resolveHost(on, rig);
     const written = lookAt(target, rig, (disk) => writtenBlocks(disk, place));
     const offsets = written.slice(0, blocks);
@@ -47,7 +49,7 @@ export const rotDisk: Fault<RotDiskSpec, "disks"> = {
     return {
       target,
       at,
-      heal: () => powerCycle(target, rig, comeBack),
+      heal: () => (restart ? powerCycle(target, rig, comeBack) : Promise.resolve()),
       proof: () => ({ hasBitten: rotten > 0, why }),
     };
   },

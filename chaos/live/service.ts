@@ -4,7 +4,7 @@ import { removeClusterFile, writeClusterFile } from "../../harness/cluster/clust
 import type { ClusterStatus, ControlRequest } from "../../harness/cluster/control.ts";
 import { type ControlServer, startControlServer } from "../../harness/cluster/control-server.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
-import type { SavedDisk } from "../../harness/rig/rig.ts";
+import { type SavedDisk, saveDisks } from "../../harness/rig/rig.ts";
 import { HandFaults } from "../timeline/by-hand.ts";
 import type { OpenFault } from "../timeline/timeline.ts";
 import type { LiveContext } from "./context.ts";
@@ -42,8 +42,7 @@ export class ClusterService implements LiveContext {
 
   /** Starts serving. The caller must `close` the service, and still owns the rig. */
   static async open(rig: LiveContext["rig"], options: ServiceOptions): Promise<ClusterService> {
-    const images: SavedDisk[] = [];
-    for (const host of rig.topology.hosts) images.push(await rig.saveDisk(host));
+    const images = [...(await saveDisks(rig))];
     const service = new ClusterService(rig, images, options);
     try {
       await service.#publish();

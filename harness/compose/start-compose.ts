@@ -92,7 +92,9 @@ async function bringUp(run: LocalRun, agents: Agents, isKept: boolean): Promise<
   // An earlier controller may have ended in the middle of an audit or a fault.
   await rig.release();
   for (const host of rig.topology.hosts) {
-    if (rig.alive(host)) await run.ask(host, { kind: "resume-machine" }, READY_MS);
+    if (!rig.alive(host)) continue;
+    await run.ask(host, { kind: "resume-machine" }, READY_MS);
+    await rig.brokenDisks.set(host, { kind: "none" });
   }
 }
 

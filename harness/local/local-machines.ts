@@ -23,6 +23,12 @@ export class LocalMachines implements MachineFaults {
     return answer["hasFlipped"] === true ? now : null;
   }
 
+  async crash(host: string): Promise<Micros | null> {
+    const now = this.#hosts.now();
+    const answer = await this.#hosts.ask(host, { kind: "crash-machine" });
+    return answer["hasCrashed"] === true ? now : null;
+  }
+
   async pause(host: string): Promise<Micros> {
     const now = this.#hosts.now();
     const answer = await this.#hosts.ask(host, { kind: "pause-machine" });
@@ -42,4 +48,4 @@ export class LocalMachines implements MachineFaults {
 
 type Asked =
   | { readonly kind: "flip"; readonly at: number }
-  | { readonly kind: "pause-machine" | "resume-machine" };
+  | { readonly kind: "crash-machine" | "pause-machine" | "resume-machine" };

@@ -1,9 +1,12 @@
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import type { HardwareFaults } from "../../node/core/faults/hardware.ts";
+import { EXIT } from "../../node/wire/control.ts";
+import type { Asked } from "./control-client.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import { HarnessError } from "../errors.ts";
 import type { Micros } from "../record/types.ts";
 import { hasWantedRedundancy } from "../rig/pair-state.ts";
-import type { DiskSource, OperatorCommand, PairRig, SavedDisk } from "../rig/rig.ts";
+import type { BrokenDisks, Hardware, DiskSource, OperatorCommand, PairRig, SavedDisk } from "../rig/rig.ts";
 import { copySparse, countDifferent } from "./disk-copy.ts";
 import { blankDisk, flipBits, openFileDisk } from "./file-disk.ts";
 import { LocalBed } from "./local-bed.ts";
@@ -16,6 +19,8 @@ const OPERATOR_DEADLINE_MS = 2_000;
 export class LocalRig extends LocalBed implements PairRig {
   /** Paths of the images, by VM. */
   readonly #saved = new Map<SavedDisk, ReadonlyMap<string, string>>();
+  /** Null: the service had no store yet. */
+  readonly #backups = new Map<SavedDisk, string | null>();
   readonly #machines = new Map<string, LocalMachines>();
   readonly machines = this.machinesOf(this.vm);
 
@@ -34,6 +39,42 @@ export class LocalRig extends LocalBed implements PairRig {
     this.#machines.set(vm, machines);
     return machines;
   }
+
+  readonly brokenDisks: BrokenDisks = {
+    set: (host, disk) => this.#setFaults(host, { disk }),
+    bitten: (host) => {
+      // A host that cannot open its disk exits before it can report the failed call.
+      const failedStarts = this.exits().filter(
+        ({ process, status }) => process === host && status === EXIT.diskFailed,
+      );
+      return this.run.hardware.effectOn(host).diskCalls + failedStarts.length;
+    },
+  };
+
+  readonly hardware: Hardware = {
+    setClock: (host, clock) => this.#setFaults(host, { clock }),
+    clockError: (host) => this.run.hardware.effectOn(host),
+    swapDisk: async (host) => {
+      await this.run.whenReady(host);
+      await this.#tell(host, { kind: "swap-disk" });
+    },
+    saveStore: async (service) => {
+      const backup: SavedDisk = { host: service, at: this.now() };
+      this.#backups.set(backup, this.#storeOf(service).text);
+      return backup;
+    },
+    restoreStore: async (backup) => {
+      const saved = this.#backups.get(backup);
+      invariant(saved !== undefined, "the backup is of this run");
+      const { path, text } = this.#storeOf(backup.host);
+      if (saved === null) rmSync(path, { force: true });
+      else {
+        writeFileSync(`${path}.new`, saved, { mode: 0o600, flush: true });
+        renameSync(`${path}.new`, path);
+      }
+      return saved !== text;
+    },
+  };
 
   isRedundant(vm?: string): boolean {
     return hasWantedRedundancy(this, this.run.spec, vm);
@@ -98,6 +139,29 @@ export class LocalRig extends LocalBed implements PairRig {
       const path = diskFileOf(first, vm);
       return existsSync(path) || this.alive(host) ? openFileDisk(host, path) : blankDisk(host);
     });
+  }
+
+  async #setFaults(host: string, change: Partial<HardwareFaults>): Promise<Micros> {
+    const { hardware } = this.run;
+    await this.run.whenReady(host);
+    const at = this.now();
+    hardware.change(host, change);
+    await this.#tell(host, { kind: "hardware", faults: hardware.faultsOf(host) });
+    return at;
+  }
+
+  async #tell(host: string, request: Asked): Promise<void> {
+    if (!this.alive(host)) return;
+    const answered = this.run.ask(host, request, OPERATOR_DEADLINE_MS);
+    // A paused host reads the request when it resumes, so its reply may time out.
+    if (this.isPaused(host)) answered.catch(() => undefined);
+    else await answered;
+  }
+
+  #storeOf(service: string): { readonly path: string; readonly text: string | null } {
+    const path = this.run.files.stores?.get(service);
+    invariant(path !== undefined, "a quorum service has a store");
+    return { path, text: existsSync(path) ? readFileSync(path, "utf8") : null };
   }
 
   #diskOf(host: string): string {

@@ -15,6 +15,7 @@ import type { Asked, ControlClient } from "./control-client.ts";
 import { createEventLog, type EventLog } from "./event-log.ts";
 import { createHostViews, type HostViews } from "./host-views.ts";
 import { findLeftovers } from "./leftovers.ts";
+import { LocalHardware } from "./local-hardware.ts";
 import { nameOfExit } from "./ready.ts";
 import type { RunClock } from "./run-clock.ts";
 import type { RunFiles } from "./run-files.ts";
@@ -66,6 +67,7 @@ export class LocalRun {
   readonly supervisor: Supervisor;
   readonly log: EventLog = createEventLog();
   readonly views: HostViews;
+  readonly hardware = new LocalHardware();
   readonly exits: ProcessExit[] = [];
   /** As records name it; empty until it answers. */
   proxyName = "";
@@ -146,6 +148,11 @@ export class LocalRun {
     this.#greetings.set(child, greeted);
   }
 
+  /** Resolves once a restarted process accepts requests, or has ended. */
+  async whenReady(name: string): Promise<void> {
+    await this.#greetings.get(this.child(name));
+  }
+
   /** How often a process of this name was started. */
   lives(name: string): number {
     return this.#children.get(name)?.length ?? 0;
@@ -172,6 +179,10 @@ export class LocalRun {
   /** The last words of a former life may come when the next one has begun. `source`: as records name it, `host a`. */
   takeEvent(child: Child, source: string, { atUs, what, fields }: ControlEvent): void {
     if (this.#isKept && what === "outputs") return;
+    if (what === "hardware") {
+      this.hardware.take(child, fields);
+      return;
+    }
     const { startUs } = this.clock;
     const event = asRunEvent({ ...onRunClock(fields, startUs), at: atUs - startUs, source, what });
     if (child === this.child(child.name)) this.views.take(event);

@@ -30,6 +30,8 @@ export interface RunFiles {
   readonly processFiles: ReadonlyMap<string, string>;
   /** The first VM's files by host, in host order. */
   readonly disks: ReadonlyMap<string, string>;
+  /** Store file by quorum service. */
+  readonly stores?: ReadonlyMap<string, string>;
 }
 
 export interface RunFilesOptions {
@@ -56,7 +58,8 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
   const { members, plan, privateDir, runDir, dataDirOf } = options;
   const disks = new Map(members.hosts.map((name) => [name, join(dataDirOf(name), `${name}.disk`)]));
   for (const name of [...members.hosts, ...members.services]) makeFolder(dataDirOf(name));
-  for (const name of members.services) requireAccess(join(dataDirOf(name), `${name}.store`));
+  const stores = new Map(members.services.map((name) => [name, join(dataDirOf(name), `${name}.store`)]));
+  for (const path of stores.values()) requireAccess(path);
   const secretFile = join(privateDir, "secret");
   const { cluster, secret } = identityOf(
     secretFile,
@@ -102,7 +105,7 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
       cause,
     });
   }
-  return { cluster, secret, processFiles, disks };
+  return { cluster, secret, processFiles, disks, stores };
 }
 
 /** The first VM's file is `a.disk`. The others are beside it: `a.vm2.disk`. */

@@ -49,7 +49,7 @@ async function spawn(run: LocalRun, name: string): Promise<Child> {
   const child = await run.supervisor.spawn({
     name,
     command: [...run.commandOf(roleOf(run, name)), "--file", file],
-    env: ALLOCATOR,
+    env: { ...ALLOCATOR, ...run.hardware.envOf(name) },
     stderrFile: join(run.runDir, `${name}.stderr`),
   });
   run.adopt(child);
@@ -74,6 +74,8 @@ async function greet(run: LocalRun, child: Child): Promise<void> {
     onLost: (why) => void run.takeLoss(child, why),
   });
   run.attach(child, client);
+  const faults = run.hardware.afterRestart(name);
+  if (faults !== null) await run.ask(name, { kind: "hardware", faults }, run.readyMs);
 }
 
 function roleOf({ plan }: LocalRun, name: string): Exclude<keyof Commands, "workload"> {

@@ -2,6 +2,7 @@
  * A test bed: the clock, processes, network and disks that a system runs on. Calls are awaited one
  * at a time. Those that inject a fault return the run clock immediately before it.
  */
+import type { ClockError, ClockFault } from "../../node/core/faults/hardware.ts";
 import type { DiskFault as PortFault } from "../../node/ports/disk.ts";
 import type { BedName } from "../record/beds.ts";
 import type { EventName, Micros, RunEvent } from "../record/types.ts";
@@ -79,8 +80,21 @@ export interface Disks {
   replaceDisk(host: string, by: SavedDisk | null, vm?: string): Promise<number>;
   /** Silently flips one bit at each offset. The host may be running. */
   rotDisk(host: string, offsets: readonly number[], vm?: string): Promise<Micros>;
-  /** Absent where disks cannot be broken. */
-  readonly brokenDisks?: BrokenDisks;
+  readonly brokenDisks: BrokenDisks;
+}
+
+/** Hosts' clocks and drive bays, and the quorum services' stores. */
+export interface Hardware {
+  /** Replaces the host's clock fault, which outlasts restarts. The host may be dead. */
+  setClock(host: string, fault: ClockFault): Promise<Micros>;
+  /** Measured on the readings that the host really used. */
+  clockError(host: string): ClockError;
+  /** Gives a running host a blank disk, which fails until the host reopens it. */
+  swapDisk(host: string): Promise<void>;
+  /** Backs up a quorum service's store. The result's `host` is the service. */
+  saveStore(service: string): Promise<SavedDisk>;
+  /** The service must be dead. False if the store already equals the backup. */
+  restoreStore(backup: SavedDisk): Promise<boolean>;
 }
 
 /** Bytes from the dialler to the listener, the other way, or both. */

@@ -2,7 +2,7 @@
  * A rig is a system under test on a test bed, with clients. Faults and the runner use nothing else,
  * so one plan runs on every bed and against every system that has the capabilities it needs.
  */
-import type { Bed, Disks, SavedDisk } from "./bed.ts";
+import type { Bed, Disks, Hardware, SavedDisk } from "./bed.ts";
 import type { Client } from "./client.ts";
 import type { MachineFaults, PairOperator, System } from "./system.ts";
 
@@ -12,6 +12,7 @@ export type {
   Direction,
   DiskFault,
   DiskSource,
+  Hardware,
   LinkDelay,
   ProcessExit,
   SavedDisk,
@@ -35,11 +36,13 @@ export const CAPABILITIES = {
   pair: "a protected pair",
   disks: "mirrored disks",
   machines: "access to the VM's memory and thread",
+  hardware: "access to the hosts' clocks and the quorum stores",
 } as const;
 export type Capability = keyof typeof CAPABILITIES;
 
 export type RigWith<Needs extends Capability> = Rig &
   ("disks" extends Needs ? Disks : unknown) &
+  ("hardware" extends Needs ? { readonly hardware: Hardware } : unknown) &
   ("pair" extends Needs ? PairOperator : unknown) &
   ("machines" extends Needs ? { readonly machines: MachineFaults } : unknown);
 
@@ -51,18 +54,24 @@ const MEMBERS = {
   pair: "operator",
   disks: "saveDisk",
   machines: "machines",
+  hardware: "hardware",
 } as const;
 
 export function has<Need extends Capability>(rig: Rig, need: Need): rig is RigWith<Need> {
   return MEMBERS[need] in rig;
 }
 
-/** An image of every host's disk, if the system has such disks. */
+/** An image of every host's disk and quorum store, if the system has them. */
 export async function saveDisks(rig: Rig): Promise<readonly SavedDisk[]> {
   if (!has(rig, "disks")) return [];
   const images: SavedDisk[] = [];
   for (const host of rig.topology.hosts) images.push(await rig.saveDisk(host));
-  return images;
+  return [...images, ...(await saveStores(rig))];
+}
+
+export async function saveStores(rig: Rig): Promise<readonly SavedDisk[]> {
+  if (!has(rig, "hardware")) return [];
+  return Promise.all(rig.topology.services.map((service) => rig.hardware.saveStore(service)));
 }
 
 /** The clients' process in the record. It belongs to the harness, not to the system. */

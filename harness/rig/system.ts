@@ -104,6 +104,8 @@ export type OperatorCommand = WithoutWall<HostCommand>;
 export interface MachineFaults {
   /** Flips one bit of the byte `at` (modulo the memory), as broken hardware would. Returns the run clock; null: there is no machine. */
   flip(host: string, at: number): Promise<Micros | null>;
+  /** Makes the guest trap at its next input. Null: there is no machine. */
+  crash(host: string): Promise<Micros | null>;
   /** Its thread stands still behind what it does now; the host does not. Returns the run clock immediately before. */
   pause(host: string): Promise<Micros>;
   /** Idempotent, and nothing for a dead host. */

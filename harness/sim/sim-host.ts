@@ -19,7 +19,7 @@ import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createDisk, type SimDisk } from "./disk.ts";
 import type { Draws } from "./draws.ts";
 import { createStandstill, type Standing, type Standstill } from "./gate.ts";
-import { drawHostClock, type HostClock, onRunClock } from "./host-clock.ts";
+import { drawHostClock, type FaultyHostClock, onRunClock } from "./host-clock.ts";
 import { type Hearer, pathEnd, serviceEnd, switchEnd } from "./host-ends.ts";
 import type { LinkEnd } from "./link.ts";
 import { createMachineRoom, type MachineRoom } from "./machine-room.ts";
@@ -47,7 +47,7 @@ export interface SimHostOptions {
 }
 
 export interface SimHost extends SimProcess {
-  readonly clock: HostClock;
+  readonly clock: FaultyHostClock;
   /** Null: no process, or it has not started. */
   core(): Core | null;
   attachPath(id: string, outlet: Outlet<PeerFrame>): LinkEnd<PeerFrame>;
@@ -64,10 +64,10 @@ export interface SimHost extends SimProcess {
   is(as: Standing): boolean;
   operate(command: OperatorCommand): void;
   /** What faults take hold of. */
-  machine(): Pick<MachineRoom, "flip" | "pause" | "resume" | "isPaused">;
+  machine(): Pick<MachineRoom, "flip" | "crash" | "pause" | "resume" | "isPaused">;
   disk(): DiskSource;
   /** What faults below the port take hold of. */
-  rawDisk(): Pick<SimDisk, "setFault" | "bitten" | "rot" | "save">;
+  rawDisk(): Pick<SimDisk, "setFault" | "bitten" | "rot" | "save" | "swap">;
   /** Puts another disk in place of a dead host's; null: a blank one. Returns how many blocks of 4 KiB differ. */
   replaceDisk(by: SparseBytes | null): number;
 }
@@ -80,7 +80,7 @@ const TICK_JITTER_US = 800;
 class Host implements SimHost {
   readonly name: string;
   readonly source: string;
-  readonly clock: HostClock;
+  readonly clock: FaultyHostClock;
   readonly #world: World;
   readonly #options: SimHostOptions;
   readonly #draws: Draws;

@@ -24,6 +24,11 @@ export class SimMachines implements MachineFaults {
     return living(host).machine().flip(at) ? now() : null;
   }
 
+  async crash(host: string): Promise<Micros | null> {
+    const { living, now } = this.#hosts;
+    return living(host).machine().crash() ? now() : null;
+  }
+
   async pause(host: string): Promise<Micros> {
     const { living, now } = this.#hosts;
     living(host).machine().pause();

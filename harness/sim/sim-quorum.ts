@@ -24,6 +24,8 @@ export interface SimQuorum extends SimProcess {
   attach(host: string, link: ServiceLink): LinkEnd<QuorumFrame<QuorumRequest>>;
   /** What a restart would find. */
   durable(): readonly QuorumRecord[];
+  /** Replaces the store of a dead service. */
+  restore(records: readonly QuorumRecord[]): void;
 }
 
 const PERSIST_US = { min: 300, max: 2_500 } as const;
@@ -89,6 +91,10 @@ class Service implements SimQuorum {
 
   durable(): readonly QuorumRecord[] {
     return this.#durable;
+  }
+
+  restore(records: readonly QuorumRecord[]): void {
+    this.#land(records);
   }
 
   attach(host: string, link: ServiceLink): LinkEnd<QuorumFrame<QuorumRequest>> {

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from "node:util";
+import type { QuorumRecord } from "../../node/core/quorum/messages.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import type { HostPeek } from "../../node/core/pair/host/peek.ts";
 import { HarnessError } from "../errors.ts";
@@ -8,6 +10,7 @@ import type {
   BrokenDisks,
   ClusterSpec,
   DiskSource,
+  Hardware,
   OperatorCommand,
   PairRig,
   SavedDisk,
@@ -53,6 +56,7 @@ export class SimRig extends SimBed implements SimRigMore {
   readonly #options: SimRigOptions;
   readonly #kills: Draws;
   readonly #saved = new Map<SavedDisk, readonly SparseBytes[]>();
+  readonly #backups = new Map<SavedDisk, readonly QuorumRecord[]>();
 
   constructor(world: World, cluster: Cluster, options: SimRigOptions) {
     super(world, cluster, options);
@@ -87,6 +91,28 @@ export class SimRig extends SimBed implements SimRigMore {
       return Promise.resolve(this.now());
     },
     bitten: (name) => this.#allOn(name).reduce((sum, host) => sum + host.rawDisk().bitten(), 0),
+  };
+
+  readonly hardware: Hardware = {
+    setClock: async (name, fault) => {
+      for (const { clock } of this.#allOn(name)) clock.setFault(fault, this.now());
+      return this.now();
+    },
+    clockError: (name) => this.#host(name).clock.lastError(),
+    swapDisk: async (name) => { for (const host of this.#allOn(name)) host.rawDisk().swap(); },
+    saveStore: async (name) => {
+      const backup: SavedDisk = { host: name, at: this.now() };
+      this.#backups.set(backup, this.#cluster.services.get(name)?.durable() ?? []);
+      return backup;
+    },
+    restoreStore: async (backup) => {
+      const service = this.#cluster.services.get(backup.host);
+      const records = this.#backups.get(backup);
+      invariant(service !== undefined && records !== undefined, "the backup is of this run");
+      const isChanged = !isDeepStrictEqual(service.durable(), records);
+      service.restore(records);
+      return isChanged;
+    },
   };
 
   peek(host: string, vm: string = vmName(0)): HostPeek | null {

@@ -1,5 +1,5 @@
 /** What the bed in memory consists of, and what it can be told to do wrong. */
-import type { DiskSource, LinkName } from "../../harness/rig/rig.ts";
+import type { DiskSource, Hardware, LinkName } from "../../harness/rig/rig.ts";
 import { buildDisk } from "../harness/check/disk-builder.ts";
 
 export interface Wrongs {
@@ -53,6 +53,15 @@ export interface Wrongs {
   /** A host that comes back is given every block. */
   readonly copiesAll?: boolean;
 }
+
+/** Accepts every call and changes nothing. */
+export const NO_HARDWARE: Hardware = {
+  setClock: async () => 0,
+  clockError: () => ({ driftMs: 0, jumpMs: 0 }),
+  swapDisk: async () => undefined,
+  saveStore: async (host) => ({ host, at: 0 }),
+  restoreStore: async () => false,
+};
 
 export const HOSTS = ["a", "b"];
 

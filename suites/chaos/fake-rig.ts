@@ -23,7 +23,7 @@ import type {
   WorkloadSpec,
 } from "../../harness/rig/rig.ts";
 import { type FakeLoad, startFakeLoad } from "./fake-load.ts";
-import { disksOf, HOSTS, LINKS, type Wrongs } from "./fake-parts.ts";
+import { disksOf, HOSTS, LINKS, NO_HARDWARE, type Wrongs } from "./fake-parts.ts";
 
 export interface FakeRig extends PairRig {
   /** Calls in their order, with what they were given. */
@@ -250,7 +250,9 @@ class Bed implements FakeRig {
     return Promise.resolve(this.#wrongs.sameDisk === true ? 0 : 5);
   }
 
+  readonly hardware = NO_HARDWARE;
   readonly machines: MachineFaults = {
+ crash: () => Promise.resolve(null),
     flip: (host) => {
       this.calls.push(`flip ${host}`);
       const [code, detail] = ["machines-differ", "after entry 7, page 60 the machines differ"];

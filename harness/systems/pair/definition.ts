@@ -7,7 +7,7 @@ import { timingOf } from "../../rig/sites.ts";
 export const pair: SystemDefinition = {
   name: "pair",
   summary: "two hosts with a mirrored disk (Level 2) or in lockstep (Level 3)",
-  capabilities: ["vm", "pair", "disks", "machines"],
+  capabilities: ["vm", "pair", "disks", "machines", "hardware"],
   options: {},
   topology: (spec) => planAddresses(1, membersOf(spec)).topology,
   start: {

@@ -28,7 +28,7 @@ await t.test("a scenario needs only steps", (t) => {
   t.same(read(`# pasted\r${MINIMAL.replaceAll(" ", "\u00a0")}`), read(MINIMAL));
   t.equal(read(`${MINIMAL}budget: outside`).converge, "safety-only");
   t.equal(read(`${MINIMAL}converge: resolved`).budget, "outside");
-  t.same(read(MINIMAL.replace("kill-host", "lose-flushes")).beds, ["sim"]);
+  t.same(read(MINIMAL.replace("kill-host", "lose-flushes")).beds, read(MINIMAL).beds);
   t.end();
 });
 

@@ -28,7 +28,7 @@ await t.test("without a cluster every command says how to start one", async (t) 
     stdout.split("\n").every((line) => line.length <= 80),
     "80 columns",
   );
-  t.notMatch(stdout, /break-disk/, "what breaks in simulated time alone is not there");
+  t.match(stdout, /--on --how --slow --replace --restart/);
 });
 
 await t.test("a cluster is broken by hand, mended, audited and ended", async (t) => {
