@@ -1,5 +1,6 @@
 /** Real mistakes of this field, each a small edit of the core. A campaign that passes them would prove nothing about the correct code. */
 import { DISK_MUTATIONS } from "./mutations/disk.ts";
+import { IO_MUTATIONS } from "./mutations/io.ts";
 import { LOCKSTEP_MUTATIONS } from "./mutations/lockstep.ts";
 import { MIRROR_MUTATIONS } from "./mutations/mirror.ts";
 import type { Mutation } from "./mutations/mutation.ts";
@@ -13,5 +14,6 @@ export const MUTATIONS: readonly Mutation[] = [
   ...RIGHTS_MUTATIONS,
   ...QUORUM_MUTATIONS,
   ...DISK_MUTATIONS,
+  ...IO_MUTATIONS,
   ...LOCKSTEP_MUTATIONS,
 ];

@@ -67,6 +67,8 @@ export function plant(root: string, mutation: Mutation): string {
     mkdirSync(dirname(built), { recursive: true });
     writeFileSync(built, transpile(file, source));
   }
+  // The bundle still holds the correct code, so real processes must load the modules instead.
+  writeFileSync(join(folder, "dist/bin/host.js"), 'import "../node/main.js";\n');
   return folder;
 }
 

@@ -5,6 +5,7 @@ import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import type { Test } from "tap";
 import { WebSocket } from "ws";
+import { builtFile } from "../../../harness/package-paths.ts";
 import { encodeCommand } from "../../../harness/workload/resp.ts";
 import { timingFor } from "../../../node/core/timing.ts";
 import type {
@@ -17,7 +18,7 @@ import type {
 import type { ControlDone, ControlEvent, ControlMessage } from "../../../node/wire/control.ts";
 import { encodeHello } from "../../../node/wire/hello.ts";
 
-const MAIN = join(process.cwd(), "dist/node/main.js");
+const MAIN = builtFile("bin/host.js");
 const GUEST = join(process.cwd(), "dist/node/guests/kv.wasm");
 const PATIENCE_MS = 10_000;
 

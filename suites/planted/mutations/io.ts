@@ -1,0 +1,39 @@
+/** Mutants of the real-process driver, which the simulator does not run. */
+import type { Mutation } from "./mutation.ts";
+
+const SYNC_CALLS = {
+  why: "The kernel's page cache survives a killed process",
+  suite: "suites/node/io/sync-calls.test.ts",
+};
+
+export const IO_MUTATIONS: readonly Mutation[] = [
+  {
+    name: "the file disk never calls fdatasync",
+    rule: "P1",
+    edits: [
+      {
+        file: "node/io/file-device.ts",
+        find: "fdatasync(this.#file, end)",
+        replace: "setImmediate(end, null)",
+      },
+    ],
+    beyondPlans: SYNC_CALLS,
+  },
+  {
+    name: "the quorum store is renamed without fsync",
+    rule: "P12",
+    edits: [{ file: "node/io/quorum-store.ts", find: "fsyncSync(handle);", replace: "" }],
+    beyondPlans: SYNC_CALLS,
+  },
+  {
+    name: "the quorum process never stores its records",
+    rule: "P12",
+    edits: [
+      { file: "node/io/quorum-process.ts", find: "store.persist(effect.records);", replace: "" },
+    ],
+    beyondPlans: {
+      why: "The simulator has a store of its own",
+      suite: "suites/e2e/node/quorum-restart.test.ts",
+    },
+  },
+];
