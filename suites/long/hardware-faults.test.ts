@@ -1,0 +1,31 @@
+/** Hardware faults take effect inside real host processes. */
+import t from "tap";
+import { startCluster } from "../../chaos/suite/index.ts";
+import { tourHardwareFaults } from "../chaos/faults/hardware-tour.ts";
+
+t.setTimeout(300_000);
+
+await t.test("the pair survives each fault", async (t) => {
+  const cluster = await startCluster({ seed: 1, out: t.testdir() });
+  t.teardown(() => cluster.close());
+  await tourHardwareFaults(t, cluster);
+});
+
+await t.test("faults outlast a restart, and reach a paused host when it resumes", async (t) => {
+  const cluster = await startCluster({ seed: 1, out: t.testdir() });
+  t.teardown(() => cluster.close());
+  const paused = await cluster.inject({ fault: "pause-host", on: "b" });
+  const jump = await cluster.inject({ fault: "jump-clock", on: "b", byMs: "1h" });
+  t.notOk(jump.proof().hasBitten);
+  await paused.heal();
+  await cluster.waitFor(() => jump.proof().hasBitten);
+
+  const down = await cluster.inject({ fault: "restart-host", on: "b" });
+  const disk = await cluster.inject({ fault: "break-disk", on: "b", restart: false });
+  t.notOk(disk.proof().hasBitten);
+  await down.heal();
+  await cluster.waitFor(() => disk.proof().hasBitten);
+  await disk.heal();
+  await cluster.waitFor("redundant");
+  t.equal((await cluster.audit()).verdict, "pass");
+});
