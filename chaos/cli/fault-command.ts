@@ -23,14 +23,14 @@ export interface FaultOptions extends ClusterOptions {
   readonly first?: string | undefined;
   readonly secondAfter?: number | undefined;
   readonly cut?: string | undefined;
-readonly how?: string | undefined;
-readonly slow?: number | undefined;
-readonly replace?: boolean | undefined;
-readonly restart?: boolean | undefined;
-readonly blocks?: string | undefined;
-readonly place?: string | undefined;
-readonly by?: string | undefined;
-readonly percent?: string | undefined;
+  readonly how?: string | undefined;
+  readonly slow?: number | undefined;
+  readonly replace?: boolean | undefined;
+  readonly restart?: boolean | undefined;
+  readonly blocks?: string | undefined;
+  readonly place?: string | undefined;
+  readonly by?: string | undefined;
+  readonly percent?: string | undefined;
 }
 
 /** The flag for each field of a fault. */
@@ -47,14 +47,14 @@ const FAULT_FLAGS: Readonly<Record<string, string>> = {
   first: "--first",
   secondAfterMs: "--second-after",
   cut: "--cut",
-how: "--how",
-slowMs: "--slow",
-replace: "--replace",
-restart: "--restart",
-blocks: "--blocks",
-place: "--place",
-byMs: "--by",
-percent: "--percent",
+  how: "--how",
+  slowMs: "--slow",
+  replace: "--replace",
+  restart: "--restart",
+  blocks: "--blocks",
+  place: "--place",
+  byMs: "--by",
+  percent: "--percent",
 };
 
 export async function faultCommand(
@@ -80,14 +80,14 @@ export async function faultCommand(
     first: options.first,
     secondAfterMs: options.secondAfter,
     cut: options.cut,
-how: options.how ?? (options.slow === undefined ? undefined : "slow"),
-slowMs: options.slow,
-replace: options.replace,
-restart: options.restart,
-blocks: options.blocks,
-place: options.place,
-byMs: options.by,
-percent: options.percent,
+    how: options.how ?? (options.slow === undefined ? undefined : "slow"),
+    slowMs: options.slow,
+    replace: options.replace,
+    restart: options.restart,
+    blocks: options.blocks,
+    place: options.place,
+    byMs: options.by,
+    percent: options.percent,
   };
   const given = Object.fromEntries(
     Object.entries(fields).filter(([, value]) => value !== undefined),

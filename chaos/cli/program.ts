@@ -83,8 +83,8 @@ function addCompletion(program: Command, shell: Shell): void {
     .action(async (name) => {
       const { completionFor } = await import("./completion.ts");
       const { scenarioNames } = await import("../plan/catalogue.ts");
-      const { describeRealFaults } = await import("../faults/registry.ts");
-      const faults = ["list", ...describeRealFaults().map(({ fault }) => fault)];
+      const { describeFaults } = await import("../faults/registry.ts");
+      const faults = ["list", ...describeFaults().map(({ fault }) => fault)];
       const words = { run: scenarioNames(), fault: faults, completion: ["bash", "zsh"] };
       shell.out(completionFor(name, program, words));
     });

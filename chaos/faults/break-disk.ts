@@ -34,8 +34,7 @@ const WHOLE: DiskFault = { kind: "none" };
 /** The disk fails under a running host. */
 export const breakDisk: Fault<BreakDiskSpec, "disks" | "hardware"> = {
   needs: ["disks", "hardware"],
-  summary:
-    "makes a disk fail, fill up, stall or slow down; healing repairs or replaces it",
+  summary: "makes a disk fail, fill up, stall or slow down; healing repairs or replaces it",
   effect: {
     local: "calls to the disk file fail, hang or take longer inside the host process",
     sim: "disk calls return errors, hang or take longer",

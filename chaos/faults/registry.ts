@@ -11,6 +11,15 @@ import { onVm } from "../../harness/rig/vm-view.ts";
 import { blackholeLink, blackholeLinkEntries } from "./blackhole-link.ts";
 import { type BlankDiskSpec, blankDisk, blankDiskEntries } from "./blank-disk.ts";
 import { type BreakDiskSpec, breakDisk, breakDiskEntries } from "./break-disk.ts";
+import {
+  type DriftClockSpec,
+  driftClock,
+  driftClockEntries,
+  type JumpClockSpec,
+  jumpClock,
+  jumpClockEntries,
+} from "./clock-faults.ts";
+import { type CrashGuestSpec, crashGuest, crashGuestEntries } from "./crash-guest.ts";
 import { type CutPowerSpec, cutPower, cutPowerEntries } from "./cut-power.ts";
 import { type DelayLinkSpec, delayLink, delayLinkEntries } from "./delay-link.ts";
 import type { ActiveFault, Fault, FaultContext, FaultKind } from "./fault.ts";
@@ -32,6 +41,7 @@ import { type PauseHostSpec, pauseHost, pauseHostEntries } from "./pause-host.ts
 import { type PauseMachineSpec, pauseMachine, pauseMachineEntries } from "./pause-machine.ts";
 import { type RefuseLinkSpec, refuseLink, refuseLinkEntries } from "./refuse-link.ts";
 import { type RestartHostSpec, restartHost, restartHostEntries } from "./restart-host.ts";
+import { restoreQuorum, restoreQuorumEntries } from "./restore-quorum.ts";
 import { type RotDiskSpec, rotDisk, rotDiskEntries } from "./rot-disk.ts";
 import {
   cutSitePower,
@@ -62,6 +72,10 @@ interface Specs {
   readonly "break-disk": BreakDiskSpec;
   readonly "old-disk": OldDiskSpec;
   readonly "memory-bitflip": MemoryBitflipSpec;
+  readonly "crash-guest": CrashGuestSpec;
+  readonly "jump-clock": JumpClockSpec;
+  readonly "drift-clock": DriftClockSpec;
+  readonly "restore-quorum": OldDiskSpec;
   readonly "rot-disk": RotDiskSpec;
   readonly "lose-flushes": LoseFlushesSpec;
   readonly "misdirect-write": MisdirectWriteSpec;
@@ -97,6 +111,10 @@ export const faultEntries = <Span extends v.GenericSchema>(span: Span) =>
     "break-disk": breakDiskEntries,
     "old-disk": oldDiskEntries(span),
     "memory-bitflip": memoryBitflipEntries,
+    "crash-guest": crashGuestEntries,
+    "jump-clock": jumpClockEntries,
+    "drift-clock": driftClockEntries,
+    "restore-quorum": restoreQuorumEntries(span),
     "rot-disk": rotDiskEntries,
     "lose-flushes": loseFlushesEntries,
     "misdirect-write": misdirectWriteEntries,
@@ -124,6 +142,10 @@ const FAULTS: { readonly [Kind in FaultKind]: AnyFault<Specs[Kind]> } = {
   "break-disk": breakDisk,
   "old-disk": oldDisk,
   "memory-bitflip": memoryBitflip,
+  "crash-guest": crashGuest,
+  "jump-clock": jumpClock,
+  "drift-clock": driftClock,
+  "restore-quorum": restoreQuorum,
   "rot-disk": rotDisk,
   "lose-flushes": loseFlushes,
   "misdirect-write": misdirectWrite,
@@ -142,11 +164,6 @@ export function describeFaults(): readonly FaultDescription[] {
 
 export function needsOfFault(fault: FaultKind): readonly Capability[] {
   return FAULTS[fault].needs ?? [];
-}
-
-/** Those that real processes can suffer. */
-export function describeRealFaults(): readonly FaultDescription[] {
-  return describeFaults().filter(({ effect }) => effect.local !== null);
 }
 
 /** @throws HarnessError BAD_SCENARIO for a target that does not exist */

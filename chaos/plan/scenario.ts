@@ -6,12 +6,11 @@ import { duration, wholeNumber } from "../../harness/input/quantities.ts";
 import { indexOfVm } from "../../harness/rig/vm-view.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { isSilentOnDisk } from "../faults/fault.ts";
-import { describeRealFaults } from "../faults/registry.ts";
-import { BEDS, type BedName, CHECKS, WORKLOADS } from "./choices.ts";
+import { BEDS, CHECKS, WORKLOADS } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
 import { expectationsSchema } from "./expectations-schema.ts";
 import { parseOptions } from "./problems.ts";
-import { levelSchema, type ScenarioStep, scenarioStepsSchema, spanSchema } from "./steps.ts";
+import { levelSchema, scenarioStepsSchema, spanSchema } from "./steps.ts";
 import {
   defaultChecks,
   parseSystem,
@@ -105,7 +104,7 @@ const scenarioSchema = v.pipe(
   }),
   v.transform((given) => ({
     ...given,
-    beds: given.beds ?? bedsFor(given.steps).filter((bed) => bed in systemOf(given).start),
+    beds: given.beds ?? BEDS.filter((bed) => bed in systemOf(given).start),
     checks: given.checks ?? defaultChecks(systemOf(given)),
     converge: given.converge ?? (given.budget === "outside" ? "safety-only" : "service"),
     budget: given.budget ?? (isOutsideBudget(given.converge) ? "outside" : "inside"),
@@ -213,10 +212,4 @@ function nameOfFile(path: string): string {
 
 function isOutsideBudget(converge: string | undefined): boolean {
   return converge === "safety-only" || converge === "resolved";
-}
-
-/** Every bed, unless a fault exists only in the simulator. */
-function bedsFor(steps: readonly ScenarioStep[]): BedName[] {
-  const real = new Set(describeRealFaults().map(({ fault }) => fault));
-  return steps.every((step) => "operator" in step || real.has(step.fault)) ? [...BEDS] : ["sim"];
 }

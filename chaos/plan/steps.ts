@@ -223,7 +223,7 @@ function hasOneInstant({ atMs, when }: ScenarioStep): boolean {
 }
 
 function namesEarlierSteps(step: ScenarioStep, index: number): boolean {
-  const image = "fault" in step && step.fault === "old-disk" ? step.image : "calm";
+  const image = "image" in step ? step.image : "calm";
   const named = [step.when?.step, image === "calm" ? undefined : image];
   return named.every((number) => number === undefined || number <= index);
 }

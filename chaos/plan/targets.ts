@@ -61,7 +61,7 @@ function lookups(step: ScenarioStep): readonly Lookup[] {
     return [host("on", step.on), ...(step.keep === undefined ? [] : [host("keep", step.keep)])];
   }
   if (step.fault === "cut-power") return [host("first", step.first)];
-  if (step.fault === "kill-quorum") {
+  if (step.fault === "kill-quorum" || step.fault === "restore-quorum") {
     return [{ field: "on", look: (places) => resolveService(step.on, places) }];
   }
   if (step.fault === "isolate-site" || step.fault === "cut-site-power") {

@@ -3,7 +3,7 @@
 import { HarnessError } from "../../harness/errors.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig, SavedDisk, Workload } from "../../harness/rig/rig.ts";
-import { has } from "../../harness/rig/rig.ts";
+import { has, saveStores } from "../../harness/rig/rig.ts";
 import { onVm } from "../../harness/rig/vm-view.ts";
 import type { ActiveFault, Proof } from "../faults/fault.ts";
 import { inject } from "../faults/registry.ts";
@@ -229,7 +229,7 @@ class Steps implements Timeline {
       const keep = step.keep === undefined ? {} : { keep: this.#resolve(step.keep) };
       return commandHost({ ...step, ...keep, on: this.#resolve(step.on) }, rig);
     }
-    const when = step.fault === "old-disk" && step.image !== "calm" ? step.image : 0;
+    const when = "image" in step && step.image !== "calm" ? step.image : 0;
     const context = { images: this.#images.get(when) ?? [] };
     return step.fault === "cut-power"
       ? inject(step, rig, context)
@@ -246,13 +246,12 @@ class Steps implements Timeline {
   }
 
   async #saveImages(number: number): Promise<void> {
-    const isWanted = this.#plan.steps.some((step) => {
-      if (!isFaultStep(step) || step.fault !== "old-disk") return false;
-      return (step.image === "calm" ? 0 : step.image) === number;
-    });
-    if (!isWanted || !has(this.#rig, "disks")) return;
-    const images: SavedDisk[] = [];
-    for (const host of this.#rig.topology.hosts) {
+    const wanted = this.#plan.steps.flatMap((step) =>
+      "image" in step && (step.image === "calm" ? 0 : step.image) === number ? [step.fault] : [],
+    );
+    if (wanted.length === 0 || !has(this.#rig, "disks")) return;
+    const images = [...(await saveStores(this.#rig))];
+    for (const host of wanted.includes("old-disk") ? this.#rig.topology.hosts : []) {
       // Of a host that was alone: nobody but an operator may say what it is worth later.
       if (this.#plan.swarm && isPageSole(this.#rig, host)) continue;
       images.push(await this.#rig.saveDisk(host));

@@ -1,12 +1,19 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import type { HardwareFaults } from "../../node/core/faults/hardware.ts";
-import { EXIT } from "../../node/wire/control.ts";
-import type { Asked } from "./control-client.ts";
 import { invariant } from "../../node/core/invariant.ts";
+import { EXIT } from "../../node/wire/control.ts";
 import { HarnessError } from "../errors.ts";
 import type { Micros } from "../record/types.ts";
 import { hasWantedRedundancy } from "../rig/pair-state.ts";
-import type { BrokenDisks, Hardware, DiskSource, OperatorCommand, PairRig, SavedDisk } from "../rig/rig.ts";
+import type {
+  BrokenDisks,
+  DiskSource,
+  Hardware,
+  OperatorCommand,
+  PairRig,
+  SavedDisk,
+} from "../rig/rig.ts";
+import type { Asked } from "./control-client.ts";
 import { copySparse, countDifferent } from "./disk-copy.ts";
 import { blankDisk, flipBits, openFileDisk } from "./file-disk.ts";
 import { LocalBed } from "./local-bed.ts";

@@ -58,7 +58,9 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
   const { members, plan, privateDir, runDir, dataDirOf } = options;
   const disks = new Map(members.hosts.map((name) => [name, join(dataDirOf(name), `${name}.disk`)]));
   for (const name of [...members.hosts, ...members.services]) makeFolder(dataDirOf(name));
-  const stores = new Map(members.services.map((name) => [name, join(dataDirOf(name), `${name}.store`)]));
+  const stores = new Map(
+    members.services.map((name) => [name, join(dataDirOf(name), `${name}.store`)]),
+  );
   for (const path of stores.values()) requireAccess(path);
   const secretFile = join(privateDir, "secret");
   const { cluster, secret } = identityOf(

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import type { QuorumRecord } from "../../node/core/quorum/messages.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import type { HostPeek } from "../../node/core/pair/host/peek.ts";
+import type { QuorumRecord } from "../../node/core/quorum/messages.ts";
 import { HarnessError } from "../errors.ts";
 import { vmName } from "../record/by-vm.ts";
 import type { HistoryLine, Micros } from "../record/types.ts";
@@ -99,7 +99,9 @@ export class SimRig extends SimBed implements SimRigMore {
       return this.now();
     },
     clockError: (name) => this.#host(name).clock.lastError(),
-    swapDisk: async (name) => { for (const host of this.#allOn(name)) host.rawDisk().swap(); },
+    swapDisk: async (name) => {
+      for (const host of this.#allOn(name)) host.rawDisk().swap();
+    },
     saveStore: async (name) => {
       const backup: SavedDisk = { host: name, at: this.now() };
       this.#backups.set(backup, this.#cluster.services.get(name)?.durable() ?? []);

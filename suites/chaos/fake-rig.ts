@@ -252,7 +252,7 @@ class Bed implements FakeRig {
 
   readonly hardware = NO_HARDWARE;
   readonly machines: MachineFaults = {
- crash: () => Promise.resolve(null),
+    crash: () => Promise.resolve(null),
     flip: (host) => {
       this.calls.push(`flip ${host}`);
       const [code, detail] = ["machines-differ", "after entry 7, page 60 the machines differ"];
@@ -263,10 +263,7 @@ class Bed implements FakeRig {
       this.calls.push(`pause machine ${host}`);
       return Promise.resolve(this.#now);
     },
-    resume: (host) => {
-      this.calls.push(`resume machine ${host}`);
-      return Promise.resolve();
-    },
+    resume: async (host) => void this.calls.push(`resume machine ${host}`),
     isPaused: () => this.#wrongs.pauseMisses !== true,
   };
 

@@ -24,11 +24,19 @@ const DEAD = { killMisses: true };
 export const SITE_FAULTS = ["isolate-site", "cut-site-power"] as const;
 
 /** hardware-faults.test.ts covers these on a simulated cluster. */
-export const HARDWARE_FAULTS = ["crash-guest", "jump-clock", "drift-clock", "restore-quorum"] as const;
+export const HARDWARE_FAULTS = [
+  "crash-guest",
+  "jump-clock",
+  "drift-clock",
+  "restore-quorum",
+] as const;
 
 /** One for each kind: what a bed is told, and when that does not bite. */
 export const CASES: {
-  readonly [Kind in Exclude<FaultKind, (typeof SITE_FAULTS | typeof HARDWARE_FAULTS)[number]>]: FaultCase;
+  readonly [Kind in Exclude<
+    FaultKind,
+    (typeof SITE_FAULTS | typeof HARDWARE_FAULTS)[number]
+  >]: FaultCase;
 } = {
   "kill-host": {
     spec: { fault: "kill-host", on: "active" },

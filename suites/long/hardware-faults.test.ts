@@ -1,18 +1,20 @@
 /** Hardware faults take effect inside real host processes. */
 import t from "tap";
-import { startCluster } from "../../chaos/suite/index.ts";
+import { startCluster } from "../../chaos/index.ts";
 import { tourHardwareFaults } from "../chaos/faults/hardware-tour.ts";
+
+const out = t.testdir();
 
 t.setTimeout(300_000);
 
 await t.test("the pair survives each fault", async (t) => {
-  const cluster = await startCluster({ seed: 1, out: t.testdir() });
+  const cluster = await startCluster({ seed: 1, out });
   t.teardown(() => cluster.close());
   await tourHardwareFaults(t, cluster);
 });
 
 await t.test("faults outlast a restart, and reach a paused host when it resumes", async (t) => {
-  const cluster = await startCluster({ seed: 1, out: t.testdir() });
+  const cluster = await startCluster({ seed: 1, out });
   t.teardown(() => cluster.close());
   const paused = await cluster.inject({ fault: "pause-host", on: "b" });
   const jump = await cluster.inject({ fault: "jump-clock", on: "b", byMs: "1h" });

@@ -43,7 +43,9 @@ async function strike(spec: FaultSpec, rig: PairRig, context = IMAGES): Promise<
 await t.test("every fault is looked at here", (t) => {
   t.same(
     describeFaults().map(({ fault }) => fault),
-    [...Object.keys(CASES), ...SITE_FAULTS, ...HARDWARE_FAULTS].sort((left, right) => (left < right ? -1 : 1)),
+    [...Object.keys(CASES), ...SITE_FAULTS, ...HARDWARE_FAULTS].sort((left, right) =>
+      left < right ? -1 : 1,
+    ),
   );
   t.end();
 });

@@ -1,10 +1,12 @@
 /** Hardware faults take effect on a simulated pair, and say so when they do not. */
 import t, { type Test } from "tap";
-import { type Cluster, startCluster } from "../../../chaos/suite/index.ts";
+import { type Cluster, startCluster } from "../../../chaos/index.ts";
 import { tourHardwareFaults } from "./hardware-tour.ts";
 
+const out = t.testdir();
+
 async function start(t: Test): Promise<Cluster> {
-  const cluster = await startCluster({ bed: "sim", seed: 1, out: t.testdir() });
+  const cluster = await startCluster({ bed: "sim", seed: 1, out });
   t.teardown(() => cluster.close());
   return cluster;
 }

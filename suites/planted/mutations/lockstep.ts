@@ -262,7 +262,13 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
   {
     name: "a takeover releases output that is not yet flushed",
     rule: "P3",
-    edits: [{ file: "node/core/pair/lockstep/takeover.ts", find: "holdUnflushed(host, vm);", replace: "" }],
+    edits: [
+      {
+        file: "node/core/pair/lockstep/takeover.ts",
+        find: "holdUnflushed(host, vm);",
+        replace: "",
+      },
+    ],
     beyondPlans: {
       why: "The standby's disk must be several flushes behind at the takeover",
       suite: "suites/node/core/lockstep/unflushed-output.test.ts",
