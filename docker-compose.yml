@@ -1,6 +1,7 @@
 # Two hosts at two sites, a quorum service at a third, and Toxiproxy on every link.
 #   docker compose up -d --wait
 #   redis-cli -p 6380 set hello world
+#   docker compose exec controller faultline console   # link to the web console
 # Settings and a tour: docs/guides/compose.md
 
 x-faultline: &faultline
@@ -13,7 +14,7 @@ x-faultline: &faultline
   security_opt: [no-new-privileges]
 
 services:
-  # Configures the others and serves `faultline status`, `fault` and `heal`.
+  # Configures the others and serves the web console, `faultline status`, `fault` and `heal`.
   controller:
     <<: *faultline
     build: .
@@ -24,6 +25,8 @@ services:
       - --level=${FAULTLINE_LEVEL:-2}
       - --distance=${FAULTLINE_DISTANCE:-0mi}
       - --quorum=${FAULTLINE_QUORUM:-one}
+      - --console=${FAULTLINE_CONSOLE_PORT:-6390}
+    ports: ["127.0.0.1:${FAULTLINE_CONSOLE_PORT:-6390}:6390"]
     networks: [site-a, site-b, site-q, clients]
     volumes: [state:/state, disk-a:/data/a, disk-b:/data/b, quorum:/data/q1, quorum-2:/data/q2]
 
@@ -75,12 +78,36 @@ services:
     volumes: [state:/state]
     ports: ["127.0.0.1:${FAULTLINE_PORT_B:-6381}:6379"]
 
+  # Simulation campaigns, independent of the cluster above: docs/guides/campaigns.md
+  queue:
+    image: redis:7.2-alpine
+    profiles: [campaign]
+    command: [redis-server, --save, "", --protected-mode, "no"]
+    user: "65534"
+    read_only: true
+    cap_drop: [ALL]
+    networks: [campaign]
+    ports: ["127.0.0.1:${FAULTLINE_QUEUE_PORT:-6389}:6379"]
+
+  worker:
+    <<: *faultline
+    image: ${FAULTLINE_IMAGE:-localhost/faultline}-worker
+    build: .
+    profiles: [campaign]
+    command: faultline worker --jobs 1
+    environment: { FAULTLINE_QUEUE: "redis://queue:6379" }
+    depends_on: [queue]
+    restart: on-failure
+    healthcheck: { disable: true }
+    networks: [campaign]
+
 # The hosts share no network, so nothing between them can bypass Toxiproxy.
 networks:
   site-a: { internal: true }
   site-b: { internal: true }
   site-q: { internal: true }
   clients:
+  campaign:
 
 volumes:
   state:

@@ -66,6 +66,7 @@ export class Project {
       NODE_OPTIONS: undefined,
       FAULTLINE_PORT: "0",
       FAULTLINE_PORT_B: "0",
+      FAULTLINE_CONSOLE_PORT: "0",
       FAULTLINE_IMAGE: `localhost/faultline:${tag}`,
     };
     const down = [...this.command, "--profile=*", "down", "-v", "--remove-orphans", "-t", "0"];

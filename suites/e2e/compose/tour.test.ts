@@ -1,5 +1,8 @@
 /** The tour of docs/guides/compose.md, with the shipped Dockerfile and compose file. */
+import { once } from "node:events";
 import t from "tap";
+import { WebSocket } from "ws";
+import { PROTOCOL } from "../../../reports/console/view.ts";
 import type { ClusterStatus } from "../../../harness/cluster/control.ts";
 import {
   docker,
@@ -10,6 +13,12 @@ import {
 import { askGuest } from "../../support/guest.ts";
 
 t.setTimeout(900_000);
+
+async function consoleView(address: string, token: string): Promise<string> {
+  const socket = new WebSocket(`ws://${address}`, [PROTOCOL, token], { origin: `http://${address}` });
+  const signal = AbortSignal.timeout(30_000);
+  return String(await once(socket, "message", { signal }).finally(() => socket.terminate()));
+}
 
 await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   const project = await newProject({ FAULTLINE_DISTANCE: "150mi" });
@@ -53,10 +62,12 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
     "node true",
   );
 
+  const [, token = ""] = (await faultline("console")).split("#token=");
   await compose("kill host-a");
   await runsOn("b");
   await compose("restart controller");
   await runsOn("b");
+  t.match(await consoleView(await compose("port controller 6390"), token), "on host b");
   t.equal(await redis("SET", "while", "away"), "OK");
   await compose("start host-a");
   await redundant("start");
