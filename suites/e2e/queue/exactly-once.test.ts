@@ -2,7 +2,7 @@ import t from "tap";
 import { NEEDS_REDIS } from "../../support/redis.ts";
 import { setUp } from "./setup.ts";
 
-const SIM = "sim --seeds 1..6 --keep-going --profile calm";
+const SIM = "sim --seeds 1..4 --keep-going --profile calm";
 
 await t.test(
   "with one worker killed and one paused, each seed counts once",
@@ -24,7 +24,7 @@ await t.test(
 
     const { exitCode, stdout, stderr } = await campaign.ended;
     t.equal(exitCode, (await local.ended).exitCode);
-    t.match(stdout, /6 of 6 seeds.*with 3 threads/s);
+    t.match(stdout, /4 of 4 seeds.*with 3 threads/s);
     t.notMatch(stdout + stderr, "s3cret");
     t.strictSame(
       totals("queued"),

@@ -1,0 +1,46 @@
+import t from "tap";
+import { LatencySeries } from "../../reports/console/latency-series.ts";
+
+const KILL = { label: "kill-host of a", from: 1.005, to: 9 };
+
+/** Acknowledges a 2 ms write every 10 ms, both ends included. */
+function serve(series: LatencySeries, fromMs: number, toMs: number): void {
+  for (let at = fromMs; at <= toMs; at += 10) series.acknowledge((at - 2) / 1_000, at / 1_000);
+}
+
+await t.test("downtime is the longest gap after a fault, even one reported late", async (t) => {
+  const series = new LatencySeries();
+  serve(series, 0, 1_000);
+  serve(series, 1_040, 1_200);
+  t.match(series.advance(1.2, []).facts, [{ value: "none" }, { value: /^2.0 ms/ }]);
+  serve(series, 1_230, 4_000);
+  serve(series, 4_100, 4_200);
+  t.match(series.advance(4.2, [KILL]).facts[0], { value: /^40 ms/, detail: "kill-host of a" });
+  serve(series, 4_210, 90_000);
+  t.match(series.advance(90, []).facts[0], { value: /^40 ms/ }, "it outlives the chart");
+});
+
+await t.test("an outage shows while it lasts and needs no injected fault", async (t) => {
+  const series = new LatencySeries();
+  serve(series, 0, 1_000);
+  t.match(series.advance(4, []).facts[0], { value: "3.0 s so far", tone: "fail" });
+  serve(series, 5_000, 5_100);
+  t.match(series.advance(5.1, []).facts[0], { value: "4,000 ms" });
+  series.fail();
+  serve(series, 5_150, 5_200);
+  t.match(series.advance(5.2, []).facts[0], { value: /^50 ms/ });
+});
+
+await t.test("a fault while no page was open gets no downtime", async (t) => {
+  const series = new LatencySeries();
+  serve(series, 0, 500);
+  series.restart(1.5);
+  serve(series, 1_500, 2_000);
+  t.match(series.advance(2, [KILL]).facts[0], { value: "none" });
+});
+
+await t.test("the chart keeps one minute", async (t) => {
+  const series = new LatencySeries();
+  for (let now = 0; now < 600; now += 0.25) series.advance(now, []);
+  t.equal(series.advance(600, []).points.length, 240);
+});
