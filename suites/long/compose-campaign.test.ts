@@ -12,6 +12,13 @@ await t.test("workers in containers run a campaign", { skip, timeout: 900_000 },
   await compose("up -d --build --scale worker=2 worker");
   const sim = "sim --seeds 1..3 --profile calm";
   t.match(await compose(`run --rm -T worker faultline ${sim}`), /^PASS.*3 of 3 seeds/m);
-  const outside = faultline(`${sim} --queue redis://${await compose("port queue 6379")}`, t.testdir());
-  t.match(await outside.ended, { exitCode: 0, stdout: /with 2 threads/ }, "the image has the same build as the checkout");
+  const outside = faultline(
+    `${sim} --queue redis://${await compose("port queue 6379")}`,
+    t.testdir(),
+  );
+  t.match(
+    await outside.ended,
+    { exitCode: 0, stdout: /with 2 threads/ },
+    "the image has the same build as the checkout",
+  );
 });

@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import t from "tap";
 import { WebSocket } from "ws";
-import { PROTOCOL } from "../../../reports/console/view.ts";
 import type { ClusterStatus } from "../../../harness/cluster/control.ts";
+import { PROTOCOL } from "../../../reports/console/view.ts";
 import {
   docker,
   newProject,
@@ -15,7 +15,9 @@ import { askGuest } from "../../support/guest.ts";
 t.setTimeout(900_000);
 
 async function consoleView(address: string, token: string): Promise<string> {
-  const socket = new WebSocket(`ws://${address}`, [PROTOCOL, token], { origin: `http://${address}` });
+  const socket = new WebSocket(`ws://${address}`, [PROTOCOL, token], {
+    origin: `http://${address}`,
+  });
   const signal = AbortSignal.timeout(30_000);
   return String(await once(socket, "message", { signal }).finally(() => socket.terminate()));
 }
