@@ -12,6 +12,8 @@ import type { Gap } from "./stages.ts";
 export interface Waits {
   /** Each from the instant at which an answer was due to the one at which the client had it or gave up. */
   readonly spans: readonly Gap[];
+  /** The waits of writes that were acknowledged within a second. */
+  readonly timely: readonly Gap[];
   /** The longest one that began in the calm phase. Unit: microseconds. */
   readonly calmLongest: number;
 }
@@ -48,8 +50,8 @@ export function waitsOf(
   );
   const dueAt = (invokedAt: Micros): Micros =>
     invokedAt + Math.max(usual, Math.min(least(invokedAt), DISTANT_MAX));
-  const answered = probe.kept.map(({ operation, ackedAt }): Gap => {
-    return { from: dueAt(operation.invokedAt), to: ackedAt };
+  const answered = probe.kept.map(({ operation, ackedAt }) => {
+    return { from: dueAt(operation.invokedAt), to: ackedAt, tookUs: ackedAt - operation.invokedAt };
   });
   const unanswered = probe.sent.flatMap(({ op, invokedAt }): readonly Gap[] => {
     const to = givenUp.get(op);
@@ -61,7 +63,29 @@ export function waitsOf(
       isCalm(from) && to < calm.to ? Math.max(longest, to - from) : longest,
     0,
   );
-  return { spans, calmLongest };
+  const timely = answered.filter(({ tookUs }) => tookUs <= DISTANT_MAX);
+  return { spans, timely, calmLongest };
+}
+
+/**
+ * How long a write had been overdue when the window ended. Behind a saturated link some write
+ * always is: a wait does not count if writes that waited about as long were still being answered.
+ */
+export function openWait(
+  { spans, timely }: Waits,
+  { before, until }: { readonly before: Micros; readonly until: Micros },
+  toleranceUs: Micros,
+): Micros {
+  const longest = spans.reduce(
+    (most, { from, to }) =>
+      to > until && from < Math.min(before, until) ? Math.max(most, until - from) : most,
+    0,
+  );
+  const isQueueMoving = timely.some(
+    ({ from, to }) =>
+      to <= until && until - to <= toleranceUs && to - from >= longest - toleranceUs,
+  );
+  return isQueueMoving ? 0 : longest;
 }
 
 /** @param spans in the order of their begins */

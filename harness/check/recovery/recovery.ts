@@ -9,7 +9,7 @@ import { type FaultInstant, faultsOf, healedAt } from "../events.ts";
 import { type Operation, phaseStart } from "../operations.ts";
 import { type Summary, summarize as summaryOf } from "../stats.ts";
 import { type LatencyRecord, latencyAround, PROBE_DEADLINE_US } from "./latency.ts";
-import { givenUpAt, type Waits, waitsOf } from "./probe-waits.ts";
+import { givenUpAt, openWait, type Waits, waitsOf } from "./probe-waits.ts";
 import { type Gap, redundantAfter, stagesOf, toldOfRecovery, UNSEEN_STAGES } from "./stages.ts";
 
 export interface RecoveryOptions {
@@ -82,7 +82,7 @@ export function checkRecovery(
         gaps: gapsIn(between(acks), window),
         openUs: openGap(acks, window),
         waits: gapsIn(waits.spans, window),
-        openWaitUs: openWait(waits.spans, window),
+        openWaitUs: openWait(waits, window, GAP_FACTOR * usual),
         calmLongest: calmLongest[place] ?? period,
         calmWait: waits.calmLongest,
         period,
@@ -197,15 +197,6 @@ function gapsIn(gaps: readonly Gap[], { after, before, until }: FaultWindow): re
 function openGap(acks: readonly Micros[], window: FaultWindow): number {
   const last = acks.findLast((ack) => ack <= window.until);
   return last === undefined || last >= window.before ? 0 : window.until - last;
-}
-
-/** For how long somebody had been waiting when the window ended. Unit: microseconds. */
-function openWait(waits: readonly Gap[], { before, until }: FaultWindow): number {
-  return waits.reduce(
-    (longest, { from, to }) =>
-      to > until && from < Math.min(before, until) ? Math.max(longest, until - from) : longest,
-    0,
-  );
 }
 
 function longestOf(gaps: readonly Gap[]): Gap | null {

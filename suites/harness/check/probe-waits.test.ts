@@ -108,3 +108,13 @@ await t.test("a service that answers ever more slowly keeps its clients waiting"
   t.match(recovery, [{ interruptionMs: null }]);
   t.end();
 });
+
+await t.test("a link that is saturated at the end is slow, not silent", (t) => {
+  const queued = (at: number): number => 300 + Math.min(200_000, Math.max(0, at - 4_500_000));
+  const { check, recovery } = recoveryOf({ from: 0, to: 0 }, queued);
+  t.equal(check.verdict, "pass", check.why);
+  t.match(recovery, [{ writeLatencyMs: { during: { max: 200.3 } } }]);
+  const stuck = recoveryOf({ from: 5_500_000, to: END + 10_000 }, queued);
+  t.equal(stuck.check.verdict, "unknown", "a hung connection still shows");
+  t.end();
+});
