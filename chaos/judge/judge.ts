@@ -26,16 +26,17 @@ import { composeVerdict, type Guarded, guardChecker } from "../../harness/check/
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { CheckResult, Micros, RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { type ProcessExit, WORKLOAD_PROCESS } from "../../harness/rig/rig.ts";
-import { systemOf } from "../../harness/systems/registry.ts";
 import type { CheckName } from "../plan/choices.ts";
 import type { Plan } from "../plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../plan/steps.ts";
 import type { InjectedFault, MissedStep } from "../timeline/timeline.ts";
 import { isOwed } from "../timeline/waits.ts";
+import { type Period, periodsOf } from "./able-hosts.ts";
 import { type Judged, judgeByVm } from "./by-vm.ts";
 import { type Evidence, exitsOf } from "./evidence.ts";
 import { checkExpectations } from "./expectations.ts";
 import { checkGates, gatesOfRun } from "./gates.ts";
+import { checkLiveness } from "./liveness.ts";
 import { outagesByDesign } from "./outages.ts";
 import { withSystemChecks } from "./system.ts";
 
@@ -68,6 +69,7 @@ function judgeOneVm(evidence: Evidence): Judged {
   });
   const availability = run.recovery.figures?.availability ?? null;
   const gates = gatesOfRun(plan, { recovery, availability });
+  const periods = periodsOf(evidence, operations);
   const premises = [
     ...(evidence.auditAtEnd === null || !plan.checks.includes("divergence")
       ? []
@@ -79,6 +81,7 @@ function judgeOneVm(evidence: Evidence): Judged {
     ...checkChoices(events),
     checkFaults(evidence),
     ...checkUnfinishedWrites(evidence, operations),
+    ...checkLiveness(plan, periods, operations),
     checkConvergence(evidence),
     checkProcesses(
       evidence.exits.filter((exit) => !isOfBrokenDisk(exit, evidence)),
@@ -99,7 +102,7 @@ function judgeOneVm(evidence: Evidence): Judged {
     ...(isSplitExpected(plan) ? { splitBrain: run.split.figures?.splitBrain ?? null } : {}),
     availability,
     ...(gates.length === 0 ? {} : { gates }),
-    ...circumstancesOf(evidence, recovery, operations),
+    ...circumstancesOf(evidence, recovery, operations, periods),
     ...spansOf(run.recovery.figures),
   };
 }
@@ -109,10 +112,10 @@ function circumstancesOf(
   evidence: Evidence,
   recovery: Judged["recovery"],
   operations: readonly Operation[],
+  periods: readonly Period[],
 ): Pick<Judged, "intendedOutage" | "overload" | "unavailableByDesign"> {
   const { intendedOutage } = evidence.plan.expect;
-  const isPair = systemOf(evidence.plan.topology).capabilities.includes("pair");
-  const outages = isPair ? outagesByDesign(evidence, operations) : [];
+  const outages = outagesByDesign(periods, operations);
   const overload = overloadIn(evidence.lines, recovery, evidence.watchedTo);
   return {
     ...(intendedOutage === undefined ? {} : { intendedOutage }),

@@ -128,6 +128,8 @@ function differentChecks(stored: unknown, judged: unknown): readonly string[] {
   const names = [...new Set([...before.keys(), ...after.keys()])];
   return names.flatMap((name) => {
     const [old, fresh] = [before.get(name) ?? "nothing", after.get(name) ?? "nothing"];
+    // Version 0.1.0 did not have this check.
+    if (name === "liveness" && old === "nothing" && fresh === "pass") return [];
     return old === fresh ? [] : [`check ${name}: stored ${old}, now ${fresh}`];
   });
 }

@@ -8,6 +8,7 @@ import { completePlan, type Plan } from "../plan/plan.ts";
 import type { Protection } from "../plan/steps.ts";
 import { workloadFor } from "../plan/workloads.ts";
 import { type PlanDraws, planDraws } from "./draws.ts";
+import { greySteps } from "./grey-steps.ts";
 import { FAMILIES, type Family, PROFILE_TABLE, PROFILES, type ProfileName } from "./profiles.ts";
 import { desert, drawBlow, type Flips, IMAGE_BEFORE, inLockstep } from "./swarm-steps.ts";
 
@@ -159,6 +160,7 @@ function drawSteps(
     readonly flips: Flips;
   },
 ): readonly unknown[] {
+  if (profile === "grey") return greySteps(seed, drawBootDelay(seed));
   const { level, noDisks, isDeserted, flips } = by;
   const [first, ...others] = familiesOf(profile, seed, noDisks);
   if (first === undefined) return [];

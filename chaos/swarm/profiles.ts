@@ -1,6 +1,6 @@
 /** Ready mixtures of faults for random plans. A seed draws which families of its profile exist in its run at all. */
 
-export const PROFILES = ["calm", "network", "disk", "power", "site", "everything"] as const;
+export const PROFILES = ["calm", "network", "disk", "power", "site", "grey", "everything"] as const;
 export type ProfileName = (typeof PROFILES)[number];
 
 /** What is broken by one kind of steps. */
@@ -67,6 +67,12 @@ export const PROFILE_TABLE: Readonly<Record<ProfileName, Profile>> = {
       ...{ doubt: 300, aimed: 300 },
     },
     twoSites: 1_000,
+  },
+  // Its steps come from grey-steps.ts.
+  grey: {
+    title: "one-way, flapping, slow and thin links, sick disks and hung processes that stay",
+    families: {},
+    twoSites: 300,
   },
   everything: {
     title: "all fault families",
