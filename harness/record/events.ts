@@ -34,7 +34,15 @@ type HarnessEvent =
   | "threw"
   | "violation";
 type ProcessEvent = "started" | "ended" | "failed" | "invariant" | "mark";
-type HostEvent = "page" | "suspect" | "state" | "saved" | "alert";
+type HostEvent =
+  | "page"
+  | "suspect"
+  | "state"
+  | "saved"
+  | "alert"
+  | "health"
+  | "repaired"
+  | "reattached";
 type QuorumEvent = "granted" | "registered" | "overridden" | "refused" | "behind" | "stale";
 type SwitchEvent = "way" | "unfollowed" | "sessions-reset" | "outputs" | "byte-conflict";
 type DrEvent = "dr-role" | "dr-lag" | "dr-synced" | "dr-saved";

@@ -17,6 +17,7 @@ export interface CommitQueue {
   readBlocks(token: number, volume: VolumeId, lbas: readonly Lba[]): void;
   /** Once every commit given before is durable. */
   readAll(token: number): void;
+  whenIdle(action: () => void): void;
   isIdle(): boolean;
 }
 
@@ -53,7 +54,7 @@ export function attemptRead<Read>(read: () => Read): Read | { readonly failed: s
 export function createCommitQueue({ clock }: World, options: CommitQueueOptions): CommitQueue {
   const { disk, store, draws, isAlive, tell } = options;
   let waiting: { readonly token: number; readonly ops: readonly DiskOp[] }[] = [];
-  const reads: number[] = [];
+  const reads: (() => void)[] = [];
   /** Wait until what was given before them is in the cache. */
   const blockReads: BlockRead[] = [];
   let isFlushing = false;
@@ -61,7 +62,7 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
   function goOn(): void {
     if (isFlushing || !isAlive()) return;
     if (waiting.length > 0) flushNext();
-    else for (const token of reads.splice(0)) read(token);
+    else for (const action of reads.splice(0)) action();
   }
 
   function flushNext(): void {
@@ -122,7 +123,11 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
       readBlocks({ token, volume, lbas });
     },
     readAll(token) {
-      reads.push(token);
+      reads.push(() => read(token));
+      goOn();
+    },
+    whenIdle(action) {
+      reads.push(action);
       goOn();
     },
     isIdle: () => !isFlushing && waiting.length === 0 && reads.length === 0,

@@ -14,12 +14,12 @@ import type { FromSwitch, ToSwitch } from "../../node/core/switch/frames.ts";
 import type { MachineFactory } from "../../node/ports/machine.ts";
 import { EXIT } from "../../node/wire/control.ts";
 import type { ClusterSpec, DiskSource } from "../rig/rig.ts";
-import { attemptRead, type CommitQueue, createCommitQueue } from "./commit-queue.ts";
 import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createDisk, type SimDisk } from "./disk.ts";
 import type { Draws } from "./draws.ts";
 import { createStandstill, type Standing, type Standstill } from "./gate.ts";
 import { drawHostClock, type FaultyHostClock, onRunClock } from "./host-clock.ts";
+import { createHostDisk, type HostDisk } from "./host-disk.ts";
 import { type Hearer, pathEnd, serviceEnd, switchEnd } from "./host-ends.ts";
 import type { LinkEnd } from "./link.ts";
 import { createMachineRoom, type MachineRoom } from "./machine-room.ts";
@@ -74,7 +74,7 @@ export interface SimHost extends SimProcess {
 
 const START_MAX_US = 30_000;
 const IDS_AT_ONCE = 32;
-const SAVE_US = 5_000;
+
 const TICK_JITTER_US = 800;
 
 class Host implements SimHost {
@@ -90,7 +90,7 @@ class Host implements SimHost {
   readonly #services = new Map<string, Outlet<QuorumFrame<QuorumRequest>>>();
   readonly #switches = new Map<string, Outlet<ToSwitch>>();
   #core: Core | null = null;
-  #commits: CommitQueue | null = null;
+  #driver: HostDisk | null = null;
   readonly #still: Standstill;
   #room: MachineRoom;
   #isAlive = true;
@@ -141,7 +141,7 @@ class Host implements SimHost {
     this.#life += 1;
     this.#armed = null;
     this.#core = null;
-    this.#commits = null;
+    this.#driver = null;
     this.#areIdsWanted = false;
     this.#still.reset();
     this.#room.stop();
@@ -172,7 +172,7 @@ class Host implements SimHost {
   isQuiet(): boolean {
     if (!this.#isAlive || this.#still.isComplete()) return true;
     const isOwing = this.core()?.peek().isOwing === true;
-    return !isOwing && (this.#commits?.isIdle() ?? true) && !this.#room.isBusy();
+    return !isOwing && (this.#driver?.isIdle() ?? true) && !this.#room.isBusy();
   }
 
   operate(command: OperatorCommand): void {
@@ -230,36 +230,20 @@ class Host implements SimHost {
     const { config, makeCore } = this.#options;
     const { cluster, vm, volumes, host } = config;
     const store = createStore(this.#disk, crc32, { cluster, host, vm, volumes });
-    const opened = attemptRead(() => store.open());
-    if ("failed" in opened || !opened.ok) {
-      if ("failed" in opened) this.#failDisk(opened.failed, "it cannot be read");
-      else this.#failDisk(opened.code, opened.why);
-      return;
-    }
     const life = this.#life;
-    this.#commits = createCommitQueue(this.#world, {
+    this.#driver = createHostDisk(this.#world, {
+      host,
+      reopen: () => this.#disk.reopen(),
       disk: { flush: this.#flush },
       store,
       draws: this.#draws,
       isAlive: () => this.#isLife(life),
       tell: (told) => this.#tell(told),
     });
-    const core = makeCore(config);
-    const { contents, seal } = opened;
-    const begin = (): void => this.#begin(core, contents, life);
-    this.#flushFirst(() => {
-      seal?.();
-      if (seal === null) begin();
-      else this.#flushFirst(begin);
-    });
-  }
-
-  /** What `open` formatted, and what survived without a flush, must be durable before anything is built on it. */
-  #flushFirst(then: () => void): void {
-    this.#flush((error) => {
-      if (error === null) then();
-      else this.#failDisk(error, "the first flush failed");
-    });
+    this.#driver.load(
+      (contents) => this.#begin(makeCore(config), contents, life),
+      (code, why) => this.#failDisk(code, why),
+    );
   }
 
   #begin(core: Core, disk: DiskContents, life: number): void {
@@ -340,20 +324,14 @@ class Host implements SimHost {
         this.#switches.get(effect.switch)?.send(effect.conn, onRunClock(this.clock, effect.frame));
         return;
       case "commit":
-        this.#commits?.commit(effect.token, effect.ops);
-        return;
       case "read-volumes":
-        this.#commits?.readAll(effect.token);
-        return;
       case "read-blocks":
-        this.#commits?.readBlocks(effect.token, effect.volume, effect.lbas);
+      case "save-blocks":
+      case "check-disk":
+      case "probe-disk":
+      case "reload-disk":
+        this.#driver?.perform(effect);
         return;
-      case "save-blocks": {
-        // What is kept of them lies outside everything that can fail here.
-        const [token, file] = [effect.token, `saved by ${this.name}`];
-        this.#world.clock.after(SAVE_US, () => this.#tell({ kind: "blocks-saved", token, file }));
-        return;
-      }
       case "machine-start":
       case "machine-run":
       case "machine-freeze":

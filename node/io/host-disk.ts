@@ -6,8 +6,9 @@ import { crc32 } from "node:zlib";
 import { layoutOf, type VmLayout } from "../core/disk/layout.ts";
 import type { DiskContents, DiskOp } from "../core/disk/ops.ts";
 import type { VerifiedBlock } from "../core/disk/read-blocks.ts";
+import type { ScrubSlice } from "../core/disk/scrub.ts";
 import { isBlank } from "../core/disk/slots.ts";
-import { type BadBlock, createStore, type DiskStore } from "../core/disk/store.ts";
+import { type BadBlock, createStore, type DiskCheck, type DiskStore } from "../core/disk/store.ts";
 import type { HostId, VmId, VolumeId } from "../core/identity.ts";
 import type { BootBlock, VolumeShape } from "../core/machine/entry.ts";
 import { BLOCK_SIZE, BLOCKS_PER_EXTENT, type Lba } from "../core/units.ts";
@@ -37,6 +38,9 @@ export interface HostDisk {
    * for earlier commits, so it does not complete while the disk is stalled.
    */
   reload(done: (loaded: Loaded) => void): void;
+  /** Reopens a failed disk and tests one read, write and flush. Waits for earlier commits. */
+  probe(done: (error: string | null) => void): void;
+  check(slice: ScrubSlice): DiskCheck | { readonly error: string };
 }
 
 type Loaded = { readonly contents: DiskContents } | { readonly error: string };
@@ -162,6 +166,17 @@ function createHostDisk(
     goOn();
   }
 
+  function exclusively<Result>(task: () => Promise<Result>, done: (result: Result) => void): void {
+    whenFlushed(() => {
+      isFlushing = true;
+      void task().then((result) => {
+        isFlushing = false;
+        done(result);
+        goOn();
+      });
+    });
+  }
+
   /** Some milliseconds a turn: the host goes on answering its peer. */
   function readOn(
     turns: ReturnType<DiskStore["readInTurns"]>,
@@ -177,13 +192,7 @@ function createHostDisk(
       return;
     }
     reading -= 1;
-    if ("error" in turn) {
-      done(turn);
-      return;
-    }
-    const { blocks, bad } = turn.value;
-    // `blocks` go to the machine, and their buffers with them.
-    done({ blocks, bad: bad.map((block) => ({ ...block, data: block.data.slice() })) });
+    done("error" in turn ? turn : withOwnBadBlocks(turn.value));
   }
 
   return {
@@ -206,16 +215,26 @@ function createHostDisk(
         reading += 1;
         readOn(store.readInTurns(), done);
       }),
-    reload: (done) =>
-      whenFlushed(() => {
-        isFlushing = true;
-        void reopen().then((loaded) => {
-          isFlushing = false;
-          done(loaded);
-          goOn();
-        });
-      }),
+    reload: (done) => exclusively(reopen, done),
+    probe: (done) => exclusively(() => probe(device, store), done),
+    check: (slice) => attempt(() => store.check(slice)),
   };
+}
+
+/** `blocks` are transferred to the machine, so `bad` needs buffers of its own. */
+function withOwnBadBlocks({ blocks, bad }: VolumesRead): VolumesRead {
+  return { blocks, bad: bad.map((block) => ({ ...block, data: block.data.slice() })) };
+}
+
+function probe(device: FileDevice, store: DiskStore): Promise<string | null> {
+  const failure = attempt(() => {
+    device.reopen();
+    store.touch();
+    return null;
+  });
+  return new Promise((resolve) =>
+    failure === null ? device.flush(resolve) : resolve(failure.error),
+  );
 }
 
 function attempt<Read>(read: () => Read): Read | { readonly error: string } {

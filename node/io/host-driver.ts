@@ -6,7 +6,8 @@ import { randomBytes } from "node:crypto";
 import type { SkewedClock } from "../core/faults/skewed-clock.ts";
 import type { RandomId } from "../core/identity.ts";
 import { unreachable } from "../core/invariant.ts";
-import type { HostEffect, HostEvent } from "../core/pair/contract/contract.ts";
+import type { DiskEffect, HostEffect, HostEvent } from "../core/pair/contract/contract.ts";
+import type { DiskUpkeepEffect } from "../core/pair/contract/health.ts";
 import type { ToSwitch } from "../core/switch/frames.ts";
 import { monotonicMs } from "./clock.ts";
 import type { HostDisk } from "./host-disk.ts";
@@ -122,7 +123,7 @@ interface Loop {
 }
 
 function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): void {
-  const { disk, links, machine, reporter, vm } = options;
+  const { machine, reporter, vm } = options;
   switch (effect.kind) {
     case "send-peer":
     case "close-path":
@@ -130,6 +131,43 @@ function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): vo
     case "send-switch":
       send(effect, options);
       return;
+    case "commit":
+    case "read-volumes":
+    case "read-blocks":
+    case "save-blocks":
+    case "check-disk":
+    case "probe-disk":
+    case "reload-disk":
+      tellDisk(effect, options, loop);
+      return;
+    case "machine-start":
+    case "machine-run":
+    case "machine-freeze":
+    case "machine-read":
+    case "machine-restore":
+    case "machine-stop":
+      tellMachine(effect, machine);
+      return;
+    case "need-ids":
+      // The core counts on them within its next steps.
+      loop.dispatchNext({ kind: "ids", ids: drawIds() });
+      return;
+    case "note": {
+      const { what, ...fields } = effect.note;
+      reporter.event(what, { vm, ...fields });
+      return;
+    }
+    case "mark":
+      reporter.mark(effect.mark);
+      return;
+    default:
+      unreachable(effect);
+  }
+}
+
+function tellDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop): void {
+  const { disk, links } = options;
+  switch (effect.kind) {
     case "commit": {
       const { token, ops } = effect;
       // Frames first: the peer's disk works while this one's is told what to do.
@@ -166,28 +204,25 @@ function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): vo
       );
       return;
     }
-    case "machine-start":
-    case "machine-run":
-    case "machine-freeze":
-    case "machine-read":
-    case "machine-restore":
-    case "machine-stop":
-      tellMachine(effect, machine);
+    case "check-disk":
+    case "probe-disk":
+    case "reload-disk":
+      maintainDisk(effect, disk, loop);
       return;
-    case "need-ids":
-      // The core counts on them within its next steps.
-      loop.dispatchNext({ kind: "ids", ids: drawIds() });
-      return;
-    case "note": {
-      const { what, ...fields } = effect.note;
-      reporter.event(what, { vm, ...fields });
-      return;
-    }
-    case "mark":
-      reporter.mark(effect.mark);
-      return;
-    default:
-      unreachable(effect);
+  }
+}
+
+function maintainDisk(effect: DiskUpkeepEffect, disk: HostDisk, { dispatch }: Loop): void {
+  const probed = (error: string | null): void => dispatch({ kind: "disk-probed", error });
+  if (effect.kind === "check-disk")
+    dispatch({ kind: "disk-checked", result: disk.check(effect.slice) });
+  else if (effect.kind === "probe-disk") disk.probe(probed);
+  else {
+    disk.reload((loaded) =>
+      "error" in loaded
+        ? probed(loaded.error)
+        : dispatch({ kind: "start", disk: loaded.contents, ids: [] }),
+    );
   }
 }
 

@@ -13,7 +13,8 @@ export function intakeHasRight(look: PairLook, name: string, effect: HostEffect)
   const host = look.hosts.find((candidate) => candidate.name === name);
   // The peer took it in.
   if (host?.peek?.lockstep?.role === "standby") return null;
-  const page = host?.image.page();
+  // A redirected VM keeps running, under a lease, while its host's disk is swapped for a blank one.
+  const page = host?.image.page() ?? (host?.isForeign === true ? host.peek?.page : null);
   if (host?.peek === null || host === undefined || page === null || page === undefined) {
     return `${name} runs its machine without a page`;
   }

@@ -26,7 +26,7 @@ import {
   noSilentDivergence,
   peerCurrent,
 } from "./copies.ts";
-import { type BlockKey, createDiskImage, keyOf } from "./disk-image.ts";
+import { type BlockKey, createDiskImage } from "./disk-image.ts";
 import { intakeHasRight, promiseCoversLease } from "./intake.ts";
 import { createLedger, type GuestVersion, type Ledger } from "./ledger.ts";
 import { LockstepWatch, outputRule } from "./lockstep.ts";
@@ -37,7 +37,7 @@ import { OrphanWatch, oneGrant, oneRight, oneRunner } from "./rights.ts";
 import { type RuleName, SPLIT_RULES } from "./rules.ts";
 import { type Doubts, sessionTruth } from "./session-truth.ts";
 import { SumBook } from "./sum-book.ts";
-import { lookAt, type Watched, watch } from "./watched.ts";
+import { blocksOf, lookAt, noteRepairs, type Watched, watch } from "./watched.ts";
 
 export interface RuleWatchOptions {
   readonly now: () => Micros;
@@ -92,6 +92,8 @@ class RuleWatch implements Watch {
 
   effect(name: string, effect: HostEffect): void {
     if (effect.kind === "commit") this.#commit(name, effect.ops);
+    // A reload drops the cache and the VM, as a crash does.
+    else if (effect.kind === "reload-disk") this.died(name);
     else if (effect.kind === "machine-start") {
       this.#lockstep.recall();
       this.#ledger.begin(effect.vmBoot);
@@ -191,7 +193,7 @@ class RuleWatch implements Watch {
   given(name: string, offset: number, length: number): void {
     const host = this.#find(name);
     if (host === null) return;
-    const blocks = host.image.blocksIn(offset, length);
+    const blocks = host.image.blocksIn(offset, length).filter((key) => !host.repairs.delete(key));
     if (blocks.length === 0) return;
     this.#judge("intent-first", intentFirst(host, this.#watched, blocks));
   }
@@ -287,11 +289,9 @@ class RuleWatch implements Watch {
 
   #commit(name: string, ops: readonly DiskOp[]): void {
     const host = this.#find(name);
-    const blocks: { readonly key: BlockKey; readonly sum: number }[] = [];
-    for (const op of ops) {
-      if (op.op === "block") blocks.push({ key: keyOf(op.volume, op.lba), sum: op.sum });
-    }
+    const blocks = blocksOf(ops);
     if (host === null || blocks.length === 0) return;
+    noteRepairs(host, this.#watched, blocks);
     this.#judge("epoch-order", epochGiven(host, this.#ledger, host.reach, blocks));
   }
 

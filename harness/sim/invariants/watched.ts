@@ -1,8 +1,10 @@
 /** What a run's rules keep of each host from step to step. */
+
+import type { DiskOp } from "../../../node/core/disk/ops.ts";
 import type { Micros } from "../../record/types.ts";
 import type { SimHost } from "../sim-host.ts";
 import type { Reach } from "./copies.ts";
-import { createDiskImage } from "./disk-image.ts";
+import { type BlockKey, createDiskImage, keyOf } from "./disk-image.ts";
 import type { HostLook, PairLook } from "./look.ts";
 
 export interface Watched extends HostLook {
@@ -11,6 +13,8 @@ export interface Watched extends HostLook {
   peek: HostLook["peek"];
   image: HostLook["image"];
   readonly reach: Reach;
+  /** Blocks about to be repaired. See `noteRepairs`. */
+  readonly repairs: Set<BlockKey>;
   /** Highest completed write seen, of `boot`. */
   completed: number;
   boot: string | null;
@@ -21,7 +25,7 @@ export function watch(host: SimHost): Watched {
   const image = createDiskImage(host.disk());
   const reach: Reach = new Map();
   const nothing = { peek: null, reach, completed: 0, boot: null, isForeign: false };
-  return { host, name, clock, image, ...nothing };
+  return { host, name, clock, image, repairs: new Set(), ...nothing };
 }
 
 export function lookAt(
@@ -47,4 +51,30 @@ class Look implements PairLook {
   get now(): Micros {
     return this.#now();
   }
+}
+
+interface Written {
+  readonly key: BlockKey;
+  readonly sum: number;
+}
+
+export function blocksOf(ops: readonly DiskOp[]): readonly Written[] {
+  const blocks: Written[] = [];
+  for (const op of ops)
+    if (op.op === "block") blocks.push({ key: keyOf(op.volume, op.lba), sum: op.sum });
+  return blocks;
+}
+
+/**
+ * A repair writes the peer's durable data to a damaged, in-sync copy. It cannot make the copies
+ * differ, so it needs no intent bit.
+ */
+export function noteRepairs(
+  host: Watched,
+  hosts: readonly Watched[],
+  blocks: readonly Written[],
+): void {
+  if (!host.isForeign || host.image.page()?.copy !== "in-sync") return;
+  const peer = hosts.find((other) => other !== host);
+  for (const { key, sum } of blocks) if (peer?.image.sum(key) === sum) host.repairs.add(key);
 }

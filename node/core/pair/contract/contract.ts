@@ -27,6 +27,7 @@ import type { Timing } from "../../timing.ts";
 import type { Instant, Lba, Milliseconds } from "../../units.ts";
 import type { VmEffect, VmNote } from "../../vm/host.ts";
 import type { BlockRuns, Level, PathId, PeerFrame } from "./frames.ts";
+import type { ComponentHealth, DiskUpkeepEffect, DiskUpkeepEvent } from "./health.ts";
 import type { Policy } from "./policy.ts";
 
 /** One path to the peer. */
@@ -123,7 +124,7 @@ export type HostEvent = {
     }
   /** Everything given to the disk up to the commit with this token is durable. */
   | { readonly kind: "disk-done"; readonly token: number }
-  /** A write or flush failed: the disk is dead for this VM. */
+  /** A write or flush failed: the disk is out of service until it is reloaded. */
   | { readonly kind: "disk-failed"; readonly token: number; readonly code: string }
   /**
    * Answer to `read-volumes`. `bad` lists the blocks whose checksum, address or entry is wrong,
@@ -149,6 +150,7 @@ export type HostEvent = {
   /** Answer to `save-blocks`: durable outside the disk. */
   | { readonly kind: "blocks-saved"; readonly token: number; readonly file: string }
   | { readonly kind: "save-failed"; readonly token: number; readonly code: string }
+  | DiskUpkeepEvent
   | { readonly kind: "operator"; readonly command: OperatorCommand }
   | { readonly kind: "machine-ready"; readonly vmBoot: VmBoot }
   | { readonly kind: "machine-result"; readonly vmBoot: VmBoot; readonly result: MachineResult }
@@ -184,6 +186,7 @@ export type HostEffect =
       readonly frame: QuorumFrame<QuorumRequest>;
     }
   | VmEffect
+  | DiskUpkeepEffect
   /**
    * Makes the ops in order, then flushes; `disk-done` with this token follows. Commits end in the
    * order of their tokens.
@@ -251,6 +254,9 @@ export type HostNote =
       readonly gen: string;
     }
   | VmNote
+  | { readonly what: "reattached"; readonly isBlank: boolean }
+  | { readonly what: "health"; readonly components: readonly ComponentHealth[] }
+  | { readonly what: "repaired"; readonly volume: VolumeId; readonly lba: Lba }
   | { readonly what: "state"; readonly derived: DerivedState }
   | {
       readonly what: "resync";
@@ -313,3 +319,8 @@ export type DerivedState =
   | "split-brain";
 
 export type { SwitchId };
+
+export type DiskEffect = Extract<
+  HostEffect,
+  { readonly kind: "commit" | `${string}-${"disk" | "blocks" | "volumes"}` }
+>;

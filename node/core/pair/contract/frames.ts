@@ -92,6 +92,8 @@ export interface HelloView {
   readonly seen: readonly ServiceId[];
   /** The quorum service may hold a grant that no host is using. */
   readonly mustRearm: boolean;
+  /** Settings that should be the same on both hosts. */
+  readonly settings?: readonly (readonly [name: string, value: string])[] | undefined;
   /** Lockstep needs identical builds. */
   readonly machine: MachineBuild;
   /** The requested level. The active host's value wins. */

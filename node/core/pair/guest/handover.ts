@@ -2,7 +2,6 @@
 
 import type { RandomId, VmBoot } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
-import { isSettled } from "../lockstep/join.ts";
 import { passIfDue } from "../lockstep/takeover.ts";
 import { sendClean } from "../mirror/mirror.ts";
 import { barSelf, closeSession } from "../session/close.ts";
@@ -12,6 +11,7 @@ import { stopVm } from "../session/stop-vm.ts";
 import { isRightChanging, note, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
+import { isSettled } from "../storage/complete.ts";
 import { clearIdleIntents, intentCount } from "../storage/intents.ts";
 
 /** A move ends with its session. Otherwise the VM could wait for a lost peer for ever. */

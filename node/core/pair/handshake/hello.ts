@@ -5,6 +5,7 @@ import { drawId, mark } from "../../vm/host.ts";
 import { cancelClaim } from "../authority/claims.ts";
 import type { HelloView, PathId, PeerBody, PeerFrame } from "../contract/frames.ts";
 import { isStalledTooLong } from "../health/failed-disk.ts";
+import { compareSettings, settingsOf } from "../health/settings.ts";
 import { unlikeness } from "../lockstep/compatibility.ts";
 import { isCopyDoubted, isCopySuspect } from "../lockstep/mismatch.ts";
 import { lockstepView } from "../lockstep/takeover.ts";
@@ -63,6 +64,7 @@ function viewOf(host: HostState): HelloView {
     protect: host.config.protect,
     seen: seenServices(host),
     mustRearm: host.claim.mustRearm,
+    settings: settingsOf(host),
     machine: host.config.machine,
     level: host.protection.level,
     lockstep: lockstepView(host),
@@ -259,6 +261,8 @@ function openSession(
   };
   host.session = session;
   host.lease.sessionOpened(host.now);
+  compareSettings(host, hello.view);
+  if (hello.view.diskGood) host.suspicion.rejoined();
   for (const path of host.paths) if (path.conn !== null) heard(path);
   note(host, {
     what: "session",

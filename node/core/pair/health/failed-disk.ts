@@ -1,4 +1,4 @@
-/** A failed or stalled disk, here or at the peer. */
+/** A failed, stalled or slow disk, here or at the peer. */
 
 import { mark } from "../../vm/host.ts";
 import { cancelClaim, mayStayArmed } from "../authority/claims.ts";
@@ -16,7 +16,7 @@ import type { HostState } from "../state/host-state.ts";
  */
 export function diskFailed(host: HostState, code: string): void {
   if (!host.disk.isGood) return;
-  host.disk.fail();
+  host.disk.fail(code, host.now);
   host.handshake.dropPending();
   abandonPages(host);
   // A pending claim would block the handshake that reports the failure.
@@ -29,16 +29,19 @@ export function diskFailed(host: HostState, code: string): void {
   host.handshake.schedule(host.now);
 }
 
-/** Fails a stalled disk. Only on-time ticks count, so a paused host does not blame its disk. */
+/** Fails a stalled, slow or unreadable disk. Only on-time ticks count against it. */
 export function watchDisk(host: HostState, counted: number): void {
   host.disk.tick(counted);
-  if (host.disk.commits.size === 0) return;
+  if (host.disk.unfitFor === 0) {
+    host.disk.keep();
+    return;
+  }
   const { diskStall, silence } = host.config.timing;
   const { disk, vm } = host;
   // If both disks stall, as on shared storage, the standby fails its own first.
   const lead = vm.kind === "none" ? 0 : silence;
   const silent = `nothing became durable for ${Math.round(disk.silentFor)} ms`;
-  if (disk.silentFor < diskStall || isNeeded(host)) {
+  if (disk.unfitFor < diskStall || isNeeded(host)) {
     // The lead starts when the peer could take over, which may happen for both hosts at once.
     host.disk.keep();
     const detail = `${silent}; waiting for the disk because the peer cannot take over`;
@@ -56,7 +59,8 @@ export function watchDisk(host: HostState, counted: number): void {
   }
   if (!host.disk.spare(counted, lead)) return;
   mark(host, "disk-stalled");
-  diskFailed(host, silent);
+  const slow = `flushes take ${host.policy.slowDiskMs} ms or more`;
+  diskFailed(host, disk.readError ?? (disk.silentFor >= diskStall ? silent : slow));
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { mayStayArmed } from "../authority/claims.ts";
 import type { DerivedState } from "../contract/contract.ts";
-import { isHalted, note, rightOf } from "../state/context.ts";
+import { isAtLevel, isHalted, note, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 
 export function noteDerived(host: HostState): void {
@@ -26,7 +26,7 @@ function derive(host: HostState): DerivedState {
       // Armed without a quorum service, only one host could go standalone.
       const isArmed = pageNext.arbiter !== null || mayStayArmed(host.config);
       if (isPartOf(right) || isPartOf(peerRight) || !isArmed) return "pre-elected";
-      if (right === "open" && peerRight === "open") return isAsWanted(host) ? "duplex" : "joining";
+      if (right === "open" && peerRight === "open") return isAtLevel(host) ? "duplex" : "joining";
     }
     if (verdict.kind === "redirect") return "redirect";
     if (verdict.kind === "resync")
@@ -35,14 +35,6 @@ function derive(host: HostState): DerivedState {
   if (pageNext.copy === "behind" || pageNext.copy === "inconsistent") return "resync-target";
   if (right === "sole") return "simplex";
   return vm.kind === "running" ? "suspended" : "blocked";
-}
-
-/** At Level 3 a failover is one from memory only while lockstep is on. */
-function isAsWanted(host: HostState): boolean {
-  const { vm, shadow } = host;
-  const { level } = host.protection;
-  if (level === 2) return true;
-  return vm.kind === "running" ? vm.lock?.phase === "on" : shadow?.phase === "on";
 }
 
 function isPartOf(right: string): boolean {

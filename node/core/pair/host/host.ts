@@ -11,7 +11,10 @@ import { machineReady, volumesRead } from "../guest/boot.ts";
 import { takeSwitch, withdrawPassedIfDue } from "../guest/lan.ts";
 import { machineResult } from "../guest/run.ts";
 import { pathDown, pathRefused, pathUp } from "../handshake/path-events.ts";
+import { diskProbed } from "../health/disk-return.ts";
 import { diskFailed, watchDisk } from "../health/failed-disk.ts";
+import { diskChecked } from "../health/scrub.ts";
+import { validate } from "../health/validation.ts";
 import { watchMachine, watchStandby } from "../lockstep/hang.ts";
 import { machineFrozen, machinePart } from "../lockstep/join.ts";
 import { machineRestored, shadowResult } from "../lockstep/standby.ts";
@@ -84,20 +87,14 @@ function take(host: HostState, event: HostEvent): void {
       takeSwitch(host, event);
       return;
     case "disk-done":
-      committed(host, event.token);
-      return;
     case "disk-failed":
-      diskFailed(host, event.code);
-      return;
+    case "disk-checked":
+    case "disk-probed":
     case "volumes-read":
-      volumesRead(host, event);
-      return;
     case "blocks-read":
-      blocksRead(host, event);
-      return;
     case "blocks-saved":
     case "save-failed":
-      blocksSaved(host, event);
+      takeDisk(host, event);
       return;
     case "operator":
       takeCommand(host, event.command);
@@ -141,6 +138,7 @@ function takeMachine(host: HostState, event: MachineEvent): void {
 
 function tick(host: HostState): void {
   const counted = countSilence(host);
+  validate(host, counted);
   if (!host.isStarted) return;
   host.lan.tick(counted);
   withdrawPassedIfDue(host);
@@ -161,4 +159,36 @@ function takeService(
   if (event.kind === "service-up") serviceUp(host, service, event.conn);
   else if (event.kind === "service-down") serviceDown(host, service, event.conn);
   else if (service.conn === event.conn) takeAnswer(host, service, event.frame);
+}
+
+type DiskEvent = Extract<
+  HostEvent,
+  { readonly kind: `${"disk" | "volumes" | "blocks" | "save"}-${string}` }
+>;
+
+function takeDisk(host: HostState, event: DiskEvent): void {
+  switch (event.kind) {
+    case "disk-done":
+      committed(host, event.token);
+      return;
+    case "disk-failed":
+      diskFailed(host, event.code);
+      return;
+    case "disk-checked":
+      diskChecked(host, event);
+      return;
+    case "disk-probed":
+      diskProbed(host, event.error);
+      return;
+    case "volumes-read":
+      volumesRead(host, event);
+      return;
+    case "blocks-read":
+      blocksRead(host, event);
+      return;
+    case "blocks-saved":
+    case "save-failed":
+      blocksSaved(host, event);
+      return;
+  }
 }

@@ -9,7 +9,9 @@ import { takeFetched } from "../guest/boot.ts";
 import { takeBye, takeHandover } from "../guest/handover.ts";
 import { acceptFrame, takeHello } from "../handshake/hello.ts";
 import { peerDiskDead } from "../health/failed-disk.ts";
+import { repairScrubbed } from "../health/scrub.ts";
 import { takeLogged } from "../lockstep/active.ts";
+import { takeRedirected } from "../lockstep/end-redirect.ts";
 import { takeLeft, takeNext } from "../lockstep/join.ts";
 import { takeKeep, takeMismatch, takeTrapped } from "../lockstep/mismatch.ts";
 import { beginOwn, takeJoin, takeLeave, takeLog, takePart } from "../lockstep/standby.ts";
@@ -80,7 +82,10 @@ const TAKERS: Takers = {
   maps: (host, body, { session }) => takeMaps(host, session, body),
   mapped: (host, body, { session }) => takeMapped(host, session, body),
   fetch: (host, body, { session }) => fetchFor(host, session, body),
-  fetched: (host, { volume, lba, block }) => takeFetched(host, volume, lba, block),
+  fetched: (host, { volume, lba, block }) => {
+    takeFetched(host, volume, lba, block);
+    repairScrubbed(host, volume, block);
+  },
   handover: (host, { vmBoot }, { session }) => takeHandover(host, session, vmBoot),
   join: (host, body, { session }) => takeJoin(host, session, body),
   "machine-part": (host, body, { session }) => takePart(host, session, body),
@@ -91,7 +96,10 @@ const TAKERS: Takers = {
   mismatch: (host, body) => takeMismatch(host, body),
   // `keep` ends either a split brain or a mismatch.
   keep: (host) => (host.pageNext.right === "sole" ? takeBack(host) : takeKeep(host)),
-  lockstep: (host) => beginOwn(host),
+  lockstep: (host, _, { session }) => {
+    beginOwn(host);
+    takeRedirected(host, session);
+  },
   "leave-lockstep": (host, body, { session }) => takeLeave(host, session, body),
   "left-lockstep": (host, body, { session }) => takeLeft(host, session, body),
   pass: (host, body, { session }) => takePass(host, session, body),

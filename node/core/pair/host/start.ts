@@ -1,12 +1,13 @@
 /** Loads what the host finds on its disk. */
 
-import type { DiskOp } from "../../disk/ops.ts";
+import type { DiskContents, DiskOp } from "../../disk/ops.ts";
 import { blankPage, type Page } from "../../disk/page.ts";
 import { drawId, mark } from "../../vm/host.ts";
 import type { HostEvent } from "../contract/contract.ts";
+import { heard } from "../session/paths.ts";
 import { persistStart } from "../state/commits.ts";
-import { note } from "../state/context.ts";
-import type { HostState } from "../state/host-state.ts";
+import { isHalted, note } from "../state/context.ts";
+import { type HostState, initialState } from "../state/host-state.ts";
 import { markIntentsDirty } from "../storage/dirty.ts";
 import { loadMirror } from "../storage/transitions.ts";
 
@@ -16,7 +17,7 @@ import { loadMirror } from "../storage/transitions.ts";
  */
 export function start(host: HostState, event: HostEvent & { kind: "start" }): void {
   const { config } = host;
-  const { disk } = event;
+  const disk = host.disk.isGood ? event.disk : forgetFailedDisk(host, event.disk);
   host.ids.push(...event.ids);
   host.lease.promise(host.now);
   host.handshake.begin(host.now);
@@ -42,4 +43,22 @@ export function start(host: HostState, event: HostEvent & { kind: "start" }): vo
   const ops: DiskOp[] = disk.torn.map((block) => ({ op: "block", ...block }));
   if (found.right === "sole") ops.push(...markIntentsDirty(host));
   persistStart(host, found, page, ops);
+}
+
+/**
+ * A reload counts as a start. Everything derived from the failed disk is reset; connections and an
+ * operator's requests stay. Returns the contents to start from.
+ */
+function forgetFailedDisk(host: HostState, found: DiskContents): DiskContents {
+  // The disk may have failed before it recorded a mismatch.
+  const isHeld = isHalted(host) && found.page?.copy === "in-sync";
+  const page = isHeld ? { ...found.page, hold: host.pageNext.hold } : found.page;
+  const { mirror, handshake, claim, suspicion } = initialState(host.config);
+  Object.assign(host, { mirror, handshake, claim, suspicion, isStarted: false });
+  host.disk.reloaded();
+  host.handshake.linkUp(host.now, true);
+  for (const path of host.paths) heard(path);
+  for (const service of host.services) service.record = null;
+  note(host, { what: "reattached", isBlank: page?.copy === "blank" });
+  return { ...found, page };
 }

@@ -7,14 +7,22 @@ import type { EndedSession, PeerBody } from "../contract/frames.ts";
 import { resend } from "../mirror/mirror.ts";
 import { endLockstep, leaveLockstep } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
-import { emit, isHalted, isLockstepWanted, note, syncedSession } from "../state/context.ts";
+import {
+  emit,
+  followingSession,
+  isHalted,
+  isLockstepWanted,
+  isOverPeer,
+  note,
+} from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { type ActiveLockstep, isLockstepOn, newLockstep } from "../state/lockstep.ts";
 import { JOIN_WAIT, JOIN_WAIT_MAX } from "../state/protection.ts";
 import type { OpenSession } from "../state/session.ts";
 import type { RunningVm } from "../state/vm.ts";
-import { isAllComplete } from "../storage/complete.ts";
+import { isSettled } from "../storage/complete.ts";
 import { sendLog } from "./active.ts";
+import { passRedirected } from "./end-redirect.ts";
 import { doubtUncompared, isCopyDoubted } from "./mismatch.ts";
 
 /**
@@ -36,7 +44,7 @@ const MEET_MAX = 100;
 
 export function joinIfDue(host: HostState): void {
   const { vm } = host;
-  const session = syncedSession(host);
+  const session = followingSession(host);
   if (isHalted(host)) return;
   // Entries of a former active host that are not executed yet would be missing in the copy.
   if (vm.kind !== "running" || session === null || vm.last === 0 || vm.backlog.length > 0) return;
@@ -45,17 +53,19 @@ export function joinIfDue(host: HostState): void {
     goOn(host, session, vm, lock);
     return;
   }
-  const { verdict } = session;
-  if (verdict.kind !== "par" || verdict.equalise !== null) return;
-  if (isCopyDoubted(host)) return;
-  if (!isLockstepWanted(host) || session.isLeaving || !host.disk.isGood || isJoinPostponed(host))
-    return;
+  if (!isJoinWanted(host, session) || isJoinPostponed(host)) return;
   if (session.unlike !== null) {
     alertIncompatible(host, session, session.unlike);
     return;
   }
   vm.lock = newLockstep("freezing", host.now, vm.last);
   emit(host, { kind: "machine-freeze", vmBoot: vm.vmBoot });
+}
+
+function isJoinWanted(host: HostState, { verdict, isLeaving }: OpenSession): boolean {
+  if (!host.disk.isGood) return isOverPeer(host) && host.disk.probation.passedAt !== null;
+  if (verdict.kind !== "par" || verdict.equalise !== null || isCopyDoubted(host)) return false;
+  return isLockstepWanted(host) && !isLeaving;
 }
 
 /** A migration ignores the back-off from earlier joins. */
@@ -108,6 +118,10 @@ function goOn(host: HostState, session: OpenSession, vm: RunningVm, lock: Active
     return;
   }
   sendStream(host, session, { kind: "lockstep" });
+  if (isOverPeer(host)) {
+    passRedirected(host, vm);
+    return;
+  }
   lock.phase = "on";
   lock.since = host.now;
   lock.received = vm.last;
@@ -168,20 +182,6 @@ export function unlikePeer(host: HostState): string | null {
   return host.session.kind === "open" ? host.session.unlike : null;
 }
 
-/**
- * Nothing is in flight that only one host has: every entry executed, every write complete, every
- * output released.
- */
-export function isSettled(host: HostState, vm: RunningVm): boolean {
-  return (
-    !vm.isBusy &&
-    vm.backlog.length === 0 &&
-    vm.held.length === 0 &&
-    (vm.lock === null || vm.lock.receives.length === 0) &&
-    isAllComplete(host)
-  );
-}
-
 export function machineFrozen(host: HostState, vmBoot: VmBoot): void {
   const joining = joiningOf(host, vmBoot);
   if (joining === null || joining.lock.phase !== "freezing") return;
@@ -218,7 +218,7 @@ function joiningOf(
   vmBoot: VmBoot,
 ): { session: OpenSession; vm: RunningVm; lock: ActiveLockstep } | null {
   const { vm } = host;
-  const session = syncedSession(host);
+  const session = followingSession(host);
   if (vm.kind !== "running" || vm.vmBoot.id !== vmBoot.id || vm.lock === null) return null;
   return session === null ? null : { session, vm, lock: vm.lock };
 }

@@ -15,7 +15,7 @@ import { noteWrites } from "../mirror/mirror.ts";
 import { closeSession } from "../session/close.ts";
 import { dropShadow } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
-import { emit, isHalted, syncedSession } from "../state/context.ts";
+import { emit, followingSession, isHalted } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import type { Shadow } from "../state/shadow.ts";
@@ -29,9 +29,16 @@ export function takeJoin(
   session: OpenSession,
   body: PeerBody & { kind: "join" },
 ): void {
-  const isPar = session.verdict.kind === "par" && session.verdict.equalise === null;
+  const { verdict } = session;
+  const isCurrent =
+    verdict.kind === "par" ? verdict.equalise === null : verdict.kind === "redirect";
   if (host.shadow !== null) dropShadow(host, "the runner sends another copy");
-  if (!isPar || host.vm.kind !== "none" || !host.disk.isGood || host.eligibility.barred !== null) {
+  if (
+    !isCurrent ||
+    host.vm.kind !== "none" ||
+    !host.disk.isGood ||
+    host.eligibility.barred !== null
+  ) {
     mark(host, "join-refused");
     sendStream(host, session, { kind: "left-lockstep", why: "the standby cannot follow now" });
     return;
@@ -90,7 +97,7 @@ export function machineRestored(host: HostState, vmBoot: VmBoot, state: Restored
   keepOutputs(shadow, state.outputs);
   noteReceived(vm, state.receives);
   vm.isBusy = false;
-  const session = syncedSession(host);
+  const session = followingSession(host);
   if (session !== null) sendLogged(host, session, shadow, null);
 }
 
@@ -237,7 +244,7 @@ export function shadowResult(host: HostState, shadow: Shadow, result: MachineRes
     enqueue(host, result.writes);
   }
   settle(host);
-  const session = syncedSession(host);
+  const session = followingSession(host);
   if (session === null) return;
   sendLogged(host, session, shadow, result);
   if (result.trap !== null) sendStream(host, session, { kind: "trapped", at: result.trap.at });

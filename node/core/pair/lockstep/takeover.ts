@@ -17,10 +17,9 @@ import { isLockstepOn, newLockstep, releasableTo } from "../state/lockstep.ts";
 import type { OpenSession } from "../state/session.ts";
 import { isShadowKept, isShadowReady, type Shadow } from "../state/shadow.ts";
 import type { RunningVm } from "../state/vm.ts";
-import { settle } from "../storage/complete.ts";
+import { isSettled, settle } from "../storage/complete.ts";
 import { inheritWrites } from "../storage/transitions.ts";
 import { forgetLog, sendLog } from "./active.ts";
-import { isSettled } from "./join.ts";
 import { doubtUncompared, meetHalted } from "./mismatch.ts";
 import { giveUp, resendExecuted } from "./standby.ts";
 

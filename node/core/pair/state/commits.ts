@@ -10,7 +10,7 @@ import type { HostState } from "./host-state.ts";
 export function commit(host: HostState, ops: readonly DiskOp[], then: Continuation): number {
   const token = host.disk.nextToken();
   if (!host.disk.isGood) return token;
-  host.disk.submitted(token, then);
+  host.disk.submitted(token, then, host.now);
   if (host.mirror.rotten.size > 0) forgetCorrupt(host, ops);
   // Bits that wait to be cleared go first: what `ops` sets stays set.
   emit(host, { kind: "commit", token, ops: [...clearings(host), ...ops] });

@@ -95,3 +95,19 @@ export function isLockstepWanted(host: HostState): boolean {
   const { handover } = host.move;
   return handover === null ? level === 3 : handover.isLive;
 }
+
+/** At Level 3 a failover is one from memory only while lockstep is on. */
+export function isAtLevel(host: HostState): boolean {
+  const { vm, shadow } = host;
+  const { level } = host.protection;
+  if (level === 2) return true;
+  return vm.kind === "running" ? vm.lock?.phase === "on" : shadow?.phase === "on";
+}
+
+/** The session in which the peer's machine can follow the VM: in sync, or to end a redirect. */
+export function followingSession(host: HostState): OpenSession | null {
+  const { session } = host;
+  return session.kind === "open" && session.verdict.kind === "redirect"
+    ? session
+    : syncedSession(host);
+}

@@ -4,6 +4,7 @@ import type { Page } from "../../disk/page.ts";
 import type { RandomId, VolumeId } from "../../identity.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
 import type { CopiedBlockSum } from "../contract/frames.ts";
+import { Probation } from "./probation.ts";
 
 /** What follows when blocks were read or saved. */
 export type ReadContinuation =
@@ -48,7 +49,11 @@ export type AfterPage =
   | { readonly kind: "discarded" };
 
 export class DiskHealth {
-  isGood = true;
+  /** Why the disk is out of service. */
+  failure: string | null = null;
+  /** Why the last validation read failed. */
+  readError: string | null = null;
+  readonly probation: Readonly<Probation> = new Probation();
   readonly commits = new Map<number, Continuation>();
   readonly reads = new Map<number, ReadContinuation>();
   /** When a commit last completed. */
@@ -57,25 +62,61 @@ export class DiskHealth {
   silentFor: Milliseconds = 0;
   #spareFor: Milliseconds = 0;
   #token = 0;
+  readonly #slowMs: Milliseconds;
+  /** Time spent in slow flushes, less the time spent in fast ones. */
+  #slowFor: Milliseconds = 0;
+  #unreadableFor: Milliseconds = 0;
+  /** One commit at a time is timed from its submission. A fast one clears `slowFor`. */
+  #timed: { readonly token: number; readonly at: Instant } | null = null;
+
+  constructor(slowMs: Milliseconds) {
+    this.#slowMs = slowMs;
+  }
+
+  get isGood(): boolean {
+    return this.failure === null;
+  }
+
+  /** For how long flushes have been slow or stalled. */
+  get lateFor(): Milliseconds {
+    return this.#slowFor + (this.silentFor >= this.#slowMs ? this.silentFor : 0);
+  }
+
+  /** For how long the disk has been slow, stalled or unreadable. */
+  get unfitFor(): Milliseconds {
+    return Math.max(this.lateFor, this.#unreadableFor);
+  }
+
+  readBack(error: string | null): void {
+    this.readError = error;
+  }
 
   nextToken(): number {
     this.#token += 1;
     return this.#token;
   }
 
-  submitted(token: number, then: Continuation): void {
+  submitted(token: number, then: Continuation, now: Instant): void {
+    this.#timed ??= { token, at: now };
     if (this.commits.size === 0) this.silentFor = 0;
     this.commits.set(token, then);
   }
 
   completed(token: number, now: Instant): void {
     this.commits.delete(token);
+    this.#slowFor =
+      this.silentFor >= this.#slowMs ? this.lateFor : Math.max(0, this.#slowFor - this.silentFor);
+    if (this.#timed?.token === token) {
+      if (now - this.#timed.at < this.#slowMs) this.#slowFor = 0;
+      this.#timed = null;
+    }
     this.silentFor = 0;
     this.answeredAt = now;
   }
 
   tick(counted: Milliseconds): void {
     this.silentFor = this.commits.size === 0 ? 0 : this.silentFor + counted;
+    this.#unreadableFor = this.readError === null ? 0 : this.#unreadableFor + counted;
   }
 
   /** The disk is working, or the peer could not take over. */
@@ -83,15 +124,25 @@ export class DiskHealth {
     this.#spareFor = 0;
   }
 
-  /** The disk is stalled and the peer could take over. Returns true after `grace` of that. */
+  /** The disk is unfit and the peer could take over. Returns true after `grace` of that. */
   spare(counted: Milliseconds, grace: Milliseconds): boolean {
     const isOver = this.#spareFor >= grace;
     this.#spareFor += counted;
     return isOver;
   }
 
-  fail(): void {
-    this.isGood = false;
+  fail(why: string, now: Instant): void {
+    this.failure = why;
+    this.readError = null;
     this.commits.clear();
+    this.#slowFor = 0;
+    this.#timed = null;
+    this.probation.begin(now);
+  }
+
+  reloaded(): void {
+    this.failure = null;
+    this.reads.clear();
+    this.#spareFor = 0;
   }
 }

@@ -24,6 +24,7 @@ import { Rejoin } from "./resync.ts";
 import type { PathState, ServiceState, SessionState } from "./session.ts";
 import type { Shadow } from "./shadow.ts";
 import { Suspicion } from "./suspicion.ts";
+import { newValidation, type ValidationState } from "./validation.ts";
 import type { VmState } from "./vm.ts";
 
 export interface HostState {
@@ -63,6 +64,8 @@ export interface HostState {
   readonly protection: Readonly<Protection>;
   readonly mismatch: Readonly<Mismatch>;
 
+  /** Written in health/. */
+  readonly validation: ValidationState;
   /** Written in storage/ and mirror/. */
   readonly mirror: MirrorState;
   /** Opened in handshake/, closed in session/close.ts. */
@@ -104,7 +107,8 @@ export function initialState(config: HostConfig): HostState {
     lease: new Lease(config.timing),
     claim: new Claim(),
     suspicion: new Suspicion(),
-    disk: new DiskHealth(),
+    disk: new DiskHealth(policy.slowDiskMs),
+    validation: newValidation(),
     eligibility: new Eligibility(policy.guestCrashLimit),
     rejoin: new Rejoin(config.timing.rejoin),
     move: new Move(),

@@ -8,6 +8,8 @@ export class Suspicion {
   exclusion: { readonly why: string; readonly since: Instant } | null = null;
   /** The peer cannot serve, so this host may claim before its promise ends. A boot still waits. */
   isGone = false;
+  /** The peer reported a failed disk or a drain, so its silence does not implicate the links. */
+  hasWithdrawn = false;
 
   /** Returns true at the moment the peer becomes suspected. */
   update(isSilent: boolean, now: Instant): boolean {
@@ -25,6 +27,11 @@ export class Suspicion {
   excludeAsGone(why: string, now: Instant): void {
     this.exclude(why, now);
     this.isGone = true;
+    this.hasWithdrawn = true;
+  }
+
+  rejoined(): void {
+    this.hasWithdrawn = false;
   }
 
   readmit(): void {

@@ -7,6 +7,7 @@ import { mark } from "../../vm/host.ts";
 import { commit } from "../state/commits.ts";
 import { isOverPeer } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
+import type { RunningVm } from "../state/vm.ts";
 import { addDirtyWrites, isStandalone } from "./dirty.ts";
 import { isWriterIdle } from "./writer.ts";
 
@@ -29,10 +30,10 @@ export function settle(host: HostState): void {
 }
 
 /** Every write and flush of the VM is where it must be. */
-export function isAllComplete(host: HostState): boolean {
+function isAllComplete(host: HostState): boolean {
   const { mirror } = host;
   return (
-    isWriterIdle(host) &&
+    (isWriterIdle(host) || isOverPeer(host)) &&
     mirror.completed >= mirror.lastWrite &&
     mirror.completedFlush >= mirror.flushes
   );
@@ -65,4 +66,18 @@ export function markUnacked(host: HostState): void {
 /** Writes of this host that are not durable here, or for which the peer has not answered. */
 export function isOwing(host: HostState): boolean {
   return host.mirror.unacked.length > 0 || !isWriterIdle(host);
+}
+
+/**
+ * Nothing is in flight that only one host has: every entry executed, every write complete, every
+ * output released.
+ */
+export function isSettled(host: HostState, vm: RunningVm): boolean {
+  return (
+    !vm.isBusy &&
+    vm.backlog.length === 0 &&
+    vm.held.length === 0 &&
+    (vm.lock === null || vm.lock.receives.length === 0) &&
+    isAllComplete(host)
+  );
 }

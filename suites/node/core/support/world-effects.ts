@@ -65,17 +65,17 @@ function perform(world: World, host: WorldHost, effect: HostEffect): void {
     case "read-volumes":
       readVolumes(world, host, effect.token);
       return;
+    case "check-disk":
+    case "probe-disk":
+    case "reload-disk":
+      // These need a formatted disk, and are tested in the simulator.
+      return;
     case "read-blocks":
       readBlocks(world, host, effect);
       return;
-    case "save-blocks": {
-      const { token } = effect;
-      world.saved.push({ host: host.name, blocks: effect.blocks });
-      later(world, host, COMMIT_MS, () =>
-        tell(world, host, { kind: "blocks-saved", token, file: "saved" }),
-      );
+    case "save-blocks":
+      saveBlocks(world, host, effect);
       return;
-    }
     case "machine-start":
       startMachine(world, host, effect);
       return;
@@ -217,6 +217,17 @@ function readBlocks(
     });
     tell(world, host, { kind: "blocks-read", token, blocks });
   });
+}
+
+function saveBlocks(
+  world: World,
+  host: WorldHost,
+  { token, blocks }: HostEffect & { kind: "save-blocks" },
+): void {
+  world.saved.push({ host: host.name, blocks });
+  later(world, host, COMMIT_MS, () =>
+    tell(world, host, { kind: "blocks-saved", token, file: "saved" }),
+  );
 }
 
 function readVolumes(world: World, host: WorldHost, token: number): void {

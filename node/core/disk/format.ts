@@ -1,0 +1,125 @@
+/** Recognises a formatted disk, or formats a blank one. */
+
+import { BLOCK_SIZE, SECTOR_SIZE } from "../units.ts";
+import {
+  type DiskIdentity,
+  layoutOf,
+  parseSuperblock,
+  SUPERBLOCK_SIZE,
+  superblockJson,
+  type VmLayout,
+} from "./layout.ts";
+import { blankPage } from "./page.ts";
+import { type Crc32, decodeSlot, encodeSlot, isBlank, PAGE_MAGIC, SUPER_MAGIC } from "./slots.ts";
+
+export interface Unusable {
+  readonly ok: false;
+  readonly code: "FOREIGN_DISK" | "BAD_SUPERBLOCK";
+  readonly why: string;
+}
+
+/** A disk with a volatile cache. */
+export interface DiskBytes {
+  /** Exactly `length` bytes, cached writes included, zero past the end. The bytes are the caller's to keep. */
+  read(offset: number, length: number): Uint8Array;
+  /**
+   * Into the cache. `bytes` is whole sectors at a sector border.
+   *
+   * @param isGiven nobody changes `bytes` any more, so the disk may keep them; else it does not
+   */
+  write(offset: number, bytes: Uint8Array, isGiven?: boolean): void;
+}
+
+export interface Medium {
+  readonly raw: DiskBytes;
+  readonly crc32: Crc32;
+}
+
+type FoundLayout =
+  /** `isFresh`: formatted just now. */
+  { readonly ok: true; readonly layout: VmLayout; readonly isFresh: boolean } | Unusable;
+
+export function findLayout(medium: Medium, identity: DiskIdentity): FoundLayout {
+  const first = medium.raw.read(0, SUPERBLOCK_SIZE);
+  if (isBlank(first)) return { ok: true, layout: format(medium, identity), isFresh: true };
+  const slot = decodeSlot(medium.crc32, SUPER_MAGIC, first);
+  if (slot === null) {
+    if (isUntouched(medium, identity)) {
+      return { ok: true, layout: format(medium, identity), isFresh: true };
+    }
+    return { ok: false, code: "BAD_SUPERBLOCK", why: "its magic, length or checksum is wrong" };
+  }
+  const parsed = parseSuperblock(slot.json);
+  if (!parsed.ok) return { ok: false, code: "BAD_SUPERBLOCK", why: parsed.why };
+  const { cluster, host, vms } = parsed.value;
+  const foreign = (why: string): FoundLayout => ({ ok: false, code: "FOREIGN_DISK", why });
+  if (cluster !== identity.cluster) return foreign(`it belongs to cluster ${cluster}`);
+  if (host !== identity.host) return foreign(`it belongs to host ${host}`);
+  const layout = vms.find(({ vm }) => vm === identity.vm);
+  if (layout === undefined) return foreign(`it holds no VM ${identity.vm}`);
+  const shapes = layout.volumes.map(({ volume, blocks }) => ({ id: volume, blocks }));
+  if (!isSameShape(shapes, identity.volumes)) return foreign(`it holds other volumes of the VM`);
+  return { ok: true, layout, isFresh: false };
+}
+
+/**
+ * All of a new disk but its superblock, which goes last: a format cut short leaves a disk that is still blank. What an earlier life of the
+ * disk left in the areas that are read is wiped, since an old page would have the higher sequence.
+ */
+function format({ raw, crc32 }: Medium, identity: DiskIdentity): VmLayout {
+  const layout = layoutOf(identity);
+  const [firstVolume] = layout.volumes;
+  wipe(raw, SUPERBLOCK_SIZE, firstVolume?.intents ?? layout.applied[1] + SECTOR_SIZE);
+  for (const volume of layout.volumes) wipe(raw, volume.intents, volume.data);
+  const page = { sequence: 1, json: firstPage(identity) };
+  raw.write(layout.page[1], encodeSlot(crc32, PAGE_MAGIC, page, layout.pageSize));
+  return layout;
+}
+
+function firstPage(identity: DiskIdentity): string {
+  return JSON.stringify(blankPage(pageIdentity(identity)));
+}
+
+export function writeSuperblock(
+  { raw, crc32 }: Medium,
+  identity: DiskIdentity,
+  layout: VmLayout,
+): void {
+  const superblock = { sequence: 0, json: superblockJson(identity, layout) };
+  raw.write(0, encodeSlot(crc32, SUPER_MAGIC, superblock, SUPERBLOCK_SIZE));
+}
+
+/**
+ * It holds what a format leaves and nothing else. A host writes its page before it says a word to anybody, so nobody counts on this disk, and
+ * a superblock that cannot be read is one that a power failure tore.
+ */
+function isUntouched({ raw, crc32 }: Medium, identity: DiskIdentity): boolean {
+  const { page, pageSize, applied, volumes } = layoutOf(identity);
+  const slot = decodeSlot(crc32, PAGE_MAGIC, raw.read(page[1], pageSize));
+  if (slot?.sequence !== 1 || slot.json !== firstPage(identity)) return false;
+  if (!isBlank(raw.read(page[0], pageSize))) return false;
+  if (!applied.every((at) => isBlank(raw.read(at, SECTOR_SIZE)))) return false;
+  return volumes.every(({ intents, data }) => isBlank(raw.read(intents, data - intents)));
+}
+
+/** Only where something is, so that a sparse file stays sparse. */
+function wipe(raw: DiskBytes, start: number, end: number): void {
+  for (let offset = start; offset < end; offset += BLOCK_SIZE) {
+    const length = Math.min(BLOCK_SIZE, end - offset);
+    if (!isBlank(raw.read(offset, length))) raw.write(offset, new Uint8Array(length));
+  }
+}
+
+function pageIdentity({ cluster, vm, volumes }: DiskIdentity): Parameters<typeof blankPage>[0] {
+  return { cluster, vm, volumes: volumes.map(({ id, blocks }) => ({ id, blocks })) };
+}
+
+export function isSameShape(
+  left: ReturnType<typeof pageIdentity>["volumes"],
+  right: ReturnType<typeof pageIdentity>["volumes"],
+): boolean {
+  const isSame = left.every(
+    ({ id, blocks }, index) => right[index]?.id === id && right[index].blocks === blocks,
+  );
+  return isSame && left.length === right.length;
+}

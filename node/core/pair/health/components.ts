@@ -1,0 +1,108 @@
+/** Assesses each component from the traffic that exercises it all the time. */
+
+import type { Milliseconds } from "../../units.ts";
+import type { PathId } from "../contract/frames.ts";
+import type { Problem } from "../contract/health.ts";
+import { unlikePeer } from "../lockstep/join.ts";
+import { isPeerSilent } from "../session/paths.ts";
+import { seenServices } from "../session/services.ts";
+import { isAtLevel } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+
+export type Finding = readonly [name: string, problem: Problem | null];
+
+/** The switches probe every 100 ms. */
+const NIC_SILENT: Milliseconds = 350;
+
+const failed = (code: Problem["code"], detail: string): Problem => ({
+  state: "failed",
+  code,
+  detail,
+});
+const degraded = (code: Problem["code"], detail: string): Problem => ({
+  state: "degraded",
+  code,
+  detail,
+});
+
+export function assess(host: HostState): readonly Finding[] {
+  const seen = seenServices(host);
+  const differences =
+    host.validation.settingsDiffer ?? (host.protection.level === 3 ? unlikePeer(host) : null);
+  return [
+    ["disk", diskProblem(host)],
+    ...host.paths.map(
+      ({ config: { id }, conn }): Finding => [
+        id,
+        conn === null ? failed("link-down", `${id} is down`) : silentLink(host, id),
+      ],
+    ),
+    ["nic", host.lan.silentFor < NIC_SILENT ? null : failed("nic-down", "no switch is reachable")],
+    ...host.services.map(
+      ({ id }): Finding => [
+        id,
+        seen.includes(id)
+          ? null
+          : failed("quorum-unreachable", `quorum service ${id} is unreachable`),
+      ],
+    ),
+    ["config", differences === null ? null : degraded("config-mismatch", differences)],
+    ["redundancy", redundancyProblem(host)],
+  ];
+}
+
+/** Heartbeats need a session. Without one, silence is expected if a host has withdrawn. */
+function silentLink(host: HostState, id: PathId): Problem | null {
+  const isWithdrawn =
+    !host.disk.isGood || host.eligibility.barred?.by === "own" || host.suspicion.hasWithdrawn;
+  return isWithdrawn || !isPeerSilent(host) ? null : degraded("link-down", `${id} is silent`);
+}
+
+function diskProblem({ disk, mirror, policy }: HostState): Problem | null {
+  if (disk.failure !== null)
+    return failed("disk-dead", `the disk is out of service: ${disk.failure}`);
+  if (disk.readError !== null) return degraded("disk-unreadable", `reads fail: ${disk.readError}`);
+  if (disk.lateFor > 0)
+    return degraded("disk-slow", `flushes take ${policy.slowDiskMs} ms or more`);
+  return mirror.rotten.size > 0 ? degraded("corrupt-blocks", "the disk has corrupt blocks") : null;
+}
+
+function redundancyProblem(host: HostState): Problem | null {
+  const { peer } = host.config;
+  const { barred, backOff } = host.eligibility;
+  if (backOff.until === Number.POSITIVE_INFINITY)
+    return failed("needs-operator", "the guest reached its crash limit here");
+  if (barred !== null) {
+    const code = host.eligibility.isBackingOff ? "not-redundant" : "needs-operator";
+    return failed(code, `this host cannot serve: ${host.handshake.refusedFor ?? barred.why}`);
+  }
+  switch (host.derived) {
+    case "duplex":
+    case "pre-elected":
+    case "joining":
+      return isAtLevel(host)
+        ? null
+        : degraded("not-in-lockstep", "protected at Level 2: a failover would reboot the VM");
+    case "resync-source":
+      return degraded("not-redundant", `the copy on ${peer} is out of date`);
+    case "resync-target":
+      return degraded("not-redundant", "this copy is out of date");
+    case "redirect":
+      return failed("not-redundant", "the VM runs on one host and uses the other's disk");
+    case "simplex":
+      return failed("not-redundant", `running without ${peer}`);
+    case "starting":
+    case "suspended":
+    case "blocked":
+      return failed(
+        "not-redundant",
+        host.disk.isGood
+          ? `cannot serve without ${peer} or a grant`
+          : "cannot serve without a disk",
+      );
+    case "stopped":
+      return failed("needs-operator", "the machines differ: run resolve --keep");
+    case "split-brain":
+      return failed("needs-operator", "split brain: run resolve --keep");
+  }
+}

@@ -1,0 +1,88 @@
+/** Exercises a working disk, and repairs corrupt blocks from the peer while the VM runs. */
+
+import type { Scrubbed } from "../../disk/scrub.ts";
+import type { VolumeId } from "../../identity.ts";
+import { BLOCK_SIZE, type Milliseconds } from "../../units.ts";
+import { mark } from "../../vm/host.ts";
+import type { HostEvent } from "../contract/contract.ts";
+import type { CopiedBlock } from "../contract/frames.ts";
+import { sendStream } from "../session/send.ts";
+import { noteSum, sumOf } from "../state/checksums.ts";
+import { commit, persistPage } from "../state/commits.ts";
+import { emit, note, syncedSession } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import { blockKey } from "../state/keys.ts";
+import { CHECK_EVERY } from "../state/validation.ts";
+import { blocksOf } from "../storage/dirty.ts";
+
+/** A disk that has completed no write for this long gets a test write. */
+const IDLE_MAX: Milliseconds = 1_000;
+
+export function checkDisk(host: HostState): void {
+  const { validation, policy, config } = host;
+  const volume = config.volumes[validation.cursor.index];
+  if (validation.slice !== null || volume === undefined) return;
+  validation.credit += (policy.scrubKBps * CHECK_EVERY) / BLOCK_SIZE;
+  const count = Math.floor(validation.credit);
+  validation.credit -= count;
+  validation.slice = { volume: volume.id, first: validation.cursor.lba, count };
+  emit(host, { kind: "check-disk", slice: validation.slice });
+}
+
+export function diskChecked(
+  host: HostState,
+  { result }: HostEvent & { kind: "disk-checked" },
+): void {
+  const { validation, disk, config } = host;
+  const { slice, cursor } = validation;
+  validation.slice = null;
+  if (slice === null || !disk.isGood) return;
+  if ("error" in result) {
+    disk.readBack(result.error);
+    return;
+  }
+  disk.readBack(result.isPageIntact ? null : "the metadata page reads back wrong");
+  const isDoubted = !result.isPageIntact || disk.lateFor > 0;
+  const isIdle = disk.commits.size === 0 && (isDoubted || host.now - disk.answeredAt >= IDLE_MAX);
+  if (host.pages.length === 0 && (isIdle || !result.isPageIntact))
+    persistPage(host, host.pageNext, { kind: "nothing" });
+  validation.cursor =
+    result.next < blocksOf(host, slice.volume)
+      ? { index: cursor.index, lba: result.next }
+      : { index: (cursor.index + 1) % config.volumes.length, lba: 0 };
+  if (result.corrupt.length > 0) requestRepairs(host, slice.volume, result.corrupt);
+}
+
+/** A block that the peer cannot supply now is requested again on the next pass. */
+function requestRepairs(host: HostState, volume: VolumeId, corrupt: Scrubbed["corrupt"]): void {
+  const { rotten, sumsHere } = host.mirror;
+  const known = rotten.size;
+  const session = syncedSession(host);
+  for (const { lba, sum } of corrupt) {
+    const key = blockKey(volume, lba);
+    const expected = rotten.get(key) ?? sumOf(sumsHere, volume, lba);
+    // The guest has overwritten the block since it was read.
+    if (sum !== null && sum !== expected) continue;
+    rotten.set(key, expected);
+    if (session !== null) sendStream(host, session, { kind: "fetch", volume, lba });
+  }
+  if (rotten.size === known) return;
+  note(host, {
+    what: "alert",
+    code: "bad-block",
+    detail: `the scrub found corrupt blocks: ${rotten.size - known}`,
+  });
+}
+
+/**
+ * Writes the peer's block if it is exactly what this one should hold. No intent bit is set: after a
+ * crash that would make the corruption pass for a torn write.
+ */
+export function repairScrubbed(host: HostState, volume: VolumeId, block: CopiedBlock | null): void {
+  if (block === null || host.mirror.rotten.get(blockKey(volume, block.lba)) !== block.sum) return;
+  if (syncedSession(host) === null) return;
+  mark(host, "block-repaired");
+  noteSum(host.mirror.sumsHere, volume, block.lba, block.sum);
+  commit(host, [{ op: "block", volume, ...block }], { kind: "clear" });
+  note(host, { what: "repaired", volume, lba: block.lba });
+}

@@ -1,0 +1,27 @@
+/** Compares the settings on which both hosts must agree. */
+
+import type { HelloView } from "../contract/frames.ts";
+import type { HostState } from "../state/host-state.ts";
+
+export function settingsOf({ config, policy }: HostState): NonNullable<HelloView["settings"]> {
+  const { preferred, peerLoss, release, mismatch, services, timing } = config;
+  const all = {
+    preferred,
+    peerLoss,
+    release,
+    mismatch,
+    quorum: services.join(",") || "none",
+    lease: timing.lease,
+    failureTimeout: timing.silence,
+    ...policy,
+  };
+  return Object.entries(all).map(([name, value]) => [name, String(value)]);
+}
+
+export function compareSettings(host: HostState, peer: HelloView): void {
+  const theirs = new Map(peer.settings);
+  const differences = settingsOf(host)
+    .filter(([name, value]) => (theirs.get(name) ?? value) !== value)
+    .map(([name, value]) => `${name} is ${value} here and ${theirs.get(name)} on ${peer.host}`);
+  host.validation.settingsDiffer = differences.length > 0 ? differences.join("; ") : null;
+}
