@@ -5,8 +5,9 @@
  * whoever started the process is gone. How it ended is its exit status (EXIT in wire/control.ts).
  */
 import { runHost } from "./io/host-process.ts";
+import { runPoolProcess } from "./io/pool-process.ts";
 import { runQuorum } from "./io/quorum-process.ts";
 import { runProcess } from "./io/run-process.ts";
 import { runSwitch } from "./io/switch-process.ts";
 
-runProcess({ host: runHost, quorum: runQuorum, switch: runSwitch });
+runProcess({ host: runHost, quorum: runQuorum, switch: runSwitch, pool: runPoolProcess });

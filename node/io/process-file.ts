@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import * as v from "valibot";
+import { POOL_HOSTS_MAX, POOL_VMS_MAX, PRIORITIES } from "../core/pool/planner.ts";
 import { checkTiming } from "../core/timing.ts";
 import { BLOCKS_PER_EXTENT } from "../core/units.ts";
 import type { HostFile, ProcessFile } from "../ports/process-file.ts";
@@ -105,6 +106,25 @@ const trunk = v.pipe(
 
 const dialled = v.object({ id: name, dial: endpoint });
 
+const pool = v.object({
+  hosts: v.pipe(
+    v.array(v.object({ host: name, memoryPages: positive })),
+    v.maxLength(POOL_HOSTS_MAX),
+  ),
+  vms: v.pipe(
+    v.array(v.object({ vm: name, memoryPages: positive, priority: v.picklist(PRIORITIES) })),
+    v.maxLength(POOL_VMS_MAX),
+  ),
+  volumes: vm.entries.volumes,
+  timeout: v.pipe(span, v.minValue(1)),
+  bootDelay: span,
+});
+
+const poolLink = v.pipe(
+  v.object({ ...trunk.entries, channel: name }),
+  v.check((end) => isOneEnd(end), ONE_END),
+);
+
 const FileSchema = v.variant("role", [
   v.object({
     ...base,
@@ -137,6 +157,16 @@ const FileSchema = v.variant("role", [
     trunk: v.nullable(trunk),
     listen: endpoint,
     vms: v.array(v.object({ vm: name, client: endpoint })),
+  }),
+  v.object({
+    ...base,
+    role: v.literal("pool"),
+    name,
+    pool,
+    guest: path,
+    disks: v.array(v.object({ vm: name, file: path })),
+    destageSeed: count,
+    links: v.array(poolLink),
   }),
 ]);
 

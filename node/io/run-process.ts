@@ -1,7 +1,13 @@
 /** Starts one process of ours and carries it to its end; which part it plays stands in its file (main.ts). */
 import { parseArgs } from "node:util";
 import { InvariantViolation } from "../core/invariant.ts";
-import type { HostFile, ProcessFile, QuorumFile, SwitchFile } from "../ports/process-file.ts";
+import type {
+  HostFile,
+  PoolFile,
+  ProcessFile,
+  QuorumFile,
+  SwitchFile,
+} from "../ports/process-file.ts";
 import { EXIT, type ExitName } from "../wire/control.ts";
 import { serveControl } from "./control-server.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
@@ -15,6 +21,7 @@ export interface Roles {
   host(options: RoleOptions<HostFile>): Promise<RunningRole>;
   quorum(options: RoleOptions<QuorumFile>): Promise<RunningRole>;
   switch(options: RoleOptions<SwitchFile>): Promise<RunningRole>;
+  pool?(options: RoleOptions<PoolFile>): Promise<RunningRole>;
 }
 
 /** Frames with a block in them are cut from slabs of this size: a buffer of its own for each costs more than filling it. Unit: bytes. */
@@ -89,6 +96,8 @@ function selfOf(file: ProcessFile): Self {
       return { ...base, role: file.role, name: file.service };
     case "switch":
       return { ...base, role: file.role, name: file.switch };
+    case "pool":
+      return { ...base, role: "host", name: file.name };
     default:
       return file satisfies never;
   }
@@ -107,6 +116,9 @@ function runRole(
       return roles.quorum({ ...common, file });
     case "switch":
       return roles.switch({ ...common, file });
+    case "pool":
+      if (roles.pool === undefined) throw new EndProcess("badFile", "this program runs no pool");
+      return roles.pool({ ...common, file });
     default:
       return file satisfies never;
   }

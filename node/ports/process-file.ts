@@ -6,6 +6,7 @@ import type { HostId, ServiceId, VmId } from "../core/identity.ts";
 import type { VolumeShape } from "../core/machine/entry.ts";
 import type { SwitchId } from "../core/pair/contract/contract.ts";
 import type { Level, PathId } from "../core/pair/contract/frames.ts";
+import type { PoolConfig } from "../core/pool/contract.ts";
 import type { SiteNumber } from "../core/switch/home.ts";
 import type { Timing } from "../core/timing.ts";
 
@@ -106,4 +107,24 @@ export interface SwitchFile extends ProcessFileBase {
   readonly vms: readonly { readonly vm: VmId; readonly client: Endpoint }[];
 }
 
-export type ProcessFile = HostFile | QuorumFile | SwitchFile;
+/** One end of a link: exactly one of `listen` and `dial`. Channel `lan` leads to a switch. */
+export interface PoolLink {
+  readonly peer: string;
+  readonly channel: string;
+  readonly listen: Endpoint | null;
+  readonly dial: Endpoint | null;
+}
+
+/** A pool host, or the pool's storage. */
+export interface PoolFile extends ProcessFileBase {
+  readonly role: "pool";
+  readonly name: string;
+  readonly pool: PoolConfig;
+  readonly guest: string;
+  /** Empty on a host. */
+  readonly disks: readonly { readonly vm: VmId; readonly file: string }[];
+  readonly destageSeed: number;
+  readonly links: readonly PoolLink[];
+}
+
+export type ProcessFile = HostFile | QuorumFile | SwitchFile | PoolFile;

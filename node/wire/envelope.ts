@@ -27,6 +27,7 @@ export const FRAME_TYPE = {
   peerLog: 0x05,
   peerMachinePart: 0x06,
   dr: 0x0d,
+  pool: 0x0f,
   quorumRequest: 0x11,
   quorumAnswer: 0x12,
   toSwitch: 0x21,

@@ -1,0 +1,172 @@
+/** A pool host. It sends heartbeats, runs the VMs that it is granted, and fences itself. */
+import type { HostId, RandomId, SwitchId, VmId } from "../identity.ts";
+import type { FromSwitch } from "../switch/frames.ts";
+import type { Instant, Milliseconds } from "../units.ts";
+import { Lan } from "../vm/lan.ts";
+import { WallClock } from "../vm/wall.ts";
+import {
+  type Clocks,
+  type MemberState,
+  type PoolConfig,
+  type PoolCore,
+  type PoolEffect,
+  type PoolEvent,
+  type PoolNote,
+  STORAGE,
+} from "./contract.ts";
+import { type HostContext, Instance } from "./instance.ts";
+import { Membership } from "./membership.ts";
+import { type Claim, type PoolMessage, type PoolState, sameToken } from "./messages.ts";
+import { Restarts } from "./restarts.ts";
+import { type PoolTiming, poolTiming } from "./timing.ts";
+
+export class PoolHost implements PoolCore {
+  readonly #peers: readonly HostId[];
+  readonly #timing: PoolTiming;
+  readonly #context: HostContext;
+  readonly #membership: Membership;
+  readonly #restarts: Restarts;
+  readonly #instances = new Map<VmId, Instance>();
+  /** The claim that awaits its grant. */
+  #claim: Claim | null = null;
+  #state: MemberState = "starting";
+  #nextHeartbeat: Instant = Number.NEGATIVE_INFINITY;
+  #sinceLastStep: Milliseconds = 0;
+
+  /** @param drawId random in a real process, seeded in the simulator */
+  constructor(host: HostId, config: PoolConfig, drawId: () => RandomId) {
+    const { bootDelay } = config;
+    this.#peers = config.hosts.map((peer) => peer.host).filter((peer) => peer !== host);
+    this.#timing = poolTiming(config.timeout);
+    this.#context = {
+      host,
+      bootDelay,
+      drawId,
+      lan: new Lan(),
+      wall: new WallClock(),
+      effects: [],
+      now: 0,
+    };
+    this.#membership = new Membership(host, this.#timing);
+    this.#restarts = new Restarts(host, config, (note) => this.#note(note));
+  }
+
+  step(event: PoolEvent, { now, wallMs }: Clocks): readonly PoolEffect[] {
+    this.#sinceLastStep = now - this.#context.now;
+    this.#context.now = now;
+    this.#context.wall.read(wallMs, now);
+    // This comes first, so that a host that wakes from a pause acts on nothing that has queued up.
+    this.#fenceIfDue();
+    this.#handle(event);
+    for (const [vm, instance] of this.#instances) {
+      if (instance.hasTrapped) this.#stop(vm, "the guest trapped");
+      else instance.advance();
+    }
+    if (now >= this.#nextHeartbeat) this.#sendHeartbeats();
+    return this.#context.effects.splice(0);
+  }
+
+  #handle(event: PoolEvent): void {
+    if (event.kind === "message") {
+      this.#receive(event.peer, event.message);
+    } else if (event.kind === "switch-frame") {
+      this.#switchFrame(event.switch, event.frame);
+    } else if (event.kind === "machine-ready" || event.kind === "machine-result") {
+      this.#instances.get(event.vm)?.machineReplied(event);
+    } else if (event.kind === "switch-up") {
+      this.#context.lan.connected(event.switch, event.conn);
+      for (const instance of this.#instances.values()) instance.switchConnected(event.switch);
+    } else if (event.kind === "connected" && event.peer === STORAGE) {
+      this.#sendHeartbeats();
+      for (const { disk } of this.#instances.values()) disk.retry();
+    }
+  }
+
+  #receive(peer: string, message: PoolMessage): void {
+    if (peer !== STORAGE) this.#membership.heartbeatFrom(peer, this.#context.now);
+    else if (message.kind === "done") this.#instances.get(message.vm)?.storageReplied(message);
+    else if (message.kind === "state") this.#takeState(message);
+  }
+
+  #switchFrame(id: SwitchId, frame: FromSwitch): void {
+    const { lan, effects } = this.#context;
+    const conn = lan.switches.get(id);
+    if (frame.kind !== "beat") this.#instances.get(frame.vm)?.switchFrame(id, frame);
+    else if (conn !== undefined) {
+      effects.push({
+        kind: "send-switch",
+        switch: id,
+        conn,
+        frame: { kind: "beat-ok", vm: frame.vm },
+      });
+    }
+  }
+
+  #takeState(state: PoolState): void {
+    const { now, drawId } = this.#context;
+    this.#membership.update(state, now);
+    for (const [vm, { token }] of this.#instances) {
+      const current = state.vms.find((listed) => listed.vm === vm)?.token ?? null;
+      if (!sameToken(token, current)) this.#stop(vm, "its token was revoked");
+    }
+    if (this.#membership.fenceReason(now) !== null) return;
+    if (this.#state !== "member") this.#become("member", "in the largest partition");
+    this.#settleClaim(state);
+    const vm = this.#restarts.due(state.vms, this.#membership.members, now);
+    if (vm === null || this.#claim !== null) return;
+    this.#claim = { vm, id: drawId(), isGranted: false };
+    this.#note({ what: "claim", state: "sent", vm, gen: this.#claim.id });
+    this.#sendHeartbeats();
+  }
+
+  #settleClaim({ vms }: PoolState): void {
+    const claim = this.#claim;
+    const listed = vms.find(({ vm }) => vm === claim?.vm);
+    if (claim === null || listed?.owner === null) return;
+    this.#claim = null;
+    if (listed?.token?.id !== claim.id) return;
+    this.#instances.set(claim.vm, new Instance(claim.vm, listed.token, this.#context));
+  }
+
+  #fenceIfDue(): void {
+    const why = this.#state === "member" ? this.#membership.fenceReason(this.#context.now) : null;
+    if (why === null) return;
+    for (const vm of this.#instances.keys()) this.#stop(vm, `fenced: ${why}`);
+    this.#claim = null;
+    this.#restarts.reset();
+    this.#become("fenced", why);
+  }
+
+  #stop(vm: VmId, why: string): void {
+    this.#instances.get(vm)?.stop(why, Math.floor(this.#sinceLastStep));
+    this.#instances.delete(vm);
+    // A heartbeat without the claim releases the lease, so the restart need not wait for it.
+    this.#nextHeartbeat = this.#context.now;
+  }
+
+  #sendHeartbeats(): void {
+    const { now, effects } = this.#context;
+    this.#nextHeartbeat = now + this.#timing.heartbeat;
+    const claims = [...this.#instances].map(([vm, { token }]) => ({
+      vm,
+      id: token.id,
+      isGranted: true,
+    }));
+    if (this.#claim !== null) claims.push(this.#claim);
+    const hasLease = this.#membership.hasLease(now);
+    const peers = this.#membership.peers(now);
+    const message = { kind: "storage-heartbeat", sentAt: now, hasLease, peers, claims } as const;
+    effects.push({ kind: "send", peer: STORAGE, message });
+    for (const peer of this.#peers)
+      effects.push({ kind: "send", peer, message: { kind: "heartbeat" } });
+  }
+
+  #become(derived: MemberState, why: string): void {
+    this.#state = derived;
+    this.#note({ what: "state", derived, why });
+  }
+
+  #note(note: PoolNote & { readonly vm?: VmId }): void {
+    this.#context.effects.push({ kind: "note", note });
+  }
+}

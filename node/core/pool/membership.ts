@@ -1,0 +1,53 @@
+/** Whether a host may run VMs. It needs a storage lease and a place in the largest partition. */
+import type { HostId } from "../identity.ts";
+import type { Instant } from "../units.ts";
+import type { PoolState } from "./messages.ts";
+import { survivors } from "./partition.ts";
+import type { PoolTiming } from "./timing.ts";
+
+export class Membership {
+  /** The largest partition, according to the latest state. */
+  members: readonly HostId[] = [];
+  readonly #host: HostId;
+  readonly #timing: PoolTiming;
+  readonly #heardAt = new Map<HostId, Instant>();
+  #leasedUntil: Instant = Number.NEGATIVE_INFINITY;
+  #outsideSince: Instant | null = Number.NEGATIVE_INFINITY;
+
+  constructor(host: HostId, timing: PoolTiming) {
+    this.#host = host;
+    this.#timing = timing;
+  }
+
+  heartbeatFrom(peer: HostId, now: Instant): void {
+    this.#heardAt.set(peer, now);
+  }
+
+  /** The hosts whose network heartbeats arrive. */
+  peers(now: Instant): readonly HostId[] {
+    return [...this.#heardAt]
+      .filter(([, at]) => now - at < this.#timing.timeout)
+      .map(([peer]) => peer);
+  }
+
+  update(state: PoolState, now: Instant): void {
+    // A host that lost its lease rejoins only once the largest partition includes it.
+    if (!this.hasLease(now)) this.#outsideSince = Number.NEGATIVE_INFINITY;
+    // The lease counts from the request. A reply that was delayed must not extend it.
+    this.#leasedUntil = state.sentAt + this.#timing.timeout;
+    this.members = survivors(state);
+    this.#outsideSince = this.members.includes(this.#host) ? null : (this.#outsideSince ?? now);
+  }
+
+  hasLease(now: Instant): boolean {
+    return now < this.#leasedUntil;
+  }
+
+  /** Why the host must fence itself, or null if it may run VMs. */
+  fenceReason(now: Instant): string | null {
+    if (!this.hasLease(now)) return "the storage lease expired";
+    // Hosts notice a failure up to a heartbeat apart, so a brief exclusion means nothing.
+    const isExcluded = now - (this.#outsideSince ?? now) >= this.#timing.fenceDelay;
+    return isExcluded ? "outside the largest partition" : null;
+  }
+}

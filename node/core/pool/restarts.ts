@@ -1,0 +1,67 @@
+/**
+ * Decides which VM a host claims. There is no leader: every member runs the planner on the state
+ * that it reads from the storage, and VMs start one at a time, so the members reach the same plan.
+ */
+import type { HostId, VmId } from "../identity.ts";
+import type { Instant } from "../units.ts";
+import type { PoolConfig, PoolNote } from "./contract.ts";
+import type { Ownership } from "./messages.ts";
+import { failuresTolerated, nextStart, type Pool } from "./planner.ts";
+import { type PoolTiming, poolTiming } from "./timing.ts";
+
+type Report = (note: PoolNote & { readonly vm?: VmId }) => void;
+
+export class Restarts {
+  readonly #host: HostId;
+  readonly #config: PoolConfig;
+  readonly #timing: PoolTiming;
+  readonly #report: Report;
+  readonly #stoppedSince = new Map<VmId, Instant>();
+  /** The planner's last input and result. It runs only when the input changes. */
+  #plan: { readonly input: string; readonly next: ReturnType<typeof nextStart> } | null = null;
+
+  constructor(host: HostId, config: PoolConfig, report: Report) {
+    this.#host = host;
+    this.#config = config;
+    this.#timing = poolTiming(config.timeout);
+    this.#report = report;
+  }
+
+  /** The VM that this host should claim now, if any. */
+  due(vms: readonly Ownership[], members: readonly HostId[], now: Instant): VmId | null {
+    for (const { vm, owner, token } of vms) {
+      if (owner !== null) this.#stoppedSince.delete(vm);
+      else if (!this.#stoppedSince.has(vm)) {
+        this.#stoppedSince.set(vm, now);
+        if (token !== null) this.#report({ what: "suspect", vm, why: `no host holds ${vm}` });
+      }
+    }
+    const next = this.#next(vms, members);
+    if (next?.host !== this.#host) return null;
+    const isForming =
+      members.length < this.#config.hosts.length && vms.every(({ token }) => token === null);
+    const delay = isForming ? this.#timing.joinTimeout : this.#timing.restartDelay;
+    return now - (this.#stoppedSince.get(next.vm) ?? now) >= delay ? next.vm : null;
+  }
+
+  /** Forgets what the host saw before it was fenced. */
+  reset(): void {
+    this.#stoppedSince.clear();
+    this.#plan = null;
+  }
+
+  #next(vms: readonly Ownership[], members: readonly HostId[]): ReturnType<typeof nextStart> {
+    const input = `${members.join()} ${vms.map(({ owner }) => owner).join()}`;
+    if (this.#plan?.input === input) return this.#plan.next;
+    const pool: Pool = {
+      hosts: this.#config.hosts.filter(({ host }) => members.includes(host)),
+      vms: this.#config.vms.filter(({ vm }) => vms.some((listed) => listed.vm === vm)),
+      placement: new Map(vms.flatMap(({ vm, owner }) => (owner === null ? [] : [[vm, owner]]))),
+    };
+    if (members[0] === this.#host) {
+      this.#report({ what: "pool", members, tolerates: failuresTolerated(pool) });
+    }
+    this.#plan = { input, next: nextStart(pool) };
+    return this.#plan.next;
+  }
+}

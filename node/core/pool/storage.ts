@@ -1,0 +1,60 @@
+/**
+ * The pool's shared storage. It holds the only copy of each VM's disk, collects the hosts' storage
+ * heartbeats, and leases each VM to one host at a time.
+ */
+import type { HostId, VmId } from "../identity.ts";
+import type { Instant } from "../units.ts";
+import type { Clocks, PoolConfig, PoolCore, PoolEffect, PoolEvent } from "./contract.ts";
+import type { PoolMessage, Slot, StorageHeartbeat } from "./messages.ts";
+import { SharedDisk } from "./shared-disk.ts";
+import { type PoolTiming, poolTiming } from "./timing.ts";
+
+export class Storage implements PoolCore {
+  readonly #timing: PoolTiming;
+  readonly #slots = new Map<HostId, { readonly slot: Slot; readonly at: Instant }>();
+  readonly #disks = new Map<VmId, SharedDisk>();
+  readonly #effects: PoolEffect[] = [];
+
+  constructor({ timeout }: PoolConfig) {
+    this.#timing = poolTiming(timeout);
+  }
+
+  step(event: PoolEvent, { now }: Clocks): readonly PoolEffect[] {
+    if (event.kind === "start") {
+      const options = { effects: this.#effects, expiry: this.#timing.expiry, now };
+      for (const [vm, { page }] of event.disks) {
+        this.#disks.set(vm, new SharedDisk(vm, page, options));
+      }
+    } else if (event.kind === "message") {
+      this.#receive(event.peer, event.message, now);
+    } else if ("token" in event) {
+      this.#disks.get(event.vm)?.complete(event);
+    }
+    return this.#effects.splice(0);
+  }
+
+  #receive(host: HostId, message: PoolMessage, now: Instant): void {
+    if (message.kind === "storage-heartbeat") this.#heartbeat(host, message, now);
+    if (message.kind === "read" || message.kind === "write") {
+      this.#disks.get(message.vm)?.access(host, message);
+    }
+  }
+
+  #heartbeat(
+    host: HostId,
+    { sentAt, hasLease, peers, claims }: StorageHeartbeat,
+    now: Instant,
+  ): void {
+    if (hasLease) this.#slots.set(host, { slot: { host, peers }, at: now });
+    else this.#slots.delete(host);
+    const slots = [...this.#slots.values()]
+      .filter(({ at }) => now - at < this.#timing.timeout)
+      .map(({ slot }) => slot);
+    const vms = [...this.#disks].flatMap(([vm, disk]) => {
+      disk.updateLease(host, claims.find((claim) => claim.vm === vm) ?? null, now);
+      return disk.ownership(now) ?? [];
+    });
+    const message = { kind: "state", sentAt, slots, vms } as const;
+    this.#effects.push({ kind: "send", peer: host, message });
+  }
+}

@@ -1,0 +1,146 @@
+/** A pool host or the pool's storage as a real process. */
+import { randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
+import type { VmId } from "../core/identity.ts";
+import { invariant } from "../core/invariant.ts";
+import {
+  type DiskRequest,
+  type MachineRequest,
+  type PoolCore,
+  type PoolEffect,
+  type PoolEvent,
+  STORAGE,
+} from "../core/pool/contract.ts";
+import { PoolHost } from "../core/pool/host.ts";
+import { Storage } from "../core/pool/storage.ts";
+import { POOL_TICK } from "../core/pool/timing.ts";
+import type { PoolFile } from "../ports/process-file.ts";
+import { encodePoolMessage } from "../wire/pool.ts";
+import { encodeToSwitch } from "../wire/switch.ts";
+import { monotonicMs } from "./clock.ts";
+import { openFileDevice } from "./file-device.ts";
+import { type HostDisk, openHostDisk } from "./host-disk.ts";
+import { createMachineClient, type MachineClient } from "./machine-client.ts";
+import { PoolLinks } from "./pool-links.ts";
+import type { RoleOptions, RunningRole } from "./running-process.ts";
+
+const ID_BYTES = 16;
+
+/** Returns once the disks are open and the addresses are bound. */
+export async function runPoolProcess(options: RoleOptions<PoolFile>): Promise<RunningRole> {
+  await new PoolDriver(options).start();
+  return {
+    // There is no second copy to compare, so nothing has to be drained for an audit.
+    quiesce: (done) => done({}),
+    release: () => undefined,
+    operate: () => false,
+    farewell: () => undefined,
+    status: () => ({ marks: options.reporter.marks() }),
+  };
+}
+
+class PoolDriver {
+  readonly #options: RoleOptions<PoolFile>;
+  readonly #core: PoolCore;
+  readonly #links: PoolLinks;
+  readonly #disks = new Map<VmId, HostDisk>();
+  /** A thread exists only while its VM runs here, since most hosts never run most VMs. */
+  readonly #machines = new Map<VmId, MachineClient>();
+  /** The event being handled, then those that its effects raised. */
+  readonly #queue: PoolEvent[] = [];
+
+  constructor(options: RoleOptions<PoolFile>) {
+    const { name, pool } = options.file;
+    const drawId = (): string => randomBytes(ID_BYTES).toString("hex");
+    this.#options = options;
+    this.#core = name === STORAGE ? new Storage(pool) : new PoolHost(name, pool, drawId);
+    this.#links = new PoolLinks({ ...options, dispatch: (event) => this.#dispatch(event) });
+  }
+
+  async start(): Promise<void> {
+    const { cluster, name: host, pool, disks, destageSeed } = this.#options.file;
+    for (const { vm, file } of disks) {
+      const owner = { cluster, host, vm, volumes: pool.volumes };
+      this.#disks.set(vm, await openHostDisk(openFileDevice(file, destageSeed), owner));
+    }
+    const contents = new Map([...this.#disks].map(([vm, disk]) => [vm, disk.contents]));
+    this.#dispatch({ kind: "start", disks: contents });
+    await this.#links.listen();
+    this.#links.dial();
+    setInterval(() => this.#dispatch({ kind: "tick" }), POOL_TICK);
+  }
+
+  #dispatch(event: PoolEvent): void {
+    if (this.#queue.push(event) > 1) return;
+    for (const next of this.#queue) {
+      const effects = this.#core.step(next, { now: monotonicMs(), wallMs: Date.now() });
+      for (const effect of effects) this.#perform(effect);
+    }
+    this.#queue.length = 0;
+  }
+
+  #perform(effect: PoolEffect): void {
+    const { reporter } = this.#options;
+    if (effect.kind === "send") {
+      this.#links.to(effect.peer)?.send(encodePoolMessage(effect.message));
+    } else if (effect.kind === "send-switch") {
+      for (const bytes of encodeToSwitch(effect.frame)) this.#links.to(effect.switch)?.send(bytes);
+    } else if (effect.kind === "note") {
+      const { what, ...fields } = effect.note;
+      reporter.event(what, fields);
+    } else if (effect.kind === "mark") {
+      reporter.mark(effect.mark);
+    } else if ("token" in effect) {
+      this.#useDisk(effect);
+    } else {
+      this.#useMachine(effect);
+    }
+  }
+
+  #useDisk(request: DiskRequest): void {
+    const { vm, token } = request;
+    const end = (code: string | null): void =>
+      this.#dispatch(
+        code === null ? { kind: "disk-done", vm, token } : { kind: "disk-failed", vm, token, code },
+      );
+    if (request.kind === "commit") {
+      this.#disks.get(vm)?.commit(request.ops, end);
+      return;
+    }
+    this.#disks.get(vm)?.readAll((read) => {
+      if ("error" in read) end(read.error);
+      else this.#dispatch({ kind: "volumes-read", vm, token, ...read });
+    });
+  }
+
+  #useMachine(request: MachineRequest): void {
+    const { vm } = request;
+    if (request.kind === "machine-run") {
+      this.#machines.get(vm)?.run(request.vmBoot, request.entries);
+      return;
+    }
+    this.#machines.get(vm)?.close();
+    this.#machines.delete(vm);
+    if (request.kind === "machine-stop") return;
+    const machine = this.#createMachine(vm);
+    this.#machines.set(vm, machine);
+    machine.start(request.vmBoot, request.blocks, request.delay);
+  }
+
+  #createMachine(vm: VmId): MachineClient {
+    const { guest, pool } = this.#options.file;
+    const memoryPages = pool.vms.find((planned) => planned.vm === vm)?.memoryPages;
+    invariant(memoryPages !== undefined, "a host starts only the VMs of its pool");
+    const lockstepOnly = (): void => undefined;
+    return createMachineClient({
+      wasm: new Uint8Array(readFileSync(guest)),
+      spec: { guest, memoryPages, volumes: pool.volumes },
+      ready: (vmBoot) => this.#dispatch({ kind: "machine-ready", vm, vmBoot }),
+      result: (vmBoot, result) => this.#dispatch({ kind: "machine-result", vm, vmBoot, result }),
+      frozen: lockstepOnly,
+      part: lockstepOnly,
+      restored: lockstepOnly,
+      fatal: this.#options.fatal,
+    });
+  }
+}

@@ -1,0 +1,66 @@
+/** The codec for a pool's messages. */
+import type { ReadBlock } from "../core/disk/ops.ts";
+import {
+  BLOCKS_PER_MESSAGE,
+  type Claim,
+  type Ownership,
+  type PoolMessage,
+  type Slot,
+  type Token,
+} from "../core/pool/messages.ts";
+import { POOL_HOSTS_MAX, POOL_VMS_MAX } from "../core/pool/planner.ts";
+import { encodeBlockMessage, parseBlockMessage } from "./block-message.ts";
+import {
+  type Check,
+  count,
+  finite,
+  flag,
+  listOf,
+  name,
+  orNull,
+  positive,
+  randomId,
+  shape,
+  uint16,
+  uint32,
+  variants,
+} from "./checks.ts";
+import { FRAME_TYPE } from "./envelope.ts";
+import type { Parsed } from "./parsed.ts";
+
+const binary: Check<Uint8Array> = (value) => (value instanceof Uint8Array ? null : "");
+const blockList = listOf(
+  shape<ReadBlock>({ volume: uint16, lba: uint32, sum: uint32, data: binary }),
+  BLOCKS_PER_MESSAGE,
+);
+const token = shape<Token>({ n: positive, id: randomId });
+const peers = listOf(name, POOL_HOSTS_MAX);
+const claim = shape<Claim>({ vm: name, id: randomId, isGranted: flag });
+const ownership = shape<Ownership>({ vm: name, owner: orNull(name), token: orNull(token) });
+const access = { vm: name, token, request: positive };
+
+const poolMessage: Check<PoolMessage> = variants<PoolMessage>({
+  heartbeat: {},
+  "storage-heartbeat": {
+    sentAt: finite,
+    hasLease: flag,
+    peers,
+    claims: listOf(claim, POOL_VMS_MAX),
+  },
+  state: {
+    sentAt: finite,
+    slots: listOf(shape<Slot>({ host: name, peers }), POOL_HOSTS_MAX),
+    vms: listOf(ownership, POOL_VMS_MAX),
+  },
+  read: { ...access, from: count },
+  write: { ...access, blocks: blockList },
+  done: { ...access, blocks: blockList },
+});
+
+export function encodePoolMessage(message: PoolMessage): Uint8Array {
+  return encodeBlockMessage(FRAME_TYPE.pool, message);
+}
+
+export function parsePoolMessage(bytes: Uint8Array): Parsed<PoolMessage> {
+  return parseBlockMessage(FRAME_TYPE.pool, bytes, poolMessage);
+}
