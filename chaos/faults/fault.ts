@@ -13,6 +13,7 @@ export type FaultKind =
   | "pause-machine"
   | "cut-power"
   | "kill-quorum"
+  | "kill-storage"
   | "isolate-host"
   | "refuse-link"
   | "blackhole-link"

@@ -28,6 +28,7 @@ import { type IsolateHostSpec, isolateHost, isolateHostEntries } from "./isolate
 import { jamLink, jamLinkEntries } from "./jam-link.ts";
 import { type KillHostSpec, killHost, killHostEntries } from "./kill-host.ts";
 import { type KillQuorumSpec, killQuorum, killQuorumEntries } from "./kill-quorum.ts";
+import { type KillStorageSpec, killStorage, killStorageEntries } from "./kill-storage.ts";
 import type { LinkTargetSpec } from "./link-target.ts";
 import { type LoseFlushesSpec, loseFlushes, loseFlushesEntries } from "./lose-flushes.ts";
 import { type MemoryBitflipSpec, memoryBitflip, memoryBitflipEntries } from "./memory-bitflip.ts";
@@ -60,6 +61,7 @@ interface Specs {
   readonly "pause-machine": PauseMachineSpec;
   readonly "cut-power": CutPowerSpec;
   readonly "kill-quorum": KillQuorumSpec;
+  readonly "kill-storage": KillStorageSpec;
   readonly "isolate-host": IsolateHostSpec;
   readonly "refuse-link": RefuseLinkSpec;
   readonly "blackhole-link": LinkTargetSpec;
@@ -99,6 +101,7 @@ export const faultEntries = <Span extends v.GenericSchema>(span: Span) =>
     "pause-machine": pauseMachineEntries,
     "cut-power": cutPowerEntries(span),
     "kill-quorum": killQuorumEntries,
+    "kill-storage": killStorageEntries,
     "isolate-host": isolateHostEntries,
     "refuse-link": refuseLinkEntries,
     "blackhole-link": blackholeLinkEntries,
@@ -130,6 +133,7 @@ const FAULTS: { readonly [Kind in FaultKind]: AnyFault<Specs[Kind]> } = {
   "pause-machine": pauseMachine,
   "cut-power": cutPower,
   "kill-quorum": killQuorum,
+  "kill-storage": killStorage,
   "isolate-host": isolateHost,
   "refuse-link": refuseLink,
   "blackhole-link": blackholeLink,

@@ -1,6 +1,7 @@
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
+import { STORAGE } from "../../node/core/pool/contract.ts";
 
 /** A word of `TargetWord`, or the name of a process; the rig resolves it at the fault instant. */
 export const targetSchema = v.pipe(
@@ -18,7 +19,8 @@ export function resolveHost(on: string, rig: Places): string {
 
 /** @throws HarnessError BAD_SCENARIO when the word stands for something else than a quorum service */
 export function resolveService(on: string, rig: Places): string {
-  return resolveAmong(rig.topology.services, { on, what: "quorum service" }, rig);
+  const services = rig.topology.services.filter((name) => name !== STORAGE);
+  return resolveAmong(services, { on, what: "quorum service" }, rig);
 }
 
 function resolveAmong(

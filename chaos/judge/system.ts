@@ -1,6 +1,7 @@
 /** The part of a verdict that depends on the system under test. */
 import type { Operation } from "../../harness/check/operations.ts";
 import { guardChecker } from "../../harness/check/verdict.ts";
+import { isSimulated } from "../../harness/record/beds.ts";
 import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -18,7 +19,7 @@ export function identityOf(plan: Plan): Identity {
 /** Adds the system's own checks to the built-in ones, and replaces those of the same name. */
 export function withSystemChecks(
   builtIn: readonly CheckResult[],
-  { plan: { topology: spec }, lines, events, vm }: Evidence,
+  { plan: { topology: spec, bed }, lines, events, vm }: Evidence,
   operations: readonly Operation[],
 ): Pick<VerdictDocument, "checks" | "system"> {
   // They run once, on the whole record.
@@ -27,7 +28,7 @@ export function withSystemChecks(
   const { name } = system;
   const { check, figures } = guardChecker(name, () => ({
     check: { name, verdict: "pass", why: "" } as const,
-    findings: system.check?.({ spec, lines, operations, events }),
+    findings: system.check?.({ spec, lines, operations, events, isSimulated: isSimulated(bed) }),
   }));
   if (figures === null) return { checks: [...builtIn, check] };
   if (figures.findings === undefined) return { checks: builtIn };

@@ -10,11 +10,13 @@ import { BEDS, CHECKS, WORKLOADS } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
 import { expectationsSchema } from "./expectations-schema.ts";
 import { parseOptions } from "./problems.ts";
-import { levelSchema, scenarioStepsSchema, spanSchema } from "./steps.ts";
+import { scenarioStepsSchema, spanSchema } from "./steps.ts";
 import {
+  clusterLevelSchema,
   defaultChecks,
   parseSystem,
   type Refusal,
+  selectSystem,
   systemEntries,
   unsupportedIn,
 } from "./system.ts";
@@ -75,7 +77,7 @@ export const scenarioFields = v.strictObject({
   name: v.optional(nameSchema),
   title: v.optional(v.pipe(v.string(), v.minLength(1))),
   ...systemEntries,
-  level: v.optional(levelSchema, 2),
+  level: v.optional(clusterLevelSchema, 2),
   /** The first is used unless `--bed` selects another. */
   beds: v.optional(v.pipe(v.array(v.picklist(BEDS)), v.minLength(1))),
   topology: v.nullish(topologySchema, {}),
@@ -97,6 +99,11 @@ export const scenarioFields = v.strictObject({
 
 const scenarioSchema = v.pipe(
   scenarioFields,
+  refusing((given) => {
+    const why = mistakeOf(() => selectSystem(given));
+    return why === null ? [] : [{ keys: ["level"], why }];
+  }),
+  v.transform((given) => selectSystem(given)),
   refusing((given) => {
     const unknown = mistakeOf(() => systemOf(given));
     const why = unknown ?? mistakeOf(() => parseSystem(given));

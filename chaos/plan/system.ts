@@ -1,5 +1,6 @@
 /** The `system` and `options` fields, and what each part of a scenario needs of its system. */
 import * as v from "valibot";
+import { HarnessError } from "../../harness/errors.ts";
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
 import { SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
@@ -7,12 +8,35 @@ import { needsOfFault } from "../faults/registry.ts";
 import { CHECKS, type CheckName } from "./choices.ts";
 import type { Expectations } from "./expectations-schema.ts";
 import { parseOptions } from "./problems.ts";
-import type { PlanStep, ScenarioStep } from "./steps.ts";
+import type { PlanStep, Protection, ScenarioStep } from "./steps.ts";
 
 export const systemEntries = {
   system: v.optional(v.pipe(v.string(), v.minLength(1))),
   options: v.optional(v.record(v.string(), v.unknown())),
 };
+
+export type Level = 1 | Protection;
+
+/** A cluster's level. `selectSystem` resolves Level 1. */
+export const clusterLevelSchema = v.pipe(
+  v.picklist([1, 2, 3, "1", "2", "3"]),
+  v.transform((level) => Number(level) as Level),
+);
+
+/**
+ * `level: 1` is short for `system: pool`. A plan's `level` applies only to a pair.
+ *
+ * @throws HarnessError BAD_SCENARIO if another system was named
+ */
+export function selectSystem<Given extends SystemChoice & { readonly level: Level }>(
+  given: Given,
+): Omit<Given, "level"> & SystemChoice & { level: Protection } {
+  const { level, system = "pool" } = given;
+  if (level !== 1) return { ...given, level };
+  if (system === "pool") return { ...given, system, level: 2 };
+  const hint = "Give only one of level and system.";
+  throw new HarnessError("BAD_SCENARIO", `Level 1 is the system pool, not ${system}`, { hint });
+}
 
 export type SystemChoice = Pick<ClusterSpec, "system" | "options">;
 

@@ -64,6 +64,7 @@ function lookups(step: ScenarioStep): readonly Lookup[] {
   if (step.fault === "kill-quorum" || step.fault === "restore-quorum") {
     return [{ field: "on", look: (places) => resolveService(step.on, places) }];
   }
+  if (step.fault === "kill-storage") return [{ field: "on", look: (it) => it.resolve(step.on) }];
   if (step.fault === "isolate-site" || step.fault === "cut-site-power") {
     return [{ field: "on", look: (places) => resolveSite(step.on, places) }];
   }

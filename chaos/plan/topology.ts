@@ -3,6 +3,7 @@
 import * as v from "valibot";
 import { duration, wholeNumber } from "../../harness/input/quantities.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from "./choices.ts";
 import { parseOptions } from "./problems.ts";
@@ -45,13 +46,15 @@ export function clusterSpec(
 ): ClusterSpec {
   const { preferred } = topology;
   const random = forkRandom(seed, "plan/preferred").below(2) === 0 ? "a" : "b";
-  return admitVms({
+  const spec: ClusterSpec = admitVms({
     ...topology,
     ...parseSystem(system),
     seed,
     level,
     preferred: preferred === "any" ? random : preferred,
   });
+  systemOf(spec).validate?.(spec);
+  return spec;
 }
 
 /**

@@ -9,8 +9,13 @@ import { didYouMean } from "../plan/nearest.ts";
 import { type Plan, seedSchema, sharedByVms } from "../plan/plan.ts";
 import { parseOptions } from "../plan/problems.ts";
 import { DEADLINE_MS, nameSchema } from "../plan/scenario.ts";
-import { levelSchema, type Protection } from "../plan/steps.ts";
-import { defaultChecks, systemEntries } from "../plan/system.ts";
+import {
+  clusterLevelSchema,
+  defaultChecks,
+  type Level,
+  selectSystem,
+  systemEntries,
+} from "../plan/system.ts";
 import { parseClusterSpec, type TopologyOptions, topologyEntries } from "../plan/topology.ts";
 import { workloadFor } from "../plan/workloads.ts";
 
@@ -26,7 +31,7 @@ export interface ClusterOptions extends TopologyOptions {
   /** Seeds the clients and `random` targets. Default: random, and stored in the record. */
   readonly seed?: number;
   /** Protection level. Default 2. */
-  readonly level?: Protection | `${Protection}`;
+  readonly level?: Level | `${Level}`;
   /** Topology fields, nested as in a scenario file. Top-level fields override them. */
   readonly topology?: TopologyOptions;
   /** Another name for `switches`. */
@@ -52,7 +57,7 @@ const optionsSchema = v.object({
   ...systemEntries,
   bed: v.optional(v.picklist(BEDS), "local"),
   seed: v.optional(seedSchema, () => randomInt(SEEDS)),
-  level: v.optional(levelSchema, 2),
+  level: v.optional(clusterLevelSchema, 2),
   topology: v.nullish(v.looseObject({}), {}),
   sites: v.nullish(v.picklist(SWITCHES)),
   hostCommand: v.optional(v.pipe(v.array(v.string()), v.minLength(1))),
@@ -79,7 +84,7 @@ function knownOptions(options: object, known: object): object {
 
 /** @throws HarnessError BAD_SCENARIO for an invalid option */
 export function planOf(options: ClusterOptions): Plan {
-  const parsed = parseOptions(optionsSchema, options, "See docs/guides/suites.md.");
+  const parsed = selectSystem(parseOptions(optionsSchema, options, "See docs/guides/suites.md."));
   const { name, bed, seed, level } = parsed;
   const fields = {
     ...knownOptions(parsed.topology, topologyEntries),

@@ -2,6 +2,7 @@
 import type { Micros } from "../../harness/record/types.ts";
 import type { Geography } from "../../harness/rig/rig.ts";
 import { timingOf } from "../../harness/rig/sites.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 
 type Topology = Geography & Pick<Plan["topology"], "bootDelayMs">;
@@ -39,7 +40,9 @@ export function patienceUs({
 }
 
 /** So long a fault may go unnoticed by hosts so far apart: whoever says that nothing is wrong must say so for longer. */
-export function unnoticedUs(topology: Topology): Micros {
+export function unnoticedUs(topology: Plan["topology"]): Micros {
+  const ownMs = systemOf(topology).unnoticedMs?.(topology);
+  if (ownMs !== undefined) return Math.ceil(1_000 * ownMs);
   const { silence, lateTick } = timingOf(topology);
   return Math.ceil(1_000 * (silence + topology.linkDelayMs + 2 * lateTick));
 }

@@ -35,7 +35,21 @@ export interface VmStatus {
   readonly hosts: readonly HostView[];
 }
 
+export interface PoolStatus {
+  /** Simultaneous host failures, by the planner. Negative if a VM with a reservation cannot run. */
+  readonly tolerates: number;
+  readonly required: number;
+  readonly hostMemoryMiB: number;
+  readonly vms: readonly {
+    readonly vm: string;
+    readonly priority: string;
+    readonly memoryMiB: number;
+  }[];
+}
+
 export interface ClusterStatus {
+  /** Only at Level 1. */
+  readonly pool?: PoolStatus;
   readonly name: string;
   /** That the VM was last asked to be protected at. */
   readonly level: number;

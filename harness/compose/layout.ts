@@ -1,5 +1,6 @@
 /** Names, paths and addresses that docker-compose.yml and the Dockerfile provide. */
 import type { Endpoint } from "../../node/ports/process-file.ts";
+import { HarnessError } from "../errors.ts";
 import { type AddressPlan, type Members, planAddresses } from "../local/address-plan.ts";
 
 /** A volume that all our containers mount: secret, process files and agent sockets. */
@@ -14,6 +15,8 @@ const SECOND_ALINK_PORT = 7_012;
 const SERVICES: Readonly<Record<string, string>> = {
   a: "host-a",
   b: "host-b",
+  c: "host-c",
+  d: "host-d",
   q1: "quorum",
   q2: "quorum-2",
   s1: "switch-a",
@@ -23,6 +26,14 @@ const SERVICES: Readonly<Record<string, string>> = {
 export const serviceOf = (process: string): string => SERVICES[process] ?? process;
 export const agentSocketOf = (process: string): string => `${STATE}/${process}.sock`;
 export const volumeOf = (process: string): string => `/data/${process}`;
+
+/** @throws HarnessError BAD_SCENARIO for more hosts than docker-compose.yml has */
+export function requireContainers(hosts: readonly string[]): void {
+  if (hosts.every((host) => host in SERVICES)) return;
+  throw new HarnessError("BAD_SCENARIO", `bed compose has at most 4 hosts, not ${hosts.length}`, {
+    hint: "Use fewer hosts, or bed local or sim.",
+  });
+}
 
 /** The links of the local bed, with service names in place of loopback addresses. */
 export function planServices(members: Members): AddressPlan {

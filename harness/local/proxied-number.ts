@@ -15,10 +15,11 @@ export async function reserveProxiedNumber(
   source: ProxySource,
   members: Members,
   port?: number,
+  first: number = randomInt(CLUSTER_NUMBER_MAX) + 1,
 ): Promise<ClusterNumber> {
   const isProxyShared = source.kind === "url";
   if (isProxyShared) await removeDeadProxies(source.url);
-  return reserveClusterNumber(members, randomInt(CLUSTER_NUMBER_MAX) + 1, { isProxyShared, port });
+  return reserveClusterNumber(members, first, { isProxyShared, port });
 }
 
 async function removeDeadProxies(url: string): Promise<void> {

@@ -16,7 +16,7 @@ import { timingOf } from "../rig/sites.ts";
 import { vmsOf } from "../rig/vms.ts";
 import { forkRandom } from "../workload/forked-random.ts";
 import type { AddressPlan, LinkPlan, Members } from "./address-plan.ts";
-import { requireAccess, storedClusterId } from "./stored-data.ts";
+import { refuseOtherLevel, requireAccess, storedClusterId } from "./stored-data.ts";
 
 const SECRET_BYTES = 16;
 const OWNER_ONLY = 0o600;
@@ -47,6 +47,10 @@ export interface RunFilesOptions {
   readonly dataDirOf: (process: string) => string;
   /** Default: `<process>.log` in `runDir`. */
   readonly logFile?: string | undefined;
+  /** The processes that have a disk. Default: the hosts. */
+  readonly diskOwners?: readonly string[];
+  /** Makes the files of hosts and services for a system other than the pair. */
+  readonly fileOf?: (name: string, base: FileBase) => ProcessFile;
 }
 
 /**
@@ -55,9 +59,12 @@ export interface RunFilesOptions {
  * @throws HarnessError RUN_FOLDER when the folder cannot be written
  */
 export function writeRunFiles(options: RunFilesOptions): RunFiles {
-  const { members, plan, privateDir, runDir, dataDirOf } = options;
-  const disks = new Map(members.hosts.map((name) => [name, join(dataDirOf(name), `${name}.disk`)]));
-  for (const name of [...members.hosts, ...members.services]) makeFolder(dataDirOf(name));
+  const { members, plan, privateDir, runDir, dataDirOf, fileOf } = options;
+  const { diskOwners = members.hosts } = options;
+  const diskOf = (name: string): string => join(dataDirOf(name), `${name}.disk`);
+  const disks = new Map(diskOwners.map((name) => [name, diskOf(name)]));
+  refuseOtherLevel(diskOwners, diskOf);
+  for (const name of [...diskOwners, ...members.services]) makeFolder(dataDirOf(name));
   const stores = new Map(
     members.services.map((name) => [name, join(dataDirOf(name), `${name}.store`)]),
   );
@@ -79,13 +86,13 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
     } as const;
   };
   const files: readonly (readonly [string, ProcessFile])[] = [
-    ...members.hosts.map((name): [string, HostFile] => [
+    ...members.hosts.map((name): [string, ProcessFile] => [
       name,
-      hostFile(name, base(name), disks, options),
+      fileOf?.(name, base(name)) ?? hostFile(name, base(name), disks, options),
     ]),
-    ...members.services.map((name): [string, QuorumFile] => [
+    ...members.services.map((name): [string, ProcessFile] => [
       name,
-      quorumFile(name, base(name), dataDirOf(name), options),
+      fileOf?.(name, base(name)) ?? quorumFile(name, base(name), dataDirOf(name), options),
     ]),
     ...members.switches.map((name): [string, SwitchFile] => [
       name,
@@ -128,11 +135,11 @@ function identityOf(
 
 const SEEDS = 2 ** 30;
 
-type Base = Pick<HostFile, "schema" | "cluster" | "secretFile" | "control" | "logFile">;
+export type FileBase = Pick<HostFile, "schema" | "cluster" | "secretFile" | "control" | "logFile">;
 
 function hostFile(
   name: string,
-  base: Base,
+  base: FileBase,
   disks: ReadonlyMap<string, string>,
   { spec, members, plan, guest }: RunFilesOptions,
 ): HostFile {
@@ -182,7 +189,7 @@ function pathsOf(name: string, links: readonly LinkPlan[]): HostFile["paths"] {
 
 function quorumFile(
   name: string,
-  base: Base,
+  base: FileBase,
   diskDir: string,
   { spec, plan }: RunFilesOptions,
 ): QuorumFile {
@@ -196,7 +203,7 @@ function quorumFile(
   };
 }
 
-function switchFile(name: string, base: Base, { plan, members }: RunFilesOptions): SwitchFile {
+function switchFile(name: string, base: FileBase, { plan, members }: RunFilesOptions): SwitchFile {
   const vms = members.vms.map((vm) => {
     const client = plan.clients.get(`${name}/${vm}`);
     invariant(client !== undefined, "every VM has an address at every site");

@@ -50,6 +50,8 @@ export interface LocalOptions {
   readonly dataDir?: string | undefined;
   /** Clients connect to this port of 127.0.0.1; those of site b to the next one. */
   readonly port?: number | undefined;
+  /** The cluster number to try first. Default: a random one. */
+  readonly number?: number | undefined;
   /** One line for people, without its end. Default: dropped. */
   readonly onProgress?: (line: string) => void;
   /** Ends a search for the proxy, which may build one. What is started after it is started whole. */
@@ -87,7 +89,7 @@ export async function startLocalRun(spec: ClusterSpec, options: LocalOptions): P
   const { members, writeFiles } = deploymentOf(spec, options);
   makeFolder(runDir);
   const clock = startRunClock();
-  const number = await reserveProxiedNumber(source, members, options.port);
+  const number = await reserveProxiedNumber(source, members, options.port, options.number);
   const { readyMs = READY_MS + READY_MS_A_BLOCK * spec.volumeBlocks, isKept = false } = options;
   const common = { spec, runDir, scenario, env, clock, plan: number.plan, commandOf };
   const run = new LocalRun({

@@ -1,7 +1,8 @@
 /** Disks that outlive their cluster: the folder of `up --data`, and the compose volumes. */
-import { accessSync, constants, existsSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, readdirSync, statSync } from "node:fs";
 import { createServer } from "node:net";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
+import { STORAGE } from "../../node/core/pool/contract.ts";
 import { openDiskFile, readDisk } from "../check/disk/disk-image.ts";
 import { HarnessError } from "../errors.ts";
 import { makeFolder } from "../record/make-folder.ts";
@@ -16,6 +17,33 @@ export function storedClusterId(disks: readonly string[]): string | null {
   if (other === undefined) return id;
   throw new HarnessError("BAD_DISK", `${disks.join(" and ")} belong to different clusters`, {
     hint: "Nothing was changed. Put back the matching disk.",
+  });
+}
+
+/** The disks and quorum stores in a data folder. */
+export function storedFilesIn(folder: string): readonly string[] {
+  return readdirSync(folder)
+    .filter((name) => /^([ab]|storage)\.disk$|^q\d\.store$/.test(name))
+    .map((name) => join(folder, name));
+}
+
+/**
+ * A pair and a pool use different files, and would start empty beside each other's data.
+ *
+ * @param owners the processes that have a disk in the cluster to start
+ * @throws HarnessError BAD_DISK
+ */
+export function refuseOtherLevel(
+  owners: readonly string[],
+  diskOf: (owner: string) => string,
+): void {
+  const other = ["a", "b", STORAGE].find(
+    (name) => !owners.includes(name) && existsSync(diskOf(name)),
+  );
+  if (other === undefined) return;
+  const level = other === STORAGE ? "1" : "2 or 3";
+  throw new HarnessError("BAD_DISK", `${diskOf(other)} holds a VM at Level ${level}`, {
+    hint: "Nothing was changed. Start at that level and run faultline level, or move that data away.",
   });
 }
 

@@ -16,6 +16,10 @@ export interface SystemDefinition {
   readonly options: v.ObjectEntries;
   /** Operator steps that the rig's `command` handles. */
   readonly operators?: readonly string[];
+  /** Throws BAD_SCENARIO for a cluster whose options are valid alone but not together. */
+  validate?(spec: ClusterSpec): void;
+  /** How long a fault can go unnoticed. A state counts as converged once it has lasted so long. */
+  unnoticedMs?(spec: ClusterSpec): number;
   /** Lets a scenario's targets be checked before anything starts. */
   topology(spec: ClusterSpec): Topology;
   /** One entry for each bed that the system runs on. Import the bed lazily. */
@@ -52,9 +56,12 @@ export interface StartContext {
   readonly isKept?: boolean;
   readonly dataDir?: string | undefined;
   readonly port?: number | undefined;
+  /** The cluster number to try first. It decides the addresses. */
+  readonly number?: number | undefined;
 }
 
 export interface SystemRecord {
+  readonly isSimulated?: boolean;
   readonly spec: ClusterSpec;
   readonly lines: readonly HistoryLine[];
   readonly operations: readonly Operation[];

@@ -4,8 +4,9 @@ import { BEDS, type BedName } from "../record/beds.ts";
 import type { StartContext, SystemDefinition } from "../rig/definition.ts";
 import type { ClusterSpec, Rig } from "../rig/rig.ts";
 import { pair } from "./pair/definition.ts";
+import { pool } from "./pool/definition.ts";
 
-export const SYSTEMS: readonly SystemDefinition[] = [pair];
+export const SYSTEMS: readonly SystemDefinition[] = [pair, pool];
 
 /** @throws HarnessError BAD_SCENARIO for an unknown name */
 export function systemOf({ system = pair.name }: Pick<ClusterSpec, "system">): SystemDefinition {

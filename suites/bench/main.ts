@@ -22,6 +22,7 @@ import { lockstepCases } from "./lockstep.ts";
 import { lockstepLatency } from "./lockstep-latency.ts";
 import { mirrorWrites } from "./mirror-write.ts";
 import { planted } from "./planted.ts";
+import { pool } from "./pool.ts";
 import { type MeasuredGroup, renderGroup } from "./report.ts";
 import { resyncs } from "./resync.ts";
 import { type Row, unmeasured } from "./row.ts";
@@ -67,6 +68,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "The linearizability checker",
     measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),
   },
+  pool: { title: "Restarts in a pool", measure: pool },
   compose: { title: "The compose cluster", measure: compose },
   limits: { title: "Distance sweeps", measure: limits },
   runs: { title: "Whole runs", measure: runs },

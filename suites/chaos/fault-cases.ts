@@ -20,8 +20,8 @@ const ALL_OF_A = `${A_LINKS} a>s1/lan`;
 export const both = { way: "both" } as const;
 const DEAD = { killMisses: true };
 
-/** These need two sites: wan-faults.test.ts covers them. */
-export const SITE_FAULTS = ["isolate-site", "cut-site-power"] as const;
+/** These need two sites or a pool: wan-faults.test.ts and pool.test.ts cover them. */
+export const TOPOLOGY_FAULTS = ["isolate-site", "cut-site-power", "kill-storage"] as const;
 
 /** hardware-faults.test.ts covers these on a simulated cluster. */
 export const HARDWARE_FAULTS = [
@@ -35,7 +35,7 @@ export const HARDWARE_FAULTS = [
 export const CASES: {
   readonly [Kind in Exclude<
     FaultKind,
-    (typeof SITE_FAULTS | typeof HARDWARE_FAULTS)[number]
+    (typeof TOPOLOGY_FAULTS | typeof HARDWARE_FAULTS)[number]
   >]: FaultCase;
 } = {
   "kill-host": {

@@ -1,14 +1,13 @@
 import type { Test } from "tap";
 import type { Plan } from "../../chaos/plan/plan.ts";
+import { bedStarter } from "../../chaos/run/beds.ts";
 import { runScenario } from "../../chaos/run/run.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
-import { startSim } from "../../harness/sim/start-sim.ts";
 
 /** Runs the plan in simulated time, in this process, and leaves no record. */
 export async function verdictOf(plan: Plan): Promise<VerdictDocument> {
   const { verdict } = await runScenario(plan, {
-    startBed: (spec, { scenario, plan: { workload } }) =>
-      startSim(spec, { runDir: null, scenario, probePeriodMs: workload.probePeriodMs }),
+    startBed: bedStarter("sim", { env: {} }),
     isRecorded: false,
     runRoot: "",
     startedAt: new Date(0),

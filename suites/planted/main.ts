@@ -9,9 +9,10 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import type { Protection } from "../../chaos/plan/steps.ts";
+import type { Level } from "../../chaos/plan/system.ts";
 import { LOCKSTEP_MUTATIONS } from "./mutations/lockstep.ts";
 import type { Mutation } from "./mutations/mutation.ts";
+import { POOL_MUTATIONS } from "./mutations/pool.ts";
 import { MUTATIONS } from "./mutations.ts";
 import { failureOf, planOf } from "./one-plan.ts";
 import { hunt, plant, type Sought } from "./plant.ts";
@@ -34,10 +35,13 @@ async function huntOne(mutation: Mutation, tries: number, runsMax: number) {
   return found;
 }
 
-const levelOf = (mutation: Mutation): Protection => (LOCKSTEP_MUTATIONS.includes(mutation) ? 3 : 2);
+function levelOf(mutation: Mutation): Level {
+  if (POOL_MUTATIONS.includes(mutation)) return 1;
+  return LOCKSTEP_MUTATIONS.includes(mutation) ? 3 : 2;
+}
 
 /** What fails in the program as it is, too, and was not the mistake; null: nothing does. */
-async function otherCause(found: readonly Sought[], level: Protection): Promise<string | null> {
+async function otherCause(found: readonly Sought[], level: Level): Promise<string | null> {
   for (const { runs, name, seed } of found) {
     const why = runs === null ? null : await failureOf(planOf(name, seed, level));
     if (why !== null) return `${name} ${seed}: ${why[0]}`;

@@ -4,6 +4,7 @@ import { IO_MUTATIONS } from "./mutations/io.ts";
 import { LOCKSTEP_MUTATIONS } from "./mutations/lockstep.ts";
 import { MIRROR_MUTATIONS } from "./mutations/mirror.ts";
 import type { Mutation } from "./mutations/mutation.ts";
+import { POOL_MUTATIONS } from "./mutations/pool.ts";
 import { QUORUM_MUTATIONS } from "./mutations/quorum.ts";
 import { RESYNC_MUTATIONS } from "./mutations/resync.ts";
 import { RIGHTS_MUTATIONS } from "./mutations/rights.ts";
@@ -16,4 +17,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...DISK_MUTATIONS,
   ...IO_MUTATIONS,
   ...LOCKSTEP_MUTATIONS,
+  ...POOL_MUTATIONS,
 ];

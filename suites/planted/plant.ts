@@ -78,7 +78,7 @@ export interface HuntOptions {
   /** Plans in a try, at most. */
   readonly runsMax: number;
   /** Protection of the plans. */
-  readonly level: 2 | 3;
+  readonly level: 1 | 2 | 3;
 }
 
 /**

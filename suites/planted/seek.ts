@@ -3,7 +3,7 @@
  * do not ask whether it was told; and late frames, for which they seldom have the moment. Runs inside a copy of the program that holds a mistake.
  * Usage: node seek.js <plans at most> <level> <first seed>...
  */
-import type { Protection } from "../../chaos/plan/steps.ts";
+import type { Level } from "../../chaos/plan/system.ts";
 import { failureOf, planOf } from "./one-plan.ts";
 import type { Sought } from "./plant.ts";
 
@@ -24,8 +24,8 @@ const LOCKSTEP_TURNS = [
 const HUNTER = process.ppid;
 const ORPHANED_STATUS = 1;
 
-async function seek(first: number, most: number, level: Protection): Promise<Sought> {
-  const turns = level === 3 ? LOCKSTEP_TURNS : TURNS;
+async function seek(first: number, most: number, level: Level): Promise<Sought> {
+  const turns = { 1: ["swarm/pool"], 2: TURNS, 3: LOCKSTEP_TURNS }[level];
   for (let run = 1; run <= most; run += 1) {
     if (process.ppid !== HUNTER) process.exit(ORPHANED_STATUS);
     const seed = first + run - 1;
@@ -39,6 +39,6 @@ async function seek(first: number, most: number, level: Protection): Promise<Sou
 const [most = "500", level = "2", ...firstSeeds] = process.argv.slice(2);
 const found: Sought[] = [];
 for (const first of firstSeeds) {
-  found.push(await seek(Number(first), Number(most), level === "3" ? 3 : 2));
+  found.push(await seek(Number(first), Number(most), Number(level) as Level));
 }
 process.stdout.write(JSON.stringify(found));

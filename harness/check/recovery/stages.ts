@@ -17,7 +17,7 @@ export interface Gap {
 
 /** What the functions below look at, of all that a record holds. */
 const TELLING: ReadonlySet<string> = new Set([
-  ...["state", "exit", "page", "suspect", "claim", "vm", "teardown"],
+  ...["state", "exit", "page", "suspect", "claim", "vm", "token", "teardown"],
 ]);
 
 /** The few events that say something of a recovery, in the order of time: a run has many faults, each of which asks for them. */
@@ -37,7 +37,10 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
   const survivor = survivorOf(gap, window);
   if (survivor === null) return UNSEEN_STAGES;
   const own = window.filter((event) => nameOf(event.source, "host") === survivor);
-  const right = own.find((event) => event.what === "page" && event["right"] === "sole")?.at ?? null;
+  const grant =
+    own.find((event) => event.what === "page" && event["right"] === "sole") ??
+    window.find((it) => it.what === "token" && it.state === "granted" && it["host"] === survivor);
+  const right = grant?.at ?? null;
   const suspected = own.find(
     (event) => isSuspicion(event) && (right === null || event.at <= right),
   );
@@ -60,6 +63,7 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
  */
 export function redundantAfter(fault: FaultInstant, events: readonly RunEvent[]): number | null {
   const sorted = [...events].sort((left, right) => left.at - right.at);
+  if (sorted.some(({ what }) => what === "token")) return poolWholeAfter(fault, sorted);
   const states = new Map<string, string | null>();
   const isDuplex = (): boolean =>
     states.size >= 2 && [...states.values()].every((state) => state === "duplex");
@@ -76,6 +80,24 @@ export function redundantAfter(fault: FaultInstant, events: readonly RunEvent[])
     else if (isLost && isDuplex()) return (event.at - fault.at) / 1_000;
   }
   return isLost !== true && isDuplex() ? 0 : null;
+}
+
+/** As `redundantAfter`, for a pool: until every host is a member and the VM runs. */
+function poolWholeAfter(fault: FaultInstant, sorted: readonly RunEvent[]): number | null {
+  const states = new Map<string, string | null>();
+  let active: string | null = null;
+  let isWhole = false;
+  for (const event of sorted) {
+    if (event.what === "teardown") break;
+    const changed = stateChange(event, states);
+    if (changed !== null) states.set(changed.host, changed.state);
+    if (changed?.host === active) active = null;
+    if (isAnnouncement(event)) active = nameOf(event.source, "host");
+    const wasWhole = isWhole;
+    isWhole = active !== null && [...states.values()].every((state) => state === "member");
+    if (isWhole && !wasWhole && event.at >= fault.at) return (event.at - fault.at) / 1_000;
+  }
+  return isWhole ? 0 : null;
 }
 
 function stateChange(

@@ -15,7 +15,7 @@ import type { PairRig } from "../../../harness/rig/rig.ts";
 import { startSim } from "../../../harness/sim/start-sim.ts";
 import type { Wrongs } from "../fake-parts.ts";
 import { createFakeRig, type FakeRig } from "../fake-rig.ts";
-import { both, CASES, HARDWARE_FAULTS, SITE_FAULTS } from "../fault-cases.ts";
+import { both, CASES, HARDWARE_FAULTS, TOPOLOGY_FAULTS } from "../fault-cases.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-faults-"));
 t.teardown(() => rmSync(root, { recursive: true, force: true }));
@@ -43,7 +43,7 @@ async function strike(spec: FaultSpec, rig: PairRig, context = IMAGES): Promise<
 await t.test("every fault is looked at here", (t) => {
   t.same(
     describeFaults().map(({ fault }) => fault),
-    [...Object.keys(CASES), ...SITE_FAULTS, ...HARDWARE_FAULTS].sort((left, right) =>
+    [...Object.keys(CASES), ...TOPOLOGY_FAULTS, ...HARDWARE_FAULTS].sort((left, right) =>
       left < right ? -1 : 1,
     ),
   );

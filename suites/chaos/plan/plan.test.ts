@@ -78,7 +78,7 @@ await t.test("a mistake is reported with line and column", (t) => {
       /fault: unknown .*did you mean "kill-host"/,
     ],
     ["an unknown field", "title:", "titel:", /titel: unknown field; did you mean "title"/],
-    ["a wrong type", "level: 2", "level: two", /level: must be 2 or 3, got "two"/],
+    ["a wrong type", "level: 2", "level: two", /level: must be 1, 2 or 3, got "two"/],
     ["a range turned round", "{ from: 0, to: 500 }", "{ from: 9, to: 5 }", /must not be above/],
     [
       "no instant",

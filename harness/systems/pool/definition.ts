@@ -1,0 +1,58 @@
+/** The pool: Level 1. */
+import { POOL_TICK, poolTiming } from "../../../node/core/pool/timing.ts";
+import { checkFencing, checkOneInstance } from "../../check/pool/exclusion.ts";
+import { checkRestartBound } from "../../check/pool/restart-bound.ts";
+import { planAddresses } from "../../local/address-plan.ts";
+import type { SystemDefinition, SystemFindings, SystemRecord } from "../../rig/definition.ts";
+import type { ClusterSpec } from "../../rig/rig.ts";
+import { poolConfigOf, poolMembersOf, poolOptions, validatePool } from "./options.ts";
+import { randomScenario } from "./random-scenario.ts";
+
+/** For reading the disk, booting the bundled guest and reconnecting a client. */
+const BOOT_ALLOWANCE_MS = 250;
+
+export const pool: SystemDefinition = {
+  name: "pool",
+  summary: "2 to 16 hosts that restart VMs from shared storage (Level 1)",
+  level: 1,
+  capabilities: ["vm"],
+  options: poolOptions,
+  validate: validatePool,
+  topology: (spec) => planAddresses(1, poolMembersOf(spec)).topology,
+  start: {
+    local: async (spec, context) => (await import("./real-pool.ts")).startLocalPool(spec, context),
+    sim: async (spec, context) => (await import("./sim-pool.ts")).startSimPool(spec, context),
+    compose: async (spec, context) =>
+      (await import("./real-pool.ts")).startComposePool(spec, context),
+  },
+  check,
+  randomScenario,
+  contenders: { level1: (step) => ({ steps: [step] }) },
+  timeouts(spec) {
+    const { heartbeat, timeout, restartDelay } = poolTiming(poolConfigOf(spec).timeout);
+    return { heartbeat, "failure timeout": timeout, "restart delay": restartDelay };
+  },
+  unnoticedMs: (spec) => 2 * poolConfigOf(spec).timeout,
+};
+
+/** The longest downtime after a host failure, as derived in docs/protocol/pool.md. */
+export function restartBoundMs(spec: ClusterSpec): number {
+  const { timeout, vms, bootDelay } = poolConfigOf(spec);
+  const exchange = poolTiming(timeout).heartbeat + POOL_TICK + 2 * spec.linkDelayMs;
+  return Math.ceil(timeout + (8 + vms.length) * exchange + bootDelay + BOOT_ALLOWANCE_MS);
+}
+
+function check(record: SystemRecord): SystemFindings {
+  const { spec, events, isSimulated } = record;
+  const { hosts, vms } = poolConfigOf(spec);
+  const largest = Math.max(...vms.map(({ memoryPages }) => memoryPages));
+  const vmsPerHost = Math.floor((hosts[0]?.memoryPages ?? 0) / largest);
+  const bound = {
+    vms: vms.map(({ vm }) => vm),
+    ms: restartBoundMs(spec),
+    spareHosts: hosts.length - Math.ceil(vms.length / vmsPerHost),
+  };
+  const checks = [checkOneInstance(events), checkFencing(events)];
+  // A busy machine can delay real processes by any amount. Gates limit the downtime there.
+  return { checks: isSimulated ? [...checks, checkRestartBound(record, bound)] : checks };
+}

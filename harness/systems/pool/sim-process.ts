@@ -1,0 +1,245 @@
+/** A pool host or the pool's storage in the simulator. */
+import { crc32 } from "node:zlib";
+import type { DiskContents } from "../../../node/core/disk/ops.ts";
+import { createStore } from "../../../node/core/disk/store.ts";
+import { invariant } from "../../../node/core/invariant.ts";
+import {
+  type PoolConfig,
+  type PoolCore,
+  type PoolEffect,
+  type PoolEvent,
+  STORAGE,
+} from "../../../node/core/pool/contract.ts";
+import { PoolHost } from "../../../node/core/pool/host.ts";
+import type { PoolMessage } from "../../../node/core/pool/messages.ts";
+import { Storage } from "../../../node/core/pool/storage.ts";
+import { POOL_TICK, RATE_BOUND } from "../../../node/core/pool/timing.ts";
+import type { FromSwitch, ToSwitch } from "../../../node/core/switch/frames.ts";
+import type { ClusterSpec } from "../../rig/rig.ts";
+import { type CommitQueue, createCommitQueue } from "../../sim/commit-queue.ts";
+import { createDisk, type SimDisk } from "../../sim/disk.ts";
+import type { Draws } from "../../sim/draws.ts";
+import { createStandstill, type Standstill } from "../../sim/gate.ts";
+import { drawHostClock, type HostClock, onRunClock } from "../../sim/host-clock.ts";
+import type { LinkEnd } from "../../sim/link.ts";
+import { createMachineRoom, type MachineRoom } from "../../sim/machine-room.ts";
+import type { Outlet } from "../../sim/sim-host.ts";
+import { builtFactory } from "../../sim/start-sim.ts";
+import { drawsOf, millis, reportStart, type SimProcess, type World } from "../../sim/world.ts";
+
+interface Options {
+  readonly name: string;
+  readonly source: string;
+  readonly spec: ClusterSpec;
+  readonly config: PoolConfig;
+  /** Called when the process accepts and makes connections. */
+  readonly ready: () => void;
+}
+
+const START_MAX_US = 30_000;
+
+export class SimPoolProcess implements SimProcess {
+  readonly name: string;
+  readonly source: string;
+  readonly #world: World;
+  readonly #options: Options;
+  readonly #draws: Draws;
+  readonly #clock: HostClock;
+  readonly #pause: Standstill;
+  readonly #peers = new Map<string, (message: PoolMessage) => void>();
+  readonly #switches = new Map<string, Outlet<ToSwitch>>();
+  readonly #disks = new Map<string, SimDisk>();
+  readonly #queues = new Map<string, CommitQueue>();
+  readonly #machines = new Map<string, MachineRoom>();
+  #core: PoolCore | null = null;
+  #isAlive = true;
+  /** Timers and disk operations of an earlier incarnation are ignored. */
+  #deaths = 0;
+
+  constructor(world: World, options: Options) {
+    const stream = (purpose: string): Draws => drawsOf(world, `${options.source}/${purpose}`);
+    this.name = options.name;
+    this.source = options.source;
+    this.#world = world;
+    this.#options = options;
+    this.#draws = stream("process");
+    this.#clock = drawHostClock(stream, { rateBound: RATE_BOUND });
+    this.#pause = createStandstill(stream("pause"));
+    for (const { vm, memoryPages } of options.config.vms) {
+      if (this.name !== STORAGE) this.#addMachine(vm, memoryPages, stream(vm));
+      else this.#disks.set(vm, createDisk({ clock: world.clock, draws: stream(vm) }));
+    }
+  }
+
+  isAlive(): boolean {
+    return this.#isAlive;
+  }
+
+  start(): void {
+    this.#isAlive = true;
+    this.#after(this.#draws.below(START_MAX_US), () => this.#openDisks(new Map()));
+  }
+
+  kill(): void {
+    if (!this.#isAlive) return;
+    this.#isAlive = false;
+    this.#deaths += 1;
+    this.#core = null;
+    this.#pause.reset();
+    for (const machine of this.#machines.values()) machine.stop();
+    for (const disk of this.#disks.values()) disk.powerOff();
+  }
+
+  pause(): void {
+    this.#pause.hold("paused");
+  }
+
+  resume(): void {
+    this.#pause.end("paused");
+  }
+
+  isPaused(): boolean {
+    return this.#pause.is("paused");
+  }
+
+  /** There is no second copy to compare, so nothing has to be drained for an audit. */
+  quiesce(): void {}
+
+  isQuiet(): boolean {
+    return true;
+  }
+
+  attachPeer(peer: string, send: Outlet<PoolMessage>["send"]): LinkEnd<PoolMessage> {
+    return this.#linkEnd(
+      (conn) => {
+        this.#peers.set(peer, (message) => send(conn, message));
+        this.#step({ kind: "connected", peer });
+      },
+      (message) => ({ kind: "message", peer, message }),
+    );
+  }
+
+  attachSwitch(id: string, outlet: Outlet<ToSwitch>): LinkEnd<FromSwitch> {
+    this.#switches.set(id, outlet);
+    return this.#linkEnd(
+      (conn) => this.#step({ kind: "switch-up", switch: id, conn }),
+      (frame) => ({ kind: "switch-frame", switch: id, frame }),
+    );
+  }
+
+  #linkEnd<Frame>(
+    up: (conn: number) => void,
+    eventOf: (frame: Frame) => PoolEvent,
+  ): LinkEnd<Frame> {
+    return {
+      isAlive: () => this.#core !== null,
+      isPaused: () => this.isPaused(),
+      up: (conn) => this.#pause.pass(() => up(conn)),
+      down: () => undefined,
+      refused: () => undefined,
+      frame: (_conn, frame) => this.#dispatch(eventOf(frame)),
+    };
+  }
+
+  #addMachine(vm: string, memoryPages: number, draws: Draws): void {
+    const spec = { ...this.#options.spec, memoryPages };
+    const machine = createMachineRoom(this.#world, {
+      ...spec,
+      draws,
+      stalls: draws,
+      factory: builtFactory(spec),
+      tell: (news) => {
+        if (news.kind === "machine-ready" || news.kind === "machine-result")
+          this.#dispatch({ ...news, vm });
+      },
+    });
+    this.#machines.set(vm, machine);
+  }
+
+  /** Opens the disks one after the other, formatting blank ones, and then starts the core. */
+  #openDisks(opened: Map<string, DiskContents>): void {
+    const [vm, disk] = [...this.#disks][opened.size] ?? [];
+    if (vm === undefined || disk === undefined) {
+      this.#begin(opened);
+      return;
+    }
+    const { volumes } = this.#options.config;
+    const store = createStore(disk, crc32, {
+      cluster: this.#world.cluster,
+      host: STORAGE,
+      vm,
+      volumes,
+    });
+    const found = store.open();
+    invariant(found.ok, "a power loss leaves a disk that opens");
+    const deaths = this.#deaths;
+    const queue = createCommitQueue(this.#world, {
+      disk,
+      store,
+      draws: this.#draws,
+      isAlive: () => deaths === this.#deaths,
+      tell: (result) => {
+        const { kind } = result;
+        if (kind === "disk-done" || kind === "disk-failed" || kind === "volumes-read")
+          this.#dispatch({ ...result, vm });
+      },
+    });
+    this.#queues.set(vm, queue);
+    disk.flush(() => {
+      found.seal?.();
+      disk.flush(() => this.#openDisks(opened.set(vm, found.contents)));
+    });
+  }
+
+  #begin(disks: ReadonlyMap<string, DiskContents>): void {
+    const { name, config, ready } = this.#options;
+    this.#core =
+      name === STORAGE ? new Storage(config) : new PoolHost(name, config, () => this.#draws.id());
+    this.#step({ kind: "start", disks });
+    if (name !== STORAGE) this.#tick();
+    if (this.#deaths > 0) reportStart(this.#world, name, this.#deaths);
+    ready();
+  }
+
+  #tick(): void {
+    this.#after(millis(POOL_TICK), () => this.#tick());
+    this.#step({ kind: "tick" });
+  }
+
+  #after(spanUs: number, act: () => void): void {
+    const deaths = this.#deaths;
+    this.#world.clock.after(spanUs, () => {
+      if (deaths === this.#deaths) this.#pause.passTimer(act);
+    });
+  }
+
+  #dispatch(event: PoolEvent): void {
+    this.#pause.pass(() => this.#step(event));
+  }
+
+  #step(event: PoolEvent): void {
+    const at = this.#world.clock.now();
+    const clocks = { now: this.#clock.read(at), wallMs: this.#clock.wall(at) };
+    this.#world.guarded(this.name, () => {
+      for (const effect of this.#core?.step(event, clocks) ?? []) this.#perform(effect);
+    });
+  }
+
+  #perform(effect: PoolEffect): void {
+    if (effect.kind === "send") {
+      this.#peers.get(effect.peer)?.(effect.message);
+    } else if (effect.kind === "send-switch") {
+      this.#switches.get(effect.switch)?.send(effect.conn, onRunClock(this.#clock, effect.frame));
+    } else if (effect.kind === "note") {
+      this.#world.log.report(this.source, effect.note.what, effect.note);
+    } else if (effect.kind === "mark") {
+      this.#world.log.mark(effect.mark);
+    } else if (effect.kind === "commit") {
+      this.#queues.get(effect.vm)?.commit(effect.token, effect.ops);
+    } else if (effect.kind === "read-volumes") {
+      this.#queues.get(effect.vm)?.readAll(effect.token);
+    } else {
+      this.#machines.get(effect.vm)?.perform(effect);
+    }
+  }
+}

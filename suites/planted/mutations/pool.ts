@@ -1,0 +1,43 @@
+/** Fencing and restart bugs of a Level 1 pool. */
+import type { Mutation } from "./mutation.ts";
+
+export const POOL_MUTATIONS: readonly Mutation[] = [
+  {
+    name: "pool storage accepts a stale fencing token",
+    rule: "HA3",
+    edits: [
+      {
+        file: "node/core/pool/shared-disk.ts",
+        find: "if (!sameToken(access.token, this.#page.gen)) {",
+        replace: "if (this.#page.gen === null) {",
+      },
+    ],
+  },
+  {
+    name: "a pool host keeps its VMs after its lease expired",
+    rule: "HA1",
+    edits: [
+      {
+        file: "node/core/pool/membership.ts",
+        find: 'if (!this.hasLease(now)) return "the storage lease expired";',
+        replace: "",
+      },
+    ],
+  },
+  {
+    name: "a pool host replies before the storage has the write",
+    rule: "HA4",
+    edits: [
+      {
+        file: "node/core/pool/instance.ts",
+        find: "this.disk.flushed()",
+        replace: "Number.POSITIVE_INFINITY",
+      },
+    ],
+  },
+  {
+    name: "a pool host that cannot hear the storage counts as live",
+    rule: "HA6",
+    edits: [{ file: "node/core/pool/storage.ts", find: "if (hasLease)", replace: "if (true)" }],
+  },
+];
