@@ -71,6 +71,13 @@ module.exports = {
       to: { circular: true },
     },
     {
+      name: "no-folder-cycles",
+      severity: "error",
+      scope: "folder",
+      from: { path: "^(node|harness|chaos|reports)(/|$)" },
+      to: { circular: true },
+    },
+    {
       name: "every-import-resolves",
       severity: "error",
       from: {},
@@ -86,6 +93,6 @@ module.exports = {
       conditionNames: ["import", "node", "default", "types"],
     },
     doNotFollow: { path: "node_modules" },
-    exclude: { path: "^(node/guests|dist)/" },
+    exclude: { path: "^(node/guests|chaos/init/templates|dist)/" },
   },
 };

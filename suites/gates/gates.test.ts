@@ -20,6 +20,9 @@ const imports = Object.fromEntries(
 );
 
 const PLANTED = {
+  "chaos/left/down.ts": 'import "../right/leaf.ts";\n',
+  "chaos/right/leaf.ts": "export {};\n",
+  "chaos/right/up.ts": 'import "../left/down.ts";\n',
   "harness/record/planted-dead.ts": "export const dead = 1;\n",
   "harness/record/types.ts":
     "export const RECORD_SCHEMA = 1;\n\nexport const plantedDeadExport = 2;\n",
@@ -52,6 +55,7 @@ await t.test("what is planted against a rule fails the gate of that rule", async
   await t.test("an import against the layers is named with its rule", async (t) => {
     const cruised = /(\d+) modules, \d+ dependencies cruised/.exec(output);
     t.ok(Number(cruised?.[1]) > Object.keys(imports).length, "the cruiser saw the tree");
+    t.match(output, "error no-folder-cycles: chaos/left", "folders that import each other");
     for (const [rule, { path }] of Object.entries(IMPORTS_PLANTED)) {
       t.match(output, new RegExp(`error ${rule}: ${path}`), `${rule} is broken by ${path}`);
     }
