@@ -12,9 +12,8 @@ export type { Cluster, Injected, Verdict } from "./suite/cluster.ts";
 export type { ClusterOptions } from "./suite/options.ts";
 
 /**
- * Brings up a cluster and returns when it is redundant and serves.
- *
- * @throws HarnessError with the code of what failed (docs/reference/errors.md); then nothing is left running
+ * Starts a cluster and resolves once it is redundant and serving.
+ * @throws HarnessError (docs/reference/errors.md), after stopping everything it started
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   if (options.bed !== "compose") return openCluster(options, process.env);

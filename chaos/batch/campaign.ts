@@ -1,4 +1,4 @@
-/** What a campaign came to so far, in a file, so that it can be stopped and gone on with at any time. */
+/** A campaign's progress, saved in a file so that it can be resumed. */
 import { dirname } from "node:path";
 import {
   type CampaignFailure,
@@ -35,7 +35,7 @@ export class Campaign {
     this.#nextToTake = state.next;
   }
 
-  /** @throws UsageError when it is to be resumed and there is nothing of the same program and seeds */
+  /** @throws UsageError if there is no campaign of this commit and these seeds to resume */
   static open(of: {
     readonly file: string;
     readonly profile: string;
@@ -66,7 +66,7 @@ export class Campaign {
     return seed < this.#state.next || this.#state.early.includes(seed);
   }
 
-  /** The next seed that nobody runs; null: there is none. */
+  /** Reserves the next seed; null if none is left. */
   take(): number | null {
     const { last, early } = this.#state;
     while (early.includes(this.#nextToTake)) this.#nextToTake += 1;
@@ -76,7 +76,7 @@ export class Campaign {
     return seed;
   }
 
-  /** @returns what is to be told at once; null: it passed */
+  /** @returns the failure to report, or null if the seed passed */
   add(
     seed: number,
     { verdict, folder, covered }: SeedOutcome,

@@ -9,7 +9,7 @@ import type { Place } from "./types.ts";
 export interface PlanRunsAsked {
   /** Folder for run folders. */
   readonly out: string;
-  /** Of the program, for the record. */
+  /** Faultline's commit, for the record. */
   readonly commit: string;
   /** Program in place of the built host; absent: none. */
   readonly hostCommand?: readonly string[] | undefined;

@@ -1,4 +1,4 @@
-/** The values of `--reporter`. Kept apart from the reporters so that `--help` loads none of them. */
+/** The values of `--reporter`. Separate from the reporters, so that `--help` loads none. */
 export const REPORTERS = ["junit", "tap", "csv", "html", "github", "json"] as const;
 
 export interface ReporterChoice {

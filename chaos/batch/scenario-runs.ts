@@ -32,7 +32,7 @@ export interface RunsAsked {
   readonly out: string;
   /** Program in place of the built host; absent: none. */
   readonly hostCommand?: readonly string[] | undefined;
-  /** Of the program, for the record. */
+  /** Faultline's commit, for the record. */
   readonly commit: string;
   /** Records only runs that do not pass, by running them again. For bed `sim` only. */
   readonly isLean?: boolean;

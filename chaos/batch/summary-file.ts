@@ -31,7 +31,7 @@ const verdictSchema = v.object({
   ),
   calmWriteMs: v.optional(v.object({ p50: figure })),
 });
-/** The fields that a comparison reads. A merge reads all fields, and verifies the checksum first. */
+/** The fields that a comparison reads. A merge verifies the checksum and reads all fields. */
 const summarySchema = v.object({
   schema: v.literal(RECORD_SCHEMA),
   command: v.picklist(["run", "sim", "suite"]),

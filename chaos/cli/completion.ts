@@ -1,6 +1,6 @@
 /** Completion for shells, made from the program's own commands and options. */
 
-/** What commander knows of a command; its own type has the types of every option in it. */
+/** A commander command without its option types. */
 export interface CommandLike {
   name(): string;
   readonly options: readonly {
@@ -54,6 +54,6 @@ _faultline_npx() {
 # Another program's completion of npx stays.
 ${IS_NPX_TAKEN[shell]} || complete -o default -F _faultline_npx npx
 `;
-  // zsh runs bash's completions once it is told to.
+  // zsh runs bash completions through bashcompinit.
   return shell === "bash" ? script : `autoload -U +X bashcompinit && bashcompinit\n${script}`;
 }

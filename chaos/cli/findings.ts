@@ -1,4 +1,4 @@
-/** The layout shared by `check` and `audit`. Both print text from users' files, so it is escaped. */
+/** The layout of `check` and `audit`. Both print text from users' files, so it is escaped. */
 
 import { escapeControls } from "../../harness/input/escape.ts";
 import type { Verdict } from "../../harness/record/types.ts";

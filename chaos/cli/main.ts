@@ -1,4 +1,4 @@
-/** Composition root of the command: the only place that reads the process's arguments, environment, terminal and signals. */
+/** The entry point, and the only reader of arguments, environment, terminal and signals. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { packageRoot } from "../../harness/package-paths.ts";
@@ -23,7 +23,7 @@ function screenOf(stream: NodeJS.WriteStream): Screen {
   };
 }
 
-/** Text written to a pipe whose reader has gone is dropped: the run goes on to its end. */
+/** Drops output to a closed pipe, so that the run still finishes. */
 function writerOf(stream: NodeJS.WriteStream): (text: string) => void {
   stream.on("error", () => undefined);
   return (text) => {

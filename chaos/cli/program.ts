@@ -1,4 +1,4 @@
-/** The commands and their options. What a command does is loaded when it is called: `--help` waits for no bed and no library. */
+/** Declares commands and options. Implementations load on demand to keep `--help` fast. */
 import { Argument, Command, CommanderError } from "@commander-js/extra-typings";
 import { escapeLines } from "../../harness/input/escape.ts";
 import { addClusterCommands } from "./cluster-program.ts";

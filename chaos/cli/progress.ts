@@ -1,7 +1,7 @@
 import { painter, wrap } from "../../reports/screen.ts";
 import type { Shell } from "./shell.ts";
 
-/** Lines with the time since the first one, on stderr, so that stdout holds the result alone. */
+/** Prints lines with the elapsed time on stderr, leaving stdout to the result. */
 export function progressTo(
   shell: Shell,
   { isQuiet }: { readonly isQuiet: boolean },

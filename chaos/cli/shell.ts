@@ -1,4 +1,4 @@
-/** What a command may use of the process that it runs in. Read once in `main.ts`, handed on from there. */
+/** The process context that `main.ts` passes to commands. */
 import type { Screen } from "../../reports/screen.ts";
 
 export interface Shell {
@@ -12,7 +12,7 @@ export interface Shell {
   readonly err: (text: string) => void;
   readonly outScreen: Screen;
   readonly errScreen: Screen;
-  /** Aborted by Ctrl-C. The end of stdin is no wish to stop: nobody reads it. */
+  /** Aborted by Ctrl-C, but not by the end of stdin. */
   readonly signal: AbortSignal;
   /**
    * Restores the default action of signals, which ends the process even during a long computation.

@@ -31,7 +31,7 @@ export interface SimCommandOptions extends ReportOptions {
   readonly jobs?: number | undefined;
   /** A Redis URL. Its workers run the seeds in place of local threads. */
   readonly queue?: string | undefined;
-  /** No seed is begun after so long. */
+  /** No seed starts after this time. */
   readonly minutes?: number | undefined;
   readonly keepGoing: boolean;
   readonly resume: boolean;
@@ -40,7 +40,7 @@ export interface SimCommandOptions extends ReportOptions {
   readonly json: boolean;
 }
 
-/** How often progress is told: on a terminal, and where lines are kept. Unit: milliseconds. */
+/** Milliseconds between progress lines, on a terminal and in a log. */
 const TELL_EVERY = { tty: 2_000, log: 30_000 } as const;
 
 /**

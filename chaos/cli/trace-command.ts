@@ -1,4 +1,4 @@
-/** Prints what happened in a run as a table, from its record alone. */
+/** `faultline trace`: prints a run's record as a table. */
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import {
@@ -31,9 +31,8 @@ export interface TraceCommandOptions {
 }
 
 /**
- * @returns the exit status: done, whatever the verdict is
- * @throws UsageError when there is no such folder, it is no run's, or what is asked for is not in it; HarnessError BAD_RECORD naming file
- * and line
+ * @returns exit status 0, whatever the run's verdict
+ * @throws UsageError if the run or the selection does not exist; HarnessError BAD_RECORD
  */
 export function traceCommand(given: string, options: TraceCommandOptions, shell: Shell): number {
   const { host = null, link = null, vm = null, block = null, around, lines } = options;

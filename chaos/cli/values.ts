@@ -9,7 +9,7 @@ import {
 } from "../../harness/input/quantities.ts";
 import { PROTECTIONS, type Protection } from "../plan/steps.ts";
 
-/** Where records and clusters are, unless `--out` says otherwise. */
+/** The default of `--out`. */
 export const OUT_FOLDER = ".faultline";
 
 const SEED_MAX = 2_147_483_647;

@@ -1,4 +1,4 @@
-/** What the checkers are given, from a run's record alone: a verdict can be reached again wherever the folder is. */
+/** The checkers' input. It comes only from the record, so any stored run can be rechecked. */
 import { AUDIT, type AuditFigures, auditOf } from "../../harness/check/disk/audit-event.ts";
 import { numberField, textField } from "../../harness/check/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../harness/record/types.ts";
@@ -7,7 +7,7 @@ import type { Proof } from "../faults/fault.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { InjectedFault, MissedStep } from "../timeline/timeline.ts";
 
-/** From this event of the harness on a person has the cluster: what he does is no part of the run. */
+/** After this event the user controls the cluster, and nothing counts for the run. */
 export const HANDED_OVER = "handed-over";
 
 const FAULT_PHASE_ENDS = ["converged", "not-converged", "not-redundant"];
@@ -28,7 +28,7 @@ export interface Evidence {
   readonly watchedTo: Micros | null;
   /** At the end of the fault phase. Null: the run did not get there. */
   readonly audit: AuditFigures | null;
-  /** After everything was healed and read back. Null: the run did not get there, or is of a release that did not look again. */
+  /** The audit after healing and read-back. Null for unfinished runs and older records. */
   readonly auditAtEnd: AuditFigures | null;
 }
 

@@ -1,4 +1,4 @@
-/** What a scenario expects of the run beyond the checks: judged from the record, by what hosts said and clients measured. */
+/** Checks a scenario's `expect` section against the record. */
 import { redundantAfter } from "../../harness/check/recovery/stages.ts";
 import type {
   CheckResult,
@@ -24,9 +24,9 @@ export interface ExpectationInput {
   readonly events: readonly RunEvent[];
   readonly faults: readonly SeenFault[];
   readonly recovery: readonly Recovery[];
-  /** The longest time without an answer before the first fault: what this machine does to everybody. Unit: milliseconds. 0 in simulated time. */
+  /** The longest gap before the first fault, which measures machine noise. 0 in `sim`. */
   readonly calmGapMs: number;
-  /** Of the clients, by how they ended. */
+  /** Client operations by outcome. */
   readonly operations: VerdictDocument["operations"];
 }
 
@@ -76,7 +76,7 @@ export function checkExpectations(input: ExpectationInput): readonly CheckResult
   return [{ name, verdict: "pass", why: found.map(({ why }) => why).join("; ") }];
 }
 
-/** A host that the teardown kills a moment later than its peer goes on alone first. */
+/** Excludes the teardown, in which the host that is killed last may go standalone. */
 function beforeTeardown(events: readonly RunEvent[]): readonly RunEvent[] {
   const end = events.find(({ source, what }) => source === "harness" && what === "teardown");
   return end === undefined ? events : events.filter(({ at }) => at < end.at);
@@ -101,7 +101,7 @@ function count(
   return { verdict: found >= min && found <= max ? "pass" : "fail", why };
 }
 
-/** Boots that nobody had announced before the first fault. */
+/** Boots first announced after the first fault. */
 function bootsIn(events: readonly RunEvent[], since: Micros): number {
   const boots = (isMeant: (at: Micros) => boolean): ReadonlySet<unknown> =>
     new Set(events.filter((it) => isAnnouncement(it) && isMeant(it.at)).map(({ boot }) => boot));
@@ -118,7 +118,7 @@ function aloneIn(events: readonly RunEvent[]): number {
   return new Set(alone.map(({ source }) => source)).size;
 }
 
-/** Said by the switch, which outlives the hosts. */
+/** Reported by the switch, which outlives the hosts. */
 function resetsIn(events: readonly RunEvent[]): number {
   const counts = events.flatMap(({ source, what, count: sessions }) => {
     const isReset = source.startsWith("switch ") && what === "sessions-reset";
@@ -150,7 +150,7 @@ function judgeResync(events: readonly RunEvent[], kind: "delta" | "full"): Found
   return { verdict: others.length === 0 ? "pass" : "fail", why };
 }
 
-/** What is left of a full resync that was interrupted is copied as a delta. */
+/** An interrupted full resync continues as a delta. */
 function isFullAtFirst(end: RunEvent, events: readonly RunEvent[]): boolean {
   if (end["isFull"] === true) return true;
   const before = events.filter((it) => it.what === "resync" && it.source === end.source);
@@ -179,7 +179,7 @@ function judgeIdle(fault: SeenFault | undefined, step: number, events: readonly 
 const RESYNC = { what: "resync", inside: ["started", "progress"] } as const;
 const JOIN = { what: "lockstep", inside: ["joining"] } as const;
 
-/** A fault that was meant for a resync, or a join, and missed it says nothing, and what follows from it is no failure. */
+/** A fault that missed its resync or join proves nothing, so its effects are not a failure. */
 function judgeInstant(
   fault: SeenFault | undefined,
   step: number,

@@ -1,4 +1,4 @@
-/** What a run amounts to: every checker that the plan asks for, and what must be true of any run before its verdict counts. */
+/** Computes a run's verdict from the plan's checkers and the checks that apply to every run. */
 
 import { type DurabilityFigures, durabilityOf } from "../../harness/check/durability/durability.ts";
 import { judgeWrites } from "../../harness/check/durability/read-back.ts";
@@ -132,7 +132,7 @@ function spansOf(
   return { availabilityOverMs, calmWriteMs };
 }
 
-/** A scenario that asks for this check expects two hosts to go on alone; the other checks then judge each side by itself. */
+/** Requesting this check declares a split brain. The other checks then run on each side. */
 export function isSplitExpected({
   checks,
   swarm,
@@ -141,7 +141,7 @@ export function isSplitExpected({
   return checks.includes("split-brain") || (swarm && topology.peerLoss === "continue");
 }
 
-/** What every check of a run draws on. */
+/** The input shared by all checks. */
 interface Checked {
   readonly operations: readonly Operation[];
   readonly split: Guarded<SplitBrainFigures & { readonly sides: Sides | null }>;
@@ -178,8 +178,8 @@ function runCheckers(evidence: Evidence, operations: readonly Operation[]): Chec
 }
 
 /**
- * Judges a run that its rig could not bring to its end: only what the system under test did wrong by its own account counts, for that may
- * be what stopped the rig. Null: nothing of the kind.
+ * Checks a run that the harness could not finish. Only violations reported by the system count,
+ * since they may be the cause. Null if there are none.
  */
 export function judgeUnfinished(events: readonly RunEvent[]): Judged | null {
   const checks = [
@@ -203,7 +203,7 @@ const NO_DIVERGENCE: VerdictDocument["divergence"] = {
   way: "none",
 };
 
-/** Figures of a run that nobody judged. Its `verdict` is the caller's. */
+/** Empty figures for an unchecked run. The caller sets `verdict`. */
 export const NOTHING_JUDGED: Omit<Judged, "verdict"> = {
   checks: [],
   recovery: [],
@@ -220,7 +220,7 @@ function checkOf(name: CheckName, evidence: Evidence, run: Checked): CheckResult
   switch (name) {
     case "linearizability": {
       const sides = run.split.figures?.sides ?? null;
-      // What a seed comes to must not depend on how fast this machine is.
+      // A seed's verdict must not depend on the speed of this machine.
       const budget = isSimulated(plan.bed) ? { budgetMs: Number.POSITIVE_INFINITY } : {};
       return guardChecker(name, () =>
         sides === null
@@ -241,7 +241,7 @@ function checkOf(name: CheckName, evidence: Evidence, run: Checked): CheckResult
     case "recovery":
       return run.recovery.check;
     case "split-brain":
-      // Without a fault nobody had a reason to part.
+      // No split is expected without a fault.
       return injected.length === 0 && run.split.figures?.splitBrain === null
         ? { name, verdict: "unknown", why: NOT_INJECTED }
         : run.split.check;
@@ -250,7 +250,7 @@ function checkOf(name: CheckName, evidence: Evidence, run: Checked): CheckResult
   }
 }
 
-/** A fault that did not bite, or never came, tests nothing. */
+/** A fault that was not injected, or had no effect, tests nothing. */
 function checkFaults({ plan, injected, missed, events, vm }: Evidence): CheckResult {
   const name = "faults";
   const early = events.find(({ source, what }) => source === "harness" && what === "not-redundant");
@@ -277,7 +277,7 @@ function checkFaults({ plan, injected, missed, events, vm }: Evidence): CheckRes
   return { name, verdict: hasAll ? "pass" : "unknown", why };
 }
 
-/** That a VM was moved is more than its former host's word: another one went on with it, or a host ended before it could. */
+/** A move counts only if another host resumed the VM, or a host exited before it could. */
 function hasMoved({ step, target, at }: InjectedFault, events: readonly RunEvent[]): boolean {
   if (isFaultStep(step) || (step.operator !== "migrate" && step.operator !== "switch-over"))
     return true;
@@ -292,8 +292,8 @@ function hasMoved({ step, target, at }: InjectedFault, events: readonly RunEvent
 }
 
 /**
- * Counted from the clients' history, which is exact in every bed. In real time a fault cannot be aimed within a round trip, so there a
- * miss is only reported.
+ * Counts from the client history, which is exact in every bed. A real-time fault cannot be aimed
+ * within a round trip, so there a miss is only reported.
  */
 function checkUnfinishedWrites(
   { plan, injected }: Evidence,
@@ -350,9 +350,8 @@ function isOfBrokenDisk({ status, process }: ProcessExit, { injected }: Evidence
 }
 
 /**
- * A process that ended without being told to, however politely, was not there when it was needed.
- *
- * @param by `areRulesChecked`: the check `invariants` tells of processes that ended themselves on a broken rule
+ * Fails on any unrequested exit, even a clean one.
+ * @param by with `areRulesChecked`, exits on a violation are left to the `invariants` check
  */
 function checkProcesses(
   exits: readonly ProcessExit[],

@@ -1,11 +1,11 @@
-/** Why a run failed, in words that stay the same where instants and figures do not: two runs with equal reasons show one mistake. */
+/** Identifies a failure without times or figures, so that two runs can be compared. */
 import type { CheckResult } from "../../harness/record/types.ts";
 
 const BROKEN_RULE = /^(.+?) at \d+\.\d{3} ms: /;
 /** Records of version 0.1.0 use the second wording. */
 const ABORTED = /^\S+ (?:aborted|ended itself) at /;
 
-/** Names of the checks that failed, each once, in order; of `invariants` also the rule. Empty: none failed. What is only unknown does not count. */
+/** The distinct names of the failed checks, in order, with the rule for `invariants`. */
 export function reasonOf(
   checks: readonly Pick<CheckResult, "name" | "verdict" | "why">[],
 ): readonly string[] {

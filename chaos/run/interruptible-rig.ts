@@ -1,13 +1,13 @@
 /**
- * A rig whose waits end when a person interrupts the run. Nothing goes on behind the back of the teardown: a wait that is left pending has
- * no consequences, what has any (starting clients, killing) is awaited to its end, and every call from then on is refused, unless it mends.
+ * Makes a rig interruptible without racing the teardown. Waits are abandoned, calls with side
+ * effects are awaited, and later calls are refused unless they observe or heal.
  */
 
 import { setImmediate } from "node:timers/promises";
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { PairRig, Rig, Workload } from "../../harness/rig/rig.ts";
 
-/** A person ended the run; nothing is wrong. */
+/** The user interrupted the run. */
 export class Interrupted extends Error {
   override readonly name = "Interrupted";
 }

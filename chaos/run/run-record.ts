@@ -5,12 +5,12 @@ import type { RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { openEvents, writeDocument } from "../../harness/record/writer.ts";
 import type { Plan } from "../plan/plan.ts";
 
-/** The folder of one run, filled as the run goes on: whatever ends it, what is there can be read. */
+/** A run's folder. It is written incrementally and stays readable however the run ends. */
 export interface RunRecord {
   /** Empty: nothing is written. */
   readonly folder: string;
   readonly historyPath: string;
-  /** From here on new events of the source reach `events.ndjson` by themselves. The source only ever grows. */
+  /** Starts copying new events to `events.ndjson`. The source must be append-only. */
   follow(events: () => readonly RunEvent[]): void;
   /** Adds an event that no rig reports. */
   add(event: RunEvent): void;
@@ -29,7 +29,7 @@ export function openRunRecord(options: {
   readonly root: string;
   readonly startedAt: Date;
   readonly plan: Plan;
-  /** Facts of the machine, which `environment.json` alone holds. */
+  /** Machine details, stored only in `environment.json`. */
   readonly environment: Readonly<Record<string, unknown>>;
 }): RunRecord {
   const { root, startedAt, plan, environment } = options;
@@ -57,7 +57,7 @@ export function openRunRecord(options: {
   };
 }
 
-/** Nothing of the run reaches a file: its rig holds all that a verdict needs. Only for beds that keep their history themselves. */
+/** A record that writes no files, for beds that keep the history in memory. */
 export function unwrittenRecord(): RunRecord {
   let source: () => readonly RunEvent[] = () => [];
   const added: RunEvent[] = [];

@@ -1,6 +1,6 @@
 /**
- * One run: plan → bed → load → faults → convergence → final reads → audit of the disks → teardown → verdict. The folder is written from
- * the first moment, and whatever goes wrong, the bed is torn down and a verdict stands in it.
+ * One run: plan → bed → load → faults → convergence → final reads → disk audit → teardown →
+ * verdict. After any error, the bed is still torn down and a verdict is written.
  */
 import { existsSync, statfsSync } from "node:fs";
 import { HarnessError } from "../../harness/errors.ts";
@@ -23,7 +23,7 @@ import { openRunRecord, type RunRecord, unwrittenRecord } from "./run-record.ts"
 /** Less than this left in a run's file system may have failed any write of the run. Unit: bytes. */
 const SPACE_LEFT_MIN = 256 * 1024;
 
-/** Brings up the bed that the plan names. The run's folder exists; the bed writes `history.ndjson` and logs into it. */
+/** Starts the plan's bed, which writes `history.ndjson` and logs into the existing run folder. */
 export type StartBed = (
   spec: ClusterSpec,
   run: {
@@ -32,7 +32,7 @@ export type StartBed = (
     readonly scenario: string;
     readonly plan: Plan;
     readonly onProgress: (line: string) => void;
-    /** Aborted: nobody waits for the bed any more; it may reject with anything. */
+    /** Once this is aborted, the start may reject with any error. */
     readonly signal?: AbortSignal | undefined;
   },
 ) => Promise<Rig>;
@@ -42,23 +42,23 @@ export interface RunOptions {
   /** The run's folder is made in `<runRoot>/runs/`. */
   readonly runRoot: string;
   readonly startedAt: Date;
-  /** Of the program, for the record. */
+  /** Faultline's commit, for the record. */
   readonly commit: string;
   /** Facts of the machine, for `environment.json`. */
   readonly environment: Readonly<Record<string, unknown>>;
   /** A command that can be pasted, by the run's folder. */
   readonly replayOf: (folder: string) => string;
-  /** One line for people, without its end. */
+  /** Receives progress lines, without the newline. */
   readonly onProgress: (line: string) => void;
-  /** Hands the cluster to a person before everything is ended, if the run has not passed; everything waits for it, and nothing of it is judged. */
+  /** Hands the cluster to the user if the run did not pass. The teardown waits for it. */
   readonly keep?: (rig: Rig, left: LeftBehind) => Promise<void>;
-  /** False: nothing is written; for a simulated run, which can be had again at any time. Default: true. */
+  /** False writes no files, for simulated runs, which can be repeated. Default true. */
   readonly isRecorded?: boolean;
   /** Ends the run early: the bed is torn down, the record is kept, the verdict is `unknown`. */
   readonly signal?: AbortSignal;
 }
 
-/** What a run that did not pass leaves to the person who looks at its cluster. */
+/** The state of a failed run when its cluster is handed over. */
 export interface LeftBehind {
   readonly verdict: VerdictDocument;
   readonly faults: readonly OpenFault[];
@@ -78,11 +78,11 @@ export interface Covered {
   readonly us: Micros;
   /** Steps of the bed; 0 where they are not counted. */
   readonly steps: number;
-  /** Rare branches of the core that were reached, by name: how often. Empty where they are not counted. */
+  /** Hits for each coverage point. Empty in beds that do not count them. */
   readonly marks: Readonly<Record<string, number>>;
 }
 
-/** Rejects with HarnessError RUN_FOLDER when nothing can be recorded; everything else becomes a verdict. */
+/** Rejects with HarnessError RUN_FOLDER if it cannot record. Other errors become a verdict. */
 export async function runScenario(plan: Plan, options: RunOptions): Promise<RunOutcome> {
   const { runRoot: root, startedAt, environment } = options;
   const record =
@@ -105,13 +105,13 @@ export async function runScenario(plan: Plan, options: RunOptions): Promise<RunO
   };
 }
 
-/** What a run came to, however far it got. */
+/** The result of a complete or partial run. */
 interface Performed {
   readonly rig: Rig | null;
   readonly timeline: Timeline | null;
-  /** It got as far as its audit. */
+  /** The run reached its audit. */
   readonly isFinished: boolean;
-  /** What kept it from its end, or from ending everything. */
+  /** The error that stopped the run or its teardown. */
   readonly failure: unknown;
 }
 
@@ -142,7 +142,7 @@ function coveredBy(rig: Rig | null): Covered {
   return { us: rig.now(), steps: rig.steps ?? 0, marks: Object.fromEntries(rig.marks ?? []) };
 }
 
-/** The verdict of a run whose cluster a person was given: it was made before. Null: nobody was. */
+/** Returns the verdict from before the handover, or null if there was no handover. */
 async function handOver(plan: Plan, of: Concluded): Promise<VerdictDocument | null> {
   const { rig, timeline, failure } = of.run;
   const { keep, onProgress } = of.options;
@@ -157,7 +157,7 @@ async function handOver(plan: Plan, of: Concluded): Promise<VerdictDocument | nu
   if (verdict.verdict === "pass") return null;
   rig.report(HANDED_OVER, {});
   const left = { verdict, faults: timeline?.open() ?? [] };
-  // Who looks at it must not keep it from being ended.
+  // An error here must not prevent the teardown.
   await keep(rig, left).catch((error: unknown) => onProgress(messageOf(error)));
   return verdict;
 }
@@ -184,7 +184,7 @@ async function drive(
   const hasConverged = await untilConverged(plan, { rig, timeline, onProgress });
   // A resync that is still running fails `convergence`; its backlog is not divergence.
   const mustBeEqual = hasConverged && isEqualityOwed(plan);
-  // Whatever the plan waited for: of a pair that says that it is whole no intent excuses a difference, only a fault that it cannot see.
+  // If the pair reports redundancy, only a fault it cannot detect excuses a difference.
   const isWhole =
     (plan.swarm || timeline.injected().length > 0) &&
     rig.isRedundant() &&
@@ -227,12 +227,12 @@ async function untilConverged(
 }
 
 const ANSWERING_WITHIN_US = 2_000_000;
-/** Of answers one after the other: clients that have asked again have read the one before. */
+/** A span of consecutive replies. A client that sends again has read the previous reply. */
 const ANSWERING_FOR_US = 20_000;
 
 /**
- * What is measured ends with an answer, where there is one: on a busy machine a process gets no core for a while, and a service that was silent at the end would not be known to have
- * come back. Simulated processes always have one.
+ * Ends the measurement on a reply if possible. On a busy machine, a scheduling stall at the end
+ * would look like a service that never returned.
  */
 async function untilAnswering(rig: Rig, since: Micros): Promise<void> {
   const isAnswering = (): boolean => rig.hasRepliedSince?.(since + ANSWERING_FOR_US) ?? true;
@@ -263,7 +263,7 @@ async function endOf({ rig, timeline, isFinished }: Performed): Promise<unknown>
     // A run that ended early may have left links cut on a proxy that outlives it.
     if (!isFinished) await timeline?.healAll();
   } catch {
-    // Nothing more can be mended; the teardown says what is left.
+    // Healing failed. The teardown reports what is left.
   }
   rig.report("teardown", {});
   try {
@@ -321,7 +321,7 @@ function conclude(plan: Plan, { run, record, options }: Concluded): VerdictDocum
   return broken(failure);
 }
 
-/** Processes write disks, stores and logs into the run's folder: where no space is left, their failures say nothing about them. Null: there is space. */
+/** Reports a full run folder, which makes process failures meaningless. Null if there is space. */
 function spaceFailure(folder: string): HarnessError | null {
   const { bavail, bsize } = statfsSync(folder);
   const left = bavail * bsize;
@@ -332,12 +332,12 @@ function spaceFailure(folder: string): HarnessError | null {
   });
 }
 
-/** The core of a simulated host runs in this process: a rule that it breaks is a finding, not a failure of the rig. */
+/** A simulated core runs in this process. Its violations are findings, not harness errors. */
 function isRuleOfCore(failure: unknown, { bed }: Plan): failure is Error {
   return isSimulated(bed) && failure instanceof Error && failure.name === "InvariantViolation";
 }
 
-/** In simulated time nothing of the rig keeps a pair from becoming redundant, or its guest from answering. */
+/** In the simulator, a failure to become redundant or to serve is never the harness's fault. */
 function stuckAtStart(failure: unknown, { bed }: Plan): string | null {
   const isStuck =
     failure instanceof HarnessError &&
@@ -345,7 +345,7 @@ function stuckAtStart(failure: unknown, { bed }: Plan): string | null {
   return isSimulated(bed) && isStuck ? failure.message : null;
 }
 
-/** It is whole once the clients have finished, or the bed is torn down. */
+/** The history is complete after the clients finish or the bed is torn down. */
 function historyOf(
   rig: Rig | null,
   { historyPath }: RunRecord,

@@ -1,12 +1,12 @@
 /**
- * Delta debugging (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002): finds a part of a list of which no single item
- * can be left out any more, in few tries where a few items matter.
+ * Delta debugging (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input",
+ * 2002). Finds a failing sublist from which no single item can be removed.
  */
 
 /**
- * @param items that fail as they are: this is not tried again
- * @param isFailing asked of a part, in the items' order; false also when no more tries are to be made
- * @returns the part; it has at least one item, unless there were none
+ * @param items known to fail, and not tested again
+ * @param isFailing tests a sublist; returns false once the budget is spent
+ * @returns at least one item, unless `items` is empty
  */
 export async function ddmin<Item>(
   items: readonly Item[],
@@ -29,7 +29,7 @@ export async function ddmin<Item>(
   return left;
 }
 
-/** First a part alone, then everything but one of them. */
+/** Tests each part, then each complement. */
 async function firstFailing<Item>(
   items: readonly Item[],
   parts: readonly (readonly Item[])[],
@@ -38,7 +38,7 @@ async function firstFailing<Item>(
   for (const part of parts) {
     if (await isFailing(part)) return { items: part, isPart: true };
   }
-  // Of two halves each is what the other leaves.
+  // Two halves are each other's complement.
   if (parts.length === 2) return null;
   for (const part of parts) {
     const rest = items.filter((item) => !part.includes(item));

@@ -1,4 +1,4 @@
-/** A plan as a scenario file that draws nothing: what a scenario can say of it, and in comments what it cannot. */
+/** Renders a plan as a scenario with no random values. Other fields become comments. */
 import { stringify } from "yaml";
 import { canonicalJson } from "../../harness/record/json.ts";
 import { type Plan, planRun } from "../plan/plan.ts";
@@ -7,7 +7,7 @@ import { isFaultStep, type PlanStep } from "../plan/steps.ts";
 
 export interface ScenarioText {
   readonly text: string;
-  /** Where the plan that the scenario gives is another one: a field each, with both values. Empty: it is the same plan. */
+  /** The fields in which the scenario's plan differs from this one, with both values. */
   readonly unsaid: readonly string[];
 }
 
@@ -25,7 +25,7 @@ export function scenarioText(plan: Plan, name: string, head: readonly string[]):
   return { text: `${comments.map((line) => `# ${line}\n`).join("")}${body}`, unsaid };
 }
 
-/** A plan beside which nothing is compared, for people to read and to change. */
+/** Renders a plan for reading and editing. */
 export function planText(plan: Plan, head: readonly string[]): string {
   return `${head.map((line) => `# ${line}\n`).join("")}${stringify(plan, { lineWidth: 0 })}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Reduces a plan that fails to a small one that fails for the same reason: fewer steps first, then plainer ones, a smaller cluster, less load, less time; again
- * until nothing helps. Pure but for the runs that it asks for.
+ * Shrinks a failing plan while it fails for the same reason. It tries fewer steps, simpler steps, a
+ * smaller cluster, less load and less time, until none helps.
  */
 import { canonicalJson } from "../../harness/record/json.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -16,7 +16,7 @@ import {
 
 /** A run that failed for the reason that is looked for. */
 export interface Failure {
-  /** When each step was taken, since the calm phase; null: it was not, before the run ended. Unit: milliseconds. */
+  /** When each step ran, counted from the end of the baseline; null if it did not. */
   readonly takenAtMs: readonly (number | null)[];
 }
 
@@ -89,7 +89,7 @@ class Shrinker {
     this.#phase = "steps";
     const { takenAtMs } = this.#failure;
     const taken = places(this.plan).filter((place) => takenAtMs[place] !== null);
-    // What was not taken before the run failed cannot have been needed.
+    // Steps that had not run by the failure cannot be its cause.
     if (taken.length < this.plan.steps.length) await this.#try(keepSteps(this.plan, taken));
     if (this.plan.steps.length > 0) await this.#try(keepSteps(this.plan, []));
     const base = this.plan;
@@ -105,7 +105,7 @@ class Shrinker {
     });
   }
 
-  /** Takes the first change that helps, and looks anew. */
+  /** Applies the first change that still fails, then starts over. */
   async #whileAny(
     phase: ShrinkState["phase"],
     proposals: (plan: Plan) => readonly Plan[],
@@ -120,7 +120,7 @@ class Shrinker {
     }
   }
 
-  /** True: it fails, and is the smallest plan now. Equal plans are equal runs: none is made twice. */
+  /** Keeps the plan and returns true if it fails. No plan is run twice. */
   async #try(plan: Plan): Promise<boolean> {
     const { fails, isOver, onTry } = this.#options;
     const key = canonicalJson(plan);

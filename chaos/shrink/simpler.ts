@@ -1,4 +1,4 @@
-/** What is simpler than a plan, one change at a time. Each is only a proposal: whether it still fails is for a run to say. */
+/** Proposes simpler variants of a plan, one change at a time. */
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
 import { VOLUME_BLOCKS } from "../plan/choices.ts";
 import { completePlan, type Plan } from "../plan/plan.ts";
@@ -10,7 +10,7 @@ const CALM_SHORT_MS = 50;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The plan with these of its steps alone, by their places, in order. Numbers of steps in other steps follow them; one that names a step that is gone names nothing. */
+/** Keeps the steps at these indices. References between steps are renumbered or dropped. */
 export function keepSteps(plan: Plan, places: readonly number[]): Plan {
   const newNumber = (number: number): number | null => {
     const place = places.indexOf(number - 1);
@@ -19,7 +19,7 @@ export function keepSteps(plan: Plan, places: readonly number[]): Plan {
   const steps = places.flatMap((place, index) => {
     const step = plan.steps[place];
     if (step === undefined) return [];
-    // An image of the instant before a step that is gone is one of the instant before the next one that is left.
+    // A snapshot taken before a removed step moves to the next remaining step.
     const imageOf = (number: number): number | "calm" => {
       const next = places.findIndex((one) => one >= number - 1);
       return next < 0 || next >= index ? "calm" : next + 1;
@@ -47,7 +47,7 @@ function renumber(
   return { ...fields, ...image, when: number === null ? when : { ...when, step: number } };
 }
 
-/** @param takenAtMs when it was taken in the last run, since the calm phase; null: it was not */
+/** @param takenAtMs when the step last ran, after the baseline; null if it did not */
 export function simplerSteps(step: PlanStep, takenAtMs: number | null): readonly Fields[] {
   const fields: Fields = { ...step };
   const { when } = step;
@@ -121,7 +121,7 @@ export function shorterTimes(plan: Plan): readonly Plan[] {
   return [...pulled, ...(isLong ? [withLoad(plan, { calmMs: Math.floor(calmMs / 2) })] : [])];
 }
 
-/** This step and all later ones come so much earlier. */
+/** Moves this step and all later ones earlier. */
 function pull(plan: Plan, from: number, byMs: number): Plan {
   const steps = plan.steps.map((step, place) =>
     place < from || step.atMs === null ? step : { ...step, atMs: Math.max(0, step.atMs - byMs) },

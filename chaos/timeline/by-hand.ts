@@ -1,4 +1,4 @@
-/** Faults that a person injects into a running cluster, one by one, and heals when he likes. */
+/** Faults that a user injects into a live cluster and heals on request. */
 import * as v from "valibot";
 import type { FaultView } from "../../harness/cluster/control.ts";
 import { HarnessError } from "../../harness/errors.ts";
@@ -19,7 +19,7 @@ interface Injected {
   readonly forMs: number | null;
   readonly active: ActiveFault;
   isHealed: boolean;
-  /** Of a healed one. */
+  /** Set once the fault is healed. */
   proof: FaultView["proof"];
   timers: NodeJS.Timeout[];
 }
@@ -36,7 +36,7 @@ export function faultFields(fault: string): readonly string[] {
 export class HandFaults {
   readonly #rig: Rig;
   readonly #images: readonly SavedDisk[];
-  /** Runs what a timer wants done when no call is under way. */
+  /** Runs a timer's action when no other call is in progress. */
   readonly #whenFree: (act: () => Promise<void>) => void;
   readonly #injected: Injected[] = [];
 
@@ -55,7 +55,7 @@ export class HandFaults {
     for (const { fault, active } of by.open) this.#add(fault, null, active);
   }
 
-  /** @throws HarnessError BAD_SCENARIO for a fault that does not exist, wrong fields, or a target that does not exist */
+  /** @throws HarnessError BAD_SCENARIO for an unknown fault, field or target */
   async inject(
     fields: Readonly<Record<string, unknown>>,
     forMs: number | null,
@@ -78,7 +78,10 @@ export class HandFaults {
     return viewOf(injected);
   }
 
-  /** @param id null: all that are active. @throws HarnessError BAD_SCENARIO for an id that was never given */
+  /**
+   * @param id null heals all active faults
+   * @throws HarnessError BAD_SCENARIO for an unknown id
+   */
   async heal(id: number | null): Promise<readonly FaultView[]> {
     const meant = this.#injected.filter((it) => (id === null ? !it.isHealed : it.id === id));
     if (id !== null && meant.length === 0) {
@@ -146,7 +149,7 @@ export class HandFaults {
     injected.isHealed = true;
     injected.proof = active.proof();
     await active.heal();
-    // A plan has another step for that; whoever heals by hand means that it comes back.
+    // Plans use `restart-host` for this, but a user who heals a kill expects the host back.
     if (fault === "kill-host") await this.#rig.start(active.target);
     const { target, at } = active;
     const head = { fault, target, atInjectUs: at, step: id };

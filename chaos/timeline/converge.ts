@@ -1,4 +1,4 @@
-/** When a pair counts as converged, judged by what its hosts say; what they say is judged by the checkers. */
+/** Decides convergence from the hosts' reports. The checkers verify those reports later. */
 
 import { ASKED } from "../../harness/check/pair/choices.ts";
 import type { Micros } from "../../harness/record/types.ts";
@@ -11,12 +11,12 @@ import { unnoticedUs } from "./spans.ts";
 
 export { isRedundant } from "../../harness/rig/pair-state.ts";
 
-/** Fault phase after the last heal where nothing is owed: time enough to claim, boot and be followed. Unit: microseconds. */
+/** Wait after the last heal if no convergence is required: enough to claim, boot and announce. */
 const SETTLE_US = 2_000_000;
-/** Where machines that differ stand still: their whole memory is summed once a second under load, and a bit that flipped last is found then. Unit: microseconds. */
+/** Time to detect a late bit flip. Under load, all memory is checksummed once a second. */
 const COMPARED_US = 2_000_000;
 
-/** An operator's word is carried out in this time, blocks saved and copied, unless another one contradicts it. Unit: microseconds. */
+/** Time for an uncontested `resolve` command to save and copy its blocks. */
 const OBEYED_US = 5_000_000;
 
 /** Every VM runs and accepts requests. */
@@ -52,7 +52,7 @@ function isEachPreElected(rig: Rig): boolean {
   return eachVm(rig).every((vm) => isPreElected(vm.hosts()) || isUnprotected(vm.hosts()));
 }
 
-/** What the plan owes was reached, at this instant; null: not before the deadline. */
+/** Returns when the plan's required state was reached, or null after the deadline. */
 export async function waitForConvergence(
   rig: Rig,
   plan: Plan,
@@ -86,8 +86,9 @@ export async function waitForConvergence(
 }
 
 /**
- * Redundant, once an operator has said whose copy stays of hosts that both went on alone, or whose machine of two that differ and stand still. Who is told first, and whom to keep, is
- * the seed's. What the other host was told before may contradict it: then he tells that one too. Of two machines the one he wants may not be able to go on: then he takes the other.
+ * Acts as the operator after a split brain or a mismatch, until the pair is redundant. The seed
+ * picks the host to command and the side to keep. The command is repeated on a host with a
+ * conflicting one, and the choice changes if the chosen machine cannot continue.
  */
 async function untilResolved(
   rig: RigWith<"pair">,
@@ -104,7 +105,7 @@ async function untilResolved(
   for (;;) {
     if (!(await rig.waitFor(() => isWhole() || isSplit() || isStill(), deadline))) return null;
     if (isWhole()) {
-      // A pair that was whole may stand still a moment later: a flipped bit is found when the machines are compared.
+      // A redundant pair may still halt when the next comparison finds a flipped bit.
       if (!(await rig.waitFor(() => !isWhole(), rig.now() + holdUs))) return rig.now();
       continue;
     }
@@ -116,7 +117,7 @@ async function untilResolved(
   }
 }
 
-/** When the condition has held for `spanUs`; it must come true before the deadline. Null: it did not. */
+/** Returns when the condition had held for `spanUs`; null if it did not start by the deadline. */
 async function waitToLast(
   condition: () => boolean,
   spanUs: Micros,

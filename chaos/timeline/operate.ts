@@ -12,9 +12,8 @@ import { checkVmTarget } from "../faults/vm-target.ts";
 import type { OperatorStep } from "../plan/steps.ts";
 
 /**
- * Gives the command to the host `on`. It has bitten when the host says that it was done, or when a host ended while it was at it.
- *
- * @throws HarnessError BAD_SCENARIO for a target that does not exist, or a dead host
+ * Sends a command to host `on`. It took effect if the host completes it or a host exits meanwhile.
+ * @throws HarnessError BAD_SCENARIO for an unknown target or a dead host
  */
 export async function commandHost(step: OperatorStep, rig: Rig): Promise<ActiveFault> {
   const own = (await rig.command?.(step)) ?? null;
@@ -90,7 +89,7 @@ function isAnswer(last: RunEvent | undefined): boolean {
   return last?.["state"] === "done" || last?.["state"] === "refused";
 }
 
-/** The command was taken, and a host ended before its end: one that is dead answers nothing, and one that is alone cannot do it. */
+/** A host exited after the command was accepted, so it cannot complete. */
 function isCutShort(
   { target, at }: { readonly target: string; readonly at: Micros },
   last: RunEvent | undefined,
@@ -105,7 +104,7 @@ function isCutShort(
   return isTaken && ends.some((end) => begunAt(end, events) <= until);
 }
 
-/** In real time the peer of a killed process knows of its end, and may answer for it, before the harness does: the deed counts. */
+/** Uses the time of the kill, since the peer may react before the harness sees the exit. */
 function begunAt(end: RunEvent, events: readonly RunEvent[]): Micros {
   const deeds = events
     .filter(({ what, target }) => what === "fault" && target === end["process"])

@@ -1,4 +1,4 @@
-/** Takes the steps of a plan in their order and heals each fault when its time has come, while other steps wait for theirs. */
+/** Runs a plan's steps in order and heals each fault on schedule. */
 
 import { HarnessError } from "../../harness/errors.ts";
 import type { Micros } from "../../harness/record/types.ts";
@@ -22,7 +22,7 @@ import { patienceUs } from "./spans.ts";
 import { createCondition } from "./waits.ts";
 
 const WRITE_DEADLINE_US = 2_000_000;
-/** A random plan goes on when what a step waits for does not come. Unit: microseconds. */
+/** A random plan skips a step whose trigger does not occur within this time. */
 const SWARM_WAIT_US = 2_000_000;
 
 /** A step that was taken: a fault that was injected, or a command that was given. */
@@ -34,7 +34,7 @@ export interface InjectedFault {
   readonly proof: Proof | null;
 }
 
-/** A fault whose effect is still there, for whoever mends it by hand. */
+/** A fault that is still active when the user takes over. */
 export interface OpenFault {
   readonly fault: string;
   readonly active: ActiveFault;
@@ -49,14 +49,14 @@ export interface MissedStep {
 
 export interface Timeline {
   /**
-   * Takes every step and performs the heals that have an instant. Resolves after the last of both, and when every command was answered. A pair that is not as the plan takes
-   * it to be when the first fault is due is left alone: what it would do then says nothing about the plan.
+   * Runs all steps and scheduled heals, and awaits the replies to commands. It injects nothing if
+   * the cluster is not in the planned state when the first step is due.
    */
   run(workload: Workload, isAsPlanned: () => boolean): Promise<void>;
   /** Heals whatever is not healed. Safe at any time and any number of times. */
   healAll(): Promise<void>;
   injected(): readonly InjectedFault[];
-  /** What was not healed, and hosts that stay dead after it. */
+  /** Unhealed faults, and hosts that stay dead after healing. */
   open(): readonly OpenFault[];
   missed(): MissedStep | null;
 }
@@ -67,10 +67,10 @@ interface Due {
 }
 
 interface Active extends InjectedFault {
-  /** Of the step, from 1. */
+  /** The step number, from 1. */
   readonly number: number;
   readonly fault: ActiveFault;
-  /** What is still to be healed at an instant of its own, in order. */
+  /** Scheduled heals, in order. */
   due: Due[];
   proof: Proof | null;
   isHealed: boolean;
@@ -91,7 +91,7 @@ class Steps implements Timeline {
   readonly #plan: TimelinePlan;
   readonly #onProgress: (line: string) => void;
   readonly #active: Active[] = [];
-  /** By the number of the step before which they were taken; 0: in the calm phase. */
+  /** Disk snapshots by the number of the step they precede; 0 is the baseline. */
   readonly #images = new Map<number, readonly SavedDisk[]>();
   #missed: MissedStep | null = null;
 
@@ -122,7 +122,7 @@ class Steps implements Timeline {
       else await this.#take(step, number);
     }
     await this.#untilHealed();
-    // What a drawn step did not bring about says nothing.
+    // A random step is not required to take effect.
     if (this.#plan.swarm) return;
     const isSettled = (): boolean => this.#active.every(({ fault }) => fault.isSettled?.() ?? true);
     await this.#advance(isSettled, this.#rig.now() + this.#patienceUs());
@@ -146,7 +146,7 @@ class Steps implements Timeline {
     return true;
   }
 
-  /** Duplex, and nothing on its way to anything else: a host whose peer ends amid a change of rights may have given up its own. */
+  /** Waits for stable duplex. During a change of rights, a host may have given up its own. */
   async #isSettled(deadline: Micros): Promise<boolean> {
     const rig = this.#rig;
     while (await this.#advance(() => isDuplex(rig), deadline)) {
@@ -155,7 +155,10 @@ class Steps implements Timeline {
     return false;
   }
 
-  /** A copy is taken away only while the other one is known to be good, and what came in its place is known to its peer before anything else breaks. */
+  /**
+   * Destroys a copy only while the other is good, and lets the hosts reconnect before the next
+   * fault.
+   */
   async #exchangeAlone(step: PlanStep, number: number): Promise<void> {
     const rig = this.#rig;
     await this.healAll();
@@ -236,7 +239,7 @@ class Steps implements Timeline {
       : inject({ ...step, on: this.#resolve(step.on) }, rig, context);
   }
 
-  /** `same` and `other` look back at the host that a step hit last; every other word is the rig's. */
+  /** `same` and `other` refer to the last host hit. The rig resolves all other targets. */
   #resolve(on: string): string {
     if (on !== "same" && on !== "other") return on;
     const { hosts } = this.#rig.topology;
@@ -252,7 +255,7 @@ class Steps implements Timeline {
     if (wanted.length === 0 || !has(this.#rig, "disks")) return;
     const images = [...(await saveStores(this.#rig))];
     for (const host of wanted.includes("old-disk") ? this.#rig.topology.hosts : []) {
-      // Of a host that was alone: nobody but an operator may say what it is worth later.
+      // Restoring a standalone host's snapshot would need an operator's decision.
       if (this.#plan.swarm && isPageSole(this.#rig, host)) continue;
       images.push(await this.#rig.saveDisk(host));
     }
@@ -277,14 +280,14 @@ class Steps implements Timeline {
     return instants.length === 0 ? null : Math.min(...instants);
   }
 
-  /** False when the deadline came first; heals that fall due meanwhile are done at their instants. */
+  /** Waits for the condition and runs heals as they fall due. False if the deadline came first. */
   async #advance(condition: () => boolean, deadline: Micros): Promise<boolean> {
     const rig = this.#rig;
     for (;;) {
       const first = this.#nextDue() ?? Number.POSITIVE_INFINITY;
       const until = Math.min(deadline, first);
       if (await rig.waitFor(condition, until)) return true;
-      // A simulated bed stands still once a rule was broken: no instant will come any more.
+      // Simulated time stops at an invariant violation.
       if (rig.now() < until) {
         for (const entry of this.#active) entry.due = [];
         return false;
@@ -321,8 +324,8 @@ class Steps implements Timeline {
   }
 
   /**
-   * Waits for a write that has begun, then into it. A write that is over by then was shorter than the draw: the next one is hit half as far
-   * in, so that short ones are hit at all.
+   * Waits for a write to start, then for an offset into it. If the write ends first, the offset is
+   * halved for the next one.
    */
   async #intoWrite(intoUs: Micros, workload: Workload): Promise<void> {
     const deadline = this.#rig.now() + WRITE_DEADLINE_US;

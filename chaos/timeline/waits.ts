@@ -1,4 +1,4 @@
-/** What a step of a plan may wait for, looked at in what the hosts say. */
+/** The triggers that a step can wait for, evaluated on the hosts' events. */
 import type { EventStates } from "../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
 import { isPreElected } from "../../harness/rig/pair-state.ts";
@@ -12,7 +12,7 @@ type When = NonNullable<PlanStep["when"]>;
 export interface WaitContext {
   readonly rig: Rig;
   readonly topology: Plan["topology"];
-  /** Instant of the step before, or of the end of the calm phase: what was said earlier does not count. */
+  /** Time of the previous step or the end of the baseline. Earlier events do not count. */
   readonly since: Micros;
   /** Number of the step before; 0: none. */
   readonly stepBefore: number;
@@ -40,7 +40,7 @@ export function createCondition(when: When, context: WaitContext): () => boolean
     case "service":
       return () => isServed(rig);
     case "duplex": {
-      // What a step before the last one has broken may still be so; what the last one has broken may not have been noticed.
+      // Damage from earlier steps may persist, and that of the last step may be undetected.
       const wasWhole = rig.isRedundant();
       const isLost = saw(isLossOfDuplex);
       return () => (!wasWhole || isLost()) && rig.isRedundant();
@@ -54,7 +54,8 @@ export function createCondition(when: When, context: WaitContext): () => boolean
       return saw((event) => isCopying(event, least));
     }
     case "joining": {
-      // For the milliseconds before the pair is armed only one host may go on alone: what breaks then breaks that rule, not the join.
+      // Until the pair is armed, only one host may go standalone. A fault then would not test the
+      // join.
       const isJoining = saw((event) => isSaid(event, "lockstep", "joining"));
       const isArmed = (): boolean =>
         topology.quorum === "none" || rig.hosts().every(({ right }) => right === "open");
@@ -64,7 +65,7 @@ export function createCondition(when: When, context: WaitContext): () => boolean
       return () => rig.hosts().some(({ alive }) => !alive);
     case "stopped":
     case "split-brain":
-      // An operator who speaks before the other host has heard of it is refused there.
+      // A host refuses the command until it has detected the condition itself.
       return () => {
         const living = rig.hosts().filter(({ alive }) => alive);
         return living.length > 0 && living.every(({ derived }) => derived === when.after);

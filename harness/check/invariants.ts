@@ -1,4 +1,4 @@
-/** Rules that the system under test broke by its own account, or by that of the simulator's step-by-step checks. */
+/** Invariant violations reported by the system under test or by the simulator. */
 import type { CheckResult, RunEvent } from "../record/types.ts";
 
 /** Exit status of a process that aborted because one of its rules did not hold. */

@@ -5,7 +5,7 @@ export type OperationEnd =
   | { readonly kind: "ok"; readonly at: Micros; readonly value: string | null | readonly string[] }
   /** Certainly did not happen. `error`: how that is known. */
   | { readonly kind: "fail"; readonly at: Micros; readonly error: string }
-  /** May have happened, may still happen. An operation without an end in the history is one of these. */
+  /** Indeterminate: it may take effect at any time. Includes operations with no completion. */
   | { readonly kind: "info" };
 
 /** An `invoke` together with its end. */
@@ -18,19 +18,18 @@ export interface Operation {
   readonly key: string;
   /** Written or appended value; null for other operations. */
   readonly value: string | null;
-  /** Of a cas: what it replaces, null: nothing. Null for other operations too. */
+  /** The value that a cas expects; null for a missing key and for other operations. */
   readonly expected: string | null;
   readonly role: "probe" | "load" | "readback";
-  /** Null: the history does not say. */
+  /** Null if not recorded. */
   readonly site: string | null;
   readonly invokedAt: Micros;
   readonly end: OperationEnd;
 }
 
 /**
- * Operations in the order of their `invoke` lines.
- *
- * @throws HarnessError BAD_RECORD for an end without its `invoke`, a second end, an op number used twice, or an end before its beginning
+ * Returns the operations in invocation order.
+ * @throws HarnessError BAD_RECORD unless each has one invocation and at most one later completion
  */
 export function operationsOf(lines: readonly HistoryLine[]): readonly Operation[] {
   const found = new Map<number, { invoke: Invoke; end: OperationEnd | null }>();

@@ -1,4 +1,4 @@
-/** What a client is sent is the answer to its command: bytes that come twice, too late or from another session are none. */
+/** Checks that clients receive only replies to their commands, with no repeated or stray bytes. */
 import type { CheckResult, HistoryLine } from "../record/types.ts";
 
 /** As clients name it (harness/workload/choice.ts, connection.ts). */

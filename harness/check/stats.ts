@@ -1,8 +1,8 @@
-/** Nearest-rank percentile: p95 of 20 is the 19th. `share` is above 0 and at most 1. Null for no values. */
+/** Nearest-rank percentile for `share` in (0, 1]: p95 of 20 is the 19th. Null if empty. */
 export function percentile(values: readonly number[], share: number): number | null {
   if (!(share > 0 && share <= 1)) throw new RangeError(`no such share: ${share}`);
   const sorted = [...values].sort((left, right) => left - right);
-  // 0.95 × 20 is 19.000000000000004 on some machines' decimals: without the rounding it would be the 20th.
+  // Round first, or a floating-point error could push the product to the next rank.
   const rank = Math.ceil(Number((share * sorted.length).toFixed(9)));
   return sorted[rank - 1] ?? null;
 }

@@ -22,7 +22,7 @@ export function composeVerdict(checks: readonly CheckResult[]): CheckResult["ver
   return worst;
 }
 
-/** What a checker found, or null with an `unknown` check that carries its error's text: a checker that throws has judged nothing. */
+/** A checker's figures. If it threw, they are null and the check is `unknown` with the error. */
 export type Guarded<Figures> =
   | { readonly figures: Figures; readonly check: CheckResult }
   | { readonly figures: null; readonly check: CheckResult };

@@ -118,7 +118,7 @@ export function planAddresses(number: number, members: Members): AddressPlan {
   };
 }
 
-/** What is bound for the life of a run, so that no other run takes its number. */
+/** The endpoint that a run binds to reserve its cluster number. */
 export function reservationOf(number: number): Endpoint {
   return { address: `127.${number}.0.1`, port: PORT.reservation };
 }
@@ -170,7 +170,7 @@ function planLinks(number: number, members: Members, place: Place): readonly Lin
   });
 }
 
-/** Who dials whom: it decides what a one-way cut means. */
+/** Which end dials each link. This defines the direction of a one-way cut. */
 export function routesOf({ hosts, services, switches }: Members): readonly Route[] {
   const pairs = hosts.flatMap((lower, index) =>
     hosts.slice(index + 1).map((higher) => ({ lower, higher })),

@@ -10,7 +10,7 @@ import {
   reservationOf,
 } from "./address-plan.ts";
 
-/** Numbers whose reservation was free and a port not, after which the cause is taken to be common to all: a wildcard listener. */
+/** After this many numbers with a busy port, the cause is assumed to be a wildcard listener. */
 const PORT_CLASHES_MAX = 8;
 const LOCALHOST = "127.0.0.1";
 /** Used where a Redis listens on port 6379 of all addresses. */
@@ -23,12 +23,12 @@ export interface ClusterNumber {
 }
 
 /**
- * Reserves a cluster number by binding a port on its first address; the kernel frees it with this process, however that ends. Every other
- * port of the plan is tried too, before anything is started.
- *
- * @param first number to begin with, so that runs side by side rarely try the same: 1…250
- * @param isProxyShared somebody else runs the proxy: its port, which may be the same on all addresses, is not looked at. Default: false
- * @throws HarnessError NO_CLUSTER_NUMBER when all are taken or loopback has no aliases; PORT_TAKEN when a port is busy in each tried one
+ * Reserves a cluster number by binding a port, which the kernel frees when this process ends. All
+ * other ports of the plan are tested too.
+ * @param first the number to try first, 1 to 250, so that concurrent runs rarely collide
+ * @param isProxyShared skips the port of an external proxy. Default false
+ * @throws HarnessError NO_CLUSTER_NUMBER if all are taken or loopback has no aliases; PORT_TAKEN if
+ * a port is busy for each number tried
  */
 export async function reserveClusterNumber(
   members: Members,
@@ -76,7 +76,7 @@ async function withClientPorts(plan: AddressPlan, port: number | undefined): Pro
   return { ...plan, clients: new Map(clients) };
 }
 
-/** Does this while nobody can begin under the number; nothing when a run lives under it. */
+/** Runs the action while holding the number. Does nothing if a run holds it. */
 export async function unlessTaken(number: number, act: () => Promise<void>): Promise<void> {
   const reservation = await bind(reservationOf(number));
   if (reservation === null) return;
@@ -94,7 +94,7 @@ async function firstTaken(endpoints: readonly Endpoint[]): Promise<Endpoint | nu
   return endpoints[index] ?? null;
 }
 
-/** Null: somebody has it. */
+/** Returns null if the address is in use. */
 function bind({ address, port }: Endpoint): Promise<Server | null> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => socket.destroy());

@@ -7,7 +7,7 @@ import { HarnessError } from "../errors.ts";
 import { within } from "../process/deadline.ts";
 import { parseControlMessage } from "./control-messages.ts";
 
-/** Five clusters that start at once on two slow cores let one of their processes wait for some seconds. */
+/** Generous, because several clusters that start together can starve a process for seconds. */
 const ATTACH_DEADLINE_MS = 10_000;
 const REDIAL_MS = 20;
 const FRAME_BYTES_MAX = 4 * 1024 * 1024;
@@ -18,15 +18,13 @@ export interface ControlOptions {
   readonly cluster: string;
   readonly secret: string;
   readonly onEvent: (event: ControlEvent) => void;
-  /** The channel is closed, or said something that is no message (`why`); no further call follows. */
+  /** The channel closed or sent an invalid message. No callback follows. */
   readonly onLost: (why: string) => void;
 }
 
 /** The harness's line to one process; nothing of it goes through a proxy. */
 export interface ControlClient {
-  /**
-   * Sends a request and waits for its `done`. Rejects with HarnessError CONTROL_LOST when the channel closes first or `withinMs` pass.
-   */
+  /** Sends a request and awaits `done`. Rejects with CONTROL_LOST on close or timeout. */
   ask(request: Asked, withinMs: number): Promise<Readonly<Record<string, unknown>>>;
   /** Idempotent. `onLost` is not called. */
   close(): void;
@@ -42,9 +40,8 @@ interface Waiting {
 }
 
 /**
- * Attaches to a process that said it is ready. Its events since its start follow at once, then new ones.
- *
- * @throws HarnessError CONTROL_LOST when it does not answer the hello in time, or refuses it
+ * Attaches to a ready process, which then sends all its events since it started.
+ * @throws HarnessError CONTROL_LOST if the handshake is refused or times out
  */
 export async function attachControl(options: ControlOptions): Promise<ControlClient> {
   const deadline = performance.now() + ATTACH_DEADLINE_MS;
@@ -59,7 +56,7 @@ export async function attachControl(options: ControlOptions): Promise<ControlCli
   }
 }
 
-/** The server's time for a hello was over before this process came to send it, or a crowd came in between: it is dialled again. */
+/** The server dropped the connection before the handshake (timeout or overload), so retry. */
 class TurnedAway extends Error {
   override readonly name = "TurnedAway";
 }
@@ -122,7 +119,7 @@ async function attachOnce(options: ControlOptions): Promise<ControlClient> {
   };
 }
 
-/** Exchanges hellos; messages after the server's are taken in the order of their arrival, none is missed. */
+/** Performs the handshake. Later messages are delivered in order, without loss. */
 async function greet(
   socket: WebSocket,
   options: ControlOptions,

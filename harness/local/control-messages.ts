@@ -14,7 +14,7 @@ export function parseControlMessage(text: string): Parsed<ControlMessage> {
   return parseWith(MessageSchema, text);
 }
 
-/** Parses one JSON text. What it says when it cannot is for people. */
+/** Parses one JSON text, with a readable reason on failure. */
 export function parseWith<Value>(
   schema: v.GenericSchema<unknown, Value>,
   text: string,
@@ -23,7 +23,7 @@ export function parseWith<Value>(
   try {
     content = JSON.parse(text);
   } catch {
-    // The text says more than the parser's error.
+    // The text is more useful than the parser's error.
     return { ok: false, why: `not JSON: ${text.slice(0, 100)}` };
   }
   const parsed = v.safeParse(schema, content);

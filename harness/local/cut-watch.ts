@@ -5,7 +5,7 @@ import { type ProbeResult, probeLink } from "./link-probe.ts";
 /** Between two probes of a link that stays cut. */
 const PROBE_EVERY_MS = 1_000;
 
-/** What a probe must meet. The link answered before its cut, so a listener that closes has heard us, and its answer is gone. */
+/** The probe results that prove a cut. The link worked before, so a close means a lost reply. */
 function proofs(kind: CutKind, direction: Direction): readonly ProbeResult[] {
   if (kind === "refuse") return ["refused"];
   return direction === "backward" ? ["silent", "closed"] : ["silent"];
@@ -15,7 +15,7 @@ function proofs(kind: CutKind, direction: Direction): readonly ProbeResult[] {
 export interface CutWatch {
   /** Probes that the cut has stopped so far. */
   stopped(): number;
-  /** Drops the probe under way, which then counts for nothing. Idempotent. */
+  /** Discards the probe in flight. Idempotent. */
   stop(): void;
 }
 

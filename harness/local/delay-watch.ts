@@ -8,14 +8,14 @@ const PROBE_EVERY_MS = 1_000;
 export interface DelayWatch {
   /** Probes that took as long as the added delay, question and answer together. */
   held(): number;
-  /** Drops the probe under way, which then counts for nothing. Idempotent. */
+  /** Discards the probe in flight. Idempotent. */
   stop(): void;
 }
 
 export function watchDelay(
   link: Endpoint,
   options: {
-    /** What the added delays of both ways surely take. Unit: milliseconds. */
+    /** The minimum added round-trip time. */
     readonly leastMs: number;
     readonly silentAfterMs: number;
     /** The link answered before, and the delay is longer than `silentAfterMs`. */

@@ -27,7 +27,7 @@ export async function copySparse(from: string, to: string): Promise<void> {
   }
 }
 
-/** Blocks of 4 KiB that hold something else in the other file; what lies past an end reads as zeros. Null: a file without a byte. */
+/** Counts the differing 4 KiB blocks. Bytes past the end are zeros, and null is an empty file. */
 export async function countDifferent(left: string | null, right: string | null): Promise<number> {
   const files = await Promise.all([left, right].map((path) => openOrNull(path)));
   try {

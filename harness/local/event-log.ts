@@ -1,10 +1,10 @@
 import type { RunEvent } from "../record/types.ts";
 
-/** What processes and the harness reported, and who waits for more. */
+/** The events of a run, and the waits that depend on them. */
 export interface EventLog {
   readonly events: readonly RunEvent[];
   add(event: RunEvent): void;
-  /** Something happened that is no event: those who wait look again. */
+  /** Re-evaluates all waits after a change that is not an event. */
   wake(): void;
   /** Resolves at the next event or wake, at the latest after `withinMs`. */
   next(withinMs: number): Promise<void>;

@@ -39,7 +39,7 @@ export function openFileDisk(host: string, path: string): DiskSource {
   };
 }
 
-/** Flips the lowest bit of the byte at each offset of a disk file, whoever has it open: its host reads that from now on. */
+/** Flips a bit at each offset of a disk file, even while its host has it open. */
 export function flipBits(path: string, offsets: readonly number[]): void {
   const file = openSync(path, "r+");
   try {
@@ -54,7 +54,7 @@ export function flipBits(path: string, offsets: readonly number[]): void {
   }
 }
 
-/** The byte's successor in the Gray code: another bit each time, so that rot upon rot does not mend. */
+/** The byte's successor in Gray code, so that a second corruption does not undo the first. */
 function withNextFlip(byte: number): number {
   let ones = 0;
   for (let left = byte; left !== 0; left &= left - 1) ones += 1;

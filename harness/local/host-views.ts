@@ -14,10 +14,10 @@ interface Heard {
 /** Folds the hosts' own events into what is known of them. */
 export interface HostViews {
   take(event: RunEvent): void;
-  /** A new life of this host begins: what its former ones said is not true of it. */
+  /** Resets the view of a restarted host. */
   begin(host: string): void;
   views(isAlive: (host: string) => boolean, vm?: string): readonly HostView[];
-  /** The living host that runs the VM; of two (a split brain) the one that announced it last. Null: none. */
+  /** The live host that runs the VM, or null. In a split brain, the last to announce it. */
   active(isAlive: (host: string) => boolean, vm?: string): string | null;
 }
 
@@ -41,7 +41,7 @@ export function createHostViews(hosts: readonly string[], vms: readonly string[]
 function createViewsOfVm(hosts: readonly string[]): HostViews {
   const heard = new Map(hosts.map((host) => [`host ${host}`, blank()]));
   let announcements = 0;
-  /** As last asked for; empty: something was heard since. A simulated run asks after every step. */
+  /** A cache, emptied by each host event. The simulator reads it after every step. */
   let views: readonly HostView[] = [];
   const of = (host: string): Heard => heard.get(`host ${host}`) ?? blank();
   return {
@@ -51,7 +51,7 @@ function createViewsOfVm(hosts: readonly string[]): HostViews {
       views = [];
       if (event.what === "page") state.right = textOf(event["right"]);
       if (event.what === "state") state.derived = textOf(event["derived"]);
-      // Who passed the VM on stands by, without a word of the VM's own.
+      // A host that migrated the VM away logs no `vm` event.
       if (event.what === "lockstep" && event["state"] === "passed") state.runs = false;
       if (event.what !== "vm") return;
       if (event["state"] !== "announced") state.suspended = event["state"] === "suspended";

@@ -5,10 +5,7 @@ import type { Child } from "../process/child.ts";
 const SOCKET_TABLE = "/proc/net/tcp";
 const LISTENING = "0A";
 
-/**
- * What is left of a run that should be gone, each as a text for people: processes with their number, and files.
- * Empty: nothing.
- */
+/** Describes the processes and files that a run failed to clean up. */
 export function findLeftovers(of: {
   readonly processes: readonly Pick<Child, "name" | "pid" | "exit">[];
   readonly paths: readonly string[];
@@ -21,7 +18,7 @@ export function findLeftovers(of: {
   ];
 }
 
-/** Listening sockets in 127.n.0.0/16, as `address:port`; empty where the system has no such table. */
+/** Listeners in 127.n.0.0/16 as `address:port`; empty if the system has no socket table. */
 export function listeningIn(number: number): readonly string[] {
   if (!existsSync(SOCKET_TABLE)) return [];
   const found: string[] = [];

@@ -1,10 +1,8 @@
 /**
- * Finds out from outside whether a link is cut: a connection of our own through its proxy.
- *
- * The probe asks for a WebSocket upgrade and says that it comes from a web page (`Origin`). Every listener of ours refuses that at once,
- * before any hello, so an open link answers. Behind `refuse` the connection is refused; behind `blackhole` and `jam` it is accepted by the
- * proxy and stays silent, whichever direction is cut: one swallows the question, the other the answer. An end without a byte is told apart:
- * the listener is dead, or it refused us and `blackhole`, which lets the end of a stream pass, swallowed what it said.
+ * Tests whether a link is cut by connecting through its proxy. The probe requests a WebSocket
+ * upgrade with an `Origin` header, which every listener rejects at once, so an open link replies.
+ * `refuse` refuses the connection. `blackhole` and `jam` leave it silent, in either direction. A
+ * close without data means that the listener is dead or that `blackhole` dropped its reply.
  */
 import { connect } from "node:net";
 import type { Endpoint } from "../../node/ports/process-file.ts";

@@ -85,7 +85,7 @@ export abstract class LocalBed implements Rig {
     return vm;
   }
 
-  /** Readable by its owner alone; removed when the run ends, also when the harness is killed. */
+  /** Readable only by its owner. Removed when the run ends, even if the harness is killed. */
   get privateDir(): string {
     return this.run.privateDir;
   }
@@ -238,7 +238,7 @@ export abstract class LocalBed implements Rig {
 
   async quiesce(): Promise<void> {
     const { hosts, services, switches } = this.topology;
-    // Hosts first: what they still have to say to the others is then said.
+    // Hosts first, so that their last messages reach the others.
     await this.#askAll(hosts, "quiesce");
     await this.#askAll([...services, ...switches], "quiesce");
   }
@@ -251,7 +251,7 @@ export abstract class LocalBed implements Rig {
 
   async #askAll(names: readonly string[], kind: "quiesce" | "release"): Promise<void> {
     this.run.throwIfBroken();
-    // Who stands still would answer when it goes on again, long after the question.
+    // A paused process would not reply until it resumes.
     const alive = names.filter((name) => this.alive(name) && !this.isPaused(name));
     await Promise.all(alive.map((name) => this.run.ask(name, { kind }, QUIESCE_DEADLINE_MS)));
   }

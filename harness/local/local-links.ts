@@ -1,4 +1,4 @@
-/** The links of a run: cuts and delays by the proxy, and probes from outside that tell whether they bite. */
+/** Cuts and delays links through the proxy, and probes them to prove the effect. */
 import { HarnessError } from "../errors.ts";
 import type { Micros } from "../record/types.ts";
 import type { CutKind, Direction, Geography, LinkDelay } from "../rig/rig.ts";
@@ -13,17 +13,17 @@ import { measureRoundTrips } from "./round-trips.ts";
 
 /** Ten round trips through a proxy take 5 ms. */
 const SILENT_AFTER_MS = 200;
-/** A link that answers late on a busy machine is whole all the same, and its cut can be proven only if that was seen. */
+/** Generous, because a cut can be proven only on a link that was seen working. */
 const WHOLE_WITHIN_MS = 1_000;
 
 interface LinkState {
   readonly plan: LinkPlan;
   /** The one-way delay of the distance alone, without faults. */
   ownMs: number;
-  /** It let a probe through when it was last seen whole: silence then proves a cut. */
+  /** The link passed a probe before the cut, so silence proves the cut. */
   answered: boolean;
   watch: CutWatch | null;
-  /** Of watches that have ended. */
+  /** The total of finished watches. */
   stopped: number;
   forward: LinkDelay;
   backward: LinkDelay;
@@ -31,7 +31,7 @@ interface LinkState {
   delayed: number;
 }
 
-/** What the rig's interface says of links; the names are the same. */
+/** Implements the link methods of the bed. */
 export class LocalLinks {
   readonly #run: LocalRun;
   readonly #links: ReadonlyMap<string, LinkState>;
@@ -194,7 +194,7 @@ function newState(plan: LinkPlan, ownMs: number): LinkState {
 
 const NO_DELAY: LinkDelay = { latencyMs: 0, jitterMs: 0, rateKBps: 0 };
 
-/** What a delay surely takes: with a jitter as large as itself still half of it, most of the time. */
+/** A lower bound that a jittered delay usually exceeds. */
 function leastOf({ latencyMs, jitterMs }: LinkDelay): number {
   return Math.max(latencyMs - jitterMs, latencyMs / 2);
 }

@@ -21,7 +21,7 @@ import type { RunClock } from "./run-clock.ts";
 import type { RunFiles } from "./run-files.ts";
 
 const END_DEADLINE_MS = 2_000;
-/** What a workload needs to close its history. */
+/** Time for the workload to close its history. */
 const WORKLOAD_GRACE_MS = 500;
 /** A process that is ending closes its channel first. */
 const EXIT_AFTER_LOSS_MS = 1_000;
@@ -45,14 +45,11 @@ export interface LocalRunOptions {
   readonly commandOf: (role: keyof Commands) => readonly string[];
   /** From a process's spawn to its ready line. Unit: milliseconds. */
   readonly readyMs: number;
-  /** Nobody judges it: what is counted for a verdict alone is dropped. */
+  /** A live cluster has no verdict, so events that only checkers need are dropped. */
   readonly isKept: boolean;
 }
 
-/**
- * Everything that one run has started, from its first moment: it can be ended at any stage of a start. Holds what the run's processes
- * say; knows nothing of faults.
- */
+/** Owns a run's processes and events, and can stop them at any stage of startup. */
 export class LocalRun {
   readonly spec: ClusterSpec;
   readonly runDir: string;
@@ -72,7 +69,7 @@ export class LocalRun {
   /** As records name it; empty until it answers. */
   proxyName = "";
   readonly #isKept: boolean;
-  /** By name, every life, the newest one last. */
+  /** All incarnations by name, newest last. */
   readonly #children = new Map<string, Child[]>();
   readonly #controls = new Map<Child, ControlClient>();
   readonly #standing = new Map<Child, StandStill>();
@@ -130,7 +127,7 @@ export class LocalRun {
     const lives = this.#children.get(child.name) ?? [];
     this.#children.set(child.name, [...lives, child]);
     if (lives.length > 0) this.views.begin(child.name);
-    // Whoever started it learns of it in time to end it.
+    // The teardown has begun, so the new process must not survive.
     if (this.#ending !== null) child.kill();
     void child.ended.then((exit) => {
       this.exits.push(exit);
@@ -159,9 +156,8 @@ export class LocalRun {
   }
 
   /**
-   * The newest life of a process.
-   *
-   * @throws HarnessError BAD_SCENARIO for a name that no process has
+   * Returns the newest incarnation of a process.
+   * @throws HarnessError BAD_SCENARIO for an unknown name
    */
   child(name: string): Child {
     const child = this.#children.get(name)?.at(-1);
@@ -176,7 +172,9 @@ export class LocalRun {
     this.log.add(asRunEvent({ ...fields, at: this.clock.now(), source: "harness", what }));
   }
 
-  /** The last words of a former life may come when the next one has begun. `source`: as records name it, `host a`. */
+  /**
+   * Events of an old incarnation may arrive after a restart. `source` is, for example, `host a`.
+   */
   takeEvent(child: Child, source: string, { atUs, what, fields }: ControlEvent): void {
     if (this.#isKept && what === "outputs") return;
     if (what === "hardware") {

@@ -8,10 +8,9 @@ import type { ProcessExit } from "../rig/rig.ts";
 const READY_LINE = /^ready \{.*\}$/;
 
 /**
- * Waits for the one line that a process of ours writes to stdout: `ready {…}`. The rest of stdout is read and dropped, so that nobody
- * blocks on a full pipe; `onStray` is told once, with its beginning.
- *
- * @throws HarnessError PROCESS_NOT_READY after `withinMs`, or when anything else comes first; PROCESS_EXITED when it ends before
+ * Waits for the line `ready {…}` on stdout. Further output is drained, and its start is passed to
+ * `onStray`.
+ * @throws HarnessError PROCESS_NOT_READY on timeout or other output; PROCESS_EXITED on exit
  */
 export async function untilReady(
   child: Child,
@@ -44,7 +43,7 @@ export async function untilReady(
   await within(Promise.race([ready, exited]), withinMs, late);
 }
 
-/** How a process ended, for people: `status 12 (badFile)`, `SIGKILL`. */
+/** For example `status 12 (badFile)` or `SIGKILL`. */
 export function nameOfExit({ status, signal }: ProcessExit): string {
   if (signal !== null) return signal;
   const known = Object.entries(EXIT).find(([, value]) => value === status);

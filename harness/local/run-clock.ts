@@ -12,7 +12,7 @@ export function startRunClock(): RunClock {
   return { startUs, now: () => machineUs() - startUs };
 }
 
-/** The machine's monotonic clock, which all its processes share. Exact: 2^53 µs are 285 years. Unit: microseconds. */
+/** The monotonic clock that all processes share, in microseconds. Exact for 285 years. */
 function machineUs(): number {
   return Number(process.hrtime.bigint() / 1_000n);
 }

@@ -16,8 +16,8 @@ export async function startProcess(run: LocalRun, name: string): Promise<void> {
 }
 
 /**
- * Gives a dead process its next life and returns once it exists. It becomes ready by itself: the event `started` says so. When it does not, the
- * run is broken, unless it has ended by then, which is not the rig's failure.
+ * Respawns a dead process, which logs `started` when it is ready. The run is broken if it neither
+ * becomes ready nor exits.
  */
 export async function startAgain(run: LocalRun, name: string): Promise<void> {
   const child = await spawn(run, name);
@@ -31,9 +31,9 @@ export async function startAgain(run: LocalRun, name: string): Promise<void> {
 }
 
 /**
- * A kernel closes the sockets of a killed process when it has freed its memory, which takes up to 0.3 ms a MiB in pages of 4 KiB, and next to nothing in large ones: its
- * peer hears of its death so much earlier. Only the first arena of glibc gets large pages, so all threads share it; and what was used for a while, such as the copy of a machine
- * for its standby, is given back at once. For glibc from 2.35 on; others ignore it.
+ * The kernel closes a killed process's sockets after freeing its memory, which is much faster with
+ * huge pages. Only glibc's first arena gets them, so all threads share it. Large temporary
+ * allocations are returned at once. Needs glibc 2.35; others ignore it.
  */
 const ALLOCATOR = {
   GLIBC_TUNABLES: [

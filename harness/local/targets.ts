@@ -1,4 +1,4 @@
-/** What a plan's words mean now; the same in every bed. */
+/** Resolves a plan's symbolic targets, in every bed. */
 import { HarnessError } from "../errors.ts";
 import type { TargetWord, Topology } from "../rig/rig.ts";
 import type { Random } from "../workload/forked-random.ts";

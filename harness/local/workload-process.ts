@@ -15,7 +15,7 @@ import type { RunClock } from "./run-clock.ts";
 
 /** From the spawn to the guest's first answer. */
 const READY_DEADLINE_MS = 10_000;
-/** The clients end at the deadline they are given; then they have this long to say so. */
+/** Time for the clients to report after their deadline. */
 const FINISH_GRACE_MS = 5_000;
 
 const LineSchema = v.union([
@@ -39,9 +39,8 @@ export interface WorkloadOptions {
 }
 
 /**
- * Starts the clients in a process of their own and waits until the guest answered one.
- *
- * @throws HarnessError WORKLOAD_FAILED when it ends, says nonsense or is not ready in time
+ * Starts the clients in their own process and waits for the first reply.
+ * @throws HarnessError WORKLOAD_FAILED if it exits, sends an invalid message or times out
  */
 export async function startWorkloadProcess(options: WorkloadOptions): Promise<Workload> {
   const { runDir, clock } = options;
@@ -133,7 +132,7 @@ function settleable(): {
     resolve = onResolved;
     reject = onRejected;
   });
-  // Nobody may be waiting when the process ends.
+  // Avoids an unhandled rejection if the process exits while nothing awaits it.
   promise.catch(() => undefined);
   return { promise, resolve, reject };
 }

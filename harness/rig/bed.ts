@@ -100,34 +100,34 @@ export interface Hardware {
 /** Bytes from the dialler to the listener, the other way, or both. */
 export type Direction = "forward" | "backward" | "both";
 
-/** `refuse`: down and noticed at once; `blackhole`: bytes vanish; `jam`: bytes queue and arrive on heal. */
+/** `refuse` closes connections, `blackhole` drops bytes, and `jam` queues them until healed. */
 export type CutKind = "refuse" | "blackhole" | "jam";
 
-/** Added to what a link takes by itself: each frame waits latency ± jitter, drawn uniformly. */
+/** Extra delay on a link: latency ± uniform jitter for each frame. */
 export interface LinkDelay {
   /** Unit: milliseconds. */
   readonly latencyMs: number;
   /** Unit: milliseconds. The total delay never falls below zero. */
   readonly jitterMs: number;
-  /** What a connection carries in one direction. Unit: 1,000 bytes a second, whole. 0: no limit. */
+  /** Limit for each connection and direction, in whole 1,000 bytes a second; 0 for none. */
   readonly rateKBps: number;
   /** Share of the messages that stall, as for a retransmission. Later messages wait behind them. */
   readonly lossPercent?: number | undefined;
 }
 
-/** What a host's disk held at an instant. Belongs to the rig that made it. */
+/** A disk snapshot, valid only in the rig that took it. */
 export interface SavedDisk {
   readonly host: string;
   readonly at: Micros;
 }
 
-/** What is wrong with a host's disk below its port. */
+/** A fault of the disk device. */
 export type DiskFault = PortFault;
 
 export interface BrokenDisks {
-  /** From now on, in place of what was; the host may be dead. Returns the run clock immediately before. */
+  /** Replaces the current fault, also on a dead host. Returns the run clock just before. */
   set(host: string, fault: DiskFault): Promise<Micros>;
-  /** Calls of the host's disk that were made to fail, held back, slowed or answered falsely so far, for the proof that it bit. */
+  /** The number of disk calls that faults have affected, as evidence that they took effect. */
   bitten(host: string): number;
 }
 

@@ -20,11 +20,13 @@ export interface WorkloadSpec {
   /** Seeds every choice of the clients. */
   readonly seed: number;
   /**
-   * Where the clients are: each site has a probe of its own, the others are dealt out in turn. More than one needs as many switches, and
-   * names the site (by its switch) in the history. Default: the first site alone.
+   * The client sites, named by their switches. Each has its own probe, and other clients are
+   * assigned round-robin. Default: the first site.
    */
   readonly sites?: readonly SiteName[];
-  /** `disjoint`: the clients of each site use keys of their own, so that what each side of a split brain acknowledged can be counted. Default: `shared`. */
+  /**
+   * `disjoint` gives each site its own keys, to count each side of a split brain. Default `shared`.
+   */
   readonly keys?: "shared" | "disjoint";
   /** Size of every value that is written. Default 100. */
   readonly valueBytes?: number;
@@ -33,9 +35,9 @@ export interface WorkloadSpec {
 export interface Workload {
   /** Marks the phase in the history, stamped now. */
   phase(name: "calm" | "fault"): Promise<void>;
-  /** Operations invoked and not yet ended right now. In `local` as last reported; exact in `sim`. */
+  /** Exact in `sim`; as last reported in `local`. */
   inFlightWrites(): number;
-  /** Ends the load: clients finish or time out; then every key is read (role `readback`), and the history is complete. */
+  /** Stops the load, then reads every key with role `readback` to complete the history. */
   finish(deadline: Micros): Promise<void>;
 }
 

@@ -3,7 +3,7 @@ import type { ClusterSpec, HostView, Rig } from "./rig.ts";
 
 type Topology = Pick<ClusterSpec, "quorum" | "peerLoss">;
 
-/** Both hosts redundant, the VM served: duplex and armed, or pre-elected where there is no service. */
+/** The VM is served and the pair is duplex, or pre-elected if it has no quorum service. */
 export function isRedundant(views: readonly HostView[], topology: Topology): boolean {
   if (topology.quorum === "none" && topology.peerLoss === "preferred") return isPreElected(views);
   return (
@@ -14,8 +14,8 @@ export function isRedundant(views: readonly HostView[], topology: Topology): boo
 }
 
 /**
- * Both hosts redundant and the VM served, without an arbiter: by its disk one host may go on by itself, and the other one never. What they say
- * of their state comes earlier than their pages.
+ * Redundant and serving without a quorum service: only one host may go standalone. This reads the
+ * persisted rights, because the reported state changes before them.
  */
 export function isPreElected(views: readonly HostView[]): boolean {
   const rights = views.map(({ right }) => right);

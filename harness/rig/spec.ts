@@ -29,23 +29,27 @@ export interface ClusterSpec extends Geography {
   readonly seed: number;
   /** Quorum services: `q1`, preferred by both hosts, and `q2`. */
   readonly quorum: "one" | "two" | "none";
-  /** Sites' switches: `s1` where host a is, `s2` where host b is, joined by the trunk. With one, both hosts are at its site. */
+  /**
+   * `s1` is at host a's site and `s2` at host b's, joined by a trunk. A single switch serves both.
+   */
   readonly switches: "one" | "two";
-  /** A quorum service that started anew grants nothing until both hosts confirmed, or the pair registered. */
+  /** A restarted quorum service grants nothing until both hosts confirm or the pair registers. */
   readonly confirmAfterRestart: boolean;
   /** Host that runs the VM first, and where `protect` is asked for. */
   readonly preferred: "a" | "b";
   readonly memoryPages: number;
   readonly volumeBlocks: number;
   readonly peerLoss: "preferred" | "continue";
-  /** At Level 3 an output leaves when the standby has its cause, or when both machines have made the same up to there. */
+  /**
+   * At Level 3, output waits until the standby has logged its input, or until both machines agree.
+   */
   readonly release: "received" | "compared";
-  /** When the machines of both hosts differ the runner's goes on, or both stand still until an operator chooses. */
+  /** On a mismatch the active machine continues, or both halt until an operator chooses. */
   readonly mismatch: "keep-active" | "stop";
   /** Level of protection that is wanted at the start. */
   readonly level: 2 | 3;
   readonly bootDelayMs: number;
-  /** Longest time for which a guest's thread gets no core now and then; only in `sim`. Unit: milliseconds; 0: never. */
+  /** The longest random stall of a guest's thread, in `sim` only; 0 for none. */
   readonly stallMs: number;
   /** `vm1`, `vm2` and so on. Default: one protected VM. */
   readonly vms?: readonly VmSpec[] | undefined;

@@ -48,7 +48,7 @@ export interface PairOperator {
   operator(host: string, command: OperatorCommand, vm?: string): Promise<Micros>;
 }
 
-/** Words a plan uses for what it breaks; the rig resolves them at the fault instant, and the record keeps the answer. */
+/** A symbolic target. The rig resolves it at injection, and the record stores the result. */
 export type TargetWord =
   | "active"
   | "standby"
@@ -70,7 +70,7 @@ export interface Topology {
   readonly roles?: Readonly<Record<string, string>> | undefined;
   /** Overrides the site that follows from a process's position in the lists above. */
   readonly sites?: Readonly<Record<string, SiteName | "third">> | undefined;
-  /** Every proxied channel; `id` is `dialler>listener/channel`, e.g. `a>b/alink0`, `b>a/mgmt`, `a>q1/quorum`, `a>s1/lan`. */
+  /** All proxied links. An `id` is `dialler>listener/channel`, such as `a>b/alink0`. */
   readonly links: readonly LinkName[];
 }
 
@@ -83,7 +83,7 @@ export interface LinkName {
   readonly delayMs?: number;
 }
 
-/** A host's state as the harness last heard it. Null: not heard yet, or the process is gone. */
+/** A host's last reported state. Fields are null before its first report and after its exit. */
 export interface HostView {
   readonly host: string;
   readonly alive: boolean;
@@ -97,19 +97,22 @@ export interface HostView {
 
 type WithoutWall<Command> = Command extends unknown ? Omit<Command, "wallMs"> : never;
 
-/** What an operator may ask of a host; the bed adds the wall clock where one is wanted. */
+/** An operator command. The bed adds the wall-clock time where it is needed. */
 export type OperatorCommand = WithoutWall<HostCommand>;
 
-/** What can go wrong with the machine that a host holds. Calls throw HarnessError BAD_SCENARIO for a dead host, but for `resume`. */
+/** Faults of a host's machine. All but `resume` throw BAD_SCENARIO for a dead host. */
 export interface MachineFaults {
-  /** Flips one bit of the byte `at` (modulo the memory), as broken hardware would. Returns the run clock; null: there is no machine. */
+  /**
+   * Flips a bit of byte `at`, modulo the memory size. Returns the run clock; null without a
+   * machine.
+   */
   flip(host: string, at: number): Promise<Micros | null>;
   /** Makes the guest trap at its next input. Null: there is no machine. */
   crash(host: string): Promise<Micros | null>;
-  /** Its thread stands still behind what it does now; the host does not. Returns the run clock immediately before. */
+  /** Hangs the machine's thread after its current work. Returns the run clock just before. */
   pause(host: string): Promise<Micros>;
   /** Idempotent, and nothing for a dead host. */
   resume(host: string): Promise<void>;
-  /** The thread said that it stands still, and was not told to go on. */
+  /** The thread confirmed the pause and has not been resumed. */
   isPaused(host: string): boolean;
 }

@@ -1,11 +1,11 @@
-/** Virtual time: a heap of what happens when. Nothing else moves it, so a run depends on its seed alone. */
+/** Virtual time, advanced only by a heap of scheduled actions, so a seed determines its run. */
 import { invariant } from "../../node/core/invariant.ts";
 import type { Micros } from "../record/types.ts";
 import type { Random } from "../workload/forked-random.ts";
 
 export interface SimClock {
   now(): Micros;
-  /** Runs `act` at `time`. What is due at one instant happens in a drawn order: real machines promise none. */
+  /** Schedules `act`. Actions due at the same time run in random order. */
   at(time: Micros, act: () => void): void;
   after(span: Micros, act: () => void): void;
   /** Instant of what happens next; null when nothing is planned. */

@@ -1,4 +1,4 @@
-/** Builds the pair of hosts, its quorum services, the sites' switches and the links between them. */
+/** Builds the hosts, quorum services and switches, and the links between them. */
 
 import { invariant } from "../../node/core/invariant.ts";
 import type { HostConfig, PathConfig } from "../../node/core/pair/contract/contract.ts";

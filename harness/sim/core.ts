@@ -1,4 +1,4 @@
-/** What the simulator needs of a host core, so that a changed one can stand in its place. */
+/** The simulator's interface to a host core. Tests substitute their own. */
 import type { HostConfig, HostEffect, HostEvent } from "../../node/core/pair/contract/contract.ts";
 import { createHost } from "../../node/core/pair/host/host.ts";
 import type { HostPeek } from "../../node/core/pair/host/peek.ts";
@@ -15,7 +15,7 @@ type WithoutTime<Event> = Event extends unknown ? Omit<Event, "now" | "wallMs"> 
 /** An event before the host's clocks were read for it. */
 export type HostInput = WithoutTime<HostEvent>;
 
-/** The time is set in the event itself, which is of this step alone: copying every event takes longer than many a step. */
+/** Stamps the event in place, because copying it would cost more than many steps do. */
 export function stepAt(
   core: Core,
   event: HostInput,

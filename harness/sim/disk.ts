@@ -1,6 +1,6 @@
 /**
- * A disk in memory behind the port. Reads see the cache. What a power failure leaves is what was flushed, sectors of 512 bytes that were
- * written back early (the choice is the one of a real host's disk), and of a flush under way a drawn part.
+ * An in-memory disk with a volatile cache. A power failure keeps flushed data, sectors that were
+ * written back early (chosen as on a real host), and a random part of a flush in progress.
  */
 import { destaged, type SectorRun } from "../../node/core/disk/destage.ts";
 import type { DiskCall, DiskFault } from "../../node/core/faults/hardware.ts";
@@ -17,9 +17,9 @@ import type { LandedRange } from "./watch.ts";
 export interface SimDisk extends RawDisk {
   /** Only what a power failure now would surely leave. */
   source(host: string): DiskSource;
-  /** Loses the cache and what failed. The disk can be used again by the next life of its host. */
+  /** Drops the cache and any recorded failure. The restarted host can use the disk again. */
   powerOff(): void;
-  /** Another disk in the place of this one, which has no power: its content, or null: a blank one. */
+  /** Replaces the contents while the power is off; null gives a blank disk. */
   replace(by: SparseBytes | null): void;
   /** Hot-swaps the disk for a blank one. Every call fails until `reopen` or `powerOff`. */
   swap(): void;
@@ -27,9 +27,9 @@ export interface SimDisk extends RawDisk {
   save(): SparseBytes;
   /** From now on; replaces the fault before. What a stall held back ends as the new one has it. */
   setFault(fault: DiskFault): void;
-  /** Calls that a fault has made fail or has held back so far, for the proof that it bit. */
+  /** The number of calls that faults have affected, as evidence that they took effect. */
   bitten(): number;
-  /** Flips a bit of what the medium holds at this offset; nobody is told. */
+  /** Silently flips a bit of the medium. */
   rot(offset: number): void;
   /** Writes and flushes not yet durable. */
   isIdle(): boolean;
@@ -39,9 +39,9 @@ export interface DiskOptions {
   readonly clock: SimClock;
   readonly draws: Draws;
   readonly given?: (offset: number, length: number) => void;
-  /** What one write back, one flush or one power failure has made durable, in order; of a torn write each of its pieces. */
+  /** Receives, in order, the ranges that a write-back, flush or power failure made durable. */
   readonly landed?: (ranges: readonly LandedRange[]) => void;
-  /** It holds something else than its host was told, or another disk is in its place; all that is there. */
+  /** Receives the whole contents after corruption or replacement. */
   readonly replaced?: (ranges: readonly LandedRange[]) => void;
 }
 
@@ -51,7 +51,7 @@ interface Waiting {
   readonly done: (error: string | null) => void;
 }
 
-/** What of a write is in the cache alone. */
+/** The part of a write that is only in the cache. */
 interface Cached extends LandedRange {
   /** Counts the writes. */
   readonly write: number;
@@ -76,19 +76,19 @@ class Disk implements SimDisk {
   readonly #durable = createBytes();
   #cache: Cached[] = [];
   #waiting: Waiting[] = [];
-  /** Writes so far, over all lives. */
+  /** Writes so far, across restarts. */
   #given = 0;
-  /** Writes that the flush under way makes durable; null: none is. */
+  /** The last write that the current flush covers; null if idle. */
   #flushing: number | null = null;
   #life = 0;
   #fault: DiskFault = { kind: "none" };
   #bitten = 0;
-  /** First failure of this life. */
+  /** The first failure since power-on. */
   #failure: string | null = null;
   #isUnplugged = false;
   /** End of the flush that a stall holds back. */
   #held: (() => void) | null = null;
-  /** While flushes are answered falsely: what the medium holds for good, and what it only claims to hold, in order. */
+  /** While flushes are faked: the durable contents, and the ranges only reported as durable. */
   #claimed: { readonly held: SparseBytes; readonly ranges: LandedRange[] } | null = null;
 
   constructor(options: DiskOptions) {
@@ -158,7 +158,7 @@ class Disk implements SimDisk {
     this.#visible.become(this.#durable);
   }
 
-  /** Of what was never durable a drawn part is left: the disk has gone back, not everywhere to the same instant. */
+  /** Keeps a random part of the writes whose flushes were faked. */
   #loseClaimed(): void {
     const claimed = this.#claimed;
     if (claimed === null) return;
@@ -171,7 +171,7 @@ class Disk implements SimDisk {
     this.#changedUntold();
   }
 
-  /** The host does not know what its disk holds: who looks on must. */
+  /** Notifies the invariants of a change that the host cannot see. */
   #changedUntold(): void {
     this.#options.replaced?.(this.#durable.ranges());
   }
@@ -206,7 +206,7 @@ class Disk implements SimDisk {
 
   setFault(fault: DiskFault): void {
     this.#fault = fault;
-    // In the end the disk does write what it said it had written.
+    // When the fault ends, the faked flushes become durable.
     this.#claimed = fault.kind === "lost-flushes" ? { held: this.save(), ranges: [] } : null;
     if (fault.kind === "stall") return;
     const held = this.#held;
@@ -242,7 +242,7 @@ class Disk implements SimDisk {
     return this.#fault.code;
   }
 
-  /** Some sectors reach the medium now. A cache holds a sector once: what older writes say of these is gone. */
+  /** Persists some sectors early and drops older cached writes to them. */
   #writeBack(range: Cached, runs: readonly SectorRun[]): void {
     const pieces = piecesOf(range, runs);
     const [first] = pieces;
@@ -265,7 +265,7 @@ class Disk implements SimDisk {
     else this.#changedUntold();
   }
 
-  /** @returns what of these goes elsewhere; only if nobody writes either place anew: readers see the medium there from now on */
+  /** Misdirects one block, unless either address has another write pending. Returns that block. */
   #misdirect(ranges: readonly LandedRange[], { from, onto }: Misdirected): LandedRange | null {
     const isBlock = ({ offset, bytes }: LandedRange): boolean =>
       offset >= from && offset !== onto && bytes.length === BLOCK_SIZE;
@@ -350,7 +350,7 @@ function copyOf(bytes: Uint8Array): Uint8Array {
   return bytes.length < BLOCK_SIZE ? Buffer.from(bytes) : new Uint8Array(bytes);
 }
 
-/** What of a cached range a newer one leaves. */
+/** The parts of a cached range that a newer one does not cover. */
 function without(range: Cached, newer: LandedRange): readonly Cached[] {
   const { offset, bytes, write } = range;
   const end = offset + bytes.length;
@@ -364,7 +364,7 @@ function without(range: Cached, newer: LandedRange): readonly Cached[] {
   return left;
 }
 
-/** Of a flush that a power failure cut short nothing is there, or all, or each sector with one drawn probability. */
+/** An interrupted flush keeps nothing, everything, or each sector with a random probability. */
 function remainsOf(flushed: readonly LandedRange[], draws: Draws): readonly LandedRange[] {
   const extent = draws.below(3);
   if (extent === 0) return [];

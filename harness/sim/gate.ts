@@ -1,11 +1,11 @@
-/** Where that waits which happens to a process while it stands still: its kernel, its disk and its clock go on without it. */
+/** Queues events for a paused process. Its kernel, disk and clock keep running. */
 import type { Draws } from "./draws.ts";
 
-/** Why a host stands still, or takes nothing from its clients. */
+/** Why a host is paused or accepts no client input. */
 export type Standing =
   /** Stopped by a fault. */
   | "paused"
-  /** For the audit: nothing of it is under way. */
+  /** Stopped while idle, for the audit. */
   | "frozen"
   /** Clients' data waits. */
   | "quiesced";
@@ -13,10 +13,10 @@ export type Standing =
 /** The ways in which a host can be held; each ends on its own. */
 export interface Standstill {
   hold(as: Standing): void;
-  /** What waits happens now, unless another hold is on it. */
+  /** Delivers the queued events, unless another hold remains. */
   end(as: Standing): void;
   is(as: Standing): boolean;
-  /** It does nothing at all. */
+  /** The host processes no events at all. */
   isComplete(): boolean;
   pass(act: () => void): void;
   passTimer(act: () => void): void;
@@ -57,9 +57,9 @@ export function createStandstill(draws: Draws): Standstill {
 }
 
 interface Gate {
-  /** Does it now, or when the process goes on; what waits keeps its order. */
+  /** Runs the action now, or queues it in order until the process resumes. */
   pass(act: () => void): void;
-  /** A timer of the process that is due. When the process goes on it may fire before what waits, or after all of it. */
+  /** As `pass` for a timer, which may fire before or after all queued events. */
   passTimer(act: () => void): void;
   isClosed(): boolean;
   close(): void;

@@ -24,15 +24,15 @@ export interface FaultyHostClock extends HostClock {
 
 /** When runs begin, on a right clock: 2026-01-01. */
 const BEGIN_MS = 1_767_225_600_000;
-/** Wall clocks are wrong by at most so much, and each is set anew after every `SET_EVERY_US`, right or wrong. */
+/** The largest wall-clock error. Each clock gets a new error every `SET_EVERY_US`. */
 const WRONG_MAX_MS = 4_000;
 const SET_EVERY_US = 3_000_000;
 const SETTINGS = 16;
 
 /**
- * Speeds differ from the true one by at most `rateBound`; half of all clocks run at that bound, where the relations of the table are tight.
- *
- * @param drawsOf a stream of draws for each clock
+ * Clock rates are off by at most `rateBound`. Half of the clocks run at that bound, where the
+ * timeouts have the least margin.
+ * @param drawsOf a random stream for each clock
  */
 export function drawHostClock(
   drawsOf: (clock: "clock" | "wall") => Draws,

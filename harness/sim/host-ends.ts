@@ -1,4 +1,4 @@
-/** How a host hears its links: whatever happens on one becomes an event of its core. */
+/** Turns link activity into events of a host core. */
 import type { PeerFrame } from "../../node/core/pair/contract/frames.ts";
 import type { QuorumAnswer, QuorumFrame } from "../../node/core/quorum/messages.ts";
 import type { FromSwitch } from "../../node/core/switch/frames.ts";

@@ -3,7 +3,7 @@ import type { Micros } from "../record/types.ts";
 import type { SimClock } from "./clock.ts";
 import type { Draws } from "./draws.ts";
 
-/** A frame under way. */
+/** A frame in flight. */
 export interface Parcel<Frame> {
   /** Where it arrives. Null: its bytes are no frame. */
   readonly open: () => Frame | null;
@@ -12,7 +12,7 @@ export interface Parcel<Frame> {
 }
 
 export type Item<Frame> =
-  /** The dialler's greeting, and its answer: an end is up when it got the other's. */
+  /** The transport handshake. An end is up once it receives the other's. */
   | { readonly kind: "greeting" }
   | { readonly kind: "frame"; readonly parcel: Parcel<Frame> }
   | { readonly kind: "close" };
@@ -22,9 +22,9 @@ export type Flow = "pass" | "drop" | "hold";
 
 export interface Lane<Frame> {
   send(item: Item<Frame>): void;
-  /** Takes effect somewhere in the middle: what is under way may have passed that place or not, the older before the younger. */
+  /** Applies mid-link: a random number of the oldest items in flight has already passed. */
   setFlow(flow: Flow): void;
-  /** The sender died: of what is under way a drawn number of the youngest is lost; the close comes after the rest. */
+  /** The sender died. Drops a random number of the newest items, then closes. */
   cutShort(closeAfter: Micros): void;
   /** The receiver is gone: nothing arrives any more. */
   clear(): void;
@@ -53,7 +53,7 @@ export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
   let held: Item<Frame>[] = [];
   let flow: Flow = "pass";
   let lastAt: Micros = 0;
-  /** All of it was sent, and may be under way. */
+  /** When the last item finishes sending. */
   let sentAt: Micros = 0;
 
   function pass(item: Item<Frame>): void {
@@ -77,7 +77,7 @@ export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
     arrive(head.item);
   }
 
-  /** Keeps the oldest, a drawn number of them. */
+  /** Removes and returns a random number of the newest items. */
   function takeYoungest(): readonly Item<Frame>[] {
     const kept = queue.length === 0 ? 0 : draws.below(queue.length + 1);
     const taken = queue.slice(kept).map(({ item }) => item);

@@ -1,6 +1,6 @@
 /**
- * One proxied channel: the dialler dials again by itself until a connection is up. What may go wrong: either end dies, the link is cut
- * in one direction or both, and both at once. Bytes of one connection and direction keep their order; nothing else does.
+ * One link, whose dialler redials until it is connected. Either end can die, and either direction
+ * can be cut. Order holds only within one connection and direction.
  */
 import type { Micros } from "../record/types.ts";
 import type { CutKind, Direction, LinkDelay } from "../rig/rig.ts";
@@ -9,14 +9,14 @@ import type { Draws } from "./draws.ts";
 import { createLane, type Flow, type Item, type Lane, type Parcel } from "./lane.ts";
 import { createSlowness, type Slowness, type Way } from "./slowness.ts";
 
-/** What an end of a link is told. `conn` is new for every connection of the run. */
+/** The callbacks of one end. `conn` is unique within the run. */
 export interface LinkEnd<In> {
   isAlive(): boolean;
-  /** Its process stands still: it accepts nothing and dials nothing until it goes on. Absent: never. */
+  /** A paused process neither accepts nor dials. */
   isPaused?(): boolean;
   up(conn: number): void;
   down(conn: number): void;
-  /** Dialler only: a dial was refused, or accepted and closed before the greeting. */
+  /** Dialler only: the connection was refused or closed before the handshake. */
   refused(): void;
   frame(conn: number, frame: In): void;
 }
@@ -33,7 +33,7 @@ export interface LinkOptions {
   readonly nextConn: () => number;
 }
 
-/** What the network knows of a link, whatever it carries. */
+/** A link, independent of its frame types. */
 export interface AnyLink {
   readonly id: string;
   cut(kind: CutKind, direction: Direction): void;
@@ -48,9 +48,9 @@ export interface AnyLink {
   roundTrip(): Micros;
   /** That process is dead from now on. */
   died(process: string): void;
-  /** That process takes in and makes connections from now on. */
+  /** The process starts to accept and dial connections. */
   ready(process: string): void;
-  /** That process, which stood still, goes on. */
+  /** The paused process resumes. */
   resumed(process: string): void;
 }
 
@@ -60,13 +60,13 @@ export interface SimLink<Forward, Backward> extends AnyLink {
   /** Dropped when that connection is gone. */
   sendForward(conn: number, parcel: Parcel<Forward>): void;
   sendBackward(conn: number, parcel: Parcel<Backward>): void;
-  /** This end drops the connection and is told `down`. */
+  /** Closes the connection from this end, which then gets `down`. */
   close(side: Side, conn: number): void;
 }
 
 export type Side = "dialler" | "listener";
 
-/** `waiting`: its greeting has not come yet. */
+/** `waiting` lasts until the handshake arrives. */
 type EndState = "waiting" | "up" | "gone";
 
 interface Connection<Forward, Backward> {
@@ -78,16 +78,16 @@ interface Connection<Forward, Backward> {
   listener: EndState;
 }
 
-/** Fixed part of a link's delay, drawn for each run. */
+/** The range of a link's base delay, chosen once per run. */
 const BASE_US = { min: 50, max: 400 } as const;
 const JITTER_US = 120;
-/** Of 1,000 frames so many wait longer: a loaded machine. */
+/** The share of frames with extra delay, as on a loaded machine. */
 const SLOW = { perMille: 4, maxUs: 4_000 } as const;
 const REFUSED_US = { min: 1_000, max: 3_000 } as const;
 /** From a process's death to the close at its peer. */
 const DEATH_US = { min: 300, max: 3_000 } as const;
 const CLOSE_US = { min: 50, max: 1_000 } as const;
-/** A dial whose greeting is not answered is given up. */
+/** The handshake timeout. */
 const GREETING_MAX_US = 1_000_000;
 
 export function createLink<Forward, Backward>(options: LinkOptions): SimLink<Forward, Backward> {
@@ -106,9 +106,9 @@ class Link<Forward, Backward> implements SimLink<Forward, Backward> {
   #cut: { readonly kind: CutKind; readonly direction: Direction } | null = null;
   #stopped = 0;
   readonly #slow: Slowness;
-  /** What an end that stands still will do when it goes on. */
+  /** Actions that wait for a paused end to resume. */
   #deferred: { readonly side: Side; readonly act: () => void }[] = [];
-  /** Grows with each dial and each life of the dialler: an older timer finds that it is not meant. */
+  /** Incremented on each dial and each death of the dialler, to cancel older timers. */
   #turn = 0;
 
   constructor(options: LinkOptions) {
@@ -207,7 +207,7 @@ class Link<Forward, Backward> implements SimLink<Forward, Backward> {
     for (const { act } of due) act();
   }
 
-  /** Does it when that end can: at once, or when its process goes on. */
+  /** Runs the action now, or when that end resumes. */
   #whenRunning(side: Side, act: () => void): void {
     const end = side === "dialler" ? this.#dialler : this.#listener;
     if (end?.isPaused?.() === true) this.#deferred.push({ side, act });
@@ -290,7 +290,7 @@ class Link<Forward, Backward> implements SimLink<Forward, Backward> {
   }
 
   #accept(connection: Connection<Forward, Backward>, listener: LinkEnd<Forward>): void {
-    // Given up while the listener stood still.
+    // The dialler gave up while the listener was paused.
     if (connection.listener !== "waiting" || connection.dialler === "gone") return;
     if (!listener.isAlive()) {
       connection.listener = "gone";

@@ -1,4 +1,4 @@
-/** The machine in line: runs at once, tells later. */
+/** Runs a machine in this thread, with simulated execution times. */
 
 import { unreachable } from "../../node/core/invariant.ts";
 import type { HostEffect } from "../../node/core/pair/contract/contract.ts";
@@ -16,7 +16,7 @@ export interface MachineRoom {
   flip(at: number): boolean;
   /** @returns false when there is no machine */
   crash(): boolean;
-  /** It ends nothing until `resume`, or until another one is in its place. */
+  /** Hangs the machine until it is resumed or replaced. */
   pause(): void;
   resume(): void;
   /** False also where there is no machine. */
@@ -28,7 +28,7 @@ export interface MachineRoom {
 
 export interface MachineRoomOptions {
   readonly draws: Draws;
-  /** Of its thread's standstills: what they draw moves nothing else. */
+  /** A separate random stream for stalls. */
   readonly stalls: Draws;
   readonly factory: MachineFactory;
   readonly memoryPages: number;
@@ -44,12 +44,12 @@ interface Span {
 
 const BOOT_US: Span = { min: 3_000, max: 7_000 };
 const RUN_US: Span = { min: 20, max: 200 };
-/** Of `FREEZE_PAGES` pages of memory. */
+/** For each `FREEZE_PAGES` pages of memory. */
 const FREEZE_US: Span = { min: 600, max: 1_400 };
 const FREEZE_PAGES = 64;
 const READ_US: Span = { min: 100, max: 300 };
 const RESTORE_US: Span = { min: 2_000, max: 6_000 };
-/** Where threads stall: of 1,000 hosts so many, and there so many of 1,000 runs. A host may die meanwhile, or take over. */
+/** Per mille: the hosts whose thread stalls, and the batches that stall on those hosts. */
 const STALLS = { hosts: 600, runs: 60 } as const;
 
 export function createMachineRoom(world: World, options: MachineRoomOptions): MachineRoom {
@@ -159,11 +159,11 @@ interface Thread {
 
 function createThread({ clock }: World, tell: (news: MachineNews) => void): Thread {
   let machine: Machine | null = null;
-  /** Grows whenever what was under way must not be told any more. */
+  /** Incremented to cancel work in progress. */
   let turn = 0;
   let freeAt = 0;
   let waiting = 0;
-  /** What the machine would have done since it stands still; null: it does not. */
+  /** Work that waits for the paused machine; null if it is running. */
   let held: (() => void)[] | null = null;
 
   function stop(): void {

@@ -1,7 +1,10 @@
 /** Which rare branches a campaign must reach. */
 import { HOST_MARKS, SWITCH_MARKS } from "../../node/core/marks.ts";
 
-/** What no random plan can bring about, and why (suites/node/core/pair/rare-branches.test.ts tells schedules for many). */
+/**
+ * Reasons why random plans cannot reach a coverage point. Many of these points are scripted in
+ * suites/node/core/pair/rare-branches.test.ts.
+ */
 const STRANGERS = "the bed has one VM and one cluster, and nobody sends what is not his";
 const OPERATOR =
   "of an operator's words a plan draws those that move or dial the VM, and the one that settles a split brain";
@@ -96,7 +99,7 @@ const BEYOND_PLANS: Readonly<Record<string, string>> = {
   "switch-rack-beyond": CROWD,
 };
 
-/** Reached in lockstep alone. */
+/** Reachable only in lockstep. */
 const LOCKSTEP: ReadonlySet<string> = new Set([
   "compared-again",
   "lockstep-resumed",

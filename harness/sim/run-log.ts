@@ -1,4 +1,4 @@
-/** What the run reports, in virtual time, and what a bed tells of its hosts. */
+/** The events, history and host views of a simulated run. */
 import { createHostViews, type HostViews } from "../local/host-views.ts";
 import { asRunEvent } from "../record/events.ts";
 import type { EventName, HistoryLine, RunEvent } from "../record/types.ts";

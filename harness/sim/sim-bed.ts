@@ -42,7 +42,7 @@ export interface SimBedOptions {
 }
 
 const QUIESCE_MAX_US = millis(20_000);
-/** Work has ended when none was seen for so long: nothing of it is on a link any more. */
+/** After this long without work, none can still be in flight. */
 const QUIET_US = millis(20);
 /** Steps of one call: beyond it something plans at one instant for ever. */
 const STEPS_MAX = 200_000_000;
@@ -132,13 +132,13 @@ export abstract class SimBed implements Rig {
     return at;
   }
 
-  /** A process ended without being told to. */
+  /** A process exited on its own. */
   endedByItself(name: string, status: number): void {
     this.#process(name).kill();
     this.#ended(name, { status, signal: null, expected: false });
   }
 
-  /** Once in each life. */
+  /** Called once per incarnation. */
   #ended(name: string, how: Omit<ProcessExit, "process">): void {
     const life = this.#lives.get(name) ?? 0;
     if (this.exited.filter(({ process }) => process === name).length > life) return;

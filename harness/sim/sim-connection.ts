@@ -1,6 +1,6 @@
 /**
- * A client's connection to the guest, as the workload's recorder knows it: it comes back by itself, commands are pipelined, an unanswered
- * one ends at its deadline while the connection stays. Same rules as the one over TCP, in virtual time.
+ * A client connection in virtual time, with the same rules as the TCP client. It reconnects,
+ * pipelines commands, and times them out without closing.
  */
 import type { Micros } from "../record/types.ts";
 import { BAD_REPLY } from "../workload/choice.ts";
@@ -11,7 +11,7 @@ import { millis, type World } from "./world.ts";
 
 const DEADLINE_US = millis(2_000);
 const RECONNECT_US = millis(5);
-/** Silence for so long with commands unanswered: the other side is gone without a word. */
+/** The connection counts as dead after this much silence with commands pending. */
 const SILENCE_MAX_US = millis(4_000);
 const WATCH_EVERY_US = millis(50);
 
@@ -29,7 +29,7 @@ interface Line {
   heardAt: Micros;
 }
 
-/** What a client knows of a switch. */
+/** A client's view of a switch. */
 type Dialled = Pick<SimSwitch, "connect">;
 
 class SimConnection implements Connection {

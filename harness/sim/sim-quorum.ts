@@ -22,7 +22,7 @@ type ServiceLink = SimLink<QuorumFrame<QuorumRequest>, QuorumFrame<QuorumAnswer>
 
 export interface SimQuorum extends SimProcess {
   attach(host: string, link: ServiceLink): LinkEnd<QuorumFrame<QuorumRequest>>;
-  /** What a restart would find. */
+  /** The records that survive a restart. */
   durable(): readonly QuorumRecord[];
   /** Replaces the store of a dead service. */
   restore(records: readonly QuorumRecord[]): void;
@@ -49,7 +49,7 @@ class Service implements SimQuorum {
   #durable: readonly QuorumRecord[] = [];
   #underWay: readonly QuorumRecord[] | null = null;
   #isAlive = true;
-  /** Counted from 0: what an older life began does not end. */
+  /** The incarnation, from 0. Work of older ones is dropped. */
   #life = 0;
 
   constructor(world: World, options: SimQuorumOptions) {

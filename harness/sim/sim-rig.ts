@@ -23,7 +23,7 @@ import { SimMachines } from "./sim-machines.ts";
 import type { SparseBytes } from "./sparse-bytes.ts";
 import { drawsOf, millis, type World } from "./world.ts";
 
-/** The simulated bed, and what only it can tell. */
+/** The rig, with the simulator's extra introspection. */
 export interface SimRigMore extends PairRig {
   readonly bed: "sim";
   readonly history: readonly HistoryLine[];
@@ -31,18 +31,18 @@ export interface SimRigMore extends PairRig {
   readonly marks: ReadonlyMap<string, number>;
   /** A look inside a host's core, for tests; null: no process. */
   peek(host: string, vm?: string): HostPeek | null;
-  /** What happened so far, counted in steps of the clock. */
+  /** Clock steps so far. */
   readonly steps: number;
 }
 
 export interface SimRigOptions extends SimBedOptions {
   readonly spec: ClusterSpec;
-  /** Of 1,000 kills of a host so many fall between two effects of one step. */
+  /** The share of host kills that fall between two effects of a step. */
   readonly killAtEffectPerMille: number;
   readonly isOver: SimIsOver | null;
 }
 
-/** Asked before anything happens at the instant `next`, be it a step or an act of the harness; once true, time stands still. */
+/** Called before anything happens at time `next`. Once it returns true, time stops. */
 export type SimIsOver = (rig: SimRigMore, next: Micros) => boolean;
 
 /** A host steps at every tick, and every period of the probe brings a write. */
@@ -130,7 +130,7 @@ export class SimRig extends SimBed implements SimRigMore {
     return super.kill(...names);
   }
 
-  /** Sometimes lets the first of them, if it is a host, die between two effects of one of its next steps; the others follow at that instant. */
+  /** Sometimes kills the first process, if it is a host, in mid-step. The others die with it. */
   #killInsideStep([first = ""]: readonly string[]): void {
     const host = this.#cluster.hosts.get(first);
     if (host === undefined || !host.isAlive() || host.is("paused")) return;

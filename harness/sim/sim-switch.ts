@@ -22,7 +22,6 @@ import {
   type World,
 } from "./world.ts";
 
-/** What a client's socket tells. */
 export interface ClientSocketEvents {
   opened(): void;
   data(bytes: Uint8Array): void;
@@ -32,7 +31,7 @@ export interface ClientSocketEvents {
 
 export interface ClientSocket {
   write(bytes: Uint8Array): void;
-  /** Nothing is told of this socket any more. */
+  /** Closes the socket without further callbacks. */
   destroy(): void;
 }
 
@@ -67,7 +66,7 @@ export interface SimSwitchOptions {
   readonly site: SiteNumber;
   /** Default: the world's VM. */
   readonly vms?: readonly VmId[];
-  /** Called when the switch takes in and makes connections. */
+  /** Called when the switch starts to accept and dial connections. */
   readonly ready: () => void;
 }
 
@@ -84,10 +83,10 @@ class Switch implements SimSwitch {
   #state: SwitchState;
   /** Sends over the trunk. */
   #sayTrunk: (conn: number, frame: TrunkFrame) => void = () => undefined;
-  /** Over all lives: numbers are used once. */
+  /** Session numbers are unique across restarts. */
   #sessions = 0;
   #isAlive = true;
-  /** Counted from 0: what an older life began does not end. */
+  /** The incarnation, from 0. Timers of older ones are ignored. */
   #life = 0;
 
   constructor(world: World, options: SimSwitchOptions) {
@@ -198,7 +197,7 @@ class Switch implements SimSwitch {
 
   #take(event: WithoutNow<SwitchEvent>): void {
     if (!this.#isAlive) return;
-    // Set in the event itself, which is of this step alone: copying every event takes longer than many a step.
+    // Stamped in place, because copying the event would cost more than many steps do.
     const timed = event as SwitchEvent & { nowUs: Micros };
     timed.nowUs = this.#world.clock.now();
     this.#world.guarded(this.name, () => {

@@ -1,4 +1,4 @@
-/** The reference workload's clients in virtual time: fewer of them and slower, so that a run of seconds is simulated in a few milliseconds. */
+/** The workload in virtual time, with fewer and slower clients to keep simulation fast. */
 import { HarnessError } from "../errors.ts";
 import type { Micros } from "../record/types.ts";
 import type { Workload, WorkloadSpec } from "../rig/rig.ts";
@@ -29,7 +29,7 @@ export interface SimWorkloadOptions {
   readonly probePeriodUs: Micros;
 }
 
-/** The simulated load: 4 clients with 10 operations a second each. A plan that asks for less gets less. */
+/** The simulated load is capped at 4 clients with 10 operations a second each. */
 const CLIENTS_MAX = 4;
 const THINK_MIN_MS = 95;
 /** Nothing is taken away in so short a run. */
@@ -232,7 +232,7 @@ function readBack(key: string): Choice {
 
 /** Each key until it was read, at any of these places. */
 class Reading {
-  /** Choices that nobody has answered yet. */
+  /** Reads that have no reply yet. */
   unread: number;
   readonly #world: World;
   readonly #left: Choice[];

@@ -1,4 +1,4 @@
-/** What was put on a link to make it slower, by direction. */
+/** The delay and rate limit injected into each direction of a link. */
 import type { Micros } from "../record/types.ts";
 import { type Direction, type LinkDelay, LOSS_STALL_MAX_MS } from "../rig/rig.ts";
 import type { Draws } from "./draws.ts";
@@ -14,7 +14,7 @@ export interface Slowness {
   felt(): number;
   /** Added to the way of the next item. */
   added(way: Way): Micros;
-  /** How long an item keeps the next one from being sent. Frames alone have a size worth counting. */
+  /** The time to serialize an item. Only frames have a size. */
   sending(way: Way, item: Item<unknown>): Micros;
 }
 

@@ -1,16 +1,16 @@
-/** Bytes at offsets; what was never written reads as zeros and takes no memory. Copies share what neither has changed since. */
+/** A sparse, copy-on-write byte array. Unwritten ranges read as zeros. */
 export interface SparseBytes {
   /** End of the last byte ever written. */
   readonly size: number;
   /** A copy. */
   read(offset: number, length: number): Uint8Array;
-  /** Ownership of `bytes` passes: nobody changes them any more. */
+  /** Takes ownership of `bytes`. */
   write(offset: number, bytes: Uint8Array): void;
   /** Takes over the other's content. */
   become(other: SparseBytes): void;
-  /** The content in pieces of 4 KiB by their number, for a copy that changes none of them: from here on this one changes none either. */
+  /** Returns the 4 KiB chunks by number. Both sides must copy a chunk before changing it. */
   share(): ReadonlyMap<number, Uint8Array>;
-  /** What was written, in pieces of at most 4 KiB. */
+  /** The written ranges, at most 4 KiB each. */
   ranges(): readonly { readonly offset: number; readonly bytes: Uint8Array }[];
   /** Pieces of 4 KiB that differ. */
   countDifferent(other: SparseBytes): number;
@@ -26,7 +26,7 @@ export function createBytes(): SparseBytes {
 class Bytes implements SparseBytes {
   size = 0;
   #chunks = new Map<number, Uint8Array>();
-  /** Chunks that nobody else holds: they are changed in place. */
+  /** Unshared chunks, which can be changed in place. */
   readonly #own = new Set<number>();
 
   read(offset: number, length: number): Uint8Array {
@@ -100,7 +100,7 @@ const SLAB = 16 * CHUNK;
 let slab = new ArrayBuffer(SLAB);
 let slabUsed = 0;
 
-/** Returns zeroed bytes. Small reads share a buffer, since creating one costs more than the read. */
+/** Returns zeroed bytes. Small reads share a buffer, because creating one is slow. */
 function allocate(length: number): Uint8Array {
   if (length > CHUNK) return new Uint8Array(length);
   if (slabUsed + length > SLAB) {

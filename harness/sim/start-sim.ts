@@ -22,11 +22,11 @@ export interface SimOptions {
   readonly runDir: string | null;
   /** Period of the probe. Unit: milliseconds. Default 10. */
   readonly probePeriodMs?: number;
-  /** Of 1,000 kills of a host so many fall between two effects of one of its steps. Default 500. */
+  /** The share of host kills that fall between two effects of a step. Default 500. */
   readonly killAtEffectPerMille?: number;
   /**
-   * Frames pass through their codecs, as between real processes. It changes nothing in the record (a test proves it) and takes a third of
-   * the time. Default: drawn, in one run of eight.
+   * Passes frames through the wire codecs. This is slower and must not change the record. Default:
+   * in one random run of eight.
    */
   readonly isEncoded?: boolean;
   /** Default: the built guest. */
@@ -38,9 +38,8 @@ export interface SimOptions {
 }
 
 /**
- * Brings up a simulated pair of hosts with its quorum service and switch. Equal seeds give equal runs, to the byte.
- *
- * @throws HarnessError NOT_BUILT when the guest is not built
+ * Starts a simulated pair. The same seed gives the same record, byte for byte.
+ * @throws HarnessError NOT_BUILT if the guest is not built
  */
 export function startSim(spec: ClusterSpec, options: SimOptions): Promise<SimRigMore> {
   return Promise.resolve(startParts(spec, options).rig);
@@ -126,15 +125,15 @@ export function createWorld(
 const ENCODED_PER_MILLE = 125;
 
 /**
- * Concerns V8 alone, for the whole process. A run goes through a thousand functions of which none is hot: with V8's own bound (920) the optimiser
- * compiles each of them again inside its callers, for more time than that saves (docs/guides/simulation.md, "Speed").
+ * Applies to the whole process. A run spreads its time over many functions, and at V8's default
+ * limit (920) inlining them costs more than it saves.
  */
 const INLINE_LESS = "--max-inlined-bytecode-size-cumulative=350";
 
 /** A step's timeout on the slowest clock, and the messages around it. */
 const SLOWEST_STEP_US = millis(2_500);
 
-/** Lines of the stack that name our files: without the machine's own paths, so that records of two machines are equal. */
+/** Stack frames without absolute paths, so that records match across machines. */
 function stackOf(error: unknown): readonly string[] {
   if (!(error instanceof Error)) return [];
   const frames = (error.stack ?? "").split("\n").slice(1, 8);

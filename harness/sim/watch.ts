@@ -1,4 +1,4 @@
-/** Who looks on while a run goes: told of everything before anybody can act on it. */
+/** An observer of the simulation. It sees each change before any process can react. */
 
 import type { VmBoot } from "../../node/core/identity.ts";
 import type { MachineResult } from "../../node/core/machine/entry.ts";
@@ -9,7 +9,7 @@ export interface Watch {
   effect(host: string, effect: HostEffect): void;
   /** After all effects of a host's step. */
   stepped(host: string): void;
-  /** A machine's result, before the host hears of it. */
+  /** Before the host receives the result. */
   result(host: string, vmBoot: VmBoot, result: MachineResult): void;
   /** Bytes are given to a host's disk, into its cache. */
   given(host: string, offset: number, length: number): void;
@@ -17,7 +17,7 @@ export interface Watch {
   landed(host: string, ranges: readonly LandedRange[]): void;
   /** A host's process ended. */
   died(host: string): void;
-  /** A host's disk holds what the host never wrote there: it was exchanged, has rotted, or lied. `ranges`: all of it. */
+  /** The disk was replaced, corrupted or lost flushed writes. `ranges` is its whole contents. */
   replaced(host: string, ranges: readonly LandedRange[]): void;
   /** The durable record of a quorum service changed. */
   recorded(service: string): void;

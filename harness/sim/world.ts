@@ -1,4 +1,4 @@
-/** What every simulated part is given. */
+/** The context shared by all simulated components. */
 import type { Micros } from "../record/types.ts";
 import type { SimClock } from "./clock.ts";
 import { type Draws, forkDraws } from "./draws.ts";
@@ -13,7 +13,7 @@ export interface World {
   readonly vm: string;
   /** Frames pass through their codecs; else as the objects that they are. */
   readonly isEncoded: boolean;
-  /** Runs what only a bug of ours makes throw: then the process that it belongs to ends, with the status for it. */
+  /** If `act` throws, the process exits with the status of an invariant violation. */
   guarded(process: string, act: () => void): void;
 }
 
@@ -24,7 +24,7 @@ export interface SimProcess {
   isAlive(): boolean;
   start(): void;
   kill(): void;
-  /** Takes in no work any more, ends what is under way; `isQuiet` then tells when that is done. */
+  /** Stops accepting work. `isQuiet` becomes true when the work in progress is done. */
   quiesce(): void;
   isQuiet(): boolean;
   /** Undoes `quiesce`. */
@@ -35,7 +35,7 @@ export interface SimProcess {
   isPaused?(): boolean;
 }
 
-/** A process lives again, and takes in connections. `deaths`: how many lives it had before. */
+/** Logs that a restarted process accepts connections. */
 export function reportStart({ log }: World, process: string, deaths: number): void {
   log.report("harness", "started", { process, life: deaths + 1 });
 }
@@ -71,7 +71,7 @@ export function parcelOfBytes<Frame>(
   };
 }
 
-/** Of a frame that is sent in several. Unit: bytes. */
+/** The total bytes of a frame that is sent in parts. */
 export function sizeOfAll(frames: Iterable<Uint8Array>): number {
   let size = 0;
   for (const { length } of frames) size += length;

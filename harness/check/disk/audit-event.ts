@@ -1,4 +1,4 @@
-/** The audit as an event of the record: the disks of a run are gone afterwards, and a verdict must follow from its record alone. */
+/** Stores the audit as an event, so that a verdict can be recomputed after the disks are gone. */
 import type { CheckResult, Divergence, RunEvent } from "../../record/types.ts";
 import { numberField, textField } from "../events.ts";
 import type { Guarded } from "../verdict.ts";
@@ -6,7 +6,7 @@ import type { VolumeFigures } from "./block-compare.ts";
 import type { DiskImage } from "./disk-image.ts";
 import type { DivergenceFigures } from "./divergence.ts";
 
-/** What a verdict needs of an audit. */
+/** The audit results that a verdict uses. */
 export interface AuditFigures {
   readonly check: CheckResult;
   /** Null: the disks could not be compared. */
@@ -14,7 +14,7 @@ export interface AuditFigures {
     readonly divergence: Divergence;
     readonly isSplit: boolean;
     readonly changed: VolumeFigures["changed"];
-    /** Of the left and the right disk; null: not formatted. */
+    /** The owners of the left and right disk; null if unformatted. */
     readonly hosts: readonly [string | null, string | null];
   } | null;
 }

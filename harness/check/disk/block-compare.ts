@@ -20,11 +20,14 @@ export interface BlockAddress {
 export interface BadBlock extends BlockAddress {
   readonly side: "left" | "right";
   readonly why: string;
-  /** A power failure may have torn it: its intent bit is set, or the copy is `inconsistent` and took blocks without intents. */
+  /**
+   * May be torn by a power failure: its intent bit is set, or the copy is `inconsistent` and was
+   * written without intents.
+   */
   readonly isTorn: boolean;
 }
 
-/** What was found in one volume. Unit: blocks. */
+/** Block counts for one volume. */
 export interface VolumeFigures {
   readonly vm: string;
   readonly volume: number;
@@ -44,7 +47,7 @@ export interface VolumeFigures {
   /** Differing blocks that neither host has marked for resync. */
   readonly silent: number;
   readonly way: Divergence["way"];
-  /** Differing blocks that a side's own marks name: what it wrote that the other lacks. `both`: named by both sides. */
+  /** Differing blocks by the side that marked them as written. `both` is marked by both sides. */
   readonly changed: { readonly left: number; readonly right: number; readonly both: number };
   /** The first ones, at most `LISTED_MAX`. */
   readonly silentBlocks: readonly BlockAddress[];
@@ -149,7 +152,7 @@ function compareExtent(
 
 interface Block {
   readonly isWritten: boolean;
-  /** What a reader gets: zeros where nothing was ever written. */
+  /** The contents as a host reads them: zeros if never written. */
   readonly bytes: Buffer;
   readonly bad: string | null;
 }
@@ -295,7 +298,8 @@ function kindOf(isMarked: Pair<boolean>): BlockKind {
 
 /**
  * The sides with newer data in a block that awaits resync: any standalone side, else the side that
- * has a valid copy, else the only side with an intent. Intents on both sides mean a write in flight.
+ * has a valid copy, else the only side with an intent. Intents on both sides mean a write in
+ * flight.
  */
 function aheadOf({ left, right }: Pair<Side>, hasIntent: Pair<boolean>): Pair<boolean> {
   if (left.isSole || right.isSole) return { left: left.isSole, right: right.isSole };

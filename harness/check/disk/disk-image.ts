@@ -1,6 +1,7 @@
 /**
- * Reads a host's disk, in any state, without writing to it: a second implementation of docs/protocol/disk-format.md, on purpose. A mistake of the
- * hosts' own parser must not hide itself here, so nothing of `node/` is imported.
+ * Reads a host's disk in any state, without writing. This is a second implementation of
+ * docs/protocol/disk-format.md and imports nothing from `node/`, so it cannot share a parser bug
+ * with the hosts.
  */
 import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
 import { crc32 } from "node:zlib";

@@ -23,9 +23,9 @@ import {
 } from "./disk-image.ts";
 
 export interface AuditOptions {
-  /** After convergence, where the pair is duplex again, known differences fail too. Default false. */
+  /** Also fail on known differences, as required once the pair is duplex. Default false. */
   readonly mustBeEqual?: boolean;
-  /** Both hosts went on alone by design: that both pages say so is no failure. Default false. */
+  /** Allow both pages to be standalone. Default false. */
   readonly isSplitExpected?: boolean;
   /** Name of the check. Default `divergence`. */
   readonly name?: string;
@@ -40,7 +40,7 @@ export interface DivergenceFigures {
   readonly volumes: readonly VolumeFigures[];
   /** Blocks that were compared: written on either side. */
   readonly compared: number;
-  /** Both pages of a VM say `sole`. */
+  /** Both pages of a VM have the right `sole`. */
   readonly isSplit: boolean;
   /** Sums over the volumes. */
   readonly changed: VolumeFigures["changed"];

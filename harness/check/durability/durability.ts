@@ -9,7 +9,7 @@ import { counted, grouped } from "../wording.ts";
 import { type AcknowledgedWrite, judgeWrites } from "./read-back.ts";
 
 export interface DurabilityOptions {
-  /** Share of the acknowledged writes that must have been judged, else the check is `unknown`. Default 0.5. */
+  /** The check is `unknown` if it covers a smaller share of acknowledged writes. Default 0.5. */
   readonly judgedShareMin?: number;
 }
 

@@ -1,4 +1,4 @@
-/** Decides for each acknowledged write whether it was still there when somebody looked for the last time. */
+/** Decides whether each acknowledged write was still present at its last read-back. */
 import type { Micros } from "../../record/types.ts";
 import { listValue, registerValue } from "../linearizability/models.ts";
 import type { Operation } from "../operations.ts";
@@ -7,9 +7,9 @@ export type Judgement =
   | { readonly kind: "kept" }
   /** `seenAt`: end of the read that showed the loss. */
   | { readonly kind: "lost"; readonly seenAt: Micros; readonly found: string }
-  /** It was asked for, and never answered. */
+  /** The read-back got no reply. */
   | { readonly kind: "unanswered" }
-  /** Nobody read it back, or another write may have hidden it. */
+  /** It was not read back, or another write may have replaced it. */
   | { readonly kind: "unjudged" };
 
 export interface AcknowledgedWrite {
@@ -19,9 +19,10 @@ export interface AcknowledgedWrite {
 }
 
 /**
- * Acknowledged writes, appends and compare-and-sets in the order of their begins. Judged are writes to keys written once, and appends, at
- * the last read of role `readback` that was answered, began after the acknowledgement and ended before any delete that may have come after
- * the write. That another type of value is there is an answer too.
+ * Returns the acknowledged writes, appends and compare-and-sets in invocation order. Only appends
+ * and writes to keys written once can be checked. Each is checked against the last answered
+ * `readback` that began after its acknowledgement and ended before any delete that may follow it. A
+ * wrong-type error counts as an answer.
  */
 export function judgeWrites(operations: readonly Operation[]): readonly AcknowledgedWrite[] {
   const keys = new Map<string, KeyUse>();
@@ -40,7 +41,7 @@ export function judgeWrites(operations: readonly Operation[]): readonly Acknowle
 
 const UNJUDGED: Judgement = { kind: "unjudged" };
 
-/** What was done to a key, as far as it may have happened. */
+/** The operations that may have affected a key. */
 interface KeyUse {
   writes: number;
   appends: number;
@@ -68,7 +69,7 @@ function isWrite({ f }: Operation): boolean {
   return f === "write" || f === "cas";
 }
 
-/** Error replies that begin so speak of the value: there is one, of another type. All others speak of the server, which may say more later. */
+/** This error prefix proves that the key has a value of another type. Others prove nothing. */
 const OTHER_TYPE = "WRONGTYPE";
 
 function judge(write: Operation, ackedAt: Micros, use: KeyUse): Judgement {

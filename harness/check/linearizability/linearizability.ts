@@ -1,7 +1,8 @@
 /**
- * Linearizability, key by key: is there one order of a key's operations, each between its begin and its end, in which every read returns
- * what the writes before it left? `info` operations may take effect at any time after their begin, or never; `fail` ones never.
- * Keys do not influence each other, so a history is linearizable exactly when each of its keys is.
+ * Checks linearizability key by key. A key passes if its operations have an order that respects
+ * real time and explains every read. An `info` operation may take effect at any time after its
+ * invocation, or never; a `fail` never does. Keys are independent, so a history is linearizable
+ * exactly when each key is.
  */
 import type { CheckResult, HistoryLine } from "../../record/types.ts";
 import { type Operation, operationsOf } from "../operations.ts";
@@ -13,9 +14,9 @@ import { search } from "./search.ts";
 import { stringModel } from "./string-model.ts";
 
 export interface LinearizabilityOptions {
-  /** Spent on all keys together; after that the keys left are `unknown`. Unit: milliseconds. Default 30,000. */
+  /** Time for all keys together; the remaining keys are `unknown`. Default 30,000. */
   readonly budgetMs?: number;
-  /** Configurations visited per key; after that the key is `unknown`. Default 1,000,000 (some 2 s, at most 128 MiB). */
+  /** A key is `unknown` after this many configurations. Default 1,000,000 (at most 128 MiB). */
   readonly statesMax?: number;
   /** Clock of the budget. Unit: milliseconds. Default: the machine's monotonic clock. */
   readonly now?: () => number;
@@ -29,16 +30,16 @@ export interface Violation extends Conflict {
 
 export interface LinearizabilityFigures {
   readonly check: CheckResult;
-  /** Keys that were judged, and the operations on them. */
+  /** Counts of the keys checked and of their operations. */
   readonly keys: number;
   readonly operations: number;
   /** The first ones, at most `VIOLATIONS_MAX`. */
   readonly violations: readonly Violation[];
-  /** Keys that ran out of budget or cannot be judged. */
+  /** Keys that ran out of budget or cannot be checked. */
   readonly undecided: readonly { readonly key: string; readonly reason: string }[];
 }
 
-/** After so many broken keys the rest tells nothing new. */
+/** The check stops after this many failing keys. */
 const VIOLATIONS_MAX = 5;
 
 /** The check's answer on one key. */

@@ -1,4 +1,4 @@
-/** All lists that were read, as one tree of their elements: lists that grow by appending share their beginnings. */
+/** A trie of all lists that were read. Lists that grow by appending share their prefixes. */
 import type { Micros } from "../../record/types.ts";
 
 export interface ListElement {
@@ -16,9 +16,9 @@ export interface ListTrie {
   elements(): readonly string[];
   /** Id of the node's last element. */
   elementAt(node: number): number;
-  /** Node of the list of the first element alone; the node itself for the empty list, and for what is none. */
+  /** The node of the list's first element; the node itself if it is empty or not a list. */
   rootOf(node: number): number;
-  /** Node of the list with this element behind it; −1: nobody read one that begins so. */
+  /** The node of the list with this element appended; −1 if no read has that prefix. */
   child(node: number, element: number): number;
 }
 

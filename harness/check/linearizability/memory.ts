@@ -1,12 +1,11 @@
 /**
- * Remembers configurations: what is placed, and the state. The numbers lie one behind the other in one array, found by a hash and then
- * compared, so a collision costs time and never an answer.
- *
- * A configuration has a *base* (state and definite steps) and says how many steps without an end it has used, by class. One that was
- * visited with the same base and no more used of any class could do all that this one can: it need not be entered again.
+ * The set of visited configurations, packed in one array. Entries are hashed and then compared, so
+ * a collision only costs time. A configuration is a base (state and definite steps) plus the number
+ * of unfinished steps used in each class. It is redundant if a visited one has the same base and
+ * used no more of any class.
  */
 
-/** Of the numbers that are kept: 128 MiB. */
+/** 128 MiB of entries. */
 const NUMBERS_MAX = 2 ** 25;
 /** No entry. */
 const NONE = 0;

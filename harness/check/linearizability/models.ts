@@ -1,13 +1,9 @@
 /**
- * Turns the operations of one key into small integers for the search (linear-search.ts). A *state* is a number: 0 and up are states that
- * somebody saw (or the initial one), `UNSEEN` stands for all others at once: nothing needs them, so they need no telling apart.
- *
- * What can be dropped or bounded is, before the search begins:
- * - an `info` operation whose value nobody saw may as well never have happened: in an order in which it takes effect, no look comes
- *   between it and the next write (or delete, for lists), so the order without it is valid too;
- * - an `info` operation whose value only it wrote and somebody saw did happen, at the latest when the first who saw it ended: it becomes
- *   an operation that ended then.
- * What remains without an end are deletes and values written twice.
+ * Encodes one key's operations as small integers for search.ts. States from 0 up are the initial
+ * and the observed ones; `UNSEEN` stands for all others. Two reductions apply first. An `info`
+ * operation whose value was never observed is dropped, since any valid order stays valid without
+ * it. An `info` operation whose unique value was observed becomes a definite one that ends with its
+ * first observer. Only deletes and repeated values stay unfinished.
  */
 import type { Micros } from "../../record/types.ts";
 import type { Operation } from "../operations.ts";
@@ -20,12 +16,12 @@ export interface Model {
   readonly initial: number;
   /** `NOWHERE` when the step cannot come in this state. */
   next(state: number, step: Step): number;
-  /** After the one step the other, which changes nothing, can come. May miss some: a hint where to search first. */
+  /** Whether the first step enables the second, a read. A search hint that may miss cases. */
   serves(step: Step, read: Step): boolean;
-  /** To be told of every step that is placed, and when that is undone. */
+  /** Call when a step is placed and when it is taken back. */
   place(index: number): void;
   putBack(index: number): void;
-  /** No order of what is left can be valid after going from one state to the other. May miss dead ends. */
+  /** Whether this transition leaves no valid order for the remaining steps. May miss cases. */
   isDeadEnd(from: number, to: number): boolean;
 }
 
@@ -130,7 +126,7 @@ export function listModel(operations: readonly Operation[]): Model {
       if (step.isRead) return step.needs === state ? state : NOWHERE;
       if (step.isReset) return 0;
       const child = trie.child(state, step.argument);
-      // Somebody saw the element, and nobody else appends it: here he could not.
+      // The element is unique and was observed, which this position would make impossible.
       return child === UNSEEN && isSole[step.argument] === true ? NOWHERE : child;
     },
     serves: () => false,
@@ -155,8 +151,8 @@ function addLists(
 }
 
 /**
- * A list that was left comes back by a delete alone, in time for the first read that waits for it; and where its first element was
- * appended only once, never.
+ * Only a delete can bring an earlier list back, and it must precede the first read that needs the
+ * list. If the list's first element was appended only once, nothing can.
  */
 function listDeadEnds(
   steps: readonly Step[],
@@ -187,19 +183,21 @@ function listDeadEnds(
   };
 }
 
-/** What a register read returned. */
 export function registerValue(operation: Operation): string | null {
   const value = operation.end.kind === "ok" ? operation.end.value : null;
   return typeof value === "string" ? value : null;
 }
 
-/** What a list read returned; a missing key is an empty list. */
+/** A missing key reads as an empty list. */
 export function listValue(operation: Operation): readonly string[] {
   const value = operation.end.kind === "ok" ? operation.end.value : null;
   return value !== null && typeof value !== "string" ? value : [];
 }
 
-/** Values that an operation certainly saw, with the end of the first that did. A successful cas saw what it expected. */
+/**
+ * Maps each observed value to the end of its first observer. A successful cas observes the value it
+ * expected.
+ */
 function valuesSeen(operations: readonly Operation[]): ReadonlyMap<string | null, Micros> {
   const first = new Map<string | null, Micros>();
   for (const operation of operations) {
@@ -212,7 +210,7 @@ function valuesSeen(operations: readonly Operation[]): ReadonlyMap<string | null
   return first;
 }
 
-/** With what may have been seen: an unfinished cas whose own value was seen may have found what it expected. */
+/** Adds possibly observed values: those expected by an unfinished cas whose result was seen. */
 function observedValues(
   operations: readonly Operation[],
   firstSeen: ReadonlyMap<string | null, Micros>,
@@ -234,7 +232,7 @@ function mayHaveHappened(operation: Operation, observed: ReadonlySet<string | nu
   return f !== "read" && observed.has(value) && (f !== "cas" || value !== expected);
 }
 
-/** `firstSeen`: end of the first operation that saw what this one alone wrote. */
+/** `firstSeen` is the end of the first operation that observed this one's unique value. */
 function effectiveEnd({ end, invokedAt }: Operation, firstSeen: Micros | undefined): Micros {
   const known = end.kind === "ok" ? end.at : Number.POSITIVE_INFINITY;
   return firstSeen === undefined ? known : Math.min(known, Math.max(firstSeen, invokedAt));

@@ -1,4 +1,4 @@
-/** Steps that are not placed yet, by state, and of each state the one with the smallest key: cheap to place and to put back. */
+/** Unplaced steps by state, with fast access to each state's smallest key and cheap undo. */
 import type { Step } from "./step.ts";
 
 export interface Pending {

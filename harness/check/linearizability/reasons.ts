@@ -1,13 +1,13 @@
 /**
- * Says in one sentence why a key has no valid order, where a single read or a pair of them shows it. Looks for the read that ended first;
- * null where only the whole search shows it. A cas that succeeded counts as a read of what it expected.
+ * Explains a violation in one sentence if one or two reads show it, preferring the read that ended
+ * first. Returns null otherwise. A successful cas counts as a read of its expected value.
  */
 
 import type { Operation } from "../operations.ts";
 import { listValue, registerValue } from "./models.ts";
 import { isOwed, type Step } from "./step.ts";
 
-/** Comparing every read with every pair of writes of a longer key would take longer than the search did. */
+/** Beyond this length, the explanation would take longer than the search. */
 const STEPS_MAX = 5_000;
 
 /** Operations that no order can reconcile. The first is the one whose result is impossible. */

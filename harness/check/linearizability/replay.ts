@@ -1,12 +1,9 @@
-/**
- * Most keys of a run are touched by one client at a time: they have one order, and carrying it out in it is all there is to do. The search
- * gives the same answer at twenty times the cost.
- */
+/** A fast path for keys without concurrent operations, which have only one possible order. */
 
 import type { Operation } from "../operations.ts";
 import { listValue, registerValue } from "./models.ts";
 
-/** True: the operations come one after the other and explain each other. False: only the search can tell. */
+/** True if the operations are sequential and consistent. False means the search must decide. */
 export function isPlainlyLinearizable(operations: readonly Operation[]): boolean {
   let register: string | null = null;
   let list: string[] = [];

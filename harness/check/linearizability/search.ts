@@ -1,10 +1,9 @@
 /**
- * Searches one order of a key's operations that respects real time and the model: Wing and Gong's search with Lowe's memory of
- * configurations, on a linked list of begins and ends, with stacks of its own instead of recursion.
- *
- * Only writes branch. A read that matches the state can be placed at once: it changes nothing, and no later place suits the rest better.
- * A *mute* write (nobody saw its value) can be placed right before the next write that forgets the state anyway, or at once where the
- * state is already unseen. The search ends when every step that is owed is placed: the writes left over fit in any order.
+ * Searches for an order of one key's operations that respects real time and the model. This is Wing
+ * and Gong's algorithm with Lowe's memoization, on a linked list and without recursion. Only writes
+ * branch: a read that matches the state is placed at once. A mute write, whose value was never
+ * observed, goes just before the next overwrite, or at once if the state is already unseen. The
+ * search ends when all required steps are placed, since the remaining writes fit in any order.
  */
 import { Memory } from "./memory.ts";
 import type { Model } from "./models.ts";

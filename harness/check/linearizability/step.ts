@@ -1,7 +1,7 @@
 import type { Micros } from "../../record/types.ts";
 import type { Operation } from "../operations.ts";
 
-/** All states at once that nobody saw. */
+/** Stands for every state that no operation observed. */
 export const UNSEEN = -1;
 /** In place of a state that a step needs. */
 export const ANY = -2;
@@ -22,11 +22,11 @@ export interface Step {
   readonly isReset: boolean;
   /** State that it must find, or `ANY`. */
   readonly needs: number;
-  /** What it leads to: a state, or the element that it appends. */
+  /** The resulting state, or the appended element. */
   readonly argument: number;
 }
 
-/** It certainly happened and found what it needs: an order without it is none. What only writes may be left over. */
+/** Every valid order must contain this step. Plain writes may be left over. */
 export function isOwed(step: Step): boolean {
   return step.needs !== ANY && step.endedAt !== Number.POSITIVE_INFINITY;
 }

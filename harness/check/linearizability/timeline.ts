@@ -1,6 +1,7 @@
 /**
- * Begins and ends of a key's steps in time order, as a linked list in arrays. Placed steps are unlinked and can be put back in reverse
- * order. The steps before the first end in the list are those that may come next.
+ * The invocations and completions of a key's steps in time order, as a linked list in arrays.
+ * Placed steps are unlinked and can be restored in reverse order. Any step invoked before the first
+ * completion may come next.
  */
 import type { Model } from "./models.ts";
 import { isOwed, type Step, UNSEEN } from "./step.ts";
@@ -8,7 +9,9 @@ import { isOwed, type Step, UNSEEN } from "./step.ts";
 export class Timeline {
   /** Numbers of `describe`; overwritten by the next call. */
   readonly base: Int32Array;
-  /** Placed steps without an end, by class: steps of one class are interchangeable, so the one that began first goes first. */
+  /**
+   * Placed unfinished steps by class. Steps of a class are interchangeable; the oldest goes first.
+   */
   readonly used: Int32Array;
   readonly #model: Model;
   readonly #steps: readonly Step[];
@@ -110,7 +113,7 @@ export class Timeline {
     return this.#model.next(state, step);
   }
 
-  /** Adds the writes that may come next, the most promising last; of the mute ones only the first, because placing it places them all. */
+  /** Adds the writes that may come next, best last. One mute write stands for all of them. */
   addCandidates(choices: number[]): void {
     const from = choices.length;
     let mute = -1;
@@ -130,7 +133,7 @@ export class Timeline {
     this.#raise(choices, from, at(this.#stepOf, entry));
   }
 
-  /** Of the steps that lead to where the most urgent one can be placed, or are it, the one that ends first comes last, to be tried first. */
+  /** Prefers the step that ends first among the most urgent step and those that enable it. */
   #raise(choices: number[], from: number, urgent: number): void {
     const owed = this.#steps[urgent];
     let best = -1;
@@ -149,7 +152,10 @@ export class Timeline {
     choices.push(index);
   }
 
-  /** Writes into `base` what, with `used`, is equal for equal (set of placed steps, state) and only then. Returns how many numbers. */
+  /**
+   * Encodes the configuration into `base` and returns its length. Together with `used`, it
+   * identifies the placed steps and the state.
+   */
   describe(state: number): number {
     const { base } = this;
     base[0] = state - UNSEEN;
@@ -218,7 +224,10 @@ export class Timeline {
   }
 }
 
-/** Begins as the step's index, ends as −1 − index. Intervals are closed: of one time stamp begins come first, so that they overlap. */
+/**
+ * An invocation is its step's index, a completion is −1 − index. At equal times invocations come
+ * first, so that the operations overlap.
+ */
 function orderedEntries(steps: readonly Step[]): Int32Array {
   const begins = sortedBy(steps, ({ invokedAt }) => invokedAt);
   const ends = sortedBy(steps, ({ endedAt }) => endedAt);

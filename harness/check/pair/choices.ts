@@ -1,6 +1,7 @@
 /**
- * An operator chooses: of two hosts that went on alone, whose copy stays; of two that stand still since their machines differ, whose machine goes on.
- * Nobody else may choose, and the word is not turned round: what the other side alone had acknowledged is excused by every other check.
+ * Checks that only an operator decides which copy survives a split brain, or which machine survives
+ * a mismatch, and that the hosts obey. The other checks excuse writes lost on the discarded side,
+ * so they would miss a wrong choice.
  */
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { nameOf } from "../events.ts";
@@ -9,7 +10,7 @@ import { areSplit, type SolePeriod, solePeriods } from "./sole-periods.ts";
 /** Event of the harness: an operator is about to ask something of a host (`op`, `on`, `keep`). */
 export const ASKED = "asked";
 
-/** Nothing where nobody was asked, and no host chose by itself. */
+/** Returns nothing if neither an operator nor a host made a choice. */
 export function checkChoices(recorded: readonly RunEvent[]): readonly CheckResult[] {
   const name = "choices";
   // Lines of different sources need not be in the order of their times.
@@ -37,7 +38,10 @@ export function checkChoices(recorded: readonly RunEvent[]): readonly CheckResul
   return [{ name, verdict: "pass", why: `${words.length} resolve commands, none contradicted` }];
 }
 
-/** The host had left that generation: an earlier image of its disk was put back, which is no side of a split brain and is given up without a word. */
+/**
+ * The host's disk is a stale snapshot of a generation it had left. That is not a side of a split
+ * brain, and is discarded without a command.
+ */
 function isOldImage({ host, n, from }: SolePeriod, events: readonly RunEvent[]): boolean {
   return events.some(
     (event) =>
@@ -48,7 +52,7 @@ function isOldImage({ host, n, from }: SolePeriod, events: readonly RunEvent[]):
   );
 }
 
-/** It knew of the other side, so that only an operator could choose. */
+/** The host knew of the other side, so only an operator could choose. */
 function hasToldOfSplit(
   { host, until }: SolePeriod,
   since: Micros,
@@ -67,14 +71,14 @@ function hasToldOfSplit(
 /** States of a pair that is whole again. */
 const WHOLE: readonly unknown[] = ["duplex", "joining", "pre-elected"];
 
-/** A host that stood still and went on alone, though nobody had chosen its machine since the first of both said that they differ. */
+/** Finds a halted host that went standalone without being chosen after the mismatch. */
 function unchosen(events: readonly RunEvent[], words: readonly RunEvent[]): string | null {
   const stopped = new Set<string>();
-  /** Of those that stand still: whose disk says it, too. */
+  /** The halted hosts that have persisted the mismatch. */
   const noted = new Set<string>();
   let since: Micros | null = null;
   for (const { source, what, derived, right, at, process } of events) {
-    // A host that ended before its disk said it comes back without knowing.
+    // A host that exits before persisting the mismatch restarts unaware of it.
     if (what === "exit" && typeof process === "string" && !noted.has(process))
       stopped.delete(process);
     const host = nameOf(source, "host");

@@ -1,12 +1,13 @@
 /**
- * How long a grant of the quorum service forbids others to take in input. A host that cancelled its claim (P10) uses no grant that answers
- * it, and a host that started anew knows of none: once it has met its peer in a session again, the peer runs on by right, until both have
- * agreed on a new generation. The grant stands again when a later claim gets it once more, or when the host is seen to have used it after all.
+ * Computes how long a quorum grant forbids the other host to accept input. A host ignores a grant
+ * if it cancelled the claim (P10) or restarted. Once it has a session with its peer again, the peer
+ * may serve until they agree on a new generation. The grant applies again if a later claim wins it
+ * or the host uses it after all.
  */
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
 
-/** Somebody was given the right to go on alone. */
+/** A host's right to run standalone. */
 export interface Right {
   readonly gen: string;
   readonly n: number;
@@ -40,13 +41,13 @@ function spansOf(right: Right, events: readonly RunEvent[]): readonly Right[] {
       source === `host ${host}` || (source === "harness" && what === "exit" && process === host),
   );
   const sentAt = own.findIndex((event) => isClaim(event, "sent") && event["gen"] === gen);
-  // A host that died as it claimed may not have said so: its end is all that is left of that life.
+  // A host that died while claiming may have logged nothing but its exit.
   const diedAt = own.findLastIndex(({ what, at }) => what === "exit" && at <= right.at);
   const afterwards = sentAt >= 0 ? own.slice(sentAt + 1) : diedAt >= 0 ? own.slice(diedAt) : [];
   const endAt = afterwards.findIndex(
     (event) => event.what === "exit" || (isClaim(event, "cancelled") && event["gen"] === gen),
   );
-  // Heard is not used: its disk may fail before it says so.
+  // Receiving a grant is not using it: the disk may fail before it is persisted.
   const usedAt = afterwards.findIndex((event) => event["gen"] === gen && isSolePage(event));
   if (endAt < 0 || (usedAt >= 0 && usedAt < endAt)) return [right];
   const later = afterwards.slice(endAt + 1);

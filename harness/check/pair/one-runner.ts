@@ -1,7 +1,8 @@
 /**
- * One runner: no output whose cause a host took in after another host had the right to go on alone. Judged from outside, from what the
- * switches saw leave (`outputs`), what the quorum services granted (`granted`) and what the hosts persisted (`page`). Late outputs are
- * legal, late *intake* is not. A switch that got two different bytes for one position of a session reports `byte-conflict`.
+ * Checks that no host replies to input accepted after another host won the right to run standalone.
+ * It uses the switches' `outputs`, the quorum services' `granted` and the hosts' `page` events.
+ * Late output is legal; late input is not. A switch reports `byte-conflict` if it gets different
+ * bytes for one stream position.
  */
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
@@ -9,9 +10,7 @@ import { grantedRights, type Right } from "./granted-rights.ts";
 import { areSplit, type SolePeriod, solePeriods } from "./sole-periods.ts";
 
 export interface OneRunnerOptions {
-  /**
-   * Two hosts go on alone by design: each may then take in input under its own generation, and neither under any other. Default false.
-   */
+  /** Allow each host to accept input in its own standalone generation. Default false. */
   readonly isSplitExpected?: boolean;
 }
 
@@ -19,17 +18,17 @@ export interface OneRunnerFigures {
   readonly check: CheckResult;
   /** Pairs (boot, generation, host) that put out anything. */
   readonly outputs: number;
-  /** Grants and pages that gave a host the right to go on alone. */
+  /** The number of grants and pages that made a host standalone. */
   readonly rights: number;
 }
 
-/** What one host put out under one generation, in one boot. */
+/** One host's output in one generation and boot. */
 interface Output {
   readonly boot: string;
   readonly gen: string;
   readonly n: number;
   readonly host: string;
-  /** One per report: latest instant of intake, and when the switch said so. */
+  /** For each report: when input was last accepted, and when the switch reported it. */
   readonly intakes: readonly { readonly at: Micros; readonly saidAt: Micros }[];
 }
 
@@ -58,7 +57,7 @@ function judge(
   seen: {
     readonly outputs: readonly Output[];
     readonly rights: readonly Right[];
-    /** What was taken in up to here is a side's own. */
+    /** Input accepted until then belongs to one side of an expected split. */
     readonly exemptUntil: (right: Right, output: Output) => Micros;
   },
 ): CheckResult {
@@ -87,8 +86,8 @@ function judge(
 }
 
 /**
- * A grant forbids older generations only: one that was cancelled lies beside a joint generation of the same number, under which its
- * asker's peer may run. A persisted right is never beside another one.
+ * A grant forbids only older generations, because a cancelled grant can share its number with a
+ * joint generation in which the peer serves. A persisted right shares its number with none.
  */
 function forbiddenIntake(
   right: Right,
@@ -107,7 +106,10 @@ function forbiddenIntake(
   )?.at;
 }
 
-/** Then outputs are held until the standby has their causes: what leaves when both have met again, both know. */
+/**
+ * In lockstep, output waits until the standby has its input, so both hosts know any output that is
+ * released after they reconnect.
+ */
 function wasInLockstep(host: string, at: Micros, events: readonly RunEvent[]): boolean {
   const last = events.findLast(
     (event) => event.source === `host ${host}` && event.what === "lockstep" && event.at <= at,
@@ -115,7 +117,7 @@ function wasInLockstep(host: string, at: Micros, events: readonly RunEvent[]): b
   return last?.["state"] === "on" || last?.["state"] === "took";
 }
 
-/** A host without a disk may run over the copy of the host that has the right, under its generation, until that one boots itself. */
+/** A diskless host may serve from the standalone host's copy until that host boots the VM. */
 function ownBoot({ host, at }: Right, events: readonly RunEvent[]): Pick<Right, "at" | "until"> {
   const boot = events.find(
     (event) =>
@@ -138,7 +140,7 @@ function splitUntil(right: Right, output: Output, periods: readonly SolePeriod[]
   );
 }
 
-/** Where nobody is alone no right tells two runners apart: but a VM that boots is the end of every older one on the other host. */
+/** A boot must end every older boot on the other host, even if neither host is standalone. */
 function olderBoot(outputs: readonly Output[], events: readonly RunEvent[]): CheckResult | null {
   const begun = new Map<string, { readonly host: string; readonly at: Micros }>();
   for (const { source, what, state, boot, at } of events) {
@@ -160,8 +162,8 @@ function olderBoot(outputs: readonly Output[], events: readonly RunEvent[]): Che
 }
 
 /**
- * A VM that was passed on goes on elsewhere in the same boot: until the next one goes on with it that host alone takes anything in. What
- * a switch saw later may be what the next one repeats from its log, taken in a moment before it says that it goes on.
+ * After a migration, only the new host may accept input for that boot. Later output may be replayed
+ * from the log of the next host, which can accept input just before it reports its takeover.
  */
 function passedOn(outputs: readonly Output[], events: readonly RunEvent[]): CheckResult | null {
   const taken = events.flatMap(({ source, what, state, boot, at }) => {
@@ -177,7 +179,7 @@ function passedOn(outputs: readonly Output[], events: readonly RunEvent[]): Chec
         .flatMap(({ intakes }) => intakes)
         .filter(({ at }) => at > from && at < until);
     const late = intakesOf(false).find(({ saidAt }) => saidAt < until);
-    // A host that was told late goes on with it in vain, and takes nothing in.
+    // A host that got the handover late resumes the VM but accepts no input.
     if (late === undefined || intakesOf(true).length === 0) continue;
     const why = `another host replied to input accepted at ${ms(late.at)} ms, after host ${host} had taken over the VM at ${ms(from)} ms`;
     return { name: "one-runner", verdict: "fail", why };

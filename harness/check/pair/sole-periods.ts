@@ -1,25 +1,25 @@
-/** When which host had the right to go on alone by its durable page; two hosts at once are a split brain. */
+/** The periods in which each host's durable page was standalone. An overlap is a split brain. */
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
 
-/** A generation that one host held alone. */
+/** A standalone generation of one host. */
 export interface SolePeriod {
   readonly host: string;
   readonly gen: string;
   readonly n: number;
   /** When the page became durable. */
   readonly from: Micros;
-  /** When another right became durable; Infinity: it did not. A dead host keeps what its disk says. */
+  /** When another right became durable, or infinity. A dead host keeps its persisted right. */
   readonly until: Micros;
-  /** It ended because the host gave its copy up, for another host's; else it was made whole, or goes on. */
+  /** The period ended because the host discarded its copy for the peer's. */
   readonly isGivenUp: boolean;
 }
 
-/** Two hosts that were alone at once, neither knowing of the other. */
+/** Two hosts that were standalone at the same time. */
 export interface Split {
   /** Both hosts' periods, in the order of the hosts' names. */
   readonly sides: readonly [SolePeriod, SolePeriod];
-  /** When the first of both went on alone: up to here there was one history. */
+  /** When the first host went standalone. The history is shared until then. */
   readonly from: Micros;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Split brain that is expected: two hosts go on alone by design (policy `continue`, nobody to arbitrate). The check passes when it came to
- * that, both hosts said so, and both disks show it; and it counts what it costs: the writes that only one side has.
+ * Checks an expected split brain (policy `continue`, no quorum service). It passes if the split
+ * occurred, both hosts reported it and both disks show it. It also counts the writes that only one
+ * side has.
  */
 import type { CheckResult, RunEvent, SplitBrain } from "../../record/types.ts";
 import type { VolumeFigures } from "../disk/block-compare.ts";
@@ -8,9 +9,8 @@ import { judgeWrites } from "../durability/read-back.ts";
 import type { Split } from "./sole-periods.ts";
 import type { SplitSide } from "./split-sides.ts";
 
-/** What the audit of both disks found. */
 export interface SplitAudit {
-  /** Of the left and the right disk; null: not formatted. */
+  /** The owners of the left and right disk; null if unformatted. */
   readonly hosts: readonly [string | null, string | null];
   readonly isSplit: boolean;
   /** Blocks by the side whose marks name them. */
@@ -88,7 +88,7 @@ function describe({ fromMs, sides, bothBlocks }: SplitBrain): string {
   return `split brain of ${names} from ${fromMs.toFixed(1)} ms: ${said.join(", ")}${both}`;
 }
 
-/** Writes of this side alone that were still there when they were read back on it. */
+/** Counts the writes exclusive to this side that were read back from it. */
 function countKept({ operations, acknowledged }: SplitSide): number {
   const own = new Set(acknowledged.map(({ op }) => op));
   return judgeWrites(operations).filter(
@@ -103,7 +103,7 @@ function blocksOf(host: string, audit: SplitAudit | null): number | null {
   return host === right ? audit.changed.right : null;
 }
 
-/** What the host should have said once it met the other one, and did not. */
+/** The report that the host failed to make after reconnecting. */
 function missingReport(host: string, events: readonly RunEvent[], split: Split): readonly string[] {
   const own = events.filter(({ source, at }) => source === `host ${host}` && at >= split.from);
   const hasState = own.some(({ what, derived }) => what === "state" && derived === NAME);

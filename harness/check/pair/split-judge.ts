@@ -1,4 +1,4 @@
-/** What the other checkers make of a run in which a split brain is expected: each side has a history of its own, and is judged by it. */
+/** Runs the other checkers on each side of an expected split brain separately. */
 import type { RunEvent } from "../../record/types.ts";
 import { type DurabilityFigures, durabilityOf, isJudged } from "../durability/durability.ts";
 import { type AcknowledgedWrite, judgeWrites } from "../durability/read-back.ts";
@@ -22,8 +22,8 @@ export function linearizabilityBySide(
 }
 
 /**
- * What was acknowledged before the pair parted is on both sides, what was acknowledged afterwards on its own; that of a side given up is
- * gone. Of what a side acknowledged alone, half must have been read back there: the other side's reads say nothing of it.
+ * Writes acknowledged before the split must be on both sides, later ones on their own side unless
+ * it was discarded. Half of a side's own writes must have been read back on that side.
  */
 export function durabilityBySide(
   sides: readonly SplitSide[],
@@ -51,15 +51,13 @@ function isJudgeable({ f }: Operation): boolean {
   return f !== "delete";
 }
 
-/** What one side was not told says nothing against what the other one was. */
+/** A missing answer on one side does not outweigh an answer on the other. */
 const WEIGHT = { unjudged: 0, unanswered: 1, kept: 2, lost: 3 } as const satisfies Record<
   AcknowledgedWrite["judgement"]["kind"],
   number
 >;
 
-/**
- * What became of every acknowledged write on its own side; of one that both sides have to keep, the worse of both. In no particular order.
- */
+/** The outcome of each acknowledged write, unordered. A shared write gets its worse outcome. */
 export function writesBySide(sides: readonly SplitSide[]): readonly AcknowledgedWrite[] {
   const found = new Map<number, AcknowledgedWrite>();
   for (const { operations } of sides) {
@@ -73,7 +71,7 @@ export function writesBySide(sides: readonly SplitSide[]): readonly Acknowledged
   return [...found.values()];
 }
 
-/** What a side given up had acknowledged alone may be there or not; that it was written still counts, as a second write to its key. */
+/** A discarded side's own writes may be lost, but still count as further writes to their keys. */
 function owedOn({ operations, acknowledged, isGivenUp }: SplitSide): readonly Operation[] {
   if (!isGivenUp) return operations;
   const givenUp = new Set(acknowledged);

@@ -1,10 +1,8 @@
 /**
- * Parts a history where the pair parted. Up to the split there is one history; from then on each side goes on from it with the operations
- * that its own host served, and knows nothing of the other's. Which host served an operation shows in which one the client's switch followed
- * when the answer came: a session in lockstep outlives the host that it was begun with.
- *
- * An operation under way when the pair parted is its own side's; on the other side it may have happened or not: its write may lie on that
- * disk already, but nobody there was told.
+ * Divides a history at a split brain. Each side gets the shared prefix and the operations that its
+ * host served. The serving host is the one that the client's switch followed at the reply, since a
+ * lockstep session can outlive its first host. An operation in flight at the split is indeterminate
+ * on the other side, whose disk may already have it.
  */
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { nameOf } from "../events.ts";
@@ -18,7 +16,7 @@ export interface SplitSide {
   readonly isGivenUp: boolean;
   /** Every operation that this side knows of, in the order of their begins. */
   readonly operations: readonly Operation[];
-  /** Acknowledged writes, appends, cas and deletes that this host alone served, since the pair parted. */
+  /** Acknowledged writes, appends, cas and deletes that only this host served. */
   readonly acknowledged: readonly Operation[];
 }
 
@@ -60,7 +58,7 @@ function lineageOf(
   return hasJoined(right) ? left.host : host;
 }
 
-/** One answer for both sides: the worst of them, with what each said. */
+/** Combines both sides into the worse verdict, with both explanations. */
 export function joinSides(
   name: string,
   sides: readonly { readonly host: string; readonly check: CheckResult }[],
@@ -71,12 +69,12 @@ export function joinSides(
   return { name, verdict: worst ?? (sides.length === 0 ? "unknown" : "pass"), why };
 }
 
-/** It was over before the pair parted. */
+/** The operation completed before the split. */
 function isCommon({ end }: Operation, from: Micros): boolean {
   return end.kind === "fail" || (end.kind === "ok" && end.at <= from);
 }
 
-/** As somebody knows it who was never told how it ended. */
+/** Returns the operation as indeterminate. */
 function doubted(operation: Operation): readonly Operation[] {
   return isChange(operation) ? [{ ...operation, end: { kind: "info" } }] : [];
 }
@@ -95,11 +93,14 @@ interface Followed {
   readonly at: Micros;
   readonly host: string;
   readonly boot: string;
-  /** The sessions before did not outlive the change: whatever was asked over one of them was answered before, however late its client read it. */
+  /**
+   * Earlier sessions ended at this change, so their replies predate it, however late they were
+   * read.
+   */
   readonly isFresh: boolean;
 }
 
-/** The host that answered the operation, as its switch followed them; null: none, or the switch said nothing of it. */
+/** The host that replied, according to the switch; null if unknown. */
 function servingHost(
   operations: readonly Operation[],
   events: readonly RunEvent[],
@@ -128,7 +129,8 @@ function followedBy(events: readonly RunEvent[]): readonly Followed[] {
     const last = known.at(-1);
     if (what === "sessions-reset") {
       resetBoot = boot;
-      // The host that is kept may be followed a moment before the other one withdraws, which ends the sessions of both.
+      // The switch may follow the kept host just before the other withdraws, which ends both hosts'
+      // sessions.
       const former = known.at(-2)?.host ?? last?.host;
       if (isLastWord && last !== undefined && last.boot === boot && last.host !== former)
         known[known.length - 1] = { ...last, isFresh: true };
@@ -143,7 +145,7 @@ function followedBy(events: readonly RunEvent[]): readonly Followed[] {
   return known;
 }
 
-/** A site is named by its switch; where it has another name, sites and switches belong together in the order of their names. */
+/** Matches sites to switches by name, or else by the order of their names. */
 function siteSwitches(
   operations: readonly Operation[],
   switches: readonly string[],

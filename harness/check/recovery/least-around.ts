@@ -6,8 +6,9 @@ export interface Sample {
 }
 
 /**
- * What was taken at least within `span` before an instant, or within `span` behind it if that is more. A change for good raises it at once, an outage shorter than the
- * span never. 0 without samples.
+ * Returns the latency floor at a time: the larger of the minima within `span` before and after it,
+ * or 0 without samples. A lasting change raises it at once; an outage shorter than `span` never
+ * does.
  */
 export function leastAround(samples: readonly Sample[], span: Micros): (at: Micros) => Micros {
   const ordered = samples.toSorted((left, right) => left.at - right.at);
@@ -23,7 +24,7 @@ export function leastAround(samples: readonly Sample[], span: Micros): (at: Micr
   };
 }
 
-/** Of each sample the least one within `span` before it, itself included. @param ordered by their instants */
+/** The minimum over the `span` that ends at each sample. `ordered` is sorted by time. */
 function leastBefore(ordered: readonly Sample[], span: Micros): Micros[] {
   // Samples that can still be the minimum, ascending by both time and duration.
   const candidates: Sample[] = [];

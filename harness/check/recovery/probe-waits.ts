@@ -1,6 +1,6 @@
 /**
- * How long single clients were kept waiting. A session that stands still leaves no gap between the acks of a site where others are served
- * meanwhile: only the writes sent over it show that.
+ * Measures how long individual clients waited. One stalled session leaves no gap in a site's
+ * acknowledgements while others are served.
  */
 import type { HistoryLine, Micros } from "../../record/types.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
@@ -10,28 +10,28 @@ import { leastAround } from "./least-around.ts";
 import type { Gap } from "./stages.ts";
 
 export interface Waits {
-  /** Each from the instant at which an answer was due to the one at which the client had it or gave up. */
+  /** Each runs from when a reply was due until the client got it or gave up. */
   readonly spans: readonly Gap[];
   /** The waits of writes that were acknowledged within a second. */
   readonly timely: readonly Gap[];
-  /** The longest one that began in the calm phase. Unit: microseconds. */
+  /** The longest wait of the baseline, in microseconds. */
   readonly calmLongest: number;
 }
 
-/** When each operation ended of which nobody knows what became, by its number. */
+/** When each indeterminate operation ended, by operation number. */
 export function givenUpAt(lines: readonly HistoryLine[]): ReadonlyMap<number, Micros> {
   return new Map(lines.flatMap((line) => (line.type === "info" ? [[line.op, line.at]] : [])));
 }
 
-/** Longer than a client waits for an answer: among the writes of such a span there are some that no interruption delayed. Unit: microseconds. */
+/** Longer than the client timeout, so the span includes writes that no outage delayed. */
 const AROUND: Micros = 2_500_000;
-/** No distance between hosts makes an answer take longer: a service that is slower keeps its clients waiting. Unit: microseconds. */
+/** Latency above this is never attributed to distance. */
 const DISTANT_MAX: Micros = 1_000_000;
 
 /**
- * An answer is due after the time that one takes in the calm phase (median), or took at least around then: how far apart hosts are, also once the VM has
- * moved, is no interruption. Unanswered writes that overlap are one wait, since a client gives each of them up after two seconds, however long its session
- * stands still.
+ * A reply is due after the baseline's median latency or the latency floor at that time, so distance
+ * does not count as downtime. Overlapping unanswered writes form one wait, because a client gives
+ * up each after two seconds however long the stall is.
  */
 export function waitsOf(
   probe: { readonly kept: readonly AcknowledgedWrite[]; readonly sent: readonly Operation[] },

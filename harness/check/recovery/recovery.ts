@@ -1,7 +1,7 @@
 /**
- * Recovery time on *durable* acks: an OK to the probe whose write was still there when it was read back. The longest silence between such
- * acks is the interruption, or the longest time that one client waited for its own; the longest gap between mere OKs would hide a system
- * that acknowledges what it then forgets.
+ * Measures downtime from durable acknowledgements: probe writes that were still present when read
+ * back. Downtime is the longest gap between them, or one client's longest wait. Counting plain
+ * acknowledgements would reward a system that loses writes.
  */
 import type { CheckResult, HistoryLine, Micros, Recovery, RunEvent } from "../../record/types.ts";
 import { type AcknowledgedWrite, judgeWrites } from "../durability/read-back.ts";
@@ -13,7 +13,7 @@ import { givenUpAt, openWait, type Waits, waitsOf } from "./probe-waits.ts";
 import { type Gap, redundantAfter, stagesOf, toldOfRecovery, UNSEEN_STAGES } from "./stages.ts";
 
 export interface RecoveryOptions {
-  /** End of the window that is looked at. Null: not reached, the window ends with the probe's last slot. */
+  /** End of the measurement. If null, it ends with the last probe. */
   readonly convergedAt: Micros | null;
   /** Period of the probe's timetable. Unit: microseconds. Default 2,000. */
   readonly probePeriodUs?: number;
@@ -25,23 +25,23 @@ export interface RecoveryFigures {
   readonly check: CheckResult;
   /** One entry per injected fault and site with a probe, in the order of the faults' instants. */
   readonly recovery: readonly Recovery[];
-  /** Share of the probe's slots, from the first fault instant to the end of the fault phase, that were served within the deadline. */
+  /** Share of probes served within their deadline, from the first fault to the end of its phase. */
   readonly availability: number | null;
-  /** From the first fault instant to the end of the fault phase. Unit: milliseconds. Null: no fault. */
+  /** The period that `availability` covers; null without a fault. */
   readonly availabilityOverMs: number | null;
   readonly durableAcks: number;
-  /** The longest time between two durable acks before the first fault, of any site: what the machine does by itself. Unit: milliseconds; the probe's period at least. */
+  /** The longest baseline gap between durable acknowledgements; at least the probe period. */
   readonly calmGapMs: number;
-  /** What a durable write of a probe took that began in the calm phase. Unit: milliseconds. */
+  /** Latency of durable probe writes in the baseline. */
   readonly calmWriteMs: Summary;
 }
 
 /** Downtime is unknown if its resolution is worse than this and than a share of the downtime. */
 export const RESOLUTION_MAX_MS = 25;
 const RESOLUTION_MAX_SHARE = 0.1;
-/** A gap is more than the machine's own when it is longer than so many times the longest one of the calm phase. */
+/** A gap counts as an outage above this multiple of the longest baseline gap. */
 const GAP_FACTOR = 5;
-/** How a guest says so; keys that the run has written fill it in the end. */
+/** The guest's error when the workload has filled its memory. */
 const MEMORY_FULL = "OOM command not allowed";
 /** A lag line reports the worst gap of the last 100 ms before it. Unit: microseconds. */
 const LAG_REPORTED_WITHIN = 100_000;
@@ -51,7 +51,7 @@ export function checkRecovery(
     readonly lines: readonly HistoryLine[];
     readonly operations: readonly Operation[];
     readonly events: readonly RunEvent[];
-    /** What became of the acknowledged writes. Default: judged from the operations. */
+    /** Outcomes of the acknowledged writes. Default: computed from the operations. */
     readonly writes?: readonly AcknowledgedWrite[];
   },
   options: RecoveryOptions,
@@ -171,8 +171,8 @@ function between(acks: readonly Micros[]): readonly Gap[] {
 }
 
 /**
- * The last ack before a fault comes a little earlier than the fault: a silence that begins so shortly before the next one is that one's alone, if the service
- * had gone on since this one for longer than it takes to tell.
+ * A gap starts at the last acknowledgement, slightly before its fault. One that starts just before
+ * the next fault belongs only to that fault, if service had clearly resumed after this one.
  */
 function lastBegin(fault: Micros, next: Micros, usual: number): Micros {
   return Math.max(next - usual, Math.min(next, fault + GAP_FACTOR * usual));
@@ -180,19 +180,19 @@ function lastBegin(fault: Micros, next: Micros, usual: number): Micros {
 
 interface FaultWindow {
   readonly after: Micros;
-  /** What begins from here on is the next fault's. */
+  /** Gaps that start from here on belong to the next fault. */
   readonly before: Micros;
   readonly until: Micros;
 }
 
-/** A gap belongs to every fault that it touches: it ends after the fault and begins before what is the next one's. */
+/** A gap belongs to every fault whose window it overlaps. */
 function gapsIn(gaps: readonly Gap[], { after, before, until }: FaultWindow): readonly Gap[] {
   return gaps.filter(({ from, to }) => to > after && to <= until && from < before);
 }
 
 /**
- * Silence from the last durable ack to the end of the window. A service that never came back leaves no gap with an end: only this shows it.
- * 0 when that ack came after the next fault. Unit: microseconds.
+ * Microseconds from the last durable acknowledgement to the end of the window, which reveals a
+ * service that never returned. 0 if that acknowledgement follows the next fault.
  */
 function openGap(acks: readonly Micros[], window: FaultWindow): number {
   const last = acks.findLast((ack) => ack <= window.until);
@@ -240,7 +240,7 @@ function recoverFrom(fault: FaultInstant, seen: Seen): Recovery {
     return { ...named, ...unknown, stages: UNSEEN_STAGES, redundantMs, otherGaps: [] };
   }
   const wait = longestOf(seen.waits);
-  // Who waited through the same silence did so for as long, give or take a slot of the timetable and what clients wait on this machine anyway.
+  // A wait caused by the same gap differs from it by at most a probe period or a baseline wait.
   const usual = Math.max(seen.period, seen.calmWait);
   const isStill = wait !== null && lengthOf(wait) > lengthOf(served) + usual;
   const longest = isStill ? wait : served;
@@ -262,7 +262,7 @@ function recoverFrom(fault: FaultInstant, seen: Seen): Recovery {
   };
 }
 
-/** Of the service, or of one session, as the window ends; 0: no more than the machine's own. Unit: microseconds. */
+/** Microseconds that the service or a session has been silent at the end; 0 if within noise. */
 function silenceAtEnd({ openUs, openWaitUs, calmLongest, calmWait }: Seen): number {
   const isServed = openUs <= GAP_FACTOR * calmLongest;
   const isAnswered = openWaitUs <= GAP_FACTOR * Math.max(calmLongest, calmWait);
@@ -320,7 +320,7 @@ function summarize(found: {
   return { name, verdict: isOwed && isSilent ? "unknown" : "pass", why };
 }
 
-/** What a silence at the end may be without an outage; null: nothing else. */
+/** An explanation for final silence other than an outage, or null. */
 function doubtOf(probes: readonly SiteProbe[]): string | null {
   const [unread, full] = probes.reduce(
     ([reads, writes], probe) => [reads + probe.unread, writes + probe.full],

@@ -1,6 +1,7 @@
 /**
- * no-lost-ack: what was shown to anybody is in the view of whoever runs the VM. A running machine's view holds all it ever wrote, so it is
- * enough to look at the blocks that each boot starts from, and that no older boot takes in input once a newer one was heard.
+ * no-lost-ack: the active host has every acknowledged write. A running machine has all its own
+ * writes, so it suffices to check the blocks at each boot, and that no older boot accepts input
+ * after a newer one has replied.
  */
 import type { RandomId, VmBoot } from "../../../node/core/identity.ts";
 import type { BootBlock } from "../../../node/core/machine/entry.ts";
@@ -17,7 +18,7 @@ export function bootHoldsAcknowledged(
   for (const key of ledger.promised()) {
     const wanted = ledger.required(key);
     const found = ledger.versionOf(key, sums.get(key) ?? null);
-    // Torn: a newer write of the block was under way when the power failed. What it makes of the older one is the guest's to bear.
+    // A power failure tore a newer write of this block. The guest must tolerate that.
     if (found === UNKNOWN_VERSION && ledger.version(key, wanted + 1) !== undefined) continue;
     if (found >= wanted) continue;
     return `${name} boots with version ${found} of ${nameOfKey(key)}, version ${wanted} was acknowledged`;

@@ -1,6 +1,7 @@
 /**
- * peer-current, no-silent-divergence, intent-first, cleared-when-equal, maps-joined, dirty-before-ack, epoch-order, applied-true: judged from what has landed on the disks. A block whose
- * content no guest ever wrote is torn: a later write of it was under way when the power failed, which its intent bit must say.
+ * The invariants on durable disk contents: peer-current, no-silent-divergence, intent-first,
+ * cleared-when-equal, maps-joined, dirty-before-ack, epoch-order and applied-true. A block with
+ * contents that no guest wrote is torn, and must have its intent bit set.
  */
 
 import { BLOCKS_PER_EXTENT } from "../../../node/core/units.ts";
@@ -9,7 +10,7 @@ import type { BootLedger, GuestVersion, Ledger } from "./ledger.ts";
 import { UNKNOWN_VERSION } from "./ledger.ts";
 import { type Finding, type HostLook, isSomebodySole, rightIn } from "./look.ts";
 
-/** Version of the block on this disk; a torn one counts as the latest, and its copy at the other host as the latest of then. */
+/** The block's version on this disk. A torn block counts as the newest at the time it tore. */
 export function versionAt({ image }: HostLook, ledger: Ledger, key: BlockKey): number {
   const sum = image.sum(key);
   const version = ledger.versionOf(key, sum);
@@ -18,8 +19,8 @@ export function versionAt({ image }: HostLook, ledger: Ledger, key: BlockKey): n
 }
 
 /**
- * A host died. Both disks may be torn alike, or one is made equal to the other: then no intent bit says so any more, and the content stays until the guest writes
- * the block again.
+ * Records torn blocks when a host dies. Their contents can outlive the intent bit if both disks
+ * tore alike or a resync copies them.
  */
 export function learnTorn(
   { image, isForeign }: HostLook,
@@ -34,7 +35,7 @@ export function learnTorn(
   }
 }
 
-/** Neither host is `sole`: both disks hold every completed write of these blocks, or a later one over it. */
+/** Unless a host is standalone, both disks have every completed write or a later one. */
 export function peerCurrent(
   hosts: readonly HostLook[],
   ledger: Ledger,
@@ -54,7 +55,7 @@ export function peerCurrent(
   return null;
 }
 
-/** A block that differs lies in an intent extent of either host, or the host that is `sole` has marked it. */
+/** Every differing block is covered by an intent or by the standalone host's dirty map. */
 export function noSilentDivergence(hosts: readonly HostLook[], keys: Iterable<BlockKey>): Finding {
   const [low, high] = hosts;
   if (low === undefined || high === undefined) return null;
@@ -69,13 +70,13 @@ export function noSilentDivergence(hosts: readonly HostLook[], keys: Iterable<Bl
   return null;
 }
 
-/** No host reads what a first write that the power failure tore has left, so it makes no difference. */
+/** A torn first write is never read, so it is not a difference. */
 function isReadAlike(hosts: readonly HostLook[], key: BlockKey): boolean {
   const [sum, ...others] = hosts.map(({ image }) => image.sumRead(key));
   return others.every((other) => other === sum);
 }
 
-/** A block is given to the disk only when the bit of its extent is durable there, or at a target the dirty bit of its source. */
+/** A block is written only after its intent bit, or its resync source's dirty bit, is durable. */
 export function intentFirst(
   host: HostLook,
   hosts: readonly HostLook[],
@@ -87,7 +88,8 @@ export function intentFirst(
     page?.copy === "inconsistent"
       ? hosts.find((other) => other !== host && rightIn(other) === "sole")
       : undefined;
-  // An image from amid a resync whose source has gone on since, or a disk that lied and lost both pages: all of it is copied anew. Its start seals what the power failure had torn.
+  // A snapshot from an earlier resync, or a disk that lost both pages, is copied in full. Its
+  // startup seals torn blocks.
   const isOfThePast = source !== undefined && page?.resyncFrom?.id !== source.image.page()?.gen?.id;
   if (isForeign && (page === null || isOfThePast)) return null;
   const cold = keys.find((key) => !image.hasIntent(key) && source?.image.hasDirty(key) !== true);
@@ -97,8 +99,8 @@ export function intentFirst(
 }
 
 /**
- * An intent bit is cleared when both disks hold the same in its extent, whatever the other host's bits say (P16). Only what the other host has got since, and this disk not
- * yet, is that one's to remember.
+ * An intent bit is cleared only when both disks match in its extent (P16). Newer writes that only
+ * the peer has are covered by the peer's bits.
  */
 export function clearedWhenEqual(
   host: HostLook,
@@ -121,7 +123,7 @@ export function clearedWhenEqual(
   return null;
 }
 
-/** When a copy becomes a target, the intents that it forgets are in the dirty map of its source (P20). */
+/** When a copy becomes a resync target, the source's dirty map covers its intents (P20). */
 export function mapsJoined(
   host: HostLook,
   hosts: readonly HostLook[],
@@ -134,7 +136,9 @@ export function mapsJoined(
     : `${host.name} clears its intent for the extent of ${nameOfKey(lost)}, which its source has not marked`;
 }
 
-/** A write completes at a host that is `sole` when it is durable here, and marked here or durable at the peer. */
+/**
+ * A standalone host completes a write once it is durable, and marked dirty or on the peer's disk.
+ */
 export function dirtyBeforeAck(
   host: HostLook,
   peer: HostLook,
@@ -154,7 +158,9 @@ export function dirtyBeforeAck(
 /** How far each boot's writes are on one disk without a gap. */
 export type Reach = Map<string, number>;
 
-/** A write of one epoch on a disk that may boot: everything of the epochs before is there too, or something later over it. */
+/**
+ * A bootable disk with a write of one epoch has all writes of earlier epochs, or later versions.
+ */
 export function epochOrder(
   host: HostLook,
   ledger: Ledger,
@@ -170,7 +176,7 @@ export function epochOrder(
   return null;
 }
 
-/** The other half of the rule: a block is given to the disk only when all epochs before its own are durable there. */
+/** A block is written only after all earlier epochs are durable on that disk. */
 export function epochGiven(
   host: HostLook,
   ledger: Ledger,
@@ -186,7 +192,9 @@ export function epochGiven(
   return null;
 }
 
-/** And the other way round: when a block goes back to an older version of its content, nothing of an epoch after the lost write may be there. */
+/**
+ * If a block reverts to an older version, the disk has nothing from epochs after the lost write.
+ */
 export function epochKept(
   host: HostLook,
   ledger: Ledger,
@@ -216,9 +224,9 @@ function laterThan(lost: GuestVersion, host: HostLook, ledger: Ledger): GuestVer
 }
 
 /**
- * What the disk's record counts is on the disk, or something later over it: whoever runs the VM sends again only what lies above (P17).
- *
- * @param landed blocks that may have gone back; with `isApplied` the record itself is new
+ * The disk has every write that its applied record counts, because only later ones are resent
+ * (P17).
+ * @param landed blocks that may have reverted; with `isApplied`, the record itself is new
  */
 export function appliedTrue(
   host: HostLook,
@@ -242,7 +250,7 @@ export function appliedTrue(
   return `${host.name} records ${applied.number} writes as applied but holds an older ${nameOfKey(lost)}`;
 }
 
-/** A target in resync takes blocks in any order: nobody boots it. */
+/** A resync target receives blocks in any order and is never booted. */
 export function isBootable({ image, isForeign }: HostLook): boolean {
   if (isForeign) return false;
   const copy = image.page()?.copy;
@@ -258,7 +266,7 @@ interface Missing {
   readonly write: GuestVersion;
 }
 
-/** A write of an earlier epoch that is not on the disk, whichever of the writes with the block's content this one is. */
+/** Finds a missing write of an earlier epoch, for every version that matches the block. */
 function missingBefore(
   host: HostLook,
   ledger: Ledger,

@@ -1,6 +1,6 @@
 /**
- * What a host's disk holds for good, kept up with every range that becomes durable: its page, its bitmaps, and the sum of each block's
- * content. The rules are judged by this and not by what the host believes.
+ * Tracks a disk's durable page, bitmaps and block checksums. The invariants use this instead of the
+ * host's own state.
  */
 import { crc32 } from "node:zlib";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
@@ -40,12 +40,12 @@ export const keyOf = (volume: number, lba: number): BlockKey => volume * VOLUME_
 export const nameOfKey = (key: BlockKey): string =>
   `block ${Math.floor(key / VOLUME_FACTOR)}/${key % VOLUME_FACTOR}`;
 
-/** What of a disk changed at one instant. */
+/** One change to the durable contents. */
 export interface Landing {
   readonly isPage: boolean;
   /** The record of how many writes are there. */
   readonly isApplied: boolean;
-  /** A bit of a bitmap that was set is not any more. */
+  /** A bitmap bit was cleared. */
   readonly isCleared: boolean;
   /** The first block of each extent whose intent bit was cleared. */
   readonly cold: readonly BlockKey[];
@@ -57,7 +57,7 @@ export interface Landing {
 export interface DiskImage {
   /** Page in force; null before there is one, and when no slot can be read. */
   page(): Page | null;
-  /** How many writes of which boot are there, by the disk's own word; null: no such record is valid. */
+  /** The disk's applied record; null if no slot is valid. */
   applied(): { readonly boot: RandomId; readonly number: number } | null;
   hasIntent(key: BlockKey): boolean;
   hasDirty(key: BlockKey): boolean;
@@ -65,7 +65,7 @@ export interface DiskImage {
   sum(key: BlockKey): number | null;
   /** Every block that was ever written. */
   blocks(): Iterable<BlockKey>;
-  /** CRC-32 of what a host reads there. Without an entry in the checksum table that is zeros, whatever a first write that the power failure tore has left. */
+  /** The checksum of the block as a host reads it: zeros if it has no checksum entry. */
   sumRead(key: BlockKey): number;
   /** Blocks of the data area that these bytes touch. */
   blocksIn(offset: number, length: number): readonly BlockKey[];
@@ -229,7 +229,7 @@ class Image implements DiskImage {
     return isCleared || cold.length > 0;
   }
 
-  /** Of several ranges of one block the last one says what it is: it covers the block whole, or the disk is asked. */
+  /** Updates the checksums. A partly covered block is read from the disk. */
   #landBlocks(range: LandedRange, blocks: BlockKey[], before: (number | null)[]): void {
     const volume = this.#volumeAt(range.offset);
     if (volume === null) return;
@@ -263,7 +263,7 @@ function hasBit(volumes: readonly Volume[], key: BlockKey, map: "intents" | "dir
   return false;
 }
 
-/** Reads again the sectors of a bitmap that lie in the range. @returns the bits that this cleared */
+/** Rereads the bitmap sectors in the range and returns the bits that were cleared. */
 function readBits(
   disk: DiskSource,
   bits: Uint8Array,

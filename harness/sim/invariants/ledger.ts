@@ -1,7 +1,7 @@
 /**
- * Everything a guest ever wrote in this run, in the order of execution over all boots, and what of it was acknowledged: an output that
- * left a host shows every flush before it, and so every write of those epochs. Contents are told apart by their CRC-32. What no rule can
- * ask for any more is forgotten, so that a long run takes no more memory than a short one.
+ * Records every guest write in execution order, across boots, and which were acknowledged. A
+ * released output acknowledges all epochs flushed before it. Contents are identified by checksum.
+ * Entries that no invariant needs are dropped to bound memory.
  */
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
 import type { RandomId, VmBoot } from "../../../node/core/identity.ts";
@@ -22,14 +22,14 @@ export interface GuestVersion {
   readonly number: number;
 }
 
-/** What one boot wrote. */
+/** The writes of one boot. */
 export interface BootLedger {
   readonly id: RandomId;
   /** Place among all boots, from 0. */
   readonly order: number;
   /** Writes so far. */
   readonly count: number;
-  /** Of these so many, the oldest ones, are forgotten. */
+  /** How many of the oldest were dropped. */
   readonly forgotten: number;
   /** Write `number`, from 1; undefined: there is none yet, or it is forgotten. */
   write(number: number): GuestVersion | undefined;
@@ -39,7 +39,7 @@ export interface BootLedger {
   readonly toldCause: number;
 }
 
-/** Who still needs something of the past. */
+/** The history that must be kept. */
 export interface Keep {
   /** Writes of this boot above this number may still be asked for. */
   writesAbove(boot: RandomId): number;
@@ -49,7 +49,7 @@ export interface Keep {
 
 export interface GoneOn {
   readonly boot: RandomId;
-  /** Highest entry executed by the machine that goes on. */
+  /** The last entry executed by the machine that takes over. */
   readonly exec: number;
 }
 
@@ -64,26 +64,30 @@ export interface Ledger {
   begin(boot: VmBoot): void;
   execute(boot: Pick<VmBoot, "id">, result: MachineResult): void;
   /**
-   * The boot goes on under another id on the host that followed it: with the first `from.exec` entries, and with `ahead`, results of that host which the former runner
-   * may not have come to.
+   * Forks the boot under a new id when the standby takes over. It keeps the first `from.exec`
+   * entries and `ahead`, the results that only the standby may have.
    */
   goOn(as: RandomId, from: GoneOn, ahead: readonly MachineResult[]): void;
-  /** An output of this boot left its host. Null: it was told before, or none with such a place was ever produced. */
+  /** Records a released output. Null if it is a repeat or was never produced. */
   release(
     boot: Pick<VmBoot, "id">,
     at: { readonly session: number; readonly position: number },
   ): ReleasedOutput | null;
-  /** Latest version of the block with this content; −1: never written by a guest; null: nothing was ever there. */
+  /** The newest version with this checksum (null for an empty block); −1 if no guest wrote it. */
   versionOf(key: BlockKey, sum: number | null): number;
-  /** The power failed while the block was being written: with this content it counts as its newest version so far, also once no intent bit says so any more. */
+  /**
+   * Registers torn contents as the block's newest version, even after its intent bit is cleared.
+   */
   tear(key: BlockKey, sum: number): void;
   /** Version as which torn content counts; −1: it is not known as torn. */
   tornAs(key: BlockKey, sum: number | null): number;
-  /** Every remembered write that gave the block this content, the newest first: in a split brain both sides may write the same bytes. */
+  /**
+   * All known writes with these contents, newest first. Both sides of a split may write the same.
+   */
   versionsWith(key: BlockKey, sum: number | null): readonly GuestVersion[];
   /** The write that made a version; undefined for version 0 and those that no guest wrote. */
   version(key: BlockKey, index: number): GuestVersion | undefined;
-  /** Newest version of the block among the first `count` writes of a boot; 0: none of them is of this block, or it is forgotten. */
+  /** The block's newest version in a boot's first `count` writes; 0 if none is known. */
   versionAmong(key: BlockKey, boot: RandomId, count: number): number;
   /** The version that readers were promised at least. */
   required(key: BlockKey): number;
@@ -100,7 +104,7 @@ export interface Ledger {
 
 const ZEROS = sumOfBlock(new Uint8Array(BLOCK_SIZE));
 export const UNKNOWN_VERSION = -1;
-/** Newest versions of a block that are kept in any case: a late write of one of them is still known for what it is. */
+/** Versions of each block that are always kept, so that a late write is still recognized. */
 const VERSIONS_KEPT = 64;
 
 export function createLedger(): Ledger {
@@ -111,13 +115,16 @@ export function createLedger(): Ledger {
 class Boot implements BootLedger {
   readonly id: RandomId;
   readonly order: number;
-  /** Every epoch up to this was acknowledged to somebody. */
+  /** The last acknowledged epoch. */
   acknowledged = 0;
   toldCause = 0;
   readonly outputs = new Map<number, SessionOutputs>();
   #writes: GuestVersion[] = [];
   #forgottenWrites = 0;
-  /** Number of the last write of epoch e at place e − `#forgottenEpochs`; an epoch without a write repeats the one before. */
+  /**
+   * The last write of epoch e, at index e − `#forgottenEpochs`. An empty epoch repeats the
+   * previous.
+   */
   #epochEnds: number[] = [0];
   #forgottenEpochs = 0;
 
@@ -159,7 +166,7 @@ class Boot implements BootLedger {
     }
   }
 
-  /** As it stood after entry `exec`, with the epochs that had ended by then. */
+  /** Copies the state as of entry `exec`. */
   copyAs(id: RandomId, order: number, exec: number): Boot {
     const copy = new Boot(id, order);
     copy.acknowledged = this.acknowledged;
@@ -200,7 +207,7 @@ function isOfLine({ boot }: GuestVersion, id: RandomId): boolean {
 /** Outputs of one session that have not left their host. */
 interface SessionOutputs {
   waiting: { readonly end: number; readonly barrier: number; readonly cause: number }[];
-  /** Below this position everything was told. */
+  /** All output below this position was released. */
   told: number;
 }
 
@@ -246,12 +253,12 @@ class Book implements Ledger {
       const known = this.#versions.get(key);
       const index = (known?.at(-1)?.index ?? 0) + 1;
       const number = boot.count + 1;
-      // Both machines of a lockstep make the same write, and the former runner's may do so long after the one that went on.
+      // In lockstep both machines make each write, and the former active host may be much later.
       const twin = known?.findLast(
         (it) => it.sum === sum && it.cause === cause && isOfLine(it, id),
       );
       const version: GuestVersion = { key, index, epoch, sum, boot: id, cause, number };
-      // Not where this line has written the block since: then the same bytes came again, as when clients repeat what was lost.
+      // If this fork has since written the block, equal bytes are a new write, such as a retry.
       const own = known?.findLast(({ boot: line }) => line === id)?.index ?? 0;
       if (twin !== undefined && twin.number === number && twin.index > own) {
         boot.add({ ...version, index: twin.index });

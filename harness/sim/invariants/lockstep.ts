@@ -1,6 +1,6 @@
 /**
- * output-rule, later-holder, equal-state. A boot that goes on at another host may leave writes behind that never were: the ledger holds it under another id from there on,
- * one for each host that ran it.
+ * output-rule, later-holder and equal-state. A takeover can abandon writes, so the ledger forks the
+ * boot under a new id for each host that runs it.
  */
 
 import type { RandomId, VmBoot } from "../../../node/core/identity.ts";
@@ -19,7 +19,7 @@ import {
 
 interface Follower {
   readonly boot: RandomId;
-  /** Results that the runner may not have come to yet. */
+  /** Results that the active host may not have reached. */
   ahead: MachineResult[];
   exec: number;
 }
@@ -28,16 +28,16 @@ export class LockstepWatch {
   readonly #ledger: Ledger;
   /** Id in the ledger of a boot, by host and boot; absent: the boot's own. */
   readonly #lines = new Map<string, RandomId>();
-  /** Of the host that ran a boot last. */
+  /** The fork of the host that last ran each boot. */
   readonly #latest = new Map<RandomId, RandomId>();
   readonly #followers = new Map<string, Follower>();
   /** Boots that were ever in lockstep. */
   readonly #followed = new Set<RandomId>();
-  /** Hosts that took over with too few entries: harmless until they take in input, which a pass that came late never lets them. */
+  /** Hosts that took over with too few entries. This is a violation only if they accept input. */
   readonly #short = new Map<string, { readonly boot: RandomId; readonly detail: string }>();
-  /** Standbys that died or dropped their machine: their disks may hold what no runner has executed. */
+  /** Former standbys, whose disks may have writes that no active host executed. */
   #ended: Follower[] = [];
-  /** Who went on with a boot last, and with how many entries. */
+  /** The host that last took over each boot, and its entry count. */
   readonly #wentOn = new Map<RandomId, { readonly host: string; readonly last: number }>();
   #goneOn = 0;
 
@@ -45,7 +45,7 @@ export class LockstepWatch {
     this.#ledger = ledger;
   }
 
-  /** Its writes may be on the standby's disk before the runner has made them. */
+  /** The standby may persist this boot's writes before the active host executes them. */
   wasFollowed(boot: RandomId | undefined): boolean {
     return boot !== undefined && this.#followed.has(boot);
   }
@@ -55,7 +55,7 @@ export class LockstepWatch {
     return this.#lines.get(`${host} ${boot}`) ?? boot;
   }
 
-  /** @returns whether the result is of a standby's machine, and counts only when that goes on */
+  /** @returns whether this is a standby's result, which counts only after a takeover */
   follow({ name, peek }: HostLook, vmBoot: VmBoot, result: MachineResult): boolean {
     const lockstep = peek?.lockstep ?? null;
     if (lockstep?.role !== "standby" || lockstep.boot.id !== vmBoot.id) {
@@ -71,7 +71,7 @@ export class LockstepWatch {
     return true;
   }
 
-  /** From its first step with the copied machine on: it may go on before it has executed anything. */
+  /** Tracks a standby from its first step, since it may take over before executing anything. */
   #followerOf(name: string, { boot, last }: LockstepPeek): Follower {
     const known = this.#followers.get(name);
     if (known?.boot === boot.id) return known;
@@ -81,7 +81,7 @@ export class LockstepWatch {
     return follower;
   }
 
-  /** The runner came past them. */
+  /** Drops results that the active host has reached. */
   #forgetAhead(boot: RandomId, exec: number): void {
     for (const follower of [...this.#followers.values(), ...this.#ended]) {
       if (follower.boot !== boot) continue;
@@ -98,7 +98,7 @@ export class LockstepWatch {
     this.#ended.push(follower);
   }
 
-  /** A VM is about to boot from a disk: what a standby had written there ahead of its runner is known for a write from now on. */
+  /** Before a boot from disk, registers the writes that a standby made ahead of the active host. */
   recall(): void {
     const ended = this.#ended.filter(({ ahead }) => ahead.length > 0);
     this.#ended = [];
@@ -142,7 +142,7 @@ export class LockstepWatch {
     return null;
   }
 
-  /** A former runner may not have heard of its successor: what that one went on without does not leave either. */
+  /** A replaced active host must not release output for entries that its successor lacks. */
   leftBehind(look: PairLook, { name, peek }: HostLook, output: ReleasedOutput | null): Finding {
     const boot = peek?.vmBoot?.id;
     const since = boot === undefined ? undefined : this.#wentOn.get(boot);
@@ -154,7 +154,7 @@ export class LockstepWatch {
   }
 }
 
-/** A standby may be so many runs ahead of a runner that has not executed them. */
+/** How many batches a standby may be ahead of the active host. */
 const AHEAD_MAX = 4_096;
 
 /** LS6: what leaves in lockstep has its cause in the standby's log. */

@@ -1,4 +1,4 @@
-/** log-order, time, input-kept, closed-log, silent-standby: what hosts do with the log of a VM, seen from what they send and give to their machines. */
+/** The invariants on a VM's log: log-order, time, input-kept, closed-log and silent-standby. */
 import type { RandomId } from "../../../node/core/identity.ts";
 import type { Entry, Position, SessionId } from "../../../node/core/machine/entry.ts";
 import { type Finding, type HostLook, type PairLook, successorOf } from "./look.ts";
@@ -12,7 +12,7 @@ interface TakenIn {
 
 interface HostLog {
   boot: RandomId;
-  /** Of the last entry executed; null: none was. */
+  /** The last entry executed, or null. */
   last: Pick<Entry, "i" | "t"> | null;
   readonly input: Map<SessionId, TakenIn[]>;
 }
@@ -20,12 +20,12 @@ interface HostLog {
 export class LogWatch {
   readonly #logs = new Map<string, HostLog>();
 
-  /** Its machine is another one from now on: of a log that went on elsewhere entries have other numbers. */
+  /** The host has a new machine, whose log may be numbered differently. */
   forget(name: string): void {
     this.#logs.delete(name);
   }
 
-  /** A machine executes the log of its boot, entry by entry, and virtual time never steps back, whoever holds the log. */
+  /** A machine executes its log in order, and guest time never goes back. */
   execute(
     name: string,
     boot: RandomId,
@@ -50,7 +50,9 @@ export class LogWatch {
     return { order, time };
   }
 
-  /** The switch forgets client bytes: whoever may go on from memory has them. */
+  /**
+   * The switch may drop client bytes only if every host that can take over from memory has them.
+   */
   free(
     look: PairLook,
     runner: HostLook,
@@ -63,7 +65,7 @@ export class LogWatch {
       ?.find(({ from, end }) => from < position && end >= position);
     for (const { input } of this.#logs.values()) {
       const known = input.get(session) ?? [];
-      // The last one tells what is new.
+      // Keep the last one, to recognize new bytes.
       while (known.length > 1 && (known[0]?.end ?? position) <= position) known.shift();
     }
     const standby = cause === undefined ? null : successorOf(look, runner);
@@ -72,7 +74,7 @@ export class LogWatch {
   }
 }
 
-/** Only what is new counts: a switch says again what was not freed, and the machine trims it. */
+/** Counts only new bytes: the switch resends unacknowledged ones, and the machine trims them. */
 function note({ input }: HostLog, entry: Entry): void {
   const take = (session: SessionId, from: Position, end: Position): void => {
     const known = input.get(session) ?? [];
@@ -87,13 +89,15 @@ function note({ input }: HostLog, entry: Entry): void {
   } else if (entry.kind === "session" && entry.what === "open") take(entry.session, 0, 1);
 }
 
-/** A standby that claims has closed its log: what it would still acknowledge the runner would let out (LS15). */
+/**
+ * A claiming standby acknowledges no more entries, or the active host would release them (LS15).
+ */
 export function closedLog({ name, peek }: HostLook): Finding {
   if (peek?.isClaiming !== true) return null;
   return `${name} acknowledges entries while it claims the right`;
 }
 
-/** Clients hear the runner alone. */
+/** Only the active host sends to clients. */
 export function silentStandby({ name, peek }: HostLook): Finding {
   if (peek?.lockstep?.role !== "standby") return null;
   return `${name} is the standby but sends to clients`;

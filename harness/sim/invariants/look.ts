@@ -1,4 +1,4 @@
-/** What the rules look at: the state of all hosts and services at one instant of true time. */
+/** The invariants' view of all hosts and quorum services at one moment of true time. */
 import type { HostPeek, LockstepPeek } from "../../../node/core/pair/host/peek.ts";
 import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";
 import type { Micros } from "../../record/types.ts";
@@ -11,7 +11,7 @@ export interface HostLook {
   readonly peek: HostPeek | null;
   readonly clock: HostClock;
   readonly image: DiskImage;
-  /** Its disk holds what nobody wrote there, and it has not been its peer's equal since: only what the host does counts, not what it holds. */
+  /** The disk was damaged or replaced and is not yet resynced, so its contents are not checked. */
   readonly isForeign: boolean;
 }
 
@@ -23,18 +23,18 @@ export interface PairLook {
   readonly record: (service: string) => QuorumRecord | null;
 }
 
-/** Why a rule is broken, for people; null: it holds. */
+/** Describes a violation; null if the invariant holds. */
 export type Finding = string | null;
 
 /**
- * It runs the VM and takes in input now that counts by its own word. In lockstep none does: what the standby lacks causes nothing that leaves
- * (`output-rule`, `later-holder`).
+ * The host accepts input on its own authority. Lockstep is excluded, because there output waits for
+ * the standby (`output-rule`, `later-holder`).
  */
 export function takesIn(host: HostLook, now: Micros): boolean {
   return host.peek?.lockstep?.isOn !== true && mayTakeIn(host, now);
 }
 
-/** Under a lease or alone, in lockstep too. */
+/** The host may accept input, under a lease or standalone, including in lockstep. */
 export function mayTakeIn({ peek, clock }: HostLook, now: Micros): boolean {
   return peek?.running === true && peek.mayIntake(clock.read(now));
 }
@@ -45,8 +45,8 @@ export function peerIn(look: PairLook, name: string): HostLook | null {
 }
 
 /**
- * The other host's machine, where it may go on from memory in this runner's place. The runner's own word does not end that: until the standby has heard it, or this host is alone,
- * durably, what the standby lacks would be missing (LS28). Null: nobody may.
+ * The standby that could take over from memory, or null. It remains one until it learns that
+ * lockstep ended or the active host is durably standalone (LS28).
  */
 export function successorOf(look: PairLook, runner: HostLook): LockstepPeek | null {
   const { peek, name } = runner;
@@ -57,7 +57,7 @@ export function successorOf(look: PairLook, runner: HostLook): LockstepPeek | nu
   return isOn ? standby : null;
 }
 
-/** What its disk says of the right; null: no page. */
+/** The persisted right; null without a page. */
 export function rightIn({ image }: HostLook): string | null {
   return image.page()?.right ?? null;
 }

@@ -1,11 +1,10 @@
 /**
- * lineage, single-arbiter, counter-monotone, stale-never-boots: what two durable pages may say beside each other, one page after the other,
- * and beside a VM.
+ * The invariants on durable pages: lineage, single-arbiter, counter-monotone and stale-never-boots.
  */
 import type { Page } from "../../../node/core/disk/page.ts";
 import type { Finding, HostLook, PairLook } from "./look.ts";
 
-/** Of two hosts neither of which is `sole` both are of one generation, or one of them is a step ahead (D11 to D14). */
+/** Unless a host is standalone, the generations are equal or one step apart (D11 to D14). */
 export function lineage({ hosts }: PairLook): Finding {
   if (hosts.some(({ isForeign }) => isForeign)) return null;
   const [low, high] = hosts.map(({ image }) => image.page());
@@ -20,7 +19,7 @@ function isJoint(page: Page | null | undefined): page is Page {
   return page?.right === "open" || page?.right === "elected" || page?.right === "ceded";
 }
 
-/** One generation has one arbiter. */
+/** Each generation has one quorum service. */
 export function singleArbiter({ hosts }: PairLook): Finding {
   if (hosts.some(({ isForeign }) => isForeign)) return null;
   const [low, high] = hosts.map(({ image }) => image.page());

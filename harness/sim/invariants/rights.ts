@@ -1,11 +1,11 @@
 /**
- * one-runner, no-orphan-vm, one-right, one-grant: judged from the durable pages, the services' durable records and what each host would do now. A host
- * whose process is gone keeps its page: it may come back with it.
+ * one-runner, no-orphan-vm, one-right and one-grant. They use the durable pages, the quorum records
+ * and the hosts' state. A dead host's page counts, since it may restart.
  */
 import type { Micros } from "../../record/types.ts";
 import { type Finding, type HostLook, type PairLook, takesIn } from "./look.ts";
 
-/** At no instant do two hosts take in input. Asked after each step: in between, time only takes leases away. */
+/** Two hosts never accept input at once. Between steps, leases can only expire. */
 export function oneRunner({ now, hosts }: PairLook): Finding {
   if (!hosts.every(isRunning)) return null;
   let first: HostLook | null = null;
@@ -58,7 +58,7 @@ const FORBIDDEN = [
   ["ceded", "ceded"],
 ] as const;
 
-/** Some pairs of rights have no way out, or two: no sequence of durable steps passes through them. */
+/** No sequence of durable steps leads to a pair of rights that deadlocks or splits. */
 export function oneRight({ hosts }: PairLook): Finding {
   if (hosts.some(({ isForeign }) => isForeign)) return null;
   const [low, high] = hosts.map(({ image }) => image.page());
@@ -70,7 +70,7 @@ export function oneRight({ hosts }: PairLook): Finding {
   return isForbidden ? `the persisted rights conflict: ${low.right} and ${high.right}` : null;
 }
 
-/** Beside a host that may go on alone, the arbiter of an armed other has nothing left to grant it, and has granted it nothing. */
+/** If one host may go standalone, the other has no grant and cannot get one. */
 export function oneGrant({ hosts, record }: PairLook): Finding {
   if (hosts.some(({ isForeign }) => isForeign)) return null;
   for (const alone of hosts) {

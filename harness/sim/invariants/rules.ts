@@ -33,7 +33,7 @@ export const RULES = [
 ] as const;
 export type RuleName = (typeof RULES)[number];
 
-/** What a split brain breaks by its nature, as long as both are `sole`. */
+/** The invariants that are suspended during a permitted split brain. */
 export const SPLIT_RULES: ReadonlySet<RuleName> = new Set([
   "one-runner",
   "one-right",

@@ -1,7 +1,6 @@
 /**
- * session-truth: inside a session, what a host believes of its peer's right and generation is what the peer's page says, but for messages
- * and steps under way. Those end within the step's timeout, on the slower clock; a belief that stays wrong for longer has no message to
- * wait for. And nobody takes in more frames of a session than the peer has sent in it: one too many is of another session, or came twice.
+ * session-truth: within a session, a host's view of its peer's right and generation is wrong for no
+ * longer than the step timeout. A host also never receives more frames than its peer sent.
  */
 
 import type { HostPeek } from "../../../node/core/pair/host/peek.ts";
@@ -21,7 +20,7 @@ export function sessionTruth(look: PairLook, doubts: Doubts, graceUs: Micros): F
     const mine = host.peek?.session ?? null;
     const other = peer?.peek ?? null;
     const theirs = other?.session ?? null;
-    // With the session open at one end only, the other end's word is still under way, or none will come.
+    // If only one end has the session open, there is nothing to compare yet.
     const isShared = mine !== null && other !== null && theirs !== null && mine.id === theirs.id;
     if (isShared && mine.received > theirs.sent) {
       return `${name} received ${mine.received} frames of a session in which its peer sent ${theirs.sent}`;
@@ -48,7 +47,7 @@ function agrees(session: Session, peer: HostPeek): boolean {
   const { page, pageNext, right } = peer;
   const isSaid = session.peerRight === page.right || session.peerRight === right;
   if (isSaid && session.peerGen === (page.gen?.id ?? null)) return true;
-  // A disk that stands still is waited for, where nobody else could serve.
+  // The peer may wait for a stalled disk if no other host could serve.
   const isUnderWay = peer.commitsUnderWay > 0 && pageNext !== page;
   return (
     isUnderWay &&

@@ -1,6 +1,6 @@
 /**
- * Machines with one log make the same of it; with `release: compared` (LS6) what leaves in lockstep was made by both. By the sums that the machines told, whatever the hosts
- * made of them.
+ * Checks from the machines' own checksums that equal logs give equal results, and that with
+ * `release: compared` (LS6) both machines produced each released output.
  */
 import type { RandomId, VmBoot } from "../../../node/core/identity.ts";
 import type { MachineResult } from "../../../node/core/machine/entry.ts";
@@ -11,7 +11,7 @@ interface Told {
   readonly boot: RandomId;
   /** By entry, in their order. */
   readonly sums: Map<number, number>;
-  /** Of memory, by entry and page. */
+  /** Memory checksums by entry and page. */
   readonly pages: Map<number, number>;
   /** Last entry of which there is a sum. */
   last: number;
@@ -43,7 +43,7 @@ export class SumBook {
     }
   }
 
-  /** What this machine told last, beside what the other one told of the same entries. */
+  /** Compares this result with the other machine's for the same entries. */
   equalRule(look: PairLook, name: string, { chains, pages }: MachineResult): Finding {
     const other = peerIn(look, name);
     const [own, theirs] = [this.#told.get(name), this.#told.get(other?.name ?? "")];
@@ -58,7 +58,7 @@ export class SumBook {
       : `after entry ${page.i} the machines differ in page ${page.page} of memory`;
   }
 
-  /** It has another machine now: what that one holds of earlier entries came with its copy. */
+  /** The host has a new machine, whose earlier state was copied. */
   forget(name: string): void {
     this.#told.delete(name);
   }
