@@ -4,6 +4,7 @@ import type { ClusterStatus, FaultView } from "../../harness/cluster/control.ts"
 import { FAULTLINE, quoted } from "../../harness/command-line.ts";
 import { painter, type Screen, wrap } from "../../reports/screen.ts";
 import { OUT_FOLDER } from "./values.ts";
+import { vmSummary, vmTable } from "./vm-text.ts";
 
 const LABEL_WIDTH = 12;
 
@@ -33,13 +34,16 @@ export function renderCluster(
     " ",
   );
   const [first] = clients;
-  const vm = clients
-    .map(({ site, address, port }) => `${address}:${port} (site ${site})`)
-    .join(", ");
+  const { vms = [status] } = status;
+  const addresses = vms.map(({ vm, clients: own }, index) => {
+    const sites = own.map(({ site, address, port }) => `${address}:${port} (site ${site})`);
+    const label = vms.length === 1 ? "the VM" : "the VMs";
+    return [index === 0 ? label : "", `${vm} at ${sites.join(", ")}`] as const;
+  });
   const command = (words: string): string => commandFor(words, out);
   const rows: readonly (readonly [string, string])[] = [
     ...(consoleUrl === null ? [] : [["console", consoleUrl] as const]),
-    ["the VM", `${status.vm} at ${vm}`],
+    ...addresses,
     ["use it", `redis-cli -h ${first?.address ?? ""} -p ${first?.port ?? ""}`],
     [
       "data",
@@ -79,11 +83,15 @@ export function statusPrinter(
 }
 
 /** One line: `a duplex, right open; b duplex, right open, runs the VM`. */
-export function renderHosts({ hosts, others, faults }: ClusterStatus): string {
+export function renderHosts({ hosts, others, faults, vms = [] }: ClusterStatus): string {
   const dead = others.filter(({ alive }) => !alive).map(({ name }) => `${name} dead`);
   const active = faults.filter(({ state }) => state === "active");
   const broken = active.map(({ fault, target }) => `${fault} of ${target}`);
-  return [...hosts.map(hostText), ...dead, ...broken].join("; ");
+  const states =
+    vms.length > 1
+      ? [...vmSummary(vms), ...hosts.filter(({ alive }) => !alive).map(hostText)]
+      : hosts.map(hostText);
+  return [...states, ...dead, ...broken].join("; ");
 }
 
 /**
@@ -102,9 +110,11 @@ export function statusLines(status: ClusterStatus, screen: Screen): readonly str
   const paint = painter(screen);
   const clip = (text: string): string =>
     text.length > screen.width ? `${text.slice(0, screen.width - 1)}…` : text;
+  const { vms = [] } = status;
   const hosts = status.hosts.map(({ host, alive, derived, right, runs }) => {
     if (status.paused?.includes(host) === true)
       return `  host ${host}      ${paint("red", "paused")}`;
+    if (alive && vms.length > 1) return `  host ${host}      ${paint("green", "alive")}`;
     const state = alive ? (derived ?? "starting") : "dead";
     const style = state === "duplex" ? "green" : alive ? "yellow" : "red";
     const text = `${paint(style, state.padEnd(15))}${(right ?? "").padEnd(9)}${runs ? "runs the VM" : ""}`;
@@ -117,10 +127,16 @@ export function statusLines(status: ClusterStatus, screen: Screen): readonly str
     return `  ${name.padEnd(12)}${state}`;
   });
   const time = `${(status.now / 1_000_000).toFixed(0)} s`;
-  const head = clip(
-    `cluster ${status.name}, ${status.vm} at level ${status.level}, up for ${time}, ${status.proxy}`,
-  );
-  return [head, ...hosts, ...others, ...status.faults.slice(-8).map((it) => clip(faultLine(it)))];
+  const head = clip(`cluster ${status.name}, ${whatRuns(status)}, up for ${time}, ${status.proxy}`);
+  const hasTable = vms.length > 1 || vms.some(({ resyncPercent }) => resyncPercent !== null);
+  const table = hasTable ? vmTable(vms, paint) : [];
+  return [
+    head,
+    ...hosts,
+    ...others,
+    ...table,
+    ...status.faults.slice(-8).map((it) => clip(faultLine(it))),
+  ];
 }
 
 /** `  #2  jam-link of b: active, heals after 3000 ms; 5 links cut, each stopped something`. */
@@ -128,6 +144,11 @@ export function faultLine({ id, fault, target, state, forMs, proof }: FaultView)
   const until = state === "active" && forMs !== null && forMs > 0 ? `, for ${forMs} ms` : "";
   const bitten = proof === null ? "" : `; ${proof.why}`;
   return `  #${id}  ${fault} of ${target}: ${state}${until}${bitten}`;
+}
+
+function whatRuns({ vm, level, vms = [] }: ClusterStatus): string {
+  if (vms.length > 1) return `${vms.length} VMs`;
+  return vms[0]?.level === null ? `${vm} unprotected` : `${vm} at level ${level}`;
 }
 
 function hostText({ host, alive, derived, right, runs }: ClusterStatus["hosts"][number]): string {

@@ -9,6 +9,7 @@ import { commandFor, faultLine } from "./cluster-text.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
 export interface FaultOptions extends ClusterOptions {
+  readonly vm?: string | undefined;
   readonly on?: string | undefined;
   /** Unit: milliseconds; undefined: until it is healed. */
   readonly for?: number | undefined;
@@ -69,6 +70,7 @@ export async function faultCommand(
   const fields = {
     fault,
     on: options.on,
+    vm: options.vm,
     way: options.way,
     channels: options.channels?.split(","),
     latencyMs: options.latency,

@@ -22,6 +22,7 @@ export function addFault(program: Command, shell: Shell, end: End): void {
     .description("Inject a fault; `fault list` shows the choices.")
     .argument("<name>", "fault name, or list")
     .option("--on <target>", "host, service, site or link")
+    .option("--vm <vm>", "with several VMs: the one to hit, or whose active host")
     .option("--for <time>", "heal after this time (500ms, 3s)", parseDuration)
     .option("--way <way>", "link direction: both, out, in")
     .option("--channels <names>", "only these links: alink,mgmt,quorum,lan")

@@ -7,10 +7,13 @@ import { type Shell, STATUS } from "./shell.ts";
 
 export async function operatorCommand(
   fields: Readonly<Record<string, unknown>>,
-  options: ClusterOptions & { readonly host?: string | undefined },
+  options: ClusterOptions & {
+    readonly host?: string | undefined;
+    readonly vm?: string | undefined;
+  },
   shell: Shell,
 ): Promise<number> {
-  const asked = { host: options.host ?? null, fields };
+  const asked = { host: options.host ?? null, fields: { ...fields, vm: options.vm } };
   const view = await connect(options, shell).ask("operator", asked);
   const isDone = view.proof?.hasBitten === true;
   if (options.json) shell.out(`${canonicalJson(view, 2)}\n`);
@@ -25,9 +28,15 @@ export async function vmCommand(
   options: ClusterOptions,
   shell: Shell,
 ): Promise<number> {
-  const { name, vm: own } = await connect(options, shell).ask("status", {});
-  if (vm !== own) {
-    throw new UsageError(`${name} has no VM "${vm}"`, `Its VM is ${own}.`);
-  }
-  return operatorCommand(fields, { ...options, host: "active" }, shell);
+  await requireVm(vm, options, shell);
+  return operatorCommand(fields, { ...options, host: "active", vm }, shell);
+}
+
+/** @throws UsageError for a VM that the cluster does not have */
+export async function requireVm(vm: string, options: ClusterOptions, shell: Shell): Promise<void> {
+  const status = await connect(options, shell).ask("status", {});
+  const names = status.vms?.map((it) => it.vm) ?? [status.vm];
+  if (names.includes(vm)) return;
+  const hint = `Its ${names.length === 1 ? "VM is" : "VMs are"} ${names.join(", ")}.`;
+  throw new UsageError(`${status.name} has no VM "${vm}"`, hint);
 }

@@ -13,6 +13,9 @@ export function addUp(program: Command, shell: Shell, end: End): void {
     .description("Start a cluster and run it until Ctrl-C.")
     .option("--name <name>", "name for other commands' --cluster", "demo")
     .option("--level <n>", "protection: 2 or 3", parseLevel, 2 as const)
+    .option("--vms <n>", "number of VMs, named vm1, vm2, ... (default: 1)")
+    .option("--unprotected <vms>", "start these on one host only: vm2,vm3 or all")
+    .option("--hardware <list>", "what hosts offer: b.memoryMiB=8,b.processor=arm64")
     .addOption(
       new Option("--quorum <n>", "quorum services").choices(QUORUMS).default("one" as const),
     )

@@ -34,6 +34,7 @@ export interface WorkerCalls {
 export interface Update {
   readonly now: Micros;
   readonly hosts: readonly HostView[];
+  readonly vms: ReturnType<Cluster["vms"]>;
   readonly newEvents: readonly RunEvent[];
   /** By fault id. */
   readonly proofs: readonly Proof[];

@@ -15,7 +15,7 @@ import { type Session, startSession } from "./session.ts";
 /** The worker's state as last sent, and the condition that `waitFor` is waiting on. */
 class Mirror {
   readonly events: RunEvent[] = [];
-  latest: Update = { now: 0, hosts: [], newEvents: [], proofs: [] };
+  latest: Update = { now: 0, hosts: [], vms: [], newEvents: [], proofs: [] };
   condition: (() => boolean) | null = null;
 
   readonly update = (update: Update): boolean => {
@@ -49,14 +49,21 @@ export async function openRemoteCluster(
     const clients = await Promise.all(
       inside.map(({ site }) => session.project.clientAddress(site)),
     );
-    return { clients, ...proxyOf(session, mirror, folder) };
+    // Only the first VM's port is published.
+    const vms: Cluster["vms"] = () =>
+      mirror.latest.vms.map((vm, index) => ({ ...vm, clients: index === 0 ? clients : [] }));
+    return { clients, vms, ...proxyOf(session, mirror, folder) };
   } catch (error: unknown) {
     await session.end(folder);
     throw error;
   }
 }
 
-function proxyOf(session: Session, mirror: Mirror, folder: string): Omit<Cluster, "clients"> {
+function proxyOf(
+  session: Session,
+  mirror: Mirror,
+  folder: string,
+): Omit<Cluster, "clients" | "vms"> {
   const { worker } = session;
   // JSON would turn an omitted argument into null, which gets no default.
   const remote = <Name extends PlainMethod>(name: Name): Cluster[Name] =>

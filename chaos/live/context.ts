@@ -6,8 +6,10 @@ export interface LiveContext {
   readonly name: string;
   readonly rig: LocalRig;
   readonly faults: HandFaults;
-  /** The protection level that was last requested. */
-  level: number;
+  /** The level that the cluster started with. */
+  readonly level: number;
+  /** By VM, the level that was last requested. */
+  readonly levels: Map<string, number>;
   /** Fibre length over straight-line distance. */
   readonly routeFactor: number;
   /** With its token. Null without a web console. */

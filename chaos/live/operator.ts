@@ -12,9 +12,10 @@ export const operator = defineRequest(
     );
     // Wait outside `exclusive`: the outcome may depend on a fault being healed.
     const outcome = await settled();
-    const { operator: command, level } = fields;
+    const { level, vm } = fields;
     const isDone = outcome.proof?.hasBitten === true;
-    if (command === "level" && isDone && typeof level === "number") context.level = level;
+    if (isDone && level !== undefined)
+      context.levels.set(typeof vm === "string" ? vm : context.rig.vm, Number(level));
     return outcome;
   },
 );

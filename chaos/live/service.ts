@@ -31,7 +31,8 @@ export class ClusterService implements LiveContext {
   readonly name: string;
   readonly rig: LiveContext["rig"];
   readonly faults: HandFaults;
-  level: number;
+  readonly level: number;
+  readonly levels: Map<string, number>;
   readonly routeFactor: number;
   consoleUrl: string | null = null;
   readonly #folder: string;
@@ -57,6 +58,7 @@ export class ClusterService implements LiveContext {
     this.name = options.name;
     this.rig = rig;
     this.level = options.level;
+    this.levels = new Map(Object.entries(rig.vmLevels));
     this.routeFactor = options.routeFactor ?? ROUTE_FACTOR.default;
     this.#folder = options.folder;
     this.faults = new HandFaults(rig, { images, open: options.open ?? [] }, (act) => {

@@ -1,17 +1,19 @@
 import type { ClusterStatus } from "../../harness/cluster/control.ts";
+import { onVm, vmsInTopology } from "../../harness/rig/vm-view.ts";
 import type { LiveContext } from "./context.ts";
 import { vmStatusOf } from "./vm-status.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
-  const { name, level, rig, faults } = context;
+  const { name, rig, faults } = context;
+  const levelOf = (vm: string): number => context.levels.get(vm) ?? context.level;
   const { topology } = rig;
   const others = [...topology.services, ...topology.switches];
   return {
     name,
-    level,
+    level: levelOf(rig.vm),
     vm: rig.vm,
-    vms: [vmStatusOf(rig, rig.vm, level)],
+    vms: vmsInTopology(topology).map((vm) => vmStatusOf(onVm(rig, vm), vm, levelOf(vm))),
     proxy: rig.proxy,
     now: rig.now(),
     hosts: rig.hosts(),

@@ -1,4 +1,5 @@
 /** Starts a live cluster and tears it down afterwards. */
+
 import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -15,11 +16,12 @@ import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
 import type { SiteOptions } from "../plan/sites.ts";
 import type { Protection } from "../plan/steps.ts";
 import { parseClusterSpec } from "../plan/topology.ts";
-import { describeViews, isRedundant, isServed } from "../timeline/converge.ts";
+import { describeHosts, isServed } from "../timeline/converge.ts";
 import { redundantWithinMs } from "../timeline/spans.ts";
 import { ClusterService } from "./service.ts";
+import { type VmFlags, vmFieldsOf } from "./vm-flags.ts";
 
-export interface UpOptions extends SiteOptions {
+export interface UpOptions extends VmFlags, SiteOptions {
   readonly name: string;
   readonly level: Protection;
   readonly quorum: "one" | "two" | "none";
@@ -76,7 +78,10 @@ async function runCluster(options: UpOptions, host: UpEnvironment, use: Use): Pr
   refuseTaken(folder, name);
   // A restarted controller must write the same process files, or the hosts would restart too.
   const seed = controller ? 1 : randomInt(SEEDS);
-  const spec = parseClusterSpec(options, { seed, level: options.level });
+  const spec = parseClusterSpec(
+    { ...options, ...vmFieldsOf(options) },
+    { seed, level: options.level },
+  );
   const scenario = `up/${name}`;
   const { path: runDir } = createRunFolder({ root, startedAt: new Date(), scenario, seed });
   const bed = { runDir, scenario, env, signal, isKept: true, onProgress };
@@ -91,10 +96,10 @@ async function runCluster(options: UpOptions, host: UpEnvironment, use: Use): Pr
   copied.follow(() => rig.events());
   try {
     const isUp = await rig.waitFor(
-      () => signal.aborted || isRedundant(rig.hosts(), spec) || isDegraded(rig),
+      () => signal.aborted || rig.isRedundant() || isDegraded(rig),
       rig.now() + 1_000 * redundantWithinMs(spec),
     );
-    if (!isUp) onProgress(`not redundant: ${describeViews(rig.hosts())}. ${BLOCKED_HINT}`);
+    if (!isUp) onProgress(`not redundant: ${describeHosts(rig)}. ${BLOCKED_HINT}`);
     if (signal.aborted) return;
     const service = await ClusterService.open(rig, {
       name,

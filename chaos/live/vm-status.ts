@@ -6,7 +6,9 @@ import { eventFold } from "./event-fold.ts";
 const resyncPercentOf = eventFold(
   () => 0,
   (percent, event) => {
+    if (event.what === "session") return 0;
     if (event.what !== "resync") return percent;
+    if (event.state === "done") return 100;
     return event.state === "progress" ? Number(event["percent"]) : 0;
   },
 );
@@ -20,7 +22,7 @@ export function vmStatusOf(rig: LiveContext["rig"], vm: string, level: number | 
   const isCopying = awake.some(({ derived }) => derived === "resync-source");
   return {
     vm,
-    level,
+    level: hosts.some(({ derived }) => derived === "unprotected") ? null : level,
     active,
     redundant: active !== null && awake.filter(isInSync).length >= 2,
     resyncPercent: isCopying ? resyncPercentOf(rig) : null,

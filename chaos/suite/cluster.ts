@@ -1,4 +1,5 @@
 /** A cluster for somebody's own tests: start it, put load on it, break it, look, and have it judged as a scenario's run is. */
+
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { HarnessError } from "../../harness/errors.ts";
@@ -11,6 +12,7 @@ import type { CheckResult, Micros, RunEvent, VerdictDocument } from "../../harne
 import { writeDocument } from "../../harness/record/writer.ts";
 import type { ClientAddress, HostView, Rig, SavedDisk, Workload } from "../../harness/rig/rig.ts";
 import { has, saveDisks } from "../../harness/rig/rig.ts";
+import { vmsInTopology } from "../../harness/rig/vm-view.ts";
 import { type ActiveFault, isSilentOnDisk, type Proof } from "../faults/fault.ts";
 import { inject } from "../faults/registry.ts";
 import { evidenceOf } from "../judge/evidence.ts";
@@ -61,6 +63,12 @@ export interface Cluster {
   /** Where clients reach the VM, by site; empty in `sim`. */
   readonly clients: readonly ClientAddress[];
   hosts(): readonly HostView[];
+  /** `hosts` and `clients` describe the first VM; this gives them for each. */
+  vms(): readonly {
+    readonly vm: string;
+    readonly hosts: readonly HostView[];
+    readonly clients: readonly ClientAddress[];
+  }[];
   /** Everything that hosts, services, switches and the harness have reported. */
   events(): readonly RunEvent[];
   /** Run clock. Unit: microseconds. */
@@ -151,6 +159,13 @@ class SuiteCluster implements Cluster {
 
   hosts(): readonly HostView[] {
     return this.#rig.hosts();
+  }
+
+  vms(): ReturnType<Cluster["vms"]> {
+    const rig = this.#rig;
+    return vmsInTopology(rig.topology).map((vm) => {
+      return { vm, hosts: rig.hosts(vm), clients: rig.clients?.(vm) ?? [] };
+    });
   }
 
   events(): readonly RunEvent[] {

@@ -13,6 +13,7 @@ import type {
   PairRig,
   SavedDisk,
 } from "../rig/rig.ts";
+import { vmsOf } from "../rig/vms.ts";
 import type { Asked } from "./control-client.ts";
 import { copySparse, countDifferent } from "./disk-copy.ts";
 import { blankDisk, flipBits, openFileDisk } from "./file-disk.ts";
@@ -20,6 +21,8 @@ import { LocalBed } from "./local-bed.ts";
 import { LocalMachines } from "./local-machines.ts";
 import { diskFileOf } from "./run-files.ts";
 
+/** Lets a host send heartbeats. One long pause for all its VMs would cause a failover. */
+const BETWEEN_IMAGES_US = 50_000;
 const OPERATOR_DEADLINE_MS = 2_000;
 
 /** The pair as real processes. */
@@ -83,6 +86,11 @@ export class LocalRig extends LocalBed implements PairRig {
     },
   };
 
+  /** The level that each VM was configured with. */
+  get vmLevels(): Readonly<Record<string, number>> {
+    return Object.fromEntries(vmsOf(this.run.spec).map(({ vm, level }) => [vm, level]));
+  }
+
   isRedundant(vm?: string): boolean {
     return hasWantedRedundancy(this, this.run.spec, vm);
   }
@@ -94,11 +102,14 @@ export class LocalRig extends LocalBed implements PairRig {
     const images = new Map(this.run.plan.vms.map((vm) => [vm, this.run.newImage(host)]));
     // Between two writes of the process, as a power failure would find it.
     const isRunning = this.alive(host) && !this.isPaused(host);
-    if (isRunning) await this.run.standStill(host);
-    try {
-      for (const [vm, image] of images) await copySparse(diskFileOf(first, vm), image);
-    } finally {
-      if (isRunning) await this.run.goOn(host);
+    for (const [vm, image] of images) {
+      if (vm !== this.vm) await this.until(this.now() + BETWEEN_IMAGES_US);
+      if (isRunning) await this.run.standStill(host);
+      try {
+        await copySparse(diskFileOf(first, vm), image);
+      } finally {
+        if (isRunning) await this.run.goOn(host);
+      }
     }
     this.#saved.set(saved, images);
     return saved;

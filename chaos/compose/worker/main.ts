@@ -30,7 +30,13 @@ async function update(of: Cluster): Promise<void> {
   const newEvents = of.events().slice(eventsSent);
   eventsSent += newEvents.length;
   const proofs = faults.map((fault) => fault.proof());
-  const holds = await caller.update({ now: of.now(), hosts: of.hosts(), newEvents, proofs });
+  const holds = await caller.update({
+    now: of.now(),
+    hosts: of.hosts(),
+    vms: of.vms(),
+    newEvents,
+    proofs,
+  });
   asked.isOver ||= holds;
 }
 
