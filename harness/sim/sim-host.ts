@@ -13,6 +13,7 @@ import type { QuorumAnswer, QuorumFrame, QuorumRequest } from "../../node/core/q
 import type { FromSwitch, ToSwitch } from "../../node/core/switch/frames.ts";
 import type { MachineFactory } from "../../node/ports/machine.ts";
 import { EXIT } from "../../node/wire/control.ts";
+import { RECOVERY_SOURCE } from "../record/dr.ts";
 import type { ClusterSpec, DiskSource } from "../rig/rig.ts";
 import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createDisk, type SimDisk } from "./disk.ts";
@@ -23,6 +24,7 @@ import { createHostDisk, type HostDisk } from "./host-disk.ts";
 import { type Hearer, pathEnd, serviceEnd, switchEnd } from "./host-ends.ts";
 import type { LinkEnd } from "./link.ts";
 import { createMachineRoom, type MachineRoom } from "./machine-room.ts";
+import { SimWan } from "./sim-wan.ts";
 import type { SparseBytes } from "./sparse-bytes.ts";
 import type { Watch } from "./watch.ts";
 import { drawsOf, millis, reportStart, type SimProcess, type World } from "./world.ts";
@@ -47,6 +49,7 @@ export interface SimHostOptions {
 }
 
 export interface SimHost extends SimProcess {
+  readonly wan: SimWan;
   readonly clock: FaultyHostClock;
   /** Null: no process, or it has not started. */
   core(): Core | null;
@@ -102,7 +105,7 @@ class Host implements SimHost {
   constructor(world: World, options: SimHostOptions) {
     const { config, watch } = options;
     this.name = config.host;
-    this.source = `host ${config.host}`;
+    this.source = config.dr?.site === "recovery" ? RECOVERY_SOURCE : `host ${config.host}`;
     this.#world = world;
     this.#options = options;
     this.#draws = drawsOf(world, this.source);
@@ -226,6 +229,8 @@ class Host implements SimHost {
     },
   };
 
+  readonly wan = new SimWan(this.#hearer);
+
   #boot(): void {
     const { config, makeCore } = this.#options;
     const { cluster, vm, volumes, host } = config;
@@ -311,6 +316,9 @@ class Host implements SimHost {
 
   #start(effect: HostEffect): void {
     switch (effect.kind) {
+      case "send-wan":
+        this.wan.send(effect);
+        return;
       case "send-peer":
         this.#paths.get(effect.path)?.send(effect.conn, effect.frame);
         return;

@@ -60,6 +60,8 @@ const COMMANDS: { readonly [Name in Op]: Check<Extract<OperatorCommand, { op: Na
   migrate: shape({ op: oneOf("migrate") }),
   level: shape({ op: oneOf("level"), level }),
   drain: shape({ op: oneOf("drain") }),
+  "dr-failover": shape({ op: oneOf("dr-failover"), force: flag }),
+  "dr-failback": shape({ op: oneOf("dr-failback"), force: flag }),
   undrain: shape({ op: oneOf("undrain") }),
 };
 

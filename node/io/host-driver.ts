@@ -15,6 +15,7 @@ import type { HostLinks } from "./host-links.ts";
 import type { MachineClient } from "./machine-client.ts";
 import type { Reporter } from "./reporter.ts";
 import type { SaveBlocks } from "./saved-blocks.ts";
+import type { WanLinks } from "./wan-links.ts";
 
 /** Ids given to the core at a time. */
 const IDS_AT_ONCE = 32;
@@ -38,6 +39,7 @@ export interface HostDriverOptions {
   readonly machine: MachineClient;
   readonly reporter: Reporter;
   readonly save: SaveBlocks;
+  readonly wan?: WanLinks;
 }
 
 export interface HostDriver {
@@ -125,6 +127,7 @@ interface Loop {
 function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): void {
   const { machine, reporter, vm } = options;
   switch (effect.kind) {
+    case "send-wan":
     case "send-peer":
     case "close-path":
     case "send-service":
@@ -195,12 +198,16 @@ function tellDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop): v
     }
     case "save-blocks": {
       const { token } = effect;
-      options.save(effect.page, effect.blocks, (saved) =>
-        loop.dispatch(
-          "error" in saved
-            ? { kind: "save-failed", token, code: saved.error }
-            : { kind: "blocks-saved", token, file: saved.file },
-        ),
+      options.save(
+        effect.page,
+        effect.blocks,
+        (saved) =>
+          loop.dispatch(
+            "error" in saved
+              ? { kind: "save-failed", token, code: saved.error }
+              : { kind: "blocks-saved", token, file: saved.file },
+          ),
+        effect.name,
       );
       return;
     }
@@ -269,14 +276,17 @@ function endOf(token: number, code: string | null): HostInput {
 
 type Sent = Extract<
   HostEffect,
-  { readonly kind: "send-peer" | "close-path" | "send-service" | "send-switch" }
+  { readonly kind: "send-wan" | "send-peer" | "close-path" | "send-service" | "send-switch" }
 >;
 
-function send(effect: Sent, { links, peer, clock }: HostDriverOptions): void {
+function send(effect: Sent, { wan, links, peer, clock }: HostDriverOptions): void {
   const { conn } = effect;
   switch (effect.kind) {
     case "send-peer":
       links.sendPeer({ kind: "path", peer, id: effect.path }, conn, effect.frame);
+      return;
+    case "send-wan":
+      wan?.send(effect);
       return;
     case "close-path":
       links.close({ kind: "path", peer, id: effect.path }, conn);

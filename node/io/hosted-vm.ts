@@ -1,6 +1,7 @@
 /** One VM on a real host: its disk file, machine thread, core and driver. */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { withDisasterRecovery } from "../core/dr/host/dr-host.ts";
 import type { MachineBuild } from "../core/machine/entry.ts";
 import type { HostConfig } from "../core/pair/contract/contract.ts";
 import { createHost, type HostCore } from "../core/pair/host/host.ts";
@@ -19,6 +20,7 @@ import {
 } from "./machine-client.ts";
 import type { RoleOptions } from "./running-process.ts";
 import { createSaver } from "./saved-blocks.ts";
+import { WanLinks } from "./wan-links.ts";
 
 export interface Hosted {
   readonly vm: string;
@@ -53,7 +55,7 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
   const device = options.hardware.openDisk(diskFile, file.destageSeed + file.vms.indexOf(vmFile));
   const disk = await openHostDisk(device, { cluster: file.cluster, host: file.host, vm, volumes });
   const config = configOf(vmFile, file);
-  const core = createHost(config);
+  const core = withDisasterRecovery(createHost(config), config);
   const machine: MachineClient = options.createMachine({
     spec: { guest, memoryPages, volumes, isEachSummed: config.release === "compared" },
     ready: (vmBoot) => driver.dispatch({ kind: "machine-ready", vmBoot }),
@@ -66,8 +68,10 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
   });
   const { peer } = config;
   const save = createSaver(diskFile, disk);
-  const ports = { clock: options.hardware.clock, disk, links, machine, reporter, save };
+  const wan: WanLinks = new WanLinks(reporter, (event) => driver.dispatch(event));
+  const ports = { wan, clock: options.hardware.clock, disk, links, machine, reporter, save };
   const driver = options.createDriver({ core, vm, peer, ...ports });
+  if (file.dr !== undefined) await wan.open(file.dr, options.self);
   return { vm, peer, core, device, disk, machine, driver };
 }
 
@@ -113,5 +117,6 @@ function configOf(vm: VmFile, file: HostFile): HostConfig {
     machine: buildOf(vm, file),
     bootDelay: vm.bootDelayMs,
     timing: file.timing,
+    dr: file.dr,
   };
 }

@@ -138,6 +138,14 @@ const FileSchema = v.variant("role", [
       v.partial(v.object({ memoryMiB: count, diskMiB: count, processor: name })),
     ),
     paths: v.array(hostPath),
+    dr: v.optional(
+      v.object({
+        site: v.picklist(["primary", "recovery"]),
+        rttMs: span,
+        recoveryHost: name,
+        endpoint,
+      }),
+    ),
     services: v.pipe(v.array(dialled), v.maxLength(16)),
     switches: v.array(dialled),
   }),

@@ -15,6 +15,7 @@ export type SaveBlocks = (
   page: Page,
   blocks: readonly BlockRuns[],
   done: (saved: { readonly file: string } | { readonly error: string }) => void,
+  name?: string,
 ) => void;
 
 /** Blocks read at a time: 1 MiB. */
@@ -22,8 +23,8 @@ const READ_AT_ONCE = 256;
 
 /** @param diskPath the file goes beside it, named by the generation that is given up */
 export function createSaver(diskPath: string, disk: HostDisk): SaveBlocks {
-  return (page, blocks, done) => {
-    const file = `${diskPath}.saved-${page.gen?.id.slice(0, 8) ?? "none"}`;
+  return (page, blocks, done, name) => {
+    const file = `${diskPath}.saved-${name ?? page.gen?.id.slice(0, 8) ?? "none"}`;
     save(file, disk, page, blocks).then(
       () => done({ file }),
       async (error: unknown) => {

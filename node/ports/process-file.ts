@@ -2,6 +2,7 @@
  * The file that a bed writes for each process: every address and name it needs. A process computes no address. JSON, mode 0600.
  */
 
+import type { DrConfig } from "../core/dr/messages.ts";
 import type { HostId, ServiceId, VmId } from "../core/identity.ts";
 import type { VolumeShape } from "../core/machine/entry.ts";
 import type { SwitchId } from "../core/pair/contract/contract.ts";
@@ -55,6 +56,12 @@ export interface Hardware {
   readonly processor?: string | undefined;
 }
 
+export interface WanFile extends DrConfig {
+  readonly recoveryHost: HostId;
+  /** Where the recovery host listens. For a host of the pair, the proxy that leads there. */
+  readonly endpoint: Endpoint;
+}
+
 export interface HostFile extends ProcessFileBase {
   readonly role: "host";
   readonly host: HostId;
@@ -62,6 +69,7 @@ export interface HostFile extends ProcessFileBase {
   /** Seeds which sectors of the disk's cache reach the file before a flush, so that a killed process leaves what a power failure would. */
   readonly destageSeed: number;
   readonly timing: Timing;
+  readonly dr?: WanFile | undefined;
   readonly vms: readonly VmFile[];
   readonly hardware?: Hardware | undefined;
   /** Paths to the peer, in order; `listen` for those the peer dials, `dial` (a proxy's address) for the others. */

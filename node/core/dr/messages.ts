@@ -108,10 +108,9 @@ export interface CopyReply {
 }
 
 /** Promotes the site that receives it. `force`: do not wait for the other site. */
-export interface DrCommand {
-  readonly op: "dr-failover" | "dr-failback";
-  readonly force: boolean;
-}
+export type DrCommand =
+  | { readonly op: "dr-failover"; readonly force: boolean }
+  | { readonly op: "dr-failback"; readonly force: boolean };
 
 export interface LagReport {
   /** Age of the oldest write that the replica has not confirmed. */

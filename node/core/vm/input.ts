@@ -93,6 +93,7 @@ function takeInput(host: VmHost, vm: Vm): EntryPayload[] {
   vm.inbox = vm.inbox.slice(count);
   payloads.unshift(...receipts(host, vm, payloads.length > 0));
   payloads.push(...timerTick(host, vm));
+  if (vm.injected.length > 0) payloads.push(...vm.injected.splice(0));
   if (payloads.length === 0) return payloads;
   if (vm.isSeedDue) payloads.unshift({ kind: "seed", seed: drawSeed(host) });
   vm.isSeedDue = false;

@@ -1,6 +1,6 @@
 /** A running VM: its input log, held output and client sessions. */
 import type { Generation, SwitchId, VmBoot } from "../identity.ts";
-import type { Entry, MachineOutput, Position, SessionId } from "../machine/entry.ts";
+import type { Entry, EntryPayload, MachineOutput, Position, SessionId } from "../machine/entry.ts";
 import type { FromSwitch } from "../switch/frames.ts";
 import type { SiteNumber } from "../switch/home.ts";
 import type { Instant } from "../units.ts";
@@ -23,6 +23,8 @@ export interface Vm {
   /** When `isSuspended` last changed, or the wait for a lease restarted. */
   suspendedAt: Instant;
   inbox: (FromSwitch & { readonly kind: "client" })[];
+  /** Entries from the host itself that wait for the next batch. */
+  injected: EntryPayload[];
   /** Positions taken by clients and not yet told to the machine. */
   readonly taken: Map<SessionId, number>;
   takenSince: Instant | null;
@@ -74,6 +76,7 @@ export function newVm(host: VmHost, vmBoot: VmBoot): Vm {
     isSuspended: false,
     suspendedAt: host.now,
     inbox: [],
+    injected: [],
     taken: new Map(),
     takenSince: null,
     timerAt: null,

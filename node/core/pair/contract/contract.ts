@@ -5,6 +5,7 @@
 
 import type { DiskContents, DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { Page } from "../../disk/page.ts";
+import type { DrCommand, DrConfig, DrNote, WanEffect, WanEvent } from "../../dr/messages.ts";
 import type {
   HostId,
   RandomId,
@@ -16,6 +17,7 @@ import type {
 } from "../../identity.ts";
 import type {
   BootBlock,
+  EntryPayload,
   MachineBuild,
   MachineResult,
   RestoredMachine,
@@ -71,6 +73,8 @@ export interface HostConfig {
   /** Models a longer guest boot; 0: none. */
   readonly bootDelay: Milliseconds;
   readonly timing: Timing;
+  /** Read by the wrapper in node/core/dr/host, which also takes the WAN events and DR commands. */
+  readonly dr?: DrConfig | undefined;
   readonly policy?: Policy | undefined;
 }
 
@@ -152,6 +156,9 @@ export type HostEvent = {
   | { readonly kind: "save-failed"; readonly token: number; readonly code: string }
   | DiskUpkeepEvent
   | { readonly kind: "operator"; readonly command: OperatorCommand }
+  /** Adds entries to the running VM's next batch of input. */
+  | { readonly kind: "inject"; readonly payloads: readonly EntryPayload[] }
+  | WanEvent
   | { readonly kind: "machine-ready"; readonly vmBoot: VmBoot }
   | { readonly kind: "machine-result"; readonly vmBoot: VmBoot; readonly result: MachineResult }
   /** Answer to `machine-freeze`: the copy is the machine after every run that was given before. */
@@ -168,6 +175,7 @@ export type HostEvent = {
 );
 
 export type HostEffect =
+  | WanEffect
   /**
    * Best effort: dropped when that connection is gone. Frames of one connection keep their order.
    */
@@ -206,6 +214,8 @@ export type HostEffect =
   /** Writes these blocks, their checksums and the page to a new file beside the disk, flushed. */
   | {
       readonly kind: "save-blocks";
+      /** Ends the file's name. Default: the generation. */
+      readonly name?: string;
       readonly token: number;
       readonly page: Page;
       readonly blocks: readonly BlockRuns[];
@@ -232,6 +242,7 @@ export type HostEffect =
 
 /** What a host reports of itself, in the order it happens. */
 export type HostNote =
+  | DrNote
   | {
       readonly what: "page";
       readonly right: string;
@@ -285,6 +296,7 @@ export type ResyncNote = "started" | "progress" | "done" | "interrupted";
 
 /** What an operator may ask of one host. */
 export type OperatorCommand =
+  | DrCommand
   /** After a split brain: whose copy stays. `damaged`: even if it is inconsistent. */
   | { readonly op: "resolve"; readonly keep: HostId; readonly damaged: boolean }
   /** Boots this copy without peer and quorum service. `wallMs`: wall clock, for the page. */

@@ -45,7 +45,7 @@ export function createHost(config: HostConfig): HostCore {
       host.wall.read(event.wallMs, host.now);
       host.isMoreDue = event.isMoreDue === true;
       host.out = [];
-      take(host, event);
+      if (event.kind !== "wan") take(host, event);
       reconcile(host);
       return host.out;
     },
@@ -53,13 +53,16 @@ export function createHost(config: HostConfig): HostCore {
   };
 }
 
-function take(host: HostState, event: HostEvent): void {
+function take(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): void {
   switch (event.kind) {
     case "start":
       start(host, event);
       return;
     case "tick":
       tick(host);
+      return;
+    case "inject":
+      if (host.vm.kind === "running") host.vm.injected.push(...event.payloads);
       return;
     case "ids":
       host.ids.push(...event.ids);

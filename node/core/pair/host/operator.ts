@@ -2,6 +2,7 @@
 
 import type { DiskOp } from "../../disk/ops.ts";
 import { type Page, succeed } from "../../disk/page.ts";
+import type { DrCommand } from "../../dr/messages.ts";
 import { type Generation, sameGeneration } from "../../identity.ts";
 import { drawId } from "../../vm/host.ts";
 import { cancelClaim, nextGeneration, numberedAbove } from "../authority/claims.ts";
@@ -26,8 +27,13 @@ import { isHalted, isRightChanging, note, syncedSession } from "../state/context
 import type { HostState } from "../state/host-state.ts";
 import { addDirty, markIntentsDirty } from "../storage/dirty.ts";
 
+type PairCommand = Exclude<OperatorCommand, DrCommand>;
+
 export function takeCommand(host: HostState, command: OperatorCommand): void {
-  const why = refusalOf(host, command) ?? execute(host, command);
+  const why =
+    "force" in command
+      ? "there is no recovery site"
+      : (refusalOf(host, command) ?? execute(host, command));
   const state = why === null ? "accepted" : "refused";
   note(host, { what: "operator", op: command.op, state, why: why ?? "" });
   if (command.op === "undrain" && why === null)
@@ -35,7 +41,7 @@ export function takeCommand(host: HostState, command: OperatorCommand): void {
 }
 
 /** @returns why the command is refused, or null */
-function refusalOf(host: HostState, command: OperatorCommand): string | null {
+function refusalOf(host: HostState, command: PairCommand): string | null {
   if (!host.isStarted) return "the host is starting";
   if (!host.disk.isGood) return "the disk is dead";
   if (isRightChanging(host)) return "a state change is being persisted: try again";
@@ -108,7 +114,7 @@ function isMeeting(host: HostState): boolean {
 }
 
 /** @returns why it was not done; null when it is in flight */
-function execute(host: HostState, command: OperatorCommand): string | null {
+function execute(host: HostState, command: PairCommand): string | null {
   switch (command.op) {
     case "resolve":
       return resolve(host, command.keep, command.damaged);

@@ -4,6 +4,7 @@
  */
 
 import type { Entry, EntryPayload, MachineResult } from "../../machine/entry.ts";
+import { BLOCK_SIZE } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
 import { acknowledge } from "../../vm/output.ts";
 import type { PeerBody } from "../contract/frames.ts";
@@ -117,6 +118,8 @@ export function sendLog(host: HostState, session: OpenSession, entries: readonly
 const SEGMENT_HEADER = 20;
 
 function bytesOf(entry: Entry): number {
+  if (entry.kind === "dr" && entry.request.kind === "stage")
+    return entry.request.blocks.length * BLOCK_SIZE;
   if (entry.kind !== "input") return 0;
   let size = 0;
   for (const { bytes } of entry.segments) size += bytes.length + SEGMENT_HEADER;

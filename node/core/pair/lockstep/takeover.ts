@@ -102,6 +102,7 @@ function becomeStandby(host: HostState, vm: RunningVm): void {
   vm.isAnnounced = false;
   host.move.passed(vm.vmBoot, host.now);
   vm.inbox = [];
+  vm.injected = [];
   vm.routes.clear();
   vm.unbrokenTo.clear();
   vm.switchOf.clear();

@@ -106,6 +106,8 @@ function perform(world: World, host: WorldHost, effect: HostEffect): void {
     case "mark":
       world.marks.add(effect.mark);
       return;
+    case "send-wan":
+      return;
     default:
       unreachable(effect);
   }

@@ -1,0 +1,77 @@
+/** A host's WAN connections: the hosts of the pair dial, and the recovery host listens. */
+import type { WanEffect, WanEvent } from "../core/dr/messages.ts";
+import type { WanFile } from "../ports/process-file.ts";
+import { encodeDr, parseWanFrame } from "../wire/dr.ts";
+import { PEER_FRAME_BYTES_MAX } from "../wire/envelope.ts";
+import { refuse } from "../wire/parsed.ts";
+import { startDialler } from "./dialler.ts";
+import { listenGreeted, type Self } from "./greeted-server.ts";
+import type { Link, LinkHandlers } from "./link.ts";
+import type { Reporter } from "./reporter.ts";
+
+const REDIAL_MS = 100;
+const PATH = "wan";
+
+export class WanLinks {
+  readonly #reporter: Reporter;
+  readonly #dispatch: (event: WanEvent) => void;
+  readonly #links = new Map<number, Link>();
+  #lastConn = 0;
+
+  constructor(reporter: Reporter, dispatch: (event: WanEvent) => void) {
+    this.#reporter = reporter;
+    this.#dispatch = dispatch;
+  }
+
+  /** @throws EndProcess addressTaken */
+  async open({ site, endpoint, recoveryHost }: WanFile, self: Self): Promise<void> {
+    const common = { endpoint, self, frameBytesMax: PEER_FRAME_BYTES_MAX };
+    const mark = (why: string): void => this.#reporter.mark(`refused on the WAN: ${why}`);
+    if (site === "recovery") {
+      await listenGreeted({
+        ...common,
+        kind: "binary",
+        admit: ({ role, path }) =>
+          role === "host" && path === PATH ? { ok: true, value: null } : refuse("wrong role"),
+        greeted: (_, createOn) => this.#attach(createOn),
+        refused: mark,
+      });
+      return;
+    }
+    startDialler({
+      ...common,
+      from: null,
+      peer: { role: "host", name: recoveryHost, path: PATH },
+      redialMs: REDIAL_MS,
+      greeted: (createOn) => this.#attach(createOn),
+      refused: () => undefined,
+      foreign: mark,
+    });
+  }
+
+  send({ conn, frame }: WanEffect): void {
+    if (frame === null) this.#links.get(conn)?.close();
+    else this.#links.get(conn)?.send(encodeDr(frame));
+  }
+
+  #attach(createOn: (handlers: LinkHandlers) => Link): void {
+    this.#lastConn += 1;
+    const conn = this.#lastConn;
+    const link = createOn({
+      message: (data) => {
+        const parsed = parseWanFrame(data);
+        if (parsed.ok) this.#dispatch({ kind: "wan", conn, what: "frame", frame: parsed.value });
+        else {
+          this.#reporter.mark(`bad frame on the WAN: ${parsed.why}`);
+          link.close();
+        }
+      },
+      closed: () => {
+        this.#links.delete(conn);
+        this.#dispatch({ kind: "wan", conn, what: "down" });
+      },
+    });
+    this.#links.set(conn, link);
+    this.#dispatch({ kind: "wan", conn, what: "up" });
+  }
+}
