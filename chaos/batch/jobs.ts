@@ -1,6 +1,7 @@
 /** Worker threads for simulated runs, each of which keeps one core busy. */
-import { Worker } from "node:worker_threads";
-import { HarnessError, type HarnessErrorCode } from "../../harness/errors.ts";
+import { MessageChannel, type MessagePort } from "node:worker_threads";
+import { Piscina } from "piscina";
+import { HarnessError } from "../../harness/errors.ts";
 import { builtFile } from "../../harness/package-paths.ts";
 import type { RunOutcome } from "../run/run.ts";
 import type { RunsAsked } from "./scenario-runs.ts";
@@ -11,20 +12,15 @@ export interface JobSetting {
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-export type JobRequest =
-  | { readonly kind: "run"; readonly asked: RunsAsked; readonly seed: number }
-  /** The run under way is ended, in good order. */
-  | { readonly kind: "stop" };
+export interface JobRequest {
+  readonly asked: RunsAsked;
+  readonly seed: number;
+  /** A message on it interrupts the run. Piscina's own abort would leave no verdict. */
+  readonly stop: MessagePort;
+}
 
-export type JobAnswer =
-  | { readonly kind: "result"; readonly seed: number; readonly result: RunOutcome }
-  | {
-      readonly kind: "refused";
-      readonly seed: number;
-      readonly code: HarnessErrorCode;
-      readonly message: string;
-      readonly hint: string;
-    };
+/** A thrown HarnessError would lose its code and hint between threads. */
+export type JobAnswer = RunOutcome | Pick<HarnessError, "code" | "message" | "hint">;
 
 type RunSeed = (asked: RunsAsked, seed: number) => Promise<RunOutcome>;
 
@@ -35,49 +31,40 @@ export interface Jobs {
 }
 
 /** @throws HarnessError NOT_BUILT */
-export function openJobs(count: number, place: Place): Jobs {
-  const file = builtFile("chaos/batch/worker.js");
-  const setting: JobSetting = { cwd: place.cwd, env: { ...place.env } };
-  const threads = Array.from({ length: count }, () => new Worker(file, { workerData: setting }));
-  const stop = (): void => {
-    for (const thread of threads) post(thread, { kind: "stop" });
+export function openJobs(count: number, { cwd, env, signal }: Place): Jobs {
+  const pool = new Piscina<JobRequest, JobAnswer>({
+    filename: builtFile("chaos/batch/worker.js"),
+    name: "runSeed",
+    // Waiting in Atomics would keep an idle thread from closing its ports.
+    atomics: "disabled",
+    minThreads: count,
+    maxThreads: count,
+    workerData: { cwd, env: { ...env } } satisfies JobSetting,
+  });
+  // A thread that dies during a run rejects that run. An idle one is replaced.
+  pool.on("error", () => undefined);
+  const running = new Set<MessagePort>();
+  const interrupt = (): void => {
+    for (const port of running) port.postMessage(null);
   };
-  place.signal.addEventListener("abort", stop, { once: true });
-  return {
-    runners: threads.map(runnerOf),
-    async close() {
-      place.signal.removeEventListener("abort", stop);
-      await Promise.all(threads.map((thread) => thread.terminate()));
-    },
-  };
-}
-
-function post(thread: Worker, request: JobRequest): void {
-  thread.postMessage(request);
-}
-
-/** It runs one seed at a time. */
-function runnerOf(thread: Worker): RunSeed {
-  let told: (answer: JobAnswer) => void = () => undefined;
-  let failed: (error: unknown) => void = () => undefined;
-  let ended: Error | null = null;
-  const end = (error: Error): void => {
-    ended ??= error;
-    failed(ended);
-  };
-  thread.on("message", (answer: JobAnswer) => told(answer));
-  thread.on("error", end);
-  thread.on("exit", (code) => end(new Error(`a thread of the batch ended with code ${code}`)));
-  return async (asked, seed) => {
-    const answer = await new Promise<JobAnswer>((resolve, reject) => {
-      told = resolve;
-      failed = reject;
-      if (ended !== null) reject(ended);
-      else post(thread, { kind: "run", asked, seed });
+  signal.addEventListener("abort", interrupt);
+  const run: RunSeed = async (asked, seed) => {
+    const { port1, port2: stop } = new MessageChannel();
+    running.add(port1);
+    if (signal.aborted) interrupt();
+    const answer = await pool.run({ asked, seed, stop }, { transferList: [stop] }).finally(() => {
+      running.delete(port1);
+      port1.close();
     });
-    if (answer.kind === "result") return answer.result;
-    const { code, message, hint } = answer;
-    throw new HarnessError(code, message, { hint });
+    if ("verdict" in answer) return answer;
+    throw new HarnessError(answer.code, answer.message, answer);
+  };
+  return {
+    runners: Array.from({ length: count }, () => run),
+    close() {
+      signal.removeEventListener("abort", interrupt);
+      return pool.destroy();
+    },
   };
 }
 
