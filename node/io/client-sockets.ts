@@ -21,6 +21,7 @@ const KEEP_ALIVE_MS = 300_000;
 
 /** A burst of clients is not to wait for the kernel's second try. */
 const BACKLOG = 4_096;
+const ON_HEAP_BYTES_MAX = 64;
 
 export interface ClientSockets {
   /** @throws EndProcess addressTaken when the address cannot be bound */
@@ -76,7 +77,7 @@ export function createClientSockets(
       if (socket === undefined) return;
       switch (effect.kind) {
         case "write-client":
-          return void socket.write(effect.bytes, (error) => {
+          return void socket.write(writable(effect.bytes), (error) => {
             if (error == null) drained(session, effect.upTo, effect.bytes.length);
           });
         case "end-client":
@@ -107,6 +108,14 @@ export function createClientSockets(
       for (const [session, socket] of sockets) if (!paused.has(session)) socket.resume();
     },
   };
+}
+
+/** V8 keeps short arrays on its heap. Copying one is cheaper than giving it a buffer of its own. */
+function writable(bytes: Uint8Array): Uint8Array {
+  if (bytes.length > ON_HEAP_BYTES_MAX) return bytes;
+  const pooled = Buffer.allocUnsafe(bytes.length);
+  pooled.set(bytes);
+  return pooled;
 }
 
 function bind(server: Server, { address, port }: Endpoint): Promise<void> {

@@ -1,5 +1,5 @@
 /** Keeps one connection to an address: dials, greets, and dials again while it is down. */
-import type { Socket } from "node:net";
+import { connect, type Socket } from "node:net";
 import { WebSocket } from "ws";
 import type { Endpoint } from "../ports/process-file.ts";
 import {
@@ -38,96 +38,107 @@ export interface Dialler {
   close(): void;
 }
 
+/**
+ * A proxy accepts a connection to a dead peer and then closes it. The upgrade waits this long, so
+ * that building an HTTP request does not delay noticing that.
+ */
+const UPGRADE_AFTER_MS = 2;
+
 export function startDialler(options: DiallerOptions): Dialler {
+  const { endpoint, from, redialMs } = options;
   let isClosed = false;
   let timer: NodeJS.Timeout | null = null;
-  let current: WebSocket | null = null;
-
-  function dialIn(ms: number): void {
-    if (!isClosed) timer = setTimeout(begin, ms);
-  }
+  let current: Socket | null = null;
 
   function refused(): void {
     if (!isClosed) options.refused();
   }
 
-  function begin(): void {
-    if (options.queue === undefined) dial(() => undefined);
-    else options.queue({ dial, refused });
+  function begin(host: string): void {
+    if (options.queue === undefined) dial(host, () => undefined);
+    else options.queue({ dial: (ended) => dial(host, ended), refused });
   }
 
-  function dial(ended: (result: DialResult) => void): void {
-    if (isClosed) ended("unanswered");
-    else current = attempt({ ...options, refused }, ended, dialIn);
+  function dial(host: string, ended: (result: DialResult) => void): void {
+    if (isClosed) {
+      ended("unanswered");
+      return;
+    }
+    const dialledAt = performance.now();
+    const local = from === null ? {} : { localAddress: from };
+    const carrier = connect({ host, port: endpoint.port, ...local });
+    current = carrier;
+    let reached: string | undefined;
+    handshake(carrier, options, (result) => {
+      if (result === "connected") reached = carrier.remoteAddress;
+      if (result === "refused") refused();
+      ended(result);
+    });
+    carrier.once("close", () => {
+      if (isClosed) return;
+      // A failover waits for the first redial after a break, so that one skips the name lookup.
+      const isShort = performance.now() - dialledAt < redialMs;
+      if (reached !== undefined && !isShort) setImmediate(begin, reached);
+      else timer = setTimeout(begin, redialMs, endpoint.address);
+    });
   }
 
-  begin();
+  begin(endpoint.address);
   return {
     close() {
       isClosed = true;
       if (timer !== null) clearTimeout(timer);
-      current?.terminate();
+      current?.destroy();
     },
   };
 }
 
-/** One dial and its handshake. Calls `dialIn` once the socket has closed. */
-function attempt(
+/** Upgrades a connecting socket and exchanges hellos. Destroys the socket unless that succeeds. */
+function handshake(
+  carrier: Socket,
   options: DiallerOptions,
   ended: (result: DialResult) => void,
-  dialIn: (ms: number) => void,
-): WebSocket {
-  const dialledAt = performance.now();
-  const socket = openSocket(options);
-  // Silence, as behind a cut link, is no refusal.
-  let isGivenUp = false;
-  let isGreeted = false;
-  let carrier: Socket | null = null;
-  const giveUp = (): void => {
-    isGivenUp = true;
-    socket.terminate();
+): void {
+  let isEnded = false;
+  const end = (result: DialResult): void => {
+    if (isEnded) return;
+    isEnded = true;
+    clearTimeout(deadline);
+    if (result !== "connected") carrier.destroy();
+    ended(result);
   };
-  const deadline = setTimeout(giveUp, HELLO_WITHIN_MS);
-  socket.on("error", () => undefined);
-  socket.once("upgrade", (response) => {
-    carrier = response.socket;
-  });
-  socket.once("open", () => {
-    // The upgrade and the hello each take a round trip, so each gets the full time.
-    deadline.refresh();
-    socket.send(encodeHello({ ...options.self, path: options.peer.path }));
-  });
-  socket.once("message", (data: Buffer, isBinary: boolean) => {
-    clearTimeout(deadline);
-    const why = isBinary ? "no hello" : judge(data, options);
-    if (why !== null || carrier === null) {
-      options.foreign(why ?? "no upgrade");
-      return giveUp();
-    }
-    isGreeted = true;
-    ended("connected");
-    const carried = { socket, carrier };
-    return options.greeted((handlers) => createLink(carried, "binary", handlers));
-  });
-  socket.once("close", () => {
-    clearTimeout(deadline);
-    if (!isGivenUp && !isGreeted) options.refused();
-    if (!isGreeted) ended(isGivenUp ? "unanswered" : "refused");
-    // At once when a connection that lived breaks; in turns when each one ends as soon as it began.
-    const isShort = performance.now() - dialledAt < options.redialMs;
-    dialIn(isGreeted && !isShort ? 0 : options.redialMs);
-  });
-  return socket;
+  // Silence, as behind a cut link, is not a refusal.
+  const deadline = setTimeout(end, HELLO_WITHIN_MS, "unanswered");
+  for (const event of ["error", "end", "close"]) carrier.on(event, () => end("refused"));
+  carrier.once("connect", () => setTimeout(upgrade, UPGRADE_AFTER_MS));
+
+  function upgrade(): void {
+    if (isEnded) return;
+    const socket = openSocket(carrier, options);
+    socket.on("error", () => end("refused"));
+    socket.once("open", () => {
+      // The upgrade and the hello each take a round trip, so each gets the full time.
+      deadline.refresh();
+      socket.send(encodeHello({ ...options.self, path: options.peer.path }));
+    });
+    socket.once("message", (data: Buffer, isBinary: boolean) => {
+      if (isEnded) return;
+      const why = isBinary ? "no hello" : judge(data, options);
+      end(why === null ? "connected" : "unanswered");
+      if (why !== null) options.foreign(why);
+      else options.greeted((handlers) => createLink({ socket, carrier }, "binary", handlers));
+    });
+  }
 }
 
-function openSocket({ endpoint, from, frameBytesMax }: DiallerOptions): WebSocket {
+function openSocket(carrier: Socket, { endpoint, frameBytesMax }: DiallerOptions): WebSocket {
   const host = endpoint.address.includes(":") ? `[${endpoint.address}]` : endpoint.address;
   return new WebSocket(`ws://${host}:${endpoint.port}/`, {
+    createConnection: () => carrier,
     perMessageDeflate: false,
     maxPayload: Math.max(frameBytesMax, HELLO_BYTES_MAX),
     // Masking guards proxies of the open web; it would cost most of a message's time.
     generateMask: (mask) => mask.fill(0),
-    ...(from === null ? {} : { localAddress: from }),
   });
 }
 

@@ -17,7 +17,7 @@ import {
 } from "node:fs";
 import { dirname } from "node:path";
 import { destaged, type SectorRun } from "../core/disk/destage.ts";
-import { SECTOR_SIZE } from "../core/units.ts";
+import { BLOCK_SIZE, SECTOR_SIZE } from "../core/units.ts";
 import type { RawDisk } from "../ports/disk.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 import { createWriteCache, type ReadSector } from "./write-cache.ts";
@@ -85,14 +85,16 @@ class CachedFile implements FileDevice {
     return bytes;
   }
 
-  write(offset: number, bytes: Uint8Array): void {
+  write(offset: number, bytes: Uint8Array, isGiven = false): void {
     this.size = Math.max(this.size, offset + bytes.length);
     this.#isUnflushed = true;
+    const isBlock = offset % BLOCK_SIZE === 0 && bytes.length === BLOCK_SIZE;
     this.#unlessFailed(() => {
       const runs = this.#early(offset, bytes);
       writeRuns(this.#file, offset, bytes, runs);
       // A write that only partly reached the file stays cached, and the flush repeats it whole.
       if (runs[0]?.count === bytes.length / SECTOR_SIZE) this.#cache.drop(offset, bytes.length);
+      else if (isGiven && isBlock) this.#cache.borrow(offset, bytes);
       else this.#cache.put(offset, bytes, this.#readSector);
     });
   }

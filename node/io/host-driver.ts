@@ -12,6 +12,7 @@ import type { ToSwitch } from "../core/switch/frames.ts";
 import { monotonicMs } from "./clock.ts";
 import type { HostDisk } from "./host-disk.ts";
 import type { HostLinks } from "./host-links.ts";
+import { LanBatching } from "./lan-batching.ts";
 import type { MachineClient } from "./machine-client.ts";
 import type { Reporter } from "./reporter.ts";
 import type { SaveBlocks } from "./saved-blocks.ts";
@@ -51,14 +52,18 @@ export interface HostDriver {
 
 export function createHostDriver(options: HostDriverOptions): HostDriver {
   const { core, disk, clock } = options;
-  const queue: HostInput[] = [];
+  const lan = new LanBatching<HostInput>(
+    () => !disk.isIdle || !options.machine.isIdle,
+    (effect) => send(effect, options),
+  );
+  let queue: HostInput[] = [];
   // Until the core has started, what happens waits.
   let isStarted = false;
   let isDrainDue = false;
   let workedAt = monotonicMs();
   const loop: Loop = {
     dispatch(input) {
-      queue.push(input);
+      if (!lan.hold(input)) queue.push(input);
       if (isDrainDue || !isStarted) return;
       isDrainDue = true;
       setImmediate(drain);
@@ -66,23 +71,11 @@ export function createHostDriver(options: HostDriverOptions): HostDriver {
     dispatchNext: (input) => queue.unshift(input),
   };
 
-  /**
-   * Receipts for client data wait while the disk works, to share a packet with the reply that
-   * follows. They keep their order, and leave at the next tick at the latest.
-   */
-  const receipts: Sent[] = [];
-
-  function sendReceipts(): void {
-    if (receipts.length > 0) for (const receipt of receipts.splice(0)) send(receipt, options);
-  }
-
-  function sendOrHold(effect: Sent & { readonly kind: "send-switch" }): void {
-    receipts.push(effect);
-    if (effect.frame.kind !== "rack" || disk.isIdle) sendReceipts();
-  }
-
   function drain(): void {
-    for (let next = queue.shift(); next !== undefined; next = queue.shift()) step(next);
+    do {
+      for (let next = queue.shift(); next !== undefined; next = queue.shift()) step(next);
+      queue = lan.takeInputs();
+    } while (queue.length > 0);
     isDrainDue = false;
   }
 
@@ -96,10 +89,10 @@ export function createHostDriver(options: HostDriverOptions): HostDriver {
     event.now = now;
     event.wallMs = wallMs;
     event.isMoreDue = queue.length > 0;
-    if (input.kind === "tick") sendReceipts();
+    if (input.kind === "tick") lan.tick();
     for (const effect of core.step(event)) {
       if (isWork(effect)) workedAt = at;
-      if (effect.kind === "send-switch") sendOrHold(effect);
+      if (effect.kind === "send-switch") lan.send(effect);
       else perform(effect, options, loop);
     }
   }

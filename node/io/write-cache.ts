@@ -6,6 +6,8 @@ import { BLOCK_SIZE, SECTOR_SIZE } from "../core/units.ts";
 
 interface CachedBlock {
   readonly bytes: Uint8Array;
+  /** The writer's own bytes, which must not be changed or reused. */
+  readonly isBorrowed: boolean;
   /** Bit i: sector i of the block is here. */
   sectors: number;
 }
@@ -28,10 +30,10 @@ const SPARES_MAX = 512;
 const BUFFERS_MAX = 1_024;
 
 export interface WriteCache {
-  /** Count of cached sectors. */
-  readonly sectorCount: number;
   /** @param readSector current content of a sector that is not cached; called for the ends of a write that covers a sector in part */
   put(offset: number, bytes: Uint8Array, readSector: ReadSector): void;
+  /** Caches a whole, aligned block without a copy. The caller must not change it any more. */
+  borrow(offset: number, bytes: Uint8Array): void;
   /** Forgets whole sectors: the file has newer ones. */
   drop(offset: number, length: number): void;
   /** Puts the cached sectors into `into`, which was read at `offset`. */
@@ -44,14 +46,18 @@ export interface WriteCache {
 export function createWriteCache(): WriteCache {
   const blocks = new Map<number, CachedBlock>();
   const spares: CachedBlock[] = [];
-  let sectorCount = 0;
 
   function blockFor(index: number): CachedBlock {
-    let block = blocks.get(index);
-    if (block === undefined) {
-      block = spares.pop() ?? { bytes: new Uint8Array(BLOCK_SIZE), sectors: 0 };
-      blocks.set(index, block);
-    }
+    const cached = blocks.get(index);
+    if (cached?.isBorrowed === false) return cached;
+    const block = spares.pop() ?? {
+      bytes: new Uint8Array(BLOCK_SIZE),
+      isBorrowed: false,
+      sectors: 0,
+    };
+    if (cached !== undefined) block.bytes.set(cached.bytes);
+    block.sectors = cached?.sectors ?? 0;
+    blocks.set(index, block);
     return block;
   }
 
@@ -64,7 +70,6 @@ export function createWriteCache(): WriteCache {
         block.bytes.set(readSector(sector * SECTOR_SIZE), (sector * SECTOR_SIZE) % BLOCK_SIZE);
       }
       block.sectors |= bit;
-      sectorCount += 1;
     }
     block.bytes.set(piece, at % BLOCK_SIZE);
   }
@@ -72,19 +77,17 @@ export function createWriteCache(): WriteCache {
   function putBlock(index: number, bytes: Uint8Array): void {
     const block = blockFor(index);
     block.bytes.set(bytes);
-    sectorCount += SECTORS_PER_BLOCK - countOf(block.sectors);
     block.sectors = WHOLE;
   }
 
   function forget(block: CachedBlock): void {
-    if (spares.length === SPARES_MAX) return;
-    block.sectors = 0;
+    if (block.isBorrowed || spares.length === SPARES_MAX) return;
     spares.push(block);
   }
 
   return {
-    get sectorCount() {
-      return sectorCount;
+    borrow(offset, bytes) {
+      blocks.set(offset / BLOCK_SIZE, { bytes, isBorrowed: true, sectors: WHOLE });
     },
     put(offset, bytes, readSector) {
       if (offset % BLOCK_SIZE === 0 && bytes.length === BLOCK_SIZE) {
@@ -105,7 +108,6 @@ export function createWriteCache(): WriteCache {
         const bit = 1 << ((at % BLOCK_SIZE) / SECTOR_SIZE);
         if (block === undefined || (block.sectors & bit) === 0) continue;
         block.sectors &= ~bit;
-        sectorCount -= 1;
         if (block.sectors === 0 && blocks.delete(index)) forget(block);
       }
     },
@@ -120,7 +122,6 @@ export function createWriteCache(): WriteCache {
     clear() {
       for (const block of blocks.values()) forget(block);
       blocks.clear();
-      sectorCount = 0;
     },
   };
 }
@@ -164,12 +165,6 @@ function endOfSpan(sectors: number, from: number): number {
 function spanOf({ bytes }: CachedBlock, from: number, to: number): Uint8Array {
   const isWhole = from === 0 && to === SECTORS_PER_BLOCK;
   return isWhole ? bytes : bytes.subarray(from * SECTOR_SIZE, to * SECTOR_SIZE);
-}
-
-function countOf(sectors: number): number {
-  let count = 0;
-  for (let left = sectors; left !== 0; left &= left - 1) count += 1;
-  return count;
 }
 
 function overlayBlock(block: CachedBlock, blockAt: number, offset: number, into: Uint8Array): void {

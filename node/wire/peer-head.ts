@@ -1,7 +1,7 @@
 /** What the binary frames between two hosts begin with; docs/protocol/wire.md has the offsets. */
 import type { RandomId } from "../core/identity.ts";
 import type { PeerBody, PeerFrame } from "../core/pair/contract/frames.ts";
-import { countAt, firstUnsafe, ID_BYTES, idAt, nameAt, putCount, putId } from "./bytes.ts";
+import { countAt, firstUnsafe, ID_BYTES, idAt, nameAt, putCount, putId, putName } from "./bytes.ts";
 import { ENVELOPE_BYTES, openFrame } from "./envelope.ts";
 import { type Parsed, refuse } from "./parsed.ts";
 
@@ -30,7 +30,7 @@ export function openHeaded(
   nameOffset: number,
 ): Buffer {
   const bytes = openFrame(type, size - ENVELOPE_BYTES, nameOffset);
-  bytes.write(frame.vm, nameOffset, "latin1");
+  putName(bytes, nameOffset, frame.vm);
   bytes[AT.vmLength] = frame.vm.length;
   bytes[AT.flags] =
     (frame.session === null ? 0 : HAS_SESSION) | (frame.from === null ? 0 : HAS_FROM);

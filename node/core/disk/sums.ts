@@ -10,6 +10,11 @@ export const SUM_SIZE = 16;
 const SUMMED_SIZE = 12;
 const WRITTEN = 1;
 
+/** Scratch space for one entry. Creating views costs more than checking it. */
+const entryBytes = new Uint8Array(SUM_SIZE);
+const entryView = viewOf(entryBytes);
+const summedBytes = entryBytes.subarray(0, SUMMED_SIZE);
+
 /** The table of one volume, held in memory whole: 4 KiB for a mebibyte of volume. */
 export interface SumTable {
   set(lba: Lba, sum: number): void;
@@ -86,12 +91,12 @@ export function readEntry(
   volume: VolumeId,
   lba: Lba,
 ): WrittenEntry | null {
-  if (isBlank(bytes)) return null;
-  const view = viewOf(bytes);
-  const isWhole = view.getUint32(SUMMED_SIZE, true) === crc32(bytes.subarray(0, SUMMED_SIZE));
-  const isOwn =
-    view.getUint32(4, true) === lba &&
-    view.getUint16(8, true) === volume &&
-    view.getUint16(10, true) === WRITTEN;
-  return isWhole && isOwn ? { kind: "written", sum: view.getUint32(0, true) } : { kind: "bad" };
+  entryBytes.set(bytes);
+  const sum = entryView.getUint32(0, true);
+  const address = entryView.getUint32(4, true);
+  const volumeAndFlags = entryView.getUint32(8, true);
+  const crc = entryView.getUint32(SUMMED_SIZE, true);
+  if ((sum | address | volumeAndFlags | crc) === 0) return null;
+  const isOwn = address === lba && volumeAndFlags === (volume | (WRITTEN << 16));
+  return isOwn && crc === crc32(summedBytes) ? { kind: "written", sum } : { kind: "bad" };
 }

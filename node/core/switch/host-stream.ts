@@ -158,7 +158,7 @@ function append(
       takeDrained(state, vm, { session, upTo: 1 }, out);
       break;
     case "data": {
-      const bytes = frame.bytes.subarray(overlap);
+      const bytes = overlap === 0 ? frame.bytes : frame.bytes.subarray(overlap);
       session.written += bytes.length;
       remember(session, bytes);
       out.push({ kind: "write-client", session: session.id, bytes, upTo: session.written });

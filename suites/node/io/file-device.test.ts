@@ -83,8 +83,9 @@ await t.test("what goes early is read, overwritten and flushed like everything e
   t.testdir();
   const SECTOR = 512;
   const step = fc.record({
-    sector: fc.nat(SIZE / SECTOR - 1),
-    count: fc.integer({ min: 1, max: 16 }),
+    // Whole blocks are cached without a copy, so they get a share of their own.
+    sector: fc.oneof(fc.nat(SIZE / SECTOR - 1), fc.constantFrom(0, 8, 16)),
+    count: fc.oneof(fc.integer({ min: 1, max: 16 }), fc.constant(8)),
     byte: fc.integer({ min: 1, max: 255 }),
     isFlushed: fc.boolean(),
   });
@@ -95,10 +96,12 @@ await t.test("what goes early is read, overwritten and flushed like everything e
       const path = join(t.testdirName, `p${nth}`);
       const device = openFileDevice(path, seed);
       const seen = new Uint8Array(SIZE);
+      const given = new Map<Uint8Array, number>();
       for (const { sector, count, byte, isFlushed } of steps) {
         const at = sector * SECTOR;
         const bytes = filled(Math.min(count * SECTOR, SIZE - at), byte);
-        device.write(at, bytes);
+        device.write(at, bytes, true);
+        given.set(bytes, byte);
         seen.set(bytes, at);
         if (!Buffer.from(seen).equals(device.read(0, SIZE))) return false;
         if (isFlushed && (await flush(device)) !== null) return false;
@@ -108,7 +111,7 @@ await t.test("what goes early is read, overwritten and flushed like everything e
       const reopened = openFileDevice(path, null);
       const isSame = Buffer.from(seen).equals(reopened.read(0, SIZE));
       reopened.close();
-      return isSame;
+      return isSame && [...given].every(([bytes, byte]) => bytes.every((it) => it === byte));
     }),
     { numRuns: 100 },
   );
