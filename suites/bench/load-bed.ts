@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { pathToFileURL } from "node:url";
 import { isServed } from "../../chaos/timeline/converge.ts";
-import { startLocal } from "../../harness/local/start-local.ts";
+import { packageRoot } from "../../harness/package-paths.ts";
 import type { PairRig } from "../../harness/rig/rig.ts";
 import { askLoad, loadSocketOf, type Usage } from "./load-port.ts";
 import { REFERENCE } from "./pair.ts";
@@ -25,15 +25,22 @@ export interface LoadBed {
 
 export type LoadProgram = "block-host" | "bare-host";
 
-export async function startLoadBed(program: LoadProgram): Promise<LoadBed> {
+/** @param root the build to start */
+export async function startLoadBed(
+  program: LoadProgram,
+  root: string = packageRoot(),
+): Promise<LoadBed> {
+  type Local = typeof import("../../harness/local/start-local.ts");
+  const local = pathToFileURL(join(root, "dist/harness/local/start-local.js"));
+  const { GUEST, startLocal } = (await import(local.href)) as Local;
   const runDir = mkdtempSync(join(tmpdir(), `faultline-${program}-`));
-  const main = fileURLToPath(new URL(`./${program}.js`, import.meta.url));
+  const main = join(root, `dist/suites/bench/${program}.js`);
   const rig = await startLocal(REFERENCE, {
     runDir,
     scenario: "bench",
     env: process.env,
-    // Its machine is no guest.
-    guest: "none",
+    // The guest never runs, but the hosts compare its hash.
+    guest: join(root, "dist", GUEST),
     commands: { host: [process.execPath, main] },
   });
   const socketOf = (host: string): string => loadSocketOf(join(runDir, `${host}.log`), host);

@@ -123,11 +123,7 @@ async function fullOnes(
   const speeds: { readonly bare: number; readonly pair: number }[] = [];
   for (let turn = 0; turn < bench.count(5, 15); turn += 1) {
     bench.say(`resync: full ${turn + 1}`);
-    const spec: StreamSpec = { streamBytes: VOLUME_BYTES };
-    await restartBare(bare);
-    // What the load's half of this program answers.
-    const { elapsedUs } = (await bare.ask(spec)) as StreamResult;
-    speeds.push({ bare: speedOf(VOLUME_BYTES, elapsedUs), pair: await oneFull(pair) });
+    speeds.push({ bare: await oneBare(bare), pair: await oneFull(pair) });
   }
   const median = (who: "bare" | "pair"): string => {
     const sorted = speeds.map((speed) => speed[who]).sort((left, right) => left - right);
@@ -147,6 +143,14 @@ async function fullOnes(
   ];
 }
 
+/** Unit: MiB/s. */
+export async function oneBare(bare: LoadBed): Promise<number> {
+  const spec: StreamSpec = { streamBytes: VOLUME_BYTES };
+  await restartBare(bare);
+  const { elapsedUs } = (await bare.ask(spec)) as StreamResult;
+  return speedOf(VOLUME_BYTES, elapsedUs);
+}
+
 /** The target of a full resync is a process that has just started, on an empty disk: so is the bare loop's. */
 async function restartBare({ rig }: LoadBed): Promise<void> {
   const ups = (): number =>
@@ -160,7 +164,7 @@ async function restartBare({ rig }: LoadBed): Promise<void> {
 }
 
 /** Unit: MiB/s, of payload. */
-async function oneFull(pair: LoadBed): Promise<number> {
+export async function oneFull(pair: LoadBed): Promise<number> {
   const { rig } = pair;
   const [before] = await pair.usage([RUNNER]);
   await rig.kill(STANDBY);
