@@ -23,12 +23,13 @@ services:
       - up
       - --controller
       - --level=${FAULTLINE_LEVEL:-2}
+      - --hosts=${FAULTLINE_HOSTS:-4}
       - --distance=${FAULTLINE_DISTANCE:-0mi}
       - --quorum=${FAULTLINE_QUORUM:-one}
       - --console=${FAULTLINE_CONSOLE_PORT:-6390}
     ports: ["127.0.0.1:${FAULTLINE_CONSOLE_PORT:-6390}:6390"]
     networks: [site-a, site-b, site-q, clients]
-    volumes: [state:/state, disk-a:/data/a, disk-b:/data/b, quorum:/data/q1, quorum-2:/data/q2]
+    volumes: [state:/state, disk-a:/data/a, disk-b:/data/b, quorum:/data/q1, quorum-2:/data/q2, storage:/data/storage]
 
   toxiproxy:
     image: ghcr.io/shopify/toxiproxy:2.12.0
@@ -53,6 +54,8 @@ services:
   quorum:
     <<: *faultline
     command: faultline-agent q1
+    # Level 1 leaves this container idle.
+    healthcheck: { test: "test -f /tmp/healthy || test ${FAULTLINE_LEVEL:-2} = 1" }
     networks: [site-q]
     volumes: [state:/state, quorum:/data/q1]
 
@@ -62,6 +65,26 @@ services:
     command: faultline-agent q2
     networks: [site-q]
     volumes: [state:/state, quorum-2:/data/q2]
+
+  # Level 1: FAULTLINE_LEVEL=1 docker compose --profile pool up -d --wait
+  host-c: &pool
+    <<: *faultline
+    profiles: [pool]
+    command: faultline-agent c
+    healthcheck: { disable: true }
+    networks: [site-a]
+    volumes: [state:/state]
+
+  host-d:
+    <<: *pool
+    command: faultline-agent d
+    networks: [site-b]
+
+  storage:
+    <<: *pool
+    command: faultline-agent storage
+    networks: [site-q]
+    volumes: [state:/state, storage:/data/storage]
 
   # Clients connect to a site's switch, which follows the VM from host to host.
   switch-a:
@@ -101,7 +124,7 @@ services:
     healthcheck: { disable: true }
     networks: [campaign]
 
-# The hosts share no network, so nothing between them can bypass Toxiproxy.
+# The sites share no network, so nothing between them can bypass Toxiproxy.
 networks:
   site-a: { internal: true }
   site-b: { internal: true }
@@ -113,5 +136,6 @@ volumes:
   state:
   disk-a:
   disk-b:
+  storage:
   quorum:
   quorum-2:

@@ -3,6 +3,7 @@
 import type { ClusterStatus, FaultView } from "../../harness/cluster/control.ts";
 import { FAULTLINE, quoted } from "../../harness/command-line.ts";
 import { painter, type Screen, wrap } from "../../reports/screen.ts";
+import { poolLines, poolSummary } from "./pool-text.ts";
 import { OUT_FOLDER } from "./values.ts";
 import { vmSummary, vmTable } from "./vm-text.ts";
 
@@ -51,7 +52,7 @@ export function renderCluster(
     ],
     ["break it", command("fault kill-host --on active")],
     ["", command("fault list")],
-    ["move it", command(`migrate ${status.vm}`)],
+    ...(level === 1 ? [] : [["move it", command(`migrate ${status.vm}`)] as const]),
     ["heal it", command("heal")],
     ["watch", command("status --watch")],
     ["stop", `Ctrl-C, or: ${command("down")}`],
@@ -83,7 +84,8 @@ export function statusPrinter(
 }
 
 /** One line: `a duplex, right open; b duplex, right open, runs the VM`. */
-export function renderHosts({ hosts, others, faults, vms = [] }: ClusterStatus): string {
+export function renderHosts(status: ClusterStatus): string {
+  const { hosts, others, faults, vms = [] } = status;
   const dead = others.filter(({ alive }) => !alive).map(({ name }) => `${name} dead`);
   const active = faults.filter(({ state }) => state === "active");
   const broken = active.map(({ fault, target }) => `${fault} of ${target}`);
@@ -91,7 +93,11 @@ export function renderHosts({ hosts, others, faults, vms = [] }: ClusterStatus):
     vms.length > 1
       ? [...vmSummary(vms), ...hosts.filter(({ alive }) => !alive).map(hostText)]
       : hosts.map(hostText);
-  return [...states, ...dead, ...broken].join("; ");
+  return [
+    ...(status.pool === undefined ? states : poolSummary(status, status.pool)),
+    ...dead,
+    ...broken,
+  ].join("; ");
 }
 
 /**
@@ -114,9 +120,11 @@ export function statusLines(status: ClusterStatus, screen: Screen): readonly str
   const hosts = status.hosts.map(({ host, alive, derived, right, runs }) => {
     if (status.paused?.includes(host) === true)
       return `  host ${host}      ${paint("red", "paused")}`;
-    if (alive && vms.length > 1) return `  host ${host}      ${paint("green", "alive")}`;
+    if (alive && vms.length > 1 && status.pool === undefined)
+      return `  host ${host}      ${paint("green", "alive")}`;
     const state = alive ? (derived ?? "starting") : "dead";
-    const style = state === "duplex" ? "green" : alive ? "yellow" : "red";
+    const style = state === "duplex" || state === "member" ? "green" : alive ? "yellow" : "red";
+    if (status.pool !== undefined) return `  host ${host}      ${paint(style, state)}`;
     const text = `${paint(style, state.padEnd(15))}${(right ?? "").padEnd(9)}${runs ? "runs the VM" : ""}`;
     return `  host ${host}      ${text}`.trimEnd();
   });
@@ -134,7 +142,7 @@ export function statusLines(status: ClusterStatus, screen: Screen): readonly str
     head,
     ...hosts,
     ...others,
-    ...table,
+    ...(status.pool === undefined ? table : poolLines(status, status.pool, paint)),
     ...status.faults.slice(-8).map((it) => clip(faultLine(it))),
   ];
 }

@@ -1,9 +1,8 @@
 /** The options of the operator commands. */
 import type { Command } from "@commander-js/extra-typings";
-import { CLUSTER, JSON_ONLY, OUT } from "./cluster-options.ts";
+import { CLUSTER, JSON_ONLY, OUT, parseClusterLevel } from "./cluster-options.ts";
 import type { End } from "./exit-status.ts";
 import type { Shell } from "./shell.ts";
-import { parseLevel } from "./values.ts";
 
 export function addOperatorCommands(program: Command, shell: Shell, end: End): void {
   addResolve(program, shell, end);
@@ -66,15 +65,15 @@ function addMigrate(program: Command, shell: Shell, end: End): void {
 function addLevel(program: Command, shell: Shell, end: End): void {
   program
     .command("level")
-    .description("Change a running VM's protection level.")
+    .description("Change a VM's level; to or from 1 restarts it.")
     .argument("<vm>", "VM name, as shown by faultline status")
-    .argument("<level>", "2: mirrored disk; 3: lockstep", parseLevel)
+    .argument("<level>", "1: pool; 2: mirrored disk; 3: lockstep", parseClusterLevel)
     .option(...CLUSTER)
     .option(...OUT)
     .option(...JSON_ONLY)
     .action(async (vm, level, options) => {
-      const { vmCommand } = await import("./operator-command.ts");
-      end(await vmCommand(vm, { operator: "level", level }, options, shell));
+      const { levelCommand } = await import("./level-command.ts");
+      end(await levelCommand(vm, level, options, shell));
     });
 }
 

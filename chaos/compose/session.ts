@@ -1,13 +1,13 @@
 /** Starts the containers of bed `compose`, with a worker as their controller. */
 import type { BirpcReturn } from "birpc";
 import { execa } from "execa";
-import { serviceOf } from "../../harness/compose/layout.ts";
+import { requireContainers, serviceOf } from "../../harness/compose/layout.ts";
 import { unpackFiles } from "../../harness/compose/packed-files.ts";
 import { findCompose, Project, type ProjectContext } from "../../harness/compose/project.ts";
 import { connectRpc } from "../../harness/compose/rpc.ts";
 import { HarnessError } from "../../harness/errors.ts";
-import { membersOf } from "../../harness/local/address-plan.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import type { CallerCalls, WorkerCalls } from "./protocol.ts";
 
 const WORKER = "run -T --no-deps controller node /app/dist/chaos/compose/worker/main.js".split(" ");
@@ -25,8 +25,9 @@ export async function startSession(
   context: ProjectContext & Partial<Pick<CallerCalls, "update">>,
 ): Promise<Session> {
   const { env, signal, onProgress: progress, update = () => false } = context;
+  const { hosts, services, switches } = systemOf(spec).topology(spec);
+  requireContainers(hosts);
   const project = new Project(await findCompose(env), context);
-  const { hosts, services, switches } = membersOf(spec);
   try {
     await project.build();
     progress(`starting Compose project ${project.name}`);

@@ -17,6 +17,7 @@ import type { AnswerOf, ArgsOf, Op } from "./requests.ts";
 /** Generous, because a heavily loaded machine needs several seconds. */
 const GONE_WITHIN_MS = 20_000;
 const GONE_POLL_MS = 20;
+const RESTARTED_WITHIN_MS = 60_000;
 const LOG_POLL_MS = 500;
 const TAIL_BYTES = 65_536;
 
@@ -44,6 +45,21 @@ export class ClusterClient {
         const message = `cluster ${name} did not stop within ${GONE_WITHIN_MS} ms`;
         const hint = `Kill process ${pid}; the cluster's other processes exit with it.`;
         throw new HarnessError("LEFTOVERS", message, { hint });
+      }
+      await pause(GONE_POLL_MS);
+    }
+  }
+
+  /** Waits until the cluster has stopped and started again. It then needs a new client. */
+  async untilRestarted(signal: AbortSignal): Promise<void> {
+    const { name, pid, secret } = this.file;
+    const deadline = performance.now() + RESTARTED_WITHIN_MS;
+    const isBack = (cluster: ClusterFile): boolean =>
+      cluster.pid === pid && cluster.secret !== secret;
+    while (!signal.aborted && !readClusters(this.#folder).some(isBack)) {
+      if (performance.now() > deadline) {
+        const hint = "Look at the terminal in which faultline up runs.";
+        throw new HarnessError("CLUSTER_LOST", `cluster ${name} did not come back`, { hint });
       }
       await pause(GONE_POLL_MS);
     }

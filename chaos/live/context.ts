@@ -1,10 +1,11 @@
 /** What request handlers and status fields know about a live cluster. */
-import type { LocalRig } from "../../harness/local/local-rig.ts";
+import type { LocalBed } from "../../harness/local/local-bed.ts";
+import type { Level } from "../plan/system.ts";
 import type { HandFaults } from "../timeline/by-hand.ts";
 
 export interface LiveContext {
   readonly name: string;
-  readonly rig: LocalRig;
+  readonly rig: LocalBed;
   readonly faults: HandFaults;
   /** The level that the cluster started with. */
   readonly level: number;
@@ -16,6 +17,8 @@ export interface LiveContext {
   readonly consoleUrl: string | null;
   /** Runs `act` after all earlier ones. Calls that change the rig must not overlap. */
   exclusive<Value>(act: () => Promise<Value>): Promise<Value>;
+  /** Has the cluster start again at this level once it stops. Undefined if it cannot. */
+  readonly planRestart: ((level: Level) => void) | undefined;
   /** Makes `ClusterService.run` return. */
   stop(): void;
 }

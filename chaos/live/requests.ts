@@ -7,6 +7,7 @@ import type { LiveContext } from "./context.ts";
 import { distance } from "./distance.ts";
 import { operator } from "./operator.ts";
 import { defineRequest, NO_ARGS, STEP_FIELDS } from "./request.ts";
+import { restartAtLevel } from "./restart-at-level.ts";
 import { statusOf } from "./status.ts";
 
 export const REQUESTS = {
@@ -21,6 +22,7 @@ export const REQUESTS = {
     context.exclusive(() => context.faults.heal(id)),
   ),
   operator,
+  "restart-at-level": restartAtLevel,
   distance,
   console: defineRequest(NO_ARGS, ({ consoleUrl }) => consoleUrl),
   audit: defineRequest(NO_ARGS, (context) => context.exclusive(() => audit(context))),

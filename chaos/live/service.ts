@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { removeClusterFile, writeClusterFile } from "../../harness/cluster/cluster-file.ts";
 import type { ClusterStatus, ControlRequest } from "../../harness/cluster/control.ts";
 import { type ControlServer, startControlServer } from "../../harness/cluster/control-server.ts";
+import { LocalRig } from "../../harness/local/local-rig.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { type SavedDisk, saveDisks } from "../../harness/rig/rig.ts";
 import { HandFaults } from "../timeline/by-hand.ts";
@@ -17,6 +18,7 @@ export interface ServiceOptions {
   /** Where other commands look for cluster files. */
   readonly folder: string;
   readonly level: number;
+  readonly planRestart?: LiveContext["planRestart"];
   readonly routeFactor?: number;
   /** Faults that a run left active. `heal` ends them too. */
   readonly open?: readonly OpenFault[];
@@ -34,6 +36,7 @@ export class ClusterService implements LiveContext {
   readonly level: number;
   readonly levels: Map<string, number>;
   readonly routeFactor: number;
+  readonly planRestart: LiveContext["planRestart"];
   consoleUrl: string | null = null;
   readonly #folder: string;
   #server: ControlServer | null = null;
@@ -58,8 +61,9 @@ export class ClusterService implements LiveContext {
     this.name = options.name;
     this.rig = rig;
     this.level = options.level;
-    this.levels = new Map(Object.entries(rig.vmLevels));
+    this.levels = new Map(Object.entries(rig instanceof LocalRig ? rig.vmLevels : {}));
     this.routeFactor = options.routeFactor ?? ROUTE_FACTOR.default;
+    this.planRestart = options.planRestart;
     this.#folder = options.folder;
     this.faults = new HandFaults(rig, { images, open: options.open ?? [] }, (act) => {
       this.exclusive(act).catch((error: unknown) => {

@@ -1,5 +1,6 @@
 import type { ClusterStatus } from "../../harness/cluster/control.ts";
 import { onVm, vmsInTopology } from "../../harness/rig/vm-view.ts";
+import { RealPool } from "../../harness/systems/pool/real-pool.ts";
 import type { LiveContext } from "./context.ts";
 import { vmStatusOf } from "./vm-status.ts";
 
@@ -9,11 +10,13 @@ export function statusOf(context: LiveContext): ClusterStatus {
   const levelOf = (vm: string): number => context.levels.get(vm) ?? context.level;
   const { topology } = rig;
   const others = [...topology.services, ...topology.switches];
+  const pool = rig instanceof RealPool ? rig.poolStatus() : undefined;
   return {
+    ...(pool === undefined ? {} : { pool }),
     name,
     level: levelOf(rig.vm),
     vm: rig.vm,
-    vms: vmsInTopology(topology).map((vm) => vmStatusOf(onVm(rig, vm), vm, levelOf(vm))),
+    vms: vmsInTopology(topology).map((vm) => vmStatusOf(onVm(rig, vm), vm, levelOf(vm), pool)),
     proxy: rig.proxy,
     now: rig.now(),
     hosts: rig.hosts(),

@@ -5,25 +5,31 @@ import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { checkName, clusterFolder, refuseTaken } from "../../harness/cluster/cluster-file.ts";
 import { HEALTH_FILE } from "../../harness/compose/layout.ts";
-import { startCompose } from "../../harness/compose/start-compose.ts";
-import { requireLinux, startLocal } from "../../harness/local/start-local.ts";
+import { HarnessError } from "../../harness/errors.ts";
+import { LocalBed } from "../../harness/local/local-bed.ts";
+import { requireLinux } from "../../harness/local/start-local.ts";
 import { lockDataFolder } from "../../harness/local/stored-data.ts";
 import { copyEvents } from "../../harness/record/event-copy.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { createRunFolder, RUN_FILES } from "../../harness/record/run-folder.ts";
 import { openEvents } from "../../harness/record/writer.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
+import { moveDisk } from "../../harness/systems/pool/move-disk.ts";
+import { poolConfigOf } from "../../harness/systems/pool/options.ts";
+import { startSystem } from "../../harness/systems/registry.ts";
+import { invariant } from "../../node/core/invariant.ts";
 import type { SiteOptions } from "../plan/sites.ts";
-import type { Protection } from "../plan/steps.ts";
+import { type Level, selectSystem } from "../plan/system.ts";
 import { parseClusterSpec } from "../plan/topology.ts";
 import { describeHosts, isServed } from "../timeline/converge.ts";
 import { redundantWithinMs } from "../timeline/spans.ts";
+import { type PoolFlags, poolOptionsOf } from "./pool-flags.ts";
 import { ClusterService } from "./service.ts";
 import { type VmFlags, vmFieldsOf } from "./vm-flags.ts";
 
-export interface UpOptions extends VmFlags, SiteOptions {
+export interface UpOptions extends PoolFlags, VmFlags, SiteOptions {
   readonly name: string;
-  readonly level: Protection;
+  readonly level: Level;
   readonly quorum: "one" | "two" | "none";
   readonly sites?: "one" | "two";
   readonly preferred: "a" | "b";
@@ -50,11 +56,13 @@ type Use = (service: ClusterService) => Promise<void>;
 
 const BLOCKED_HINT =
   "A blocked host waits for the current copy: start its peer, or see force-boot --help.";
+const POOL_HINT = "In Docker, a pool needs --profile pool.";
 const HEALTH_POLL_MS = 100;
 const SEEDS = 1_000_000;
 
 /**
- * Runs a cluster for the duration of `use`, which is skipped if the start is interrupted.
+ * Runs a cluster for the duration of `use`, which is skipped if the start is interrupted. A
+ * change to or from Level 1 restarts the cluster and calls `use` again.
  *
  * @throws HarnessError CLUSTER_EXISTS or BAD_SCENARIO before anything is started
  */
@@ -63,14 +71,62 @@ export async function withCluster(
   host: UpEnvironment,
   use: Use,
 ): Promise<void> {
-  if (options.data === undefined) return runCluster(options, host, use);
+  if (options.data === undefined) return runAtEachLevel(options, host, use);
   requireLinux();
   const unlock = await lockDataFolder(resolve(host.cwd, options.data));
-  return runCluster(options, host, use).finally(unlock);
+  return runAtEachLevel(options, host, use).finally(unlock);
 }
 
-async function runCluster(options: UpOptions, host: UpEnvironment, use: Use): Promise<void> {
-  const { name, controller, data, port } = options;
+/** One start of the cluster. A restart keeps the data folder and the addresses. */
+interface Start extends UpOptions {
+  readonly number?: number;
+}
+
+async function runAtEachLevel(options: UpOptions, host: UpEnvironment, use: Use): Promise<void> {
+  if (
+    options.level !== 1 &&
+    !options.controller &&
+    Object.keys(poolOptionsOf(options)).length > 0
+  ) {
+    host.onProgress("starting a pair: the pool's flags apply only at --level 1");
+  }
+  for (let start: Start = options; ; ) {
+    const next = await runCluster(start, host, use);
+    if (next === null || host.signal.aborted) return;
+    try {
+      const backup = moveDisk(next.data, next.level, specOf(next, 0));
+      host.onProgress(`restarting at Level ${next.level}; the old disks are in ${backup}`);
+      start = next;
+    } catch (error: unknown) {
+      const why = error instanceof Error ? error.message : String(error);
+      host.onError(`cannot move the data, restarting at Level ${start.level}: ${why}`);
+      start = { ...next, level: start.level };
+    }
+  }
+}
+
+function specOf(options: UpOptions, seed: number): ClusterSpec {
+  const { level } = options;
+  const system = selectSystem({ seed, level, options: level === 1 ? poolOptionsOf(options) : {} });
+  return parseClusterSpec({ ...options, ...vmFieldsOf(options) }, system);
+}
+
+/** The guest's data must fit in its memory, so a level change keeps the memory size. */
+function requireSameVm(options: UpOptions, level: Level): void {
+  const { memoryPages } = specOf({ ...options, level }, 0);
+  const { vms } = poolConfigOf(specOf({ ...options, level: 1 }, 0));
+  if (vms.length === 1 && vms[0]?.memoryPages === memoryPages) return;
+  const hint = "Start the cluster without memory sizes or further VMs in --pool-vms.";
+  throw new HarnessError("BAD_SCENARIO", "the pool's VM differs from a pair's", { hint });
+}
+
+/** @returns the next start, if a level change stopped the cluster */
+async function runCluster(
+  options: Start,
+  host: UpEnvironment,
+  use: Use,
+): Promise<(Start & { readonly data: string }) | null> {
+  const { name, controller, data, port, number } = options;
   const { cwd, env, signal, onProgress, onError } = host;
   const root = resolve(cwd, options.out);
   const folder = clusterFolder(root);
@@ -78,19 +134,25 @@ async function runCluster(options: UpOptions, host: UpEnvironment, use: Use): Pr
   refuseTaken(folder, name);
   // A restarted controller must write the same process files, or the hosts would restart too.
   const seed = controller ? 1 : randomInt(SEEDS);
-  const spec = parseClusterSpec(
-    { ...options, ...vmFieldsOf(options) },
-    { seed, level: options.level },
-  );
+  const spec = specOf(options, seed);
   const scenario = `up/${name}`;
   const { path: runDir } = createRunFolder({ root, startedAt: new Date(), scenario, seed });
   const bed = { runDir, scenario, env, signal, isKept: true, onProgress };
-  const dataDir = data === undefined ? undefined : resolve(cwd, data);
-  const starting = controller
-    ? startCompose(spec, bed)
-    : startLocal(spec, { ...bed, dataDir, port });
+  const dataDir = data === undefined ? join(runDir, "disks") : resolve(cwd, data);
+  const starting = startSystem(controller ? "compose" : "local", spec, {
+    ...bed,
+    dataDir,
+    port,
+    number,
+  });
   const rig = await unlessInterrupted(starting, signal);
-  if (rig === null) return;
+  if (rig === null) return null;
+  invariant(rig instanceof LocalBed, "a pair and a pool run Faultline's own processes");
+  let next: (Start & { readonly data: string }) | null = null;
+  const planRestart = (level: Level): void => {
+    requireSameVm(options, level);
+    next = { ...options, level, data: dataDir, number: rig.number };
+  };
   const writer = openEvents(join(runDir, RUN_FILES.events));
   const copied = copyEvents(writer);
   copied.follow(() => rig.events());
@@ -99,17 +161,20 @@ async function runCluster(options: UpOptions, host: UpEnvironment, use: Use): Pr
       () => signal.aborted || rig.isRedundant() || isDegraded(rig),
       rig.now() + 1_000 * redundantWithinMs(spec),
     );
-    if (!isUp) onProgress(`not redundant: ${describeHosts(rig)}. ${BLOCKED_HINT}`);
-    if (signal.aborted) return;
+    const hint = options.level === 1 ? POOL_HINT : BLOCKED_HINT;
+    if (!isUp) onProgress(`not redundant: ${describeHosts(rig)}. ${hint}`);
+    if (signal.aborted) return null;
     const service = await ClusterService.open(rig, {
       name,
       folder,
-      level: spec.level,
+      level: options.level,
+      planRestart: controller ? undefined : planRestart,
       routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),
       onError,
     });
     if (controller) reportHealthOnceServed(rig);
     await use(service).finally(() => service.close());
+    return next;
   } finally {
     const left = await rig.teardown();
     copied.close();

@@ -1,4 +1,4 @@
-import type { VmStatus } from "../../harness/cluster/control.ts";
+import type { PoolStatus, VmStatus } from "../../harness/cluster/control.ts";
 import type { HostView } from "../../harness/rig/rig.ts";
 import type { LiveContext } from "./context.ts";
 import { eventFold } from "./event-fold.ts";
@@ -13,8 +13,13 @@ const resyncPercentOf = eventFold(
   },
 );
 
-/** The status of one VM on a pair. */
-export function vmStatusOf(rig: LiveContext["rig"], vm: string, level: number | null): VmStatus {
+/** The status of one VM on a pair, or in a pool. */
+export function vmStatusOf(
+  rig: LiveContext["rig"],
+  vm: string,
+  level: number | null,
+  pool?: PoolStatus,
+): VmStatus {
   const hosts = rig.hosts();
   // A paused host cannot report that it has lost the VM.
   const awake = hosts.filter(({ host, alive }) => alive && !rig.isPaused(host));
@@ -24,7 +29,9 @@ export function vmStatusOf(rig: LiveContext["rig"], vm: string, level: number | 
     vm,
     level: hosts.some(({ derived }) => derived === "unprotected") ? null : level,
     active,
-    redundant: active !== null && awake.filter(isInSync).length >= 2,
+    redundant:
+      active !== null &&
+      (pool === undefined ? awake.filter(isInSync).length >= 2 : pool.tolerates > 0),
     resyncPercent: isCopying ? resyncPercentOf(rig) : null,
     clients: rig.clients(),
     hosts,

@@ -19,7 +19,10 @@ export function numberField(event: RunEvent, field: string): number {
 }
 
 /** Name of the process behind a source of this kind: `a` for `host a`; null for other kinds. */
-export function nameOf(source: string, kind: "host" | "quorum" | "switch"): string | null {
+export function nameOf(
+  source: string,
+  kind: "host" | "quorum" | "switch" | "shared",
+): string | null {
   return source.startsWith(`${kind} `) ? source.slice(kind.length + 1) : null;
 }
 

@@ -13,6 +13,7 @@ export interface EventStates {
   resync: "started" | "progress" | "done" | "interrupted";
   lockstep: "joining" | "on" | "off" | "passed" | "took";
   operator: "accepted" | "done" | "refused";
+  token: "granted" | "wrote" | "rejected";
   announce: "accepted" | "ignored";
 }
 
@@ -39,6 +40,7 @@ type HostEvent =
   | "suspect"
   | "state"
   | "saved"
+  | "pool"
   | "alert"
   | "health"
   | "repaired"

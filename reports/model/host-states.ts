@@ -23,6 +23,8 @@ export const STATE_GROUPS: Readonly<Record<HostState, typeof DOWN>> = {
   unknown: WAITING,
   stopped: DIVERGED,
   "split-brain": DIVERGED,
+  member: { label: "pool member", colour: "var(--green)" },
+  fenced: { label: "fenced", colour: "var(--amber)" },
   paused: DOWN,
   dead: DOWN,
 };

@@ -22,6 +22,8 @@ export const HOST_STATES = {
   suspended: { letter: "w", meaning: "waits (blocked, suspended)" },
   stopped: { letter: "h", meaning: "halted (the machines differ)" },
   "split-brain": { letter: "y", meaning: "split brain" },
+  member: { letter: "m", meaning: "member of the pool" },
+  fenced: { letter: "n", meaning: "fenced (not a member)" },
   paused: { letter: "z", meaning: "paused" },
   dead: { letter: "x", meaning: "dead" },
   unknown: { letter: "?", meaning: "unknown state" },

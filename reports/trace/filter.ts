@@ -70,7 +70,7 @@ function byProcess(name: string, { processes }: Known): Keeps | Mistake {
 
 /** Names of processes that an event is about; empty: it is about no one in particular, so about all. */
 function aboutOf(event: RunEvent, all: readonly string[]): readonly string[] {
-  const kinds = ["host", "quorum", "switch"] as const;
+  const kinds = ["host", "quorum", "switch", "shared"] as const;
   const speaker = kinds.map((kind) => nameOf(event.source, kind)).filter((name) => name !== null);
   const fields = ["process", "host", "holder"].map((field) => textIn(event, field));
   const target = targetOf(event);
@@ -105,7 +105,7 @@ interface Link {
   readonly channel: string;
 }
 
-const LINK = /^([^>/\s]+)>([^>/\s]+)\/(alink\d+|mgmt|quorum|lan|trunk)$/;
+const LINK = /^([^>/\s]+)>([^>/\s]+)\/(alink\d+|mgmt|quorum|storage|lan|trunk)$/;
 
 function byLink(id: string, { processes }: Known): Keeps | Mistake {
   const found = LINK.exec(id);
@@ -158,6 +158,7 @@ function isAtEnd(event: RunEvent, { ends, channel }: Link, { hosts }: Processes)
   if (!isEnd(speakerOf(event))) return false;
   const host = textIn(event, "host");
   if (channel === "quorum") return nameOf(event.source, "quorum") !== null && isEnd(host);
+  if (channel === "storage") return event.what === "token" && isEnd(host);
   if (channel === "lan") {
     return SWITCHED.has(event.what) && isEnd(host) && event["via"] !== "trunk";
   }
@@ -176,7 +177,7 @@ function isNamed(event: RunEvent, { id, ends, channel }: Link): boolean {
 }
 
 function speakerOf({ source }: RunEvent): string | null {
-  const kinds = ["host", "quorum", "switch"] as const;
+  const kinds = ["host", "quorum", "switch", "shared"] as const;
   return kinds.map((kind) => nameOf(source, kind)).find((name) => name !== null) ?? null;
 }
 

@@ -110,6 +110,6 @@ function count(event: RunEvent, active: Set<string>): void {
 
 function whoSays({ source }: RunEvent): string {
   if (source === "harness" || source === "invariant") return "";
-  const kinds = ["host", "quorum", "switch"] as const;
+  const kinds = ["host", "quorum", "switch", "shared"] as const;
   return kinds.map((kind) => nameOf(source, kind)).find((name) => name !== null) ?? source;
 }

@@ -4,7 +4,7 @@ import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import { startCluster } from "../../../chaos/index.ts";
 import { inShell } from "../../chaos/cli/here.ts";
-import { resourcesOf, skipWithoutDocker as skip } from "../../support/docker.ts";
+import { newProject, resourcesOf, skipWithoutDocker as skip } from "../../support/docker.ts";
 import { askGuest } from "../../support/guest.ts";
 
 t.setTimeout(900_000);
@@ -39,6 +39,27 @@ for (const level of [2, 3]) {
     t.equal(await resourcesOf(project), "");
   });
 }
+
+await t.test("a Level 1 scenario passes in containers", options, async (t) => {
+  const ran = await faultline(t.testdir({}), "run level1/kill-host --bed compose --workload short");
+  t.match(ran, { status: 0, out: /^PASS.*bed compose, level 1/ });
+});
+
+await t.test("the pool profile serves clients and restarts a VM", options, async (t) => {
+  const project = await newProject({ FAULTLINE_LEVEL: "1" });
+  t.teardown(() => project.remove());
+  await project.build();
+  await project.compose("--profile=pool", "up", "-d", "--wait");
+  const client = await project.clientAddress("s1");
+  t.equal(await askGuest(client, "SET", "hello", "world"), "OK");
+  await project.compose("kill", "host-a");
+  let status = "";
+  for (const end = Date.now() + 30_000; Date.now() < end && !/on host [b-d]/.test(status); ) {
+    status = await project.compose("exec", "-T", "controller", "faultline", "status");
+  }
+  t.match(status, /vm1 +on host [b-d]/);
+  t.equal(await askGuest(client, "GET", "hello"), "world");
+});
 
 await t.test("two clusters of a suite run side by side", options, async (t) => {
   const start = () => startCluster({ bed: "compose", out: t.testdirName, failureTimeout: "1s" });
