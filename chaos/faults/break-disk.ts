@@ -40,7 +40,7 @@ export const breakDisk: Fault<BreakDiskSpec, "disks" | "hardware"> = {
     sim: "disk calls return errors, hang or take longer",
   },
   proves: "at least one disk call was affected",
-  async inject({ on, how, slowMs, replace = false, restart = how !== "slow" && !replace }, rig) {
+  async inject({ on, how, slowMs, replace = false, restart = false }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
     const disks = rig.brokenDisks;

@@ -68,6 +68,7 @@ export function checkExpectations(input: ExpectationInput): readonly CheckResult
       ? []
       : [count("lockstep mismatches", mismatchesIn(later), mismatches)]),
     ...(resync === undefined ? [] : [judgeResync(later, resync)]),
+    ...(expect.alerts ?? []).map((code) => checkAlert(later, code)),
     ...idle,
     ...instants,
   ];
@@ -125,6 +126,13 @@ function resetsIn(events: readonly RunEvent[]): number {
     return isReset && typeof sessions === "number" ? sessions : [];
   });
   return counts.reduce((sum, sessions) => sum + sessions, 0);
+}
+
+function checkAlert(events: readonly RunEvent[], code: string): Found {
+  const isRaised = events.some((event) => event.what === "alert" && event["code"] === code);
+  return isRaised
+    ? { verdict: "pass", why: `alert ${code} was raised` }
+    : { verdict: "fail", why: `no alert ${code} was raised` };
 }
 
 function mismatchesIn(events: readonly RunEvent[]): number {

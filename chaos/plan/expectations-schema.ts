@@ -64,6 +64,10 @@ const ofOneVm = v.strictObject({
   unserved: v.optional(countOrRange),
   /** Times that the two machines of lockstep were found to differ. */
   mismatches: v.optional(countOrRange),
+  /** Codes of alerts that a host must raise after the first fault. */
+  alerts: v.optional(
+    v.array(v.pipe(v.string(), v.regex(/^[a-z-]+$/, "must be an alert code such as disk-dead"))),
+  ),
   /** Every resync after the first fault is of this kind, and there is one. */
   resync: v.optional(v.picklist(["delta", "full"])),
   /** Numbers of steps (from 1) whose target runs no VM from the fault instant until the pair is redundant again. */

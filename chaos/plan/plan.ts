@@ -24,6 +24,7 @@ import {
 } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
 import { type Expectations, expectationsSchema, gatesSchema } from "./expectations-schema.ts";
+import { policySchema } from "./policy.ts";
 import {
   budgetSchema,
   checksSchema,
@@ -67,6 +68,7 @@ const planSchema = v.strictObject({
     bootDelayMs: countSchema,
     linkDelayMs: v.pipe(v.number(), v.minValue(0)),
     ...geographyEntries,
+    policy: v.optional(policySchema),
     ...vmEntries,
     stallMs: v.optional(countSchema, 0),
   }),

@@ -6,6 +6,7 @@ import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from "./choices.ts";
+import { policySchema } from "./policy.ts";
 import { parseOptions } from "./problems.ts";
 import { resolveSites, siteEntries } from "./sites.ts";
 import { parseSystem } from "./system.ts";
@@ -15,6 +16,7 @@ export const topologyEntries = {
   /** Number of quorum services. */
   quorum: v.optional(v.picklist(QUORUMS), "one"),
   ...siteEntries,
+  policy: v.optional(policySchema),
   ...vmEntries,
   /** A restarted quorum service grants nothing until both hosts have confirmed its state. */
   confirmAfterRestart: v.optional(v.boolean(), false),

@@ -21,6 +21,18 @@ export interface FaultView {
   readonly proof: { readonly hasBitten: boolean; readonly why: string } | null;
 }
 
+/** See docs/reference/health.md. `code`, `detail` and `hint` are absent for state `ok`. */
+export interface HostHealth {
+  readonly host: string;
+  readonly components: readonly {
+    readonly name: string;
+    readonly state: "ok" | "degraded" | "failed";
+    readonly code?: string;
+    readonly detail?: string;
+    readonly hint?: string;
+  }[];
+}
+
 export interface VmStatus {
   readonly vm: string;
   /** Null for an unprotected VM. */
@@ -31,6 +43,7 @@ export interface VmStatus {
   readonly redundant: boolean;
   /** Null unless a resync is running. */
   readonly resyncPercent: number | null;
+  readonly health?: readonly HostHealth[];
   readonly clients: ClusterStatus["clients"];
   readonly hosts: readonly HostView[];
 }

@@ -165,6 +165,7 @@ function hostFile(
       memoryPages: spec.memoryPages,
       protect: vm.preferred,
       peerLoss: spec.peerLoss,
+      policy: spec.policy,
       release: spec.release,
       mismatch: spec.mismatch,
       bootDelayMs: spec.bootDelayMs,

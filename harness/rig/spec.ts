@@ -1,5 +1,6 @@
 /** The cluster that a plan asks for, as plain data. */
 
+import type { Policy } from "../../node/core/pair/contract/policy.ts";
 import type { Hardware } from "../../node/ports/process-file.ts";
 
 export type SiteName = "a" | "b";
@@ -49,6 +50,7 @@ export interface ClusterSpec extends Geography {
   /** Level of protection that is wanted at the start. */
   readonly level: 2 | 3;
   readonly bootDelayMs: number;
+  readonly policy?: Policy | undefined;
   /** The longest random stall of a guest's thread, in `sim` only; 0 for none. */
   readonly stallMs: number;
   /** `vm1`, `vm2` and so on. Default: one protected VM. */

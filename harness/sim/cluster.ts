@@ -213,6 +213,7 @@ function configOf(
     preferred: spec.preferred,
     protect: spec.preferred === name,
     peerLoss: spec.peerLoss,
+    policy: spec.policy,
     release: spec.release,
     mismatch: spec.mismatch,
     level: spec.level,

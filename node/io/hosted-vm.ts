@@ -111,6 +111,7 @@ function configOf(vm: VmFile, file: HostFile): HostConfig {
     preferred: vm.preferred,
     protect: vm.protect === file.host,
     peerLoss: vm.peerLoss,
+    policy: vm.policy,
     release: vm.release,
     mismatch: vm.mismatch,
     level: vm.level,

@@ -75,6 +75,15 @@ const vm = v.object({
   mismatch: v.picklist(["keep-active", "stop"]),
   level: v.picklist([2, 3]),
   bootDelayMs: count,
+  policy: v.optional(
+    v.object({
+      slowDiskMs: count,
+      flapBackOffMaxMs: count,
+      resyncKBps: count,
+      scrubKBps: count,
+      guestCrashLimit: count,
+    }),
+  ),
   diskFile: v.optional(path),
   startsUnprotected: v.optional(v.boolean()),
 });

@@ -7,6 +7,7 @@ import type { HostId, ServiceId, VmId } from "../core/identity.ts";
 import type { VolumeShape } from "../core/machine/entry.ts";
 import type { SwitchId } from "../core/pair/contract/contract.ts";
 import type { Level, PathId } from "../core/pair/contract/frames.ts";
+import type { Policy } from "../core/pair/contract/policy.ts";
 import type { PoolConfig } from "../core/pool/contract.ts";
 import type { SiteNumber } from "../core/switch/home.ts";
 import type { Timing } from "../core/timing.ts";
@@ -43,6 +44,7 @@ export interface VmFile {
   readonly mismatch: "keep-active" | "stop";
   readonly level: Level;
   readonly bootDelayMs: number;
+  readonly policy?: Policy | undefined;
   /** Each VM has its own file. Default: the host's `diskFile`. */
   readonly diskFile?: string | undefined;
   /** A new VM runs on one host until an operator protects it. */

@@ -30,7 +30,8 @@ const COMMANDS: ReadonlySet<string> = new Set([
 
 /** What is said so often that one more time says little: its kind. Null: it is no such event. */
 export function noiseOf(event: RunEvent): string | null {
-  if (event.what === "outputs" || event.what === "mark") return event.what;
+  if (event.what === "outputs" || event.what === "mark" || event.what === "health")
+    return event.what;
   const isRepeated = event.what === "announce" && event["state"] === "accepted";
   return isRepeated && event["why"] === "again" ? "repeated announce" : null;
 }
@@ -150,6 +151,8 @@ const HOST: Tellers = new Map<string, Teller>([
     },
   ],
   ["saved", (it) => `saved ${wordOf(it["blocks"])} discarded blocks: ${wordOf(it["file"])}`],
+  ["reattached", (it) => `reloaded its ${it["isBlank"] === true ? "blank" : "repaired"} disk`],
+  ["repaired", (it) => `repaired block ${wordOf(it["lba"])} from its peer`],
   ["alert", (it) => trouble(`ALERT ${wordOf(it["code"])}: ${wordOf(it["detail"])}`)],
 ]);
 

@@ -153,7 +153,7 @@ export const CASES: {
   "break-disk": {
     spec: { fault: "break-disk", on: "standby", how: "full", slowMs: 1 },
     injected: ['break b {"kind":"error","on":["write"],"code":"ENOSPC"}'],
-    healed: ['break b {"kind":"none"}', "kill b", "start b"],
+    healed: ['break b {"kind":"none"}'],
     target: "b",
     toothless: { diskIdle: true },
     why: /0 disk calls failed/,

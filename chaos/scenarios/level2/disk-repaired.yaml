@@ -8,7 +8,7 @@ topology:
   quorum: one
 workload: reference
 steps:
-  - { atMs: { from: 0, to: 500 }, fault: break-disk, on: active, forMs: 1s, restart: false }
+  - { atMs: { from: 0, to: 500 }, fault: break-disk, on: active, forMs: 1s }
 converge: duplex
 budget: inside
 expect:

@@ -12,6 +12,7 @@ converge: duplex
 budget: inside
 expect:
   boots: 0
+  alerts: [disk-dead, not-redundant]
   resync: delta
   interruptionMaxMs: 2s
 checks: [linearizability, durability, divergence, one-runner, invariants, recovery]

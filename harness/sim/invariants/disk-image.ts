@@ -100,6 +100,7 @@ class Image implements DiskImage {
   #volumes: readonly Volume[] = [];
   #page: Page | null = null;
   #pageJson: string | undefined;
+  #layoutJson: string | undefined;
   /** As `VmLayout.applied`. */
   readonly #records: (AppliedSlot | null)[] = [null, null];
   #applied: AppliedSlot | null = null;
@@ -177,6 +178,9 @@ class Image implements DiskImage {
 
   #readLayout(): void {
     const slot = decodeSlot(crc32, SUPER_MAGIC, this.#disk.read(0, BLOCK_SIZE));
+    // A probe rewrites the superblock unchanged.
+    if (slot?.json === this.#layoutJson) return;
+    this.#layoutJson = slot?.json;
     const parsed = slot === null ? null : parseSuperblock(slot.json);
     this.#layout = parsed?.ok === true ? (parsed.value.vms[0] ?? null) : null;
     this.#volumes = (this.#layout?.volumes ?? []).map((volume) => ({

@@ -6,6 +6,7 @@ import { commandHere } from "./here.ts";
 
 const scenario = (slowMs: number) => `name: slow
 workload: short
+topology: { policy: { slowDiskMs: 1s } }
 steps: [{ atMs: 0, fault: break-disk, on: standby, how: slow, slowMs: ${slowMs}, forMs: 3s }]`;
 const dir = t.testdir({ "quick.yaml": scenario(1), "slow.yaml": scenario(90) });
 const faultline = (line: string) => commandHere(dir, ...line.split(" "));

@@ -15,10 +15,17 @@ const folder = t.testdir();
 const KILL = { atMs: 0, fault: "kill-host", on: "active" };
 const SLOW = { atMs: 0, fault: "break-disk", on: "standby", how: "slow" };
 
+/** Keeps a slow disk in service, so that clients feel it. */
+const policy = { slowDiskMs: 1_000 };
+
 async function run(fields: object): Promise<VerdictDocument> {
   const scenario = {
     ...{ name: "test/gates", title: "Gates", level: 2, beds: ["sim"], workload: "short" },
-    ...{ topology: { quorum: "one", preferred: "a" }, converge: "duplex", budget: "inside" },
+    ...{
+      topology: { quorum: "one", preferred: "a", policy },
+      converge: "duplex",
+      budget: "inside",
+    },
     checks: ["durability", "divergence", "recovery"],
   };
   writeFileSync(join(folder, "s.yaml"), JSON.stringify({ ...scenario, ...fields }));

@@ -1,13 +1,13 @@
 /** Assesses each component from the traffic that exercises it all the time. */
 
 import type { Milliseconds } from "../../units.ts";
-import type { PathId } from "../contract/frames.ts";
 import type { Problem } from "../contract/health.ts";
 import { unlikePeer } from "../lockstep/join.ts";
 import { isPeerSilent } from "../session/paths.ts";
 import { seenServices } from "../session/services.ts";
 import { isAtLevel } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
+import type { PathState } from "../state/session.ts";
 
 export type Finding = readonly [name: string, problem: Problem | null];
 
@@ -31,12 +31,7 @@ export function assess(host: HostState): readonly Finding[] {
     host.validation.settingsDiffer ?? (host.protection.level === 3 ? unlikePeer(host) : null);
   return [
     ["disk", diskProblem(host)],
-    ...host.paths.map(
-      ({ config: { id }, conn }): Finding => [
-        id,
-        conn === null ? failed("link-down", `${id} is down`) : silentLink(host, id),
-      ],
-    ),
+    ...host.paths.map((path): Finding => [path.config.id, linkProblem(host, path)]),
     ["nic", host.lan.silentFor < NIC_SILENT ? null : failed("nic-down", "no switch is reachable")],
     ...host.services.map(
       ({ id }): Finding => [
@@ -52,7 +47,12 @@ export function assess(host: HostState): readonly Finding[] {
 }
 
 /** Heartbeats need a session. Without one, silence is expected if a host has withdrawn. */
-function silentLink(host: HostState, id: PathId): Problem | null {
+function linkProblem(
+  host: HostState,
+  { config: { id }, conn, silentFor }: PathState,
+): Problem | null {
+  const missesBeats = host.session.kind === "open" && silentFor > 2 * host.config.timing.beat;
+  if (conn === null || missesBeats) return failed("link-down", `${id} is down`);
   const isWithdrawn =
     !host.disk.isGood || host.eligibility.barred?.by === "own" || host.suspicion.hasWithdrawn;
   return isWithdrawn || !isPeerSilent(host) ? null : degraded("link-down", `${id} is silent`);
@@ -73,7 +73,8 @@ function redundancyProblem(host: HostState): Problem | null {
   if (backOff.until === Number.POSITIVE_INFINITY)
     return failed("needs-operator", "the guest reached its crash limit here");
   if (barred !== null) {
-    const code = host.eligibility.isBackingOff ? "not-redundant" : "needs-operator";
+    const code =
+      host.handshake.needsOperator && host.disk.isGood ? "needs-operator" : "not-redundant";
     return failed(code, `this host cannot serve: ${host.handshake.refusedFor ?? barred.why}`);
   }
   switch (host.derived) {

@@ -56,6 +56,7 @@ function forgetFailedDisk(host: HostState, found: DiskContents): DiskContents {
   const { mirror, handshake, claim, suspicion } = initialState(host.config);
   Object.assign(host, { mirror, handshake, claim, suspicion, isStarted: false });
   host.disk.reloaded();
+  host.eligibility.sessionOpened();
   host.handshake.linkUp(host.now, true);
   for (const path of host.paths) heard(path);
   for (const service of host.services) service.record = null;

@@ -1,0 +1,85 @@
+import t from "tap";
+import { run } from "./run.ts";
+
+const UNNOTICED = { boots: 0, resets: 0, unserved: 0 };
+const broken = (on: string, more: object) => ({
+  atMs: 0,
+  fault: "break-disk",
+  on,
+  forMs: 1_600,
+  ...more,
+});
+
+for (const [level, on, fault, resync] of [
+  [2, "a", { how: "offline" }, "delta"],
+  [2, "a", { replace: true }, "full"],
+  [2, "b", { how: "full" }, "delta"],
+  [2, "b", { how: "read-error" }, "delta"],
+  [2, "a", { how: "slow", slowMs: 150 }, "delta"],
+  [2, "b", { how: "slow", slowMs: 900 }, "delta"],
+  [3, "a", { how: "stall" }, "delta"],
+  [3, "b", { replace: true }, "full"],
+  [3, "b", { how: "slow", slowMs: 400 }, "delta"],
+] as const) {
+  await t.test(`level ${level}: disk ${on} returns after ${JSON.stringify(fault)}`, async (t) => {
+    const expect = {
+      ...UNNOTICED,
+      resync,
+      maxDowntimeMs: 1_500,
+      alerts: ["disk-dead", "not-redundant"],
+    };
+    const { problems, named } = await run([broken(on, fault)], { level, expect });
+    t.same(problems, []);
+    t.same(named("exit"), [], "no process restarts");
+    t.same(
+      named("reattached").map(({ source }) => source),
+      [`host ${on}`],
+    );
+  });
+}
+
+await t.test("a disk below slowDiskMs stays in service", async (t) => {
+  const topology = { policy: { slowDiskMs: 300 } };
+  const { problems, named } = await run([broken("b", { how: "slow", slowMs: 110 })], { topology });
+  t.same([...problems, ...named("alert")], []);
+});
+
+await t.test("the last disk is kept although it is slow or unreadable", async (t) => {
+  const steps = [
+    { atMs: 0, fault: "kill-host", on: "b" },
+    broken("a", { atMs: 300, how: "read-error" }),
+    broken("a", { atMs: 2_000, how: "slow", slowMs: 120 }),
+  ];
+  const expect = { boots: 0, alerts: ["disk-unreadable", "disk-slow"] };
+  const { problems, named } = await run(steps, { converge: "service", expect });
+  t.same([...problems, ...named("reattached")], []);
+});
+
+await t.test("the VM comes back when both disks fail and are repaired", async (t) => {
+  const { problems, named } = await run([broken("a", {}), broken("b", {})]);
+  t.same(problems, []);
+  t.equal(named("reattached").length, 2);
+});
+
+await t.test("the scrub repairs a corrupt block on either host, unless it is off", async (t) => {
+  const rot = (on: string) => [
+    { atMs: 0, fault: "rot-disk", on, place: 0, forMs: 1_500, restart: false },
+  ];
+  for (const [level, on] of [
+    [2, "a"],
+    [3, "b"],
+  ] as const) {
+    const { problems, named } = await run(rot(on), { level, expect: { ...UNNOTICED, alone: 0 } });
+    t.same(problems, []);
+    t.same(
+      named("repaired").map(({ source }) => source),
+      [`host ${on}`],
+    );
+  }
+  const off = await run(rot("b"), {
+    topology: { policy: { scrubKBps: 0 } },
+    expect: { alerts: ["bad-block"] },
+  });
+  t.match(off.problems.join("\n"), /^divergence/m);
+  t.match(off.problems.join("\n"), /no alert bad-block/);
+});
