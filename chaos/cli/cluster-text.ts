@@ -3,6 +3,7 @@
 import type { ClusterStatus, FaultView } from "../../harness/cluster/control.ts";
 import { FAULTLINE, quoted } from "../../harness/command-line.ts";
 import { painter, type Screen, wrap } from "../../reports/screen.ts";
+import { healthLines } from "./health-text.ts";
 import { poolLines, poolSummary } from "./pool-text.ts";
 import { OUT_FOLDER } from "./values.ts";
 import { vmSummary, vmTable } from "./vm-text.ts";
@@ -143,6 +144,7 @@ export function statusLines(status: ClusterStatus, screen: Screen): readonly str
     ...hosts,
     ...others,
     ...(status.pool === undefined ? table : poolLines(status, status.pool, paint)),
+    ...healthLines(status.vms ?? [], screen),
     ...status.faults.slice(-8).map((it) => clip(faultLine(it))),
   ];
 }

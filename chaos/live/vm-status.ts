@@ -2,6 +2,7 @@ import type { PoolStatus, VmStatus } from "../../harness/cluster/control.ts";
 import type { HostView } from "../../harness/rig/rig.ts";
 import type { LiveContext } from "./context.ts";
 import { eventFold } from "./event-fold.ts";
+import { healthOf } from "./health.ts";
 
 const resyncPercentOf = eventFold(
   () => 0,
@@ -33,6 +34,7 @@ export function vmStatusOf(
       active !== null &&
       (pool === undefined ? awake.filter(isInSync).length >= 2 : pool.tolerates > 0),
     resyncPercent: isCopying ? resyncPercentOf(rig) : null,
+    health: healthOf(rig),
     clients: rig.clients(),
     hosts,
   };

@@ -8,8 +8,8 @@ topology:
   policy: { scrubKBps: 8000 }
 workload: reference
 steps:
-  - { atMs: 0, fault: rot-disk, on: active, blocks: 4, place: 200, forMs: 5s, restart: false }
-  - { atMs: 0, fault: rot-disk, on: standby, blocks: 1, place: 0, forMs: 5s, restart: false }
+  - { atMs: 0, fault: rot-disk, on: active, blocks: 4, place: 0, forMs: 3s, restart: false }
+  - { atMs: 3s, fault: rot-disk, on: standby, blocks: 4, place: 0, forMs: 3s, restart: false }
 converge: duplex
 budget: inside
 expect:
