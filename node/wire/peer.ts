@@ -169,6 +169,7 @@ const body: Check<JsonBody> = variants<JsonBody>({
     ...{ vmBoot, last: count, time: count, term: count, level },
     ended: listOf(endedSession, ENDED_KEPT),
   },
+  "sums-next": {},
   "machine-next": {},
   logged: {
     received: count,

@@ -74,7 +74,7 @@ const positions = shape<SessionPositions>({
 const toSwitchJson = variants<ToSwitchJson>({
   announce: { announcement },
   withdraw: { vm: name, vmBoot, isLost: flag },
-  "beat-ok": { vm: name },
+  "beat-ok": { vm: name, sentAtMs: orAbsent(count) },
   rack: { vm: name, vmBoot, session: count, position: count },
 });
 
@@ -88,7 +88,7 @@ const fromSwitchJson = variants<FromSwitchJson>({
     sessions: listOf(positions, SESSIONS_MAX),
   },
   ignored: { vm: name, vmBoot, gen: generation, term: count },
-  beat: { vm: name, isHeard: flag, epoch: orAbsent(positive) },
+  beat: { vm: name, isHeard: flag, sentAtMs: orAbsent(count), epoch: orAbsent(positive) },
   taken: { vm: name, vmBoot, session: count, position: count },
 });
 

@@ -24,8 +24,9 @@ export const REPORT_EVERY_US = 20_000;
 export const CLIENT_FRAME_BYTES = 65_536;
 
 /** A link that was quiet for so long is asked. Unit: microseconds. */
-export const LAN_BEAT_US = 100_000;
-/** A way that was not heard for so long is not used: three beats may be lost. Unit: microseconds, counted by own ticks. */
+export const LAN_BEAT_US = 50_000;
+export const TRUNK_BEAT_US = 100_000;
+/** A way that was not heard for so long is not used. Unit: microseconds, counted by own ticks. */
 export const LAN_SILENCE_US = 350_000;
 /** So long a trunk that brings clients' bytes may leave every question unanswered: its answers wait behind them. Unit: microseconds. */
 export const TRUNK_BUSY_US = 3_000_000;

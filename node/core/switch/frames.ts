@@ -64,7 +64,7 @@ export type ToSwitch =
       readonly isLost: boolean;
     }
   /** Answer to `beat`. */
-  | { readonly kind: "beat-ok"; readonly vm: VmId }
+  | { readonly kind: "beat-ok"; readonly vm: VmId; readonly sentAtMs?: number | undefined }
   | SessionFrame;
 
 export type FromSwitch =
@@ -94,6 +94,8 @@ export type FromSwitch =
       readonly kind: "beat";
       readonly vm: VmId;
       readonly isHeard: boolean;
+      /** On the switch's clock. The reply echoes it. */
+      readonly sentAtMs?: number | undefined;
       /** Of the followed announcement. A site with a lower one has been replaced. */
       readonly epoch?: number;
     }

@@ -35,6 +35,8 @@ export interface Session {
 /** Counted by own ticks since the last sign of life. Unit: microseconds. */
 export interface Silence {
   us: number;
+  /** Round trip of the last answered probe of a host. */
+  roundTripMs: number;
   /** When this side last asked. */
   askedAtUs: number;
 }

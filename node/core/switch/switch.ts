@@ -117,6 +117,7 @@ function takeFrame(
       takeOrHandOver(state, way, frame, out);
       break;
     case "beat-ok":
+      if (frame.sentAtMs !== undefined) way.silence.roundTripMs = nowUs / 1_000 - frame.sentAtMs;
       break;
     default:
       unreachable(frame);

@@ -5,7 +5,7 @@ import type { TrunkFrame } from "./frames.ts";
 import type { Out, Silence, SwitchState, Trunk, Way } from "./state.ts";
 
 export function newSilence(): Silence {
-  return { us: 0, askedAtUs: 0 };
+  return { us: 0, askedAtUs: 0, roundTripMs: 0 };
 }
 
 export function openLan(state: SwitchState, conn: number, host: HostId): void {

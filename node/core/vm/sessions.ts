@@ -93,9 +93,10 @@ export function takeSwitchFrame(
   id: SwitchId,
   frame: FromSwitch,
 ): boolean {
-  host.lan.received(frame);
+  host.lan.received(id, frame);
   if (frame.kind === "beat") {
-    if (frame.vm === host.config.vm) sendSwitch(host, id, { kind: "beat-ok", vm: frame.vm });
+    const reply = { kind: "beat-ok", vm: frame.vm, sentAtMs: frame.sentAtMs } as const;
+    if (frame.vm === host.config.vm) sendSwitch(host, id, reply);
     return false;
   }
   if (vm === null || !sameBoot(vm.vmBoot, frame.vmBoot)) return false;

@@ -167,7 +167,12 @@ const lockstepBody: fc.Arbitrary<PeerBody> = fc.oneof(
     chains: fc.array(record({ i: count, sum: count })),
     pages: fc.array(record({ i: count, page: uint32, sum: uint32 })),
   }),
-  fc.constantFrom<PeerBody>({ kind: "machine-next" }, { kind: "lockstep" }, { kind: "keep" }),
+  fc.constantFrom<PeerBody>(
+    { kind: "machine-next" },
+    { kind: "sums-next" },
+    { kind: "lockstep" },
+    { kind: "keep" },
+  ),
   record({ kind: is("trapped"), at: count }),
   record({ kind: is("mismatch"), where: fc.string(), isStop: fc.boolean() }),
   record({ kind: is("leave-lockstep"), level, why: fc.string() }),

@@ -9,7 +9,7 @@ import { drawId, mark } from "../../vm/host.ts";
 import type { HostConfig } from "../contract/contract.ts";
 import { isForced } from "../reconnect/reconnect.ts";
 import { dropShadow } from "../session/end-lockstep.ts";
-import { isAwaitingHello, isLanLost, mustSendHello } from "../session/paths.ts";
+import { isAwaitingHello, mustSendHello } from "../session/paths.ts";
 import { arbiterNow, ask, repeat, seenCounter, serviceOf } from "../session/services.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { persistPage, persistTwice } from "../state/commits.ts";
@@ -17,6 +17,7 @@ import { copyOf, isHalted, isRightChanging, note, rightOf } from "../state/conte
 import type { HostState } from "../state/host-state.ts";
 import type { ServiceState } from "../state/session.ts";
 import { markIntentsDirty } from "../storage/dirty.ts";
+import { isClaimDeferred } from "./pre-vote.ts";
 
 /** The active host need not wait for this, nor a standby that takes over from memory (LS17). */
 export function isPromiseOver(host: HostState): boolean {
@@ -128,6 +129,10 @@ function claimIfDue(host: HostState): void {
     repeatClaim(host, service);
     return;
   }
+  if (isClaimDeferred(host, service)) {
+    staySilent(host);
+    return;
+  }
   const next = nextGeneration(host, "alone", drawId(host));
   const request = ask(host, service, {
     kind: "claim",
@@ -148,6 +153,12 @@ function claimIfDue(host: HostState): void {
   note(host, { what: "claim", state: "sent", from: gen.id, gen: next.id });
 }
 
+/** A hello would keep the peer from suspecting this host, and so from taking over. */
+function staySilent({ handshake, suspicion, now, config }: HostState): void {
+  if (now - suspicion.since >= config.timing.stepTimeout) return;
+  handshake.schedule(Math.max(handshake.dueAt, now + config.timing.tick));
+}
+
 /**
  * In a partition both hosts suspect each other within a heartbeat. The standby lets the active host
  * claim first, which saves a reboot.
@@ -157,7 +168,7 @@ function isLeadOfPeer(host: HostState): boolean {
   if (rightOf(host) !== "open" || config.services.length === 0) return false;
   if (vm.kind === "running" || suspicion.isGone || suspicion.exclusion !== null) return false;
   // A takeover from memory needs no reboot.
-  if (shadow !== null && !isLanLost(host)) return false;
+  if (shadow !== null) return false;
   const { beat, tick } = config.timing;
   return now < suspicion.since + beat + 2 * tick;
 }

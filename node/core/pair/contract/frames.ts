@@ -255,6 +255,8 @@ export type PeerBody =
   | { readonly kind: "machine-part"; readonly bytes: Uint8Array; readonly isLast: boolean }
   /** The receiver of parts has room for one more. */
   | { readonly kind: "machine-next" }
+  /** Acknowledges one `sums` frame. */
+  | { readonly kind: "sums-next" }
   /** The active host's log, without gaps. */
   | { readonly kind: "log"; readonly entries: readonly Entry[] }
   /** The sender holds every entry up to `received` and has executed those up to `exec`. */

@@ -7,7 +7,8 @@ import { isHalted, note, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 
-const HEARD = 200;
+/** Milliseconds. If the switch itself were down, the peer would have missed a probe too. */
+const HEARD = 60;
 /** Milliseconds of LAN silence at the peer after which a requested move is refused. */
 const UNREACHED = 1_000;
 

@@ -2,6 +2,7 @@
 
 import { mayStayArmed } from "../authority/claims.ts";
 import type { DerivedState } from "../contract/contract.ts";
+import { isResyncBackingOff } from "../resync/source.ts";
 import { isAtLevel, isHalted, note, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 
@@ -29,7 +30,7 @@ function derive(host: HostState): DerivedState {
       if (right === "open" && peerRight === "open") return isAtLevel(host) ? "duplex" : "joining";
     }
     if (verdict.kind === "redirect") return "redirect";
-    if (verdict.kind === "resync")
+    if (verdict.kind === "resync" && !isResyncBackingOff(host, session))
       return verdict.source === host.config.host ? "resync-source" : "resync-target";
   }
   if (pageNext.copy === "behind" || pageNext.copy === "inconsistent") return "resync-target";

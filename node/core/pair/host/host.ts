@@ -6,6 +6,8 @@
 import { sameBoot } from "../../identity.ts";
 import { invariant, unreachable } from "../../invariant.ts";
 import { serviceDown, takeAnswer } from "../authority/answers.ts";
+import { probeArbiterIfDue } from "../authority/pre-vote.ts";
+import { watchReplication } from "../authority/slow-peer.ts";
 import type { HostConfig, HostEffect, HostEvent } from "../contract/contract.ts";
 import { machineReady, volumesRead } from "../guest/boot.ts";
 import { takeSwitch, withdrawPassedIfDue } from "../guest/lan.ts";
@@ -148,7 +150,9 @@ function tick(host: HostState): void {
   watchDisk(host, counted);
   watchMachine(host, counted);
   watchStandby(host, counted);
+  watchReplication(host, counted);
   beatServices(host);
+  probeArbiterIfDue(host);
 
   tidyIntents(host);
 }

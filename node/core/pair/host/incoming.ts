@@ -19,7 +19,7 @@ import { takePass, takeTook } from "../lockstep/takeover.ts";
 import { takeMirrored, takeWrote } from "../mirror/mirror.ts";
 import { takePair, takePaired } from "../resync/pairing.ts";
 import { takeCopied, takeReady, takeSums } from "../resync/source.ts";
-import { takeCopy, takeMerged } from "../resync/target.ts";
+import { takeCopy, takeMerged, takeSumsNext } from "../resync/target.ts";
 import { takeBeat, takeBeatOk } from "../session/heartbeats.ts";
 import { pathOf } from "../session/paths.ts";
 import { expectRead } from "../state/commits.ts";
@@ -76,6 +76,7 @@ const TAKERS: Takers = {
   ready: (host, body, { session }) => takeReady(host, session, body),
   merged: (host, body, { session }) => takeMerged(host, session, body),
   sums: (host, body, { session }) => takeSums(host, session, body),
+  "sums-next": (host) => takeSumsNext(host),
   copy: (host, body, { session }) => takeCopy(host, session, body),
   copied: (host, body, { session }) => takeCopied(host, session, body),
   discard: (host, _, { session }) => takeDiscard(host, session),

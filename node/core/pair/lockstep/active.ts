@@ -128,7 +128,7 @@ function bytesOf(entry: Entry): number {
 
 /** The standby has the whole copy. Earlier reports describe its previous machine. */
 function isCopyThere({ phase, partsOut }: ActiveLockstep): boolean {
-  return phase !== "freezing" && phase !== "copying" && partsOut <= 0;
+  return phase !== "freezing" && phase !== "copying" && partsOut.length === 0;
 }
 
 export function takeLogged(host: HostState, body: PeerBody & { kind: "logged" }): void {

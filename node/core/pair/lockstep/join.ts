@@ -25,22 +25,21 @@ import { sendLog } from "./active.ts";
 import { passRedirected } from "./end-redirect.ts";
 import { doubtUncompared, isCopyDoubted } from "./mismatch.ts";
 
-/**
- * Parts of the copy in flight at most: 1 MiB, so that heartbeats and entries find room between
- * them.
- */
-const PARTS_OUT_MAX = 4;
+/** Bytes of the copy in flight at most. */
+const WINDOW_MAX = 1024 * 1024;
 /**
  * Entries that the standby may lag when lockstep begins. On a long link it always lags by a round
  * trip of input.
  */
 const NEAR = 1_024;
-/** Timeout of a join, in milliseconds. */
+/** Milliseconds after the last acknowledged part at which a join times out. */
 const JOIN_MAX = 60_000;
 /** Bytes of input that the standby may buffer before the join restarts with a newer copy. */
 const KEPT_MAX = 64 * 1024 * 1024;
 /** Milliseconds that input may wait for all writes to complete. */
 const MEET_MAX = 100;
+/** The wait grows by that much after each miss, this many times. */
+const MEET_EXTENSIONS = 4;
 
 export function joinIfDue(host: HostState): void {
   const { vm } = host;
@@ -71,9 +70,10 @@ function isJoinWanted(host: HostState, { verdict, isLeaving }: OpenSession): boo
 /** A migration ignores the back-off from earlier joins. */
 function isJoinPostponed(host: HostState): boolean {
   const { now } = host;
-  const { joinAt } = host.protection;
+  const { joinAt, postponedAt } = host.protection;
   const { handover } = host.move;
-  return now < joinAt && (handover === null || now < handover.since + JOIN_WAIT);
+  if (handover === null) return now < joinAt;
+  return postponedAt >= handover.since && now < postponedAt + JOIN_WAIT;
 }
 
 /** The VM stays at Level 2, which needs no machine at the peer. */
@@ -103,16 +103,30 @@ function goOn(host: HostState, session: OpenSession, vm: RunningVm, lock: Active
     leaveLockstep(host, "input exceeded the standby's buffer");
     return;
   }
+  if (lock.phase === "copying") sendParts(host, session, vm, lock);
+  else meetIfDue(host, session, vm, lock);
+}
+
+/** Pauses input until both hosts have finished everything, then starts lockstep. */
+function meetIfDue(
+  host: HostState,
+  session: OpenSession,
+  vm: RunningVm,
+  lock: ActiveLockstep,
+): void {
   if (lock.phase === "following") {
     if (lock.exec === 0 || vm.last - lock.exec > NEAR || host.now < lock.meetAt) return;
     lock.phase = "meeting";
-    // The standby's acknowledgement of the last entry takes a round trip.
-    lock.meetAt = host.now + MEET_MAX + 3 * host.handshake.roundTrip;
+    // The standby's acknowledgement of the last entry takes a round trip, behind any queue.
+    const roundTrip = Math.max(3 * host.handshake.roundTrip, lock.pacer.delay);
+    const pause = MEET_MAX * (1 + Math.min(lock.missedMeetings, MEET_EXTENSIONS));
+    lock.meetAt = host.now + pause + roundTrip;
   }
   if (lock.phase !== "meeting") return;
   if (!isSettled(host, vm) || lock.exec < vm.last) {
     if (host.now < lock.meetAt) return;
     mark(host, "meeting-in-vain");
+    lock.missedMeetings += 1;
     lock.phase = "following";
     lock.meetAt = host.now + JOIN_WAIT;
     return;
@@ -202,7 +216,6 @@ export function machineFrozen(host: HostState, vmBoot: VmBoot): void {
   });
   sendLog(host, session, lock.log);
   note(host, { what: "lockstep", state: "joining", entry: last, why: "the machine was copied" });
-  readNext(host, vm, lock);
 }
 
 /** Sessions that the machine has forgotten. The copy would treat their retransmissions as new. */
@@ -223,8 +236,28 @@ function joiningOf(
   return session === null ? null : { session, vm, lock: vm.lock };
 }
 
-function readNext(host: HostState, vm: RunningVm, lock: ActiveLockstep): void {
-  if (lock.isReading || lock.partsOut >= PARTS_OUT_MAX) return;
+/** Sends as much of the copy as the pacer allows, and reads more when all is sent. */
+function sendParts(
+  host: HostState,
+  session: OpenSession,
+  vm: RunningVm,
+  lock: ActiveLockstep,
+): void {
+  // Clients may be waiting for a migration, so the resync rate does not apply to it.
+  const rateKBps = host.move.handover === null ? host.policy.resyncKBps : 0;
+  while (lock.unsent !== null) {
+    const inFlight = lock.partsOut.reduce((sum, { bytes }) => sum + bytes, 0);
+    const size = lock.pacer.allowance(inFlight, WINDOW_MAX, host.now);
+    if (size === 0) return;
+    const [bytes, rest] = [lock.unsent.bytes.subarray(0, size), lock.unsent.bytes.subarray(size)];
+    const isLast = lock.unsent.isLast && rest.length === 0;
+    lock.unsent = rest.length === 0 ? null : { ...lock.unsent, bytes: rest };
+    lock.partsOut.push({ bytes: bytes.length, sentAt: host.now });
+    lock.pacer.sent(bytes.length, rateKBps, host.now);
+    sendStream(host, session, { kind: "machine-part", bytes, isLast });
+    if (isLast) lock.phase = "following";
+  }
+  if (lock.phase !== "copying" || lock.isReading) return;
   lock.isReading = true;
   emit(host, { kind: "machine-read", vmBoot: vm.vmBoot });
 }
@@ -238,20 +271,17 @@ export function machinePart(
     mark(host, "machine-part-late");
     return;
   }
-  const { session, vm, lock } = joining;
-  lock.isReading = false;
-  lock.partsOut += 1;
-  const { bytes, isLast } = part;
-  sendStream(host, session, { kind: "machine-part", bytes, isLast });
-  if (isLast) lock.phase = "following";
-  else readNext(host, vm, lock);
+  joining.lock.isReading = false;
+  joining.lock.unsent = { bytes: part.bytes, isLast: part.isLast };
 }
 
 export function takeNext(host: HostState): void {
   const { vm } = host;
   if (vm.kind !== "running" || vm.lock === null) return;
-  vm.lock.partsOut -= 1;
-  if (vm.lock.phase === "copying") readNext(host, vm, vm.lock);
+  const part = vm.lock.partsOut.shift();
+  if (part === undefined) return;
+  vm.lock.pacer.acknowledged(part.bytes, host.now - part.sentAt);
+  vm.lock.since = host.now;
 }
 
 /**

@@ -5,16 +5,18 @@
 
 import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { VolumeId } from "../../identity.ts";
-import { BLOCKS_PER_EXTENT, extentOf } from "../../units.ts";
+import { BLOCK_SIZE, BLOCKS_PER_EXTENT, extentOf } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
 import { COPY_MAX, type ExtentList, type HelloView, type PeerBody } from "../contract/frames.ts";
 import { countExtents, differencesOf } from "../reconnect/equality.ts";
+import { isLanLost } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { sumOf } from "../state/checksums.ts";
 import { commit, expectRead } from "../state/commits.ts";
 import { emit, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blockKey, lbaOfKey, volumeOfKey } from "../state/keys.ts";
+import { Pacer } from "../state/pacer.ts";
 import type { SourceResync } from "../state/resync.ts";
 import type { OpenSession } from "../state/session.ts";
 import type { BlockKey } from "../state/vm.ts";
@@ -57,6 +59,7 @@ export function beginSource(
     reportedTenth: 0,
     queue: [],
     copying: new Map(),
+    pacer: new Pacer(),
     rotten: new Set(),
     near: null,
     copiedTo: null,
@@ -110,6 +113,12 @@ export function takeReady(
   resync.intents = body.intents;
 }
 
+/** The links flapped, and nothing is copied until they have been stable for a while. */
+export function isResyncBackingOff(host: HostState, { resync }: OpenSession): boolean {
+  const isWaiting = resync?.side === "source" && resync.phase === "unready";
+  return isWaiting && host.rejoin.wait > host.config.timing.rejoin;
+}
+
 /**
  * P20: persists the merged map before the target clears its intents. Waits out the back-off first.
  */
@@ -118,7 +127,10 @@ export function mergeIfDue(host: HostState): void {
   if (session.kind !== "open" || session.resync?.side !== "source") return;
   const { resync } = session;
   if (resync.phase !== "unready" || resync.intents === null || !isStandalone(host)) return;
-  if (host.now < session.openedAt + host.rejoin.wait) return;
+  // Without clients there are no writes to protect, and the VM can move only after the resync.
+  const { wait } = host.rejoin;
+  const stableFor = isLanLost(host) ? Math.min(wait, host.config.timing.rejoin) : wait;
+  if (host.now < session.openedAt + stableFor) return;
   resync.phase = "merging";
   const ops: DiskOp[] = [
     ...(resync.isFull ? addDirtyAll(host) : []),
@@ -158,6 +170,7 @@ export function takeSums(
 ): void {
   const { resync } = session;
   if (resync?.side !== "source" || resync.phase !== "copying") return;
+  sendStream(host, session, { kind: "sums-next" });
   const { volume, first, sums } = body;
   const clear: number[] = [];
   const silent: number[] = [];
@@ -241,12 +254,16 @@ export function copyIfDue(host: HostState): void {
   const { resync } = session;
   if (resync.phase !== "copying" || resync.queue.length === 0) return;
   const window = isGuestWriting(host) ? OUTSTANDING_BESIDE_GUEST : OUTSTANDING_MAX;
-  while (resync.copying.size < window) {
-    const batch = takeBatch(host, resync);
+  const { pacer, copying } = resync;
+  for (;;) {
+    const bytes = pacer.allowance(copying.size * BLOCK_SIZE, window * BLOCK_SIZE, host.now);
+    if (bytes === 0) return;
+    const batch = takeBatch(host, resync, Math.min(COPY_MAX, bytes / BLOCK_SIZE));
     const [first] = batch;
     if (first === undefined) return;
     const volume = volumeOfKey(first);
-    for (const key of batch) resync.copying.set(key, { isTouched: false });
+    for (const key of batch) copying.set(key, { isTouched: false, since: host.now });
+    pacer.sent(batch.length * BLOCK_SIZE, host.policy.resyncKBps, host.now);
     resync.copiedTo = null;
     const token = expectRead(host, { kind: "copy", session: session.id, volume });
     emit(host, { kind: "read-blocks", token, volume, lbas: batch.map(lbaOfKey) });
@@ -258,12 +275,12 @@ function isGuestWriting(host: HostState): boolean {
 }
 
 /** Blocks of one volume. */
-function takeBatch(host: HostState, resync: SourceResync): readonly BlockKey[] {
+function takeBatch(host: HostState, resync: SourceResync, size: number): readonly BlockKey[] {
   const batch: BlockKey[] = [];
   const later: BlockKey[] = [];
   let taken = 0;
   for (const key of resync.queue) {
-    if (batch.length === COPY_MAX || taken === LOOKED_AT_MAX) break;
+    if (batch.length === size || taken === LOOKED_AT_MAX) break;
     const [first] = batch;
     if (first !== undefined && volumeOfKey(first) !== volumeOfKey(key)) break;
     taken += 1;
@@ -328,6 +345,7 @@ export function takeCopied(
       continue;
     }
     resync.copying.delete(key);
+    resync.pacer.acknowledged(BLOCK_SIZE, host.now - copy.since);
     if (copy.isTouched || sum !== sumOf(host.mirror.sumsHere, volume, lba)) {
       mark(host, "copied-and-touched");
       resync.queue.push(key);

@@ -10,6 +10,7 @@ import { sendStream } from "../session/send.ts";
 import { noteSum, sumsOf } from "../state/checksums.ts";
 import { commit, persistPage, persistTwice } from "../state/commits.ts";
 import type { HostState } from "../state/host-state.ts";
+import { Pacer } from "../state/pacer.ts";
 import type { TargetResync } from "../state/resync.ts";
 import type { OpenSession } from "../state/session.ts";
 import { blocksOf } from "../storage/dirty.ts";
@@ -31,6 +32,8 @@ export function beginTarget(session: OpenSession): void {
     phase: "stopping",
     extents: [],
     unsent: [],
+    sumsSentAt: [],
+    pacer: new Pacer(),
     copied: new Map(),
   };
 }
@@ -106,6 +109,16 @@ export function receive(host: HostState, session: OpenSession): void {
   startRoundIfDue(host);
 }
 
+/** Approximate size of a full `sums` frame. Acknowledgements of writes queue behind these frames. */
+const SUMS_BYTES = 6_000;
+const SUMS_WINDOW_MAX = 1024 * 1024;
+
+export function takeSumsNext(host: HostState): void {
+  const resync = targetOf(host)?.resync;
+  const sentAt = resync?.sumsSentAt.shift();
+  if (sentAt !== undefined) resync?.pacer.acknowledged(SUMS_BYTES, host.now - sentAt);
+}
+
 /**
  * One frame a step: all at once would keep the source, and the guest that runs there, busy for tens
  * of milliseconds.
@@ -113,8 +126,11 @@ export function receive(host: HostState, session: OpenSession): void {
 export function sendChecksumsIfDue(host: HostState): void {
   const target = targetOf(host);
   if (target === null || target.resync.phase !== "receiving") return;
-  const next = target.resync.unsent.shift();
+  const { pacer, sumsSentAt, unsent } = target.resync;
+  if (pacer.allowance(sumsSentAt.length * SUMS_BYTES, SUMS_WINDOW_MAX, host.now) === 0) return;
+  const next = unsent.shift();
   if (next === undefined) return;
+  sumsSentAt.push(host.now);
   const { volume, first, count } = next;
   const sums: number[] = [];
   for (let extent = first; extent < first + count; extent += 1)

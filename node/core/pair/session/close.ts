@@ -49,6 +49,7 @@ export function closeSession(host: HostState, why: string): void {
       sendLoose(host, path, session.id, { kind: "bye", reason: why });
     note(host, { what: "session", state: "closed", verdict: session.verdict.row, why });
     host.handshake.begin(host.now);
+    if (path?.conn !== session.conn || path.silentFor >= host.config.timing.silence) linkLost(host);
   } else host.handshake.abandon(session);
   host.session = { kind: "none" };
   host.lease.sessionClosed();
@@ -69,4 +70,12 @@ function leaveResync(host: HostState, { resync, verdict }: OpenSession): void {
     markUnacked(host);
   }
   host.rejoin.interrupted(host.pageNext.peer?.startId ?? null, host.now);
+}
+
+function linkLost(host: HostState): void {
+  const { flapBackOffMaxMs } = host.policy;
+  host.protection.joinBy(host.now + flapBackOffMaxMs);
+  if (!host.rejoin.linkLost(host.pageNext.peer?.startId ?? null, host.now)) return;
+  const detail = `the A-links keep failing: a resync waits until they have been stable for up to ${flapBackOffMaxMs} ms`;
+  note(host, { what: "alert", code: "link-flapping", detail });
 }

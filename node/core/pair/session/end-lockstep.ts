@@ -59,6 +59,9 @@ export function cutLockstep(host: HostState): void {
   if (shadow !== null && !isShadowKept(shadow)) dropShadow(host, "the session ended");
   if (vm.kind !== "running" || isLockstepOn(vm)) return;
   // The copy itself may have overloaded the link.
-  if (vm.lock !== null) host.protection.joinFailed(host.now);
+  if (vm.lock !== null) {
+    host.protection.joinFailed(host.now);
+    host.protection.joinBy(host.now + host.policy.flapBackOffMaxMs);
+  }
   endLockstep(host, "the session ended");
 }

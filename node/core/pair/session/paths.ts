@@ -92,14 +92,11 @@ function isSilent(host: HostState, path: PathState, isAllRefused: boolean): bool
   return isAllRefused || path.silentFor >= timing.redial;
 }
 
-/**
- * Milliseconds of silence from all switches, which probe every 100 ms. If the switch itself were
- * down, the peer would have missed a probe by then too.
- */
-const LAN_LOST = 350;
+/** Milliseconds. Long failure timeouts are no reason to leave clients waiting. */
+const LAN_LOST_MAX = 350;
 
-/** No switch is reachable. */
-export function isLanLost(host: HostState): boolean {
-  const { lan } = host;
-  return lan.silentFor >= LAN_LOST;
+/** No switch is reachable. On a LAN that is two missed probes. */
+export function isLanLost({ lan, config }: HostState): boolean {
+  const { silence, lateTick } = config.timing;
+  return lan.silentFor >= Math.min(silence - lateTick, LAN_LOST_MAX);
 }

@@ -12,7 +12,7 @@ export function serviceOf(host: HostState, id: ServiceId): ServiceState | undefi
 }
 
 /** Heartbeats of a service that may be missed before it counts as unseen. */
-const BEATS_MISSED = 3;
+export const BEATS_MISSED = 3;
 
 /**
  * For how long a quorum service must be unseen until it counts as lost, so that unseen and lost
@@ -73,6 +73,7 @@ export function seenCounter(host: HostState, service: ServiceId): SeenCounter | 
 
 export function serviceUp(host: HostState, service: ServiceState, conn: number): void {
   service.conn = conn;
+  service.connectedAt = host.now;
   service.nextRequest = 1;
   if (host.isStarted) watchService(host, service);
 }

@@ -20,6 +20,7 @@ import { emptyMirror, type MirrorState } from "./mirror.ts";
 import { Mismatch } from "./mismatch.ts";
 import { Move } from "./move.ts";
 import { Protection } from "./protection.ts";
+import { ReplicationLag } from "./replication-lag.ts";
 import { Rejoin } from "./resync.ts";
 import type { PathState, ServiceState, SessionState } from "./session.ts";
 import type { Shadow } from "./shadow.ts";
@@ -60,6 +61,7 @@ export interface HostState {
   readonly disk: Readonly<DiskHealth>;
   readonly eligibility: Readonly<Eligibility>;
   readonly rejoin: Readonly<Rejoin>;
+  readonly replicationLag: Readonly<ReplicationLag>;
   readonly move: Readonly<Move>;
   readonly protection: Readonly<Protection>;
   readonly mismatch: Readonly<Mismatch>;
@@ -110,7 +112,8 @@ export function initialState(config: HostConfig): HostState {
     disk: new DiskHealth(policy.slowDiskMs),
     validation: newValidation(),
     eligibility: new Eligibility(policy.guestCrashLimit),
-    rejoin: new Rejoin(config.timing.rejoin),
+    rejoin: new Rejoin(config.timing.rejoin, policy.flapBackOffMaxMs),
+    replicationLag: new ReplicationLag(),
     move: new Move(),
     protection: new Protection(config.level),
     mismatch: new Mismatch(),
@@ -121,6 +124,7 @@ export function initialState(config: HostConfig): HostState {
       id,
       conn: null,
       record: null,
+      connectedAt: 0,
       heardAt: null,
       nextRequest: 1,
       beatAt: 0,

@@ -2,6 +2,7 @@
 
 import type { Entry, ReceiveMark } from "../../machine/entry.ts";
 import type { Instant } from "../../units.ts";
+import { Pacer } from "./pacer.ts";
 
 export interface ActiveLockstep {
   /**
@@ -27,7 +28,12 @@ export interface ActiveLockstep {
   /** Client bytes that the standby keeps because its machine has not begun. */
   keptBytes: number;
   /** Parts of the copy sent and not answered. */
-  partsOut: number;
+  readonly partsOut: { readonly bytes: number; readonly sentAt: Instant }[];
+  /** The rest of what was last read from the machine. */
+  unsent: { readonly bytes: Uint8Array; readonly isLast: boolean } | null;
+  readonly pacer: Pacer;
+  /** Pauses of the input that were too short for both hosts to finish. */
+  missedMeetings: number;
   isReading: boolean;
   /** Own checksums, or the standby's, that wait for the other's. */
   readonly sums: SumsToCompare;
@@ -73,7 +79,10 @@ export function newLockstep(phase: "freezing" | "on", now: Instant, last: number
     log: [],
     logBytes: 0,
     keptBytes: 0,
-    partsOut: 0,
+    partsOut: [],
+    unsent: null,
+    pacer: new Pacer(),
+    missedMeetings: 0,
     isReading: false,
     sums: { own: new Map(), peer: new Map() },
     compared: held,

@@ -13,6 +13,7 @@ export class Protection {
   /** An operator's `level` command awaits its result. */
   isLevelChangePending = false;
   joinAt: Instant = 0;
+  postponedAt: Instant = Number.NEGATIVE_INFINITY;
   #joinWait: Milliseconds = JOIN_WAIT;
 
   constructor(level: Level) {
@@ -36,6 +37,12 @@ export class Protection {
 
   postponeJoin(now: Instant): void {
     this.joinAt = now + this.#joinWait;
+    this.postponedAt = now;
+  }
+
+  /** The long back-off is for a slow standby. After a link failure a shorter one applies. */
+  joinBy(at: Instant): void {
+    this.joinAt = Math.min(this.joinAt, at);
   }
 
   joinFailed(now: Instant): void {

@@ -3,6 +3,7 @@
 import type { RandomId, VolumeId } from "../../identity.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
 import type { CopiedBlockSum, ExtentList } from "../contract/frames.ts";
+import type { Pacer } from "./pacer.ts";
 import type { BlockKey } from "./vm.ts";
 
 /**
@@ -23,7 +24,8 @@ export interface SourceResync {
   /** Blocks known to differ, not yet read. */
   readonly queue: BlockKey[];
   /** Blocks being read, or sent and not answered. Touched: written meanwhile. */
-  readonly copying: Map<BlockKey, { isTouched: boolean }>;
+  readonly copying: Map<BlockKey, { isTouched: boolean; readonly since: Instant }>;
+  readonly pacer: Pacer;
   /** Corrupt dirty blocks. Only a new write repairs them. */
   readonly rotten: Set<BlockKey>;
   /**
@@ -43,6 +45,9 @@ export interface TargetResync {
   extents: readonly ExtentList[];
   /** Extents in a row whose checksums are to be sent. */
   unsent: { readonly volume: VolumeId; readonly first: number; readonly count: number }[];
+  /** When each unacknowledged `sums` frame was sent. */
+  readonly sumsSentAt: Instant[];
+  readonly pacer: Pacer;
   /** Durable here, and not yet acknowledged. */
   readonly copied: Map<VolumeId, CopiedBlockSum[]>;
 }
@@ -56,7 +61,8 @@ export function touch(resync: SourceResync, key: BlockKey): void {
 
 /** Resyncs interrupted within this time count as one flapping link. */
 const FLAP_WINDOW: Milliseconds = 300_000;
-const REJOIN_MAX: Milliseconds = 60_000;
+/** This many link losses in a row, each within this time of the last, raise an alert. */
+const FLAP_ALERT = { losses: 3, within: 10_000 } as const;
 const SAVE_RETRY: Milliseconds = 5_000;
 
 export class Rejoin {
@@ -65,18 +71,29 @@ export class Rejoin {
   /** After a split brain, the earliest time to save the blocks that this host discards. */
   saveAt: Instant = 0;
   readonly #firstWait: Milliseconds;
+  readonly #longestWait: Milliseconds;
+  #losses = { count: 0, at: 0, peerStart: null as RandomId | null };
   #lostAt: Instant = 0;
   #peerStart: RandomId | null = null;
 
-  constructor(firstWait: Milliseconds) {
-    this.wait = firstWait;
-    this.#firstWait = firstWait;
+  constructor(firstWait: Milliseconds, longestWait: Milliseconds) {
+    this.#firstWait = Math.min(firstWait, longestWait);
+    this.#longestWait = longestWait;
+    this.wait = this.#firstWait;
+  }
+
+  /** A session's link failed. Returns true at the moment it counts as flapping. */
+  linkLost(peerStart: RandomId | null, now: Instant): boolean {
+    const last = this.#losses;
+    const isAgain = last.peerStart === peerStart && now - last.at < FLAP_ALERT.within;
+    this.#losses = { count: isAgain ? last.count + 1 : 1, at: now, peerStart };
+    return this.#losses.count === FLAP_ALERT.losses;
   }
 
   /** Losing the same peer process again points to the link, and doubles the wait. */
   interrupted(peerStart: RandomId | null, now: Instant): void {
     const isFlap = this.#peerStart === peerStart && now - this.#lostAt < FLAP_WINDOW;
-    this.wait = isFlap ? Math.min(2 * this.wait, REJOIN_MAX) : this.#firstWait;
+    this.wait = isFlap ? Math.min(2 * this.wait, this.#longestWait) : this.#firstWait;
     this.#lostAt = now;
     this.#peerStart = peerStart;
   }

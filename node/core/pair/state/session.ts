@@ -23,6 +23,7 @@ export interface ServiceState {
   readonly id: ServiceId;
   conn: number | null;
   record: QuorumRecord | null;
+  connectedAt: Instant;
   heardAt: Instant | null;
   nextRequest: number;
   beatAt: Instant;

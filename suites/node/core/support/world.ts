@@ -39,7 +39,7 @@ import {
 } from "./world-state.ts";
 
 /** The switch asks every host that it reaches whether it is there. */
-const SWITCH_ASKS: Milliseconds = 100;
+const SWITCH_ASKS: Milliseconds = 50;
 
 /** Starts a host's process on its disk; its ways stay closed, the service and the switch are there at once. */
 export function boot(world: World, name: Host): void {

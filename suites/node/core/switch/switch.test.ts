@@ -163,14 +163,20 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     - a < beat
     - b < beat
     ticks 20
+    - a < beat
+    - b < beat
     b lives
     ticks 220
     - a < beat
     - b < beat
     - a < beat
     - b < beat
+    - a < beat
+    - b < beat
     ticks 20
     - note a silent
+    - a < beat
+    - b < beat
     8 connects
     - 8 reset
     7 says hello
@@ -313,6 +319,8 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     tick
     wait 15
     tick
+    - a < beat
+    - b < beat
     - note outputs c a a 900 30000 36000 6
     tick
     a data 1c 7 7 ! 2a 800

@@ -213,6 +213,8 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     - s1 note a by trunk
     - s1 > to a positions r2 7:0/0/1
     - s1 > to a open 7 0
+    - s1 a < beat
+    - s2 a < beat
     s1 passes
     - s2 a < positions r2 7:0/0/1
     - s2 a < open 7 0
@@ -268,6 +270,7 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     - s1 > to a positions r2
     ticks 20
     - s1 note a silent
+    - s2 a < beat
     s1 7 connects
     - s1 7 reset
     s1 passes

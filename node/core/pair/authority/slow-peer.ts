@@ -1,0 +1,48 @@
+/**
+ * P30: drops a peer that responds but acknowledges so late that clients time out. Heartbeats do not
+ * show this: they are small, and any one path is enough for them.
+ */
+import type { Milliseconds } from "../../units.ts";
+import { closeSession } from "../session/close.ts";
+import { seenServices } from "../session/services.ts";
+import { isHalted, note, rightOf } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import { knownToStandby } from "../state/lockstep.ts";
+import { mayStayArmed } from "./claims.ts";
+
+/** Of `stepTimeout`. A request may wait one such lag to be accepted and another for its reply. */
+const LAG_SHARE = 0.4;
+
+export function watchReplication(host: HostState, counted: Milliseconds): void {
+  const { vm, mirror, replicationLag: lag } = host;
+  if (vm.kind !== "running" || !host.disk.isGood || isHalted(host)) {
+    lag.reset();
+    return;
+  }
+  const { stepTimeout } = host.config.timing;
+  // Only what is durable here counts, or a stall of both disks would be blamed on the peer.
+  const sent = { write: mirror.writer.durable, entry: vm.last };
+  const acked = {
+    write: (mirror.unacked[0]?.number ?? Number.POSITIVE_INFINITY) - 1,
+    // All input waits until the standby confirms that it has left lockstep.
+    entry: vm.lock?.phase === "leaving" ? 0 : knownToStandby(vm),
+  };
+  const isLate = lag.tick(counted, sent, acked, LAG_SHARE * stepTimeout);
+  if (!isLate || lag.laggingFor < stepTimeout) return;
+  if (host.suspicion.isSuspected || !mayContinue(host)) return;
+  const detail = `the peer's acknowledgements have lagged for ${Math.round(lag.laggingFor)} ms: continuing without it`;
+  note(host, { what: "alert", code: "replication-slow", detail });
+  lag.reset();
+  const why = "replication is too slow";
+  if (rightOf(host) === "sole") closeSession(host, why);
+  else host.suspicion.exclude(why, host.now);
+}
+
+function mayContinue(host: HostState): boolean {
+  const right = rightOf(host);
+  if (right !== "open") return right === "sole" || right === "elected";
+  const { arbiter } = host.page;
+  return arbiter === null
+    ? mayStayArmed(host.config)
+    : seenServices(host).includes(arbiter.service);
+}
