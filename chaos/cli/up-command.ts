@@ -16,9 +16,11 @@ export async function upCommand(
   const options: UpOptions = port === undefined ? given : { sites: "two", ...given };
   const onProgress = progressTo(shell, { isQuiet: false });
   const onError = (message: string): void => shell.err(`${message}\n`);
+  let consoleUrl: string | null = null;
   await withCluster(options, { ...shell, onProgress, onError }, async (service) => {
-    const stopConsole = port === undefined ? undefined : await startConsole(service, port);
-    const { consoleUrl } = service;
+    const stopConsole =
+      port === undefined ? undefined : await startConsole(service, port, consoleUrl);
+    consoleUrl = service.consoleUrl;
     const status = service.status();
     const place = { ...options, consoleUrl, runDir: shortPath(status.runDir, shell.cwd) };
     if (!options.controller) shell.out(renderCluster(status, place, shell.outScreen));

@@ -49,6 +49,14 @@ export const FAULT_BUTTONS = {
       warning: "Without a quorum service, the loss of a host can stop its VMs.",
     },
   ],
+  storage: [
+    {
+      fault: "kill-storage",
+      label: "Kill",
+      undo: "Start",
+      warning: "Every VM in the pool stops serving until you start the storage.",
+    },
+  ],
   site: [
     {
       fault: "isolate-site",

@@ -2,7 +2,7 @@
 import type { ClusterStatus, FaultView } from "../../harness/cluster/control.ts";
 import type { ClusterView, LinkItem, State } from "../../reports/console/view.ts";
 import type { Fact } from "../../reports/model/fact.ts";
-import { ms } from "../../reports/model/format.ts";
+import { counted, ms } from "../../reports/model/format.ts";
 import type { LiveContext } from "../live/context.ts";
 import { distanceNow } from "../live/distance.ts";
 import { statusOf } from "../live/status.ts";
@@ -12,20 +12,20 @@ import { alertsOf } from "./alerts.ts";
 import type { LinkReading } from "./link-meter.ts";
 import { sitesOf } from "./site-view.ts";
 import { bad, degraded, good, neutral } from "./states.ts";
-import { hasDiverged, vmItem } from "./vm-view.ts";
+import { hasDiverged, vmItems } from "./vm-view.ts";
 
 export function clusterView(context: LiveContext, readings: readonly LinkReading[]): ClusterView {
   const status = statusOf(context);
-  const { name, vms = [], faults } = status;
+  const { name, faults } = status;
   const alerts = alertsOf(status);
   const links = readings.map((link) => linkItem(link, faults));
   const request = faults.some(isActive) ? { op: "heal", id: null } : null;
   return {
     name,
     state: overallState(status, alerts.length > 0 || links.some(({ isDown }) => isDown)),
-    facts: [...roundTripFacts(status, links), redundancyFact(status)],
+    facts: [...roundTripFacts(status, links), ...poolFacts(status), redundancyFact(status)],
     sites: sitesOf(status, context.rig),
-    vms: vms.map(vmItem),
+    vms: vmItems(status, context.planRestart !== undefined),
     links,
     alerts,
     healAll: { label: "Heal all", title: "Heal all faults", request },
@@ -46,9 +46,19 @@ function redundancyFact({ vms = [] }: ClusterStatus): Fact {
   return {
     label: "redundant VMs",
     value: `${count} of ${vms.length}`,
-    detail: "another host is ready to take over",
+    detail: "VMs that another host is ready to take over",
     tone: count === vms.length ? "pass" : "unknown",
   };
+}
+
+function poolFacts({ pool }: ClusterStatus): readonly Fact[] {
+  if (pool === undefined) return [];
+  const { tolerates, required } = pool;
+  const detail = tolerates < 0 ? "the pool cannot run all VMs" : `${required} required`;
+  const tone = tolerates >= required ? "pass" : "fail";
+  return [
+    { label: "failures tolerated", value: counted(Math.max(0, tolerates), "host"), detail, tone },
+  ];
 }
 
 function roundTripFacts({ hosts, proxy }: ClusterStatus, links: readonly LinkItem[]): Fact[] {

@@ -15,11 +15,20 @@ const TOKEN_BYTES = 16;
  * Sets `service.consoleUrl` and returns a function that stops the console.
  *
  * @param port on the user's loopback; 0 picks a free one
+ * @param earlierUrl of the same cluster before a restart; its open pages then reconnect
  */
-export async function startConsole(service: ClusterService, port: number): Promise<() => void> {
+export async function startConsole(
+  service: ClusterService,
+  port: number,
+  earlierUrl: string | null = null,
+): Promise<() => void> {
   const isContainer = service.rig.bed === "compose";
-  const token = tokenIn(isContainer ? STATE : service.rig.privateDir);
-  const endpoint = isContainer ? IN_CONTAINER : { address: "127.0.0.1", port };
+  const earlier = earlierUrl === null ? null : new URL(earlierUrl);
+  const token =
+    earlier?.hash.split("=")[1] ?? tokenIn(isContainer ? STATE : service.rig.privateDir);
+  const endpoint = isContainer
+    ? IN_CONTAINER
+    : { address: "127.0.0.1", port: Number(earlier?.port ?? port) };
   const pages = new Pages(service);
   const server = await startConsoleServer({ ...endpoint, token }, (socket) => pages.add(socket));
   service.consoleUrl = `http://127.0.0.1:${port || server.port}/#token=${token}`;

@@ -22,7 +22,9 @@ const messageSchema = v.pipe(
     v.strictObject({ watch: v.string() }),
     v.strictObject({
       title: v.string(),
-      request: v.looseObject({ op: v.picklist(["fault", "heal", "operator", "distance"]) }),
+      request: v.looseObject({
+        op: v.picklist(["fault", "heal", "operator", "distance", "restart-at-level"]),
+      }),
     }),
   ]),
 );

@@ -1,12 +1,12 @@
 /** Sites, with the hosts, switches and services in them. */
-import type { ClusterStatus } from "../../harness/cluster/control.ts";
+import type { ClusterStatus, VmStatus } from "../../harness/cluster/control.ts";
 import type { HostView } from "../../harness/rig/rig.ts";
 import { siteOf } from "../../harness/rig/sites.ts";
 import type { NodeItem, Site, State } from "../../reports/console/view.ts";
 import { STATE_GROUPS } from "../../reports/model/host-states.ts";
 import type { LiveContext } from "../live/context.ts";
 import { FAULT_BUTTONS, faultActions } from "./actions.ts";
-import { bad, good, neutral } from "./states.ts";
+import { bad, degraded, good, neutral } from "./states.ts";
 
 type Rig = LiveContext["rig"];
 
@@ -17,10 +17,10 @@ export function sitesOf(status: ClusterStatus, rig: Rig): readonly Site[] {
   ];
   const at = (site: string | null): NodeItem[] =>
     nodes.filter(({ id }) => siteOf(id, rig.topology) === site);
-  const sites = status.hosts.flatMap(({ host }) => {
-    const site = siteOf(host, rig.topology);
-    if (site === null) return [];
-    const target = { on: host, name: `site ${site}`, isUp: true };
+  const sites = ["a", "b"].flatMap((site) => {
+    const [host] = at(site);
+    if (host === undefined) return [];
+    const target = { on: host.id, name: `site ${site}`, isUp: true };
     const actions = faultActions(FAULT_BUTTONS.site, target, status.faults);
     return { name: `Site ${site}`, nodes: at(site), actions };
   });
@@ -29,17 +29,18 @@ export function sitesOf(status: ClusterStatus, rig: Rig): readonly Site[] {
 }
 
 function hostNode({ host, alive }: HostView, status: ClusterStatus): NodeItem {
-  const { vms = [], faults } = status;
+  const { vms = [], faults, pool } = status;
   const name = `host ${host}`;
   const running = vms.filter(({ active }) => active === host).map(({ vm }) => vm);
   const views = vms.flatMap(({ hosts }) => hosts.filter((view) => view.host === host));
-  const buttons = [...FAULT_BUTTONS.host, ...FAULT_BUTTONS.disk];
+  const buttons = [...FAULT_BUTTONS.host, ...(pool === undefined ? FAULT_BUTTONS.disk : [])];
   return {
     id: host,
     name,
     state: outageOf(host, alive, status) ?? hostState(views),
-    detail: running.length === 0 ? "Runs no VM" : `Runs ${running.join(", ")}`,
-    components: [],
+    detail: "",
+    vms: running,
+    components: componentsOf(host, vms),
     actions: faultActions(buttons, { on: host, name, isUp: alive }, faults),
   };
 }
@@ -55,12 +56,24 @@ function hostState(views: readonly HostView[]): State {
   return { ...(groups[label] ?? neutral(label)), label };
 }
 
+/** Each component in the worst state that any VM reports for it. Colour is never the only sign. */
+function componentsOf(host: string, vms: readonly VmStatus[]): readonly State[] {
+  const reports = vms.flatMap(
+    ({ health = [] }) => health.find((it) => it.host === host)?.components ?? [],
+  );
+  return [...new Set(reports.map(({ name }) => name))].map((name) => {
+    const states = reports.filter((it) => it.name === name).map(({ state }) => state);
+    if (states.includes("failed")) return bad(`${name} failed`);
+    return states.includes("degraded") ? degraded(`${name} degraded`) : good(name);
+  });
+}
+
 function otherNode(
   { name: id, alive }: ClusterStatus["others"][number],
   status: ClusterStatus,
   rig: Rig,
 ): NodeItem {
-  const node = { id, state: outageOf(id, alive, status) ?? good("up"), components: [] };
+  const node = { id, state: outageOf(id, alive, status) ?? good("up"), vms: [], components: [] };
   if (rig.topology.switches.includes(id)) {
     return {
       ...node,
@@ -68,6 +81,14 @@ function otherNode(
       detail: "Forwards clients to the active host",
       actions: [],
     };
+  }
+  if (status.pool !== undefined) {
+    const actions = faultActions(
+      FAULT_BUTTONS.storage,
+      { on: id, name: id, isUp: alive },
+      status.faults,
+    );
+    return { ...node, name: id, detail: "Holds the disks of all VMs", actions };
   }
   const name = `quorum service ${id}`;
   const actions = faultActions(FAULT_BUTTONS.quorum, { on: id, name, isUp: alive }, status.faults);

@@ -1,5 +1,5 @@
 /** A VM's row in the console. */
-import type { VmStatus } from "../../harness/cluster/control.ts";
+import type { ClusterStatus, VmStatus } from "../../harness/cluster/control.ts";
 import type { Action, State, VmItem } from "../../reports/console/view.ts";
 import { command } from "./actions.ts";
 import { bad, busy, degraded, good, neutral } from "./states.ts";
@@ -10,11 +10,28 @@ const LEVELS: Readonly<Record<number, string>> = {
   3: "lockstep",
 };
 
-export function vmItem(status: VmStatus): VmItem {
-  const { vm, level, active, resyncPercent } = status;
-  const protection = level === null ? "One copy" : `Level ${level} (${LEVELS[level]})`;
-  const detail = active === null ? protection : `${protection}, on host ${active}`;
-  return { name: vm, state: stateOf(status), detail, resyncPercent, actions: actionsOf(status) };
+/** @param canRestart the cluster can turn from a pair into a pool and back */
+export function vmItems({ vms = [], pool }: ClusterStatus, canRestart: boolean): readonly VmItem[] {
+  return vms.map((status) => {
+    const { vm, level, active, resyncPercent, clients } = status;
+    const priority = pool?.vms.find((it) => it.vm === vm)?.priority;
+    const detail = [
+      level === null ? "One copy" : `Level ${level} (${LEVELS[level]})`,
+      ...(priority === undefined ? [] : [`${priority} priority`]),
+      ...(active === null ? [] : [`on host ${active}`]),
+    ];
+    return {
+      name: vm,
+      state: stateOf(status),
+      detail: detail.join(", "),
+      addresses: clients.map(({ address, port }) => `${address}:${port}`),
+      resyncPercent,
+      actions: [
+        ...(canRestart && vms.length === 1 && level !== null ? [restartAction(status)] : []),
+        ...(pool === undefined ? pairActions(status) : []),
+      ],
+    };
+  });
 }
 
 /** The copies or the machines differ, and an operator must choose one. */
@@ -31,18 +48,41 @@ function stateOf(status: VmStatus): State {
   return redundant ? good("redundant") : degraded("not redundant");
 }
 
-function actionsOf({ vm, level, active, redundant }: VmStatus): readonly Action[] {
+function pairActions({ vm, level, active, redundant }: VmStatus): readonly Action[] {
+  if (level === null) {
+    return [2, 3].map((wanted) => ({
+      label: `Protect at Level ${wanted}`,
+      title: `Protect ${vm} at Level ${wanted}`,
+      request: command(active, { operator: "protect", vm, level: wanted }),
+    }));
+  }
   const other = level === 2 ? 3 : 2;
   return [
     {
-      label: "Migrate",
-      title: `Migrate ${vm}`,
-      request: command(redundant ? active : null, { operator: "migrate" }),
-    },
-    {
       label: `Set Level ${other}`,
       title: `Set Level ${other} for ${vm}`,
-      request: command(active, { operator: "level", level: other }),
+      request: command(active, { operator: "level", vm, level: other }),
+    },
+    {
+      label: "Migrate",
+      title: `Migrate ${vm}`,
+      request: command(redundant ? active : null, { operator: "migrate", vm }),
+    },
+    {
+      label: "Unprotect",
+      title: `Unprotect ${vm}`,
+      warning: "The VM keeps running on one copy, and stops if its host fails.",
+      request: command(active, { operator: "unprotect", vm }),
     },
   ];
+}
+
+function restartAction({ vm, level: current, redundant }: VmStatus): Action {
+  const level = current === 1 ? 2 : 1;
+  return {
+    label: `Set Level ${level}`,
+    title: `Set Level ${level} for ${vm}`,
+    warning: "The whole cluster restarts. The VM keeps its data and is down for a few seconds.",
+    request: redundant ? { op: "restart-at-level", level } : null,
+  };
 }

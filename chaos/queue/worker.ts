@@ -43,7 +43,7 @@ export async function runWorker(options: WorkerOptions, place: Place): Promise<v
 
 async function serve(server: QueueServer, options: WorkerOptions, place: Place): Promise<void> {
   const { jobs, lockTimeout, onProgress } = options;
-  const threads = new Threads(place);
+  const threads = new Threads(jobs, place);
   const worker = new Worker<unknown>(server.build, (job) => threads.run(job), {
     ...server.options,
     concurrency: jobs,
@@ -81,33 +81,20 @@ function refusalOf(members: readonly Member[], own: string): string | null {
 
 /** Seeds run on other threads, which leaves this one free to renew the jobs' locks. */
 class Threads {
-  readonly #place: Place;
+  readonly #pool: Jobs;
   readonly #out = mkdtempSync(join(tmpdir(), "faultline-worker-"));
-  readonly #idle: Jobs[] = [];
 
-  constructor(place: Place) {
-    this.#place = place;
-  }
-
-  async run(job: Job<unknown>): Promise<SeedResult[]> {
-    const thread = this.#idle.pop() ?? openJobs(1, this.#place);
-    try {
-      const results = await this.#runOn(thread, job);
-      this.#idle.push(thread);
-      return results;
-    } catch (error: unknown) {
-      // The thread may have died, so the next job gets a new one.
-      await thread.close();
-      throw error;
-    }
+  constructor(count: number, place: Place) {
+    this.#pool = openJobs(count, place);
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#idle.map((thread) => thread.close()));
+    await this.#pool.close();
     rmSync(this.#out, { recursive: true, force: true });
   }
 
-  async #runOn({ runners: [run] }: Jobs, job: Job<unknown>): Promise<SeedResult[]> {
+  async run(job: Job<unknown>): Promise<SeedResult[]> {
+    const [run] = this.#pool.runners;
     const { profile, level, commit, ...range } = v.parse(jobSchema, job.data);
     const asked = campaignRuns({ profile, level, commit, out: this.#out });
     const results: unknown[] = [];

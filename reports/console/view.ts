@@ -42,6 +42,7 @@ export interface Item {
 export interface NodeItem extends Item {
   /** The process name, as links use it. */
   readonly id: string;
+  readonly vms: readonly string[];
   readonly components: readonly State[];
 }
 
@@ -52,6 +53,7 @@ export interface Site {
 }
 
 export interface VmItem extends Item {
+  readonly addresses: readonly string[];
   readonly resyncPercent: number | null;
 }
 

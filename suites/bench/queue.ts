@@ -25,7 +25,7 @@ export function queueOverhead(bench: Bench): Promise<readonly Row[]> {
       while (rounds.length < bench.count(3, 5)) {
         bench.say(`queue: round ${rounds.length + 1}`);
         const local = await timed(`--jobs ${jobs}`);
-        // A new worker each time, so that both sides start their threads and warm up the JIT.
+        // A new worker each time, so that both sides start with a cold JIT.
         const worker = faultline(`worker --queue ${redis.url} --jobs ${jobs}`, cwd);
         await worker.prints(/worker of build/);
         rounds.push({

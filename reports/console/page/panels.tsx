@@ -2,7 +2,7 @@
 import type { ComponentChild, ComponentChildren } from "preact";
 import type { Fact } from "../../model/fact.ts";
 import { instant } from "../../model/format.ts";
-import type { ClusterView, Item, Site } from "../view.ts";
+import type { ClusterView, Item, NodeItem, Site } from "../view.ts";
 import { Buttons } from "./actions.tsx";
 import { Badge, Legend, Panel } from "./parts.tsx";
 
@@ -57,11 +57,27 @@ export function SitePanel({ name, nodes, actions }: Site): ComponentChild {
       <ul class="list nodes">
         {nodes.map((node) => (
           <Entry key={node.id} item={node}>
-            {node.components.length > 0 && <Legend entries={node.components} />}
+            {node.detail === "" && <Contents {...node} />}
           </Entry>
         ))}
       </ul>
     </Panel>
+  );
+}
+
+function Contents({ vms, components }: NodeItem): ComponentChild {
+  return (
+    <>
+      <div class="detail buttons">
+        {vms.length === 0 ? "Runs no VM" : "Runs"}
+        {vms.map((vm) => (
+          <span key={vm} class="chip">
+            {vm}
+          </span>
+        ))}
+      </div>
+      {components.length > 0 && <Legend entries={components} />}
+    </>
   );
 }
 
@@ -70,7 +86,7 @@ export function Vms({ vms }: ClusterView): ComponentChild {
     <Panel title="Virtual machines">
       <ul class="list ruled vms">
         {vms.map((vm) => (
-          <Entry key={vm.name} item={vm}>
+          <Entry key={vm.name} item={{ ...vm, detail: `${vm.detail}\n${vm.addresses.join(", ")}` }}>
             {vm.resyncPercent !== null && (
               <progress aria-label={`Resync of ${vm.name}`} max={100} value={vm.resyncPercent} />
             )}
