@@ -1,6 +1,7 @@
 /** The commands for a live cluster. */
 import type { Command } from "@commander-js/extra-typings";
 import { CLUSTER, JSON_ONLY, OUT } from "./cluster-options.ts";
+import { addDr } from "./dr-program.ts";
 import type { End } from "./exit-status.ts";
 import { addFault, addHeal } from "./fault-program.ts";
 import { addOperatorCommands } from "./operator-program.ts";
@@ -15,6 +16,7 @@ export function addClusterCommands(program: Command, shell: Shell, end: End): vo
   addHeal(program, shell, end);
   addLogs(program, shell, end);
   addOperatorCommands(program, shell, end);
+  addDr(program, shell, end);
   addDown(program, shell, end);
 }
 

@@ -3,6 +3,7 @@
 import type { ClusterStatus, FaultView } from "../../harness/cluster/control.ts";
 import { FAULTLINE, quoted } from "../../harness/command-line.ts";
 import { painter, type Screen, wrap } from "../../reports/screen.ts";
+import { drLines } from "./dr-text.ts";
 import { healthLines } from "./health-text.ts";
 import { poolLines, poolSummary } from "./pool-text.ts";
 import { OUT_FOLDER } from "./values.ts";
@@ -143,6 +144,7 @@ export function statusLines(status: ClusterStatus, screen: Screen): readonly str
     head,
     ...hosts,
     ...others,
+    ...drLines(status.dr),
     ...(status.pool === undefined ? table : poolLines(status, status.pool, paint)),
     ...healthLines(status.vms ?? [], screen),
     ...status.faults.slice(-8).map((it) => clip(faultLine(it))),

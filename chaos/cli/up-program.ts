@@ -40,6 +40,7 @@ export function addUp(program: Command, shell: Shell, end: End): void {
     .option("--controller", "run as the controller service of docker-compose.yml", false)
     .option(...SITE_FLAGS.distance)
     .option(...SITE_FLAGS.rtt)
+    .option("--dr <time>", "add a recovery site at this round trip: 80ms, off")
     .option(...SITE_FLAGS.routeFactor)
     .option(...SITE_FLAGS.quorumSite)
     .option(...SITE_FLAGS.quorumDistance)

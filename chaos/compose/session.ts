@@ -6,6 +6,7 @@ import { unpackFiles } from "../../harness/compose/packed-files.ts";
 import { findCompose, Project, type ProjectContext } from "../../harness/compose/project.ts";
 import { connectRpc } from "../../harness/compose/rpc.ts";
 import { HarnessError } from "../../harness/errors.ts";
+import { RECOVERY_HOST } from "../../harness/record/dr.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import type { CallerCalls, WorkerCalls } from "./protocol.ts";
@@ -31,7 +32,12 @@ export async function startSession(
   try {
     await project.build();
     progress(`starting Compose project ${project.name}`);
-    const needed = [...hosts, ...services, ...switches].map(serviceOf);
+    const needed = [
+      ...hosts,
+      ...services,
+      ...switches,
+      ...(spec.dr === undefined ? [] : [RECOVERY_HOST]),
+    ].map(serviceOf);
     await project.compose("up", "-d", "toxiproxy", ...needed);
   } catch (error: unknown) {
     await project.remove();

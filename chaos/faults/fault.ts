@@ -22,6 +22,7 @@ export type FaultKind =
   | "flap-link"
   | "isolate-site"
   | "cut-site-power"
+  | "lose-site"
   | "blank-disk"
   | "break-disk"
   | "old-disk"

@@ -3,7 +3,7 @@ import type { CutKind } from "../../harness/rig/rig.ts";
 import type { Fault } from "./fault.ts";
 import { cutLinks } from "./link-cuts.ts";
 import { resolveLinks } from "./link-target.ts";
-import { resolveHost, targetSchema } from "./target.ts";
+import { resolveAnyHost, targetSchema } from "./target.ts";
 
 /** Plain data of the fault. */
 export const isolateHostEntries = {
@@ -30,7 +30,7 @@ export const isolateHost: Fault<IsolateHostSpec> = {
   },
   proves: "every link stopped a probe",
   inject({ on, cut }, rig) {
-    const target = resolveHost(on, rig);
+    const target = resolveAnyHost(on, rig);
     const channels = rig.topology.links.map(({ channel }) => channel).filter((it) => it !== "lan");
     const { links } = resolveLinks({ on: target, channels, way: "both" }, rig);
     return cutLinks({ name: target, links }, cut, rig);

@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import type { Fault } from "./fault.ts";
 import { killForGood, killProcesses } from "./process-end.ts";
-import { resolveHost, targetSchema } from "./target.ts";
+import { resolveAnyHost, targetSchema } from "./target.ts";
 
 /** Plain data of the fault. */
 export const killHostEntries = { fault: v.literal("kill-host"), on: targetSchema };
@@ -19,7 +19,7 @@ export const killHost: Fault<KillHostSpec> = {
   },
   proves: "the process was running and ended by SIGKILL",
   async inject({ on }, rig) {
-    const target = resolveHost(on, rig);
+    const target = resolveAnyHost(on, rig);
     const { at, proof } = await killProcesses([target], rig);
     killForGood(target, rig);
     return { target, at, heal: () => Promise.resolve(), proof };

@@ -2,7 +2,7 @@ import * as v from "valibot";
 import type { Rig } from "../../harness/rig/rig.ts";
 import type { Fault, Proof } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
-import { resolveHost, targetSchema } from "./target.ts";
+import { resolveAnyHost, targetSchema } from "./target.ts";
 
 /** Plain data of the fault. */
 export const pauseHostEntries = { fault: v.literal("pause-host"), on: targetSchema };
@@ -23,7 +23,7 @@ export const pauseHost: Fault<PauseHostSpec> = {
   },
   proves: "the process stayed stopped until healed",
   async inject({ on }, rig) {
-    const target = resolveHost(on, rig);
+    const target = resolveAnyHost(on, rig);
     const pauses = pausesOf(target, rig);
     const pause = {};
     const at = await rig.pause(target);

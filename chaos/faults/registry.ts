@@ -31,6 +31,7 @@ import { type KillQuorumSpec, killQuorum, killQuorumEntries } from "./kill-quoru
 import { type KillStorageSpec, killStorage, killStorageEntries } from "./kill-storage.ts";
 import type { LinkTargetSpec } from "./link-target.ts";
 import { type LoseFlushesSpec, loseFlushes, loseFlushesEntries } from "./lose-flushes.ts";
+import { type LoseSiteSpec, loseSite, loseSiteEntries } from "./lose-site.ts";
 import { type MemoryBitflipSpec, memoryBitflip, memoryBitflipEntries } from "./memory-bitflip.ts";
 import {
   type MisdirectWriteSpec,
@@ -70,6 +71,7 @@ interface Specs {
   readonly "flap-link": FlapLinkSpec;
   readonly "isolate-site": IsolateHostSpec;
   readonly "cut-site-power": SiteSpec;
+  readonly "lose-site": LoseSiteSpec;
   readonly "blank-disk": BlankDiskSpec;
   readonly "break-disk": BreakDiskSpec;
   readonly "old-disk": OldDiskSpec;
@@ -110,6 +112,7 @@ export const faultEntries = <Span extends v.GenericSchema>(span: Span) =>
     "flap-link": flapLinkEntries(span),
     "isolate-site": isolateSiteEntries,
     "cut-site-power": cutSitePowerEntries,
+    "lose-site": loseSiteEntries,
     "blank-disk": blankDiskEntries(span),
     "break-disk": breakDiskEntries,
     "old-disk": oldDiskEntries(span),
@@ -142,6 +145,7 @@ const FAULTS: { readonly [Kind in FaultKind]: AnyFault<Specs[Kind]> } = {
   "flap-link": flapLink,
   "isolate-site": isolateSite,
   "cut-site-power": cutSitePower,
+  "lose-site": loseSite,
   "blank-disk": blankDisk,
   "break-disk": breakDisk,
   "old-disk": oldDisk,

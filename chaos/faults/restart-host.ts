@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import type { Fault } from "./fault.ts";
 import { killProcesses, returnOf } from "./process-end.ts";
-import { resolveHost, targetSchema } from "./target.ts";
+import { resolveAnyHost, targetSchema } from "./target.ts";
 
 /** Plain data of the fault. */
 export const restartHostEntries = <Span extends v.GenericSchema>(span: Span) => ({
@@ -24,7 +24,7 @@ export const restartHost: Fault<RestartHostSpec> = {
   },
   proves: "the process was running and ended by SIGKILL",
   async inject({ on }, rig) {
-    const target = resolveHost(on, rig);
+    const target = resolveAnyHost(on, rig);
     const heal = returnOf(target, rig);
     const { at, proof } = await killProcesses([target], rig);
     return { target, at, heal, proof };

@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
+import { recoveryHostsOf } from "../../harness/rig/dr-site.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { STORAGE } from "../../node/core/pool/contract.ts";
 
@@ -21,6 +22,11 @@ export function resolveHost(on: string, rig: Places): string {
 export function resolveService(on: string, rig: Places): string {
   const services = rig.topology.services.filter((name) => name !== STORAGE);
   return resolveAmong(services, { on, what: "quorum service" }, rig);
+}
+
+/** As `resolveHost`, for the faults that can also hit the recovery host. */
+export function resolveAnyHost(on: string, rig: Places): string {
+  return recoveryHostsOf(rig.topology).includes(on) ? on : resolveHost(on, rig);
 }
 
 function resolveAmong(

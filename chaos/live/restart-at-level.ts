@@ -21,7 +21,9 @@ export const restartAtLevel = defineRequest(
 );
 
 function obstacleOf(context: LiveContext, level: number): readonly [string, string] | null {
-  const { vms = [], faults } = statusOf(context);
+  const { vms = [], faults, dr } = statusOf(context);
+  if (dr !== undefined)
+    return ["a pool cannot have a recovery site", "Use a cluster without --dr."];
   if ((level === 1) === (context.level === 1))
     return ["it needs no restart", "Run faultline level."];
   if (context.planRestart === undefined) {

@@ -1,4 +1,6 @@
 import type { ClusterStatus } from "../../harness/cluster/control.ts";
+import { hasRecoverySite, recoveryHostsOf } from "../../harness/rig/dr-site.ts";
+import { drStatusOf } from "../../harness/rig/dr-status.ts";
 import { onVm, vmsInTopology } from "../../harness/rig/vm-view.ts";
 import { RealPool } from "../../harness/systems/pool/real-pool.ts";
 import type { LiveContext } from "./context.ts";
@@ -6,10 +8,21 @@ import { vmStatusOf } from "./vm-status.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
+  const status = clusterStatusOf(context);
+  if (!hasRecoverySite(context.rig.topology)) return status;
+  const dr = drStatusOf(context.rig);
+  if (dr.active?.site === "primary") return { ...status, dr };
+  // The pair's machine still runs, but with its guest powered off.
+  const hosts = status.hosts.map((host) => ({ ...host, runs: false }));
+  const away = { hosts, active: dr.active?.host ?? null, redundant: false };
+  return { ...status, dr, hosts, vms: (status.vms ?? []).map((vm) => ({ ...vm, ...away })) };
+}
+
+function clusterStatusOf(context: LiveContext): ClusterStatus {
   const { name, rig, faults } = context;
   const levelOf = (vm: string): number => context.levels.get(vm) ?? context.level;
   const { topology } = rig;
-  const others = [...topology.services, ...topology.switches];
+  const others = [...topology.services, ...topology.switches, ...recoveryHostsOf(topology)];
   const pool = rig instanceof RealPool ? rig.poolStatus() : undefined;
   return {
     ...(pool === undefined ? {} : { pool }),

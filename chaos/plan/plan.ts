@@ -23,6 +23,7 @@ import {
   type WorkloadName,
 } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
+import { drEntries } from "./dr.ts";
 import { type Expectations, expectationsSchema, gatesSchema } from "./expectations-schema.ts";
 import { policySchema } from "./policy.ts";
 import {
@@ -68,6 +69,7 @@ const planSchema = v.strictObject({
     bootDelayMs: countSchema,
     linkDelayMs: v.pipe(v.number(), v.minValue(0)),
     ...geographyEntries,
+    ...drEntries,
     policy: v.optional(policySchema),
     ...vmEntries,
     stallMs: v.optional(countSchema, 0),

@@ -84,6 +84,8 @@ const operatorEntries = {
     "level",
     "drain",
     "undrain",
+    "dr-failover",
+    "dr-failback",
   ]),
   on: targetSchema,
   /** `resolve` alone: the host whose copy stays. */
@@ -92,6 +94,8 @@ const operatorEntries = {
   damaged: v.optional(v.boolean(), false),
   /** `level` alone: the protection that is wanted. */
   level: v.optional(levelSchema),
+  /** Only for `dr-failover` and `dr-failback`: do not wait for the other site. */
+  force: v.optional(v.boolean()),
 };
 
 const scenarioTiming = {
@@ -181,6 +185,10 @@ const isOperator = (input: unknown): boolean =>
 const scenarioStepSchema = v.pipe(
   v.lazy((input) => (isOperator(input) ? scenarioOperator : scenarioFault)),
   v.check(hasOneInstant, "needs either `atMs` or `when`"),
+  v.check(
+    (step) => !("force" in step) || step.operator.startsWith("dr-"),
+    "`force` needs `operator: dr-failover` or `dr-failback`",
+  ),
   v.check(
     ({ when }) => when?.atPercent === undefined || when.after === "resync",
     "`atPercent` needs `after: resync`",

@@ -2,11 +2,13 @@
 
 import { HarnessError } from "../../harness/errors.ts";
 import { resolveTarget } from "../../harness/local/targets.ts";
+import { recoveryHostsOf } from "../../harness/rig/dr-site.ts";
 import type { ClusterSpec, Topology } from "../../harness/rig/rig.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { resolveLinks } from "../faults/link-target.ts";
+import { requireRecoverySite, resolvePromoted } from "../faults/lose-site.ts";
 import { resolveSite } from "../faults/site-faults.ts";
-import { type Places, resolveHost, resolveService } from "../faults/target.ts";
+import { type Places, resolveAnyHost, resolveHost, resolveService } from "../faults/target.ts";
 import { checkVmTarget } from "../faults/vm-target.ts";
 import type { ScenarioStep } from "./steps.ts";
 
@@ -43,6 +45,8 @@ export function missingTargets(scenario: {
   );
 }
 
+const ON_ANY_HOST = ["kill-host", "restart-host", "pause-host", "isolate-host"];
+
 interface Lookup {
   readonly field: MissingTarget["field"];
   readonly look: (places: Places) => unknown;
@@ -58,8 +62,11 @@ function lookups(step: ScenarioStep): readonly Lookup[] {
     return { field, look: (places) => resolveHost(on, places) };
   };
   if ("operator" in step) {
+    if (step.operator.startsWith("dr-"))
+      return [{ field: "on", look: (places) => resolvePromoted(step.operator, step.on, places) }];
     return [host("on", step.on), ...(step.keep === undefined ? [] : [host("keep", step.keep)])];
   }
+  if (step.fault === "lose-site") return [{ field: "on", look: requireRecoverySite }];
   if (step.fault === "cut-power") return [host("first", step.first)];
   if (step.fault === "kill-quorum" || step.fault === "restore-quorum") {
     return [{ field: "on", look: (places) => resolveService(step.on, places) }];
@@ -74,14 +81,15 @@ function lookups(step: ScenarioStep): readonly Lookup[] {
   if ("channels" in step || "way" in step) {
     return [{ field: "on", look: (places) => resolveLinks(step, places) }];
   }
-  return [host("on", step.on)];
+  const resolve = ON_ANY_HOST.includes(step.fault) ? resolveAnyHost : resolveHost;
+  return [{ field: "on", look: (places) => resolve(step.on, places) }];
 }
 
 /** Who is active shows in the run alone; that there is one is enough here. */
 function placesOf(topology: Topology): Places {
   const { hosts, services, switches } = topology;
   const [active = ""] = hosts;
-  const names = [...hosts, ...services, ...switches];
+  const names = [...hosts, ...services, ...switches, ...recoveryHostsOf(topology)];
   const named = (name: string): string => {
     // They look back at a host that a step has hit.
     if (name === "same" || name === "other") return active;

@@ -6,6 +6,7 @@ import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from "./choices.ts";
+import { admitDr, drEntries } from "./dr.ts";
 import { policySchema } from "./policy.ts";
 import { parseOptions } from "./problems.ts";
 import { resolveSites, siteEntries } from "./sites.ts";
@@ -18,6 +19,7 @@ export const topologyEntries = {
   ...siteEntries,
   policy: v.optional(policySchema),
   ...vmEntries,
+  ...drEntries,
   /** A restarted quorum service grants nothing until both hosts have confirmed its state. */
   confirmAfterRestart: v.optional(v.boolean(), false),
   /** The host that runs the VM first. With `any`, the seed decides. */
@@ -55,6 +57,7 @@ export function clusterSpec(
     level,
     preferred: preferred === "any" ? random : preferred,
   });
+  admitDr(spec);
   systemOf(spec).validate?.(spec);
   return spec;
 }
@@ -75,7 +78,9 @@ export function parseClusterSpec(options: object, run: Run): ClusterSpec {
     ),
     resolveSites(),
   );
-  const given = { preferred: "a", switches, ...options };
+  // A Compose file cannot leave a flag out.
+  const isDrOff = "dr" in options && options.dr === "off";
+  const given = { preferred: "a", switches, ...options, ...(isDrOff ? { dr: undefined } : {}) };
   return clusterSpec(
     parseOptions(schema, given, "See Topology in docs/reference/scenarios.md."),
     run,

@@ -10,6 +10,7 @@ import type { ActiveFault, Proof } from "../faults/fault.ts";
 import { resolveHost } from "../faults/target.ts";
 import { checkVmTarget } from "../faults/vm-target.ts";
 import type { OperatorStep } from "../plan/steps.ts";
+import { promote } from "./promote.ts";
 
 /**
  * Sends a command to host `on`. It took effect if the host completes it or a host exits meanwhile.
@@ -20,6 +21,8 @@ export async function commandHost(step: OperatorStep, rig: Rig): Promise<ActiveF
   if (own !== null) return { ...own, heal: () => Promise.resolve() };
   if (!has(rig, "pair")) return unsupported(step.operator);
   checkVmTarget(step.operator, step.vm, rig.topology);
+  if (step.operator === "dr-failover" || step.operator === "dr-failback")
+    return promote({ op: step.operator, force: step.force ?? false }, step.on, rig);
   const named = onVm(rig, step.vm);
   const target = resolveHost(step.on, named);
   return eachVm(named).length > 1

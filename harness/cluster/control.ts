@@ -1,5 +1,6 @@
 /** What other commands may ask of the process that keeps a cluster, as JSON over HTTP on an address of the cluster's own. */
 import type { Micros } from "../record/types.ts";
+import type { DrStatus } from "../rig/dr-status.ts";
 import type { HostView } from "../rig/rig.ts";
 
 /** A request's name and its arguments. `chaos/live/requests.ts` defines them. */
@@ -61,6 +62,8 @@ export interface PoolStatus {
 }
 
 export interface ClusterStatus {
+  /** Present for a cluster with a recovery site. */
+  readonly dr?: DrStatus;
   /** Only at Level 1. */
   readonly pool?: PoolStatus;
   readonly name: string;

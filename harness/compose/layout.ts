@@ -15,6 +15,7 @@ const SECOND_ALINK_PORT = 7_012;
 const SERVICES: Readonly<Record<string, string>> = {
   a: "host-a",
   b: "host-b",
+  dr: "host-dr",
   c: "host-c",
   d: "host-d",
   q1: "quorum",

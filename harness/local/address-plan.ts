@@ -10,6 +10,8 @@
  */
 
 import type { Endpoint } from "../../node/ports/process-file.ts";
+import { RECOVERY_HOST } from "../record/dr.ts";
+import { drLinksOf, recoveryHostsOf } from "../rig/dr-site.ts";
 import type { ClusterSpec, LinkName, Topology } from "../rig/rig.ts";
 import { vmNamesOf } from "../rig/vms.ts";
 
@@ -17,6 +19,7 @@ const NIC = { alink0: 1, alink1: 2, mgmt: 3, business: 4 } as const;
 type Nic = keyof typeof NIC;
 
 const ALINKS = ["alink0", "alink1"] as const;
+const RECOVERY_PLACE = 100;
 const SERVICE_FIRST = 101;
 const SWITCH_FIRST = 201;
 const PROXY_SIDE = 100;
@@ -29,6 +32,7 @@ const PORT = {
   quorum: 7004,
   lan: 7005,
   trunk: 7006,
+  wan: 7008,
   reservation: 7009,
   clusterControl: 7010,
   proxyApi: 8474,
@@ -38,7 +42,7 @@ const PORT = {
 /** Cluster numbers run from 1 to this. */
 export const CLUSTER_NUMBER_MAX = 250;
 
-export interface Members extends Pick<Topology, "roles" | "sites"> {
+export interface Members extends Pick<Topology, "roles" | "sites">, Pick<ClusterSpec, "dr"> {
   /** Default: those of a pair, from `routesOf`. */
   readonly routes?: readonly Route[];
   /** In order: the lower one dials the A-links. */
@@ -57,12 +61,14 @@ export function membersOf({
   quorum,
   switches,
   vms,
-}: Pick<ClusterSpec, "quorum" | "switches" | "vms">): Members {
+  dr,
+}: Pick<ClusterSpec, "dr" | "quorum" | "switches" | "vms">): Members {
   return {
     hosts: ["a", "b"],
     services: SERVICES[quorum],
     switches: SWITCHES[switches],
     vms: vmNamesOf({ vms }),
+    ...(dr === undefined ? {} : { dr, roles: { [RECOVERY_HOST]: "site" } }),
   };
 }
 
@@ -91,11 +97,11 @@ export interface AddressPlan {
 }
 
 export function planAddresses(number: number, members: Members): AddressPlan {
-  const { vms, routes: _routes, ...places } = members;
+  const { vms, routes: _routes, dr: _dr, ...places } = members;
   const { hosts, services, switches } = places;
   const place = placeOf(members);
   const links = planLinks(number, members, place);
-  const control = [...hosts, ...services, ...switches].map(
+  const control = [...hosts, ...services, ...switches, ...recoveryHostsOf({ links })].map(
     (name) =>
       [name, { address: addressOf(number, "mgmt", place(name)), port: PORT.control }] as const,
   );
@@ -142,6 +148,7 @@ type Place = (name: string) => number;
 
 function placeOf({ hosts, services, switches }: Members): Place {
   const places = new Map([
+    [RECOVERY_HOST, RECOVERY_PLACE],
     ...hosts.map((name, index) => [name, index + 1] as const),
     ...services.map((name, index) => [name, SERVICE_FIRST + index] as const),
     ...switches.map((name, index) => [name, SWITCH_FIRST + index] as const),
@@ -171,7 +178,7 @@ function planLinks(number: number, members: Members, place: Place): readonly Lin
 }
 
 /** Which end dials each link. This defines the direction of a one-way cut. */
-export function routesOf({ hosts, services, switches }: Members): readonly Route[] {
+export function routesOf({ hosts, services, switches, dr }: Members): readonly Route[] {
   const pairs = hosts.flatMap((lower, index) =>
     hosts.slice(index + 1).map((higher) => ({ lower, higher })),
   );
@@ -192,6 +199,13 @@ export function routesOf({ hosts, services, switches }: Members): readonly Route
     ...between(services, "quorum"),
     ...between(switches, "lan"),
     ...trunksOf(switches),
+    ...drLinksOf({ dr }, { hosts, switches }).map(
+      (link): Route => ({
+        ...link,
+        nic: "business",
+        port: link.channel === "wan" ? PORT.wan : PORT.lan,
+      }),
+    ),
   ];
 }
 

@@ -153,8 +153,8 @@ export class LocalRig extends LocalBed implements PairRig {
 
   disks(vm?: string): readonly DiskSource[] {
     // A blank disk has no file before its host starts on it.
-    return [...this.run.files.disks].map(([host, first]) => {
-      const path = diskFileOf(first, vm);
+    return this.topology.hosts.map((host) => {
+      const path = diskFileOf(this.#diskOf(host), vm);
       return existsSync(path) || this.alive(host) ? openFileDisk(host, path) : blankDisk(host);
     });
   }

@@ -11,12 +11,13 @@ import type {
 import { HarnessError } from "../errors.ts";
 import { vmName } from "../record/by-vm.ts";
 import { makeFolder } from "../record/make-folder.ts";
+import { drConfigOf, recoveryHostsOf, volumesOf } from "../rig/dr-site.ts";
 import type { ClusterSpec } from "../rig/rig.ts";
 import { timingOf } from "../rig/sites.ts";
 import { vmsOf } from "../rig/vms.ts";
 import { forkRandom } from "../workload/forked-random.ts";
 import type { AddressPlan, LinkPlan, Members } from "./address-plan.ts";
-import { refuseOtherLevel, requireAccess, storedClusterId } from "./stored-data.ts";
+import { refuseOtherDr, refuseOtherLevel, requireAccess, storedClusterId } from "./stored-data.ts";
 
 const SECRET_BYTES = 16;
 const OWNER_ONLY = 0o600;
@@ -60,7 +61,8 @@ export interface RunFilesOptions {
  */
 export function writeRunFiles(options: RunFilesOptions): RunFiles {
   const { members, plan, privateDir, runDir, dataDirOf, fileOf } = options;
-  const { diskOwners = members.hosts } = options;
+  const hosts = [...members.hosts, ...recoveryHostsOf(plan)];
+  const { diskOwners = hosts } = options;
   const diskOf = (name: string): string => join(dataDirOf(name), `${name}.disk`);
   const disks = new Map(diskOwners.map((name) => [name, diskOf(name)]));
   refuseOtherLevel(diskOwners, diskOf);
@@ -74,6 +76,7 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
     secretFile,
     [...disks.values()].flatMap((first) => members.vms.map((vm) => diskFileOf(first, vm))),
   );
+  refuseOtherDr([...disks.values()], options.spec.dr !== undefined);
   const base = (name: string) => {
     const control = plan.control.get(name);
     invariant(control !== undefined, "every process has a control address");
@@ -86,7 +89,7 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
     } as const;
   };
   const files: readonly (readonly [string, ProcessFile])[] = [
-    ...members.hosts.map((name): [string, ProcessFile] => [
+    ...hosts.map((name): [string, ProcessFile] => [
       name,
       fileOf?.(name, base(name)) ?? hostFile(name, base(name), disks, options),
     ]),
@@ -143,7 +146,9 @@ function hostFile(
   disks: ReadonlyMap<string, string>,
   { spec, members, plan, guest }: RunFilesOptions,
 ): HostFile {
-  const [lower = "", higher = ""] = members.hosts;
+  const [lower = "", higher = ""] = members.hosts.includes(name)
+    ? members.hosts
+    : [name, vmsOf(spec)[0]?.preferred];
   const diskFile = disks.get(name);
   invariant(diskFile !== undefined, "every host has a disk");
   const dials = (channel: string): readonly LinkPlan[] =>
@@ -160,7 +165,7 @@ function hostFile(
       ...vm,
       diskFile: diskFileOf(diskFile, vm.vm),
       hosts: [lower, higher],
-      volumes: [{ id: 0, blocks: spec.volumeBlocks }],
+      volumes: volumesOf(spec),
       guest,
       memoryPages: spec.memoryPages,
       protect: vm.preferred,
@@ -171,9 +176,18 @@ function hostFile(
       bootDelayMs: spec.bootDelayMs,
     })),
     paths: pathsOf(name, plan.links),
+    dr: wanOf(name, spec, plan.links),
     services: dials("quorum").map(({ listener, listen }) => ({ id: listener, dial: listen })),
     switches: dials("lan").map(({ listener, listen }) => ({ id: listener, dial: listen })),
   };
+}
+
+function wanOf(name: string, spec: ClusterSpec, links: readonly LinkPlan[]): HostFile["dr"] {
+  const { dr } = drConfigOf(spec, name);
+  const link = links.find((it) => it.channel === "wan" && [it.dialler, it.listener].includes(name));
+  if (dr === undefined || link === undefined) return undefined;
+  const endpoint = link.dialler === name ? link.listen : link.upstream;
+  return { ...dr, recoveryHost: link.listener, endpoint };
 }
 
 function pathsOf(name: string, links: readonly LinkPlan[]): HostFile["paths"] {

@@ -128,7 +128,6 @@ interface BringUp extends Deployment {
 async function bringUp(run: LocalRun, options: BringUp): Promise<void> {
   const { source, guest, members, onProgress } = options;
   const { spec, plan, privateDir, runDir } = run;
-  const { hosts, services, switches } = plan.topology;
   // First the proxy: its guard removes the secret when the harness is killed, so it must be there before the secret is.
   const all = [startLinks(run, source)];
   try {
@@ -143,7 +142,7 @@ async function bringUp(run: LocalRun, options: BringUp): Promise<void> {
         dataDirOf: () => options.dataDir,
       }),
     );
-    all.push(...[...hosts, ...services, ...switches].map((name) => startProcess(run, name)));
+    all.push(...[...plan.control.keys()].map((name) => startProcess(run, name)));
     await Promise.all(all);
   } catch (error: unknown) {
     // Whatever is still on its way must belong to the run before it is ended.

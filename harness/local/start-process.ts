@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { invariant } from "../../node/core/invariant.ts";
 import { HarnessError } from "../errors.ts";
 import type { Child } from "../process/child.ts";
+import { recoveryHostsOf } from "../rig/dr-site.ts";
 import { attachControl } from "./control-client.ts";
 import type { Commands, LocalRun } from "./local-run.ts";
 import { untilReady } from "./ready.ts";
@@ -80,7 +81,7 @@ async function greet(run: LocalRun, child: Child): Promise<void> {
 
 function roleOf({ plan }: LocalRun, name: string): Exclude<keyof Commands, "workload"> {
   const { hosts, services, switches } = plan.topology;
-  if (hosts.includes(name)) return "host";
+  if ([...hosts, ...recoveryHostsOf(plan)].includes(name)) return "host";
   if (services.includes(name)) return "quorum";
   if (switches.includes(name)) return "switch";
   throw new HarnessError("BAD_SCENARIO", `${name} is no process of the system`, {

@@ -13,7 +13,7 @@ import { makeFolder } from "../record/make-folder.ts";
  * @throws HarnessError BAD_DISK for a disk that is inaccessible, of an unknown format or foreign
  */
 export function storedClusterId(disks: readonly string[]): string | null {
-  const [id = null, other] = new Set(disks.flatMap((path) => clusterIdOf(path) ?? []));
+  const [id = null, other] = new Set(disks.flatMap((path) => imageOf(path)?.cluster ?? []));
   if (other === undefined) return id;
   throw new HarnessError("BAD_DISK", `${disks.join(" and ")} belong to different clusters`, {
     hint: "Nothing was changed. Put back the matching disk.",
@@ -47,6 +47,22 @@ export function refuseOtherLevel(
   });
 }
 
+/**
+ * With a recovery site the VM has a second volume, and a disk's layout is fixed.
+ *
+ * @throws HarnessError BAD_DISK
+ */
+export function refuseOtherDr(disks: readonly string[], hasDr: boolean): void {
+  const other = disks.find((path) =>
+    imageOf(path)?.vms.some(({ volumes }) => volumes.length !== (hasDr ? 2 : 1)),
+  );
+  if (other === undefined) return;
+  const how = hasDr ? "without" : "with";
+  throw new HarnessError("BAD_DISK", `${other} was created ${how} a recovery site`, {
+    hint: `Nothing was changed. Start ${how} --dr, or use new disks.`,
+  });
+}
+
 /** @throws HarnessError BAD_DISK unless this user can use, or create, a disk or quorum store */
 export function requireAccess(path: string): void {
   try {
@@ -57,14 +73,14 @@ export function requireAccess(path: string): void {
   }
 }
 
-function clusterIdOf(path: string): string | null {
+function imageOf(path: string): Exclude<ReturnType<typeof readDisk>, { kind: "blank" }> | null {
   requireAccess(path);
   if (!existsSync(path)) return null;
   try {
     const file = openDiskFile(path);
     try {
       const image = readDisk(file);
-      return image.kind === "blank" ? null : image.cluster;
+      return image.kind === "blank" ? null : image;
     } finally {
       file.close();
     }

@@ -2,6 +2,7 @@
  * What a run leaves behind (docs/reference/record.md). All times are microseconds on the run's own clock, which starts at 0 when the bed begins to come up:
  * the machine's monotonic clock in `local`, the virtual clock in `sim`.
  */
+import type { DrFigures } from "./dr.ts";
 
 export const RECORD_SCHEMA = 1;
 
@@ -215,6 +216,8 @@ export interface VerdictDocument {
   readonly operations: { readonly ok: number; readonly fail: number; readonly info: number };
   readonly lost: { readonly acknowledged: number; readonly oldestMs: number | null };
   readonly divergence: Divergence;
+  /** Present for a cluster with a recovery site. `lost` includes its RPO. */
+  readonly dr?: DrFigures;
   /** Of a run whose checks ask for it alone. Null: there was none. */
   readonly splitBrain?: SplitBrain | null;
   /** Share of probe slots served between fault instant and end, 0…1; null without a probe. */

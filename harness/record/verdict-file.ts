@@ -41,6 +41,15 @@ const splitBrain = v.object({
   bothBlocks: figure,
 });
 
+const promotion = v.object({
+  epoch: number,
+  site: text,
+  isForced: v.boolean(),
+  rpoWrites: number,
+  rpoMs: number,
+  firstAnswerMs: figure,
+});
+
 const outcome = {
   verdict: v.picklist(["pass", "fail", "unknown", "broken"]),
   operations: v.object({ ok: number, fail: number, info: number }),
@@ -76,6 +85,9 @@ const verdict = v.looseObject({
   ...outcome,
   vms: v.exactOptional(v.array(v.object({ vm: text, level: figure, ...outcome }))),
   splitBrain: v.exactOptional(v.nullable(splitBrain)),
+  dr: v.exactOptional(
+    v.object({ promotions: v.array(promotion), lagMs: v.omit(percentiles, ["p99"]) }),
+  ),
   availabilityOverMs: v.exactOptional(figure),
   calmWriteMs: v.exactOptional(percentiles),
   gates: v.exactOptional(v.array(gate)),

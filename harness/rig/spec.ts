@@ -28,6 +28,8 @@ export interface ClusterSpec extends Geography {
   /** The system's own options, validated by its definition and with defaults filled in. */
   readonly options?: Readonly<Record<string, unknown>> | undefined;
   readonly seed: number;
+  /** Round trip to the recovery site in milliseconds. Absent: there is none. */
+  readonly dr?: number | undefined;
   /** Quorum services: `q1`, preferred by both hosts, and `q2`. */
   readonly quorum: "one" | "two" | "none";
   /**

@@ -11,6 +11,7 @@ import type { MachineFactory } from "../../node/ports/machine.ts";
 import { encodePeerFrame, parsePeerFrame } from "../../node/wire/peer.ts";
 import { encodeQuorumRequest, parseQuorumRequest } from "../../node/wire/quorum.ts";
 import { encodeToSwitch, parseToSwitch } from "../../node/wire/switch.ts";
+import { drConfigOf, drLinksOf, recoveryHostsOf, volumesOf } from "../rig/dr-site.ts";
 import type { ClusterSpec, LinkName, Topology } from "../rig/rig.ts";
 import { distanceOf, timingOf } from "../rig/sites.ts";
 import { type Vm, vmNamesOf, vmsOf } from "../rig/vms.ts";
@@ -20,7 +21,8 @@ import { type AnyLink, createLink, type LinkEnd, type SimLink } from "./link.ts"
 import { createSimHost, type Outlet, type SimHost } from "./sim-host.ts";
 import { createSimQuorum, type SimQuorum } from "./sim-quorum.ts";
 import { createSimSwitch, type SimSwitch, type TrunkLink } from "./sim-switch.ts";
-import type { Watch } from "./watch.ts";
+import { joinWan } from "./sim-wan.ts";
+import { UNWATCHED, type Watch } from "./watch.ts";
 import {
   drawsOf,
   millis,
@@ -73,7 +75,9 @@ export function buildCluster(world: World, options: ClusterOptions): Cluster {
     for (const link of links.values()) link.ready(name);
   };
   const vms = buildVms(world, { ...options, topology, timing, ready });
-  const hosts = new Map(HOSTS.map((name) => [name, groupHosts(vmsOn(name, vms))]));
+  const hosts = new Map(
+    [...HOSTS, ...recoveryHostsOf(topology)].map((name) => [name, groupHosts(vmsOn(name, vms))]),
+  );
   const watch = {
     recorded(service: string): void {
       for (const vm of vms) vm.watch.recorded(service);
@@ -118,11 +122,13 @@ function buildVms(
   const vms = vmsOf(spec).map((vm): SimVm => {
     const world = topology.vms === undefined ? shared : worldOfVm(shared, vm.vm);
     const hosts = new Map<string, SimHost>();
-    const watch = options.watchOf(world, hosts);
-    for (const name of HOSTS) {
+    const pair = new Map<string, SimHost>();
+    const watch = options.watchOf(world, pair);
+    for (const name of [...HOSTS, ...recoveryHostsOf(topology)]) {
+      const isPaired = topology.hosts.includes(name);
       const config = configOf(world, { spec: { ...spec, ...vm }, topology, timing, name });
       const host = createSimHost(world, {
-        ...{ config, factory, makeCore, watch, machines: spec },
+        ...{ config, factory, makeCore, watch: isPaired ? watch : UNWATCHED, machines: spec },
         ready() {
           // A host connects once it has opened the files of all its VMs.
           if (vms.every((each) => each.hosts.get(name)?.core() !== null)) options.ready(name);
@@ -130,6 +136,7 @@ function buildVms(
         exited: (status) => options.exited(name, status),
       });
       hosts.set(name, host);
+      if (isPaired) pair.set(name, host);
     }
     return { world, watch, hosts };
   });
@@ -171,6 +178,7 @@ function topologyOf(spec: ClusterSpec): Topology {
       ...HOSTS.flatMap((host) => services.map((service) => link(host, service, "quorum"))),
       ...HOSTS.flatMap((host) => switches.map((name) => link(host, name, "lan"))),
       ...(second === undefined ? [] : [link(first, second, "trunk")]),
+      ...drLinksOf(spec, { hosts: HOSTS, switches }),
     ],
   };
 }
@@ -192,7 +200,7 @@ function configOf(
   invariant(peer !== undefined, "a pair has two hosts");
   const paths = topology.links
     .filter(({ dialler, listener }) =>
-      [dialler, listener].every((end) => topology.hosts.includes(end)),
+      [name, dialler, listener].every((end) => topology.hosts.includes(end)),
     )
     .map(
       ({ channel, dialler }): PathConfig => ({
@@ -206,9 +214,10 @@ function configOf(
     vm: world.vm,
     host: name,
     peer,
-    volumes: [{ id: 0, blocks: spec.volumeBlocks }],
+    volumes: volumesOf(spec),
+    ...drConfigOf(spec, name),
     paths,
-    services: topology.services,
+    services: paths.length === 0 ? [] : topology.services,
     switches: topology.switches,
     preferred: spec.preferred,
     protect: spec.preferred === name,
@@ -240,6 +249,11 @@ function join(
   if (dialler !== undefined && service !== undefined) {
     return joinService(world, makeLink(name), { dialler, service });
   }
+  if (name.channel === "wan") {
+    const [from, to] = [name.dialler, name.listener].map((end) => by.vms[0]?.hosts.get(end)?.wan);
+    invariant(from !== undefined && to !== undefined, "the WAN joins two hosts");
+    return joinWan(world, makeLink(name), { dialler: from, listener: to });
+  }
   if (dialler !== undefined && listener !== undefined) {
     return groupLinks(by.vms.map((vm) => joinHosts(vm, makeLink(name, vm.world), name)));
   }
@@ -267,14 +281,14 @@ function linkMaker(
     conns += 1;
     return conns;
   };
-  return ({ id, dialler, listener }, drawnFrom = world) =>
+  return ({ id, dialler, listener, ...rest }, drawnFrom = world) =>
     createLink({
       id,
       dialler,
       listener,
       clock: world.clock,
       draws: drawsOf(drawnFrom, `link ${id}`),
-      delayUs: millis(distanceOf({ dialler, listener }, topology, spec)),
+      delayUs: millis(distanceOf({ dialler, listener, ...rest }, topology, spec)),
       redialUs: millis(timing.redial),
       nextConn,
     });

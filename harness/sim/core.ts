@@ -1,4 +1,6 @@
 /** The simulator's interface to a host core. Tests substitute their own. */
+
+import { withDisasterRecovery } from "../../node/core/dr/host/dr-host.ts";
 import type { HostConfig, HostEffect, HostEvent } from "../../node/core/pair/contract/contract.ts";
 import { createHost } from "../../node/core/pair/host/host.ts";
 import type { HostPeek } from "../../node/core/pair/host/peek.ts";
@@ -30,4 +32,4 @@ export function stepAt(
 
 export type MakeCore = (config: HostConfig) => Core;
 
-export const makeCore: MakeCore = (config) => createHost(config);
+export const makeCore: MakeCore = (config) => withDisasterRecovery(createHost(config), config);

@@ -210,7 +210,7 @@ export class SimRig extends SimBed implements SimRigMore {
       host.end("quiesced");
     }
     for (const link of this.#cluster.links.values()) {
-      for (const name of this.topology.hosts) link.resumed(name);
+      for (const name of this.#cluster.hosts.keys()) link.resumed(name);
     }
   }
 

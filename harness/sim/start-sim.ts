@@ -4,6 +4,7 @@ import { createMachineFactory } from "../../node/machine/machine.ts";
 import type { MachineFactory } from "../../node/ports/machine.ts";
 import { EXIT } from "../../node/wire/control.ts";
 import { builtFile } from "../package-paths.ts";
+import { volumesOf } from "../rig/dr-site.ts";
 import type { ClusterSpec } from "../rig/rig.ts";
 import { vmNamesOf } from "../rig/vms.ts";
 import { createClock } from "./clock.ts";
@@ -144,13 +145,13 @@ let compiled: { readonly key: string; readonly factory: MachineFactory } | null 
 
 /** Compiled once for all runs of a process. */
 export function builtFactory(spec: ClusterSpec): MachineFactory {
-  const key = `${spec.memoryPages}/${spec.volumeBlocks}/${spec.release}`;
+  const key = `${spec.memoryPages}/${spec.volumeBlocks}/${spec.release}/${spec.dr === undefined}`;
   if (compiled?.key !== key) {
     const guest = builtFile("node/guests/kv.wasm");
     const factory = createMachineFactory(readFileSync(guest), {
       guest,
       memoryPages: spec.memoryPages,
-      volumes: [{ id: 0, blocks: spec.volumeBlocks }],
+      volumes: volumesOf(spec),
       isEachSummed: spec.release === "compared",
     });
     compiled = { key, factory };

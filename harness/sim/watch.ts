@@ -27,3 +27,17 @@ export interface LandedRange {
   readonly offset: number;
   readonly bytes: Uint8Array;
 }
+
+const ignore = (): void => undefined;
+
+/** For a host outside the pair, to which the pair's invariants do not apply. */
+export const UNWATCHED: Watch = {
+  effect: ignore,
+  stepped: ignore,
+  result: ignore,
+  given: ignore,
+  landed: ignore,
+  died: ignore,
+  replaced: ignore,
+  recorded: ignore,
+};

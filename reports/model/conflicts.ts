@@ -1,5 +1,6 @@
 /** Finds the operations behind a failed linearizability check by running the checker again. */
 
+import { checkConsistentPrefix } from "../../harness/check/dr/consistent-prefix.ts";
 import {
   judgeLinearizability,
   type Violation,
@@ -37,7 +38,8 @@ export function conflictsOf(
   events: readonly RunEvent[],
   isSplitExpected: boolean,
 ): readonly ConflictView[] {
-  const all = operationsOf(history);
+  // Writes that a forced DR failover gave up are no conflict.
+  const all = checkConsistentPrefix(operationsOf(history), events).surviving;
   const split = isSplitExpected ? findSplit(solePeriods(events)) : null;
   const sides = split === null ? [{ operations: all }] : splitSides(all, events, split);
   return sides.flatMap(({ operations }) =>

@@ -21,7 +21,12 @@ export const both = { way: "both" } as const;
 const DEAD = { killMisses: true };
 
 /** These need two sites or a pool: wan-faults.test.ts and pool.test.ts cover them. */
-export const TOPOLOGY_FAULTS = ["isolate-site", "cut-site-power", "kill-storage"] as const;
+export const TOPOLOGY_FAULTS = [
+  "isolate-site",
+  "cut-site-power",
+  "lose-site",
+  "kill-storage",
+] as const;
 
 /** hardware-faults.test.ts covers these on a simulated cluster. */
 export const HARDWARE_FAULTS = [

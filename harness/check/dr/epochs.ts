@@ -31,7 +31,7 @@ interface Route {
 /** A switch resets its clients when it changes epochs, which tells where each operation ran. */
 export function splitEpochs(operations: readonly Operation[], events: readonly RunEvent[]): Epochs {
   const epochs = promotionsIn(events);
-  const { routes, problems } = routesIn(events);
+  const { routes, problems } = routesIn(epochs.size === 0 ? [] : events);
   const unplaced: Operation[] = [];
   for (const operation of operations) {
     const { end, invokedAt, site } = operation;

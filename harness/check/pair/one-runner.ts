@@ -4,6 +4,8 @@
  * Late output is legal; late input is not. A switch reports `byte-conflict` if it gets different
  * bytes for one stream position.
  */
+
+import { RECOVERY_HOST } from "../../record/dr.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
 import { grantedRights, type Right } from "./granted-rights.ts";
@@ -37,7 +39,8 @@ export function checkOneRunner(
   events: readonly RunEvent[],
   options: OneRunnerOptions = {},
 ): OneRunnerFigures {
-  const outputs = outputsOf(events);
+  // The recovery host has generations of its own. `consistent-prefix` checks it against the pair.
+  const outputs = outputsOf(events).filter(({ host }) => host !== RECOVERY_HOST);
   const periods = solePeriods(events);
   const rights = rightsOf(events, periods);
   const figures = { outputs: outputs.length, rights: rights.length };

@@ -23,6 +23,16 @@ export const pair: SystemDefinition = {
   contenders: {
     level2: (step) => ({ level: 2, steps: [step] }),
     level3: (step) => ({ level: 3, steps: [step] }),
+    // The pair absorbs the fault of one host, so only a disaster shows what DR costs.
+    dr: ({ atMs = 0 }) => ({
+      title: "both hosts are lost, and a copy 80 ms away is promoted at once",
+      topology: { dr: 80 },
+      steps: [
+        { atMs, fault: "lose-site", on: "primary" },
+        { when: { after: "injected" }, operator: "dr-failover", on: "dr", force: true },
+      ],
+      converge: "service",
+    }),
   },
   timeouts(spec) {
     const { beat, lease, silence } = timingOf(spec);

@@ -77,6 +77,8 @@ function redundancyProblem(host: HostState): Problem | null {
       host.handshake.needsOperator && host.disk.isGood ? "needs-operator" : "not-redundant";
     return failed(code, `this host cannot serve: ${host.handshake.refusedFor ?? barred.why}`);
   }
+  // The recovery host has no peer by design.
+  if (host.config.dr?.site === "recovery") return null;
   switch (host.derived) {
     case "duplex":
     case "pre-elected":

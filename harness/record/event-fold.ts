@@ -1,0 +1,20 @@
+import type { RunEvent } from "./types.ts";
+
+interface EventSource {
+  events(): readonly RunEvent[];
+}
+
+/** Folds a rig's growing event log. Each call reads only the events added since the last. */
+export function eventFold<State>(
+  initial: () => State,
+  step: (state: State, event: RunEvent) => State,
+): (rig: EventSource) => State {
+  const folds = new WeakMap<EventSource, { state: State; read: number }>();
+  return (rig) => {
+    const events = rig.events();
+    const before = folds.get(rig) ?? { state: initial(), read: 0 };
+    const state = events.slice(before.read).reduce(step, before.state);
+    folds.set(rig, { state, read: events.length });
+    return state;
+  };
+}

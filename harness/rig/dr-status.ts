@@ -1,0 +1,78 @@
+/** The state of disaster recovery, folded from the events of both sites. */
+import { RECOVERY_HOST } from "../record/dr.ts";
+import { eventFold } from "../record/event-fold.ts";
+import type { Micros, RunEvent } from "../record/types.ts";
+
+export type DrSiteName = "primary" | "recovery";
+
+export interface DrStatus {
+  /** The latest promotion. It starts at 1. */
+  readonly epoch: number;
+  /** The site and host that run the guest. Null: none does. */
+  readonly active: { readonly site: DrSiteName; readonly host: string } | null;
+  /** `active`, `released`, `replica`, `down`, or `stale` for a replaced site that still runs. */
+  readonly sites: Readonly<Record<DrSiteName, string>>;
+  /** `streaming`, `catching-up` or `disconnected`. */
+  readonly link: string;
+  /** Age of the oldest write that the replica has not confirmed. Null: no report in this epoch. */
+  readonly lagMs: number | null;
+  /** Files with the unshipped writes of a replaced site. */
+  readonly saved: readonly string[];
+}
+
+interface Holder {
+  readonly host: string;
+  readonly role: string;
+  readonly epoch: number;
+}
+
+interface Folded extends Omit<DrStatus, "active" | "sites">, Record<DrSiteName, Holder | null> {
+  /** The replica has every write up to this time. */
+  readonly confirmedAt: Micros | null;
+}
+
+const SITES = ["primary", "recovery"] as const;
+const NEW_EPOCH = { link: "disconnected", lagMs: null, confirmedAt: null } as const;
+
+const fold = eventFold<Folded>(
+  () => ({ ...NEW_EPOCH, epoch: 0, primary: null, recovery: null, saved: [] }),
+  take,
+);
+
+function take(state: Folded, event: RunEvent): Folded {
+  const host = String(event.what === "exit" ? event["process"] : event.source.split(" ")[1]);
+  const site = host === RECOVERY_HOST ? "recovery" : "primary";
+  if (event.what === "dr-role") {
+    const epoch = Number(event["epoch"]);
+    const latest = epoch > state.epoch ? { ...NEW_EPOCH, epoch } : {};
+    return { ...state, ...latest, [site]: { host, epoch, role: String(event["role"]) } };
+  }
+  if (event.what === "dr-saved")
+    return { ...state, saved: [...state.saved, String(event["file"])] };
+  if (state[site]?.host !== host) return state;
+  if (event.what === "exit" || (event.what === "vm" && event.state === "stopped"))
+    return { ...state, [site]: null, link: "disconnected" };
+  if (event.what === "dr-synced") return { ...state, link: "streaming" };
+  if (event.what !== "dr-lag" || event["epoch"] !== state.epoch) return state;
+  // A host that has just taken over cannot know how far behind the replica already was.
+  const reported = event.at - 1_000 * Number(event["lagMs"]);
+  const confirmedAt = event["isKnown"] === true ? reported : (state.confirmedAt ?? reported);
+  const lagMs = Math.round((event.at - confirmedAt) / 1_000);
+  return { ...state, link: String(event["link"]), lagMs, confirmedAt };
+}
+
+export function drStatusOf(rig: { events(): readonly RunEvent[] }): DrStatus {
+  const state = fold(rig);
+  const { epoch, link, lagMs, saved } = state;
+  const roleOf = (holder: Holder | null): string =>
+    holder?.role === "active" && holder.epoch < epoch ? "stale" : (holder?.role ?? "down");
+  const sites = { primary: roleOf(state.primary), recovery: roleOf(state.recovery) };
+  const site = SITES.find((name) => sites[name] === "active");
+  const active = site === undefined ? null : { site, host: state[site]?.host ?? "" };
+  return { epoch, active, sites, link, lagMs, saved };
+}
+
+/** One site runs the guest, and the other is following its writes. */
+export function isReplicating({ active, sites, link }: DrStatus): boolean {
+  return active !== null && link === "streaming" && SITES.some((name) => sites[name] === "replica");
+}
