@@ -1,7 +1,17 @@
 /** What the package gives to somebody's own suites: docs/guides/suites.md. */
+
+import { loadSystem } from "../harness/systems/registry.ts";
 import { type Cluster, openCluster } from "./suite/cluster.ts";
 import type { ClusterOptions } from "./suite/options.ts";
 
+export type {
+  Adapter,
+  AdapterCluster,
+  AdapterNode,
+  Driver,
+  NodeClient,
+  Role,
+} from "../harness/adapter/adapter.ts";
 export { HarnessError, type HarnessErrorCode } from "../harness/errors.ts";
 export type { CheckResult, Gates, Recovery, RunEvent } from "../harness/record/types.ts";
 export type { HostView } from "../harness/rig/rig.ts";
@@ -15,7 +25,12 @@ export type { ClusterOptions } from "./suite/options.ts";
  * Starts a cluster and resolves once it is redundant and serving.
  * @throws HarnessError (docs/reference/errors.md), after stopping everything it started
  */
-export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+export async function startCluster(given: ClusterOptions = {}): Promise<Cluster> {
+  const { system } = given;
+  const options =
+    typeof system === "string"
+      ? { ...given, system: await loadSystem(system, process.cwd()) }
+      : given;
   if (options.bed !== "compose") return openCluster(options, process.env);
   const { openRemoteCluster } = await import("./compose/remote-cluster.ts");
   return openRemoteCluster(options, process.env);

@@ -86,6 +86,14 @@ export const HARNESS_ERRORS = {
     meaning: "a campaign has no workers, or a range of seeds keeps failing on them",
     todo: "read the workers' output, then continue with `--resume`",
   },
+  SERVER_NOT_FOUND: {
+    meaning: "a program or client library that the chosen system needs is not installed",
+    todo: "follow the hint; `faultline doctor` lists the servers",
+  },
+  ADAPTER_FAILED: {
+    meaning: "an adapter threw an error or returned an invalid value",
+    todo: "compare it with the [adapter guide](../guides/adapters.md)",
+  },
   NOT_BUILT: {
     meaning: "a built file is missing",
     todo: "`npm run build`",

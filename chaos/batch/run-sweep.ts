@@ -4,8 +4,10 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { HarnessError } from "../../harness/errors.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import { isForeign, systemOf } from "../../harness/systems/registry.ts";
 import { describeDistance } from "../../reports/limits/answer.ts";
 import type { Sweep } from "../../reports/limits/sweep.ts";
+import { subjectOf } from "../../reports/limits/sweep.ts";
 import { startSession } from "../compose/session.ts";
 import { saveSweep } from "../limits/folder.ts";
 import { type PointJob, type PointResult, runPoint } from "../limits/run-point.ts";
@@ -22,6 +24,7 @@ export interface SweepRun extends Context {
 /** Saves the sweep after each point. An interruption or a `failure` keeps the points so far. */
 export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: unknown }> {
   const { sites, levels, objectives, routeFactor, unit, conditions } = run.settings;
+  const { system } = run.settings;
   const sweep: Sweep = {
     schema: 1,
     ...run.origin,
@@ -33,10 +36,15 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
     objectives: objectives.map(({ text }) => text),
     rttsMs: sites.map(({ linkDelayMs }) => 2 * linkDelayMs),
     measurements: [],
+    ...(isForeign(system) ? await describeSystem(run) : {}),
   };
   // The levels take turns, so that a change in the machine's speed affects both alike.
   const specs = sites.flatMap((site) =>
-    levels.map((level) => ({ ...planOf({ seed: sweep.seed, level }).topology, ...site })),
+    sweep.levels.map((level) => ({
+      ...planOf({ seed: sweep.seed, level: level === 0 ? 2 : level }).topology,
+      ...site,
+      ...system,
+    })),
   );
   try {
     for (const [index, spec] of specs.entries()) {
@@ -44,7 +52,9 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
       await setImmediate(undefined, { signal: run.signal });
       const rtt = 2 * spec.linkDelayMs;
       const where = `${describeDistance(rtt, sweep)} (${rtt.toFixed(1)} ms round trip)`;
-      run.onProgress(`point ${index + 1} of ${specs.length}: Level ${spec.level} at ${where}`);
+      run.onProgress(
+        `point ${index + 1} of ${specs.length}: ${subjectOf(spec.level, sweep)} at ${where}`,
+      );
       await addPoint(sweep, spec, run);
     }
     return { sweep, failure: null };
@@ -53,8 +63,26 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
   }
 }
 
+async function describeSystem({
+  settings,
+  env,
+}: SweepRun): Promise<Pick<Sweep, "system" | "levels" | "conditions">> {
+  const system = systemOf(settings.system);
+  const version = `${system.name} ${(await system.installed?.(env)) ?? ""}`.trim();
+  const options = Object.entries(settings.system.options ?? {}).map((it) => it.join("="));
+  return {
+    system: system.name,
+    levels: [0],
+    conditions: [version, ...options, ...settings.conditions],
+  };
+}
+
 async function addPoint(sweep: Sweep, spec: ClusterSpec, run: SweepRun): Promise<void> {
-  const runDir = join(run.folder, "points", `level${spec.level}-${2 * spec.linkDelayMs}ms`);
+  const runDir = join(
+    run.folder,
+    "points",
+    `${sweep.system ?? `level${spec.level}`}-${2 * spec.linkDelayMs}ms`,
+  );
   const { impairment, samples } = run.settings;
   const job = { bed: run.origin.bed, spec, impairment, samples };
   // Only the first start has news, such as the installation of Toxiproxy.

@@ -2,15 +2,18 @@
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { FAULTLINE, quoted, shortPath } from "../../harness/command-line.ts";
+import { HarnessError } from "../../harness/errors.ts";
 import { isSimulated, usesChildProcesses, usesContainers } from "../../harness/record/beds.ts";
 import type { Gates } from "../../harness/record/types.ts";
 import { SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
 import { UsageError } from "../../harness/usage-error.ts";
-import { loadScenario } from "../plan/catalogue.ts";
+import { loadScenario, scenarioNames } from "../plan/catalogue.ts";
 import type { BedName, WorkloadName } from "../plan/choices.ts";
+import { onSystem } from "../plan/on-system.ts";
 import { type Plan, planRun } from "../plan/plan.ts";
 import { type Scenario, scenarioFrom } from "../plan/scenario.ts";
 import type { Protection } from "../plan/steps.ts";
+import { parseSystem, type SystemChoice } from "../plan/system.ts";
 import type { RunOptions, RunOutcome } from "../run/run.ts";
 import { planSwarm, profileNamed } from "../swarm/draw-plan.ts";
 import { gateArguments, withGates } from "./gate-flags.ts";
@@ -18,7 +21,7 @@ import { planRunner } from "./plan-runs.ts";
 import type { Place } from "./types.ts";
 
 /** The requested options, as plain data that can be sent to a worker thread. */
-export interface RunsAsked {
+export interface RunsAsked extends SystemChoice {
   /** A built-in scenario, a random profile or a file path. */
   readonly name: string;
   readonly bed?: BedName | undefined;
@@ -100,12 +103,18 @@ async function runLean(run: (isRecorded: boolean) => Promise<RunOutcome>): Promi
 
 /** A scenario's plans, or those that a profile draws. */
 function plansOf(
-  { name, bed: asked, level, workload, bootMs }: RunsAsked,
+  { name, bed: asked, level, workload, bootMs, ...rest }: RunsAsked,
   cwd: string,
 ): Pick<ScenarioRuns, "name" | "title" | "bed" | "planFor"> {
   const profile = profileNamed(name);
   const system = SYSTEMS.find((it) => name === `swarm/${it.name}` && "randomScenario" in it);
   if (profile !== null || system !== undefined) {
+    if ((rest.system ?? rest.options) !== undefined) {
+      throw new UsageError(
+        "a profile chooses its system itself",
+        "Leave --system and --option out.",
+      );
+    }
     if (workload !== undefined || bootMs !== 0) {
       throw new UsageError(
         "a profile draws the workload and the boot delay itself",
@@ -129,7 +138,7 @@ function plansOf(
       },
     };
   }
-  const scenario = loadScenario(/\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name);
+  const scenario = scenarioFor(name, rest, cwd);
   const bed = bedOf(scenario, asked);
   refuseLower(scenario, level);
   const options = {
@@ -142,6 +151,18 @@ function plansOf(
     bed,
     planFor: (seed) => planRun(scenario, { seed, bed, bootDelayMs: bootMs, ...options }),
   };
+}
+
+function scenarioFor(name: string, { system, options }: SystemChoice, cwd: string): Scenario {
+  const scenario = loadScenario(/\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name);
+  if ((system ?? options) === undefined) return scenario;
+  parseSystem({ system: system ?? scenario.system, options });
+  try {
+    return onSystem(scenario, { system, options }, scenarioNames().includes(name));
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    throw new NotRunnable(scenario.name, `${scenario.name}: ${error.message}`, error.hint);
+  }
 }
 
 function bedOf({ name, beds, system }: Scenario, bed: BedName | undefined): BedName {
@@ -171,6 +192,7 @@ function refuseLower({ name, level: own }: Scenario, level: Protection | undefin
 /** A simulated run repeats from its seed; a real-time run repeats from its stored plan. */
 function replayCommand(asked: RunsAsked, { seed, bed, gates }: Plan, folder: string): string {
   const words = ["run", asked.name, "--seed", String(seed), "--bed", bed];
+  if (asked.system !== undefined) words.push("--system", asked.system);
   if (!isSimulated(bed)) {
     words.push("--plan", `${folder}/plan.json`);
     if (asked.hostCommand !== undefined) words.push("--host-command", asked.hostCommand.join(" "));
@@ -180,6 +202,8 @@ function replayCommand(asked: RunsAsked, { seed, bed, gates }: Plan, folder: str
     if (!isOwn) words.push("--level", String(asked.level));
     if (asked.workload !== undefined) words.push("--workload", asked.workload);
     if (asked.bootMs !== 0) words.push("--boot-ms", String(asked.bootMs));
+    for (const option of Object.entries(asked.options ?? {}))
+      words.push("--option", option.join("="));
     words.push(...gateArguments(gates));
   }
   return [FAULTLINE, ...words.map(quoted)].join(" ");

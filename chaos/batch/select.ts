@@ -2,6 +2,7 @@
 import { readdirSync, statSync } from "node:fs";
 import { join, normalize, resolve } from "node:path";
 import { minimatch } from "minimatch";
+import { isForeign, SYSTEMS } from "../../harness/systems/registry.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { scenarioNames } from "../plan/catalogue.ts";
 
@@ -20,6 +21,12 @@ export function expandPattern(pattern: string, cwd: string): readonly string[] {
     `no scenario matches ${JSON.stringify(pattern)}`,
     "`faultline list` shows the names. Example: faultline run 'level2/*' ./scenarios",
   );
+}
+
+/** The scenarios of `--all`. Those that need an external server run only with its `--system`. */
+export function allScenarios(system: string | undefined): readonly string[] {
+  const others = SYSTEMS.filter(({ name }) => name !== system && isForeign({ system: name }));
+  return scenarioNames().filter((it) => !others.some(({ name }) => it.startsWith(`${name}/`)));
 }
 
 function matches(pattern: string, cwd: string): readonly string[] {

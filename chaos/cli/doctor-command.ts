@@ -21,13 +21,13 @@ export async function doctorCommand(
 function render(findings: readonly Finding[], isReady: boolean, { outScreen }: Shell): string {
   const paint = painter(outScreen);
   const colours = { ok: "green", warn: "yellow", missing: "red" } as const;
-  const margin = " ".repeat(22);
+  const margin = " ".repeat(26);
   const lines = findings.flatMap(({ name, state, found, hint }) => {
     const texts = [found, ...(hint === null ? [] : [hint])];
     const [first = "", ...rest] = texts.flatMap((text) =>
       wrap(escapeControls(text), outScreen.width - margin.length),
     );
-    const head = `  ${paint(colours[state], state.padEnd(8))}${name.padEnd(12)}`;
+    const head = `  ${paint(colours[state], state.padEnd(8))}${name.padEnd(16)}`;
     return [head + first, ...rest.map((line) => margin + line)];
   });
   const last = isReady ? "Ready to run." : "Not ready: fix the items marked missing.";

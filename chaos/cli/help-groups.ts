@@ -4,7 +4,7 @@ import { type Command, Help } from "@commander-js/extra-typings";
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Get started:": ["init", "doctor", "list", "schema", "completion"],
   "Run chaos tests:": ["run", "sim", "worker", "suite", "merge"],
-  "Find latency limits:": ["limits"],
+  "Measure and compare:": ["limits", "compare"],
   "Inspect results:": ["report", "trace", "replay", "shrink", "check", "audit"],
   "Run a cluster:": ["up", "status", "console", "fault", "heal", "logs", "down"],
   "Operate a running cluster:": ["migrate", "level", "drain", "undrain", "resolve", "force-boot"],

@@ -4,6 +4,7 @@ import { EXIT_STATUS } from "../../harness/check/verdict.ts";
 import { FAULTLINE, quoted, shortPath } from "../../harness/command-line.ts";
 import { commitOf, factsOfMachine } from "../../harness/record/origin.ts";
 import { createRunFolder } from "../../harness/record/run-folder.ts";
+import { loadSystem, starterOf } from "../../harness/systems/registry.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { findingsOf } from "../../reports/limits/curves.ts";
 import type { Sweep } from "../../reports/limits/sweep.ts";
@@ -57,8 +58,11 @@ export async function limitsCommand(options: LimitsOptions, shell: Shell): Promi
 }
 
 async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> {
-  const settings = settingsOf(options);
+  const system =
+    options.system === undefined ? undefined : await loadSystem(options.system, shell.cwd);
+  const settings = settingsOf({ ...options, system });
   const { bed = "local", seed = 1 } = options;
+  starterOf({ system }, bed);
   const origin = { bed, seed, commit: commitOf(shell.packageRoot), environment: factsOfMachine() };
   const folder = newFolder(origin, resolve(shell.cwd, options.out));
   const onProgress = progressTo(shell, { isQuiet: options.json });

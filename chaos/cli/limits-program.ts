@@ -4,6 +4,7 @@ import { BEDS } from "../plan/choices.ts";
 import type { End } from "./exit-status.ts";
 import type { Shell } from "./shell.ts";
 import { SITE_FLAGS } from "./site-options.ts";
+import { OPTION, SYSTEM } from "./system-options.ts";
 import { OUT_FOLDER, parseSeed } from "./values.ts";
 
 const HELP = `
@@ -14,6 +15,7 @@ Objectives:
 Examples:
   faultline limits --miles 0..600 --level 2,3 --objective "write p99 < 15ms"
   faultline limits --km 0,100,250 --loss 0.1% --bed sim
+  faultline limits --system postgres --rtt 0..20ms
   faultline limits --from .faultline/limits/latest --objective "read p50 < 2ms"
 
 Exit status:
@@ -29,6 +31,8 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
     .option("--rtt <range>", "the same as round trips: 0..20ms")
     .option("--points <n>", "distances in a range (default: 5)")
     .option(...SITE_FLAGS.routeFactor)
+    .option(...SYSTEM)
+    .option(...OPTION)
     .option("--level <list>", "protection levels (default: 2,3)")
     .option(
       "--objective <text>",

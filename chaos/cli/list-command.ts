@@ -1,3 +1,4 @@
+import { SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
 import { wrap } from "../../reports/screen.ts";
 import { describeFaults } from "../faults/registry.ts";
 import { loadScenario, scenarioNames } from "../plan/catalogue.ts";
@@ -6,12 +7,16 @@ import { type Shell, STATUS } from "./shell.ts";
 /** @throws HarnessError BAD_SCENARIO if a built-in scenario is invalid */
 export function listCommand(options: { readonly json: boolean }, shell: Shell): number {
   const scenarios = scenarioNames().map((name) => {
-    const { title, level, beds } = loadScenario(name);
-    return { name, title, level, beds };
+    const scenario = loadScenario(name);
+    const { name: system, level = scenario.level } = systemOf(scenario);
+    return { name, title: scenario.title, level, beds: scenario.beds, system };
   });
   const faults = describeFaults().map(({ fault, summary }) => ({ fault, summary }));
+  const systems = SYSTEMS.map(({ name, summary, options: own, contenders = {} }) => {
+    return { name, summary, options: Object.keys(own), compare: Object.keys(contenders) };
+  });
   if (options.json) {
-    shell.out(`${JSON.stringify({ schema: 1, scenarios, faults }, null, 2)}\n`);
+    shell.out(`${JSON.stringify({ schema: 1, scenarios, faults, systems }, null, 2)}\n`);
     return STATUS.done;
   }
   const { width } = shell.outScreen;
@@ -29,12 +34,20 @@ export function listCommand(options: { readonly json: boolean }, shell: Shell): 
   };
   const listed = scenarios.map(({ name, title, level, beds }) => {
     const notes = [
-      ...(name.includes(`level${level}`) ? [] : [`Level ${level}`]),
+      ...(level === 0 || name.includes(`level${level}`) || name.startsWith("any/")
+        ? []
+        : [`Level ${level}`]),
       ...(beds.length === 1 ? [`${beds[0]} only`] : []),
     ];
     return { name, text: notes.length === 0 ? title : `${title} (${notes.join(", ")})` };
   });
   const broken = faults.map(({ fault, summary }) => ({ name: fault, text: summary }));
-  shell.out(`Scenarios:\n${rows(listed)}\n\nFaults:\n${rows(broken)}\n`);
+  const tested = systems.map(({ name, summary, options: own, compare }) => {
+    const settings = own.length === 0 ? "" : `; options: ${own.join(", ")}`;
+    return { name, text: `${summary}${settings}; in compare: ${compare.join(", ")}` };
+  });
+  shell.out(
+    `Scenarios:\n${rows(listed)}\n\nFaults:\n${rows(broken)}\n\nSystems:\n${rows(tested)}\n`,
+  );
   return STATUS.done;
 }

@@ -50,6 +50,7 @@ function addReplay(program: Command, shell: Shell, end: End): void {
     .option("--until <event>", "stop at this event number or time (sim)")
     .option("--lines <n>", "trace rows to show before --until", parseLines, 20)
     .option("--times <n>", "number of runs (local; default: 5)", parseTimes)
+    .option("--system <file>", "the adapter file of the run, if it had one")
     .option("--host-command <command>", "run this instead of the built-in host (local)")
     .option(...OUT)
     .option(...JSON_ONLY)

@@ -2,6 +2,7 @@
 import { Argument, Command, CommanderError } from "@commander-js/extra-typings";
 import { escapeLines } from "../../harness/input/escape.ts";
 import { addClusterCommands } from "./cluster-program.ts";
+import { addCompare } from "./compare-program.ts";
 import { type End, EXIT_HELP } from "./exit-status.ts";
 import { reportFailure } from "./failure.ts";
 import { groupCommands } from "./help-groups.ts";
@@ -59,6 +60,7 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
   addWorker(program, shell, end);
   addMerge(program, shell, end);
   addLimits(program, shell, end);
+  addCompare(program, shell, end);
   addList(program, shell, end);
   addInitCommands(program, shell);
   addDoctor(program, shell, end);
@@ -93,7 +95,7 @@ function addCompletion(program: Command, shell: Shell): void {
 function addList(program: Command, shell: Shell, end: End): void {
   program
     .command("list")
-    .description("List scenarios and faults.")
+    .description("List scenarios, faults and systems.")
     .option("--json", "print one JSON document on stdout and nothing else", false)
     .action(async (options) => {
       const { listCommand } = await import("./list-command.ts");

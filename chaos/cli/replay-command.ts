@@ -6,6 +6,7 @@ import type { Difference } from "../../harness/record/first-difference.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import { commitOf } from "../../harness/record/origin.ts";
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
+import { loadSystem, requireLoaded } from "../../harness/systems/registry.ts";
 import { painter } from "../../reports/screen.ts";
 import { renderVerdict } from "../../reports/text/line.ts";
 import { planRunner } from "../batch/plan-runs.ts";
@@ -32,6 +33,7 @@ export interface ReplayCommandOptions {
   readonly lines: number;
   /** Bed `local`: repetitions. */
   readonly times?: number | undefined;
+  readonly system?: string | undefined;
   readonly hostCommand?: string | undefined;
   readonly out: string;
   readonly json: boolean;
@@ -54,6 +56,8 @@ export async function replayCommand(
   const stored = openStoredRun(given, shell.cwd);
   const { plan } = stored;
   refuseOtherBed(plan, options);
+  if (options.system !== undefined) await loadSystem(options.system, shell.cwd);
+  requireLoaded(plan.topology);
   if (stored.verdict?.document["replay"] === SUITE_REPLAY) {
     throw new UsageError(
       "a suite's record cannot be replayed from its plan",

@@ -5,6 +5,7 @@ import { shortPath } from "../../harness/command-line.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import { commitOf } from "../../harness/record/origin.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
+import { loadSystem, requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import { renderBatch, summarizeBatch } from "../../reports/batch.ts";
 import { summarizeResults } from "../../reports/ci/cases.ts";
 import type { Comparison, RunEntry, RunSummary } from "../../reports/ci/summary.ts";
@@ -16,9 +17,8 @@ import { loadSelection, planBatch, type Selection } from "../batch/plan-batch.ts
 import { prepareReports, type ReportOptions } from "../batch/reporters.ts";
 import { entryOf, runBatch } from "../batch/run-batch.ts";
 import { prepareRuns, type ScenarioRuns } from "../batch/scenario-runs.ts";
-import { expandPattern } from "../batch/select.ts";
+import { allScenarios, expandPattern } from "../batch/select.ts";
 import { readIntactSummary } from "../batch/summary-file.ts";
-import { scenarioNames } from "../plan/catalogue.ts";
 import type { BedName, WorkloadName } from "../plan/choices.ts";
 import { readDataFile } from "../plan/data-file.ts";
 import { type Plan, parsePlan } from "../plan/plan.ts";
@@ -32,6 +32,8 @@ import type { Shell } from "./shell.ts";
 import type { SeedRange } from "./values.ts";
 
 export interface RunCommandOptions extends ReportOptions, GateOptions {
+  readonly system?: string | undefined;
+  readonly option?: Readonly<Record<string, string>> | undefined;
   readonly all?: boolean;
   readonly baseline?: string | undefined;
   readonly seed?: number | undefined;
@@ -72,7 +74,9 @@ export async function runCommand(
   options: RunCommandOptions,
   shell: Shell,
 ): Promise<number> {
-  const request = readRequest(patterns, options, shell);
+  const system =
+    options.system === undefined ? undefined : await loadSystem(options.system, shell.cwd);
+  const request = readRequest(patterns, { ...options, system }, shell);
   const [first] = request.scenarios;
   const isOneRun = request.isSingle && options.seeds === undefined && first !== undefined;
   return isOneRun ? runOne(first, request, shell) : runMany(request, shell);
@@ -84,12 +88,14 @@ function readRequest(
   shell: Shell,
 ): Request {
   const names = patterns.flatMap((pattern) => expandPattern(pattern, shell.cwd));
-  if (options.all === true) names.push(...scenarioNames());
+  if (options.all === true) names.push(...allScenarios(options.system));
   const [name] = names;
   if (name === undefined) {
     throw new UsageError(
       "name a scenario, or use --all",
-      "Example: faultline run level2/kill-active",
+      options.system === undefined
+        ? "Example: faultline run level2/kill-active"
+        : "Example: faultline run any/kill-primary --system etcd",
     );
   }
   const isSingle = names.length === 1 && name === patterns[0] && options.shard === undefined;
@@ -98,6 +104,8 @@ function readRequest(
   const hostCommand = options.hostCommand?.split(" ").filter((word) => word !== "");
   const commit = commitOf(shell.packageRoot);
   const settings = {
+    system: options.system,
+    options: options.option,
     bed,
     level,
     workload,
@@ -291,6 +299,15 @@ function readPlan(
     throw new UsageError(
       `${given} has seed ${plan.seed} and bed ${plan.bed}`,
       "Leave --seed and --bed out, or leave --plan out.",
+    );
+  }
+  requireLoaded(plan.topology);
+  const isOtherSystem =
+    options.system !== undefined && systemOf(options) !== systemOf(plan.topology);
+  if (isOtherSystem || options.option !== undefined) {
+    throw new UsageError(
+      `${given} holds its system and options already`,
+      "Leave --system and --option out, or leave --plan out.",
     );
   }
   return withGates(plan, gatesFrom(options));

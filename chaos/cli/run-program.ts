@@ -5,6 +5,7 @@ import { PROFILES } from "../swarm/profiles.ts";
 import { type End, EXIT_HELP } from "./exit-status.ts";
 import { BASELINE, parseLimit, parseShare, REPORTER, SHARD } from "./report-options.ts";
 import type { Shell } from "./shell.ts";
+import { OPTION, SYSTEM } from "./system-options.ts";
 import {
   OUT_FOLDER,
   parseJobs,
@@ -22,6 +23,7 @@ The results of all runs go to <out>/summary.json. See docs/guides/ci.md.
 Examples:
   faultline run level2/kill-active
   faultline run level2/kill-active --bed sim --seeds 1..200
+  faultline run any/kill-primary --system etcd --option electionMs=500
   faultline run ./my-scenario.yaml --seed 7 --json
   faultline run 'level2/*' --max-downtime 2s --reporter junit:junit.xml
   faultline run --all --bed sim --baseline last/summary.json
@@ -52,6 +54,8 @@ export function addRun(program: Command, shell: Shell, end: End): void {
     .description("Run scenarios and print their verdicts.")
     .argument("[scenarios...]", "names (see `list`), globs, files or folders")
     .option("--all", "run every built-in scenario")
+    .option(...SYSTEM)
+    .option(...OPTION)
     .option("--seed <n>", "seed (default: random; 1 for many scenarios)", parseSeed)
     .option("--seeds <first..last>", "run each of these seeds", parseSeeds)
     .option("--jobs <n>", "parallel simulated runs (default: all cores)", parseJobs)

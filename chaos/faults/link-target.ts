@@ -78,7 +78,7 @@ function linksOf(target: string, { links, ...topology }: Topology): readonly Lin
 }
 
 function isOf(word: string, channel: string): boolean {
-  return word === channel || (word === "alink" && channel.startsWith("alink"));
+  return word === channel || ((word === "alink" || word === "peer") && channel.startsWith(word));
 }
 
 function directionOf(way: LinkTargetSpec["way"], isTurned: boolean): Direction {

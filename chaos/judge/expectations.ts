@@ -30,8 +30,8 @@ export interface ExpectationInput {
   readonly operations: VerdictDocument["operations"];
 }
 
-/** Fields of `expect` that the check `gates` covers. */
-const GATE_FIELDS: readonly string[] = [...GATE_NAMES, "intendedOutage"];
+/** Fields of `expect` that other checks cover. */
+const GATE_FIELDS: readonly string[] = [...GATE_NAMES, "intendedOutage", "violations"];
 
 type Found = Pick<CheckResult, "verdict" | "why">;
 

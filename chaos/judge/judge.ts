@@ -39,6 +39,7 @@ import { checkGates, gatesOfRun } from "./gates.ts";
 import { checkLiveness } from "./liveness.ts";
 import { outagesByDesign } from "./outages.ts";
 import { withSystemChecks } from "./system.ts";
+import { expectingViolation } from "./violations.ts";
 
 /** Judges a run that went to its end. */
 export function judge(evidence: Evidence): Judged {
@@ -55,7 +56,9 @@ function judgeOneVm(evidence: Evidence): Judged {
   const operations = read.figures?.operations ?? [];
   const run = runCheckers(evidence, operations);
   const recovery = run.recovery.figures?.recovery ?? [];
-  const builtIn = plan.checks.map((name) => checkOf(name, evidence, run));
+  const builtIn = plan.checks.map((name) =>
+    expectingViolation(checkOf(name, evidence, run), plan.expect.violations),
+  );
   const own = withSystemChecks(builtIn, evidence, operations);
   const counts = countOperations(operations);
   const expected = checkExpectations({

@@ -4,9 +4,13 @@ import { checkDurability } from "../../harness/check/durability/durability.ts";
 import { checkInvariants } from "../../harness/check/invariants.ts";
 import { operationsOf } from "../../harness/check/operations.ts";
 import { checkOneRunner } from "../../harness/check/pair/one-runner.ts";
-import type { CheckResult } from "../../harness/record/types.ts";
+import { checkProxied } from "../../harness/check/proxied.ts";
+import { HarnessError } from "../../harness/errors.ts";
+import type { CheckResult, Micros } from "../../harness/record/types.ts";
 import type { ClusterSpec, LinkDelay } from "../../harness/rig/rig.ts";
+import { has } from "../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../harness/rig/sites.ts";
+import { isForeign } from "../../harness/systems/registry.ts";
 import type { Measurement } from "../../reports/limits/sweep.ts";
 import { compareDisks } from "../run/compare-disks.ts";
 import { Incomplete, type Load } from "./load.ts";
@@ -33,7 +37,7 @@ const THROUGHPUT = { inFlight: 32, rounds: 20, minMs: 1_000 } as const;
 export async function measurePoint(experiment: Experiment): Promise<Measurement> {
   const { bed, spec } = experiment;
   const point: Measurement = {
-    level: spec.level,
+    level: isForeign(spec) ? 0 : spec.level,
     setRttMs: 2 * spec.linkDelayMs,
     rttBeforeMs: 0,
     rttAfterMs: 0,
@@ -56,6 +60,13 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
     if (!(error instanceof Incomplete)) throw error;
     point.incomplete = error.message;
   }
+  if (isForeign(spec)) {
+    await bed.rig.audit?.("divergence");
+    const { verdict, why } = checkProxied(bed.rig.events());
+    if (verdict === "pass") return point;
+    const hint = "Without the proxies there is no distance. See docs/guides/adapters.md.";
+    throw new HarnessError("ADAPTER_FAILED", why, { hint });
+  }
   addCheck(point, checkInvariants(bed.rig.events()));
   addCheck(point, checkOneRunner(bed.rig.events()).check);
   return point;
@@ -71,6 +82,7 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
     await machine.whileIdle(() => rig.until(rig.now() + IDLE_US));
     return Number(rttMs.toFixed(3));
   };
+  const startedAt = rig.now();
   let before: number | undefined;
   try {
     await untilRedundant(rig, spec, "its start");
@@ -91,7 +103,7 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
       point.writesPerSecondAt32 = (length * 1e6) / (rig.now() - began);
     });
   } finally {
-    point.falseFailovers = countFailovers(experiment);
+    point.falseFailovers = countFailovers(experiment, startedAt);
     point.rttAfterMs = await roundTrip();
     point.rttBeforeMs = before ?? point.rttAfterMs;
     const driftMs = Math.abs(point.rttAfterMs - point.rttBeforeMs);
@@ -122,7 +134,9 @@ async function impaired({ bed, impairment }: Experiment, work: () => Promise<voi
 const PASSING_STATES = new Set<unknown>(["suspended", "blocked", "pre-elected"]);
 
 /** How often the pair has dropped a host or left lockstep since it was first redundant. */
-function countFailovers({ bed }: Experiment): number {
+function countFailovers({ bed }: Experiment, began: Micros): number {
+  if (!has(bed.rig, "pair"))
+    return bed.rig.events().filter(({ what, at }) => what === "promoted" && at > began).length;
   const isProtected = bed.rig
     .events()
     .filter(({ source, what }) => source === "host a" && what === "state")
@@ -135,7 +149,7 @@ async function measureSiteLoss(experiment: Experiment, point: Measurement): Prom
   const { bed, load, spec } = experiment;
   const { rig } = bed;
   await untilRedundant(rig, spec, "a false failover");
-  if (rig.resolve("active") === "a") {
+  if (rig.resolve("active") === rig.resolve("site-a")) {
     await impaired(experiment, async () => {
       const loss = await loseActiveSite(bed, load, spec);
       point.downtimeMs = loss.downtimeMs;
@@ -143,9 +157,10 @@ async function measureSiteLoss(experiment: Experiment, point: Measurement): Prom
       point.resyncMs = await restoreSite(loss, rig, spec);
     });
   } else {
-    point.incomplete = "the VM left site a before the site loss was due";
+    point.incomplete = `the ${has(rig, "pair") ? "VM" : "primary"} left site a before the site loss was due`;
     await countLostWrites(experiment, point);
   }
+  if (!has(rig, "disks")) return;
   await rig.quiesce();
   const audit = compareDisks(rig, { name: "divergence", mustBeEqual: true });
   addCheck(point, audit.check);

@@ -3,9 +3,11 @@
 import { HarnessError } from "../../harness/errors.ts";
 import { KM_PER_MILE, ROUTE_FACTOR, rttOfMiles } from "../../harness/record/fibre.ts";
 import type { LinkDelay } from "../../harness/rig/rig.ts";
+import { isForeign, systemOf } from "../../harness/systems/registry.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { type Objective, parseObjective, samplesNeeded } from "../../reports/limits/objective.ts";
 import { parseSites, type Sites } from "../plan/sites.ts";
+import { parseSystem, type SystemChoice } from "../plan/system.ts";
 
 const AXES = ["miles", "km", "rtt"] as const;
 const SITE_FLAGS = ["quorumRtt", "failureTimeout", "lease", "assumedRtt"] as const;
@@ -65,10 +67,13 @@ type Flag = keyof typeof QUANTITIES;
 
 /** As typed. */
 export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]?: string } & {
+  readonly system?: string | undefined;
+  readonly option?: Readonly<Record<string, string>> | undefined;
   readonly objective?: readonly string[] | undefined;
 };
 
 export interface Settings {
+  readonly system: SystemChoice;
   /** One per point, nearest first. */
   readonly sites: readonly Sites[];
   readonly levels: (2 | 3)[];
@@ -91,6 +96,7 @@ export function settingsOf(flags: SweepFlags): Settings {
   }
   const levels = (flags.level ?? "2,3").split(",").map((level) => read("level", level));
   return {
+    system: systemFrom(flags),
     sites: roundTripsOf(flags, routeFactor).map((rtt) => sitesAt(rtt, flags)),
     levels: ([2, 3] as const).filter((level) => levels.includes(level)),
     objectives,
@@ -114,6 +120,19 @@ export function objectivesOf(texts: readonly string[]): readonly Objective[] {
       '--objective "write p99 < 15ms"',
     );
   });
+}
+
+function systemFrom(flags: SweepFlags): SystemChoice {
+  const choice = parseSystem({ system: flags.system, options: flags.option });
+  const { name, capabilities } = systemOf(choice);
+  if (capabilities.includes("pair")) return choice;
+  const example = "--system postgres --option promoteAfterMs=500";
+  if (!isForeign(choice)) throw badFlag(`${name} has one site, so no distance to sweep`, example);
+  const surplus = (["level", ...SITE_FLAGS] as const).find(
+    (it) => it !== "quorumRtt" && flags[it] !== undefined,
+  );
+  if (surplus === undefined) return choice;
+  throw badFlag(`${name} does not support ${flagOf(surplus)}`, example);
 }
 
 function sitesAt(rtt: number, flags: SweepFlags): Sites {

@@ -2,9 +2,9 @@
 import type { Micros } from "../../harness/record/types.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
 import { timingOf } from "../../harness/rig/sites.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import type { ActiveFault } from "../faults/fault.ts";
 import { cutSitePower } from "../faults/site-faults.ts";
-import { isRedundant } from "../timeline/converge.ts";
 import { redundantWithinMs } from "../timeline/spans.ts";
 import { Incomplete, type Load } from "./load.ts";
 import type { Testbed } from "./testbed.ts";
@@ -34,7 +34,8 @@ export async function loseActiveSite(
   const { rig } = bed;
   const [lost, surviving] = [bed.connect("a"), bed.connect("b")];
   const acks: Micros[] = [];
-  const withinMs = TAKEOVER_ALLOWANCE_MS + 2 * timingOf(spec).silence;
+  const withinMs =
+    TAKEOVER_ALLOWANCE_MS + 2 * (systemOf(spec).unnoticedMs?.(spec) ?? timingOf(spec).silence);
   /** Writes until site b has `count` acknowledgements of writes sent while `isCounted` held. */
   const probe = async (count: number, isCounted: () => boolean, failure: string): Promise<void> => {
     const deadline = rig.now() + withinMs * 1_000;
@@ -55,17 +56,18 @@ export async function loseActiveSite(
     await probe(WRITES.before, () => true, "site b was not served");
     const lastAck = acks.length - 1;
     const silence = async (): Promise<ActiveFault> => {
-      const fault = await cutSitePower.inject({ on: "a" }, rig, { images: [] });
+      const fault = await cutSitePower.inject({ on: "site-a" }, rig, { images: [] });
       rig.report("fault", {
         fault: "cut-site-power",
-        target: "a",
+        target: fault.target,
         state: "injected",
         atInjectUs: fault.at,
       });
       lost.close();
       return fault;
     };
-    const hasTakenOver = (): boolean => rig.hosts().some(({ host, runs }) => host === "b" && runs);
+    const hasTakenOver = (): boolean =>
+      rig.hosts().some(({ host, runs }) => host !== rig.topology.hosts[0] && runs);
     // The probes continue during the injection, or its duration would count as downtime.
     const [fault] = await Promise.all([
       silence(),
@@ -99,6 +101,6 @@ export async function restoreSite(
 /** @throws Incomplete */
 export async function untilRedundant(rig: Rig, spec: ClusterSpec, since: string): Promise<void> {
   const withinMs = 2 * redundantWithinMs(spec);
-  if (await rig.waitFor(() => isRedundant(rig.hosts(), spec), rig.now() + withinMs * 1_000)) return;
+  if (await rig.waitFor(() => rig.isRedundant(), rig.now() + withinMs * 1_000)) return;
   throw new Incomplete(`the pair was not redundant within ${withinMs} ms of ${since}`);
 }

@@ -1,5 +1,8 @@
 /** A cluster whose clients run in the harness process, so that one load serves every bed. */
+
+import { AdapterRig } from "../../harness/adapter/adapter-rig.ts";
 import type { ClusterSpec, Rig, SiteName } from "../../harness/rig/rig.ts";
+import { isBetweenSites } from "../../harness/rig/sites.ts";
 import { createSimConnection } from "../../harness/sim/sim-connection.ts";
 import { startParts } from "../../harness/sim/start-sim.ts";
 import {
@@ -55,14 +58,19 @@ export function simulatedTestbed(spec: ClusterSpec): Testbed {
 }
 
 function realTestbed(rig: Rig): Testbed {
+  const link =
+    rig.topology.links.find((it) => isBetweenSites(it, rig.topology)) ?? rig.topology.links[0];
   return {
     rig,
     isRealTime: true,
     roundTrips(count) {
       invariant(rig.roundTrips !== undefined, "real links run through a proxy");
-      return rig.roundTrips(MIRROR_LINK, count);
+      return rig.roundTrips(link?.id ?? MIRROR_LINK, count);
     },
-    connect: (site, events) => createConnection(atSite(rig.clients?.() ?? [], site), events),
+    connect: (site, events) =>
+      rig instanceof AdapterRig
+        ? rig.connect(events)
+        : createConnection(atSite(rig.clients?.() ?? [], site), events),
   };
 }
 

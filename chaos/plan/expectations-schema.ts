@@ -58,6 +58,8 @@ const ofOneVm = v.strictObject({
   maxWriteLatencyMs: v.optional(perBed(limitMs)),
   /** Why the service is meant to stop. Exempts the scenario from gate flags. */
   intendedOutage: v.optional(v.pipe(v.string(), v.nonEmpty("must give the reason"))),
+  /** Checks that must fail, in a scenario that shows a known weakness. */
+  violations: v.optional(v.array(v.picklist(["linearizability", "durability"]))),
   /** Client sessions that a switch reset. */
   resets: v.optional(countOrRange),
   /** Operations of the whole run that were refused (`fail`), or that nobody knows the end of (`info`). */

@@ -163,13 +163,13 @@ export function sharedByVms<Load extends { readonly probePeriodMs: number }>(
 }
 
 function loadOf(
-  { clients, calmMs, workload, swarm }: Scenario,
+  { clients, calmMs, workload, swarm, system }: Scenario,
   options: PlanOptions,
 ): { readonly probePeriodMs: number; readonly [field: string]: unknown } {
   const { seed, bed } = options;
   const name = options.workload ?? workload;
   const { count, ...places } = clients;
-  const load = workloadFor(name, { bed, seed, clients: places, swarm });
+  const load = workloadFor(name, { bed, seed, clients: places, swarm, system });
   const { spec } = load;
   const given = { clients: count ?? spec.clients, calmMs: calmMs ?? spec.calmMs };
   return { name, ...load, spec: { ...spec, ...given } };

@@ -3,8 +3,9 @@
 import { parse } from "node:path";
 import * as v from "valibot";
 import { duration, wholeNumber } from "../../harness/input/quantities.ts";
+import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { indexOfVm } from "../../harness/rig/vm-view.ts";
-import { systemOf } from "../../harness/systems/registry.ts";
+import { requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import { isSilentOnDisk } from "../faults/fault.ts";
 import { BEDS, CHECKS, WORKLOADS } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
@@ -13,6 +14,7 @@ import { parseOptions } from "./problems.ts";
 import { scenarioStepsSchema, spanSchema } from "./steps.ts";
 import {
   clusterLevelSchema,
+  type Demands,
   defaultChecks,
   parseSystem,
   type Refusal,
@@ -105,13 +107,14 @@ const scenarioSchema = v.pipe(
   }),
   v.transform((given) => selectSystem(given)),
   refusing((given) => {
-    const unknown = mistakeOf(() => systemOf(given));
+    const unknown = mistakeOf(() => [systemOf(given), requireLoaded(given)]);
     const why = unknown ?? mistakeOf(() => parseSystem(given));
     return why === null ? [] : [{ keys: [unknown === null ? "options" : "system"], why }];
   }),
   v.transform((given) => ({
     ...given,
     beds: given.beds ?? BEDS.filter((bed) => bed in systemOf(given).start),
+    listsChecks: given.checks !== undefined,
     checks: given.checks ?? defaultChecks(systemOf(given)),
     converge: given.converge ?? (given.budget === "outside" ? "safety-only" : "service"),
     budget: given.budget ?? (isOutsideBudget(given.converge) ? "outside" : "inside"),
@@ -154,22 +157,27 @@ const scenarioSchema = v.pipe(
     ),
     ["clients"],
   ),
-  refusing((given) => {
-    const unsupported = unsupportedIn(given, systemOf(given));
-    if (unsupported.length > 0) return unsupported;
-    const specOf = () => clusterSpec(given.topology, { ...given, seed: 0 });
-    const unfit = mistakeOf(specOf);
-    if (unfit !== null) return [{ keys: ["topology"], why: unfit }];
-    const topology = specOf();
-    for (const vm of Object.keys(given.expect.vms ?? {})) {
-      const why = mistakeOf(() => indexOfVm(vm, systemOf(given).topology(topology)));
-      if (why !== null) return [{ keys: ["expect", "vms", vm], why }];
-    }
-    return missingTargets({ ...given, topology }).map(({ step, field, why }) => {
-      return { keys: ["steps", step, field], why };
-    });
-  }),
+  refusing((given) => refusalsOf(given)),
 );
+
+/** What the scenario asks for that its system does not have. */
+export function refusalsOf(
+  given: v.InferOutput<typeof scenarioFields> & Demands & Pick<ClusterSpec, "level">,
+): readonly Refusal[] {
+  const unsupported = unsupportedIn(given, systemOf(given));
+  if (unsupported.length > 0) return unsupported;
+  const specOf = () => clusterSpec(given.topology, { ...given, seed: 0 });
+  const unfit = mistakeOf(specOf);
+  if (unfit !== null) return [{ keys: ["topology"], why: unfit }];
+  const topology = specOf();
+  for (const vm of Object.keys(given.expect.vms ?? {})) {
+    const why = mistakeOf(() => indexOfVm(vm, systemOf(given).topology(topology)));
+    if (why !== null) return [{ keys: ["expect", "vms", vm], why }];
+  }
+  return missingTargets({ ...given, topology }).map(({ step, field, why }) => {
+    return { keys: ["steps", step, field], why };
+  });
+}
 
 /** A validation step that reports each refusal at its field. */
 function refusing<Input>(find: (input: Input) => readonly Refusal[]): v.RawCheckAction<Input> {

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
-import { SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
+import { requireLoaded, SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
 import { needsOfFault } from "../faults/registry.ts";
 import { CHECKS, type CheckName } from "./choices.ts";
 import type { Expectations } from "./expectations-schema.ts";
@@ -47,6 +47,7 @@ export type SystemChoice = Pick<ClusterSpec, "system" | "options">;
  */
 export function parseSystem({ system, options = {} }: SystemChoice): SystemChoice {
   const definition = systemOf({ system });
+  requireLoaded({ system });
   const names = Object.keys(definition.options).join(", ");
   const hint = `The options of ${definition.name}: ${names === "" ? "none" : names}.`;
   const parsed = parseOptions(v.strictObject(definition.options), options, hint);
@@ -96,7 +97,7 @@ export interface Refusal {
   readonly why: string;
 }
 
-interface Demands {
+export interface Demands {
   readonly steps: readonly (ScenarioStep | PlanStep)[];
   readonly checks: readonly CheckName[];
   readonly converge: string;
@@ -132,6 +133,10 @@ export function unsupportedIn(asked: Demands, system: SystemDefinition): readonl
   for (const name of asked.checks) demand(`the check ${name}`, CHECK_NEEDS[name], "checks");
   for (const name of Object.keys(asked.expect)) {
     demand(`expect.${name}`, EXPECTATION_NEEDS[name], "expect", name);
+  }
+  for (const name of asked.expect.violations ?? []) {
+    if (asked.checks.includes(name)) continue;
+    refusals.push({ keys: ["expect", "violations"], why: `${name} must be among the checks` });
   }
   state(asked.converge, "converge");
   return refusals;

@@ -1,9 +1,11 @@
 /** Cluster options: one schema for a scenario's `topology`, for flags and for `startCluster`. */
 
+import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
+import { HarnessError } from "../../harness/errors.ts";
 import { duration, wholeNumber } from "../../harness/input/quantities.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
-import { systemOf } from "../../harness/systems/registry.ts";
+import { isForeign, systemOf } from "../../harness/systems/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from "./choices.ts";
 import { admitDr, drEntries } from "./dr.ts";
@@ -48,7 +50,9 @@ export function clusterSpec(
   topology: v.InferOutput<typeof topologySchema>,
   { seed, level, ...system }: Run,
 ): ClusterSpec {
-  const { preferred } = topology;
+  const isOwn = !isForeign(system);
+  if (!isOwn) refuseOwnFields({ ...topology, level }, systemOf(system).name);
+  const preferred = isOwn ? topology.preferred : "a";
   const random = forkRandom(seed, "plan/preferred").below(2) === 0 ? "a" : "b";
   const spec: ClusterSpec = admitVms({
     ...topology,
@@ -85,4 +89,19 @@ export function parseClusterSpec(options: object, run: Run): ClusterSpec {
     parseOptions(schema, given, "See Topology in docs/reference/scenarios.md."),
     run,
   );
+}
+
+/** Of the topology, only distances apply to an adapter's system. Ignoring the rest would mislead. */
+function refuseOwnFields(fields: object, name: string): void {
+  const defaults: Record<string, unknown> = { ...v.parse(topologySchema, {}), level: 2 };
+  const surplus = Object.entries(fields).filter(([field, value]) => {
+    if (value === undefined || ["switches", "linkDelayMs", "quorumRtt"].includes(field))
+      return false;
+    return field === "preferred" ? value === "b" : !isDeepStrictEqual(value, defaults[field]);
+  });
+  if (surplus.length === 0) return;
+  const message = `${name} does not support ${surplus.map(([field]) => field).join(", ")}`;
+  throw new HarnessError("BAD_SCENARIO", message, {
+    hint: "Set the system's own options instead.",
+  });
 }

@@ -1,4 +1,5 @@
 import type { WorkloadSpec } from "../../harness/rig/rig.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
 import type { BedName, WorkloadName } from "./choices.ts";
 
@@ -46,6 +47,7 @@ export function workloadFor(
     readonly seed: number;
     readonly clients: Required<Pick<WorkloadSpec, "sites" | "keys">>;
     readonly swarm: boolean;
+    readonly system?: string | undefined;
   },
 ): {
   readonly spec: Required<WorkloadSpec>;
@@ -59,5 +61,9 @@ export function workloadFor(
   const load = { kind, clients, thinkMs, valueBytes, warmUpMs, calmMs, seed: of.seed };
   const spec = { ...load, ...of.clients };
   const isSeldom = of.swarm && of.bed === "sim";
-  return { spec, afterServiceMs, probePeriodMs: isSeldom ? SWARM_PROBE : probePeriodMs };
+  return {
+    spec,
+    afterServiceMs,
+    probePeriodMs: isSeldom ? SWARM_PROBE : (systemOf(of).probePeriodMs ?? probePeriodMs),
+  };
 }

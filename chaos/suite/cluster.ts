@@ -178,7 +178,10 @@ class SuiteCluster implements Cluster {
 
   async load(name: WorkloadName = "reference"): Promise<void> {
     const { bed, seed } = this.#plan;
-    const workload = sharedByVms(loadOf(name, { bed, seed }), this.#plan.topology);
+    const workload = sharedByVms(
+      loadOf(name, { system: this.#plan.topology.system, bed, seed }),
+      this.#plan.topology,
+    );
     this.#plan = { ...this.#plan, workload };
     this.#workload = await this.#rig.startWorkload(workload.spec);
     await this.run(workload.spec.warmUpMs);

@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto";
 import * as v from "valibot";
 import { escapeControls } from "../../harness/input/escape.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
-import { systemOf } from "../../harness/systems/registry.ts";
+import { starterOf, systemOf } from "../../harness/systems/registry.ts";
 import { BEDS, type BedName, SWITCHES, type WorkloadName } from "../plan/choices.ts";
 import { didYouMean } from "../plan/nearest.ts";
 import { type Plan, seedSchema, sharedByVms } from "../plan/plan.ts";
@@ -91,6 +91,7 @@ export function planOf(options: ClusterOptions): Plan {
     ...knownOptions(options, { ...optionsSchema.entries, ...topologyEntries }),
   };
   const topology = parseClusterSpec(fields, parsed);
+  starterOf(topology, bed);
   return {
     schema: 1,
     scenario: name,
@@ -98,7 +99,7 @@ export function planOf(options: ClusterOptions): Plan {
     seed,
     bed,
     topology,
-    workload: sharedByVms(loadOf("short", { bed, seed }), topology),
+    workload: sharedByVms(loadOf("short", { system: topology.system, bed, seed }), topology),
     steps: [],
     converge: "duplex",
     budget: "inside",
@@ -111,7 +112,7 @@ export function planOf(options: ClusterOptions): Plan {
 
 export function loadOf(
   name: WorkloadName,
-  by: { readonly bed: BedName; readonly seed: number },
+  by: { readonly bed: BedName; readonly seed: number; readonly system?: string | undefined },
 ): Plan["workload"] {
   const clients = { sites: ["a"], keys: "shared" } as const;
   const { spec, ...times } = workloadFor(name, { ...by, clients, swarm: false });

@@ -34,7 +34,7 @@ export function isServed(rig: Rig): boolean {
 export function describeViews(views: readonly HostView[]): string {
   const word = ({ host, alive, derived, right, runs }: HostView): string =>
     alive
-      ? `${host} ${derived ?? "silent"}, right ${right ?? "unknown"}${runs ? ", runs the VM" : ""}`
+      ? `${host} ${derived ?? "silent"}${right === null ? "" : `, right ${right}`}${runs && derived !== "primary" ? ", runs the VM" : ""}`
       : `${host} down`;
   return views.map(word).join("; ");
 }

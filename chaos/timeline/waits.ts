@@ -36,7 +36,7 @@ export function createCondition(when: When, context: WaitContext): () => boolean
     case "answered":
       return saw((event) => isSaid(event, "operator", "done"));
     case "takeover":
-      return saw((event) => isSaid(event, "vm", "announced"));
+      return saw((event) => isSaid(event, "vm", "announced") || event.what === "promoted");
     case "service":
       return () => isServed(rig);
     case "duplex": {

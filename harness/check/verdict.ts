@@ -8,6 +8,9 @@ export const EXIT_STATUS = {
   broken: 3,
 } as const satisfies Record<Verdict, number>;
 
+/** Begins the `why` of a check that passed because the scenario expects it to be violated. */
+export const EXPECTED_VIOLATION = "violated as expected: ";
+
 const SEVERITY = { pass: 0, unknown: 1, fail: 2 } as const satisfies Record<
   CheckResult["verdict"],
   number

@@ -7,6 +7,7 @@ import { HarnessError } from "../errors.ts";
 import { findOnPath, locateProxy } from "../proxy/find-proxy.ts";
 import { availableResources } from "../resources.ts";
 import { measureFlush, measureLoop, measureProxy, type Times } from "./measure.ts";
+import { findServers } from "./servers.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -37,7 +38,7 @@ export async function diagnose(folder: string, env: Env): Promise<readonly Findi
     checkMemory(memoryMiB),
     checkFolder(folder),
   ];
-  return [...checks, ...(await measured(checks, folder, env))];
+  return [...checks, ...(await measured(checks, folder, env)), ...(await findServers(env))];
 }
 
 function checkNode(): Finding {

@@ -9,8 +9,17 @@ import type { Endpoint } from "../../node/ports/process-file.ts";
 
 export type ProbeResult = "answered" | "closed" | "refused" | "silent";
 
+export interface ProbeTarget extends Endpoint {
+  /** Replaces the question for a listener that is not ours. */
+  readonly ping?: string | Uint8Array | undefined;
+}
+
+export function questionFor({ ping }: ProbeTarget): string | Uint8Array {
+  return ping ?? QUESTION;
+}
+
 /** @param silentAfterMs without a byte or an end in this time it counts as silent */
-export function probeLink(link: Endpoint, silentAfterMs: number): Promise<ProbeResult> {
+export function probeLink(link: ProbeTarget, silentAfterMs: number): Promise<ProbeResult> {
   return new Promise((resolve) => {
     const socket = connect({ host: link.address, port: link.port });
     const end = (result: ProbeResult): void => {
@@ -19,7 +28,7 @@ export function probeLink(link: Endpoint, silentAfterMs: number): Promise<ProbeR
       resolve(result);
     };
     const timer = setTimeout(() => end("silent"), silentAfterMs);
-    socket.on("connect", () => socket.write(QUESTION));
+    socket.on("connect", () => socket.write(questionFor(link)));
     socket.on("data", () => end("answered"));
     socket.on("end", () => end("closed"));
     socket.on("error", (error: NodeJS.ErrnoException) => {

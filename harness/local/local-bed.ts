@@ -127,10 +127,14 @@ export abstract class LocalBed implements Rig {
   resolve(target: TargetWord, vm?: string): string {
     return resolveTarget(target, {
       topology: this.topology,
-      active: this.run.views.active((host) => this.alive(host), vm),
+      active: this.active(vm),
       random: this.#random,
       named: (name) => this.run.child(name).name,
     });
+  }
+
+  protected active(vm?: string): string | null {
+    return this.run.views.active((host) => this.alive(host), vm);
   }
 
   events(): readonly RunEvent[] {

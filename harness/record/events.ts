@@ -20,6 +20,7 @@ export interface EventStates {
 type HarnessEvent =
   | "asked"
   | "audit"
+  | "connections"
   | "converged"
   | "exit"
   | "handed-over"
@@ -29,8 +30,11 @@ type HarnessEvent =
   | "not-reached"
   | "not-redundant"
   | "passed-over"
+  | "promoted"
   | "proof"
+  | "redundancy"
   | "stray-output"
+  | "system"
   | "teardown"
   | "threw"
   | "violation";

@@ -30,6 +30,10 @@ export interface SystemDefinition {
   randomScenario?(seed: number): Fields;
   /** Configurations that `faultline compare` offers, by name. */
   readonly contenders?: Readonly<Record<string, Contender>>;
+  /** Replaces the bed's time between two writes of the probe. */
+  readonly probePeriodMs?: number;
+  /** The version of the external server that the system needs. Throws SERVER_NOT_FOUND. */
+  installed?(env: StartContext["env"]): Promise<string | undefined>;
   /** The timeouts that decide how long a failover takes, in milliseconds by name. */
   timeouts?(spec: ClusterSpec): Readonly<Record<string, number>>;
 }
@@ -73,6 +77,7 @@ export interface SystemFindings {
   readonly checks: readonly CheckResult[];
   /** Stored in the verdict under `system`. */
   readonly figures?: Readonly<Record<string, number | null>>;
+  readonly name?: string;
   readonly version?: string;
   /** Sentences that reports print with the figures. */
   readonly notes?: readonly string[];

@@ -1,15 +1,60 @@
 /** The systems that Faultline can test. */
+
+import { resolve } from "node:path";
+import { defineSystem, recordedSystem } from "../adapter/definition.ts";
+import { importAdapter } from "../adapter/load.ts";
 import { HarnessError } from "../errors.ts";
 import { BEDS, type BedName } from "../record/beds.ts";
-import type { StartContext, SystemDefinition } from "../rig/definition.ts";
+import type { StartContext, StartSystem, SystemDefinition } from "../rig/definition.ts";
 import type { ClusterSpec, Rig } from "../rig/rig.ts";
+import { etcd } from "./etcd.ts";
 import { pair } from "./pair/definition.ts";
 import { pool } from "./pool/definition.ts";
+import { postgres } from "./postgres/postgres.ts";
+import { redisSentinel } from "./redis-sentinel.ts";
 
-export const SYSTEMS: readonly SystemDefinition[] = [pair, pool];
+export const SYSTEMS: readonly SystemDefinition[] = [
+  pair,
+  pool,
+  ...[etcd, redisSentinel, postgres].map(defineSystem),
+];
+
+/** Adapters by the absolute path of their file. */
+const loaded = new Map<string, SystemDefinition>();
+
+export function isAdapterFile(system: string): boolean {
+  return /[./]/.test(system);
+}
+
+/**
+ * Imports an adapter file, and returns the name under which `systemOf` finds the system. Call it
+ * only with what the user typed: a scenario or a stored plan is data and must not execute code.
+ *
+ * @throws HarnessError BAD_SCENARIO
+ */
+export async function loadSystem(system: string, cwd: string): Promise<string> {
+  if (!isAdapterFile(system)) return systemOf({ system }).name;
+  const path = resolve(cwd, system);
+  if (!loaded.has(path)) loaded.set(path, defineSystem(await importAdapter(path)));
+  return path;
+}
+
+/** A system that an adapter runs, as opposed to one of Faultline's own. */
+export function isForeign(choice: Pick<ClusterSpec, "system">): boolean {
+  return !systemOf(choice).capabilities.includes("vm");
+}
+
+/** @throws HarnessError BAD_SCENARIO for an adapter file that the user has not named */
+export function requireLoaded({ system = "" }: Pick<ClusterSpec, "system">): void {
+  if (!isAdapterFile(system) || loaded.has(system)) return;
+  throw new HarnessError("BAD_SCENARIO", `the adapter ${system} must be given with --system`, {
+    hint: "Faultline runs no code that only a scenario or plan names.",
+  });
+}
 
 /** @throws HarnessError BAD_SCENARIO for an unknown name */
 export function systemOf({ system = pair.name }: Pick<ClusterSpec, "system">): SystemDefinition {
+  if (isAdapterFile(system)) return loaded.get(system) ?? recordedSystem(system);
   const found = SYSTEMS.find(({ name }) => name === system);
   if (found !== undefined) return found;
   const names = SYSTEMS.map(({ name }) => name).join(", ");
@@ -28,9 +73,15 @@ export async function startSystem(
   spec: ClusterSpec,
   context: StartContext,
 ): Promise<Rig> {
-  const system = systemOf(spec);
+  requireLoaded(spec);
+  return starterOf(spec, bed)(spec, context);
+}
+
+/** @throws HarnessError BAD_SCENARIO if the system does not run in this bed */
+export function starterOf(choice: Pick<ClusterSpec, "system">, bed: BedName): StartSystem {
+  const system = systemOf(choice);
   const start = system.start[bed];
-  if (start !== undefined) return start(spec, context);
+  if (start !== undefined) return start;
   throw new HarnessError("BAD_SCENARIO", `${system.name} does not run in bed ${bed}`, {
     hint: `Use bed ${bedsOf(system).join(" or ")}.`,
   });

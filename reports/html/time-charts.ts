@@ -8,6 +8,7 @@ import { chart, decades } from "./chart.ts";
 import { legend, note, section } from "./parts.ts";
 import { type Content, type Html, html } from "./template.ts";
 
+const RUNS_VM = { label: "runs the VM", colour: "linear-gradient(transparent 65%, var(--text) 0)" };
 const AUDIT = { label: "paused for the disk audit", colour: "var(--line)" };
 
 const LATENCIES = [
@@ -118,7 +119,7 @@ function hostLanes(timeline: Timeline): Html {
   });
   return html`${legend([
     ...new Set(states.map(({ state }) => STATE_GROUPS[state])),
-    { label: "runs the VM", colour: "linear-gradient(transparent 65%, var(--text) 0)" },
+    ...(states.some(({ runsVm }) => runsVm) ? [RUNS_VM] : []),
     { label: "fault active", colour: "color-mix(in srgb, var(--red) 20%, transparent)" },
     ...(timeline.auditPauses.length > 0 ? [AUDIT] : []),
   ])}${lanes}`;

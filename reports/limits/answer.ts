@@ -3,6 +3,7 @@ import { KM_PER_MILE, milesOfRtt } from "../../harness/record/fibre.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
 import { samplesNeeded } from "./objective.ts";
 import type { Sweep } from "./sweep.ts";
+import { subjectOf } from "./sweep.ts";
 
 type Scale = Pick<Sweep, "unit" | "routeFactor">;
 
@@ -18,7 +19,9 @@ export function describeDistance(rttMs: number, scale: Scale): string {
 /** One sentence for all levels. */
 export function answerOf(findings: Findings): string {
   const goals = findings.objectives.map(({ text }) => text).join(" and ");
-  const clauses = findings.curves.map((curve) => `Level ${curve.level} ${clause(curve, findings)}`);
+  const clauses = findings.curves.map(
+    (curve) => `${subjectOf(curve.level, findings.sweep)} ${clause(curve, findings)}`,
+  );
   return `For ${goals}, ${clauses.join("; ")}.`;
 }
 
@@ -56,12 +59,12 @@ export function warningsOf({ sweep, curves, objectives }: Findings): readonly st
   }
   for (const { level, points, marginal } of curves) {
     for (const { setRttMs, overload, incomplete, violations, falseFailovers } of points) {
-      const where = `Level ${level} at ${describeDistance(setRttMs, sweep)}`;
+      const where = `${subjectOf(level, sweep)} at ${describeDistance(setRttMs, sweep)}`;
       warnings.push(...violations.map((why) => `${where} FAILED a safety check: ${why}.`));
       if (incomplete !== null) warnings.push(`${where}: ${incomplete}.`);
       if (falseFailovers > 0) {
         warnings.push(
-          `${where} lost protection without a failure, so its latencies may include unmirrored requests. Try a longer --failure-timeout.`,
+          `${where} lost protection without a failure, so its latencies may include unmirrored requests. Try a longer ${level === 0 ? "timeout in --option" : "--failure-timeout"}.`,
         );
       }
       if (overload.length > 0) {
@@ -71,11 +74,11 @@ export function warningsOf({ sweep, curves, objectives }: Findings): readonly st
     const results = points.filter(({ usable }) => usable).map(({ meets }) => meets);
     if (results.includes(false) && results.lastIndexOf(true) > results.indexOf(false)) {
       warnings.push(
-        `Level ${level} passes again beyond its first failing point, so noise may have set the limit. Repeat with more --samples.`,
+        `${subjectOf(level, sweep)} passes again beyond its first failing point, so noise may have set the limit. Repeat with more --samples.`,
       );
     } else if (marginal) {
       warnings.push(
-        `Level ${level}: the limit's interval crosses an end of the measured range. Repeat with a wider range or more --samples.`,
+        `${subjectOf(level, sweep)}: the limit's interval crosses an end of the measured range. Repeat with a wider range or more --samples.`,
       );
     }
   }
@@ -88,7 +91,7 @@ export function describeFit({ fit }: Curve): string {
   return `write p50 = ${fit.slope.toFixed(2)} × round trip ${offset}`;
 }
 
-export function describeSetup({ bed, proxy, routeFactor, conditions }: Sweep): string {
+export function describeSetup({ bed, proxy, routeFactor, conditions, system }: Sweep): string {
   const links = bed === "sim" ? "modelled links and disks, no CPU cost" : proxy;
-  return `${[`Bed ${bed} (${links})`, `route factor ${routeFactor}`, ...conditions].join(", ")}.`;
+  return `${[`Bed ${bed} (${links})`, `route factor ${routeFactor}`, ...conditions].join(", ")}.${system === undefined ? "" : " SIGKILL is not a power loss for this system."}`;
 }

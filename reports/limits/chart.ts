@@ -145,10 +145,10 @@ function guides({ findings: { sweep }, objective, colours }: Panel, frame: Frame
   ];
 }
 
-function levelMarks({ findings, objective, colours }: Panel, level: 2 | 3): Plot.Markish {
+function levelMarks({ findings, objective, colours }: Panel, level: number): Plot.Markish {
   const { sweep, curves } = findings;
   const { metric, bound, text } = objective;
-  const stroke = colours[level];
+  const stroke = colours[level < 3 ? 2 : 3];
   const at = { x: "rtt", y: "value", stroke };
   const usable = { ...at, filter: "usable", sort: "rtt" };
   const series = seriesOf(sweep, level, metric);
@@ -159,11 +159,11 @@ function levelMarks({ findings, objective, colours }: Panel, level: 2 | 3): Plot
   return [
     Plot.line(medians, { ...usable, strokeDasharray: "4 3", strokeWidth: 1 }),
     Plot.ruleX(series, { x: "rtt", y1: "low", y2: "high", stroke, opacity: 0.4, clip: true }),
-    Plot.line(series, { ...usable, strokeWidth: level === 2 ? 3 : 1.5 }),
+    Plot.line(series, { ...usable, strokeWidth: level < 3 ? 3 : 1.5 }),
     Plot.dot(series, {
       ...at,
-      r: level === 2 ? 5 : 3,
-      symbol: level === 2 ? "circle" : "square",
+      r: level < 3 ? 5 : 3,
+      symbol: level < 3 ? "circle" : "square",
       fill: (datum: Datum) => (datum.usable ? stroke : colours.background),
     }),
     limits.map(({ rttMs: x }) => [
@@ -171,7 +171,7 @@ function levelMarks({ findings, objective, colours }: Panel, level: 2 | 3): Plot
       Plot.text([describeDistance(x, sweep)], {
         x,
         y: 0,
-        dy: level === 2 ? -10 : -26,
+        dy: level < 3 ? -10 : -26,
         fill: stroke,
         fontWeight: "bold",
         ...outline(colours),
@@ -195,12 +195,15 @@ function legend({ findings, objective, colours }: Panel, data: readonly Datum[])
   const corner = { frameAnchor: "bottom-left" } as const;
   return [
     sweep.levels.map((level, index) =>
-      Plot.text([level === 2 ? "● Level 2 (mirrored disk)" : "■ Level 3 (lockstep)"], {
-        ...corner,
-        dx: 170 * index - 44,
-        dy: 56,
-        fill: colours[level],
-      }),
+      Plot.text(
+        [level < 3 ? `● ${sweep.system ?? "Level 2 (mirrored disk)"}` : "■ Level 3 (lockstep)"],
+        {
+          ...corner,
+          dx: 170 * index - 44,
+          dy: 56,
+          fill: colours[level < 3 ? 2 : 3],
+        },
+      ),
     ),
     Plot.text([notes.join(", ")], { ...corner, dx: -44, dy: 74, fill: colours.guide }),
   ];

@@ -7,6 +7,7 @@ import { answerOf, describeDistance, describeFit, describeSetup, warningsOf } fr
 import { type Palette, panel } from "./chart.ts";
 import { columnsOf, LEGEND } from "./columns.ts";
 import type { Curve, Findings } from "./curves.ts";
+import { subjectOf } from "./sweep.ts";
 
 const TITLE = "How far apart can the sites be?";
 const THEME: Palette = {
@@ -37,7 +38,7 @@ export function renderLimitsPage(findings: Findings): string {
     ),
     curves.map(({ level, points }) =>
       section(
-        `Level ${level}`,
+        `${subjectOf(level, sweep)}`,
         table(
           columns.map(({ head }) => head),
           points.map((point) => columns.map(({ cell }) => cell(point))),
@@ -57,5 +58,9 @@ function cardOf(curve: Curve, { sweep }: Findings): Card {
     below: "not met",
     unknown: "unknown",
   };
-  return { label: `Level ${level} limit`, value: values[outcome], detail: describeFit(curve) };
+  return {
+    label: `${subjectOf(level, sweep)} limit`,
+    value: values[outcome],
+    detail: describeFit(curve),
+  };
 }

@@ -3,7 +3,8 @@ import * as v from "valibot";
 
 const amount = v.pipe(v.number(), v.finite(), v.minValue(0));
 const samples = v.array(amount);
-const level = v.picklist([2, 3]);
+/** 0: the system of an adapter. */
+const level = v.picklist([0, 2, 3]);
 
 const measurementSchema = v.object({
   level,
@@ -33,6 +34,8 @@ export const sweepSchema = v.object({
   schema: v.literal(1),
   commit: v.string(),
   environment: v.record(v.string(), v.unknown()),
+  /** Absent for the pair. */
+  system: v.optional(v.string()),
   bed: v.string(),
   proxy: v.string(),
   seed: amount,
@@ -50,6 +53,11 @@ export const sweepSchema = v.object({
 
 export type Measurement = v.InferOutput<typeof measurementSchema>;
 export type Sweep = v.InferOutput<typeof sweepSchema>;
+
+/** What a curve is about, as reports name it. */
+export function subjectOf(protection: number, { system }: Sweep): string {
+  return system ?? `Level ${protection}`;
+}
 
 export function measuredRtt({ rttBeforeMs, rttAfterMs }: Measurement): number {
   return (rttBeforeMs + rttAfterMs) / 2;

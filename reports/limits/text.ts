@@ -4,6 +4,7 @@ import { painter, type Screen, wrap } from "../screen.ts";
 import { answerOf, describeFit, describeSetup, warningsOf } from "./answer.ts";
 import { columnsOf, LEGEND } from "./columns.ts";
 import type { Findings, Point } from "./curves.ts";
+import { subjectOf } from "./sweep.ts";
 
 export function renderLimits(findings: Findings, screen: Screen): string {
   const paint = painter(screen);
@@ -12,7 +13,10 @@ export function renderLimits(findings: Findings, screen: Screen): string {
     paint("bold", paragraph(answerOf(findings))),
     ...findings.curves
       .filter(({ points }) => points.length > 0)
-      .map((it) => `Level ${it.level}: ${describeFit(it)}\n${table(it.points, findings, screen)}`),
+      .map(
+        (it) =>
+          `${subjectOf(it.level, findings.sweep)}: ${describeFit(it)}\n${table(it.points, findings, screen)}`,
+      ),
     warningsOf(findings)
       .map((warning) => paint("yellow", paragraph(warning)))
       .join("\n"),

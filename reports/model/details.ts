@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { EXPECTED_VIOLATION } from "../../harness/check/verdict.ts";
 import { HarnessError } from "../../harness/errors.ts";
 import { concerns, linesOfVm } from "../../harness/record/by-vm.ts";
 import { eventLines, historyLines, type Truncation } from "../../harness/record/reader.ts";
@@ -48,7 +49,11 @@ export function readDetails({ verdict, record }: ReportedRun): RunDetails {
   const traffic = trafficOf(history());
   let conflicts: readonly ConflictView[] = [];
   if (
-    verdict.checks.some((check) => check.name === "linearizability" && check.verdict === "fail")
+    verdict.checks.some(
+      (check) =>
+        check.name === "linearizability" &&
+        (check.verdict === "fail" || check.why.startsWith(EXPECTED_VIOLATION)),
+    )
   ) {
     try {
       conflicts = conflictsOf([...history()], events, verdict.splitBrain !== undefined);

@@ -27,7 +27,8 @@ export interface Matrix {
  * active host with kills of the standby. Simulated and real times are not pooled either.
  */
 export function matrixOf(runs: readonly VerdictDocument[]): Matrix {
-  const columnOf = ({ level, bed }: VerdictDocument): string => `Level ${level} (${bed})`;
+  const columnOf = ({ level, bed, system }: VerdictDocument): string =>
+    `${level === 0 ? system?.name : `Level ${level}`} (${bed})`;
   const columns = [...new Set(runs.map(columnOf))].sort();
   const groups = groupBy(runs, ({ scenario }) => scenario.replace(/^level\d\//, ""));
   const rows = [...groups].map(([name, group]) => ({

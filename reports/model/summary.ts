@@ -1,5 +1,6 @@
 /** A verdict in words. The terminal and the HTML report both render this, so they agree. */
 
+import { EXPECTED_VIOLATION } from "../../harness/check/verdict.ts";
 import { storedCommand } from "../../harness/command-line.ts";
 import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
 import { longestOf } from "../batch.ts";
@@ -29,21 +30,28 @@ export interface SummaryView {
 
 export function summaryView(document: VerdictDocument): SummaryView {
   const { seed, bed, level, recovery, operations, proxy, commit, intendedOutage } = document;
+  const { system } = document;
   const { ok, fail, info } = operations;
   const longest = longestOf(recovery);
   return {
-    setting: `seed ${seed}, bed ${bed}, level ${level}`,
+    setting: `seed ${seed}, bed ${bed}, ${level === 0 ? `${system?.name} ${system?.version ?? ""}`.trim() : `level ${level}`}`,
     replay: storedCommand(document.replay),
     problems: problems(document),
     recoveries: slowestRecoveries(document).map(recoveryView),
     vms: vmFacts(document),
     worst: longest === null ? null : recoveryView(longest),
-    headline: [lostWrites(document), divergence(document), availability(document)],
+    headline: [
+      lostWrites(document),
+      ...(level < 2 ? [] : [divergence(document)]),
+      availability(document),
+    ],
     worstLatency: worstLatency(recovery),
     gates: gates(document),
     warnings: [
       ...optional("warning", document.overload, "unknown"),
       ...optional("outage", intendedOutage && `intended: ${intendedOutage}`, "unknown"),
+      ...expectedViolations(document),
+      ...(system?.notes ?? []).map((value) => ({ label: "note", value })),
       ...outages(document),
       ...splitBrain(document),
     ],
@@ -73,6 +81,12 @@ function problems({ broken, checks }: VerdictDocument): readonly Fact[] {
     { label: "hint", value: broken.hint },
     ...failed,
   ];
+}
+
+function expectedViolations({ checks }: VerdictDocument): readonly Fact[] {
+  return checks
+    .filter(({ why }) => why.startsWith(EXPECTED_VIOLATION))
+    .map(({ name, why }) => ({ label: "finding", value: `${name} ${why}`, tone: "unknown" }));
 }
 
 /** A count of zero means nothing unless its check ran and reached a result. */

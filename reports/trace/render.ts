@@ -148,7 +148,7 @@ function headLines(head: Head, { record, vm, vms }: Trace, pen: Pen): readonly s
   const known = [
     seed === null ? [] : `seed ${seed}`,
     bed === null ? [] : `bed ${bed}`,
-    level === null ? [] : `level ${level}`,
+    level === null || level === 0 ? [] : `level ${level}`,
   ].flat();
   const columns = vms.length > 1 ? [["VM", `${vm}; there are ${vms.join(", ")}`] as const] : [];
   return [

@@ -261,6 +261,8 @@ const HARNESS: Tellers = new Map<string, Teller>([
       return trouble(`${word}${stepOf(it)} HAD NO EFFECT${because(it)}`);
     },
   ],
+  ["promoted", (it) => `clients now use ${wordOf(it["host"])}`],
+  ["redundancy", (it) => (it["isRedundant"] === true ? "redundant" : "redundancy lost")],
   ["converged", (it) => `converged (${wordOf(it["converge"])}): ${wordOf(it["hosts"])}`],
   [
     "not-converged",

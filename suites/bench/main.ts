@@ -30,6 +30,7 @@ import { runs } from "./runs.ts";
 import { writeSection } from "./section.ts";
 import { simulator } from "./simulator.ts";
 import { standstills } from "./standstill.ts";
+import { adapters, compareSystems } from "./systems.ts";
 
 const WORST_STATUS = 1;
 const USAGE_STATUS = 4;
@@ -42,6 +43,8 @@ interface Group {
 const GROUPS: Readonly<Record<string, Group>> = {
   kills: { title: "Host crashes at Level 2, `local`", measure: kills },
   "lockstep-kills": { title: "Host crashes at Level 3, `local`", measure: lockstepKills },
+  compare: { title: "A host crash in four systems, `local`", measure: compareSystems },
+  adapters: { title: "Lost writes and distance on real servers, `local`", measure: adapters },
   "bare-kill": { title: "Process exit time", measure: bareKills },
   lockstep: {
     title: "Hangs, blackholes and migration at Level 3, `local`",

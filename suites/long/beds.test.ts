@@ -7,7 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
-import { loadScenario, scenarioNames } from "../../chaos/plan/catalogue.ts";
+import { allScenarios } from "../../chaos/batch/select.ts";
+import { loadScenario } from "../../chaos/plan/catalogue.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
 const out = mkdtempSync(join(tmpdir(), "faultline-beds-"));
@@ -30,7 +31,7 @@ async function run(args: readonly string[], proxy = "") {
   return { exitCode, said: `${stdout.slice(0, 1_500)}\n${stderr.slice(-500)}` };
 }
 
-for (const [index, name] of scenarioNames().entries()) {
+for (const [index, name] of allScenarios(undefined).entries()) {
   const { beds } = loadScenario(name);
   if (!beds.includes("local")) continue;
   const proxy = index % 2 === 0 ? "" : "embedded";

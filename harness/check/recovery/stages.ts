@@ -17,7 +17,7 @@ export interface Gap {
 
 /** What the functions below look at, of all that a record holds. */
 const TELLING: ReadonlySet<string> = new Set([
-  ...["state", "exit", "page", "suspect", "claim", "vm", "token", "teardown"],
+  ...["state", "exit", "page", "suspect", "claim", "vm", "token", "teardown", "redundancy"],
 ]);
 
 /** The few events that say something of a recovery, in the order of time: a run has many faults, each of which asks for them. */
@@ -64,6 +64,8 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
 export function redundantAfter(fault: FaultInstant, events: readonly RunEvent[]): number | null {
   const sorted = [...events].sort((left, right) => left.at - right.at);
   if (sorted.some(({ what }) => what === "token")) return poolWholeAfter(fault, sorted);
+  const changes = sorted.filter(({ what }) => what === "redundancy");
+  if (changes.length > 0) return restoredAfter(fault, changes);
   const states = new Map<string, string | null>();
   const isDuplex = (): boolean =>
     states.size >= 2 && [...states.values()].every((state) => state === "duplex");
@@ -98,6 +100,13 @@ function poolWholeAfter(fault: FaultInstant, sorted: readonly RunEvent[]): numbe
     if (isWhole && !wasWhole && event.at >= fault.at) return (event.at - fault.at) / 1_000;
   }
   return isWhole ? 0 : null;
+}
+
+/** The same for a system whose redundancy the harness records directly. */
+function restoredAfter({ at }: FaultInstant, changes: readonly RunEvent[]): number | null {
+  const restored = changes.find((event) => event.at > at && event["isRedundant"] === true);
+  if (restored !== undefined) return (restored.at - at) / 1_000;
+  return changes.at(-1)?.["isRedundant"] === true ? 0 : null;
 }
 
 function stateChange(

@@ -1,0 +1,26 @@
+/** Applies `--system` and `--option` to a scenario. */
+import { HarnessError } from "../../harness/errors.ts";
+import { bedsOf, systemOf } from "../../harness/systems/registry.ts";
+import { refusalsOf, type Scenario } from "./scenario.ts";
+import { defaultChecks, type SystemChoice } from "./system.ts";
+
+/**
+ * Unless a user's file lists its checks, the scenario gets those that the system supports.
+ *
+ * @throws HarnessError BAD_SCENARIO naming what the system cannot do
+ */
+export function onSystem(scenario: Scenario, choice: SystemChoice, isBuiltIn: boolean): Scenario {
+  const { system = scenario.system } = choice;
+  const target = systemOf({ system });
+  if (target === systemOf(scenario))
+    return { ...scenario, options: { ...scenario.options, ...choice.options } };
+  const hint = "The scenarios any/* run against every system.";
+  if (scenario.system !== undefined) {
+    throw new HarnessError("BAD_SCENARIO", `it is written for ${scenario.system}`, { hint });
+  }
+  const checks = scenario.listsChecks && !isBuiltIn ? scenario.checks : defaultChecks(target);
+  const moved = { ...scenario, ...choice, checks, beds: bedsOf(target) };
+  const refusals = new Set(refusalsOf(moved).map(({ why }) => why));
+  if (refusals.size === 0) return moved;
+  throw new HarnessError("BAD_SCENARIO", [...refusals].join("; "), { hint });
+}

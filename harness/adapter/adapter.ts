@@ -1,0 +1,92 @@
+/** The public adapter API: how to run a system that is not ours. See docs/guides/adapters.md. */
+
+export type AdapterOptions = Readonly<Record<string, string | number>>;
+
+export interface Adapter {
+  /** Lower-case letters, digits and `-`. */
+  readonly name: string;
+  readonly summary?: string;
+  /** Nodes that hold data. The first is at site a, the second at site b, others at a third site. */
+  readonly nodes: readonly string[];
+  /** Nodes that only vote or monitor. They are at the third site. */
+  readonly witnesses?: readonly string[];
+  /** TCP ports on which nodes talk to each other. Each link has one proxy per port. */
+  readonly ports: readonly number[];
+  /** Default: the first of `ports`. */
+  readonly clientPort?: number;
+  /** Which node connects to which. Default: every node to every other. */
+  readonly links?: readonly (readonly [from: string, to: string])[];
+  /** Bytes that get any reply on `ports`. They prove link faults. Default: an HTTP request. */
+  readonly ping?: string | Uint8Array;
+  /** `any`: every node accepts reads and writes, so clients use all of them. Default `primary`. */
+  readonly servedBy?: "primary" | "any";
+  /** A default for each option. A list gives the allowed values, the default first. */
+  readonly options?: Readonly<Record<string, string | number | readonly string[]>>;
+  /** Sets of options that `faultline compare` offers by name. */
+  readonly variants?: Readonly<Record<string, AdapterOptions>>;
+  readonly requires?: Requirements;
+  /** Set for a server that refuses to run as root. Under root its nodes then run as `nobody`. */
+  readonly unprivileged?: boolean;
+  /** The timeouts that decide how long a failover takes, in milliseconds by name. */
+  timeouts?(options: AdapterOptions): Readonly<Record<string, number>>;
+  /** Called once per cluster, before any node starts. */
+  open(cluster: AdapterCluster): Driver | Promise<Driver>;
+}
+
+export interface Requirements {
+  /** Must be on PATH. The first one's `--version` goes into reports. */
+  readonly programs: readonly string[];
+  /** Folders to search after PATH. */
+  folders?(): readonly string[];
+  /** How to get the programs. */
+  readonly install: string;
+}
+
+export interface AdapterCluster {
+  readonly options: AdapterOptions;
+  /** Data nodes, then witnesses. */
+  readonly nodes: readonly AdapterNode[];
+  node(name: string): AdapterNode;
+  /** Kills a node and starts it again. Does nothing while a fault has it down or paused. */
+  restart(name: string): Promise<void>;
+}
+
+export interface AdapterNode {
+  readonly name: string;
+  /** A temporary folder that survives restarts. It is the node's working directory. */
+  readonly dir: string;
+  /** The IP address to listen on, and for clients. Other nodes must not connect to it. */
+  readonly address: string;
+  /** An IP address that leads every other node here through that node's own proxy. */
+  readonly advertised: string;
+  /** The IP address of this node's proxy to `peer`. It saves the relay behind `advertised`. */
+  linkTo(peer: string, port?: number): string;
+}
+
+export interface Driver {
+  /** The program and arguments of a node, for each start. It must stay in the foreground. */
+  command(node: AdapterNode): readonly string[];
+  /** Opens a connection. After an error the harness closes it and opens another. */
+  connect(node: AdapterNode): NodeClient | Promise<NodeClient>;
+  /** True if the error proves that a write had no effect. All other errors are indeterminate. */
+  isRefusal?(error: Error): boolean;
+  /** Called once when the cluster is first redundant, and again if it throws. */
+  setUp?(): Promise<void>;
+  /** Called in a loop, for a system that needs an external failover manager. It may throw. */
+  supervise?(): Promise<void>;
+  /** Called after the nodes have stopped, before their folders are removed. */
+  close?(): void | Promise<void>;
+}
+
+/** `standby`: ready to take over, or to vote. `waiting`: running, but neither of the other two. */
+export type Role = "primary" | "standby" | "waiting";
+
+/** Calls overlap. None may be retried: a repeated write would corrupt the history. */
+export interface NodeClient {
+  role(): Promise<Role>;
+  /** Null for a missing key. */
+  read(key: string): Promise<string | null>;
+  /** Resolves when the system has acknowledged the write. */
+  write(key: string, value: string): Promise<unknown>;
+  close(): unknown;
+}

@@ -1,0 +1,30 @@
+/** Decides which node clients should use, from the roles that the nodes report. */
+import type { Role } from "./adapter.ts";
+
+export class Roles {
+  /** The node that clients use. It stays while it is down, until another one is promoted. */
+  primary: string | null = null;
+  /** Each node's last reply, kept across silence and restarts. */
+  readonly #last = new Map<string, Role>();
+  readonly #silent = new Set<string>();
+
+  /** Null while the node does not reply. */
+  of(node: string): Role | null {
+    return this.#silent.has(node) ? null : (this.#last.get(node) ?? null);
+  }
+
+  /**
+   * A deposed primary that returns from a pause or restart may still claim the role. That is not a
+   * promotion: sending clients there would lose writes by the harness's own fault.
+   */
+  take(node: string, role: Role | null): void {
+    if (role === null) {
+      this.#silent.add(node);
+      return;
+    }
+    const isVacant = this.#last.get(this.primary ?? "") !== "primary";
+    if (role === "primary" && (isVacant || this.#last.get(node) !== "primary")) this.primary = node;
+    this.#silent.delete(node);
+    this.#last.set(node, role);
+  }
+}

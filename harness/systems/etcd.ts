@@ -1,0 +1,95 @@
+/** etcd with three members. Every member serves clients. */
+import type { Etcd3, IOptions } from "etcd3";
+import type { Adapter, AdapterCluster, AdapterNode, NodeClient } from "../adapter/adapter.ts";
+import { missingLibrary } from "../adapter/programs.ts";
+
+const CLIENT_PORT = 7_479;
+const PEER_PORT = 7_480;
+
+/** Replaces the library's retry and circuit-breaker policies, of which it uses only `execute`. */
+const ONCE = { execute: (call: () => unknown) => call() };
+const CLIENT_OPTIONS = {
+  faultHandling: { global: ONCE, host: () => ONCE },
+  grpcOptions: {
+    "grpc.enable_retries": 0,
+    "grpc.enable_http_proxy": 0,
+    // Otherwise a new client inherits the reconnect back-off of the others.
+    "grpc.use_local_subchannel_pool": 1,
+  },
+} as unknown as IOptions;
+
+export const etcd: Adapter = {
+  name: "etcd",
+  summary: "three etcd members",
+  nodes: ["a", "b", "c"],
+  ports: [PEER_PORT],
+  clientPort: CLIENT_PORT,
+  servedBy: "any",
+  options: { reads: ["linearizable", "serializable"], heartbeatMs: 100, electionMs: 1_000 },
+  requires: {
+    programs: ["etcd"],
+    install: "Run apt install etcd-server, or install etcd from conda-forge.",
+  },
+  timeouts: ({ heartbeatMs, electionMs }) => ({
+    heartbeat: Number(heartbeatMs),
+    election: Number(electionMs),
+  }),
+  async open(cluster) {
+    const library = await import("etcd3").catch(missingLibrary("etcd3"));
+    const dial = ({ address }: AdapterNode): Etcd3 =>
+      new library.Etcd3({ ...CLIENT_OPTIONS, hosts: `${address}:${CLIENT_PORT}` });
+    return {
+      command: (node) => commandOf(node, cluster),
+      connect: (node) => clientOf(dial(node), cluster.options["reads"] === "serializable"),
+      setUp: () => makeFirstLeader(cluster.nodes.map(dial)),
+    };
+  },
+};
+
+function commandOf(node: AdapterNode, { nodes, options }: AdapterCluster): readonly string[] {
+  const peerUrl = ({ advertised }: AdapterNode): string => `http://${advertised}:${PEER_PORT}`;
+  return [
+    // Before 3.5, etcd starts on Arm only with this variable.
+    ...(process.arch === "arm64" ? ["env", "ETCD_UNSUPPORTED_ARCH=arm64"] : []),
+    "etcd",
+    `--name=${node.name}`,
+    "--data-dir=data",
+    `--listen-client-urls=http://${node.address}:${CLIENT_PORT}`,
+    `--advertise-client-urls=http://${node.address}:${CLIENT_PORT}`,
+    `--listen-peer-urls=http://${node.address}:${PEER_PORT}`,
+    `--initial-advertise-peer-urls=${peerUrl(node)}`,
+    `--initial-cluster=${nodes.map((peer) => `${peer.name}=${peerUrl(peer)}`).join(",")}`,
+    `--heartbeat-interval=${options["heartbeatMs"]}`,
+    `--election-timeout=${options["electionMs"]}`,
+    // The default since 3.5. Without it a returning member forces an election.
+    "--pre-vote=true",
+  ];
+}
+
+function clientOf(client: Etcd3, serializable: boolean): NodeClient {
+  return {
+    async role() {
+      const { leader, header } = await client.maintenance.status();
+      if (leader === "0") return "waiting";
+      return leader === header.member_id ? "primary" : "standby";
+    },
+    async read(key) {
+      const { kvs } = await client.kv.range({ key: Buffer.from(key), serializable });
+      return kvs[0]?.value.toString() ?? null;
+    },
+    write: (key, value) => client.kv.put({ key: Buffer.from(key), value: Buffer.from(value) }),
+    close: () => client.close(),
+  };
+}
+
+/** Site faults and distance sweeps expect the primary at site a. */
+async function makeFirstLeader(clients: readonly Etcd3[]): Promise<void> {
+  try {
+    const states = await Promise.all(clients.map(({ maintenance }) => maintenance.status()));
+    const leading = clients[states.findIndex(({ leader, header }) => leader === header.member_id)];
+    if (leading === undefined) throw new Error("there is no leader");
+    await leading.maintenance.moveLeader({ targetID: states[0]?.header.member_id ?? "" });
+  } finally {
+    for (const client of clients) client.close();
+  }
+}

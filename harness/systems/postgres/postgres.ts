@@ -1,0 +1,122 @@
+/** PostgreSQL with one streaming standby, which ./failover.ts promotes. */
+import { spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Pool } from "pg";
+import type { Adapter, AdapterNode, NodeClient } from "../../adapter/adapter.ts";
+import { missingLibrary } from "../../adapter/programs.ts";
+import { Failover } from "./failover.ts";
+
+const PORT = 7_482;
+const USER = "faultline";
+/** Debian keeps the server's programs off PATH. */
+const DEBIAN = "/usr/lib/postgresql";
+const SSL_REQUEST = Uint8Array.of(0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f);
+const READ_ONLY_TRANSACTION = "25006";
+/** Enough for the probe's writes in flight at the longest round trip. */
+const POOL_SIZE = 56;
+
+export const postgres: Adapter = {
+  name: "postgres",
+  summary: "a PostgreSQL primary and a streaming standby",
+  nodes: ["a", "b"],
+  ports: [PORT],
+  ping: SSL_REQUEST,
+  options: { replication: ["sync", "async"], promoteAfterMs: 1_000 },
+  variants: { "postgres-async": { replication: "async" } },
+  unprivileged: true,
+  requires: {
+    programs: ["postgres", "initdb", "pg_basebackup"],
+    folders: () =>
+      (existsSync(DEBIAN) ? readdirSync(DEBIAN) : [])
+        .sort((left, right) => Number(right) - Number(left))
+        .map((version) => join(DEBIAN, version, "bin")),
+    install: "Run apt install postgresql, or install postgresql from conda-forge.",
+  },
+  timeouts: ({ promoteAfterMs }) => ({ "promote after": Number(promoteAfterMs) }),
+  async open(cluster) {
+    const library = await import("pg").catch(missingLibrary("pg"));
+    // A superuser can run programs, so other users of this machine must not be able to log in.
+    const password = randomBytes(16).toString("hex");
+    for (const { dir } of cluster.nodes) writeFileSync(join(dir, "password"), password);
+    const dial = (host: string, timeoutMs = 0): Pool =>
+      new library.Pool({
+        ...{ host, port: PORT, user: USER, password, database: "postgres", ssl: false },
+        // Takes the place of the user's PGOPTIONS.
+        options: "-c synchronous_commit=on",
+        max: POOL_SIZE,
+        connectionTimeoutMillis: timeoutMs,
+        query_timeout: timeoutMs,
+      }).on("error", () => undefined);
+    const failover = new Failover(cluster, dial);
+    return {
+      command(node) {
+        releaseLocks(node);
+        // The script deletes it: here that would stall the clients.
+        if (failover.takeStale(node)) renameSync(join(node.dir, "data"), join(node.dir, "new"));
+        return ["sh", "-ec", scriptOf(node, failover.primary)];
+      },
+      connect: (node) => clientOf(dial(node.address), failover),
+      isRefusal: (error) => "code" in error && error.code === READ_ONLY_TRANSACTION,
+      supervise: () => failover.step(),
+      close() {
+        failover.close();
+        for (const node of cluster.nodes) releaseLocks(node);
+      },
+    };
+  },
+};
+
+/** Creates the data folder inside the node's own process, so that faults can hit that too. */
+function scriptOf(node: AdapterNode, primary: AdapterNode): string {
+  const create =
+    node === primary
+      ? `initdb -D new -U ${USER} --auth=password --pwfile=password --no-sync`
+      : `until pg_basebackup -D new -h ${node.linkTo(primary.name)} -p ${PORT} -U ${USER} \
+          --write-recovery-conf --checkpoint=fast --no-sync; do sleep 0.2; done`;
+  const settings = [
+    `listen_addresses=${node.address}`,
+    `port=${PORT}`,
+    "unix_socket_directories=",
+    "max_connections=200",
+    "shared_buffers=16MB",
+    "dynamic_shared_memory_type=mmap",
+    "wal_keep_size=256MB",
+    "wal_retrieve_retry_interval=200ms",
+  ];
+  return `export PGPASSWORD="$(cat password)"
+    if [ ! -d data ]; then rm -rf new; ${create}; mv new data; fi
+    exec postgres -D data ${settings.map((setting) => `-c ${setting}`).join(" ")}`;
+}
+
+/** A killed server leaves its lock file, and the System V memory segment named on its line 7. */
+function releaseLocks({ dir }: AdapterNode): void {
+  const file = join(dir, "data", "postmaster.pid");
+  if (!existsSync(file)) return;
+  const segment = /\d+ +(\d+)/.exec(readFileSync(file, "utf8").split("\n")[6] ?? "")?.[1];
+  if (segment !== undefined) spawnSync("ipcrm", ["-m", segment]);
+  rmSync(file);
+}
+
+function clientOf(pool: Pool, failover: Failover): NodeClient {
+  return {
+    async role() {
+      const { rows } = await pool.query<{ recovering: boolean; status: string | null }>(
+        "SELECT pg_is_in_recovery() AS recovering, (SELECT status FROM pg_stat_wal_receiver)",
+      );
+      if (rows[0]?.recovering === false) return "primary";
+      return rows[0]?.status === "streaming" && failover.isArmed ? "standby" : "waiting";
+    },
+    async read(key) {
+      const { rows } = await pool.query<{ v: string }>("SELECT v FROM kv WHERE k = $1", [key]);
+      return rows[0]?.v ?? null;
+    },
+    write: (key, value) =>
+      pool.query("INSERT INTO kv VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = $2", [
+        key,
+        value,
+      ]),
+    close: () => pool.end(),
+  };
+}

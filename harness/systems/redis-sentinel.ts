@@ -1,0 +1,115 @@
+/** A Redis primary and an asynchronous replica, watched by three Sentinels at the third site. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Redis } from "ioredis";
+import type { Adapter, AdapterCluster, AdapterNode, Role } from "../adapter/adapter.ts";
+import { missingLibrary } from "../adapter/programs.ts";
+
+const PORT = 7_481;
+const SERVERS = ["a", "b"];
+const SENTINELS = ["q1", "q2", "q3"];
+const GROUP = "faultline";
+
+export const redisSentinel: Adapter = {
+  name: "redis-sentinel",
+  summary: "a Redis primary, a replica and three Sentinels",
+  nodes: SERVERS,
+  witnesses: SENTINELS,
+  ports: [PORT],
+  links: [...SERVERS, ...SENTINELS].flatMap((from) =>
+    [...SERVERS, ...(SENTINELS.includes(from) ? SENTINELS : [])]
+      .filter((to) => to !== from)
+      .map((to) => [from, to] as const),
+  ),
+  ping: "PING\r\n",
+  options: { downAfterMs: 1_000, failoverMs: 2_000, appendfsync: ["always", "everysec", "no"] },
+  requires: {
+    programs: ["redis-server"],
+    install: "Run apt install redis-server, or install redis-server from conda-forge.",
+  },
+  timeouts: ({ downAfterMs, failoverMs }) => ({
+    "down after": Number(downAfterMs),
+    failover: Number(failoverMs),
+  }),
+  async open(cluster) {
+    const library = await import("ioredis").catch(missingLibrary("ioredis"));
+    // Written once: Redis keeps its role in this file, and a restart must find it there.
+    for (const node of cluster.nodes) {
+      const own = isSentinel(node) ? sentinelConfig(node, cluster) : serverConfig(node, cluster);
+      const lines = [`bind ${node.address}`, `port ${PORT}`, ...own, ""];
+      writeFileSync(join(node.dir, "redis.conf"), lines.join("\n"));
+    }
+    return {
+      command: (node) => [
+        "redis-server",
+        "./redis.conf",
+        ...(isSentinel(node) ? ["--sentinel"] : []),
+      ],
+      async connect(node) {
+        const redis = new library.Redis(PORT, node.address, {
+          protocol: 2,
+          lazyConnect: true,
+          retryStrategy: () => null,
+          maxRetriesPerRequest: 0,
+          enableOfflineQueue: false,
+          enableReadyCheck: false,
+          autoResendUnfulfilledCommands: false,
+          disconnectTimeout: 0,
+        });
+        // Each pending command rejects too.
+        await redis.on("error", () => undefined).connect();
+        return {
+          role: () => (isSentinel(node) ? sentinelRole(redis) : serverRole(redis)),
+          read: (key) => redis.get(key),
+          write: (key, value) => redis.set(key, value),
+          close: () => redis.disconnect(),
+        };
+      },
+      isRefusal: ({ message }) => /^(READONLY|LOADING|MASTERDOWN)\b/.test(message),
+    };
+  },
+};
+
+function isSentinel({ name }: AdapterNode): boolean {
+  return SENTINELS.includes(name);
+}
+
+function serverConfig(node: AdapterNode, cluster: AdapterCluster): readonly string[] {
+  return [
+    'save ""',
+    "appendonly yes",
+    `appendfsync ${cluster.options["appendfsync"]}`,
+    "repl-diskless-sync no",
+    `replica-announce-ip ${node.advertised}`,
+    ...(node.name === "a" ? [] : [`replicaof ${cluster.node("a").advertised} ${PORT}`]),
+  ];
+}
+
+/** Lists the replica and the other Sentinels, whose discovery would take up to ten seconds. */
+function sentinelConfig(node: AdapterNode, cluster: AdapterCluster): readonly string[] {
+  const idOf = (name: string): string => String(SENTINELS.indexOf(name) + 1).repeat(40);
+  const at = (name: string): string => `${GROUP} ${cluster.node(name).advertised} ${PORT}`;
+  return [
+    `myid ${idOf(node.name)}`,
+    `announce-ip ${node.advertised}`,
+    `monitor ${at("a")} 2`,
+    `down-after-milliseconds ${GROUP} ${cluster.options["downAfterMs"]}`,
+    `failover-timeout ${GROUP} ${cluster.options["failoverMs"]}`,
+    `known-replica ${at("b")}`,
+    ...SENTINELS.filter((name) => name !== node.name).map(
+      (name) => `known-sentinel ${at(name)} ${idOf(name)}`,
+    ),
+  ].map((line) => `sentinel ${line}`);
+}
+
+async function serverRole(redis: Pick<Redis, "info">): Promise<Role> {
+  const info = await redis.info("replication");
+  if (info.includes("role:master")) return "primary";
+  return info.includes("master_link_status:up") ? "standby" : "waiting";
+}
+
+/** A Sentinel is ready when it knows a replica that it could promote. */
+async function sentinelRole(redis: Pick<Redis, "call">): Promise<Role> {
+  const fields = ((await redis.call("SENTINEL", "REPLICAS", GROUP)) as string[][]).flat().join(" ");
+  return /flags slave .* master-link-status ok/.test(fields) ? "standby" : "waiting";
+}

@@ -1,0 +1,134 @@
+/** The result of `faultline compare`, and the table that all its formats show. */
+import { percentile } from "../../harness/check/stats.ts";
+import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
+import { downtimeMs } from "../ci/figures.ts";
+import { counted, whole } from "../model/format.ts";
+
+export const MEASURES = [
+  { key: "downtimeMs", title: "Downtime, ms" },
+  { key: "lostWrites", title: "Lost writes" },
+  { key: "writeP50Ms", title: "Write p50, ms" },
+] as const;
+export type Measure = (typeof MEASURES)[number]["key"];
+
+/** One run. A figure is null if it was not measured. */
+export interface Sample extends Readonly<Record<Measure, number | null>> {
+  readonly seed: number;
+  readonly verdict: Verdict;
+  readonly neverRecovered: boolean;
+  readonly isOverloaded: boolean;
+  /** The checks that did not pass. */
+  readonly problems: readonly string[];
+  readonly record: string;
+}
+
+export interface ComparedSystem {
+  readonly name: string;
+  readonly version: string;
+  readonly options: Readonly<Record<string, unknown>>;
+  readonly timeoutsMs: Readonly<Record<string, number>>;
+  readonly writesPerSecond: number;
+  readonly notes: readonly string[];
+  readonly samples: readonly Sample[];
+}
+
+export interface SystemComparison {
+  readonly schema: 1;
+  readonly fault: string;
+  readonly on: string;
+  readonly bed: string;
+  readonly rttMs: number;
+  readonly commit: string;
+  readonly environment: Readonly<Record<string, unknown>>;
+  readonly systems: readonly ComparedSystem[];
+}
+
+export const LEGEND =
+  "Median (lowest to highest) of n runs, taken in turns. Write latency is from before the fault.";
+
+/** A run whose fault missed, or whose traffic bypassed the proxies, gives no figures. */
+export function sampleOf(run: VerdictDocument, record: string): Sample {
+  const { seed, verdict, checks, broken, lost } = run;
+  const resultOf = (name: string): string | undefined =>
+    checks.find((it) => it.name === name)?.verdict;
+  const isValid = resultOf("faults") === "pass" && resultOf("proxied") !== "unknown";
+  const downtime = isValid ? downtimeMs(run) : null;
+  const problems = checks
+    .filter((it) => it.verdict !== "pass")
+    .map(({ name, why }) => `${name}: ${why}`);
+  return {
+    seed,
+    verdict,
+    downtimeMs: Number.isFinite(downtime) ? downtime : null,
+    neverRecovered: downtime === Infinity,
+    lostWrites: isValid && resultOf("durability") !== "unknown" ? lost.acknowledged : null,
+    writeP50Ms: isValid ? (run.calmWriteMs?.p50 ?? null) : null,
+    isOverloaded: run.overload !== undefined,
+    problems: broken === null ? problems : [broken.message],
+    record,
+  };
+}
+
+/** A run that never recovered has an infinite downtime, so that it cannot improve a median. */
+export function valuesOf({ samples }: ComparedSystem, key: Measure): readonly number[] {
+  return samples.flatMap((it) =>
+    key === "downtimeMs" && it.neverRecovered ? Infinity : (it[key] ?? []),
+  );
+}
+
+export function figure(value: number | null, key: Measure): string {
+  if (value === null) return "unknown";
+  if (value === Infinity) return "no end";
+  return key === "writeP50Ms" && value < 100 ? value.toFixed(1) : whole(value);
+}
+
+export function titleOf({ fault, on, bed, rttMs }: SystemComparison): string {
+  return `${fault} of ${on}, bed ${bed}, ${rttMs} ms round trip`;
+}
+
+/** The head, then one row for each system. */
+export function tableOf({ systems }: SystemComparison): readonly (readonly string[])[] {
+  const rows = systems.map((system) => {
+    const cells = MEASURES.map(({ key }) => {
+      const values = valuesOf(system, key);
+      if (values.length === 0) return "unknown";
+      const [low, high] = [Math.min(...values), Math.max(...values)].map((it) => figure(it, key));
+      const spread = low === high ? "" : ` (${low} to ${high})`;
+      const count = values.length < system.samples.length ? ` n=${values.length}` : "";
+      return figure(percentile(values, 0.5), key) + spread + count;
+    });
+    return [system.name, String(system.samples.length), ...cells];
+  });
+  return [["System", "n", ...MEASURES.map(({ title }) => title)], ...rows];
+}
+
+/** Each system's version and settings, then each note once with the systems that it concerns. */
+export function settingsOf({ systems }: SystemComparison): readonly string[] {
+  const settings = systems.map(({ name, version, options, timeoutsMs, writesPerSecond }) => {
+    const parts = [
+      ...Object.entries(timeoutsMs).map(([timeout, ms]) => `${timeout} ${whole(ms)} ms`),
+      ...Object.entries(options).flatMap(([key, value]) =>
+        key.endsWith("Ms") || typeof value === "object" ? [] : `${key} ${value as string}`,
+      ),
+      `${whole(writesPerSecond)} writes/s`,
+    ];
+    return `${name} (${version}): ${parts.join(", ")}.`;
+  });
+  const notes = [...new Set(systems.flatMap((it) => it.notes))].map((note) => {
+    const names = systems.filter((it) => it.notes.includes(note)).map(({ name }) => name);
+    return `${names.join(", ")}: ${note}`;
+  });
+  return [...settings, ...notes];
+}
+
+export function warningsOf({ systems }: SystemComparison): readonly string[] {
+  const busy = systems.flatMap(({ samples }) => samples).filter((it) => it.isOverloaded).length;
+  const problems = systems.flatMap(({ name, samples }) => {
+    const others = samples.filter(({ verdict }) => verdict !== "pass");
+    const [first] = others;
+    if (first === undefined) return [];
+    return `${name}: ${others.length} of ${counted(samples.length, "run")} did not pass. Seed ${first.seed}, ${first.verdict}: ${first.problems[0]}.`;
+  });
+  const overload = `The machine was overloaded in ${counted(busy, "run")}, so times may be too high.`;
+  return busy === 0 ? problems : [...problems, overload];
+}

@@ -1,0 +1,107 @@
+import { setImmediate } from "node:timers/promises";
+import t from "tap";
+import type { AdapterNode, NodeClient } from "../../../harness/adapter/adapter.ts";
+import { membersOfAdapter } from "../../../harness/adapter/members.ts";
+import { Roles } from "../../../harness/adapter/roles.ts";
+import { Session } from "../../../harness/adapter/session.ts";
+import { checkProxied } from "../../../harness/check/proxied.ts";
+import { findServers } from "../../../harness/doctor/servers.ts";
+import { redisSentinel } from "../../../harness/systems/redis-sentinel.ts";
+import type { Answer } from "../../../harness/workload/connection.ts";
+
+const NODE: AdapterNode = { name: "a", dir: "", address: "", advertised: "", linkTo: () => "" };
+
+async function writeThrough(
+  write: NodeClient["write"],
+  isRefusal: boolean,
+  then?: (session: Session) => void,
+): Promise<readonly Answer[]> {
+  const answers: Answer[] = [];
+  const client: NodeClient = {
+    write,
+    read: async () => null,
+    role: async () => "primary",
+    close: () => undefined,
+  };
+  await new Promise<void>((resolve, reject) => {
+    const session: Session = new Session({
+      driver: { connect: () => client, isRefusal: () => isRefusal },
+      onMisuse: (message) => reject(new Error(message)),
+      opened() {
+        session.send(["SET", "k", "v"], (answer) => {
+          answers.push(answer);
+          session.close();
+          resolve();
+        });
+        then?.(session);
+      },
+    });
+    session.moveTo(NODE);
+  });
+  await setImmediate();
+  return answers;
+}
+
+await t.test("a write fails only if the adapter calls its error a refusal", async (t) => {
+  const fail = (): Promise<never> => Promise.reject(new Error("no"));
+  t.same(await writeThrough(fail, true), [{ kind: "reply", reply: { kind: "error", text: "no" } }]);
+  t.same(await writeThrough(fail, false), [{ kind: "lost", error: "no" }]);
+});
+
+await t.test("a timeout is indeterminate, whatever the adapter says", async (t) => {
+  t.same(await writeThrough(() => new Promise(() => undefined), true), [
+    { kind: "lost", error: "TIMEOUT" },
+  ]);
+});
+
+await t.test("a write that is pending when the primary changes ends once", async (t) => {
+  const answers = await writeThrough(
+    async () => "OK",
+    false,
+    (it) => it.moveTo({ ...NODE, name: "b" }),
+  );
+  t.same(answers, [{ kind: "lost", error: "PRIMARY_CHANGED" }]);
+});
+
+await t.test("clients follow promotions, but not a deposed primary that returns", async (t) => {
+  const roles = new Roles();
+  for (const [node, role, primary] of [
+    ["b", "standby", null],
+    ["a", "primary", "a"],
+    ["a", null, "a"],
+    ["b", "primary", "b"],
+    ["b", null, "b"],
+    ["a", "primary", "b"],
+    ["b", "standby", "b"],
+    ["a", "primary", "a"],
+  ] as const) {
+    roles.take(node, role);
+    t.equal(roles.primary, primary, `${node} reports ${role}`);
+  }
+});
+
+await t.test("only a run with proxied and no direct connections counts", async (t) => {
+  const verdictOf = (proxied: number, direct: string[]): string =>
+    checkProxied([{ at: 0, source: "harness", what: "connections", samples: 2, proxied, direct }])
+      .verdict;
+  t.same(
+    [verdictOf(3, []), verdictOf(3, ["a with b"]), verdictOf(0, []), checkProxied([]).verdict],
+    ["pass", "unknown", "unknown", "unknown"],
+  );
+});
+
+await t.test("a link's delay follows from the sites of its ends", async (t) => {
+  const { routes = [] } = membersOfAdapter(redisSentinel, { linkDelayMs: 5, quorumRtt: 30 });
+  const delays = Object.fromEntries(
+    routes.map((it) => [`${it.dialler}>${it.listener}`, it.delayMs]),
+  );
+  t.hasStrict(delays, { "b>a": 5, "q1>a": 15, "q1>q2": 0 });
+});
+
+await t.test("doctor says how to install a missing server", async (t) => {
+  const servers = await findServers({ PATH: "" });
+  t.match(
+    servers.find(({ name }) => name === "etcd"),
+    { state: "warn", hint: /apt install etcd-server/ },
+  );
+});
