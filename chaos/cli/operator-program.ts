@@ -1,12 +1,15 @@
 /** The options of the operator commands. */
+
 import type { Command } from "@commander-js/extra-typings";
 import { CLUSTER, JSON_ONLY, OUT, parseClusterLevel } from "./cluster-options.ts";
 import type { End } from "./exit-status.ts";
+import { addProtectCommands } from "./protect-program.ts";
 import type { Shell } from "./shell.ts";
 
 export function addOperatorCommands(program: Command, shell: Shell, end: End): void {
   addResolve(program, shell, end);
   addForceBoot(program, shell, end);
+  addProtectCommands(program, shell, end);
   addMigrate(program, shell, end);
   addLevel(program, shell, end);
   addDrain(program, shell, end);

@@ -84,6 +84,8 @@ const operatorEntries = {
     "level",
     "drain",
     "undrain",
+    "protect",
+    "unprotect",
     "dr-failover",
     "dr-failback",
   ]),
@@ -92,7 +94,7 @@ const operatorEntries = {
   keep: v.optional(targetSchema),
   /** `resolve` and `force-boot` alone: also a copy that may be torn. */
   damaged: v.optional(v.boolean(), false),
-  /** `level` alone: the protection that is wanted. */
+  /** For `level`, and for `protect`, where the default is 2. */
   level: v.optional(levelSchema),
   /** Only for `dr-failover` and `dr-failback`: do not wait for the other site. */
   force: v.optional(v.boolean()),
@@ -202,7 +204,10 @@ const scenarioStepSchema = v.pipe(
     "`keep` and `operator: resolve` must be used together",
   ),
   v.check(
-    (step) => !("operator" in step) || (step.operator === "level") === (step.level !== undefined),
+    (step) =>
+      !("operator" in step) ||
+      step.operator === "protect" ||
+      (step.operator === "level") === (step.level !== undefined),
     "`level` and `operator: level` must be used together",
   ),
   v.check(

@@ -7,7 +7,7 @@ import type { ActiveFault } from "../faults/fault.ts";
 import { describeFaults, inject } from "../faults/registry.ts";
 import { problemsOf } from "../plan/problems.ts";
 import { handFaultSchema, handOperatorSchema } from "../plan/steps.ts";
-import { commandHost } from "./operate.ts";
+import { commandHost, untilAccepted } from "./operate.ts";
 import type { OpenFault } from "./timeline.ts";
 
 /** From a command to its answer; those that move a VM take a boot. */
@@ -107,7 +107,8 @@ export class HandFaults {
       atMs: 0,
       when: null,
     };
-    const given = await commandHost(step, this.#rig);
+    const sent = await commandHost(step, this.#rig);
+    const given = step.operator === "protect" ? untilAccepted(sent, step, this.#rig) : sent;
     const deadline = this.#rig.now() + SETTLED_WITHIN_US;
     return async () => {
       await this.#rig.waitFor(() => given.isSettled?.() ?? true, deadline);

@@ -88,6 +88,17 @@ function unsupported(operator: string): never {
   });
 }
 
+/** Narrows a long command, such as `protect`, to its start: it has succeeded once accepted. */
+export function untilAccepted(given: ActiveFault, step: OperatorStep, rig: Rig): ActiveFault {
+  const answer = (): RunEvent | undefined => lastAnswer(step.operator, given, onVm(rig, step.vm));
+  const isAccepted = (): boolean => answer()?.["state"] === "accepted";
+  return {
+    ...given,
+    isSettled: () => isAccepted() || (given.isSettled?.() ?? true),
+    proof: () => (isAccepted() ? { ...given.proof(), hasBitten: true } : given.proof()),
+  };
+}
+
 function isAnswer(last: RunEvent | undefined): boolean {
   return last?.["state"] === "done" || last?.["state"] === "refused";
 }
@@ -116,17 +127,17 @@ function begunAt(end: RunEvent, events: readonly RunEvent[]): Micros {
   return deeds.length === 0 ? end.at : Math.max(...deeds);
 }
 
-function commandOf(
-  { operator, keep, damaged, level = 3 }: OperatorStep,
-  rig: Rig,
-): OperatorCommand {
+function commandOf({ operator, keep, damaged, level }: OperatorStep, rig: Rig): OperatorCommand {
   switch (operator) {
     case "resolve":
       return { op: "resolve", keep: resolveHost(keep ?? "", rig), damaged };
     case "force-boot":
       return { op: "force-boot", damaged };
     case "level":
-      return { op: "level", level };
+      return { op: "level", level: level ?? 3 };
+    case "protect":
+      return { op: "protect", level: level ?? 2 };
+    case "unprotect":
     case "switch-over":
     case "migrate":
     case "drain":

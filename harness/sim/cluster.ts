@@ -1,5 +1,6 @@
 /** Builds the hosts, quorum services and switches, and the links between them. */
 
+import { Reservations } from "../../node/core/admission/reservations.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import type { HostConfig, PathConfig } from "../../node/core/pair/contract/contract.ts";
 import type { PeerFrame } from "../../node/core/pair/contract/frames.ts";
@@ -119,6 +120,9 @@ function buildVms(
     Pick<Cluster, "topology" | "timing"> & { readonly ready: (host: string) => void },
 ): readonly SimVm[] {
   const { spec, topology, timing, factory, makeCore } = options;
+  const reserved = new Map<string, Reservations>(
+    HOSTS.map((name) => [name, new Reservations(spec.hardware?.[name] ?? {})]),
+  );
   const vms = vmsOf(spec).map((vm): SimVm => {
     const world = topology.vms === undefined ? shared : worldOfVm(shared, vm.vm);
     const hosts = new Map<string, SimHost>();
@@ -126,7 +130,10 @@ function buildVms(
     const watch = options.watchOf(world, pair);
     for (const name of [...HOSTS, ...recoveryHostsOf(topology)]) {
       const isPaired = topology.hosts.includes(name);
-      const config = configOf(world, { spec: { ...spec, ...vm }, topology, timing, name });
+      const config = {
+        ...configOf(world, { spec: { ...spec, ...vm }, topology, timing, name }),
+        reservations: reserved.get(name),
+      };
       const host = createSimHost(world, {
         ...{ config, factory, makeCore, watch: isPaired ? watch : UNWATCHED, machines: spec },
         ready() {
@@ -221,6 +228,7 @@ function configOf(
     switches: topology.switches,
     preferred: spec.preferred,
     protect: spec.preferred === name,
+    startsUnprotected: spec.startsUnprotected,
     peerLoss: spec.peerLoss,
     policy: spec.policy,
     release: spec.release,

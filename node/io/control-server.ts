@@ -59,6 +59,8 @@ const COMMANDS: { readonly [Name in Op]: Check<Extract<OperatorCommand, { op: Na
   "switch-over": shape({ op: oneOf("switch-over") }),
   migrate: shape({ op: oneOf("migrate") }),
   level: shape({ op: oneOf("level"), level }),
+  protect: shape({ op: oneOf("protect"), level }),
+  unprotect: shape({ op: oneOf("unprotect") }),
   drain: shape({ op: oneOf("drain") }),
   "dr-failover": shape({ op: oneOf("dr-failover"), force: flag }),
   "dr-failback": shape({ op: oneOf("dr-failback"), force: flag }),

@@ -1,8 +1,10 @@
 /** The role `host`: disk, machine, connections and one core per VM, put together. */
 
+import { Reservations } from "../core/admission/reservations.ts";
 import { unreachable } from "../core/invariant.ts";
 import type { HostFile } from "../ports/process-file.ts";
 import { monotonicMs } from "./clock.ts";
+import { measureCapacity } from "./host-capacity.ts";
 import type { HostInput } from "./host-driver.ts";
 import { HostHardware } from "./host-hardware.ts";
 import { type ArrivedFrame, createHostLinks, type HostLinks, type Place } from "./host-links.ts";
@@ -25,6 +27,7 @@ export async function runHost(
 ): Promise<RunningRole> {
   const { file, reporter } = options;
   const hardware = new HostHardware(reporter);
+  const reservations = new Reservations({});
   const hosted: Hosted[] = [];
   const links = createHostLinks({
     file,
@@ -37,11 +40,13 @@ export async function runHost(
       frame(place, conn, arrived) {
         const vm = find(arrived.frame.vm);
         if (vm === undefined) return reporter.mark("frame of an unknown VM");
+        if (arrived.kind === "path" && arrived.frame.body.kind === "reserve")
+          measureCapacity(file, reservations, vm.vm);
         return vm.driver.dispatch(inputOf(place, conn, arrived));
       },
     },
   });
-  const hosting = { ...options, ...parts, hardware, links };
+  const hosting = { ...options, ...parts, hardware, links, reservations };
   hosted.push(...(await Promise.all(file.vms.map((vm) => hostVm(vm, hosting)))));
   const find = (name: string | undefined): Hosted | undefined =>
     name === undefined ? hosted[0] : hosted.find(({ vm }) => vm === name);

@@ -1,6 +1,8 @@
 /** One VM on a real host: its disk file, machine thread, core and driver. */
+
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
+import type { Reservations } from "../core/admission/reservations.ts";
 import { withDisasterRecovery } from "../core/dr/host/dr-host.ts";
 import type { MachineBuild } from "../core/machine/entry.ts";
 import type { HostConfig } from "../core/pair/contract/contract.ts";
@@ -47,6 +49,7 @@ export const PARTS: HostParts = {
 interface HostingOptions extends RoleOptions<HostFile>, HostParts {
   readonly hardware: HostHardware;
   readonly links: HostLinks;
+  readonly reservations: Reservations;
 }
 
 export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<Hosted> {
@@ -54,7 +57,7 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
   const { vm, volumes, guest, memoryPages, diskFile = file.diskFile } = vmFile;
   const device = options.hardware.openDisk(diskFile, file.destageSeed + file.vms.indexOf(vmFile));
   const disk = await openHostDisk(device, { cluster: file.cluster, host: file.host, vm, volumes });
-  const config = configOf(vmFile, file);
+  const config = { ...configOf(vmFile, file), reservations: options.reservations };
   const core = withDisasterRecovery(createHost(config), config);
   const machine: MachineClient = options.createMachine({
     spec: { guest, memoryPages, volumes, isEachSummed: config.release === "compared" },
@@ -110,6 +113,7 @@ function configOf(vm: VmFile, file: HostFile): HostConfig {
     switches: file.switches.map(({ id }) => id),
     preferred: vm.preferred,
     protect: vm.protect === file.host,
+    startsUnprotected: vm.startsUnprotected,
     peerLoss: vm.peerLoss,
     policy: vm.policy,
     release: vm.release,

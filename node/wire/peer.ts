@@ -186,6 +186,8 @@ const body: Check<JsonBody> = variants<JsonBody>({
   pass: { term: count, level },
   took: { term: count },
   "disk-dead": {},
+  reserve: {},
+  reserved: { shortage: orNull(text) },
   leave: {},
   bye: { reason: text },
 });

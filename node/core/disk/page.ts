@@ -5,6 +5,9 @@ import type { VolumeShape } from "../machine/entry.ts";
 export type Right = "open" | "elected" | "ceded" | "sole" | "none";
 /** State of a host's copy of the volumes. `ahead` goes with right `sole` and nothing else. */
 export type CopyState = "in-sync" | "ahead" | "behind" | "inconsistent" | "blank";
+export const UNPROTECTED = 0;
+export const PROTECTIONS = [UNPROTECTED, 2, 3] as const;
+type Protection = (typeof PROTECTIONS)[number];
 export type Hold = "force" | "split-brain" | "discard" | "keep" | "mismatch" | "down";
 
 /**
@@ -61,6 +64,11 @@ export interface Page {
   readonly peer: PeerMemory | null;
   /** While a resync target: generation of the source whose dirty map says what this copy lacks. */
   readonly resyncFrom: Generation | null;
+  /**
+   * While `sole`: `UNPROTECTED`, or the level of a `protect` whose copy is unfinished. Pairing
+   * removes it.
+   */
+  readonly protection?: Protection;
   readonly hold: {
     readonly kind: Hold;
     readonly wallMs: number | null;
@@ -104,4 +112,8 @@ export function blankPage(identity: {
 export function succeed(page: Page, gen: Generation): Page {
   const history = page.gen === null ? page.history : [page.gen, ...page.history];
   return { ...page, gen, parent: page.gen, history: history.slice(0, HISTORY_MAX) };
+}
+
+export function withoutProtection({ protection: _protection, ...page }: Page): Page {
+  return page;
 }

@@ -1,4 +1,5 @@
 /** The metadata page's JSON, checked field by field. */
+
 import type { Generation, GenerationKind, VmBoot } from "../identity.ts";
 import type { VolumeShape } from "../machine/entry.ts";
 import {
@@ -14,6 +15,7 @@ import {
   unfit,
 } from "./fields.ts";
 import type { Arbiter, CopyState, Hold, Lineage, Page, PeerMemory, Right } from "./page.ts";
+import { PROTECTIONS } from "./page.ts";
 
 const RIGHTS: readonly Right[] = ["open", "elected", "ceded", "sole", "none"];
 const COPIES: readonly CopyState[] = ["in-sync", "ahead", "behind", "inconsistent", "blank"];
@@ -39,7 +41,14 @@ export function parsePage(json: string): Fit<Page> {
     peer: orNull(fields, "peer", peerMemoryOf),
     resyncFrom: orNull(fields, "resyncFrom", generationOf),
     hold: orNull(fields, "hold", holdOf),
+    ...protectionIn(fields),
   }));
+}
+
+function protectionIn({ protection: stored }: Fields): Pick<Page, "protection"> {
+  if (stored === undefined) return {};
+  const protection = PROTECTIONS.find((known) => known === stored);
+  return protection === undefined ? unfit(`"protection" is not 0, 2 or 3`) : { protection };
 }
 
 function volumeOf(value: unknown): VolumeShape {

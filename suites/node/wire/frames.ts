@@ -223,6 +223,9 @@ const peerBody: fc.Arbitrary<PeerBody> = fc.oneof(
     { kind: "discard" },
     { kind: "disk-dead" },
     { kind: "leave" },
+    { kind: "reserve" },
+    { kind: "reserved", shortage: null },
+    { kind: "reserved", shortage: "lacks memory" },
   ),
   record({
     kind: is("maps"),

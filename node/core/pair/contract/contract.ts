@@ -3,6 +3,7 @@
  * none; completions return as events. The drivers are node/io and harness/sim.
  */
 
+import type { Reservations } from "../../admission/reservations.ts";
 import type { DiskContents, DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { Page } from "../../disk/page.ts";
 import type { DrCommand, DrConfig, DrNote, WanEffect, WanEvent } from "../../dr/messages.ts";
@@ -59,6 +60,10 @@ export interface HostConfig {
   readonly preferred: HostId;
   /** `protect` was asked for on this host: it makes generation 1 of a blank pair. */
   readonly protect: boolean;
+  /** A new VM runs on one host until an operator protects it. */
+  readonly startsUnprotected?: boolean | undefined;
+  /** Shared by the VMs of a host. Default: unlimited. */
+  readonly reservations?: Reservations | undefined;
   readonly peerLoss: "preferred" | "continue";
   /**
    * Level 3 releases output once the standby has received its cause, or once both machines' results
@@ -305,6 +310,10 @@ export type OperatorCommand =
   | { readonly op: "switch-over" }
   /** Moves the VM to the peer while it runs, at either level. */
   | { readonly op: "migrate" }
+  /** Copies a running, unprotected VM to the peer. */
+  | { readonly op: "protect"; readonly level: Level }
+  /** Stops mirroring. The VM keeps running here. */
+  | { readonly op: "unprotect" }
   /** Changes the protection level while the VM runs. */
   | { readonly op: "level"; readonly level: Level }
   /** Moves everything away, then leaves the pair. */
@@ -321,6 +330,8 @@ export type DerivedState =
   | "duplex"
   | "pre-elected"
   | "simplex"
+  /** The operator wants no second copy. Both hosts report it. */
+  | "unprotected"
   | "resync-source"
   | "resync-target"
   | "redirect"

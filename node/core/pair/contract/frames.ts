@@ -291,6 +291,10 @@ export type PeerBody =
   | { readonly kind: "disk-dead" }
   /** The sender leaves for good: the receiver, elected, is to go standalone. */
   | { readonly kind: "leave" }
+  /** Asks the receiver to set aside memory and disk space for an unprotected VM. */
+  | { readonly kind: "reserve" }
+  /** `shortage` is null if it did. */
+  | { readonly kind: "reserved"; readonly shortage: string | null }
   | { readonly kind: "bye"; readonly reason: string };
 
 export interface PeerFrame {

@@ -18,6 +18,7 @@ import {
   emit,
   isHalted,
   isRightChanging,
+  isUnprotected,
   note,
   rightOf,
   syncedSession,
@@ -119,6 +120,7 @@ function isLeftToPeer(host: HostState): boolean {
   const { pageNext, eligibility, now, config } = host;
   const { failedBoot } = host.eligibility;
   if (failedBoot === null || pageNext.vmBoot?.id !== failedBoot || isPeerSilent(host)) return false;
+  if (isUnprotected(host)) return false;
   return now - eligibility.backOff.until < config.timing.stepTimeout;
 }
 

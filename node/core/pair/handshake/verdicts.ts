@@ -1,6 +1,6 @@
 /** What a host does when a session opens, by the verdict of the reconnect table. */
 
-import { succeed } from "../../disk/page.ts";
+import { succeed, UNPROTECTED } from "../../disk/page.ts";
 import { extentOf } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
 import { endHold, expireResolve, meetSplitBrain } from "../authority/split-brain.ts";
@@ -38,6 +38,8 @@ export function enterVerdict(
     isSurvivor || isLeftToOperator(session),
   );
   expireResolve(host, session);
+  const isTarget = session.verdict.kind === "resync" && session.verdict.source === peer.host;
+  host.protection.peerMet(isTarget && peer.page.protection === UNPROTECTED);
   const isResumed = meetInLockstep(host, session, mine, peer);
   if (host.session !== session || host.suspicion.exclusion !== null) return;
   const { verdict } = session;

@@ -86,6 +86,8 @@ function redundancyProblem(host: HostState): Problem | null {
       return isAtLevel(host)
         ? null
         : degraded("not-in-lockstep", "protected at Level 2: a failover would reboot the VM");
+    case "unprotected":
+      return null;
     case "resync-source":
       return degraded("not-redundant", `the copy on ${peer} is out of date`);
     case "resync-target":

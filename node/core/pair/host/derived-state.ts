@@ -1,9 +1,9 @@
-/** Checksums up a host's state in one word for operators. */
+/** Sums up a host's state in one word for operators. */
 
 import { mayStayArmed } from "../authority/claims.ts";
 import type { DerivedState } from "../contract/contract.ts";
 import { isResyncBackingOff } from "../resync/source.ts";
-import { isAtLevel, isHalted, note, rightOf } from "../state/context.ts";
+import { isAtLevel, isHalted, isUnprotected, note, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 
 export function noteDerived(host: HostState): void {
@@ -20,6 +20,7 @@ function derive(host: HostState): DerivedState {
   if (isHalted(host)) return "stopped";
   if (pageNext.hold?.kind === "split-brain" || pageNext.hold?.kind === "discard")
     return "split-brain";
+  if (isUnprotected(host) || host.protection.isPeerUnprotected) return "unprotected";
   if (session.kind === "open") {
     const { verdict, peerRight } = session;
     if (verdict.kind === "split-brain") return "split-brain";

@@ -27,6 +27,7 @@ import { emit } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
 import { forgetClean } from "../storage/transitions.ts";
+import { takeReserve, takeReserved } from "./protect.ts";
 
 export function takePeerFrame(host: HostState, id: PathId, conn: number, frame: PeerFrame): void {
   const path = pathOf(host, id);
@@ -106,6 +107,8 @@ const TAKERS: Takers = {
   pass: (host, body, { session }) => takePass(host, session, body),
   took: (host) => takeTook(host),
   "disk-dead": (host) => peerDiskDead(host),
+  reserve: (host, _, { session }) => takeReserve(host, session),
+  reserved: (host, { shortage }, { session }) => takeReserved(host, session, shortage),
   leave: (_, __, { session }) => {
     session.isLeaving = true;
   },

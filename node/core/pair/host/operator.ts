@@ -26,6 +26,7 @@ import { persistPage, persistTwice } from "../state/commits.ts";
 import { isHalted, isRightChanging, note, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { addDirty, markIntentsDirty } from "../storage/dirty.ts";
+import { beginProtect, beginUnprotect, refusalByProtection } from "./protect.ts";
 
 type PairCommand = Exclude<OperatorCommand, DrCommand>;
 
@@ -34,6 +35,8 @@ export function takeCommand(host: HostState, command: OperatorCommand): void {
     "force" in command
       ? "there is no recovery site"
       : (refusalOf(host, command) ?? execute(host, command));
+  // `protect` is accepted only after the peer has admitted the VM.
+  if (command.op === "protect" && why === null) return;
   const state = why === null ? "accepted" : "refused";
   note(host, { what: "operator", op: command.op, state, why: why ?? "" });
   if (command.op === "undrain" && why === null)
@@ -47,7 +50,12 @@ function refusalOf(host: HostState, command: PairCommand): string | null {
   if (isRightChanging(host)) return "a state change is being persisted: try again";
   if (isHalted(host) && command.op !== "resolve" && command.op !== "force-boot")
     return "the machines differ: run resolve --keep first";
+  const why = refusalByProtection(host, command.op);
+  if (why !== null) return why;
   switch (command.op) {
+    case "protect":
+    case "unprotect":
+      return refusalElsewhere(host);
     case "resolve":
       return command.keep === host.config.host || command.keep === host.config.peer
         ? null
@@ -129,6 +137,10 @@ function execute(host: HostState, command: PairCommand): string | null {
       host.move.begin({ op: command.op, isLive, since: host.now });
       return null;
     }
+    case "protect":
+      return beginProtect(host, command.level);
+    case "unprotect":
+      return beginUnprotect(host);
     case "level":
       host.protection.request(command.level, host.now);
       return null;
@@ -239,6 +251,7 @@ const UNKNOWN_MAX = 1_000;
 function force(host: HostState, command: OperatorCommand & { op: "force-boot" }): void {
   // A pending claim or handshake describes the state before the force (P8).
   cancelClaim(host, "an operator forces this copy");
+  host.protection.peerMet(false);
   stopVm(host, "an operator forces this copy");
   closeSession(host, "an operator forces this copy");
   host.eligibility.lift();

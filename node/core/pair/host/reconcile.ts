@@ -40,10 +40,12 @@ import { beatIfDue } from "../session/heartbeats.ts";
 import type { HostState } from "../state/host-state.ts";
 import { startRoundIfDue } from "../storage/writer.ts";
 import { noteDerived } from "./derived-state.ts";
+import { changeProtectionIfDue } from "./protect.ts";
 
 export function reconcile(host: HostState): void {
   detectFailures(host);
   if (host.isStarted) {
+    changeProtectionIfDue(host);
     connectOrClaim(host);
     resync(host);
     armIfDue(host);

@@ -27,6 +27,7 @@ export function start(host: HostState, event: HostEvent & { kind: "start" }): vo
     note(host, { what: "alert", code: "quarantine", detail: "both metadata pages are unreadable" });
   }
   const found: Page = disk.page ?? { ...blankPage(identity), copy: "inconsistent" };
+  host.protection.resume(found);
   loadMirror(host, disk);
   // Until the hosts meet, assume that the restart may have damaged this copy.
   if (found.hold?.kind === "mismatch")

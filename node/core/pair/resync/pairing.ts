@@ -1,6 +1,12 @@
 /** Becoming a pair: the first protection, and T4, which ends every resync. */
 
-import { HISTORY_MAX, succeed } from "../../disk/page.ts";
+import {
+  HISTORY_MAX,
+  type Page,
+  succeed,
+  UNPROTECTED,
+  withoutProtection,
+} from "../../disk/page.ts";
 import {
   type HostId,
   type RandomId,
@@ -11,6 +17,7 @@ import {
 import { drawId, mark } from "../../vm/host.ts";
 import { nextGeneration } from "../authority/claims.ts";
 import type { PeerBody } from "../contract/frames.ts";
+import { closeSession } from "../session/close.ts";
 import { sendStream } from "../session/send.ts";
 import { persistPage } from "../state/commits.ts";
 import { isRightChanging, note } from "../state/context.ts";
@@ -23,11 +30,14 @@ import { isCopied } from "./source.ts";
 export function protect(host: HostState, source: HostId): void {
   if (source !== host.config.host) return;
   const gen = nextGeneration(host, "alone", drawId(host));
-  persistPage(
-    host,
-    { ...succeed(host.pageNext, gen), right: "sole", copy: "ahead" },
-    { kind: "nothing" },
-  );
+  const page: Page = { ...succeed(host.pageNext, gen), right: "sole", copy: "ahead" };
+  if (host.config.startsUnprotected !== true) {
+    persistPage(host, page, { kind: "nothing" });
+    return;
+  }
+  // The next session finds a blank peer (D2), whose resync waits for `protect`.
+  persistPage(host, { ...page, protection: UNPROTECTED }, { kind: "nothing" });
+  closeSession(host, "the VM starts unprotected");
 }
 
 /** T4 at the source, once it is durably standalone and the target lacks nothing. */
@@ -95,7 +105,7 @@ export function takePair(
   persistPage(
     host,
     {
-      ...host.pageNext,
+      ...withoutProtection(host.pageNext),
       ...{ gen, parent, history, vmBoot },
       right: "ceded",
       copy: "in-sync",
@@ -149,7 +159,7 @@ export function takePaired(
   persistPage(
     host,
     {
-      ...succeed(host.pageNext, body.gen),
+      ...succeed(withoutProtection(host.pageNext), body.gen),
       right: "elected",
       copy: "in-sync",
       base: null,

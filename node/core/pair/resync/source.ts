@@ -13,7 +13,7 @@ import { isLanLost } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { sumOf } from "../state/checksums.ts";
 import { commit, expectRead } from "../state/commits.ts";
-import { emit, note } from "../state/context.ts";
+import { emit, isUnprotected, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blockKey, lbaOfKey, volumeOfKey } from "../state/keys.ts";
 import { Pacer } from "../state/pacer.ts";
@@ -131,6 +131,7 @@ export function mergeIfDue(host: HostState): void {
   const { wait } = host.rejoin;
   const stableFor = isLanLost(host) ? Math.min(wait, host.config.timing.rejoin) : wait;
   if (host.now < session.openedAt + stableFor) return;
+  if (isUnprotected(host)) return;
   resync.phase = "merging";
   const ops: DiskOp[] = [
     ...(resync.isFull ? addDirtyAll(host) : []),

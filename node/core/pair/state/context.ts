@@ -1,6 +1,7 @@
 /** Effects and queries shared by the pair's modules. */
 
 import type { CopyState, Right } from "../../disk/page.ts";
+import { UNPROTECTED } from "../../disk/page.ts";
 import type { HostEffect, HostNote } from "../contract/contract.ts";
 import type { HostState } from "./host-state.ts";
 import type { OpenSession } from "./session.ts";
@@ -110,4 +111,10 @@ export function followingSession(host: HostState): OpenSession | null {
   return session.kind === "open" && session.verdict.kind === "redirect"
     ? session
     : syncedSession(host);
+}
+
+/** This host has the only current copy, and its operator wants no other. */
+export function isUnprotected({ page, pageNext }: HostState): boolean {
+  const isSet = page.protection === UNPROTECTED || pageNext.protection === UNPROTECTED;
+  return isSet && pageNext.right === "sole";
 }

@@ -115,7 +115,7 @@ export function initialState(config: HostConfig): HostState {
     rejoin: new Rejoin(config.timing.rejoin, policy.flapBackOffMaxMs),
     replicationLag: new ReplicationLag(),
     move: new Move(),
-    protection: new Protection(config.level),
+    protection: new Protection(config),
     mismatch: new Mismatch(),
     mirror: emptyMirror(config),
     session: { kind: "none" },

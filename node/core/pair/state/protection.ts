@@ -1,12 +1,29 @@
 /** The requested protection level, and when the standby may next try to join in lockstep. */
 
+import { needsOf } from "../../admission/reservations.ts";
+import { type Page, UNPROTECTED } from "../../disk/page.ts";
+import type { RandomId } from "../../identity.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
+import type { HostConfig } from "../contract/contract.ts";
 import type { Level } from "../contract/frames.ts";
 
 /** Back-off between joins, in milliseconds. It doubles after each failure. */
 export const JOIN_WAIT = 1_000;
 
 export const JOIN_WAIT_MAX = 60_000;
+
+/** A `protect` or `unprotect` in progress (host/protect.ts). */
+export type ProtectionChange = { readonly op: "protect" | "unprotect" } & (
+  | {
+      readonly phase: "reserving";
+      readonly level: Level;
+      readonly session: RandomId;
+      readonly deadline: Instant;
+    }
+  | { readonly phase: "parting"; readonly deadline: Instant }
+  | { readonly phase: "persisting" }
+  | { readonly phase: "copying" }
+);
 
 export class Protection {
   level: Level;
@@ -15,9 +32,42 @@ export class Protection {
   joinAt: Instant = 0;
   postponedAt: Instant = Number.NEGATIVE_INFINITY;
   #joinWait: Milliseconds = JOIN_WAIT;
+  change: ProtectionChange | null = null;
+  /** The peer runs the VM without protection, so this host reserves nothing for it. */
+  isPeerUnprotected = false;
+  readonly #config: HostConfig;
+  readonly #needs: ReturnType<typeof needsOf>;
 
-  constructor(level: Level) {
-    this.level = level;
+  constructor(config: HostConfig) {
+    this.level = config.level;
+    this.#config = config;
+    this.#needs = needsOf(config.machine.memoryPages, config.volumes);
+    this.peerMet(false);
+  }
+
+  /** Continues a `protect` that a restart interrupted. */
+  resume({ right, protection = UNPROTECTED }: Page): void {
+    if (right !== "sole" || protection === UNPROTECTED) return;
+    this.level = protection;
+    this.change = { op: "protect", phase: "copying" };
+  }
+
+  advance(change: ProtectionChange | null): void {
+    this.change = change;
+  }
+
+  peerMet(isUnprotected: boolean): void {
+    const { reservations, vm } = this.#config;
+    this.isPeerUnprotected = isUnprotected;
+    if (isUnprotected) reservations?.release(vm);
+    else reservations?.hold(vm, this.#needs);
+  }
+
+  /** Sets aside room for the VM, or returns what is lacking. */
+  reserve(): string | null {
+    const shortage = this.#config.reservations?.shortage(this.#config.vm, this.#needs) ?? null;
+    if (shortage === null) this.peerMet(false);
+    return shortage;
   }
 
   request(level: Level, now: Instant): void {

@@ -1,0 +1,165 @@
+/**
+ * `protect` and `unprotect`. An unprotected VM is standalone on its host, which holds back the
+ * resync. Protecting it releases that resync, so the usual crash rules cover the copy.
+ */
+import { UNPROTECTED } from "../../disk/page.ts";
+import type { OperatorCommand } from "../contract/contract.ts";
+import type { Level } from "../contract/frames.ts";
+import { closeSession } from "../session/close.ts";
+import { sendStream } from "../session/send.ts";
+import { seenServices } from "../session/services.ts";
+import { persistTwice } from "../state/commits.ts";
+import {
+  isAtLevel,
+  isRightChanging,
+  isUnprotected,
+  note,
+  rightOf,
+  syncedSession,
+} from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { ProtectionChange } from "../state/protection.ts";
+import type { OpenSession } from "../state/session.ts";
+
+/** Leaving the pair can take three transitions: arm, disarm and go standalone. */
+const PARTING_STEPS = 3;
+const NEED_PROTECTION: readonly OperatorCommand["op"][] = [
+  "switch-over",
+  "migrate",
+  "level",
+  "drain",
+];
+
+/** Why the VM's protection rules out a command, or null. */
+export function refusalByProtection(host: HostState, op: OperatorCommand["op"]): string | null {
+  const { change, isPeerUnprotected } = host.protection;
+  const needsProtection = NEED_PROTECTION.includes(op);
+  if (!needsProtection && op !== "protect" && op !== "unprotect") return null;
+  if (change !== null && change.phase !== "copying")
+    return `${change.op} is in progress: try again`;
+  if (isUnprotected(host) || isPeerUnprotected) {
+    if (op === "unprotect") return "the VM is unprotected already";
+    return needsProtection ? "the VM is unprotected: protect it first" : null;
+  }
+  if (op !== "protect") return null;
+  return change === null
+    ? "the VM is protected already: use level to change how"
+    : "the VM is being copied already";
+}
+
+/** Asks the peer for room. The command is accepted once the peer has agreed and that is durable. */
+export function beginProtect(host: HostState, level: Level): string | null {
+  const { session, config, now } = host;
+  if (session.kind !== "open") return `host ${config.peer} is not connected`;
+  if (session.verdict.kind === "refuse") return session.verdict.why;
+  if (session.verdict.kind !== "resync") return "the hosts are in a split brain: run resolve first";
+  if (level === 3 && session.unlike !== null) return session.unlike;
+  const deadline = now + config.timing.stepTimeout;
+  host.protection.advance({
+    op: "protect",
+    phase: "reserving",
+    level,
+    session: session.id,
+    deadline,
+  });
+  sendStream(host, session, { kind: "reserve" });
+  return null;
+}
+
+export function takeReserve(host: HostState, session: OpenSession): void {
+  sendStream(host, session, { kind: "reserved", shortage: host.protection.reserve() });
+}
+
+export function takeReserved(host: HostState, session: OpenSession, shortage: string | null): void {
+  const { change } = host.protection;
+  if (change?.phase !== "reserving" || change.session !== session.id) return;
+  if (shortage !== null) {
+    finish(host, "refused", `host ${host.config.peer} ${shortage}`);
+    return;
+  }
+  host.protection.follow(change.level);
+  persist(host, "protect", change.level);
+}
+
+export function beginUnprotect(host: HostState): string | null {
+  if (host.move.handover !== null || host.move.isDraining) return "the VM is being moved";
+  finish(host, "refused", "cancelled by unprotect");
+  const deadline = host.now + PARTING_STEPS * host.config.timing.stepTimeout;
+  host.protection.advance({ op: "unprotect", phase: "parting", deadline });
+  return null;
+}
+
+export function changeProtectionIfDue(host: HostState): void {
+  const { change } = host.protection;
+  if (change === null) return;
+  if (change.phase === "copying") {
+    const why = `the VM is redundant at Level ${host.protection.level}`;
+    if (isRedundant(host)) finish(host, "done", why);
+  } else if (!host.disk.isGood) finish(host, "refused", "the disk failed");
+  else if (change.phase === "reserving") giveUpIfUnanswered(host, change);
+  else if (change.phase === "parting") part(host, change.deadline);
+  else if (host.pages.length === 0) persisted(host, change.op);
+}
+
+function giveUpIfUnanswered(
+  host: HostState,
+  change: ProtectionChange & { phase: "reserving" },
+): void {
+  // The next handshake frees whatever the peer has reserved.
+  if (host.now >= change.deadline) closeSession(host, "reserve was not answered");
+  if (host.session.kind === "open" && host.session.id === change.session) return;
+  finish(host, "refused", `host ${host.config.peer} did not answer: try again`);
+}
+
+/** As in a drain, the peer cedes first. It can then never boot the copy that it is left with. */
+function part(host: HostState, deadline: number): void {
+  if (rightOf(host) === "sole" && !isRightChanging(host)) {
+    closeSession(host, "the VM is being unprotected");
+    persist(host, "unprotect", UNPROTECTED);
+  } else if (host.vm.kind !== "running" || host.now >= deadline) {
+    finish(host, "refused", "this host could not become standalone: try again");
+  } else {
+    const session = syncedSession(host);
+    if (session !== null) session.isLeaving = true;
+  }
+}
+
+function persist(
+  host: HostState,
+  op: ProtectionChange["op"],
+  protection: Level | typeof UNPROTECTED,
+): void {
+  persistTwice(host, { ...host.pageNext, protection }, { kind: "nothing" });
+  host.protection.advance({ op, phase: "persisting" });
+}
+
+function persisted(host: HostState, op: ProtectionChange["op"]): void {
+  if (op === "unprotect") {
+    finish(host, "done", `the only current copy is on host ${host.config.host}`);
+    return;
+  }
+  host.protection.advance({ op, phase: "copying" });
+  note(host, {
+    what: "operator",
+    op,
+    state: "accepted",
+    why: `copying to host ${host.config.peer}`,
+  });
+}
+
+/** A pair stays pre-elected if it reaches no quorum service. */
+function isRedundant(host: HostState): boolean {
+  const session = syncedSession(host);
+  if (session === null || !isAtLevel(host)) return false;
+  if (host.derived === "duplex") return true;
+  return (
+    host.derived === "pre-elected" &&
+    !seenServices(host).some((id) => session.peerSeen.includes(id))
+  );
+}
+
+function finish(host: HostState, state: "done" | "refused", why: string): void {
+  const { change } = host.protection;
+  if (change !== null) note(host, { what: "operator", op: change.op, state, why });
+  host.protection.advance(null);
+}
