@@ -1,4 +1,6 @@
 /** What has happened lately: the marks on the chart and the event log, both bounded. */
+
+import { eventFold } from "../../harness/record/event-fold.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { CHART_SECONDS, type LogLine } from "../../reports/console/view.ts";
 import { seconds } from "../../reports/model/format.ts";
@@ -7,11 +9,10 @@ import { namesIn } from "../../reports/trace/names.ts";
 import { wordOf } from "../../reports/trace/recorded.ts";
 import { noiseOf, tell } from "../../reports/trace/words.ts";
 import type { LiveContext } from "../live/context.ts";
-import { eventFold } from "../live/event-fold.ts";
 
 const LOG_LINES = 60;
 /** Protocol details, which `faultline trace` shows. */
-const UNLISTED: ReadonlySet<string> = new Set(["page", "way", "proof", "announce"]);
+const UNLISTED: ReadonlySet<string> = new Set(["page", "way", "proof", "announce", "dr-lag"]);
 
 type Mark = FaultSpan & { readonly step?: unknown };
 

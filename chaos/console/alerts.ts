@@ -2,7 +2,7 @@
 import type { ClusterStatus, FaultView, VmStatus } from "../../harness/cluster/control.ts";
 import type { Alert } from "../../reports/console/view.ts";
 import { command, isActive } from "./actions.ts";
-import { hasDiverged } from "./vm-view.ts";
+import { needsResolve } from "./vm-view.ts";
 
 const OVERCOMMITTED: Alert = {
   message: "The pool tolerates fewer host failures than required",
@@ -12,7 +12,7 @@ const OVERCOMMITTED: Alert = {
 
 export function alertsOf({ vms = [], faults, pool }: ClusterStatus): readonly Alert[] {
   return [
-    ...vms.filter(hasDiverged).map(divergenceAlert),
+    ...vms.filter(needsResolve).map(divergenceAlert),
     ...faults.filter(isActive).map(faultAlert),
     ...healthAlerts(vms),
     ...(pool !== undefined && pool.tolerates < pool.required ? [OVERCOMMITTED] : []),

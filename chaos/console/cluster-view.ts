@@ -1,5 +1,8 @@
 /** Turns a live cluster's status into what the console shows. */
+
+import { percentile } from "../../harness/check/stats.ts";
 import type { ClusterStatus, FaultView } from "../../harness/cluster/control.ts";
+import { isBetweenSites } from "../../harness/rig/sites.ts";
 import type { ClusterView, LinkItem, State } from "../../reports/console/view.ts";
 import type { Fact } from "../../reports/model/fact.ts";
 import { counted, ms } from "../../reports/model/format.ts";
@@ -9,6 +12,7 @@ import { statusOf } from "../live/status.ts";
 import { FAULT_BUTTONS, faultActions, isActive } from "./actions.ts";
 import { logOf } from "./activity.ts";
 import { alertsOf } from "./alerts.ts";
+import { drAlerts, drFacts, recoverySites } from "./dr-view.ts";
 import type { LinkReading } from "./link-meter.ts";
 import { sitesOf } from "./site-view.ts";
 import { bad, degraded, good, neutral } from "./states.ts";
@@ -17,15 +21,20 @@ import { hasDiverged, vmItems } from "./vm-view.ts";
 export function clusterView(context: LiveContext, readings: readonly LinkReading[]): ClusterView {
   const status = statusOf(context);
   const { name, faults } = status;
-  const alerts = alertsOf(status);
+  const alerts = [...alertsOf(status), ...drAlerts(status)];
   const links = readings.map((link) => linkItem(link, faults));
   const request = faults.some(isActive) ? { op: "heal", id: null } : null;
   return {
     name,
     state: overallState(status, alerts.length > 0 || links.some(({ isDown }) => isDown)),
-    facts: [...roundTripFacts(status, links), ...poolFacts(status), redundancyFact(status)],
-    sites: sitesOf(status, context.rig),
-    vms: vmItems(status, context.planRestart !== undefined),
+    facts: [
+      roundTripFact(context.rig, readings),
+      ...poolFacts(status),
+      ...drFacts(status),
+      redundancyFact(status),
+    ],
+    sites: [...sitesOf(status, context.rig), ...recoverySites(status)],
+    vms: vmItems(status, context.planRestart !== undefined && status.dr === undefined),
     links,
     alerts,
     healAll: { label: "Heal all", title: "Heal all faults", request },
@@ -61,13 +70,22 @@ function poolFacts({ pool }: ClusterStatus): readonly Fact[] {
   ];
 }
 
-function roundTripFacts({ hosts, proxy }: ClusterStatus, links: readonly LinkItem[]): Fact[] {
-  const isHost = (name: string): boolean => hosts.some(({ host }) => host === name);
-  const between = links.filter(({ ends }) => ends.every(isHost));
-  if (between.length === 0) return [];
-  const times = between.flatMap(({ rttMs }) => rttMs ?? []);
-  const value = times.length === 0 ? "no reply" : ms(Math.min(...times));
-  return [{ label: "round trip", value, detail: `between the hosts, measured through ${proxy}` }];
+function roundTripFact(
+  { topology, proxy }: LiveContext["rig"],
+  links: readonly LinkReading[],
+): Fact {
+  const hasSites = topology.switches.length > 1;
+  const times = links
+    .filter((link) =>
+      hasSites ? isBetweenSites(link, topology) : topology.hosts.includes(link.listener),
+    )
+    .flatMap(({ rttMs }) => rttMs ?? []);
+  const median = percentile(times, 0.5);
+  return {
+    label: "round trip",
+    value: median === null ? "no reply" : ms(median),
+    detail: `between the ${hasSites ? "sites" : "hosts"}, measured through ${proxy}`,
+  };
 }
 
 function linkItem(link: LinkReading, faults: readonly FaultView[]): LinkItem {
@@ -79,7 +97,6 @@ function linkItem(link: LinkReading, faults: readonly FaultView[]): LinkItem {
     ends: [dialler, listener],
     state: isDown ? bad(state) : state === "up" ? good(state) : neutral(state),
     detail: rttMs === null ? "" : ms(rttMs),
-    rttMs,
     isDown,
     actions: faultActions(FAULT_BUTTONS.link, target, faults),
   };

@@ -1,5 +1,6 @@
 /** Sites, with the hosts, switches and services in them. */
 import type { ClusterStatus, VmStatus } from "../../harness/cluster/control.ts";
+import { RECOVERY_HOST } from "../../harness/record/dr.ts";
 import type { HostView } from "../../harness/rig/rig.ts";
 import { siteOf } from "../../harness/rig/sites.ts";
 import type { NodeItem, Site, State } from "../../reports/console/view.ts";
@@ -7,13 +8,16 @@ import { STATE_GROUPS } from "../../reports/model/host-states.ts";
 import type { LiveContext } from "../live/context.ts";
 import { FAULT_BUTTONS, faultActions } from "./actions.ts";
 import { bad, degraded, good, neutral } from "./states.ts";
+import { isStandalone } from "./vm-view.ts";
 
 type Rig = LiveContext["rig"];
 
 export function sitesOf(status: ClusterStatus, rig: Rig): readonly Site[] {
   const nodes = [
     ...status.hosts.map((host) => hostNode(host, status)),
-    ...status.others.map((other) => otherNode(other, status, rig)),
+    ...status.others
+      .filter(({ name }) => name !== RECOVERY_HOST)
+      .map((other) => otherNode(other, status, rig)),
   ];
   const at = (site: string | null): NodeItem[] =>
     nodes.filter(({ id }) => siteOf(id, rig.topology) === site);
@@ -31,7 +35,12 @@ export function sitesOf(status: ClusterStatus, rig: Rig): readonly Site[] {
 function hostNode({ host, alive }: HostView, status: ClusterStatus): NodeItem {
   const { vms = [], faults, pool } = status;
   const name = `host ${host}`;
-  const running = vms.filter(({ active }) => active === host).map(({ vm }) => vm);
+  const running = vms
+    .filter(
+      ({ active, hosts }) =>
+        active === host || hosts.some((it) => it.host === host && isStandalone(it)),
+    )
+    .map(({ vm }) => vm);
   const views = vms.flatMap(({ hosts }) => hosts.filter((view) => view.host === host));
   const buttons = [...FAULT_BUTTONS.host, ...(pool === undefined ? FAULT_BUTTONS.disk : [])];
   return {

@@ -11,7 +11,10 @@ const LEVELS: Readonly<Record<number, string>> = {
 };
 
 /** @param canRestart the cluster can turn from a pair into a pool and back */
-export function vmItems({ vms = [], pool }: ClusterStatus, canRestart: boolean): readonly VmItem[] {
+export function vmItems(
+  { vms = [], pool, dr }: ClusterStatus,
+  canRestart: boolean,
+): readonly VmItem[] {
   return vms.map((status) => {
     const { vm, level, active, resyncPercent, clients } = status;
     const priority = pool?.vms.find((it) => it.vm === vm)?.priority;
@@ -28,15 +31,24 @@ export function vmItems({ vms = [], pool }: ClusterStatus, canRestart: boolean):
       resyncPercent,
       actions: [
         ...(canRestart && vms.length === 1 && level !== null ? [restartAction(status)] : []),
-        ...(pool === undefined ? pairActions(status) : []),
+        ...(pool === undefined && dr?.active?.site !== "recovery" ? pairActions(status) : []),
       ],
     };
   });
 }
 
 /** The copies or the machines differ, and an operator must choose one. */
-export function hasDiverged({ hosts }: VmStatus): boolean {
+export function needsResolve({ hosts }: VmStatus): boolean {
   return hosts.some(({ derived }) => derived === "split-brain" || derived === "stopped");
+}
+
+/** Also true during a partition, when two standalone hosts do not yet know of each other. */
+export function hasDiverged(status: VmStatus): boolean {
+  return needsResolve(status) || status.hosts.filter(isStandalone).length > 1;
+}
+
+export function isStandalone({ derived, runs }: VmStatus["hosts"][number]): boolean {
+  return runs && (derived === "simplex" || derived === "split-brain");
 }
 
 function stateOf(status: VmStatus): State {

@@ -59,7 +59,6 @@ export interface VmItem extends Item {
 
 export interface LinkItem extends Item {
   readonly ends: readonly [string, string];
-  readonly rttMs: number | null;
   readonly isDown: boolean;
 }
 

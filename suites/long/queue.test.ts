@@ -14,27 +14,31 @@ const SIM = "sim --seeds 1..4 --keep-going --profile calm";
 
 t.setTimeout(600_000);
 
-await t.test("--resume collects what finished after sim was killed", NEEDS_REDIS, async (t) => {
-  const { redis, run, worker, totals } = await setUp(t);
-  const only = worker();
-  const line = `${SIM} --queue ${redis.url} --out queued`;
-  const first = run(line);
-  await only.prints(/seeds 2\.\.2/);
-  first.signal("SIGKILL");
-  const server = await QueueServer.connect(redis.url, { role: "campaign", threads: 0 });
-  const queue = new Queue(server.build, server.options);
-  await waitFor(async () => (await queue.getJobCountByTypes("waiting", "active")) === 0);
-  await server.close();
-  await only.stop();
-  t.ok(totals("queued").done < 4);
-  t.match(await run(`${line} --resume`).ended, { exitCode: 0, stdout: /4 of 4 seeds/ });
-  await run(`${SIM} --jobs 1 --out local`).ended;
-  t.strictSame(totals("queued"), totals("local"));
-});
+await t.test(
+  "--resume collects what finished after sim was killed",
+  { ...NEEDS_REDIS },
+  async (t) => {
+    const { redis, run, worker, totals } = await setUp(t);
+    const only = worker();
+    const line = `${SIM} --queue ${redis.url} --out queued`;
+    const first = run(line);
+    await only.prints(/seeds 2\.\.2/);
+    first.signal("SIGKILL");
+    const server = await QueueServer.connect(redis.url, { role: "campaign", threads: 0 });
+    const queue = new Queue(server.build, server.options);
+    await waitFor(async () => (await queue.getJobCountByTypes("waiting", "active")) === 0);
+    await server.close();
+    await only.stop();
+    t.ok(totals("queued").done < 4);
+    t.match(await run(`${line} --resume`).ended, { exitCode: 0, stdout: /4 of 4 seeds/ });
+    await run(`${SIM} --jobs 1 --out local`).ended;
+    t.strictSame(totals("queued"), totals("local"));
+  },
+);
 
 await t.test(
   "a campaign survives Ctrl-C of a worker and a wiped server",
-  NEEDS_REDIS,
+  { ...NEEDS_REDIS },
   async (t) => {
     const { cwd, redis, run, worker } = await setUp(t);
     const leaving = run(`worker --queue ${redis.url} --jobs 1 --lock-timeout 10m`);
@@ -48,7 +52,7 @@ await t.test(
   },
 );
 
-await t.test("one worker serves campaigns of different levels", NEEDS_REDIS, async (t) => {
+await t.test("one worker serves campaigns of different levels", { ...NEEDS_REDIS }, async (t) => {
   const { redis, run, worker, totals } = await setUp(t);
   worker();
   const sim = (rest: string) => run(`sim --seeds 1..1 --profile calm ${rest}`).ended;
@@ -58,58 +62,66 @@ await t.test("one worker serves campaigns of different levels", NEEDS_REDIS, asy
   t.strictSame(totals("three"), totals("local"));
 });
 
-await t.test("another build is refused, and a failure comes back whole", NEEDS_REDIS, async (t) => {
-  const { cwd, redis, run, worker, totals } = await setUp(t);
-  const bug = MUTATIONS.find(({ name }) => name.startsWith("a write completes without the peer"));
-  if (bug === undefined) throw new Error("the mutant was renamed");
-  const mutant = plant(process.cwd(), bug);
-  t.teardown(() => rmSync(mutant, { recursive: true }));
-  const early = worker();
-  await early.prints(/worker of build/);
-  const campaign = run(
-    `sim --seeds 1..500 --queue ${redis.url} --out q --reporter junit:j.xml`,
-    mutant,
-  );
-  t.ok(await campaign.prints(/refused: its build is \w+, not \w+/));
-  t.ok(await early.prints(/refused: the campaign needs build/));
-  t.match(await worker().ended, { exitCode: 3, stderr: /BUILD_MISMATCH/ });
+await t.test(
+  "another build is refused, and a failure comes back whole",
+  { ...NEEDS_REDIS },
+  async (t) => {
+    const { cwd, redis, run, worker, totals } = await setUp(t);
+    const bug = MUTATIONS.find(({ name }) => name.startsWith("a write completes without the peer"));
+    if (bug === undefined) throw new Error("the mutant was renamed");
+    const mutant = plant(process.cwd(), bug);
+    t.teardown(() => rmSync(mutant, { recursive: true }));
+    const early = worker();
+    await early.prints(/worker of build/);
+    const campaign = run(
+      `sim --seeds 1..500 --queue ${redis.url} --out q --reporter junit:j.xml`,
+      mutant,
+    );
+    t.ok(await campaign.prints(/refused: its build is \w+, not \w+/));
+    t.ok(await early.prints(/refused: the campaign needs build/));
+    t.match(await worker().ended, { exitCode: 3, stderr: /BUILD_MISMATCH/ });
 
-  worker(mutant);
-  t.match(await campaign.ended, { exitCode: 1, stdout: /^FAIL/ });
-  t.notMatch((await early.stop()).stderr, "running");
-  const { done, failures } = totals("q");
-  t.ok(done < 500, "the first failure stops the campaign");
-  t.match(failures[0]?.record, join(cwd, "q/runs"));
-  t.match(await run(`trace ${failures[0]?.record}`).ended, { stdout: /swarm\/everything/ });
-  t.match(readFileSync(join(cwd, "j.xml"), "utf8"), "<failure");
-});
+    worker(mutant);
+    t.match(await campaign.ended, { exitCode: 1, stdout: /^FAIL/ });
+    t.notMatch((await early.stop()).stderr, "running");
+    const { done, failures } = totals("q");
+    t.ok(done < 500, "the first failure stops the campaign");
+    t.match(failures[0]?.record, join(cwd, "q/runs"));
+    t.match(await run(`trace ${failures[0]?.record}`).ended, { stdout: /swarm\/everything/ });
+    t.match(readFileSync(join(cwd, "j.xml"), "utf8"), "<failure");
+  },
+);
 
-await t.test("errors name their cause and keep the campaign file", NEEDS_REDIS, async (t) => {
-  const { redis, run, totals } = await setUp(t);
-  const sim = (rest: string) => run(`sim --seeds 1..1 --profile calm ${rest}`).ended;
-  t.match(await sim(`--queue ${redis.url} --minutes 0.01`), { exitCode: 3, stderr: /no worker/ });
+await t.test(
+  "errors name their cause and keep the campaign file",
+  { ...NEEDS_REDIS },
+  async (t) => {
+    const { redis, run, totals } = await setUp(t);
+    const sim = (rest: string) => run(`sim --seeds 1..1 --profile calm ${rest}`).ended;
+    t.match(await sim(`--queue ${redis.url} --minutes 0.01`), { exitCode: 3, stderr: /no worker/ });
 
-  const server = await QueueServer.connect(redis.url, { role: "worker", threads: 1 });
-  const broken = new Worker(
-    server.build,
-    () => Promise.reject(new Error("disk full")),
-    server.options,
-  );
-  t.match(await sim(`--queue ${redis.url}`), { exitCode: 3, stderr: /seeds 1..1: disk full/ });
-  await broken.close();
-  await server.close();
+    const server = await QueueServer.connect(redis.url, { role: "worker", threads: 1 });
+    const broken = new Worker(
+      server.build,
+      () => Promise.reject(new Error("disk full")),
+      server.options,
+    );
+    t.match(await sim(`--queue ${redis.url}`), { exitCode: 3, stderr: /seeds 1..1: disk full/ });
+    await broken.close();
+    await server.close();
 
-  await sim("--out kept");
-  const refused = await sim(`--out kept --queue redis://:hunter2@127.0.0.1:${redis.port}`);
-  t.match(refused, { exitCode: 3, stderr: /NO_QUEUE.*WRONGPASS/ });
-  t.notMatch(refused.stderr, "hunter2");
-  t.match(await sim("--out kept --queue nonsense"), { exitCode: 4, stderr: /not a Redis URL/ });
-  t.match(await sim(`--queue ${redis.url} --jobs 2`), { exitCode: 4 });
+    await sim("--out kept");
+    const refused = await sim(`--out kept --queue redis://:hunter2@127.0.0.1:${redis.port}`);
+    t.match(refused, { exitCode: 3, stderr: /NO_QUEUE.*WRONGPASS/ });
+    t.notMatch(refused.stderr, "hunter2");
+    t.match(await sim("--out kept --queue nonsense"), { exitCode: 4, stderr: /not a Redis URL/ });
+    t.match(await sim(`--queue ${redis.url} --jobs 2`), { exitCode: 4 });
 
-  const orphan = run(`${SIM} --queue ${redis.url}`);
-  await orphan.prints(/waiting for workers/);
-  await redis.stop();
-  t.match(await sim(`--out kept --queue ${redis.url}`), { exitCode: 3, stderr: /ECONNREFUSED/ });
-  t.match(await orphan.ended, { exitCode: 3, stderr: /NO_QUEUE.*--resume/s });
-  t.equal(totals("kept").done, 1);
-});
+    const orphan = run(`${SIM} --queue ${redis.url}`);
+    await orphan.prints(/waiting for workers/);
+    await redis.stop();
+    t.match(await sim(`--out kept --queue ${redis.url}`), { exitCode: 3, stderr: /ECONNREFUSED/ });
+    t.match(await orphan.ended, { exitCode: 3, stderr: /NO_QUEUE.*--resume/s });
+    t.equal(totals("kept").done, 1);
+  },
+);
