@@ -2,20 +2,25 @@
 import t from "tap";
 import { startCluster } from "../../chaos/index.ts";
 import { tourHardwareFaults } from "../chaos/faults/hardware-tour.ts";
+import { skipWithoutDocker } from "../support/docker.ts";
 
 const out = t.testdir();
 
-t.setTimeout(300_000);
+t.setTimeout(900_000);
 
-await t.test("the pair survives each fault", async (t) => {
-  const cluster = await startCluster({ seed: 1, out });
-  t.teardown(() => cluster.close());
-  await tourHardwareFaults(t, cluster);
-});
+for (const bed of ["local", "compose"] as const) {
+  const options = { skip: bed === "compose" && skipWithoutDocker, timeout: 600_000 };
+  await t.test(`the pair survives each fault in ${bed}`, options, async (t) => {
+    const cluster = await startCluster({ bed, seed: 1, out });
+    t.teardown(() => cluster.close());
+    await tourHardwareFaults(t, cluster);
+  });
+}
 
 await t.test("faults outlast a restart, and reach a paused host when it resumes", async (t) => {
   const cluster = await startCluster({ seed: 1, out });
   t.teardown(() => cluster.close());
+  await cluster.load("short");
   const paused = await cluster.inject({ fault: "pause-host", on: "b" });
   const jump = await cluster.inject({ fault: "jump-clock", on: "b", byMs: "1h" });
   t.notOk(jump.proof().hasBitten);

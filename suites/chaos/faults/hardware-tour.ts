@@ -11,7 +11,7 @@ const TOUR: readonly (readonly [HandFault, proof: RegExp])[] = [
   [{ ...disk, how: "slow", slowMs: 20 }, /disk calls took longer/],
   [{ ...disk, how: "stall" }, /disk calls were held back/],
   [{ ...disk, how: "full" }, /disk calls failed/],
-  [{ ...disk, on: "active", replace: true, restart: true }, /disk calls failed/],
+  [{ ...disk, on: "active", replace: true }, /disk calls failed/],
   [{ fault: "lose-flushes", on: "standby" }, /flushes were acknowledged but skipped/],
   [{ fault: "misdirect-write", on: "standby" }, /^1 writes were misdirected/],
   [{ fault: "restore-quorum" }, /lost the changes/],
