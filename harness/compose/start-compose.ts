@@ -1,6 +1,8 @@
 /** Brings up the cluster of docker-compose.yml. This runs inside its controller container. */
+import { lookup } from "node:dns/promises";
 import { join } from "node:path";
 import { invariant } from "../../node/core/invariant.ts";
+import type { Endpoint } from "../../node/ports/process-file.ts";
 import { HarnessError } from "../errors.ts";
 import { LocalRig } from "../local/local-rig.ts";
 import { LocalRun } from "../local/local-run.ts";
@@ -106,7 +108,13 @@ async function startLinks(run: LocalRun, isKept: boolean): Promise<void> {
   run.proxyName = await ready();
   // Toxiproxy is on every network, and has an address on each.
   await links.takeOver(
-    proxyLinksOf(run).map((link) => ({ ...link, listen: { ...link.listen, address: "0.0.0.0" } })),
+    await Promise.all(
+      proxyLinksOf(run).map(async (link) => ({
+        ...link,
+        listen: { ...link.listen, address: "0.0.0.0" },
+        upstream: isKept ? link.upstream : await resolved(link.upstream),
+      })),
+    ),
   );
   const watch = { isOn: isKept };
   const stop = async (): Promise<readonly string[]> => {
@@ -118,6 +126,15 @@ async function startLinks(run: LocalRun, isKept: boolean): Promise<void> {
     // While Toxiproxy is down the call fails; the next round tries again.
     for (; watch.isOn; await pause(PROXY_WATCH_MS)) await links.restore().catch(() => undefined);
   })();
+}
+
+/**
+ * Toxiproxy looks up a name for every connection, including the redial that detects a dead host.
+ * A run's containers keep their addresses. Those of a kept cluster may restart, so it uses names.
+ */
+async function resolved(endpoint: Endpoint): Promise<Endpoint> {
+  const { address } = await lookup(endpoint.address, 4).catch(() => endpoint);
+  return { ...endpoint, address };
 }
 
 function agentSupervisor(agents: Agents, isKept: boolean): Supervisor {
