@@ -29,6 +29,8 @@ import { type Row, unmeasured } from "./row.ts";
 import { runs } from "./runs.ts";
 import { writeSection } from "./section.ts";
 import { simulator } from "./simulator.ts";
+import { speed } from "./speed.ts";
+import { stalls } from "./stalls.ts";
 import { standstills } from "./standstill.ts";
 import { adapters, compareSystems } from "./systems.ts";
 
@@ -56,6 +58,8 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "Durable mirrored 4 KiB writes",
     measure: mirrorWrites,
   },
+  stalls: { title: "Component failures at Level 2, `local`", measure: stalls },
+  speed: { title: "Speed against c8fc6af", measure: speed },
   resync: { title: "Resync", measure: resyncs },
   "guest-latency": { title: "Guest latency during resync", measure: guestLatency },
   "false-failovers": { title: "False failovers", measure: falseFailovers },
