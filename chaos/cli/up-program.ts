@@ -11,6 +11,13 @@ const poolVmsOption = (): Option<"--pool-vms <list>"> =>
     "vms",
   );
 
+const PEER_LOSS = new Option(
+  "--peer-loss <policy>",
+  "which host continues without a quorum service",
+)
+  .choices(["preferred", "continue"] as const)
+  .default("preferred" as const);
+
 export function addUp(program: Command, shell: Shell, end: End): void {
   program
     .command("up")
@@ -48,16 +55,13 @@ export function addUp(program: Command, shell: Shell, end: End): void {
     .option(...SITE_FLAGS.failureTimeout)
     .option(...SITE_FLAGS.lease)
     .option(...SITE_FLAGS.assumedRtt)
+    .option("--policy <name=value>", "set a policy, repeatable: slowDiskMs=250", addPolicy)
     .addOption(
       new Option("--preferred <host>", "host that runs the VM first")
         .choices(["a", "b"] as const)
         .default("a" as const),
     )
-    .addOption(
-      new Option("--peer-loss <policy>", "which host continues without a quorum service")
-        .choices(["preferred", "continue"] as const)
-        .default("preferred" as const),
-    )
+    .addOption(PEER_LOSS)
     .addOption(
       new Option("--release <rule>", "Level 3: what a reply waits for")
         .choices(RELEASES)
@@ -73,6 +77,13 @@ export function addUp(program: Command, shell: Shell, end: End): void {
       const { upCommand } = await import("./up-command.ts");
       end(await upCommand(options, shell));
     });
+}
+
+function addPolicy(text: string, policy?: Record<string, string>): Record<string, string> {
+  const [, name, value] = /^(\w+)=(.+)$/.exec(text) ?? [];
+  if (name === undefined || value === undefined)
+    throw new InvalidArgumentError("Use name=value; see docs/reference/health.md.");
+  return { ...policy, [name]: value };
 }
 
 function parsePort(text: string): number {
