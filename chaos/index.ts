@@ -12,6 +12,9 @@ export type {
   NodeClient,
   Role,
 } from "../harness/adapter/adapter.ts";
+
+import { usesContainers } from "../harness/record/beds.ts";
+
 export { HarnessError, type HarnessErrorCode } from "../harness/errors.ts";
 export type { CheckResult, Gates, Recovery, RunEvent } from "../harness/record/types.ts";
 export type { HostView } from "../harness/rig/rig.ts";
@@ -31,7 +34,7 @@ export async function startCluster(given: ClusterOptions = {}): Promise<Cluster>
     typeof system === "string"
       ? { ...given, system: await loadSystem(system, process.cwd()) }
       : given;
-  if (options.bed !== "compose") return openCluster(options, process.env);
+  if (!usesContainers(options.bed)) return openCluster(options, process.env);
   const { openRemoteCluster } = await import("./compose/remote-cluster.ts");
   return openRemoteCluster(options, process.env);
 }

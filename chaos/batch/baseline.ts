@@ -1,5 +1,6 @@
 /** Finds the scenarios that became slower than a baseline by more than run-to-run noise. */
 import { median, medianAbsoluteDeviation } from "simple-statistics";
+import { isSimulated } from "../../harness/record/beds.ts";
 import {
   downtimeMs,
   faultWriteMs,
@@ -73,7 +74,7 @@ async function confirmedIncreases(
 ): Promise<readonly string[]> {
   let suspects = METRICS.filter((metric) => increase(metric, before, now) !== null);
   const reasons = (): string[] => suspects.flatMap((metric) => increase(metric, before, now) ?? []);
-  if (rerun === undefined || now[0]?.verdict.bed === "sim") return reasons();
+  if (rerun === undefined || isSimulated(now[0]?.verdict.bed)) return reasons();
   for (let round = 0; round < CONFIRMATIONS && suspects.length > 0; round += 1) {
     const again = await rerun(now);
     const failed = again.find((run) => !hasPassed(run));

@@ -1,5 +1,6 @@
 /** Runs of a plan that is there already, whatever drew it. */
 import { resolve } from "node:path";
+import { usesContainers } from "../../harness/record/beds.ts";
 import { factsOfMachine } from "../../harness/record/origin.ts";
 import type { Plan } from "../plan/plan.ts";
 import { bedStarter } from "../run/beds.ts";
@@ -34,7 +35,7 @@ export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
       signal: place.signal,
       ...how,
     };
-    if (plan.bed !== "compose") return runScenario(plan, options);
+    if (!usesContainers(plan.bed)) return runScenario(plan, options);
     const { runInCompose } = await import("../compose/remote-run.ts");
     return runInCompose(plan, options, place.env);
   };

@@ -43,25 +43,30 @@ export function renderCluster(
     const label = vms.length === 1 ? "the VM" : "the VMs";
     return [index === 0 ? label : "", `${vm} at ${sites.join(", ")}`] as const;
   });
-  const command = (words: string): string => commandFor(words, out);
-  const rows: readonly (readonly [string, string])[] = [
-    ...(consoleUrl === null ? [] : [["console", consoleUrl] as const]),
+  const vmRows = [
     ...addresses,
     ["use it", `redis-cli -h ${first?.address ?? ""} -p ${first?.port ?? ""}`],
     [
       "data",
       data === undefined ? "temporary; start with --data <dir> to keep it" : `kept in ${data}`,
     ],
+  ] as const;
+  const command = (words: string): string => commandFor(words, out);
+  const rows: readonly (readonly [string, string])[] = [
+    ...(consoleUrl === null ? [] : [["console", consoleUrl] as const]),
+    ...(level === 0
+      ? clients.map((it) => [`node ${it.site}`, `${it.address}:${it.port}`] as const)
+      : vmRows),
     ["break it", command("fault kill-host --on active")],
     ["", command("fault list")],
-    ...(level === 1 ? [] : [["move it", command(`migrate ${status.vm}`)] as const]),
+    ...(level < 2 ? [] : [["move it", command(`migrate ${status.vm}`)] as const]),
     ["heal it", command("heal")],
     ["watch", command("status --watch")],
     ["stop", `Ctrl-C, or: ${command("down")}`],
     ["files", runDir],
   ];
   const paint = painter(screen);
-  const head = `cluster ${name} is up: ${members}, level ${level}, through ${proxy}`;
+  const head = `cluster ${name} is up: ${members}, ${level === 0 ? status.vm : `level ${level}`}, through ${proxy}`;
   const lines = rows.map(([label, text]) => `  ${paint("dim", label.padEnd(LABEL_WIDTH))}${text}`);
   return `${wrap(head, screen.width).join("\n")}\n\n${lines.join("\n")}\n\n`;
 }
@@ -125,8 +130,13 @@ export function statusLines(status: ClusterStatus, screen: Screen): readonly str
     if (alive && vms.length > 1 && status.pool === undefined)
       return `  host ${host}      ${paint("green", "alive")}`;
     const state = alive ? (derived ?? "starting") : "dead";
-    const style = state === "duplex" || state === "member" ? "green" : alive ? "yellow" : "red";
-    if (status.pool !== undefined) return `  host ${host}      ${paint(style, state)}`;
+    const style = ["duplex", "member", "primary", "standby"].includes(state)
+      ? "green"
+      : alive
+        ? "yellow"
+        : "red";
+    if (status.pool !== undefined || status.level === 0)
+      return `  host ${host}      ${paint(style, state)}`;
     const text = `${paint(style, state.padEnd(15))}${(right ?? "").padEnd(9)}${runs ? "runs the VM" : ""}`;
     return `  host ${host}      ${text}`.trimEnd();
   });
@@ -137,7 +147,9 @@ export function statusLines(status: ClusterStatus, screen: Screen): readonly str
     return `  ${name.padEnd(12)}${state}`;
   });
   const time = `${(status.now / 1_000_000).toFixed(0)} s`;
-  const head = clip(`cluster ${status.name}, ${whatRuns(status)}, up for ${time}, ${status.proxy}`);
+  const head = clip(
+    `cluster ${status.name}, ${status.level === 0 ? status.vm : whatRuns(status)}, up for ${time}, ${status.proxy}`,
+  );
   const hasTable = vms.length > 1 || vms.some(({ resyncPercent }) => resyncPercent !== null);
   const table = hasTable ? vmTable(vms, paint) : [];
   return [
@@ -167,8 +179,8 @@ function hostText({ host, alive, derived, right, runs }: ClusterStatus["hosts"][
   if (!alive) return `${host} dead`;
   const of = [
     derived ?? "starting",
-    `right ${right ?? "unknown"}`,
-    ...(runs ? ["runs the VM"] : []),
+    ...(right === null ? [] : [`right ${right}`]),
+    ...(runs && derived !== "primary" ? ["runs the VM"] : []),
   ];
   return `${host} ${of.join(", ")}`;
 }

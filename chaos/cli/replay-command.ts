@@ -2,6 +2,7 @@
 
 import { EXIT_STATUS } from "../../harness/check/verdict.ts";
 import { shortPath } from "../../harness/command-line.ts";
+import { isSimulated } from "../../harness/record/beds.ts";
 import type { Difference } from "../../harness/record/first-difference.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import { commitOf } from "../../harness/record/origin.ts";
@@ -73,17 +74,17 @@ export async function replayCommand(
   const runPlan = planRunner({ out: options.out, commit, hostCommand }, shell);
   const progress = progressTo(shell, { isQuiet: options.json });
   const by = { runPlan, commit, progress, cwd: shell.cwd, options, shell };
-  return plan.bed === "sim" ? replaySim(stored, by) : replayLocal(stored, by);
+  return isSimulated(plan.bed) ? replaySim(stored, by) : replayLocal(stored, by);
 }
 
 function refuseOtherBed({ bed }: Plan, { until, times, hostCommand }: ReplayCommandOptions): void {
-  if (bed === "sim" && (times !== undefined || hostCommand !== undefined)) {
+  if (isSimulated(bed) && (times !== undefined || hostCommand !== undefined)) {
     throw new UsageError(
       "--times and --host-command need real processes, but this run was simulated",
       "Omit them: a simulated run repeats exactly.",
     );
   }
-  if (bed !== "sim" && until !== undefined) {
+  if (!isSimulated(bed) && until !== undefined) {
     throw new UsageError(
       `--until needs a simulated run, but this one used bed ${bed}`,
       "Use faultline trace --around to see the recorded events.",

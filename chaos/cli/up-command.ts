@@ -1,5 +1,7 @@
 /** `faultline up`: prints how to use the cluster, then its status until it stops. */
 import { shortPath } from "../../harness/command-line.ts";
+import { isForeign, loadSystem } from "../../harness/systems/registry.ts";
+import { UsageError } from "../../harness/usage-error.ts";
 import { startConsole } from "../console/console.ts";
 import { type UpOptions, withCluster } from "../live/up.ts";
 import { renderCluster, statusPrinter } from "./cluster-text.ts";
@@ -12,8 +14,22 @@ export async function upCommand(
   shell: Shell,
 ): Promise<number> {
   const port = given.console === true ? 0 : given.console;
+  const system = given.system === undefined ? undefined : await loadSystem(given.system, shell.cwd);
+  if (system !== undefined && !isForeign({ system })) {
+    throw new UsageError(
+      "up --system is for adapters",
+      "Use --level 1 for a pool, and 2 or 3 for a pair.",
+    );
+  }
+  if (system !== undefined && port !== undefined) {
+    throw new UsageError(
+      `${given.system} does not support --console`,
+      "Use faultline status --watch.",
+    );
+  }
   // The console's distance slider needs two sites.
-  const options: UpOptions = port === undefined ? given : { sites: "two", ...given };
+  const sites = port === undefined ? {} : ({ sites: "two" } as const);
+  const options: UpOptions = { ...sites, ...given, system };
   const onProgress = progressTo(shell, { isQuiet: false });
   const onError = (message: string): void => shell.err(`${message}\n`);
   let consoleUrl: string | null = null;

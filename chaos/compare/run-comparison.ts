@@ -82,7 +82,7 @@ export async function runComparison(
 function resultOf(
   { name, scenario }: Entrant,
   outcomes: readonly RunOutcome[],
-  { seed, bed, commit }: CompareRequest,
+  { seed, bed, commit, fault }: CompareRequest,
 ): ComparedSystem {
   const { topology, workload } = planRun(scenario, { seed, bed });
   const system = systemOf(topology);
@@ -90,12 +90,13 @@ function resultOf(
   const isOwn = system.capabilities.includes("vm");
   return {
     name,
+    hasOwnFault: !scenario.steps.some((step) => "fault" in step && step.fault === fault),
     version: isOwn ? `Faultline ${commit}` : (facts?.version ?? "version unknown"),
     options: topology.options ?? {},
     timeoutsMs: system.timeouts?.(topology) ?? {},
     writesPerSecond: 1_000 / workload.probePeriodMs,
     notes: [
-      ...(scenario.title === scenario.name ? [] : [scenario.title]),
+      ...(scenario.title === scenario.name ? [] : [`${scenario.title}.`]),
       ...(isOwn ? [] : (facts?.notes ?? [])),
     ],
     samples: outcomes.map(({ verdict, folder }) => sampleOf(verdict, folder)),

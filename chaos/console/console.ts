@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { STATE } from "../../harness/compose/layout.ts";
+import { usesContainers } from "../../harness/record/beds.ts";
 import type { ClusterService } from "../live/service.ts";
 import { Pages } from "./pages.ts";
 import { startConsoleServer } from "./server.ts";
@@ -22,7 +23,7 @@ export async function startConsole(
   port: number,
   earlierUrl: string | null = null,
 ): Promise<() => void> {
-  const isContainer = service.rig.bed === "compose";
+  const isContainer = usesContainers(service.rig.bed);
   const earlier = earlierUrl === null ? null : new URL(earlierUrl);
   const token =
     earlier?.hash.split("=")[1] ?? tokenIn(isContainer ? STATE : service.rig.privateDir);

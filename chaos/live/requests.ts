@@ -1,6 +1,7 @@
 /** Every request that a live cluster serves, by name. The CLI and the web console both use them. */
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
+import { usesContainers } from "../../harness/record/beds.ts";
 import type { CheckResult } from "../../harness/record/types.ts";
 import { checkDisks } from "../run/compare-disks.ts";
 import type { LiveContext } from "./context.ts";
@@ -44,7 +45,7 @@ async function audit({ rig }: LiveContext): Promise<CheckResult> {
 }
 
 function down(context: LiveContext): null {
-  if (context.rig.bed === "compose") {
+  if (usesContainers(context.rig.bed)) {
     const hint = "Run docker compose down.";
     throw new HarnessError("BAD_SCENARIO", "Docker Compose manages this cluster", { hint });
   }

@@ -29,7 +29,9 @@ function clusterStatusOf(context: LiveContext): ClusterStatus {
     name,
     level: levelOf(rig.vm),
     vm: rig.vm,
-    vms: vmsInTopology(topology).map((vm) => vmStatusOf(onVm(rig, vm), vm, levelOf(vm), pool)),
+    vms: (context.level === 0 ? [] : vmsInTopology(topology)).map((vm) =>
+      vmStatusOf(onVm(rig, vm), vm, levelOf(vm), pool),
+    ),
     proxy: rig.proxy,
     now: rig.now(),
     hosts: rig.hosts(),

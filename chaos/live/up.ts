@@ -16,7 +16,7 @@ import { openEvents } from "../../harness/record/writer.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
 import { moveDisk } from "../../harness/systems/pool/move-disk.ts";
 import { poolConfigOf } from "../../harness/systems/pool/options.ts";
-import { startSystem } from "../../harness/systems/registry.ts";
+import { isForeign, startSystem, systemOf } from "../../harness/systems/registry.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import type { SiteOptions } from "../plan/sites.ts";
 import { type Level, selectSystem } from "../plan/system.ts";
@@ -30,6 +30,8 @@ import { type VmFlags, vmFieldsOf } from "./vm-flags.ts";
 export interface UpOptions extends PoolFlags, VmFlags, SiteOptions {
   readonly name: string;
   readonly level: Level;
+  readonly system?: string | undefined;
+  readonly option?: Readonly<Record<string, string>> | undefined;
   readonly quorum: "one" | "two" | "none";
   readonly sites?: "one" | "two";
   readonly preferred: "a" | "b";
@@ -107,7 +109,8 @@ async function runAtEachLevel(options: UpOptions, host: UpEnvironment, use: Use)
 
 function specOf(options: UpOptions, seed: number): ClusterSpec {
   const { level } = options;
-  const system = selectSystem({ seed, level, options: level === 1 ? poolOptionsOf(options) : {} });
+  const own = { ...(level === 1 ? poolOptionsOf(options) : {}), ...options.option };
+  const system = selectSystem({ seed, level, system: options.system, options: own });
   return parseClusterSpec({ ...options, ...vmFieldsOf(options) }, system);
 }
 
@@ -141,13 +144,13 @@ async function runCluster(
   const dataDir = data === undefined ? join(runDir, "disks") : resolve(cwd, data);
   const starting = startSystem(controller ? "compose" : "local", spec, {
     ...bed,
-    dataDir,
+    dataDir: isForeign(spec) ? data : dataDir,
     port,
     number,
   });
   const rig = await unlessInterrupted(starting, signal);
   if (rig === null) return null;
-  invariant(rig instanceof LocalBed, "a pair and a pool run Faultline's own processes");
+  invariant(rig instanceof LocalBed, "a live cluster consists of real processes");
   let next: (Start & { readonly data: string }) | null = null;
   const planRestart = (level: Level): void => {
     requireSameVm(options, level);
@@ -167,8 +170,8 @@ async function runCluster(
     const service = await ClusterService.open(rig, {
       name,
       folder,
-      level: options.level,
-      planRestart: controller ? undefined : planRestart,
+      level: systemOf(spec).level ?? options.level,
+      planRestart: controller || isForeign(spec) ? undefined : planRestart,
       routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),
       onError,
     });

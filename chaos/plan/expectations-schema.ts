@@ -7,6 +7,7 @@ import {
   valueOrMapping,
   wholeNumber,
 } from "../../harness/input/quantities.ts";
+import { isSimulated } from "../../harness/record/beds.ts";
 import type { BedName } from "./choices.ts";
 
 const count = wholeNumber();
@@ -35,7 +36,7 @@ function perBed(limit: Quantity): v.GenericSchema<unknown, Limit> {
 }
 
 export function limitFor(limit: Limit | undefined, bed: BedName): number | undefined {
-  return typeof limit === "object" ? limit[bed === "sim" ? "sim" : "local"] : limit;
+  return typeof limit === "object" ? limit[isSimulated(bed) ? "sim" : "local"] : limit;
 }
 
 export const gatesSchema = v.strictObject({

@@ -1,3 +1,4 @@
+import { isSimulated } from "../../harness/record/beds.ts";
 import type { WorkloadSpec } from "../../harness/rig/rig.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
@@ -60,7 +61,7 @@ export function workloadFor(
   const thinkMs = shape.thinkMs ?? bed.thinkMs;
   const load = { kind, clients, thinkMs, valueBytes, warmUpMs, calmMs, seed: of.seed };
   const spec = { ...load, ...of.clients };
-  const isSeldom = of.swarm && of.bed === "sim";
+  const isSeldom = of.swarm && isSimulated(of.bed);
   return {
     spec,
     afterServiceMs,

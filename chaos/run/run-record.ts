@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { isSimulated } from "../../harness/record/beds.ts";
 import { copyEvents } from "../../harness/record/event-copy.ts";
 import { createRunFolder, RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { RunEvent, VerdictDocument } from "../../harness/record/types.ts";
@@ -37,7 +38,7 @@ export function openRunRecord(options: {
   const { path: folder } = createRunFolder({ root, startedAt, scenario, seed });
   const facts = { schema: plan.schema, startedAt: startedAt.toISOString(), ...environment };
   const write = (name: string, document: unknown): void =>
-    writeDocument(join(folder, name), document, plan.bed !== "sim");
+    writeDocument(join(folder, name), document, !isSimulated(plan.bed));
   write(RUN_FILES.plan, plan);
   write(RUN_FILES.environment, facts);
   const writer = openEvents(join(folder, RUN_FILES.events));

@@ -8,6 +8,7 @@ import { isSimulated } from "../../harness/record/beds.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import type { HistoryLine, Micros, VerdictDocument } from "../../harness/record/types.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
+import { has } from "../../harness/rig/rig.ts";
 import { isSilentOnDisk } from "../faults/fault.ts";
 import { evidenceOf, HANDED_OVER } from "../judge/evidence.ts";
 import { isSplitExpected, judge, judgeUnfinished, NOTHING_JUDGED } from "../judge/judge.ts";
@@ -196,7 +197,7 @@ async function drive(
   onProgress("reading back");
   await timeline.healAll();
   await workload.finish(rig.now() + finalReadsUs(plan.topology));
-  onProgress("comparing the disks");
+  if (has(rig, "disks")) onProgress("comparing the disks");
   await recordAudit(rig, { ...split, name: "divergence-at-end", mustBeEqual });
 }
 
@@ -222,7 +223,7 @@ async function untilConverged(
   const reached = convergedAt === null ? "not-converged" : "converged";
   const found = { converge: plan.converge, hosts: describeHosts(rig) };
   rig.report(reached, convergedAt === null ? found : { ...found, convergedAtUs: convergedAt });
-  onProgress(convergedAt === null ? "the pair did not converge in time" : "converged");
+  onProgress(convergedAt === null ? "the cluster did not converge in time" : "converged");
   return convergedAt !== null;
 }
 

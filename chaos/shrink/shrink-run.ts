@@ -1,5 +1,6 @@
 /** Reduces the plan of a failed simulation to a small one that fails for the same reason. */
 import { counted } from "../../harness/check/wording.ts";
+import { isSimulated } from "../../harness/record/beds.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { planRunner } from "../batch/plan-runs.ts";
 import type { Place } from "../batch/types.ts";
@@ -69,7 +70,7 @@ function failedIn(
   { plan, folder, verdict }: StoredRun,
   given: string,
 ): { readonly folder: string; readonly reason: readonly string[] } {
-  if (plan.bed !== "sim") {
+  if (!isSimulated(plan.bed)) {
     throw new UsageError(
       `shrink needs a simulated run, but ${given} used bed ${plan.bed}`,
       `Count how often it fails: faultline replay ${given}`,

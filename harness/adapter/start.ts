@@ -59,7 +59,7 @@ export async function startAdapter(
     rig = new AdapterRig(run, { adapter, dataDir, probePeriodMs: context.probePeriodMs });
     await run.proxy.links.create(proxyLinksOf(run));
     run.report("system", { name, version: version ?? null, isOnTmpfs });
-    onProgress(`cluster ${run.plan.number}: starting ${name} ${version ?? ""}`.trim());
+    onProgress(`cluster ${run.plan.number}: starting ${name} in ${dataDir}`);
     await rig.bringUp(signal);
     return rig;
   } catch (error: unknown) {

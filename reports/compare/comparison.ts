@@ -24,6 +24,8 @@ export interface Sample extends Readonly<Record<Measure, number | null>> {
 
 export interface ComparedSystem {
   readonly name: string;
+  /** It suffered another fault than the rest, which its first note describes. */
+  readonly hasOwnFault: boolean;
   readonly version: string;
   readonly options: Readonly<Record<string, unknown>>;
   readonly timeoutsMs: Readonly<Record<string, number>>;
@@ -86,6 +88,10 @@ export function titleOf({ fault, on, bed, rttMs }: SystemComparison): string {
   return `${fault} of ${on}, bed ${bed}, ${rttMs} ms round trip`;
 }
 
+export function labelOf({ name, hasOwnFault }: ComparedSystem): string {
+  return hasOwnFault ? `${name}*` : name;
+}
+
 /** The head, then one row for each system. */
 export function tableOf({ systems }: SystemComparison): readonly (readonly string[])[] {
   const rows = systems.map((system) => {
@@ -97,7 +103,7 @@ export function tableOf({ systems }: SystemComparison): readonly (readonly strin
       const count = values.length < system.samples.length ? ` n=${values.length}` : "";
       return figure(percentile(values, 0.5), key) + spread + count;
     });
-    return [system.name, String(system.samples.length), ...cells];
+    return [labelOf(system), String(system.samples.length), ...cells];
   });
   return [["System", "n", ...MEASURES.map(({ title }) => title)], ...rows];
 }
@@ -115,7 +121,7 @@ export function settingsOf({ systems }: SystemComparison): readonly string[] {
     return `${name} (${version}): ${parts.join(", ")}.`;
   });
   const notes = [...new Set(systems.flatMap((it) => it.notes))].map((note) => {
-    const names = systems.filter((it) => it.notes.includes(note)).map(({ name }) => name);
+    const names = systems.filter((it) => it.notes.includes(note)).map(labelOf);
     return `${names.join(", ")}: ${note}`;
   });
   return [...settings, ...notes];

@@ -9,6 +9,7 @@ import { clipped } from "../model/format.ts";
 import {
   figure,
   LEGEND,
+  labelOf,
   MEASURES,
   type SystemComparison,
   settingsOf,
@@ -59,7 +60,7 @@ function panel(
   const rows = comparison.systems.map((system) => {
     const values = valuesOf(system, key);
     const median = percentile(values, 0.5);
-    return { name: plainText(system.name), values, median, text: figure(median, key) };
+    return { name: plainText(labelOf(system)), values, median, text: figure(median, key) };
   });
   const runs = rows.flatMap(({ name, values }) =>
     values.filter(Number.isFinite).map((value) => ({ name, value })),

@@ -1,4 +1,6 @@
 /** The findings of a sweep in words, for the terminal and the page. */
+
+import { isSimulated } from "../../harness/record/beds.ts";
 import { KM_PER_MILE, milesOfRtt } from "../../harness/record/fibre.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
 import { samplesNeeded } from "./objective.ts";
@@ -92,6 +94,6 @@ export function describeFit({ fit }: Curve): string {
 }
 
 export function describeSetup({ bed, proxy, routeFactor, conditions, system }: Sweep): string {
-  const links = bed === "sim" ? "modelled links and disks, no CPU cost" : proxy;
+  const links = isSimulated(bed) ? "modelled links and disks, no CPU cost" : proxy;
   return `${[`Bed ${bed} (${links})`, `route factor ${routeFactor}`, ...conditions].join(", ")}.${system === undefined ? "" : " SIGKILL is not a power loss for this system."}`;
 }
