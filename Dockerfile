@@ -22,7 +22,7 @@ COPY --from=build /app/dist /app/dist
 RUN printf '#!/bin/sh\nexec node /app/dist/chaos/cli/main.js "$@"\n' > /usr/local/bin/faultline \
  && printf '#!/bin/sh\nexec node /app/dist/harness/compose/agent/main.js "$@"\n' > /usr/local/bin/faultline-agent \
  && chmod 755 /usr/local/bin/faultline /usr/local/bin/faultline-agent \
- && install -d -o node -g node -m 700 /state /data/a /data/b /data/q1 /data/q2 /data/storage
+ && install -d -o node -g node -m 700 /state /data/a /data/b /data/q1 /data/q2 /data/storage /data/dr
 USER node
 WORKDIR /tmp
 HEALTHCHECK --interval=2s --start-period=60s CMD ["test", "-f", "/tmp/healthy"]

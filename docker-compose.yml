@@ -26,10 +26,11 @@ services:
       - --hosts=${FAULTLINE_HOSTS:-4}
       - --distance=${FAULTLINE_DISTANCE:-0mi}
       - --quorum=${FAULTLINE_QUORUM:-one}
+      - --dr=${FAULTLINE_DR:-off}
       - --console=${FAULTLINE_CONSOLE_PORT:-6390}
     ports: ["127.0.0.1:${FAULTLINE_CONSOLE_PORT:-6390}:6390"]
-    networks: [site-a, site-b, site-q, clients]
-    volumes: [state:/state, disk-a:/data/a, disk-b:/data/b, quorum:/data/q1, quorum-2:/data/q2, storage:/data/storage]
+    networks: [site-a, site-b, site-q, site-dr, clients]
+    volumes: [state:/state, disk-a:/data/a, disk-b:/data/b, quorum:/data/q1, quorum-2:/data/q2, storage:/data/storage, disk-dr:/data/dr]
 
   toxiproxy:
     image: ghcr.io/shopify/toxiproxy:2.12.0
@@ -37,7 +38,7 @@ services:
     read_only: true
     cap_drop: [ALL]
     environment: { LOG_LEVEL: fatal }
-    networks: [site-a, site-b, site-q, clients]
+    networks: [site-a, site-b, site-q, site-dr, clients]
 
   host-a:
     <<: *faultline
@@ -65,6 +66,14 @@ services:
     command: faultline-agent q2
     networks: [site-q]
     volumes: [state:/state, quorum-2:/data/q2]
+
+  # A recovery site: FAULTLINE_DR=80ms docker compose --profile dr up -d --wait
+  host-dr:
+    <<: *faultline
+    profiles: [dr]
+    command: faultline-agent dr
+    networks: [site-dr]
+    volumes: [state:/state, disk-dr:/data/dr]
 
   # Level 1: FAULTLINE_LEVEL=1 docker compose --profile pool up -d --wait
   host-c: &pool
@@ -129,6 +138,7 @@ networks:
   site-a: { internal: true }
   site-b: { internal: true }
   site-q: { internal: true }
+  site-dr: { internal: true }
   clients:
   campaign:
 
@@ -136,6 +146,7 @@ volumes:
   state:
   disk-a:
   disk-b:
+  disk-dr:
   storage:
   quorum:
   quorum-2:

@@ -46,14 +46,19 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
       ...system,
     })),
   );
+  if (run.settings.hasDr) {
+    const { topology } = planOf({ seed: sweep.seed, level: levels[0] === 3 ? 3 : 2 });
+    specs.push(...sweep.rttsMs.map((dr) => ({ ...topology, dr })));
+    specs.sort((left, right) => rttOf(left) - rttOf(right));
+  }
   try {
     for (const [index, spec] of specs.entries()) {
       // A simulated point never yields to the event loop, which delivers signals.
       await setImmediate(undefined, { signal: run.signal });
-      const rtt = 2 * spec.linkDelayMs;
+      const rtt = rttOf(spec);
       const where = `${describeDistance(rtt, sweep)} (${rtt.toFixed(1)} ms round trip)`;
       run.onProgress(
-        `point ${index + 1} of ${specs.length}: ${subjectOf(spec.level, sweep)} at ${where}`,
+        `point ${index + 1} of ${specs.length}: ${subjectOf(spec.level, sweep)}${spec.dr === undefined ? "" : " with DR"} at ${where}`,
       );
       await addPoint(sweep, spec, run);
     }
@@ -77,11 +82,13 @@ async function describeSystem({
   };
 }
 
+const rttOf = ({ dr, linkDelayMs }: ClusterSpec): number => dr ?? 2 * linkDelayMs;
+
 async function addPoint(sweep: Sweep, spec: ClusterSpec, run: SweepRun): Promise<void> {
   const runDir = join(
     run.folder,
     "points",
-    `${sweep.system ?? `level${spec.level}`}-${2 * spec.linkDelayMs}ms`,
+    `${sweep.system ?? `level${spec.level}`}${spec.dr === undefined ? "" : "-dr"}-${rttOf(spec)}ms`,
   );
   const { impairment, samples } = run.settings;
   const job = { bed: run.origin.bed, spec, impairment, samples };
@@ -90,7 +97,8 @@ async function addPoint(sweep: Sweep, spec: ClusterSpec, run: SweepRun): Promise
   const measure = job.bed === "compose" ? runPointInCompose : runPoint;
   const { measurement, proxy, leftovers } = await measure(job, runDir, context);
   sweep.proxy = proxy;
-  sweep.measurements.push(measurement);
+  if (spec.dr === undefined) sweep.measurements.push(measurement);
+  else sweep.drMeasurements = [...(sweep.drMeasurements ?? []), measurement];
   saveSweep(run.folder, sweep);
   if (leftovers.length > 0) {
     throw new HarnessError("LEFTOVERS", `still running: ${leftovers.join("; ")}`, {

@@ -7,7 +7,15 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Measure and compare:": ["limits", "compare"],
   "Inspect results:": ["report", "trace", "replay", "shrink", "check", "audit"],
   "Run a cluster:": ["up", "status", "console", "fault", "heal", "logs", "down"],
-  "Operate a running cluster:": ["migrate", "level", "drain", "undrain", "resolve", "force-boot"],
+  "Operate a running cluster:": [
+    "migrate",
+    "level",
+    "drain",
+    "undrain",
+    "resolve",
+    "force-boot",
+    "dr",
+  ],
 };
 
 /** Call after adding all commands. An unlisted command appears under "Commands:". */

@@ -52,7 +52,8 @@ export async function limitsCommand(options: LimitsOptions, shell: Shell): Promi
   );
   if (failure !== null) return reportFailure(failure, shell);
   if (shell.signal.aborted) return STATUS.interrupted;
-  if (sweep.measurements.some(({ violations }) => violations.length > 0)) return EXIT_STATUS.fail;
+  if ([...sweep.measurements, ...findings.dr].some(({ violations }) => violations.length > 0))
+    return EXIT_STATUS.fail;
   const isAnswered = findings.curves.every(({ outcome }) => outcome !== "unknown");
   return isAnswered ? STATUS.done : EXIT_STATUS.unknown;
 }

@@ -40,6 +40,7 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
       (text, earlier: string[] | undefined) => [...(earlier ?? []), text],
     )
     .addOption(new Option("--bed <bed>", "where to run (default: local)").choices(BEDS))
+    .option("--dr", "also measure an asynchronous copy at each distance")
     .option("--jitter <time>", "variation of each one-way delay: 1ms")
     .option("--loss <percent>", "packet loss, modelled as stalls: 0.1%")
     .option("--bandwidth <rate>", "per connection and direction: 100Mbit, 10MB/s")

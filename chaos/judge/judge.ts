@@ -33,6 +33,7 @@ import type { InjectedFault, MissedStep } from "../timeline/timeline.ts";
 import { isOwed } from "../timeline/waits.ts";
 import { type Period, periodsOf } from "./able-hosts.ts";
 import { type Judged, judgeByVm } from "./by-vm.ts";
+import { type DrFindings, judgeDr } from "./dr.ts";
 import { type Evidence, exitsOf } from "./evidence.ts";
 import { checkExpectations } from "./expectations.ts";
 import { checkGates, gatesOfRun } from "./gates.ts";
@@ -54,7 +55,8 @@ function judgeOneVm(evidence: Evidence): Judged {
     return { operations, check: { name: "history", verdict: "pass", why } as const };
   });
   const operations = read.figures?.operations ?? [];
-  const run = runCheckers(evidence, operations);
+  const dr = judgeDr(evidence, operations);
+  const run = runCheckers(evidence, operations, dr);
   const recovery = run.recovery.figures?.recovery ?? [];
   const builtIn = plan.checks.map((name) =>
     expectingViolation(checkOf(name, evidence, run), plan.expect.violations),
@@ -93,14 +95,14 @@ function judgeOneVm(evidence: Evidence): Judged {
       },
     ),
   ];
-  const checks = [...own.checks, ...premises];
+  const checks = [...own.checks, ...dr.checks, ...premises];
   return {
     ...own,
     verdict: composeVerdict(checks),
     checks,
     recovery,
     operations: counts,
-    lost: run.durability.figures?.lost ?? NOTHING_LOST,
+    ...dr.figures(run.durability.figures?.lost ?? NOTHING_LOST),
     divergence: audit?.found?.divergence ?? NO_DIVERGENCE,
     ...(isSplitExpected(plan) ? { splitBrain: run.split.figures?.splitBrain ?? null } : {}),
     availability,
@@ -154,7 +156,11 @@ interface Checked {
 
 type Sides = ReturnType<typeof splitSides>;
 
-function runCheckers(evidence: Evidence, operations: readonly Operation[]): Checked {
+function runCheckers(
+  evidence: Evidence,
+  operations: readonly Operation[],
+  dr: DrFindings,
+): Checked {
   const { plan, lines, events, audit } = evidence;
   const split = guardChecker("split-brain", () => {
     const found = isSplitExpected(plan) ? findSplit(solePeriods(events)) : null;
@@ -163,13 +169,13 @@ function runCheckers(evidence: Evidence, operations: readonly Operation[]): Chec
     return { ...checkSplitBrain(seen), sides };
   });
   const sides = split.figures?.sides ?? null;
-  const writes = sides === null ? judgeWrites(operations) : writesBySide(sides);
+  const writes = sides === null ? judgeWrites(dr.surviving) : writesBySide(sides);
   const durability = guardChecker("durability", () =>
     sides === null ? durabilityOf(writes, events) : durabilityBySide(sides, events),
   );
   const recovery = guardChecker("recovery", () =>
     checkRecovery(
-      { lines, operations, events, writes },
+      { lines, operations, events, writes: dr.served ?? writes },
       {
         convergedAt: evidence.watchedTo,
         probePeriodUs: plan.workload.probePeriodMs * 1_000,
@@ -177,7 +183,7 @@ function runCheckers(evidence: Evidence, operations: readonly Operation[]): Chec
       },
     ),
   );
-  return { operations, split, durability, recovery };
+  return { operations: dr.surviving, split, durability, recovery };
 }
 
 /**

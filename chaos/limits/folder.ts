@@ -44,13 +44,14 @@ export function loadSweep(path: string): Sweep {
 
 /** What `--json` prints and `limits.json` holds. */
 export function documentOf(findings: Findings, folder: string): object {
-  const { measurements: _measurements, ...settings } = findings.sweep;
+  const { measurements: _measurements, drMeasurements, ...settings } = findings.sweep;
   const { curves } = findings;
   return {
     ...settings,
     answer: answerOf(findings),
     warnings: warningsOf(findings),
     curves,
+    ...(drMeasurements === undefined ? {} : { dr: findings.dr }),
     folder,
   };
 }

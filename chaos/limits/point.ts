@@ -13,6 +13,7 @@ import { isBetweenSites } from "../../harness/rig/sites.ts";
 import { isForeign } from "../../harness/systems/registry.ts";
 import type { Measurement } from "../../reports/limits/sweep.ts";
 import { compareDisks } from "../run/compare-disks.ts";
+import { measureDisaster } from "./disaster.ts";
 import { Incomplete, type Load } from "./load.ts";
 import { MachineWatch } from "./overload.ts";
 import { loseActiveSite, restoreSite, untilRedundant } from "./site-loss.ts";
@@ -38,7 +39,7 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
   const { bed, spec } = experiment;
   const point: Measurement = {
     level: isForeign(spec) ? 0 : spec.level,
-    setRttMs: 2 * spec.linkDelayMs,
+    setRttMs: spec.dr ?? 2 * spec.linkDelayMs,
     rttBeforeMs: 0,
     rttAfterMs: 0,
     writesMs: [],
@@ -55,7 +56,11 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
   };
   try {
     await measureSteadyState(experiment, point);
-    await measureSiteLoss(experiment, point);
+    if (spec.dr === undefined) await measureSiteLoss(experiment, point);
+    else
+      await impaired(experiment, async () =>
+        addCheck(point, await measureDisaster(bed, experiment.load, point)),
+      );
   } catch (error: unknown) {
     if (!(error instanceof Incomplete)) throw error;
     point.incomplete = error.message;
@@ -121,7 +126,9 @@ async function warmUp({ bed, load }: Experiment): Promise<void> {
 async function impaired({ bed, impairment }: Experiment, work: () => Promise<void>): Promise<void> {
   if (impairment === null) return work();
   const { topology } = bed.rig;
-  const links = topology.links.filter((link) => isBetweenSites(link, topology)).map(({ id }) => id);
+  const links = topology.links
+    .filter((link) => isBetweenSites(link, topology) || link.channel === "wan")
+    .map(({ id }) => id);
   await bed.rig.delay(links, impairment, "both");
   try {
     await work();

@@ -6,6 +6,7 @@ import type { LinkDelay } from "../../harness/rig/rig.ts";
 import { isForeign, systemOf } from "../../harness/systems/registry.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { type Objective, parseObjective, samplesNeeded } from "../../reports/limits/objective.ts";
+import { DR_RTT_MAX_MS } from "../plan/dr.ts";
 import { parseSites, type Sites } from "../plan/sites.ts";
 import { parseSystem, type SystemChoice } from "../plan/system.ts";
 
@@ -69,6 +70,7 @@ type Flag = keyof typeof QUANTITIES;
 export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]?: string } & {
   readonly system?: string | undefined;
   readonly option?: Readonly<Record<string, string>> | undefined;
+  readonly dr?: boolean;
   readonly objective?: readonly string[] | undefined;
 };
 
@@ -78,6 +80,7 @@ export interface Settings {
   readonly sites: readonly Sites[];
   readonly levels: (2 | 3)[];
   readonly objectives: readonly Objective[];
+  readonly hasDr: boolean;
   readonly routeFactor: number;
   readonly unit: "miles" | "km";
   readonly samples: number;
@@ -100,6 +103,7 @@ export function settingsOf(flags: SweepFlags): Settings {
     sites: roundTripsOf(flags, routeFactor).map((rtt) => sitesAt(rtt, flags)),
     levels: ([2, 3] as const).filter((level) => levels.includes(level)),
     objectives,
+    hasDr: flags.dr === true,
     routeFactor,
     samples,
     impairment: impairmentOf(flags),
@@ -136,6 +140,12 @@ function systemFrom(flags: SweepFlags): SystemChoice {
 }
 
 function sitesAt(rtt: number, flags: SweepFlags): Sites {
+  if (flags.dr === true && (rtt > DR_RTT_MAX_MS || "system" in flags)) {
+    throw badFlag(
+      `--dr needs the pair and round trips of at most ${DR_RTT_MAX_MS}ms`,
+      "--rtt 0..80ms --dr",
+    );
+  }
   try {
     return parseSites({ ...flags, rtt });
   } catch (error: unknown) {

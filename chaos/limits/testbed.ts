@@ -24,7 +24,12 @@ export interface Testbed {
   roundTrips(count: number): Promise<readonly number[]>;
 }
 
-const MIRROR_LINK = "a>b/alink0";
+/** The link that spans the distance. */
+function spanOf({ topology }: Rig): string {
+  const { links } = topology;
+  const link = links.find((it) => it.channel === "wan" || isBetweenSites(it, topology)) ?? links[0];
+  return link?.id ?? "";
+}
 
 export interface Context {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -47,7 +52,7 @@ export async function startTestbed(
 export function simulatedTestbed(spec: ClusterSpec): Testbed {
   const { rig, world, cluster } = startParts(spec, { scenario: "limits", runDir: null });
   const switches = [...cluster.switches.values()];
-  const link = cluster.links.get(MIRROR_LINK);
+  const link = cluster.links.get(spanOf(rig));
   invariant(link !== undefined, "a pair has a mirror link");
   return {
     rig,
@@ -58,14 +63,12 @@ export function simulatedTestbed(spec: ClusterSpec): Testbed {
 }
 
 function realTestbed(rig: Rig): Testbed {
-  const link =
-    rig.topology.links.find((it) => isBetweenSites(it, rig.topology)) ?? rig.topology.links[0];
   return {
     rig,
     isRealTime: true,
     roundTrips(count) {
       invariant(rig.roundTrips !== undefined, "real links run through a proxy");
-      return rig.roundTrips(link?.id ?? MIRROR_LINK, count);
+      return rig.roundTrips(spanOf(rig), count);
     },
     connect: (site, events) =>
       rig instanceof AdapterRig

@@ -7,6 +7,7 @@ import { type BedName, VOLUME_BLOCKS } from "../plan/choices.ts";
 import { completePlan, type Plan } from "../plan/plan.ts";
 import type { Protection } from "../plan/steps.ts";
 import { workloadFor } from "../plan/workloads.ts";
+import { planDr } from "./dr-plan.ts";
 import { type PlanDraws, planDraws } from "./draws.ts";
 import { greySteps } from "./grey-steps.ts";
 import { FAMILIES, type Family, PROFILE_TABLE, PROFILES, type ProfileName } from "./profiles.ts";
@@ -54,6 +55,7 @@ export function profileNamed(name: string): ProfileName | null {
 /** Equal arguments give equal plans. */
 export function planSwarm(profile: ProfileName, options: SwarmOptions): Plan {
   const { seed, bed, level = 2 } = options;
+  if (profile === "dr") return planDr(seed, bed, level);
   const shape = drawShape(profile, seed);
   const { quorum, peerLoss, switches } = shape;
   const maySplit = peerLoss === "continue";

@@ -1,6 +1,15 @@
 /** Ready mixtures of faults for random plans. A seed draws which families of its profile exist in its run at all. */
 
-export const PROFILES = ["calm", "network", "disk", "power", "site", "grey", "everything"] as const;
+export const PROFILES = [
+  "calm",
+  "network",
+  "disk",
+  "power",
+  "site",
+  "grey",
+  "everything",
+  "dr",
+] as const;
 export type ProfileName = (typeof PROFILES)[number];
 
 /** What is broken by one kind of steps. */
@@ -73,6 +82,12 @@ export const PROFILE_TABLE: Readonly<Record<ProfileName, Profile>> = {
     title: "one-way, flapping, slow and thin links, sick disks and hung processes that stay",
     families: {},
     twoSites: 300,
+  },
+  // Drawn by dr-plan.ts.
+  dr: {
+    title: "DR failovers and failbacks among WAN, host and site faults",
+    families: {},
+    twoSites: 200,
   },
   everything: {
     title: "all fault families",

@@ -2,6 +2,8 @@
 
 import { ASKED } from "../../harness/check/pair/choices.ts";
 import type { Micros } from "../../harness/record/types.ts";
+import { hasRecoverySite } from "../../harness/rig/dr-site.ts";
+import { drStatusOf } from "../../harness/rig/dr-status.ts";
 import { isPreElected, isUnprotected } from "../../harness/rig/pair-state.ts";
 import type { HostView, Rig, RigWith } from "../../harness/rig/rig.ts";
 import { has } from "../../harness/rig/rig.ts";
@@ -21,6 +23,10 @@ const OBEYED_US = 5_000_000;
 
 /** Every VM runs and accepts requests. */
 export function isServed(rig: Rig): boolean {
+  if (hasRecoverySite(rig.topology)) {
+    const { active } = drStatusOf(rig);
+    if (active?.site !== "primary") return active !== null && !rig.isPaused(active.host);
+  }
   return eachVm(rig).every((vm) =>
     vm
       .hosts()

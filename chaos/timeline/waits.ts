@@ -34,7 +34,7 @@ export function createCondition(when: When, context: WaitContext): () => boolean
     case "healed":
       return () => context.isHealed(step);
     case "answered":
-      return saw((event) => isSaid(event, "operator", "done"));
+      return saw((event) => event.what === "operator" && event.state === "done");
     case "takeover":
       return saw((event) => isSaid(event, "vm", "announced") || event.what === "promoted");
     case "service":
@@ -107,6 +107,8 @@ function isSaid<Name extends keyof EventStates>(
 }
 
 function isLossOfDuplex(event: RunEvent): boolean {
+  if (event.what === "dr-lag") return event["link"] !== "streaming";
+  if (event.what === "dr-role") return true;
   if (event.source === "harness") return event.what === "exit";
   return isOfHost(event) && event.what === "state" && event["derived"] !== "duplex";
 }

@@ -4,6 +4,7 @@ import { HarnessError } from "../errors.ts";
 import { waitForEnd } from "../process/child.ts";
 import { concerns } from "../record/by-vm.ts";
 import type { EventName, Micros, RunEvent } from "../record/types.ts";
+import { recoveryHostsOf } from "../rig/dr-site.ts";
 import type {
   ClientAddress,
   CutKind,
@@ -137,6 +138,10 @@ export abstract class LocalBed implements Rig {
     return this.run.views.active((host) => this.alive(host), vm);
   }
 
+  get unloggedLag(): RunEvent | null {
+    return this.run.unloggedLag;
+  }
+
   events(): readonly RunEvent[] {
     return this.run.log.events;
   }
@@ -243,14 +248,14 @@ export abstract class LocalBed implements Rig {
   async quiesce(): Promise<void> {
     const { hosts, services, switches } = this.topology;
     // Hosts first, so that their last messages reach the others.
-    await this.#askAll(hosts, "quiesce");
+    await this.#askAll([...hosts, ...recoveryHostsOf(this.topology)], "quiesce");
     await this.#askAll([...services, ...switches], "quiesce");
   }
 
   async release(): Promise<void> {
     const { hosts, services, switches } = this.topology;
     await this.#askAll([...services, ...switches], "release");
-    await this.#askAll(hosts, "release");
+    await this.#askAll([...hosts, ...recoveryHostsOf(this.topology)], "release");
   }
 
   async #askAll(names: readonly string[], kind: "quiesce" | "release"): Promise<void> {

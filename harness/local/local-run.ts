@@ -8,7 +8,7 @@ import type { StandStill } from "../process/stand-still.ts";
 import type { Supervisor } from "../process/supervisor.ts";
 import type { SpawnedProxy } from "../proxy/proxy-server.ts";
 import { asRunEvent } from "../record/events.ts";
-import type { EventName, Micros } from "../record/types.ts";
+import type { EventName, Micros, RunEvent } from "../record/types.ts";
 import { type ClusterSpec, type ProcessExit, WORKLOAD_PROCESS } from "../rig/rig.ts";
 import type { AddressPlan } from "./address-plan.ts";
 import type { Asked, ControlClient } from "./control-client.ts";
@@ -68,6 +68,8 @@ export class LocalRun {
   readonly exits: ProcessExit[] = [];
   /** As records name it; empty until it answers. */
   proxyName = "";
+  /** A kept cluster logs only the last of consecutive lag reports, or its log would keep growing. */
+  unloggedLag: RunEvent | null = null;
   readonly #isKept: boolean;
   /** All incarnations by name, newest last. */
   readonly #children = new Map<string, Child[]>();
@@ -184,7 +186,10 @@ export class LocalRun {
     const { startUs } = this.clock;
     const event = asRunEvent({ ...onRunClock(fields, startUs), at: atUs - startUs, source, what });
     if (child === this.child(child.name)) this.views.take(event);
-    this.log.add(event);
+    const isDeferred = this.#isKept && what === "dr-lag";
+    if (!isDeferred && this.unloggedLag !== null) this.log.add(this.unloggedLag);
+    this.unloggedLag = isDeferred ? event : null;
+    if (!isDeferred) this.log.add(event);
   }
 
   /** A channel that closes because its process ended is no fault of the rig. */

@@ -61,8 +61,12 @@ function take(state: Folded, event: RunEvent): Folded {
   return { ...state, link: String(event["link"]), lagMs, confirmedAt };
 }
 
-export function drStatusOf(rig: { events(): readonly RunEvent[] }): DrStatus {
-  const state = fold(rig);
+export function drStatusOf(rig: {
+  events(): readonly RunEvent[];
+  readonly unloggedLag?: RunEvent | null;
+}): DrStatus {
+  const { unloggedLag = null } = rig;
+  const state = unloggedLag === null ? fold(rig) : take(fold(rig), unloggedLag);
   const { epoch, link, lagMs, saved } = state;
   const roleOf = (holder: Holder | null): string =>
     holder?.role === "active" && holder.epoch < epoch ? "stale" : (holder?.role ?? "down");

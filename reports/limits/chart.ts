@@ -4,18 +4,20 @@ import { rttOfMiles } from "../../harness/record/fibre.ts";
 import { svg } from "../html/chart.ts";
 import { describeDistance, distanceOfRtt } from "./answer.ts";
 import type { Findings } from "./curves.ts";
+import { drPanel } from "./dr-chart.ts";
 import { type Estimate, estimateOf, type Metric, nameOf, type Objective } from "./objective.ts";
 import { isUsable, measuredRtt, type Sweep } from "./sweep.ts";
 
-const PANEL_HEIGHT = 420;
+export const PANEL_HEIGHT = 420;
 const WIDTH = 760;
 
 /** CSS colours; those of the levels by their number. */
-export type Palette = Readonly<Record<2 | 3 | "guide" | "objective" | "background", string>>;
+export type Palette = Readonly<Record<2 | 3 | "dr" | "guide" | "objective" | "background", string>>;
 
 const ON_WHITE: Palette = {
   2: "#1d6fd1",
   3: "#c2570c",
+  dr: "#067647",
   guide: "#667085",
   objective: "#b42318",
   background: "white",
@@ -39,8 +41,12 @@ interface Frame {
 
 /** A standalone SVG file. */
 export function renderChart(findings: Findings): string {
-  const panels = findings.objectives.map((objective, index) => {
-    const { markup } = svg({ width: WIDTH, ...panel({ findings, objective, colours: ON_WHITE }) });
+  const plots = findings.objectives.map((objective) =>
+    panel({ findings, objective, colours: ON_WHITE }),
+  );
+  if (findings.dr.length > 0) plots.push(drPanel(findings, ON_WHITE, PANEL_HEIGHT));
+  const panels = plots.map((plot, index) => {
+    const { markup } = svg({ width: WIDTH, ...plot });
     return `<g transform="translate(0,${index * PANEL_HEIGHT})">${markup}</g>`;
   });
   const height = panels.length * PANEL_HEIGHT;

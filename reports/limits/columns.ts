@@ -14,10 +14,10 @@ export const LEGEND =
   "@1, @32: writes in flight. Down: downtime after a silent loss of the active site. " +
   "Sync: from its restart to redundancy. F/L/D: false failovers, lost writes, divergent blocks.";
 
-const whole = (value: number | null): string => value?.toFixed(0) ?? "-";
+export const whole = (value: number | null): string => value?.toFixed(0) ?? "-";
 const ms = (value: number | null): string => value?.toFixed(value < 99.95 ? 1 : 0) ?? "-";
 
-function group(title: string, cells: Record<string, (point: Point) => string>): ColumnGroup {
+export function group(title: string, cells: Record<string, (point: Point) => string>): ColumnGroup {
   return { title, columns: Object.entries(cells).map(([head, cell]) => ({ head, cell })) };
 }
 

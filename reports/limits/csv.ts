@@ -25,11 +25,17 @@ const COLUMNS: Readonly<Record<string, (point: Point) => string | number | null>
   notes: (it) => [it.violations, it.incomplete ?? [], it.overload].flat().join("; "),
 };
 
-export function renderLimitsCsv({ curves }: Findings): string {
-  const rows = curves.flatMap(({ level, points }) =>
-    points.map((point) => [level, ...Object.values(COLUMNS).map((read) => csvField(read(point)))]),
+const DR_COLUMNS: typeof COLUMNS = {
+  lag_p95_ms: (it) => it.dr?.lagP95Ms ?? null,
+  rpo_ms: (it) => it.dr?.rpoMs ?? null,
+};
+
+export function renderLimitsCsv({ curves, dr }: Findings): string {
+  const columns = dr.length === 0 ? COLUMNS : { ...COLUMNS, ...DR_COLUMNS };
+  const rows = [...curves, { level: "dr", points: dr }].flatMap(({ level, points }) =>
+    points.map((point) => [level, ...Object.values(columns).map((read) => csvField(read(point)))]),
   );
-  return [["level", ...Object.keys(COLUMNS)], ...rows]
+  return [["level", ...Object.keys(columns)], ...rows]
     .map((row) => `${row.join(",")}\r\n`)
     .join("");
 }

@@ -52,6 +52,8 @@ export interface Findings {
   readonly sweep: Sweep;
   readonly objectives: readonly Objective[];
   readonly curves: readonly Curve[];
+  /** Empty without `--dr`. Objectives do not apply to these points. */
+  readonly dr: readonly Point[];
 }
 
 export function findingsOf(sweep: Sweep, objectives: readonly Objective[]): Findings {
@@ -65,7 +67,11 @@ export function findingsOf(sweep: Sweep, objectives: readonly Objective[]): Find
     );
     return { level, points, fit, ...limitOf(measured, objectives, sweep.routeFactor) };
   });
-  return { sweep, objectives, curves };
+  const dr = (sweep.drMeasurements ?? []).map((point) => ({
+    ...pointOf(point, [], sweep.routeFactor),
+    meets: null,
+  }));
+  return { sweep, objectives, curves, dr };
 }
 
 function limitOf(

@@ -4,15 +4,18 @@ import { page } from "../html/page.ts";
 import { type Card, callout, cards, header, note, section, table } from "../html/parts.ts";
 import { html } from "../html/template.ts";
 import { answerOf, describeDistance, describeFit, describeSetup, warningsOf } from "./answer.ts";
-import { type Palette, panel } from "./chart.ts";
+import { PANEL_HEIGHT, type Palette, panel } from "./chart.ts";
 import { columnsOf, LEGEND } from "./columns.ts";
 import type { Curve, Findings } from "./curves.ts";
+import { drPanel } from "./dr-chart.ts";
+import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
 import { subjectOf } from "./sweep.ts";
 
 const TITLE = "How far apart can the sites be?";
 const THEME: Palette = {
   2: "var(--blue)",
   3: "var(--amber)",
+  dr: "var(--green)",
   guide: "var(--muted)",
   objective: "var(--red)",
   background: "var(--panel)",
@@ -45,7 +48,26 @@ export function renderLimitsPage(findings: Findings): string {
         ),
       ),
     ),
+    findings.dr.length === 0 ? [] : drSection(findings),
     note(LEGEND),
+  ]);
+}
+
+function drSection(findings: Findings): ReturnType<typeof section> {
+  const columns = drColumnsOf(findings.sweep).flatMap(({ title, columns: group }) =>
+    group.map(({ head, cell }) => ({ head: html`${title}<br>${head}`, cell })),
+  );
+  const rows = findings.dr.map((point) => columns.map(({ cell }) => cell(point)));
+  return section(DR_TITLE, [
+    html`<p>${describeTradeOff(findings)}</p>`,
+    chart("Write latency and lost data against the round trip", () =>
+      drPanel(findings, THEME, PANEL_HEIGHT),
+    ),
+    table(
+      columns.map(({ head }) => head),
+      rows,
+    ),
+    note(DR_LEGEND),
   ]);
 }
 

@@ -6,6 +6,9 @@ const samples = v.array(amount);
 /** 0: the system of an adapter. */
 const level = v.picklist([0, 2, 3]);
 
+/** The load under which the DR curve measures lag and loss. */
+export const DR_WRITES_PER_SECOND = 500;
+
 const measurementSchema = v.object({
   level,
   /** The requested round trip. */
@@ -24,6 +27,8 @@ const measurementSchema = v.object({
   falseFailovers: amount,
   lostWrites: v.nullable(amount),
   divergentBlocks: v.nullable(amount),
+  /** Only on the DR curve. */
+  dr: v.optional(v.object({ lagP95Ms: v.nullable(amount), rpoMs: v.nullable(amount) })),
   /** Why the pair did not complete the experiment. Later figures are then null. */
   incomplete: v.nullable(v.string()),
   /** Safety checks that failed. */
@@ -49,6 +54,8 @@ export const sweepSchema = v.object({
   /** The planned round trips. An interrupted sweep has fewer measurements. */
   rttsMs: samples,
   measurements: v.array(measurementSchema),
+  /** The DR curve. Its round trips are those to the recovery site. */
+  drMeasurements: v.optional(v.array(measurementSchema)),
 });
 
 export type Measurement = v.InferOutput<typeof measurementSchema>;

@@ -4,6 +4,7 @@ import { painter, type Screen, wrap } from "../screen.ts";
 import { answerOf, describeFit, describeSetup, warningsOf } from "./answer.ts";
 import { columnsOf, LEGEND } from "./columns.ts";
 import type { Findings, Point } from "./curves.ts";
+import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
 import { subjectOf } from "./sweep.ts";
 
 export function renderLimits(findings: Findings, screen: Screen): string {
@@ -17,6 +18,12 @@ export function renderLimits(findings: Findings, screen: Screen): string {
         (it) =>
           `${subjectOf(it.level, findings.sweep)}: ${describeFit(it)}\n${table(it.points, findings, screen)}`,
       ),
+    ...(findings.dr.length === 0
+      ? []
+      : [
+          `${DR_TITLE}\n${table(findings.dr, findings, screen, drColumnsOf)}`,
+          paragraph(`${describeTradeOff(findings)} ${DR_LEGEND}`.trim()),
+        ]),
     warningsOf(findings)
       .map((warning) => paint("yellow", paragraph(warning)))
       .join("\n"),
@@ -25,10 +32,15 @@ export function renderLimits(findings: Findings, screen: Screen): string {
   return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;
 }
 
-function table(points: readonly Point[], { sweep, curves }: Findings, screen: Screen): string {
+function table(
+  points: readonly Point[],
+  { sweep, curves, dr }: Findings,
+  screen: Screen,
+  layout: typeof columnsOf = columnsOf,
+): string {
   // Widths come from all levels, so that their tables line up.
-  const all = curves.flatMap((curve) => curve.points);
-  const groups = columnsOf(sweep).map(({ title, columns }) => {
+  const all = [...curves.flatMap((curve) => curve.points), ...dr];
+  const groups = layout(sweep).map(({ title, columns }) => {
     const padded = columns.map(({ head, cell }) => {
       const width = Math.max(head.length, ...all.map((point) => cell(point).length));
       return [head, ...points.map(cell)].map((text) => text.padStart(width));

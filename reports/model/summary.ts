@@ -4,6 +4,7 @@ import { EXPECTED_VIOLATION } from "../../harness/check/verdict.ts";
 import { storedCommand } from "../../harness/command-line.ts";
 import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
 import { longestOf } from "../batch.ts";
+import { drFacts } from "./dr.ts";
 import { type Fact, optional, unknown } from "./fact.ts";
 import { counted, instant, ms, whole } from "./format.ts";
 import { type RecoveryView, recoveryView, worstLatency } from "./recovery.ts";
@@ -56,6 +57,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
       ...splitBrain(document),
     ],
     details: [
+      ...drFacts(document),
       ...(document.splitBrain === null ? [{ label: "split brain", value: "none" }] : []),
       ...writeLatency(document),
       {

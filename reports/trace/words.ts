@@ -1,6 +1,7 @@
 /** An event in words: what docs/reference/record.md says of its fields, the weightiest first. */
 import { nameOf } from "../../harness/check/events.ts";
 import { INVARIANT_STATUS } from "../../harness/check/invariants.ts";
+import { RECOVERY_SOURCE } from "../../harness/record/dr.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { bootIn, type Names } from "./names.ts";
 import { ms, numberIn, textIn, wordOf } from "./recorded.ts";
@@ -26,11 +27,18 @@ const COMMANDS: ReadonlySet<string> = new Set([
   "level",
   "drain",
   "undrain",
+  "dr-failover",
+  "dr-failback",
 ]);
 
 /** What is said so often that one more time says little: its kind. Null: it is no such event. */
 export function noiseOf(event: RunEvent): string | null {
-  if (event.what === "outputs" || event.what === "mark" || event.what === "health")
+  if (
+    event.what === "outputs" ||
+    event.what === "mark" ||
+    event.what === "dr-lag" ||
+    event.what === "health"
+  )
     return event.what;
   const isRepeated = event.what === "announce" && event["state"] === "accepted";
   return isRepeated && event["why"] === "again" ? "repeated announce" : null;
@@ -50,7 +58,7 @@ export function tell(event: RunEvent, names: Names): Told {
 function tellersOf({ source }: RunEvent): Tellers | undefined {
   if (source === "harness") return HARNESS;
   if (source === "invariant") return RULES;
-  if (nameOf(source, "host") !== null) return HOST;
+  if (nameOf(source, "host") !== null || source === RECOVERY_SOURCE) return HOST;
   if (nameOf(source, "quorum") !== null) return QUORUM;
   return nameOf(source, "switch") === null ? undefined : SWITCH;
 }

@@ -28,9 +28,12 @@ const MISSED_STATUS = 1;
 async function huntOne(mutation: Mutation, tries: number, runsMax: number) {
   const folder = plant(ROOT, mutation);
   const firstSeeds = Array.from({ length: tries }, (_, one) => 1 + one * TRY_SEEDS);
-  const found = await hunt(folder, { firstSeeds, runsMax, level: levelOf(mutation) }).finally(() =>
-    rmSync(folder, { recursive: true, force: true }),
-  );
+  const found = await hunt(folder, {
+    firstSeeds,
+    runsMax,
+    level: levelOf(mutation),
+    only: mutation.only,
+  }).finally(() => rmSync(folder, { recursive: true, force: true }));
   process.stderr.write(`${mutation.name}: ${found.map(say).join(", ")}\n`);
   return found;
 }

@@ -1,5 +1,6 @@
 /** Real mistakes of this field, each a small edit of the core. A campaign that passes them would prove nothing about the correct code. */
 import { DISK_MUTATIONS } from "./mutations/disk.ts";
+import { DR_MUTATIONS } from "./mutations/dr.ts";
 import { IO_MUTATIONS } from "./mutations/io.ts";
 import { LOCKSTEP_MUTATIONS } from "./mutations/lockstep.ts";
 import { MIRROR_MUTATIONS } from "./mutations/mirror.ts";
@@ -18,4 +19,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...IO_MUTATIONS,
   ...LOCKSTEP_MUTATIONS,
   ...POOL_MUTATIONS,
+  ...DR_MUTATIONS,
 ];

@@ -79,6 +79,7 @@ export interface HuntOptions {
   readonly runsMax: number;
   /** Protection of the plans. */
   readonly level: 1 | 2 | 3;
+  readonly only?: string | undefined;
 }
 
 /**
@@ -87,9 +88,9 @@ export interface HuntOptions {
  * @returns what each try came to
  */
 export async function hunt(folder: string, options: HuntOptions): Promise<readonly Sought[]> {
-  const { firstSeeds, runsMax, level } = options;
+  const { firstSeeds, runsMax, level, only = "" } = options;
   const seek = join(folder, "dist/suites/planted/seek.js");
-  const args = [runsMax, level, ...firstSeeds].map(String);
+  const args = [runsMax, level, only, ...firstSeeds].map(String);
   const command = ["-u", "NODE_OPTIONS", process.execPath, seek, ...args];
   const { stdout, stderr } = await execa("env", command, { reject: false, stdin: "ignore" });
   const found = v.safeParse(v.array(SOUGHT), JSON.parse(stdout === "" ? "null" : stdout));

@@ -1,7 +1,7 @@
 /**
  * Runs one drawn plan after the other until one fails, once from each seed, and prints what was found as JSON: the profiles in turn; a split brain by policy, of which random plans
  * do not ask whether it was told; and late frames, for which they seldom have the moment. Runs inside a copy of the program that holds a mistake.
- * Usage: node seek.js <plans at most> <level> <first seed>...
+ * Usage: node seek.js <plans at most> <level> <profile or ""> <first seed>...
  */
 import type { Level } from "../../chaos/plan/system.ts";
 import { failureOf, planOf } from "./one-plan.ts";
@@ -25,7 +25,7 @@ const HUNTER = process.ppid;
 const ORPHANED_STATUS = 1;
 
 async function seek(first: number, most: number, level: Level): Promise<Sought> {
-  const turns = { 1: ["swarm/pool"], 2: TURNS, 3: LOCKSTEP_TURNS }[level];
+  const turns = only !== "" ? [only] : { 1: ["swarm/pool"], 2: TURNS, 3: LOCKSTEP_TURNS }[level];
   for (let run = 1; run <= most; run += 1) {
     if (process.ppid !== HUNTER) process.exit(ORPHANED_STATUS);
     const seed = first + run - 1;
@@ -36,7 +36,7 @@ async function seek(first: number, most: number, level: Level): Promise<Sought> 
   return { runs: null, name: "", seed: 0, why: [] };
 }
 
-const [most = "500", level = "2", ...firstSeeds] = process.argv.slice(2);
+const [most = "500", level = "2", only = "", ...firstSeeds] = process.argv.slice(2);
 const found: Sought[] = [];
 for (const first of firstSeeds) {
   found.push(await seek(Number(first), Number(most), Number(level) as Level));

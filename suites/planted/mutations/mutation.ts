@@ -11,6 +11,8 @@ export interface Mutation {
   readonly name: string;
   /** The rules it breaks; see docs/protocol/README.md. */
   readonly rule: string;
+  /** The only profile that reaches the changed code. Default: all of its level, in turns. */
+  readonly only?: string;
   /** No two of the same place. */
   readonly edits: readonly Edit[];
   /** No random plan can tell it from the correct program: this suite does. */

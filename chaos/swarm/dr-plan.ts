@@ -1,0 +1,71 @@
+/** The random profile `dr`: up to three promotions, each among faults of the WAN and the hosts. */
+import type { BedName } from "../plan/choices.ts";
+import { completePlan, type Plan } from "../plan/plan.ts";
+import type { Protection } from "../plan/steps.ts";
+import { workloadFor } from "../plan/workloads.ts";
+import { type PlanDraws, planDraws } from "./draws.ts";
+import { PROFILE_TABLE } from "./profiles.ts";
+
+type Step = Readonly<Record<string, unknown>>;
+
+const WAN = { on: "dr", channels: ["wan"] } as const;
+
+export function planDr(seed: number, bed: BedName, level: Protection): Plan {
+  const draws = planDraws(seed, "dr/topology");
+  const name = draws.chance(300) ? "bulky" : "short";
+  const sites = draws.chance(PROFILE_TABLE.dr.twoSites) ? (["a", "b"] as const) : (["a"] as const);
+  const load = workloadFor(name, { bed, seed, clients: { sites, keys: "shared" }, swarm: true });
+  const rounds = Array.from({ length: draws.between(1, 3) }, (_, round) =>
+    drawRound(planDraws(seed, `dr/round ${round}`), round % 2 === 0),
+  );
+  return completePlan({
+    ...{ schema: 1, scenario: "swarm/dr", level, seed, bed, swarm: true },
+    topology: {
+      ...{ seed, level, quorum: "one", peerLoss: "preferred", bootDelayMs: 0, linkDelayMs: 0 },
+      switches: sites.length === 2 ? "two" : "one",
+      preferred: draws.pick(["a", "b"]),
+      dr: draws.pick([0, 20, 80, 200]),
+      memoryPages: 64,
+      volumeBlocks: name === "bulky" ? 768 : 5_000,
+    },
+    workload: { name, ...load },
+    steps: rounds.flat(),
+    converge: "duplex",
+    budget: "inside",
+    deadlineMs: 90_000,
+    checks: ["linearizability", "durability", "divergence", "one-runner", "invariants"],
+  });
+}
+
+/** Faults, then a promotion, and sometimes a fault in the middle of it. */
+function drawRound(draws: PlanDraws, isFailover: boolean): readonly Step[] {
+  const after = (event: string, maxMs: number, step: Step): Step => ({
+    ...("fault" in step ? { intoWriteUs: null, forMs: draws.between(50, 1_500) } : {}),
+    ...{ atMs: null, when: { after: event, plusMs: draws.between(0, maxMs) }, ...step },
+  });
+  const force = draws.chance(600);
+  const command = isFailover
+    ? { operator: "dr-failover", on: "dr", force }
+    : { operator: "dr-failback", on: "active", force };
+  const disaster = { fault: "lose-site", on: isFailover ? "primary" : "recovery" };
+  return [
+    after("redundant", 300, drawFault(draws)),
+    ...(draws.chance(500) ? [after("calm", 600, drawFault(draws))] : []),
+    ...(force && draws.chance(600) ? [after("calm", 2_500, disaster)] : []),
+    after("calm", 800, command),
+    ...(draws.chance(400) ? [after("calm", 120, drawFault(draws))] : []),
+  ];
+}
+
+function drawFault(draws: PlanDraws): Step {
+  const way = draws.pick(["both", "in", "out"]);
+  return draws.pick<Step>([
+    { fault: "refuse-link", ...WAN },
+    { fault: draws.pick(["blackhole-link", "jam-link"]), ...WAN, way },
+    { fault: "delay-link", ...WAN, latencyMs: 50, rateKBps: draws.between(30, 300) },
+    { fault: "restart-host", on: draws.pick(["active", "standby", "dr"]) },
+    { fault: draws.pick(["pause-host", "isolate-host"]), on: draws.pick(["active", "dr"]) },
+    { fault: "lose-site", on: draws.pick(["primary", "recovery"]) },
+    { operator: "migrate", on: "active" },
+  ]);
+}

@@ -1,0 +1,57 @@
+/** What each kind of replication pays for distance: write latency, or lost data. */
+import * as Plot from "@observablehq/plot";
+import type { Findings, Point } from "./curves.ts";
+
+type Colours = Readonly<Record<2 | "dr" | "objective" | "guide" | "background", string>>;
+
+export function drPanel(
+  { curves: [curve], dr }: Findings,
+  colours: Colours,
+  height: number,
+): Plot.PlotOptions {
+  const write = (point: Point): number | null => point.writeMs.p50;
+  const series = [
+    {
+      name: `Level ${curve?.level} write p50`,
+      points: curve?.points ?? [],
+      y: write,
+      stroke: colours[2],
+    },
+    { name: "DR write p50", points: dr, y: write, stroke: colours.dr },
+    { name: "DR lag p95", points: dr, y: (it: Point) => it.dr?.lagP95Ms, stroke: colours.guide },
+    {
+      name: "DR data lost (RPO)",
+      points: dr,
+      y: (it: Point) => it.dr?.rpoMs,
+      stroke: colours.objective,
+    },
+  ];
+  const axis = { zero: true, nice: true, labelAnchor: "center", labelArrow: "none" } as const;
+  return {
+    height,
+    marginTop: 32,
+    marginBottom: 84,
+    marginLeft: 60,
+    style: { fontSize: "12px" },
+    x: { label: "measured round trip (ms)", labelOffset: 36, ...axis },
+    y: { label: "ms", grid: true, ...axis },
+    marks: [
+      Plot.ruleY([0]),
+      series.map(({ name, points, y, stroke }, index) => [
+        Plot.line(points, { x: "rttMs", y, stroke, filter: "usable", sort: "rttMs" }),
+        Plot.dot(points, {
+          x: "rttMs",
+          y,
+          stroke,
+          fill: (it: Point) => (it.usable ? stroke : colours.background),
+        }),
+        Plot.text([`● ${name}`], {
+          frameAnchor: "bottom-left",
+          dx: 170 * (index % 2) - 44,
+          dy: index < 2 ? 56 : 74,
+          fill: stroke,
+        }),
+      ]),
+    ],
+  };
+}

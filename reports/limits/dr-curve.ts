@@ -1,0 +1,44 @@
+/** The DR curve in words and as a table. */
+import { describeDistance } from "./answer.ts";
+import { type ColumnGroup, columnsOf, group, whole } from "./columns.ts";
+import type { Findings } from "./curves.ts";
+import { DR_WRITES_PER_SECOND, type Sweep } from "./sweep.ts";
+
+export const DR_TITLE = "DR: the pair at one site, an asynchronous copy at the distance";
+
+export const DR_LEGEND =
+  `DR lag and loss are at ${DR_WRITES_PER_SECOND} writes/s. The loss is that of one disaster ` +
+  "per point, and its downtime assumes an operator who fails over at once.";
+
+export function drColumnsOf(sweep: Sweep): readonly ColumnGroup[] {
+  return [
+    ...columnsOf(sweep).slice(0, 3),
+    group("lag ms", { p95: (it) => whole(it.dr?.lagP95Ms ?? null) }),
+    group("lost", {
+      writes: (it) => whole(it.lostWrites),
+      ms: (it) => whole(it.dr?.rpoMs ?? null),
+    }),
+    group("time ms", { down: (it) => whole(it.downtimeMs) }),
+    group("", { "": (it) => (it.usable ? "" : "busy") }),
+  ];
+}
+
+/** Compares both kinds of replication at the farthest distance, then lists what went wrong. */
+export function describeTradeOff({ sweep, curves: [curve], dr }: Findings): string {
+  const problems = dr.flatMap(({ setRttMs, violations, incomplete }) =>
+    [violations, incomplete ?? []]
+      .flat()
+      .map((why) => `DR at ${describeDistance(setRttMs, sweep)}: ${why}.`),
+  );
+  const far = dr.findLast((point) => point.usable && point.lostWrites !== null);
+  const mirrored = curve?.points.find((point) => point.setRttMs === far?.setRttMs);
+  if (far === undefined || mirrored?.usable !== true || mirrored.lostWrites === null)
+    return problems.join(" ");
+  const [slow, fast] = [mirrored, far].map(({ writeMs }) => `${writeMs.p50?.toFixed(1)} ms`);
+  return [
+    `At ${describeDistance(far.setRttMs, sweep)} a write takes ${slow} (p50) with synchronous`,
+    `Level ${curve?.level} and ${fast} with DR. Acknowledged writes lost with the site:`,
+    `${mirrored.lostWrites} and ${far.lostWrites}.`,
+    ...problems,
+  ].join(" ");
+}

@@ -1,0 +1,65 @@
+import t from "tap";
+import { loadScenario } from "../../../chaos/plan/catalogue.ts";
+import { planRun } from "../../../chaos/plan/plan.ts";
+import { parseScenario, type Scenario } from "../../../chaos/plan/scenario.ts";
+import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
+import type { VerdictDocument } from "../../../harness/record/types.ts";
+import { verdictOf } from "../passes.ts";
+
+const run = (scenario: Scenario, level: 2 | 3 = 2): Promise<VerdictDocument> =>
+  verdictOf(planRun(scenario, { seed: 1, bed: "sim", workload: "short", level }));
+
+function custom(steps: readonly object[], topology: object = { dr: 80 }): Scenario {
+  const fields = { name: "test/dr", topology, steps, converge: "service" };
+  return parseScenario(JSON.stringify(fields), "test.json");
+}
+
+const FORCE = { operator: "dr-failover", on: "dr", force: true };
+
+await t.test("a disaster loses at most the lag, and the failback nothing", async (t) => {
+  const { verdict, dr, lost } = await run(loadScenario("dr/failback"), 3);
+  const [failover, failback] = dr?.promotions ?? [];
+  t.equal(verdict, "pass");
+  t.ok(lost.acknowledged > 0);
+  t.equal(failover?.rpoWrites, lost.acknowledged);
+  t.ok(Number(failover?.rpoMs) <= Number(dr?.lagMs.p95));
+  t.has(failback, { site: "primary", isForced: false, rpoWrites: 0 });
+});
+
+await t.test("a WAN outage raises the lag, and clients do not notice", async (t) => {
+  const { verdict, dr, lost, recovery } = await run(loadScenario("dr/wan-outage"));
+  t.same([verdict, lost.acknowledged], ["pass", 0]);
+  t.ok(Number(dr?.lagMs.max) > 3_000);
+  t.ok(Number(recovery[0]?.writeLatencyMs?.during.p99) < 20);
+});
+
+await t.test("the copy follows a failover inside the pair", async (t) => {
+  const { verdict, dr } = await run(
+    custom([
+      { atMs: 0, fault: "kill-host", on: "active" },
+      { atMs: 1_200, fault: "lose-site", on: "primary" },
+      { atMs: 1_200, ...FORCE },
+    ]),
+  );
+  t.equal(verdict, "pass");
+  t.ok(Number(dr?.promotions[0]?.rpoMs) < 100);
+});
+
+await t.test("the RPO of a cut-off site is the length of the cut", async (t) => {
+  const cut = { atMs: 0, fault: "blackhole-link", on: "dr", channels: ["wan"] };
+  const { verdict, dr } = await run(custom([cut, { atMs: 1_000, ...FORCE }]));
+  t.equal(verdict, "pass");
+  t.ok(Math.abs(Number(dr?.promotions[0]?.rpoMs) - 1_050) < 50);
+});
+
+await t.test("what DR cannot do is refused before anything starts", async (t) => {
+  const spec = (options: object) => () =>
+    parseClusterSpec({ dr: "80ms", ...options }, { seed: 1, level: 2 });
+  t.throws(spec({ vms: 2 }), /one VM, not 2/);
+  t.throws(spec({ peerLoss: "continue" }), /split brain/);
+  t.throws(spec({ volumeBlocks: 200_000 }), /at most 128000/);
+  t.throws(spec({ dr: "2s" }), /400/);
+  t.throws(() => custom([{ atMs: 0, ...FORCE }], {}), /no recovery site/);
+  t.throws(() => custom([{ atMs: 0, ...FORCE, on: "a" }]), /use dr/);
+  t.throws(() => custom([{ atMs: 0, ...FORCE, operator: "migrate" }]), /`force` needs/);
+});
