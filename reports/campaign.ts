@@ -108,7 +108,9 @@ export function renderCampaign(summary: CampaignSummary, screen: Screen): string
       `${speed.seedsPerSecond} seeds/s with ${speed.jobs} threads; ${speed.timesRealTimePerThread} × real time and ${speed.stepsPerSecondPerThread} steps/s a thread`,
     ),
     ...row("simulated", `${speed.simulatedHours} h in ${speed.tookSeconds} s`),
-    ...row("marks", `${listed - marksMissed.length} of ${listed} rare branches reached`),
+    ...(listed === 0
+      ? []
+      : row("marks", `${listed - marksMissed.length} of ${listed} rare branches reached`)),
     ...(marksMissed.length === 0 ? [] : row("missed", marksMissed.join(", "))),
     ...row("commit", summary.commit),
     ...bad

@@ -10,7 +10,7 @@ import type { CheckResult } from "../../harness/record/types.ts";
 import { writeDocument } from "../../harness/record/writer.ts";
 import { listedMarks } from "../../harness/sim/marks.ts";
 import { UsageError } from "../../harness/usage-error.ts";
-import type { Protection } from "../plan/steps.ts";
+import type { Level } from "../plan/system.ts";
 import type { RunOutcome } from "../run/run.ts";
 import type { SeedRange } from "./types.ts";
 
@@ -39,7 +39,7 @@ export class Campaign {
   static open(of: {
     readonly file: string;
     readonly profile: string;
-    readonly level: Protection;
+    readonly level: Level;
     readonly seeds: SeedRange;
     readonly commit: string;
     readonly isResumed: boolean;

@@ -65,7 +65,7 @@ export function entryOf(title: string, plan: Plan, outcome: RunOutcome, began: n
     title,
     record: outcome.folder,
     tookMs: Math.round(performance.now() - began),
-    ...(linkDelayMs > 0 ? { activeSite: preferred } : {}),
+    ...(linkDelayMs > 0 && outcome.verdict.level > 1 ? { activeSite: preferred } : {}),
     verdict: outcome.verdict,
   };
 }

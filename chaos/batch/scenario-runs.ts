@@ -12,8 +12,7 @@ import type { BedName, WorkloadName } from "../plan/choices.ts";
 import { onSystem } from "../plan/on-system.ts";
 import { type Plan, planRun } from "../plan/plan.ts";
 import { type Scenario, scenarioFrom } from "../plan/scenario.ts";
-import type { Protection } from "../plan/steps.ts";
-import { parseSystem, type SystemChoice } from "../plan/system.ts";
+import { type Level, parseSystem, type SystemChoice } from "../plan/system.ts";
 import type { RunOptions, RunOutcome } from "../run/run.ts";
 import { planSwarm, profileNamed } from "../swarm/draw-plan.ts";
 import { gateArguments, withGates } from "./gate-flags.ts";
@@ -26,7 +25,7 @@ export interface RunsAsked extends SystemChoice {
   readonly name: string;
   readonly bed?: BedName | undefined;
   /** Undefined: the scenario's own; of a profile: 2. */
-  readonly level?: Protection | undefined;
+  readonly level?: Level | undefined;
   readonly workload?: WorkloadName | undefined;
   /** Unit: milliseconds. */
   readonly bootMs: number;
@@ -121,13 +120,14 @@ function plansOf(
         "Leave --workload and --boot-ms out.",
       );
     }
+    refuseLevel({ name, level: 2, system: system?.name }, level);
     const bed = asked ?? "sim";
     return {
       name,
       title: "Random faults",
       bed,
       planFor(seed) {
-        if (profile !== null) return planSwarm(profile, { seed, bed, level: level ?? 2 });
+        if (profile !== null) return planSwarm(profile, { seed, bed, level: level === 3 ? 3 : 2 });
         const fields = {
           system: system?.name,
           level,
@@ -140,9 +140,9 @@ function plansOf(
   }
   const scenario = scenarioFor(name, rest, cwd);
   const bed = bedOf(scenario, asked);
-  refuseLower(scenario, level);
+  refuseLevel(scenario, level);
   const options = {
-    ...(level === undefined ? {} : { level }),
+    ...(level === undefined || level === 1 ? {} : { level }),
     ...(workload === undefined ? {} : { workload }),
   };
   return {
@@ -179,9 +179,14 @@ function bedOf({ name, beds, system }: Scenario, bed: BedName | undefined): BedN
   );
 }
 
-/** A scenario's expectations hold at its own level and above. */
-function refuseLower({ name, level: own }: Scenario, level: Protection | undefined): void {
-  if (level === undefined || level >= own) return;
+/** A scenario's expectations hold at its own level; those of Level 2 also at Level 3. */
+function refuseLevel(
+  scenario: Pick<Scenario, "name" | "level" | "system">,
+  level: Level | undefined,
+): void {
+  const { name } = scenario;
+  const own = systemOf(scenario).level === 1 ? 1 : scenario.level;
+  if (level === undefined || level === own || (own === 2 && level === 3)) return;
   throw new NotRunnable(
     name,
     `${name} needs Level ${own} and does not run at Level ${level}`,

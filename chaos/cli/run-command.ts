@@ -221,13 +221,13 @@ async function keepFailed(
   by: { readonly plan: Plan; readonly out: string; readonly shell: Shell },
 ): Promise<void> {
   const { plan, out, shell } = by;
-  const { LocalRig } = await import("../../harness/local/local-rig.ts");
-  if (!(rig instanceof LocalRig)) return;
+  const { LocalBed } = await import("../../harness/local/local-bed.ts");
+  if (!(rig instanceof LocalBed)) return;
   const { ClusterService } = await import("../live/service.ts");
   const name = `kept-${plan.seed}`;
   const folder = clusterFolder(resolve(shell.cwd, out));
   const { runDir } = rig;
-  const { level } = plan.topology;
+  const { level } = verdict;
   const onError = (message: string): void => shell.err(`${message}\n`);
   await rig.release();
   const kept = await ClusterService.open(rig, { name, folder, level, open, onError });

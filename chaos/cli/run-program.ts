@@ -2,6 +2,7 @@
 import { type Command, Option } from "@commander-js/extra-typings";
 import { BEDS, WORKLOADS } from "../plan/choices.ts";
 import { PROFILES } from "../swarm/profiles.ts";
+import { parseClusterLevel } from "./cluster-options.ts";
 import { type End, EXIT_HELP } from "./exit-status.ts";
 import { BASELINE, parseLimit, parseShare, REPORTER, SHARD } from "./report-options.ts";
 import type { Shell } from "./shell.ts";
@@ -88,11 +89,12 @@ export function addSim(program: Command, shell: Shell, end: End): void {
     .description("Run seeds of random plans in simulated time until one fails.")
     .requiredOption("--seeds <first..last>", "one random plan for each seed", parseSeeds)
     .addOption(
-      new Option("--profile <profile>", "mixture of faults")
-        .choices(PROFILES)
-        .default("everything"),
+      new Option("--profile <profile>", "mixture of faults (default: everything)").choices([
+        ...PROFILES,
+        "pool",
+      ] as const),
     )
-    .option("--level <n>", "protection: 2 or 3", parseLevel, 2 as const)
+    .option("--level <n>", "protection: 1 (profile pool), 2 (default) or 3", parseClusterLevel)
     .option("--jobs <n>", "parallel runs (default: all cores)", parseJobs)
     .addOption(
       new Option("--queue <url>", "run on workers, through redis://host:6379")
@@ -110,7 +112,11 @@ export function addSim(program: Command, shell: Shell, end: End): void {
     .addHelpText("after", SIM_HELP)
     .action(async (options) => {
       const { simCommand } = await import("./sim-command.ts");
-      end(await simCommand(options, shell));
+      const {
+        profile = options.level === 1 ? "pool" : "everything",
+        level = profile === "pool" ? 1 : 2,
+      } = options;
+      end(await simCommand({ ...options, profile, level }, shell));
     });
 }
 

@@ -13,10 +13,11 @@ import { Campaign } from "../batch/campaign.ts";
 import { coverageProblems } from "../batch/coverage.ts";
 import { prepareReports, type ReportOptions } from "../batch/reporters.ts";
 import { campaignRuns, runCampaign } from "../batch/run-campaign.ts";
+import { prepareRuns } from "../batch/scenario-runs.ts";
 import { shardOfSeeds } from "../batch/shard.ts";
 import { storedEntry } from "../batch/stored-entry.ts";
 import { hashOf } from "../batch/summary-file.ts";
-import type { Protection } from "../plan/steps.ts";
+import type { Level } from "../plan/system.ts";
 import { needingBullMq } from "../queue/load.ts";
 import type { ProfileName } from "../swarm/profiles.ts";
 import { progressTo } from "./progress.ts";
@@ -26,8 +27,8 @@ import type { SeedRange } from "./values.ts";
 
 export interface SimCommandOptions extends ReportOptions {
   readonly seeds: SeedRange;
-  readonly profile: ProfileName;
-  readonly level: Protection;
+  readonly profile: ProfileName | "pool";
+  readonly level: Level;
   readonly jobs?: number | undefined;
   /** A Redis URL. Its workers run the seeds in place of local threads. */
   readonly queue?: string | undefined;
@@ -56,8 +57,10 @@ export async function simCommand(options: SimCommandOptions, shell: Shell): Prom
   const words = [profile, ...(level === 2 ? [] : [`level${level}`]), seeds.first, seeds.last];
   const file = join(folder, "sim", `${words.join("-")}.json`);
   const isResumed = options.resume;
-  const campaign = Campaign.open({ file, profile, level, seeds, commit, isResumed });
   const asked = campaignRuns({ profile, level, out, commit });
+  // Refuses a level that the profile lacks, before a worker would.
+  prepareRuns(asked, shell);
+  const campaign = Campaign.open({ file, profile, level, seeds, commit, isResumed });
   let jobs = Math.min(options.jobs ?? defaultJobs(), campaign.left());
   const progress = progressTo(shell, { isQuiet: json });
   const where = queue === undefined ? `${jobs} at a time` : "on the queue's workers";

@@ -50,7 +50,7 @@ export function admitVms(spec: ClusterSpec): ClusterSpec {
 }
 
 function wrongSystem({ system, vms, hardware }: ClusterSpec): string | null {
-  if (system === undefined || (vms ?? hardware) === undefined) return null;
+  if (system === undefined || system === "pool" || (vms ?? hardware) === undefined) return null;
   return `vms and hardware describe a pair, not system ${system}`;
 }
 

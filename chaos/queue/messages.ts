@@ -1,7 +1,7 @@
 /** Jobs and results. Both cross the network, so neither can name a command or a path. */
 import * as v from "valibot";
 import type { SeedRange } from "../batch/types.ts";
-import { levelSchema } from "../plan/steps.ts";
+import { clusterLevelSchema } from "../plan/system.ts";
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const CHECKED = ["pass", "fail", "unknown"] as const;
@@ -9,7 +9,7 @@ const RANGE_SEEDS_MAX = 8;
 
 export const jobSchema = v.object({
   profile: v.pipe(v.string(), v.regex(/^[a-z0-9-]+$/)),
-  level: levelSchema,
+  level: clusterLevelSchema,
   commit: v.string(),
   first: count,
   last: count,

@@ -1,6 +1,8 @@
 /** Simulates a plan without writing a record, and gives access to the simulator. */
-import type { SimIsOver, SimRigMore } from "../../harness/sim/sim-rig.ts";
-import { startSim } from "../../harness/sim/start-sim.ts";
+import type { Micros } from "../../harness/record/types.ts";
+import { SimBed } from "../../harness/sim/sim-bed.ts";
+import { startSystem } from "../../harness/systems/registry.ts";
+import { invariant } from "../../node/core/invariant.ts";
 import type { RunPlan } from "../batch/plan-runs.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { RunOutcome } from "../run/run.ts";
@@ -9,13 +11,16 @@ import type { RunOutcome } from "../run/run.ts";
 export async function simulate(
   plan: Plan,
   runPlan: RunPlan,
-  isOver: SimIsOver,
-): Promise<RunOutcome & { readonly rig: SimRigMore | null }> {
+  isOver: (rig: SimBed, next: Micros) => boolean,
+): Promise<RunOutcome & { readonly rig: SimBed | null }> {
   const { probePeriodMs } = plan.workload;
-  let rig: SimRigMore | null = null;
+  let rig: SimBed | null = null;
   const outcome = await runPlan(plan, {
     async startBed(spec, { scenario }) {
-      rig = await startSim(spec, { runDir: null, scenario, probePeriodMs, isOver });
+      const bed = await startSystem("sim", spec, { runDir: "", scenario, probePeriodMs, env: {} });
+      invariant(bed instanceof SimBed, "every simulated system runs on the simulated bed");
+      bed.isOver = (next) => isOver(bed, next);
+      rig = bed;
       return rig;
     },
     isRecorded: false,

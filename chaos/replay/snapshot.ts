@@ -5,7 +5,8 @@ import { differenceOf } from "../../harness/record/first-difference.ts";
 import { encodeEvent } from "../../harness/record/json.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
-import type { SimRigMore } from "../../harness/sim/sim-rig.ts";
+import type { SimBed } from "../../harness/sim/sim-bed.ts";
+import { SimRig } from "../../harness/sim/sim-rig.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import type { RunPlan } from "../batch/plan-runs.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -50,13 +51,14 @@ export async function runTo(
 }
 
 /** Teardown events are logged after the last step. */
-function endOf(rig: SimRigMore | null, stop: StopPoint): Snapshot | null {
+function endOf(rig: SimBed | null, stop: StopPoint): Snapshot | null {
   if (rig === null || stop.kind === "instant") return null;
   return rig.events().length >= stop.number ? takeSnapshot(rig) : null;
 }
 
-function takeSnapshot(rig: SimRigMore): Snapshot {
-  const hosts = rig.hosts().map(({ host, alive, runs }): HostState => {
+function takeSnapshot(rig: SimBed): Snapshot {
+  const hosts = rig.hosts().map(({ host, alive, runs, derived: state }): HostState => {
+    if (!(rig instanceof SimRig)) return { host, alive, derived: state, running: runs };
     const core = rig.peek(host);
     if (core === null) return { host, alive };
     const { right, copy, derived, running, leaseUntil, session, durable, completed, barred } = core;

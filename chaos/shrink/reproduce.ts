@@ -2,7 +2,7 @@
 
 import { setImmediate } from "node:timers/promises";
 import type { Micros } from "../../harness/record/types.ts";
-import type { SimRigMore } from "../../harness/sim/sim-rig.ts";
+import type { SimBed } from "../../harness/sim/sim-bed.ts";
 import type { RunPlan } from "../batch/plan-runs.ts";
 import type { Plan } from "../plan/plan.ts";
 import { isSameReason, reasonOf } from "../replay/reason.ts";
@@ -23,7 +23,7 @@ export function failsFor(
   const isRule = reason.some((word) => word.startsWith("invariants: "));
   let latestUs = Number.POSITIVE_INFINITY;
   return async (plan) => {
-    const isOver = (_rig: SimRigMore, next: Micros): boolean => {
+    const isOver = (_rig: SimBed, next: Micros): boolean => {
       if (next <= latestUs) return false;
       throw new TookTooLong("the rule would have been broken by now");
     };
@@ -41,7 +41,7 @@ class TookTooLong extends Error {
 }
 
 /** When each step was injected. Steps after a violation do not count. */
-function takenIn(rig: SimRigMore | null, steps: number): Failure["takenAtMs"] {
+function takenIn(rig: SimBed | null, steps: number): Failure["takenAtMs"] {
   const start = rig?.history
     .filter((line) => line.type === "phase")
     .find(({ phase }) => phase === "fault")?.at;

@@ -33,12 +33,12 @@ export function planText(plan: Plan, head: readonly string[]): string {
 function scenarioOf(plan: Plan, name: string): object {
   const { level, seed, bed, topology, workload, converge, budget, deadlineMs, checks, expect } =
     plan;
-  const { seed: _seed, bootDelayMs: _boot, level: _level, ...cluster } = topology;
+  const { seed: _seed, bootDelayMs: _boot, level: _level, system, options, ...cluster } = topology;
   const { clients: count, calmMs, sites, keys } = workload.spec;
   return {
     name,
     title: `Minimal failing case of ${plan.scenario}, seed ${seed}`,
-    level,
+    ...(system === undefined ? { level } : { system, options }),
     beds: [bed],
     topology: cluster,
     workload: workload.name,

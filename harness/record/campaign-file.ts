@@ -17,7 +17,7 @@ const failureSchema = v.strictObject({
 const stateSchema = v.strictObject({
   schema: v.literal(1),
   profile: v.string(),
-  level: v.optional(v.picklist([2, 3]), 2),
+  level: v.optional(v.picklist([1, 2, 3]), 2),
   commit: v.string(),
   first: v.number(),
   last: v.number(),

@@ -59,7 +59,7 @@ export abstract class SimBed implements Rig {
   /** How long all processes must be idle before `quiesce` returns. */
   protected quietUs = QUIET_US;
   /** Asked before anything happens at `next`. Once it is true, time stops. */
-  protected isOver: ((next: Micros) => boolean) | null = null;
+  isOver: ((next: Micros) => boolean) | null = null;
   protected inFlightWrites: () => number = () => 0;
   readonly #world: World;
   readonly #cluster: SimNodes;

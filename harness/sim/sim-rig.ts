@@ -39,11 +39,7 @@ export interface SimRigOptions extends SimBedOptions {
   readonly spec: ClusterSpec;
   /** The share of host kills that fall between two effects of a step. */
   readonly killAtEffectPerMille: number;
-  readonly isOver: SimIsOver | null;
 }
-
-/** Called before anything happens at time `next`. Once it returns true, time stops. */
-export type SimIsOver = (rig: SimRigMore, next: Micros) => boolean;
 
 /** A host steps at every tick, and every period of the probe brings a write. */
 const ARMED_KILL_MAX_US = millis(25);
@@ -64,8 +60,6 @@ export class SimRig extends SimBed implements SimRigMore {
     this.#options = options;
     this.#kills = drawsOf(world, "kills");
     this.quietUs += QUIET_BEATS * millis(cluster.timing.beat);
-    const { isOver } = options;
-    if (isOver !== null) this.isOver = (next) => isOver(this, next);
   }
 
   readonly #machines = new Map<string, SimMachines>();

@@ -13,7 +13,7 @@ import { type MakeCore, makeCore } from "./core.ts";
 import { forkDraws } from "./draws.ts";
 import { createRuleWatch } from "./invariants/rule-watch.ts";
 import { createRunLog } from "./run-log.ts";
-import { type SimIsOver, SimRig, type SimRigMore } from "./sim-rig.ts";
+import { SimRig, type SimRigMore } from "./sim-rig.ts";
 import { millis, type World } from "./world.ts";
 
 export interface SimOptions {
@@ -32,8 +32,6 @@ export interface SimOptions {
   readonly isEncoded?: boolean;
   /** Default: the built guest. */
   readonly factory?: MachineFactory;
-  /** Ends the run early, for a look at how things stand. Default: never. */
-  readonly isOver?: SimIsOver;
   /** Makes a host's core; a test puts a changed one in its place. */
   readonly makeCore?: MakeCore;
 }
@@ -86,7 +84,6 @@ export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
     ...options,
     spec,
     killAtEffectPerMille: options.killAtEffectPerMille ?? 500,
-    isOver: options.isOver ?? null,
   });
   for (const process of cluster.processes.values()) process.start();
   return { rig, world, cluster };

@@ -17,7 +17,7 @@ import { assumedDistance } from "../../rig/sites.ts";
 import { vmNamesOf } from "../../rig/vms.ts";
 
 export const PAGES_PER_MIB = 16;
-const PAIR_ONLY = /^(lease|quorumSite|quorumRtt|hardware|policy|dr|drRttMs)$/;
+const PAIR_ONLY = /^(lease|quorumSite|quorumRtt|hardware|policy|dr)$/;
 const HOST_NAMES = [..."abcdefghijklmnop"];
 
 const vmSchema = v.strictObject({

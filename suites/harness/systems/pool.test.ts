@@ -1,6 +1,7 @@
 /** Level 1 in the simulator, through the public API. */
 import t, { type Test } from "tap";
 import { type Cluster, type ClusterOptions, startCluster } from "../../../chaos/index.ts";
+import { commandHere } from "../../chaos/cli/here.ts";
 import { passes } from "../../chaos/passes.ts";
 import { planOf } from "../../planted/one-plan.ts";
 
@@ -84,6 +85,20 @@ await t.test("invalid pools and unsupported faults are refused by name", async (
   const cluster = await startPool(t);
   await t.rejects(cluster.inject({ fault: "blank-disk", on: "a" }), /not support blank-disk/);
   await t.rejects(cluster.inject({ fault: "kill-quorum" }), /quorum/);
+});
+
+await t.test("sim, replay and shrink work on a pool", async (t) => {
+  const run = (line: string): Promise<unknown> => commandHere(out, ...line.split(" "));
+  t.match(await run("sim --level 1 --seeds 5..5 --jobs 1"), {
+    status: 0,
+    out: /swarm.pool.*level 1/,
+  });
+  t.match(await run("run level1/kill-host --level 3"), { status: 4, err: /needs Level 1/ });
+  t.match(await run("sim --profile pool --level 3 --seeds 1..2"), { status: 4 });
+  const slow = "run level1/kill-host --bed sim --seed 1 --workload short --max-downtime 100ms";
+  t.match(await run(slow), { status: 1 });
+  t.match(await run("replay .faultline/runs/latest --until 1500ms"), { out: /member/ });
+  t.match(await run("shrink .faultline/runs/latest --seconds 1"), { status: 0 });
 });
 
 await t.test("random plans pass", async (t) => {
