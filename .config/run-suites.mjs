@@ -1,5 +1,5 @@
 /**
- * Runs built test files two at a time, each in its own process. tap's runner is not used because
+ * Runs built test files in two processes at a time. tap's runner is not used because
  * it loads its hooks into every child process, which triples the start time of a host.
  */
 import { spawn } from "node:child_process";
@@ -8,15 +8,21 @@ import { createInterface } from "node:readline";
 /** These files depend on real time, so no two of them run together. */
 const REAL_TIME = /\/(e2e|failover|node\/io|harness\/(local|workload))\/|\/long\/(?!simulated\/)/;
 
+/** The files below each of these folders share a process, so they must not use global state. */
+const SHARED = /^dist\/suites\/(node\/(core|machine|wire)|harness\/(check|sim))\//;
+
 /** tap's default timeout, in seconds. */
 const TIMEOUT = "300";
 /** A file that ignores its timeout is killed after this many milliseconds. */
 const HUNG_AFTER = 1_500_000;
 
-/** Resolves to the file's stream, and whether it went well. */
-async function runFile(file) {
+/** Runs one file, or the selected files of a shared folder. */
+async function runFile(file, files) {
+  const args = files.includes(file)
+    ? [file]
+    : [".config/run-together.mjs", ...files.filter((it) => it.startsWith(file))];
   const start = performance.now();
-  const child = spawn(process.execPath, ["--enable-source-maps", file], {
+  const child = spawn(process.execPath, ["--enable-source-maps", ...args], {
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, TAP_TIMEOUT: TIMEOUT },
     timeout: HUNG_AFTER,
@@ -35,16 +41,19 @@ async function runFile(file) {
 
 /**
  * @param report gets the result of each file as a TAP subtest, and the line that closes it
+ * @returns the number of subtests
  */
 export async function runSuites(files, report) {
   let count = 0;
+  // The shared folders take longest, so they start first.
+  const folders = new Set(files.flatMap((file) => SHARED.exec(file)?.[0] ?? []));
   const waiting = {
     realTime: files.filter((file) => REAL_TIME.test(file)),
-    others: files.filter((file) => !REAL_TIME.test(file)),
+    others: [...folders, ...files.filter((file) => !REAL_TIME.test(file) && !SHARED.test(file))],
   };
   const inTurn = async (next) => {
     for (let file = next(); file !== undefined; file = next()) {
-      const { lines, isGood, isEmpty, took } = await runFile(file);
+      const { lines, isGood, isEmpty, took } = await runFile(file, files);
       count += 1;
       const remark = isEmpty ? "SKIP no tests found" : `time=${took}ms`;
       const point = `${isGood ? "" : "not "}ok ${count} - ${file} # ${remark}`;
@@ -56,4 +65,5 @@ export async function runSuites(files, report) {
     inTurn(() => waiting.realTime.shift() ?? waiting.others.shift()),
     inTurn(() => waiting.others.shift()),
   ]);
+  return count;
 }

@@ -37,14 +37,14 @@ async function countSuites(files) {
   const raw = createWriteStream(RAW_TAP);
   const total = { passed: 0, failed: 0 };
   raw.write("TAP version 14\n");
-  await runSuites(files, ({ text, point, isGood }) => {
+  const count = await runSuites(files, ({ text, point, isGood }) => {
     raw.write(text);
     const counts = countTap(text, console.log);
     total.passed += counts.passed;
     total.failed += Math.max(counts.failed, isGood ? 0 : 1);
     console.log(point);
   });
-  raw.end(`1..${files.length}\n`);
+  raw.end(`1..${count}\n`);
   return total;
 }
 

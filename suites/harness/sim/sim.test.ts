@@ -13,7 +13,7 @@ import type { SimRigMore } from "../../../harness/sim/sim-rig.ts";
 import { type SimOptions, startSim } from "../../../harness/sim/start-sim.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-sim-"));
-t.teardown(() => rmSync(root, { recursive: true, force: true }));
+process.once("exit", () => rmSync(root, { recursive: true, force: true }));
 
 interface Ran extends RunOutcome {
   readonly rig: SimRigMore;

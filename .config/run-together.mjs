@@ -1,0 +1,13 @@
+/** Runs several test files in one process, which loads tap and warms up the code only once. */
+import { pathToFileURL } from "node:url";
+
+// tap names its fixture folders after the arguments, so they are removed before it loads.
+const files = process.argv.splice(2);
+const { default: t } = await import("tap");
+
+for (const file of files) {
+  const before = t.count;
+  t.comment(file);
+  await import(pathToFileURL(file).href).catch((error) => t.error(error, `${file} threw`));
+  if (t.count === before) t.fail(`${file} has no tests`);
+}
