@@ -119,3 +119,13 @@ export class HarnessError extends Error {
     this.hint = options.hint;
   }
 }
+
+/** The message of any thrown value. */
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** Ends an exhaustive switch. The checkers may not import the one in `node/`. */
+export function unreachable(value: never): never {
+  throw new TypeError(`unexpected value: ${JSON.stringify(value)}`);
+}

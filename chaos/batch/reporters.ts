@@ -1,7 +1,8 @@
 /** Writes `summary.json` and the files that `--reporter` asks for. */
+
 import { accessSync, constants, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { HarnessError } from "../../harness/errors.ts";
+import { HarnessError, messageOf } from "../../harness/errors.ts";
 import { makeFolder } from "../../harness/record/make-folder.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { casesOf, isTrouble } from "../../reports/ci/cases.ts";
@@ -122,6 +123,6 @@ function whyUnwritable(path: string): string | null {
     accessSync(kind === null ? dirname(path) : path, constants.W_OK);
     return null;
   } catch (error: unknown) {
-    return error instanceof Error ? error.message : String(error);
+    return messageOf(error);
   }
 }

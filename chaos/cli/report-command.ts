@@ -1,8 +1,9 @@
 /** `faultline report`: writes the HTML report of stored runs and prints its path. */
+
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { shortPath } from "../../harness/command-line.ts";
-import { HarnessError } from "../../harness/errors.ts";
+import { HarnessError, messageOf } from "../../harness/errors.ts";
 import { makeFolder } from "../../harness/record/make-folder.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { worstVerdict } from "../../reports/batch.ts";
@@ -60,9 +61,6 @@ function orUsageError<Result>(what: string, hint: string, access: () => Result):
   try {
     return access();
   } catch (error: unknown) {
-    throw new UsageError(
-      `${what}: ${error instanceof Error ? error.message : String(error)}`,
-      hint,
-    );
+    throw new UsageError(`${what}: ${messageOf(error)}`, hint);
   }
 }

@@ -1,4 +1,5 @@
 import * as v from "valibot";
+import { unreachable } from "../../harness/errors.ts";
 import { duration } from "../../harness/input/quantities.ts";
 import type { DiskFault } from "../../harness/rig/rig.ts";
 import type { Fault, Proof } from "./fault.ts";
@@ -90,8 +91,4 @@ function faultOf(how: BreakDiskSpec["how"], slowMs: number): DiskFault {
 function proofOf(calls: number, how: BreakDiskSpec["how"]): Proof {
   const what = how === "slow" ? "took longer" : how === "stall" ? "were held back" : "failed";
   return { hasBitten: calls > 0, why: `${calls} disk calls ${what}` };
-}
-
-function unreachable(value: never): never {
-  throw new TypeError(`no such fault: ${JSON.stringify(value)}`);
 }

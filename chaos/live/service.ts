@@ -1,8 +1,10 @@
 /** Serves requests to a running cluster: one from `faultline up`, or one kept after a failed run. */
+
 import { randomBytes } from "node:crypto";
 import { removeClusterFile, writeClusterFile } from "../../harness/cluster/cluster-file.ts";
 import type { ClusterStatus, ControlRequest } from "../../harness/cluster/control.ts";
 import { type ControlServer, startControlServer } from "../../harness/cluster/control-server.ts";
+import { messageOf } from "../../harness/errors.ts";
 import { LocalRig } from "../../harness/local/local-rig.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { type SavedDisk, saveDisks } from "../../harness/rig/rig.ts";
@@ -67,7 +69,7 @@ export class ClusterService implements LiveContext {
     this.#folder = options.folder;
     this.faults = new HandFaults(rig, { images, open: options.open ?? [] }, (act) => {
       this.exclusive(act).catch((error: unknown) => {
-        options.onError(error instanceof Error ? error.message : String(error));
+        options.onError(messageOf(error));
       });
     });
   }

@@ -1,4 +1,5 @@
 /** Parses YAML or JSON against a schema, and reports each problem with its line and column. */
+
 import * as v from "valibot";
 import {
   type Document,
@@ -9,7 +10,7 @@ import {
   LineCounter,
   parseDocument,
 } from "yaml";
-import { HarnessError } from "../../harness/errors.ts";
+import { HarnessError, messageOf } from "../../harness/errors.ts";
 import { escapeControls } from "../../harness/input/escape.ts";
 import { MIB, readTextSync } from "../../harness/input/text-file.ts";
 import { UsageError } from "../../harness/usage-error.ts";
@@ -71,7 +72,7 @@ function contentOf(document: Document, path: string): unknown {
   try {
     return document.toJS({ maxAliasCount: ALIASES_MAX });
   } catch (error: unknown) {
-    throw badFile([`${path}: ${error instanceof Error ? error.message : String(error)}`]);
+    throw badFile([`${path}: ${messageOf(error)}`]);
   }
 }
 

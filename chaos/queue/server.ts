@@ -1,8 +1,9 @@
 /** A connection to the queue's Redis or Valkey server, and the list of who else is using it. */
+
 import { hostname } from "node:os";
 import { Redis } from "ioredis";
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
+import { HarnessError, messageOf } from "../../harness/errors.ts";
 import { within } from "../../harness/process/deadline.ts";
 import { UsageError } from "../../harness/usage-error.ts";
 import { buildId } from "./build.ts";
@@ -73,11 +74,14 @@ export class QueueServer {
     const late = (): Error => new Error(`no reply in ${REPLY_WITHIN_MS / 1_000} s`);
     return within(request, REPLY_WITHIN_MS, late).catch((cause: unknown) => {
       const error: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
-      const why = error instanceof Error ? error.message : String(error);
-      throw new HarnessError("NO_QUEUE", `cannot use the queue at ${this.address}: ${why}`, {
-        hint: "Check the server and its password. sim --resume continues a campaign.",
-        cause,
-      });
+      throw new HarnessError(
+        "NO_QUEUE",
+        `cannot use the queue at ${this.address}: ${messageOf(error)}`,
+        {
+          hint: "Check the server and its password. sim --resume continues a campaign.",
+          cause,
+        },
+      );
     });
   }
 

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { FAULTLINE, quoted, shortPath } from "../../harness/command-line.ts";
-import { HarnessError } from "../../harness/errors.ts";
+import { HarnessError, messageOf } from "../../harness/errors.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import { writeDocument } from "../../harness/record/writer.ts";
 import type { Place } from "../batch/types.ts";
@@ -71,8 +71,7 @@ function saving(folder: string, act: () => void): void {
   try {
     act();
   } catch (cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new HarnessError("RUN_FOLDER", `cannot write ${folder}: ${why}`, {
+    throw new HarnessError("RUN_FOLDER", `cannot write ${folder}: ${messageOf(cause)}`, {
       hint: "Make the run's folder writable.",
       cause,
     });

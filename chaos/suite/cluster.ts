@@ -1,4 +1,4 @@
-/** A cluster for somebody's own tests: start it, put load on it, break it, look, and have it judged as a scenario's run is. */
+/** The cluster that users' suites control. It gets the same checks as a scenario run. */
 
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -41,11 +41,11 @@ const SPAN = duration({ max: 365 * 86_400_000, fractions: true });
 
 /** A fault that was injected. */
 export interface Injected {
-  /** The host, service or link that the target word stood for. */
+  /** The host, service or link that the target resolved to. */
   readonly target: string;
   /** Run clock at the injection. Unit: microseconds. */
   readonly at: Micros;
-  /** What was seen of its effect. Ask before `heal`. */
+  /** Evidence that the fault took effect. Call before `heal`. */
   proof(): Proof;
   /** Undoes what can be undone. Idempotent. */
   heal(): Promise<void>;
@@ -73,28 +73,27 @@ export interface Cluster {
   events(): readonly RunEvent[];
   /** Run clock. Unit: microseconds. */
   now(): Micros;
-  /** Puts load on the VM; the clients' operations are the history that is judged. Once a cluster. */
+  /** Starts the workload whose history is checked. Call once per cluster. */
   load(name?: WorkloadName): Promise<void>;
   /** Lets the cluster run. Unit: milliseconds. */
   run(ms: number | string): Promise<void>;
   /**
-   * Lets the cluster run until it is so: `redundant`, `served`, or what the function says.
-   *
-   * @throws HarnessError NO_CONVERGENCE when it is not reached in time (default 20,000), with what the hosts say
+   * Runs the cluster until the condition holds.
+   * @throws HarnessError NO_CONVERGENCE, with the hosts' states, after `within` (default 20 s)
    */
   waitFor(what: "redundant" | "served" | (() => boolean), within?: number | string): Promise<void>;
   /** @throws HarnessError BAD_SCENARIO for a target that does not exist */
   inject(fault: HandFault): Promise<Injected>;
   /** Gives a host an operator's command, and waits for its answer. */
   operate(command: HandOperator): Promise<Proof>;
-  /** Compares the disks beside a VM that runs; hosts take in no work meanwhile. What a copy admits to lack is no failure. */
+  /** Pauses client input and compares the disks. Blocks that await resync are not a failure. */
   audit(): Promise<CheckResult>;
   /**
-   * Waits until the pair is `redundant` (default) or only `served`, reads everything back, compares the disks, ends the cluster, and judges: what
-   * `verdict.json` holds, and its folder.
+   * Waits until the cluster is `redundant` (default) or `served`, reads the data back, audits the
+   * disks and stops. Returns the contents of `verdict.json` and its folder.
    */
   finish(converge?: "redundant" | "served"): Promise<Verdict>;
-  /** Ends the cluster, whatever it is doing; nothing is judged. Idempotent, also after `finish`. */
+  /** Stops the cluster without checking. Safe to repeat, also after `finish`. */
   close(): Promise<void>;
 }
 
@@ -103,7 +102,7 @@ const WAIT_MS = 20_000;
 const ANSWER_WITHIN_US = 10_000_000;
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** As `startCluster`; `env` tells where Toxiproxy is, and is handed to the processes. */
+/** As `startCluster`. `env` locates Toxiproxy and is passed to the processes. */
 export async function openCluster(options: ClusterOptions, env: Env): Promise<Cluster> {
   const plan = planOf(options);
   const root = packageRoot();
@@ -136,7 +135,7 @@ class SuiteCluster implements Cluster {
   readonly #steps: PlanStep[] = [];
   readonly #images: SavedDisk[] = [];
   readonly #healing: { readonly fault: string; readonly heal: () => Promise<void> }[] = [];
-  /** What faults with a span have to do, and when. */
+  /** Scheduled actions of faults that have a duration. */
   #due: { readonly at: Micros; readonly act: () => Promise<void> }[] = [];
   #plan: Plan;
   #workload: Workload | null = null;
@@ -227,7 +226,7 @@ class SuiteCluster implements Cluster {
 
   async inject(fault: HandFault): Promise<Injected> {
     const { forMs: span, ...spec } = parseOptions(handFaultSchema, fault, HINT);
-    // Where it is not given the schema says 0, and the fault ends when somebody heals it.
+    // The schema defaults to 0, but a fault without a duration lasts until it is healed.
     const forMs = fault.forMs === undefined ? null : (span ?? null);
     const step = {
       ...spec,
@@ -280,7 +279,7 @@ class SuiteCluster implements Cluster {
     };
     const rig = this.#rig;
     await this.#advance(() => this.#due.length === 0, Number.MAX_SAFE_INTEGER);
-    // What a disk does wrong in silence nobody can make good before its host reads it anew.
+    // Silent disk damage cannot be repaired until the host reads the disk again.
     for (const { fault, heal } of this.#healing) if (isSilentOnDisk(fault)) await heal();
     const deadline = rig.now() + patienceUs(this.#plan);
     const convergedAt = await waitForConvergence(rig, this.#plan, deadline);

@@ -44,10 +44,10 @@ export interface ClusterOptions extends TopologyOptions {
   readonly onProgress?: (line: string) => void;
 }
 
-/** By which `faultline suite` tells the tests that it runs where records go. */
+/** `faultline suite` passes its output folder to the tests in this variable. */
 export const OUT_VARIABLE = "FAULTLINE_OUT";
 
-/** In a verdict's place for the command that makes the run again: what a suite does by itself stands in no plan. */
+/** Replaces the replay command in a suite's verdict, since a plan cannot express its code. */
 export const SUITE_REPLAY = "run the suite again";
 
 const SEEDS = 1_000_000;

@@ -1,4 +1,4 @@
-/** How long a run waits for what its cluster does, by how far apart its hosts are and how long their guest boots. */
+/** The deadlines of a run, scaled by distance and boot time. */
 import type { Micros } from "../../harness/record/types.ts";
 import type { Geography } from "../../harness/rig/rig.ts";
 import { timingOf } from "../../harness/rig/sites.ts";
@@ -11,9 +11,9 @@ type Topology = Geography & Pick<Plan["topology"], "bootDelayMs">;
 const REDUNDANT_WITHIN_MS = 10_000;
 /** Allowance for handshake, registration, first resync and lockstep join. */
 const START_ROUND_TRIPS = 100;
-/** For clients to end and every key to be read, over links that take no time. Unit: milliseconds. */
+/** Time to stop the clients and read every key, without link delay. */
 const FINAL_READS_MS = 10_000;
-/** Keys are read in batches, each of which takes a round trip: so much more for each millisecond one way. Unit: milliseconds. */
+/** Extra time for each millisecond of one-way delay, since each batch takes a round trip. */
 const FINAL_READS_PER_DELAY_MS = 1_000;
 
 /** From the bed's start to a redundant pair. Unit: milliseconds. */
@@ -39,7 +39,7 @@ export function patienceUs({
   return 1_000 * (deadlineMs + topology.bootDelayMs);
 }
 
-/** So long a fault may go unnoticed by hosts so far apart: whoever says that nothing is wrong must say so for longer. */
+/** How long a fault can go undetected at this distance. A healthy state must outlast it. */
 export function unnoticedUs(topology: Plan["topology"]): Micros {
   const ownMs = systemOf(topology).unnoticedMs?.(topology);
   if (ownMs !== undefined) return Math.ceil(1_000 * ownMs);

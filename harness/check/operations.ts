@@ -1,4 +1,4 @@
-import { HarnessError } from "../errors.ts";
+import { HarnessError, unreachable } from "../errors.ts";
 import type { HistoryEvent, HistoryLine, Micros, OperationName } from "../record/types.ts";
 
 export type OperationEnd =
@@ -100,8 +100,4 @@ function malformed(op: number, why: string): HarnessError {
   return new HarnessError("BAD_RECORD", `operation ${op} ${why}`, {
     hint: "Every op number has one invoke and at most one end (docs/reference/record.md).",
   });
-}
-
-function unreachable(value: never): never {
-  throw new TypeError(`no such end: ${JSON.stringify(value)}`);
 }

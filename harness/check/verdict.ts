@@ -1,3 +1,4 @@
+import { messageOf } from "../errors.ts";
 import type { CheckResult, Verdict } from "../record/types.ts";
 
 /** Exit status of a run, by its verdict. */
@@ -38,10 +39,9 @@ export function guardChecker<Figures extends { readonly check: CheckResult }>(
     const figures = run();
     return { figures, check: figures.check };
   } catch (error: unknown) {
-    const text = error instanceof Error ? error.message : String(error);
     return {
       figures: null,
-      check: { name, verdict: "unknown", why: `the checker threw: ${text}` },
+      check: { name, verdict: "unknown", why: `the checker threw: ${messageOf(error)}` },
     };
   }
 }

@@ -3,6 +3,7 @@
  * the secret of the control port. It is a link into the run's private folder, whose guard removes the secret also when the harness is killed; the dangling link
  * goes with the next command.
  */
+
 import {
   readdirSync,
   readFileSync,
@@ -15,7 +16,7 @@ import {
 } from "node:fs";
 import { join, relative } from "node:path";
 import * as v from "valibot";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 import { makeFolder } from "../record/make-folder.ts";
 
 const endpoint = v.object({ address: v.string(), port: v.number() });
@@ -79,8 +80,7 @@ export function writeClusterFile(folder: string, privateDir: string, file: Clust
     symlinkSync(relative(realpathSync(folder), realpathSync(target)), draft);
     renameSync(draft, path);
   } catch (cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new HarnessError("RUN_FOLDER", `cannot write ${path}: ${why}`, {
+    throw new HarnessError("RUN_FOLDER", `cannot write ${path}: ${messageOf(cause)}`, {
       hint: "Name a writable folder with --out.",
       cause,
     });

@@ -2,7 +2,7 @@ import { timingSafeEqual } from "node:crypto";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import * as v from "valibot";
 import type { Endpoint } from "../../node/ports/process-file.ts";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./control.ts";
 
 /** A request is a few hundred bytes. */
@@ -117,7 +117,7 @@ export async function answerTo(
       const { code, message, hint } = error;
       return { ok: false, code, message, hint };
     }
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     const hint = "This is a mistake in Faultline: please report it.";
     return { ok: false, code: "INTERNAL", message, hint };
   }

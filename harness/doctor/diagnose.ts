@@ -1,9 +1,10 @@
 /** Checks prerequisites and timing noise. Installs nothing and removes the files it writes. */
+
 import { accessSync, constants, existsSync } from "node:fs";
 import { createServer } from "node:net";
 import { cpus, loadavg } from "node:os";
 import { dirname } from "node:path";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 import { findOnPath, locateProxy } from "../proxy/find-proxy.ts";
 import { availableResources } from "../resources.ts";
 import { measureFlush, measureLoop, measureProxy, type Times } from "./measure.ts";
@@ -145,7 +146,7 @@ async function measured(
 }
 
 function failed(name: string, error: unknown, hint: string): Finding {
-  const found = error instanceof Error ? error.message : String(error);
+  const found = messageOf(error);
   return { name, state: "missing", found, hint };
 }
 

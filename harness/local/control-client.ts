@@ -3,7 +3,7 @@ import { WebSocket } from "ws";
 import type { Endpoint } from "../../node/ports/process-file.ts";
 import type { ControlEvent, ControlRequest } from "../../node/wire/control.ts";
 import { encodeHello, isSameSecret, parseHello } from "../../node/wire/hello.ts";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 import { within } from "../process/deadline.ts";
 import { parseControlMessage } from "./control-messages.ts";
 
@@ -160,7 +160,7 @@ async function greet(
     // Without a listener, an error after this one would end the harness.
     socket.on("error", () => undefined);
     socket.terminate();
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     throw lost(options.process, why, cause);
   }
 }

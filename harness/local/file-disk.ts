@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 import type { DiskSource } from "../rig/rig.ts";
 
 /**
@@ -12,8 +12,7 @@ export function openFileDisk(host: string, path: string): DiskSource {
   try {
     file = openSync(path, "r");
   } catch (cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new HarnessError("BAD_DISK", `disk of host ${host}: ${why}`, {
+    throw new HarnessError("BAD_DISK", `disk of host ${host}: ${messageOf(cause)}`, {
       hint: `Read ${host}.log in the run folder: the host may never have opened its disk.`,
       cause,
     });

@@ -6,10 +6,9 @@ import { type ClusterNumber, reserveClusterNumber, unlessTaken } from "./cluster
 import { clusterOfProxy, proxyPrefix } from "./link-names.ts";
 
 /**
- * Reserves a cluster number for links through this proxy. What dead runs left on a server that outlived them is removed first: its ports would keep every
- * later run from their numbers.
- *
- * @throws HarnessError as `reserveClusterNumber`; PROXY_FAILED when somebody else's server does not answer
+ * Reserves a cluster number for this proxy. It first removes links that dead runs left on an
+ * external server, whose ports would block their numbers.
+ * @throws HarnessError as `reserveClusterNumber`; PROXY_FAILED if the server does not reply
  */
 export async function reserveProxiedNumber(
   source: ProxySource,

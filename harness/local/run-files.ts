@@ -8,7 +8,7 @@ import type {
   QuorumFile,
   SwitchFile,
 } from "../../node/ports/process-file.ts";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 import { vmName } from "../record/by-vm.ts";
 import { makeFolder } from "../record/make-folder.ts";
 import { drConfigOf, recoveryHostsOf, volumesOf } from "../rig/dr-site.ts";
@@ -23,7 +23,6 @@ const SECRET_BYTES = 16;
 const OWNER_ONLY = 0o600;
 const OWNER_ONLY_FOLDER = 0o700;
 
-/** What was written for a run. */
 export interface RunFiles {
   readonly cluster: string;
   readonly secret: string;
@@ -55,9 +54,8 @@ export interface RunFilesOptions {
 }
 
 /**
- * Writes what the processes of a run read: the secret and a file for each, readable by their owner alone.
- *
- * @throws HarnessError RUN_FOLDER when the folder cannot be written
+ * Writes the secret and each process's configuration, readable only by their owner.
+ * @throws HarnessError RUN_FOLDER if the folder is not writable
  */
 export function writeRunFiles(options: RunFilesOptions): RunFiles {
   const { members, plan, privateDir, runDir, dataDirOf, fileOf } = options;
@@ -111,8 +109,7 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
       writeFileSync(join(privateDir, `${name}.json`), text, { mode: OWNER_ONLY });
     }
   } catch (cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new HarnessError("RUN_FOLDER", `cannot write into ${runDir}: ${why}`, {
+    throw new HarnessError("RUN_FOLDER", `cannot write into ${runDir}: ${messageOf(cause)}`, {
       hint: "Name a fresh, writable folder.",
       cause,
     });

@@ -1,6 +1,6 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 import { builtFile } from "../package-paths.ts";
 import { findProxy, type ProxySource } from "../proxy/find-proxy.ts";
 import type { ProxyLink } from "../proxy/proxy-links.ts";
@@ -34,17 +34,17 @@ export interface LocalOptions {
   readonly runDir: string;
   /** Name of the scenario, for the history's header. */
   readonly scenario: string;
-  /** Environment of the harness: tells where Toxiproxy is, and is handed to the processes. */
+  /** Locates Toxiproxy and is passed to the processes. */
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Where Toxiproxy is cached. Default: `$XDG_CACHE_HOME/faultline`, else `~/.cache/faultline`. */
   readonly cacheDir?: string;
   /** Programs in place of the built ones; each is started with `--file <path>` appended. */
   readonly commands?: Partial<Commands>;
-  /** Path of the guest's `.wasm`, for hosts in place of the built ones. Default: the built one, and none for such hosts. */
+  /** The guest's `.wasm`. Default: the built one, or none for a custom host program. */
   readonly guest?: string;
-  /** From a process's spawn to its ready line. Unit: milliseconds. Default 5000, 25 × a start on an idle machine, and more for a large volume. */
+  /** Deadline from spawn to the ready line. Default 5,000, and more for a large volume. */
   readonly readyMs?: number;
-  /** It may be kept for days, and nobody judges it: what switches count 50 times a second is not kept. Default: false. */
+  /** A live cluster may run for days, so it drops the switches' counters. Default false. */
   readonly isKept?: boolean;
   /** Folder of the disks and quorum stores, which are reused. Default: `disks` in `runDir`. */
   readonly dataDir?: string | undefined;
@@ -52,23 +52,21 @@ export interface LocalOptions {
   readonly port?: number | undefined;
   /** The cluster number to try first. Default: a random one. */
   readonly number?: number | undefined;
-  /** One line for people, without its end. Default: dropped. */
+  /** Receives progress lines, without the newline. */
   readonly onProgress?: (line: string) => void;
-  /** Ends a search for the proxy, which may build one. What is started after it is started whole. */
+  /** Aborts finding or building the proxy. Later stages run to completion. */
   readonly signal?: AbortSignal | undefined;
 }
 
 const READY_MS = 5_000;
-/** A host that was killed amid a resync writes all of its copy once more: three times what that takes on a slow disk. */
+/** A host killed during a resync rewrites its whole copy at startup. Allows for a slow disk. */
 const READY_MS_A_BLOCK = 0.25;
 export const GUEST = "node/guests/kv.wasm";
 
 /**
- * Brings up a pair of hosts with its quorum service, switch and proxies, and returns when every process is ready and attached; the pair
- * itself may not be duplex yet. When it throws, everything it started is ended.
- *
- * @throws HarnessError PROXY_NOT_FOUND, NOT_BUILT, NO_CLUSTER_NUMBER, PORT_TAKEN, RUN_FOLDER before anything is
- *   started, or the signal's reason; PROXY_FAILED at any time; PROCESS_NOT_READY, PROCESS_EXITED, CONTROL_LOST after
+ * Starts the processes and proxies, and resolves when all are ready and attached. The pair may not
+ * be duplex yet. On failure it stops everything it started.
+ * @throws HarnessError (docs/reference/errors.md), or the signal's reason
  */
 export async function startLocal(spec: ClusterSpec, options: LocalOptions): Promise<LocalRig> {
   return new LocalRig(await startLocalRun(spec, options));
@@ -124,11 +122,11 @@ interface BringUp extends Deployment {
   readonly onProgress: (line: string) => void;
 }
 
-/** Proxy and processes start side by side: a process takes longer to load than the proxy to answer, and dials again until it does. */
+/** Starts the proxy and the processes concurrently. A process redials until the proxy is up. */
 async function bringUp(run: LocalRun, options: BringUp): Promise<void> {
   const { source, guest, members, onProgress } = options;
   const { spec, plan, privateDir, runDir } = run;
-  // First the proxy: its guard removes the secret when the harness is killed, so it must be there before the secret is.
+  // The proxy's guard removes the secret if the harness is killed, so it starts first.
   const all = [startLinks(run, source)];
   try {
     run.useFiles(
@@ -174,9 +172,9 @@ export function proxyLinksOf(run: LocalRun): readonly ProxyLink[] {
 }
 
 /**
- * Of new objects V8 keeps 2 MiB, not 16: collections are shorter (99 % of a guest's answers came within 11 ms, not 20, in 17,000 each), and a killed process has less memory
- * to give back before its peer hears of it. All code is compiled at the start and kept: most of what a takeover runs has never run before in its process, and clients would
- * wait while it is compiled.
+ * A small young generation shortens collections, and a killed process has less memory to free
+ * before its sockets close. Code is compiled eagerly and kept, so that a takeover does not wait for
+ * the compiler.
  */
 const V8_FLAGS = ["--max-semi-space-size=2", "--no-lazy", "--no-flush-bytecode"] as const;
 
@@ -197,8 +195,7 @@ function makeFolder(runDir: string): void {
   try {
     mkdirSync(runDir, { recursive: true });
   } catch (cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new HarnessError("RUN_FOLDER", `cannot make ${runDir}: ${why}`, {
+    throw new HarnessError("RUN_FOLDER", `cannot make ${runDir}: ${messageOf(cause)}`, {
       hint: "Name a writable folder with --out.",
       cause,
     });

@@ -1,10 +1,11 @@
 /** Disks that outlive their cluster: the folder of `up --data`, and the compose volumes. */
+
 import { accessSync, constants, existsSync, readdirSync, statSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { STORAGE } from "../../node/core/pool/contract.ts";
 import { openDiskFile, readDisk } from "../check/disk/disk-image.ts";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 import { makeFolder } from "../record/make-folder.ts";
 
 /**
@@ -94,7 +95,7 @@ function imageOf(path: string): Exclude<ReturnType<typeof readDisk>, { kind: "bl
 }
 
 function unusable(path: string, cause: unknown, advice: string): HarnessError {
-  const why = cause instanceof Error ? cause.message : String(cause);
+  const why = messageOf(cause);
   const hint = `Nothing was changed. ${advice}`;
   return new HarnessError("BAD_DISK", `cannot use ${path}: ${why}`, { hint, cause });
 }

@@ -1,8 +1,10 @@
 /** The upstream release of Toxiproxy, where there is no Go: one archive, whose checksum is known. */
+
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
+import { messageOf } from "../errors.ts";
 import { PROXY_VERSION } from "./install-proxy.ts";
 
 /** SHA-256 of each archive of the pinned release, by platform and architecture of Node. */
@@ -83,7 +85,7 @@ async function fetchBytes(url: string, signal?: AbortSignal): Promise<Buffer | s
     return Buffer.from(await response.arrayBuffer());
   } catch (error: unknown) {
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     return `${aborter.signal.aborted ? "no answer in time" : why}: ${url}`;
   } finally {
     clearTimeout(answer);
@@ -107,7 +109,7 @@ async function unpack(archive: Buffer, binary: string, folder: string): Promise<
     renameSync(join(draft, SERVER), binary);
     return null;
   } catch (error: unknown) {
-    return `cannot write ${folder}: ${error instanceof Error ? error.message : String(error)}`;
+    return `cannot write ${folder}: ${messageOf(error)}`;
   } finally {
     if (draft !== "") rmSync(draft, { recursive: true, force: true });
   }

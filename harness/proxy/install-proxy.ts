@@ -12,6 +12,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
+import { messageOf } from "../errors.ts";
 import { pause } from "../process/deadline.ts";
 import { guarded } from "../process/guard.ts";
 
@@ -128,7 +129,7 @@ function takeLock(lock: string): "taken" | "held" | { readonly why: string } {
     return "taken";
   } catch (error: unknown) {
     if (!(error instanceof Error && "code" in error && error.code === "EEXIST")) {
-      const why = error instanceof Error ? error.message : String(error);
+      const why = messageOf(error);
       return { why: `cannot write ${lock}: ${why}` };
     }
     if (isAbandoned(lock)) rmSync(lock, { force: true });

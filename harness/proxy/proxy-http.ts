@@ -1,5 +1,5 @@
 import { HttpClient } from "toxiproxy-node-client/dist/HttpClient.js";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 
 /** Longest that a call may take. The server answers within milliseconds; a removed toxic may wait up to 5 s for a blocked writer. */
 const CALL_DEADLINE_MS = 8_000;
@@ -57,8 +57,10 @@ export class ProxyHttp extends HttpClient {
     try {
       return await work();
     } catch (cause: unknown) {
-      const why = cause instanceof Error ? cause.message : String(cause);
-      throw new HarnessError("PROXY_FAILED", `${what}: ${why}`, { hint: this.#hint, cause });
+      throw new HarnessError("PROXY_FAILED", `${what}: ${messageOf(cause)}`, {
+        hint: this.#hint,
+        cause,
+      });
     }
   }
 }

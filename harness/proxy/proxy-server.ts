@@ -1,5 +1,5 @@
 import type { Endpoint } from "../../node/ports/process-file.ts";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 import { type Child, lastLines, spawnChild, waitForEnd } from "../process/child.ts";
 import { pause } from "../process/deadline.ts";
 import { guarded, trashGuard } from "../process/guard.ts";
@@ -96,8 +96,7 @@ async function attachProxy(url: string, { trash, env }: SpawnProxyOptions): Prom
         await links.remove();
         return left;
       } catch (error: unknown) {
-        const why = error instanceof Error ? error.message : String(error);
-        return [...left, `links of the shared proxy (${why})`];
+        return [...left, `links of the shared proxy (${messageOf(error)})`];
       }
     },
   };

@@ -1,3 +1,4 @@
+import { unreachable } from "../errors.ts";
 import type { HistoryLine, RunEvent } from "./types.ts";
 
 /**
@@ -107,8 +108,4 @@ function compareKeys(left: string, right: string): number {
 
 function rankOf(key: string): number {
   return RANK.get(key) ?? KEY_ORDER.length;
-}
-
-function unreachable(value: never): never {
-  throw new TypeError(`no such history line: ${JSON.stringify(value)}`);
 }

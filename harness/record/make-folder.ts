@@ -1,6 +1,6 @@
 import { mkdirSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 
 /**
  * Makes a folder and those above it. Node's own `recursive` never comes back from a file system that refuses a folder as if its parent were
@@ -12,8 +12,7 @@ export function makeFolder(path: string): void {
   try {
     make(path);
   } catch (cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new HarnessError("RUN_FOLDER", `cannot make the folder ${path}: ${why}`, {
+    throw new HarnessError("RUN_FOLDER", `cannot make the folder ${path}: ${messageOf(cause)}`, {
       hint: "Name a writable folder with --out.",
       cause,
     });

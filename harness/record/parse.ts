@@ -1,4 +1,5 @@
 /** What a line of a record may look like: hand-written, because histories have hundreds of thousands of lines. */
+import { unreachable } from "../errors.ts";
 import { asRunEvent } from "./events.ts";
 import {
   type HistoryEvent,
@@ -161,8 +162,4 @@ function right<T>(value: T): Parsed<T> {
 
 function wrong(why: string): { readonly ok: false; readonly why: string } {
   return { ok: false, why };
-}
-
-function unreachable(value: never): never {
-  throw new TypeError(`no such kind of line: ${String(value)}`);
 }

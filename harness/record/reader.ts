@@ -1,5 +1,5 @@
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 import { isFields, type Parsed, parseEvent, parseHistoryLine } from "./parse.ts";
 import { type HistoryLine, RECORD_SCHEMA, type RunEvent } from "./types.ts";
 
@@ -165,7 +165,7 @@ function reading<T>(path: string, act: () => T): T {
   try {
     return act();
   } catch (cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     throw new HarnessError("BAD_RECORD", `cannot read ${path}: ${why}`, {
       hint: "Name a run folder or a file in it; docs/reference/record.md lists them.",
       cause,

@@ -1,7 +1,7 @@
 import { mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { threadId } from "node:worker_threads";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 import { makeFolder } from "./make-folder.ts";
 
 /** Runs of one scenario and seed that may begin in the same millisecond. */
@@ -48,11 +48,14 @@ export function createRunFolder(options: {
     pointLatest(runs, chosen);
     return { path: join(runs, chosen), latest };
   } catch (cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new HarnessError("RUN_FOLDER", `cannot make a run folder in ${runs}: ${why}`, {
-      hint: "Name a writable folder with --out.",
-      cause,
-    });
+    throw new HarnessError(
+      "RUN_FOLDER",
+      `cannot make a run folder in ${runs}: ${messageOf(cause)}`,
+      {
+        hint: "Name a writable folder with --out.",
+        cause,
+      },
+    );
   }
 }
 

@@ -1,5 +1,5 @@
 import { closeSync, fsyncSync, openSync, renameSync, writeSync } from "node:fs";
-import { HarnessError } from "../errors.ts";
+import { HarnessError, messageOf } from "../errors.ts";
 import { canonicalJson, encodeEvent, encodeHistoryLine } from "./json.ts";
 import type { HistoryLine, RunEvent } from "./types.ts";
 
@@ -100,7 +100,7 @@ function guarded<T>(path: string, act: () => T): T {
   try {
     return act();
   } catch (cause: unknown) {
-    throw folderError(path, cause instanceof Error ? cause.message : String(cause), cause);
+    throw folderError(path, messageOf(cause), cause);
   }
 }
 

@@ -40,7 +40,7 @@ export interface SystemDefinition {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Returns scenario fields, `steps` among them, that put the system through the given fault step. */
+/** Returns the scenario fields, including `steps`, that apply this fault to the system. */
 export type Contender = (step: Fields & { readonly fault: string }) => Fields;
 
 /** Returns once every process runs. If it throws, it leaves nothing running. */

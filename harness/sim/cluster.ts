@@ -18,12 +18,12 @@ import { distanceOf, timingOf } from "../rig/sites.ts";
 import { type Vm, vmNamesOf, vmsOf } from "../rig/vms.ts";
 import type { MakeCore } from "./core.ts";
 import { groupHosts, groupLinks, type HostGroup, worldOfVm } from "./host-group.ts";
+import { UNWATCHED, type Watch } from "./invariants/watch.ts";
 import { type AnyLink, createLink, type LinkEnd, type SimLink } from "./link.ts";
 import { createSimHost, type Outlet, type SimHost } from "./sim-host.ts";
 import { createSimQuorum, type SimQuorum } from "./sim-quorum.ts";
 import { createSimSwitch, type SimSwitch, type TrunkLink } from "./sim-switch.ts";
 import { joinWan } from "./sim-wan.ts";
-import { UNWATCHED, type Watch } from "./watch.ts";
 import {
   drawsOf,
   millis,

@@ -1,6 +1,6 @@
 /**
- * What a host core gives to its disk. One flush is under way at a time; commits given meanwhile share the next one, in which only the newest
- * of several pages is written: both page slots are never at risk together.
+ * Group commit for a host's disk. Commits that arrive during a flush share the next one. Only their
+ * newest page is written, so both page slots are never at risk together.
  */
 import type { DiskOp } from "../../node/core/disk/ops.ts";
 import type { DiskStore } from "../../node/core/disk/store.ts";
@@ -25,14 +25,14 @@ export interface CommitQueueOptions {
   readonly disk: Pick<SimDisk, "flush">;
   readonly store: DiskStore;
   readonly draws: Draws;
-  /** The process that this queue belongs to lives. */
+  /** Whether the owning process is alive. */
   readonly isAlive: () => boolean;
   readonly tell: (event: HostInput) => void;
 }
 
 const READ_US = { min: 800, max: 3_000 } as const;
 const READ_BLOCKS_US = { min: 20, max: 200 } as const;
-/** Of 1,000 reads of blocks so many wait behind something else. */
+/** The share of block reads that are slow. */
 const SLOW_READ = { perMille: 300, maxUs: 5_000 } as const;
 
 interface BlockRead {
@@ -41,7 +41,7 @@ interface BlockRead {
   readonly lbas: readonly Lba[];
 }
 
-/** What a disk's failure to read is told as; anything else that is thrown is a mistake of ours. */
+/** Returns a disk's read error as a value. Other errors are bugs and propagate. */
 export function attemptRead<Read>(read: () => Read): Read | { readonly failed: string } {
   try {
     return read();
@@ -87,7 +87,7 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
     });
   }
 
-  /** What the medium gave is on its way for a while, in which the host goes on writing. */
+  /** The result is delayed after the read, so later writes can make it stale. */
   function readBlocks({ token, volume, lbas }: BlockRead): void {
     const isSlow = draws.chance(SLOW_READ.perMille);
     const span = draws.between(READ_BLOCKS_US.min, isSlow ? SLOW_READ.maxUs : READ_BLOCKS_US.max);

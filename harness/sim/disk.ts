@@ -11,8 +11,8 @@ import type { Micros } from "../record/types.ts";
 import type { DiskSource } from "../rig/rig.ts";
 import type { SimClock } from "./clock.ts";
 import type { Draws } from "./draws.ts";
+import type { LandedRange } from "./invariants/watch.ts";
 import { createBytes, type SparseBytes } from "./sparse-bytes.ts";
-import type { LandedRange } from "./watch.ts";
 
 export interface SimDisk extends RawDisk {
   /** Only what a power failure now would surely leave. */

@@ -1,4 +1,4 @@
-/** A host: its core between simulated links, disk and machine. Performs the effects of one step in order, at one instant, awaiting none. */
+/** A host core with simulated links, disk and machine. A step's effects start in order, at once. */
 import { crc32 } from "node:zlib";
 import type { DiskContents } from "../../node/core/disk/ops.ts";
 import { createStore } from "../../node/core/disk/store.ts";
@@ -22,14 +22,14 @@ import { createStandstill, type Standing, type Standstill } from "./gate.ts";
 import { drawHostClock, type FaultyHostClock, onRunClock } from "./host-clock.ts";
 import { createHostDisk, type HostDisk } from "./host-disk.ts";
 import { type Hearer, pathEnd, serviceEnd, switchEnd } from "./host-ends.ts";
+import type { Watch } from "./invariants/watch.ts";
 import type { LinkEnd } from "./link.ts";
 import { createMachineRoom, type MachineRoom } from "./machine-room.ts";
 import { SimWan } from "./sim-wan.ts";
 import type { SparseBytes } from "./sparse-bytes.ts";
-import type { Watch } from "./watch.ts";
 import { drawsOf, millis, reportStart, type SimProcess, type World } from "./world.ts";
 
-/** What a host sends over one link. */
+/** The sending side of one link. */
 export interface Outlet<Out> {
   send(conn: number, frame: Out): void;
   close(conn: number): void;
@@ -38,11 +38,10 @@ export interface Outlet<Out> {
 export interface SimHostOptions {
   readonly config: HostConfig;
   readonly factory: MachineFactory;
-  /** What the cluster's specification says of machines. */
   readonly machines: Pick<ClusterSpec, "memoryPages" | "stallMs">;
   readonly makeCore: MakeCore;
   readonly watch: Watch;
-  /** Called when the host takes in and makes connections. */
+  /** Called when the host starts to accept and dial connections. */
   readonly ready: () => void;
   /** Called when the process ends by itself. */
   readonly exited: (status: number) => void;
@@ -59,19 +58,19 @@ export interface SimHost extends SimProcess {
     outlet: Outlet<QuorumFrame<QuorumRequest>>,
   ): LinkEnd<QuorumFrame<QuorumAnswer>>;
   attachSwitch(id: string, outlet: Outlet<ToSwitch>): LinkEnd<FromSwitch>;
-  /** It dies between two effects of its next step that has several and that finds the condition true. */
+  /** Kills the host between two effects of its next step for which the condition holds. */
   armKill(condition: () => boolean): void;
   /** Nothing happens to a dead one. */
   hold(as: Standing): void;
   end(as: Standing): void;
   is(as: Standing): boolean;
   operate(command: OperatorCommand): void;
-  /** What faults take hold of. */
+  /** For machine faults. */
   machine(): Pick<MachineRoom, "flip" | "crash" | "pause" | "resume" | "isPaused">;
   disk(): DiskSource;
-  /** What faults below the port take hold of. */
+  /** For disk faults. */
   rawDisk(): Pick<SimDisk, "setFault" | "bitten" | "rot" | "save" | "swap">;
-  /** Puts another disk in place of a dead host's; null: a blank one. Returns how many blocks of 4 KiB differ. */
+  /** Replaces a dead host's disk; null gives a blank one. Returns how many blocks differ. */
   replaceDisk(by: SparseBytes | null): number;
 }
 
@@ -97,7 +96,7 @@ class Host implements SimHost {
   readonly #still: Standstill;
   #room: MachineRoom;
   #isAlive = true;
-  /** Counted from 0; a timer of an older life finds that it is not meant. */
+  /** The incarnation, from 0. Timers of older ones are ignored. */
   #life = 0;
   #armed: (() => boolean) | null = null;
   #areIdsWanted = false;
@@ -264,7 +263,7 @@ class Host implements SimHost {
     this.#options.exited(EXIT.diskFailed);
   }
 
-  /** A process that stands still hears later that a flush has ended. */
+  /** A paused process sees the completion only when it resumes. */
   readonly #flush: SimDisk["flush"] = (done) => {
     this.#disk.flush((error) => this.#still.pass(() => done(error)));
   };

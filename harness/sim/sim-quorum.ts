@@ -14,8 +14,8 @@ import {
 } from "../../node/core/quorum/service.ts";
 import { encodeQuorumAnswer, parseQuorumAnswer } from "../../node/wire/quorum.ts";
 import type { Draws } from "./draws.ts";
+import type { Watch } from "./invariants/watch.ts";
 import type { LinkEnd, SimLink } from "./link.ts";
-import type { Watch } from "./watch.ts";
 import { drawsOf, parcelOf, reportStart, type SimProcess, type World } from "./world.ts";
 
 type ServiceLink = SimLink<QuorumFrame<QuorumRequest>, QuorumFrame<QuorumAnswer>>;

@@ -5,23 +5,9 @@ import { workloadFor } from "../../chaos/plan/workloads.ts";
 import { isRedundant } from "../../chaos/timeline/converge.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import type { ClusterSpec, PairRig, WorkloadSpec } from "../../harness/rig/rig.ts";
+import { BASE_SPEC } from "../support/spec.ts";
 
-export const REFERENCE: ClusterSpec = {
-  seed: 1,
-  quorum: "one",
-  switches: "one",
-  confirmAfterRestart: false,
-  preferred: "a",
-  memoryPages: 64,
-  volumeBlocks: VOLUME_BLOCKS,
-  peerLoss: "preferred",
-  release: "received",
-  mismatch: "keep-active",
-  level: 2,
-  bootDelayMs: 0,
-  linkDelayMs: 0,
-  stallMs: 0,
-};
+export const REFERENCE: ClusterSpec = { ...BASE_SPEC, volumeBlocks: VOLUME_BLOCKS };
 
 /** The reference workload of a bed; equal seeds give equal choices of the clients. */
 export function referenceLoad(bed: "local" | "sim", seed: number): WorkloadSpec {

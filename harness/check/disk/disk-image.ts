@@ -3,9 +3,10 @@
  * docs/protocol/disk-format.md and imports nothing from `node/`, so it cannot share a parser bug
  * with the hosts.
  */
+
 import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
 import { crc32 } from "node:zlib";
-import { HarnessError } from "../../errors.ts";
+import { HarnessError, messageOf } from "../../errors.ts";
 import {
   type DiskPage,
   type DiskVm,
@@ -71,8 +72,7 @@ export interface DiskFile extends DiskBytes {
 /** @throws HarnessError BAD_DISK when it cannot be opened or is no file */
 export function openDiskFile(path: string): DiskFile {
   const fail = (cause: unknown): HarnessError => {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    return badDisk(`cannot read ${path}: ${why}`, "Name a host's disk file.", cause);
+    return badDisk(`cannot read ${path}: ${messageOf(cause)}`, "Name a host's disk file.", cause);
   };
   const guarded = <T>(act: () => T): T => {
     try {

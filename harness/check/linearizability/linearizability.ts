@@ -4,6 +4,7 @@
  * invocation, or never; a `fail` never does. Keys are independent, so a history is linearizable
  * exactly when each key is.
  */
+import { unreachable } from "../../errors.ts";
 import type { CheckResult, HistoryLine } from "../../record/types.ts";
 import { type Operation, operationsOf } from "../operations.ts";
 import { counted } from "../wording.ts";
@@ -180,8 +181,4 @@ function summarize(figures: Omit<LinearizabilityFigures, "check">): CheckResult 
   if (operations === 0)
     return { name, verdict: "unknown", why: "the history has no operations to check" };
   return { name, verdict: "pass", why: `${looked}: every key has a valid order` };
-}
-
-function unreachable(value: never): never {
-  throw new TypeError(`no such result: ${JSON.stringify(value)}`);
 }

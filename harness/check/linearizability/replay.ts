@@ -1,5 +1,6 @@
 /** A fast path for keys without concurrent operations, which have only one possible order. */
 
+import { unreachable } from "../../errors.ts";
 import type { Operation } from "../operations.ts";
 import { listValue, registerValue } from "./models.ts";
 
@@ -45,8 +46,4 @@ export function isPlainlyLinearizable(operations: readonly Operation[]): boolean
 
 function isSame(left: readonly string[], right: readonly string[]): boolean {
   return left.length === right.length && left.every((text, index) => text === right[index]);
-}
-
-function unreachable(value: never): never {
-  throw new TypeError(`no such operation: ${JSON.stringify(value)}`);
 }

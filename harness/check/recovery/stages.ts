@@ -1,4 +1,4 @@
-/** What the hosts' events say about one interruption: where its time went, and when the pair was redundant again. */
+/** Derives the stages of a failover and the time to redundancy from the hosts' events. */
 import type { Micros, RunEvent, Stages } from "../../record/types.ts";
 import { type FaultInstant, nameOf } from "../events.ts";
 
@@ -15,20 +15,20 @@ export interface Gap {
   readonly to: Micros;
 }
 
-/** What the functions below look at, of all that a record holds. */
+/** The events that this module reads. */
 const TELLING: ReadonlySet<string> = new Set([
   ...["state", "exit", "page", "suspect", "claim", "vm", "token", "teardown", "redundancy"],
 ]);
 
-/** The few events that say something of a recovery, in the order of time: a run has many faults, each of which asks for them. */
+/** Selects and sorts the relevant events once, for use with every fault. */
 export function toldOfRecovery(events: readonly RunEvent[]): readonly RunEvent[] {
   return events.filter(({ what }) => TELLING.has(what)).sort((left, right) => left.at - right.at);
 }
 
 /**
- * Consecutive spans that sum to the gap when all are seen: *detect* to the survivor's suspicion or claim, *arbitrate* to its durable right
- * to go on alone, *start* to its announcement of the VM, *serve* to the first durable ack. A stage is null when either of its marks is
- * unseen: a standby's death, for instance, starts nothing.
+ * Splits a gap into consecutive stages. Detect ends at the survivor's suspicion or claim, arbitrate
+ * at its durable standalone right, start at its announcement, and serve at the first durable
+ * acknowledgement. A stage is null if either boundary is missing, as when only the standby died.
  */
 export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEvent[]): Stages {
   const window = events
@@ -58,8 +58,8 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
 }
 
 /**
- * From the fault instant until the last word of both hosts is `duplex`, after at least one of them had said otherwise or ended, be it before the
- * fault. 0 when neither did before the teardown. Null: not duplex again. Unit: milliseconds.
+ * Milliseconds from the fault until both hosts report `duplex` again. 0 if redundancy was never
+ * lost, null if it was not restored. The loss may predate the fault.
  */
 export function redundantAfter(fault: FaultInstant, events: readonly RunEvent[]): number | null {
   const sorted = [...events].sort((left, right) => left.at - right.at);
@@ -74,7 +74,7 @@ export function redundantAfter(fault: FaultInstant, events: readonly RunEvent[])
     if (event.source === "harness" && event.what === "teardown") break;
     const changed = stateChange(event, states);
     if (changed === null) continue;
-    // What an earlier fault had broken may still be so.
+    // An earlier fault may already have cost redundancy.
     if (event.at >= fault.at) isLost ??= !isDuplex();
     states.set(changed.host, changed.state);
     if (event.at < fault.at) continue;
@@ -124,7 +124,7 @@ function stateChange(
   return known.has(ended) ? { host: ended, state: null } : null;
 }
 
-/** Who was first given the right to go on alone inside the window, else who announced the VM inside the gap. */
+/** The first host to go standalone in the window, else the one that announced during the gap. */
 function survivorOf(gap: Gap, window: readonly RunEvent[]): string | null {
   const sole = window.find(
     (event) =>
@@ -148,8 +148,8 @@ function isAnnouncement(event: RunEvent): boolean {
 type Marks = readonly [Micros | null, Micros | null, Micros | null];
 
 /**
- * A mark before the gap is moved to its begin when the next one lies inside: acks under way may arrive after the survivor's first
- * suspicion. When the next one is not inside either, it belongs to something else.
+ * Acknowledgements in flight can arrive after the first suspicion, so a boundary before the gap
+ * moves to its start if the next one is inside. Otherwise it belongs to another incident.
  */
 function clampMarks([first, second, third]: Marks, gap: Gap): Marks {
   const last = third !== null && third >= gap.from ? third : null;

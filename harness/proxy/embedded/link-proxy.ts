@@ -1,6 +1,8 @@
 /** One proxy: it listens, dials its upstream for every connection, and has the toxics of both directions. */
+
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { messageOf } from "../../errors.ts";
 import { Chain } from "./chain.ts";
 import { ApiError, changeToxic, type Stream, type Toxic } from "./toxic.ts";
 
@@ -62,8 +64,7 @@ export class LinkProxy {
     try {
       await once(server.listen({ host, port, exclusive: true }), "listening");
     } catch (error: unknown) {
-      const why = error instanceof Error ? error.message : String(error);
-      throw new ApiError(500, `listen tcp ${this.#settings.listen}: ${why}`);
+      throw new ApiError(500, `listen tcp ${this.#settings.listen}: ${messageOf(error)}`);
     }
     const bound = server.address();
     if (bound !== null && typeof bound === "object") {

@@ -1,6 +1,8 @@
 /** The REST API of Toxiproxy, as toxiproxy-node-client uses it (docs/reference/toxiproxy.md). */
+
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import * as v from "valibot";
+import { messageOf } from "../../errors.ts";
 import { LinkProxy, type ProxySettings } from "./link-proxy.ts";
 import { ApiError, parse, readToxic } from "./toxic.ts";
 
@@ -59,7 +61,7 @@ async function answerTo(proxies: Proxies, request: IncomingMessage, text: string
 
 function refusal(error: unknown, more: object = {}): Answer {
   const status = error instanceof ApiError ? error.status : 500;
-  const why = error instanceof Error ? error.message : String(error);
+  const why = messageOf(error);
   return { status, body: { error: why, status, ...more } };
 }
 

@@ -30,7 +30,7 @@ import {
   ZERO_BLOCK_SUM,
 } from "../../../node/core/units.ts";
 import type { DiskSource } from "../../rig/rig.ts";
-import type { LandedRange } from "../watch.ts";
+import type { LandedRange } from "./watch.ts";
 
 /** A block of any volume as one number. */
 export type BlockKey = number;

@@ -1,13 +1,13 @@
 /**
- * intake-has-right, promise-covers-lease. P2 and P4 are computed here once more, from the page on the disk and the clocks' true relation,
- * and compared with what the host does.
+ * intake-has-right and promise-covers-lease. Recomputes P2 and P4 from the durable page and true
+ * time, independently of the host.
  */
 
 import { unreachable } from "../../../node/core/invariant.ts";
 import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
 import { type Finding, type HostLook, type PairLook, peerIn } from "./look.ts";
 
-/** Looked at when entries are given to the machine: that is when they are taken in. */
+/** Input counts as accepted when its entries are passed to the machine. */
 export function intakeHasRight(look: PairLook, name: string, effect: HostEffect): Finding {
   if (effect.kind !== "machine-run") return null;
   const host = look.hosts.find((candidate) => candidate.name === name);

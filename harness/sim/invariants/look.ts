@@ -1,15 +1,16 @@
 /** The invariants' view of all hosts and quorum services at one moment of true time. */
 import type { HostPeek, LockstepPeek } from "../../../node/core/pair/host/peek.ts";
 import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";
+import type { Instant } from "../../../node/core/units.ts";
 import type { Micros } from "../../record/types.ts";
-import type { HostClock } from "../host-clock.ts";
 import type { DiskImage } from "./disk-image.ts";
 
 export interface HostLook {
   readonly name: string;
   /** State after its last step; null: no process. */
   readonly peek: HostPeek | null;
-  readonly clock: HostClock;
+  /** Converts between true time and the host's clock. */
+  readonly clock: { read(at: Micros): Instant; when(instant: Instant): number };
   readonly image: DiskImage;
   /** The disk was damaged or replaced and is not yet resynced, so its contents are not checked. */
   readonly isForeign: boolean;

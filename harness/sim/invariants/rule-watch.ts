@@ -1,6 +1,6 @@
 /**
- * Asks every rule whenever something that it depends on has changed: after each step over all hosts, at each effect, at each landing on a
- * disk. The first broken rule ends the run.
+ * Checks each invariant when its inputs change: after steps, effects and durable writes. The first
+ * violation ends the run.
  */
 import type { DiskOp } from "../../../node/core/disk/ops.ts";
 import type { VmBoot } from "../../../node/core/identity.ts";
@@ -9,8 +9,6 @@ import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";
 import type { ToSwitch } from "../../../node/core/switch/frames.ts";
 import { ZERO_BLOCK_SUM } from "../../../node/core/units.ts";
 import type { Micros } from "../../record/types.ts";
-import type { SimHost } from "../sim-host.ts";
-import type { Watch } from "../watch.ts";
 import { bootHoldsAcknowledged, newestBootRuns } from "./acknowledged.ts";
 import {
   appliedTrue,
@@ -37,27 +35,29 @@ import { OrphanWatch, oneGrant, oneRight, oneRunner } from "./rights.ts";
 import { type RuleName, SPLIT_RULES } from "./rules.ts";
 import { type Doubts, sessionTruth } from "./session-truth.ts";
 import { SumBook } from "./sum-book.ts";
+import type { Watch } from "./watch.ts";
+import type { ObservedHost } from "./watched.ts";
 import { blocksOf, lookAt, noteRepairs, type Watched, watch } from "./watched.ts";
 
 export interface RuleWatchOptions {
   readonly now: () => Micros;
   /** In host order. */
-  readonly hosts: () => readonly SimHost[];
+  readonly hosts: () => readonly ObservedHost[];
   readonly record: (service: string) => QuorumRecord | null;
   /** The longest that a step of the protocol may take. Unit: microseconds. */
   readonly stepUs: Micros;
   /** Memory was flipped on purpose. */
   readonly mayFlip: () => boolean;
-  /** The policy lets both hosts go on alone: a split brain is what it is, and counted elsewhere. */
+  /** The policy allows a split brain, which another check measures. */
   readonly maySplit: boolean;
-  /** What leaves in lockstep was made by both machines. */
+  /** Lockstep output needs matching results from both machines. */
   readonly isCompared: boolean;
   readonly violated: (name: RuleName, detail: string) => void;
 }
 
 /**
- * What a step touched is judged at once. Everything is judged again after so many steps, and whenever somebody died, greets or was granted
- * something: a rule that looks at too little is found out. With more blocks to look at it takes as many steps more.
+ * Steps between full checks, which back up the incremental ones. The interval grows with the number
+ * of blocks. A death, handshake or grant also triggers one.
  */
 const EVERYTHING_EVERY = 1_000;
 /** Writes executed between two looks at what the ledger may forget. */
@@ -135,7 +135,9 @@ class RuleWatch implements Watch {
     }
   }
 
-  /** What a machine was started on counts when it first does something: a host that stood still meanwhile may start one that it never runs. */
+  /**
+   * Checks a machine's boot blocks at its first input. A paused host may start one it never runs.
+   */
   #begins(name: string, { id }: VmBoot): void {
     const started = this.#started.get(name);
     if (started === undefined) return;
@@ -262,7 +264,7 @@ class RuleWatch implements Watch {
     this.#everything();
   }
 
-  /** Every rule that the disks and the services alone decide. */
+  /** Checks all invariants that depend only on disks and quorum records. */
   #everything(): void {
     this.#stepsLeft = Math.max(EVERYTHING_EVERY, this.#completed.size);
     const look = this.#lookNow();
@@ -276,8 +278,8 @@ class RuleWatch implements Watch {
   }
 
   /**
-   * A copy that was spoilt where it did no harm, or was written over since, counts again once nothing differs. Not before its host has opened it:
-   * intents that went back write older blocks over newer ones.
+   * Trusts a damaged copy again once the disks match. Its host must have opened it first, because
+   * reverted intents can overwrite newer blocks with older ones.
    */
   #adoptEqual(): void {
     if (this.#differing.size > 0 || this.#watched.every(({ isForeign }) => isForeign)) return;
@@ -295,7 +297,7 @@ class RuleWatch implements Watch {
     this.#judge("epoch-order", epochGiven(host, this.#ledger, host.reach, blocks));
   }
 
-  /** Writes that the runner counts as complete since its last step. */
+  /** Checks the writes that the active host completed in this step. */
   #complete(host: Watched, look: PairLook): void {
     const { peek } = host;
     const id = peek?.running === true ? (peek.vmBoot?.id ?? null) : null;
@@ -348,8 +350,9 @@ class RuleWatch implements Watch {
   #compare(blocks: Iterable<BlockKey>): void {
     const [low, high] = this.#watched;
     for (const key of blocks) {
-      // What was never written reads as zeros.
-      const [one, other] = [low, high].map((host) => host?.image.sum(key) ?? ZERO_BLOCK_SUM);
+      // Unwritten blocks read as zeros.
+      const one = low?.image.sum(key) ?? ZERO_BLOCK_SUM;
+      const other = high?.image.sum(key) ?? ZERO_BLOCK_SUM;
       if (one === other) this.#differing.delete(key);
       else this.#differing.add(key);
     }
@@ -360,7 +363,7 @@ class RuleWatch implements Watch {
     this.#options.violated(name, finding);
   }
 
-  /** By policy, or by an operator's force. When it is over, one side's promises are gone: what counts begins anew. */
+  /** Tracks a permitted or forced split. Its end discards one side, so the bookkeeping restarts. */
   #followSplit({ hosts }: PairLook): void {
     const areSole = hosts.length === 2 && hosts.every((host) => rightIn(host) === "sole");
     const isForced = hosts.some(({ image }) => {

@@ -1,15 +1,22 @@
-/** What a run's rules keep of each host from step to step. */
+/** The state that the invariants keep for each host. */
 
 import type { DiskOp } from "../../../node/core/disk/ops.ts";
+import type { HostPeek } from "../../../node/core/pair/host/peek.ts";
 import type { Micros } from "../../record/types.ts";
-import type { SimHost } from "../sim-host.ts";
+import type { DiskSource } from "../../rig/rig.ts";
 import type { Reach } from "./copies.ts";
 import { type BlockKey, createDiskImage, keyOf } from "./disk-image.ts";
 import type { HostLook, PairLook } from "./look.ts";
 
+export interface ObservedHost extends Pick<HostLook, "name" | "clock"> {
+  /** Null while no process runs. */
+  core(): { peek(): HostPeek } | null;
+  disk(): DiskSource;
+}
+
 export interface Watched extends HostLook {
   isForeign: boolean;
-  readonly host: SimHost;
+  readonly host: ObservedHost;
   peek: HostLook["peek"];
   image: HostLook["image"];
   readonly reach: Reach;
@@ -20,7 +27,7 @@ export interface Watched extends HostLook {
   boot: string | null;
 }
 
-export function watch(host: SimHost): Watched {
+export function watch(host: ObservedHost): Watched {
   const { name, clock } = host;
   const image = createDiskImage(host.disk());
   const reach: Reach = new Map();

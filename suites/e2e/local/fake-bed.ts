@@ -1,28 +1,15 @@
 /** The local bed with programs that stand in for hosts, quorum service and switch (fixtures/fake-process.js), behind the real Toxiproxy. */
+
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Test } from "tap";
 import { type LocalOptions, startLocal } from "../../../harness/local/start-local.ts";
 import type { ClusterSpec, PairRig } from "../../../harness/rig/rig.ts";
+import { BASE_SPEC } from "../../support/spec.ts";
 import { eventually } from "./echo.ts";
 
 export const FIXTURES = join(process.cwd(), "suites/e2e/local/fixtures");
-export const SPEC: ClusterSpec = {
-  seed: 1,
-  quorum: "one",
-  switches: "one",
-  confirmAfterRestart: false,
-  preferred: "a",
-  memoryPages: 64,
-  volumeBlocks: 64,
-  peerLoss: "preferred",
-  release: "received",
-  mismatch: "keep-active",
-  level: 2,
-  bootDelayMs: 0,
-  linkDelayMs: 0,
-  stallMs: 0,
-};
+export const SPEC: ClusterSpec = { ...BASE_SPEC, volumeBlocks: 64 };
 export const LINKS = ["a>b/alink0", "a>b/alink1", "b>a/mgmt"];
 export const SECOND = 1_000_000;
 

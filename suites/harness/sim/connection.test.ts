@@ -2,33 +2,18 @@
  * Goal: a simulated client is told of an answer to no command, as one over TCP is.
  * Method: a switch that answers each command with OK, and the second one twice.
  */
+
 import t from "tap";
-import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { createSimConnection } from "../../../harness/sim/sim-connection.ts";
 import type { ClientSocketEvents } from "../../../harness/sim/sim-switch.ts";
 import { startParts } from "../../../harness/sim/start-sim.ts";
 import type { Answer } from "../../../harness/workload/connection.ts";
+import { BASE_SPEC } from "../../support/spec.ts";
 
-const SPEC: ClusterSpec = {
-  quorum: "one",
-  switches: "one",
-  confirmAfterRestart: false,
-  preferred: "a",
-  memoryPages: 64,
-  volumeBlocks: 4_096,
-  peerLoss: "preferred",
-  release: "received",
-  mismatch: "keep-active",
-  level: 2,
-  bootDelayMs: 0,
-  linkDelayMs: 0,
-  stallMs: 0,
-  seed: 1,
-};
 const OK = Buffer.from("+OK\r\n");
 
 await t.test("an answer to no command ends the next one", async (t) => {
-  const { world, rig } = startParts(SPEC, { scenario: "connection", runDir: null });
+  const { world, rig } = startParts(BASE_SPEC, { scenario: "connection", runDir: null });
   let served = 0;
   const connect = (_vm: string, events: ClientSocketEvents) => {
     world.clock.after(10, () => events.opened());

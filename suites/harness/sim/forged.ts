@@ -8,7 +8,7 @@ import {
 import { createLedger, type Ledger } from "../../../harness/sim/invariants/ledger.ts";
 import type { HostLook, PairLook } from "../../../harness/sim/invariants/look.ts";
 import { createRuleWatch } from "../../../harness/sim/invariants/rule-watch.ts";
-import type { Watch } from "../../../harness/sim/watch.ts";
+import type { Watch } from "../../../harness/sim/invariants/watch.ts";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
 import {
   type Arbiter,

@@ -3,6 +3,7 @@
  * once; in a split brain each its own host. A second quorum service takes over from the first, and one that wants to be confirmed waits for it.
  * Method: simulated runs with load at both sites; what happened is read from the history and the events, and judged by the checkers.
  */
+
 import t, { type Test } from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
@@ -14,23 +15,10 @@ import type { ClusterSpec, Workload, WorkloadSpec } from "../../../harness/rig/r
 import { distanceOf } from "../../../harness/rig/sites.ts";
 import type { SimRigMore } from "../../../harness/sim/sim-rig.ts";
 import { startSim } from "../../../harness/sim/start-sim.ts";
+import { BASE_SPEC } from "../../support/spec.ts";
 
 const MS = 1_000;
-const SPEC = {
-  quorum: "one",
-  switches: "two",
-  confirmAfterRestart: false,
-  preferred: "a",
-  memoryPages: 64,
-  volumeBlocks: 16_384,
-  peerLoss: "preferred",
-  release: "received",
-  mismatch: "keep-active",
-  level: 2,
-  bootDelayMs: 0,
-  linkDelayMs: 0,
-  stallMs: 0,
-} as const satisfies Omit<ClusterSpec, "seed">;
+const SPEC = { ...BASE_SPEC, switches: "two", volumeBlocks: 16_384 } as const satisfies ClusterSpec;
 const LOAD = { kind: "reference", clients: 4, thinkMs: 100, warmUpMs: 0, calmMs: 0 } as const;
 
 interface Scene {

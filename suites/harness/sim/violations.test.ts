@@ -1,10 +1,12 @@
 /**
  * Goal: a run ends at the first broken rule, and says which. Method: cores with one planted mistake in whole runs.
  */
+
 import t from "tap";
 import { type MakeCore, makeCore } from "../../../harness/sim/core.ts";
 import { startSim } from "../../../harness/sim/start-sim.ts";
 import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
+import { BASE_SPEC } from "../../support/spec.ts";
 
 /** A core whose effects pass through `change`. */
 const changed =
@@ -18,22 +20,7 @@ async function violationOf(
   planted: MakeCore,
 ): Promise<{ readonly name: unknown; readonly isStill: boolean }> {
   const rig = await startSim(
-    {
-      seed: 1,
-      quorum: "one",
-      switches: "one",
-      confirmAfterRestart: false,
-      preferred: "a",
-      memoryPages: 64,
-      volumeBlocks: 16_384,
-      peerLoss: "preferred",
-      release: "received",
-      mismatch: "keep-active",
-      level: 2,
-      bootDelayMs: 0,
-      linkDelayMs: 0,
-      stallMs: 0,
-    },
+    { ...BASE_SPEC, volumeBlocks: 16_384 },
     { scenario: "planted", runDir: null, makeCore: planted },
   );
   const spec = { clients: 4, thinkMs: 100, warmUpMs: 0, calmMs: 0, seed: 1 };

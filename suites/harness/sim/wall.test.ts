@@ -2,26 +2,14 @@
  * Goal: at Level 3 the guest's time of day never steps back, whichever host runs it and whatever its clock says.
  * Method: a client of the simulated pair asks for TIME all the while. Wall clocks of the hosts are seconds apart and jump; the VM is moved, its hosts die.
  */
+
 import t from "tap";
 import { createSimConnection } from "../../../harness/sim/sim-connection.ts";
 import { type SimParts, startParts } from "../../../harness/sim/start-sim.ts";
+import { BASE_SPEC } from "../../support/spec.ts";
 
 const MS = 1_000;
-const SPEC = {
-  quorum: "one",
-  switches: "one",
-  confirmAfterRestart: false,
-  preferred: "a",
-  memoryPages: 64,
-  volumeBlocks: 4_096,
-  peerLoss: "preferred",
-  release: "received",
-  mismatch: "keep-active",
-  level: 3,
-  bootDelayMs: 0,
-  linkDelayMs: 0,
-  stallMs: 0,
-} as const;
+const SPEC = { ...BASE_SPEC, level: 3 } as const;
 const ASK_EVERY = 5 * MS;
 /** Of a host's clock and of the guest's pace, beside the run's clock. */
 const PACE_BOUND = 0.011;

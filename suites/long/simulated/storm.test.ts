@@ -3,6 +3,7 @@
  * cuts of all kinds and directions, mends and deaths; all rules are asked after every step, the outside checkers at the end. When it is
  * over, living hosts find each other again; more is not owed, since a storm may leave nobody with the right to run.
  */
+
 import t from "tap";
 import { auditDisks } from "../../../harness/check/disk/divergence.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
@@ -14,6 +15,7 @@ import type { CheckResult } from "../../../harness/record/types.ts";
 import { type Draws, forkDraws } from "../../../harness/sim/draws.ts";
 import type { SimRigMore } from "../../../harness/sim/sim-rig.ts";
 import { startSim } from "../../../harness/sim/start-sim.ts";
+import { BASE_SPEC } from "../../support/spec.ts";
 
 /** A few seeds, and those that once failed: 737 and 971, where every answer to a hello came late for ever. */
 const SEEDS = [...Array.from({ length: 16 }, (_, index) => index + 1), 737, 971];
@@ -25,19 +27,11 @@ async function storm(seed: number): Promise<SimRigMore> {
   const draws = forkDraws(seed, "storm");
   const rig = await startSim(
     {
+      ...BASE_SPEC,
       seed,
       quorum: draws.chance(850) ? "one" : "none",
-      switches: "one",
-      confirmAfterRestart: false,
       preferred: draws.chance(500) ? "a" : "b",
-      memoryPages: 64,
       volumeBlocks: 16_384,
-      peerLoss: "preferred",
-      release: "received",
-      mismatch: "keep-active",
-      level: 2,
-      bootDelayMs: 0,
-      stallMs: 0,
       linkDelayMs: draws.chance(200) ? draws.between(1, 10) : 0,
     },
     { scenario: "storm", runDir: null, isEncoded: draws.chance(200) },

@@ -2,17 +2,10 @@
  * Goal: with the policies of Level 3 nothing leaves that only one machine made, and of two machines that differ an operator's word alone says which one goes on.
  * Method: as lockstep/progress.test.ts; the machines' sums differ where a schedule says so. Times are milliseconds of virtual time.
  */
-import t, { type Test } from "tap";
+
+import t from "tap";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
-import {
-  answersOf,
-  ask,
-  codesOf,
-  die,
-  isDuplex,
-  watchAnswers,
-  written,
-} from "../support/courses.ts";
+import { answersOf, ask, codesOf, die, isDuplex, watchAnswers } from "../support/courses.ts";
 import {
   close,
   cutService,
@@ -22,60 +15,11 @@ import {
   restart,
   stand,
 } from "../support/world.ts";
-import {
-  at,
-  createWorld,
-  HOSTS,
-  type Host,
-  otherOf,
-  type Policies,
-  runTo,
-  type World,
-} from "../support/world-state.ts";
+import { at, HOSTS, otherOf, type Policies, runTo } from "../support/world-state.ts";
+import { differ, locked, STOP, serves, standsStill, stopped } from "./mismatch-setup.ts";
 
 const COMPARED: Policies = { release: "compared", mismatch: "keep-active" };
-const STOP: Policies = { release: "received", mismatch: "stop" };
 const RESOLVE_REFUSED = ["resolve accepted", "resolve refused"];
-
-/** In lockstep from 1,500 on at the latest; `a` runs the VM. */
-function locked(policies: Policies): World {
-  const world = written(createWorld(undefined, policies));
-  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
-  runTo(world, 1_500);
-  return world;
-}
-
-/** From the next entry on the standby's machine makes something else. */
-function differ(world: World): void {
-  const last = world.hosts.a.core.peek().lastEntry;
-  world.sumOf = (host, entry) => (host === "b" && entry > last ? -entry : entry);
-}
-
-/** The machines differ at 1,500: both hosts stand still from 1,510 on, with an input under way. */
-function stopped(t: Test): World {
-  const world = locked(STOP);
-  differ(world);
-  for (const when of [1_500, 1_500.5]) at(world, when, () => input(world));
-  runTo(world, 1_510);
-  world.sumOf = (_, entry) => entry;
-  standsStill(t, world, HOSTS);
-  return world;
-}
-
-function standsStill(t: Test, world: World, hosts: readonly Host[]): void {
-  for (const host of hosts) {
-    t.match(stand(world, host), { derived: "stopped", intake: false }, `${host} stands still`);
-  }
-}
-
-function serves(t: Test, world: World, name: Host): void {
-  t.match(stand(world, name), { derived: "duplex", running: true, intake: true }, `${name} serves`);
-  t.match(stand(world, otherOf(name)), { derived: "duplex", running: false }, "the other follows");
-  const answers = watchAnswers(world);
-  at(world, world.now, () => input(world));
-  runTo(world, world.now + 10);
-  t.equal(answers[name], 1, "a client has its answer");
-}
 
 await t.test("an answer waits until the standby's machine has made the same", (t) => {
   const world = locked(COMPARED);

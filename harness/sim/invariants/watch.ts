@@ -1,8 +1,8 @@
 /** An observer of the simulation. It sees each change before any process can react. */
 
-import type { VmBoot } from "../../node/core/identity.ts";
-import type { MachineResult } from "../../node/core/machine/entry.ts";
-import type { HostEffect } from "../../node/core/pair/contract/contract.ts";
+import type { VmBoot } from "../../../node/core/identity.ts";
+import type { MachineResult } from "../../../node/core/machine/entry.ts";
+import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
 
 export interface Watch {
   /** Before the effect is performed. */
