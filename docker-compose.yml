@@ -29,7 +29,7 @@ services:
       - --dr=${FAULTLINE_DR:-off}
       - --console=${FAULTLINE_CONSOLE_PORT:-6390}
     ports: ["127.0.0.1:${FAULTLINE_CONSOLE_PORT:-6390}:6390"]
-    networks: [site-a, site-b, site-q, site-dr, clients]
+    networks: [site-a, site-b, site-q, clients]
     volumes: [state:/state, disk-a:/data/a, disk-b:/data/b, quorum:/data/q1, quorum-2:/data/q2, storage:/data/storage, disk-dr:/data/dr]
 
   toxiproxy:
@@ -38,7 +38,7 @@ services:
     read_only: true
     cap_drop: [ALL]
     environment: { LOG_LEVEL: fatal }
-    networks: [site-a, site-b, site-q, site-dr, clients]
+    networks: [site-a, site-b, site-q, clients]
 
   host-a:
     <<: *faultline
@@ -72,7 +72,7 @@ services:
     <<: *faultline
     profiles: [dr]
     command: faultline-agent dr
-    networks: [site-dr]
+    networks: [site-q]
     volumes: [state:/state, disk-dr:/data/dr]
 
   # Level 1: FAULTLINE_LEVEL=1 docker compose --profile pool up -d --wait
@@ -138,7 +138,6 @@ networks:
   site-a: { internal: true }
   site-b: { internal: true }
   site-q: { internal: true }
-  site-dr: { internal: true }
   clients:
   campaign:
 

@@ -1,7 +1,7 @@
 import type { PoolStatus, VmStatus } from "../../harness/cluster/control.ts";
+import { eventFold } from "../../harness/record/event-fold.ts";
 import type { HostView } from "../../harness/rig/rig.ts";
 import type { LiveContext } from "./context.ts";
-import { eventFold } from "./event-fold.ts";
 import { healthOf } from "./health.ts";
 
 const resyncPercentOf = eventFold(

@@ -12,6 +12,7 @@ import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { commands } from "./commands.ts";
 import { compose } from "./compose.ts";
+import { dr } from "./dr.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { guestLatency } from "./guest-latency.ts";
 import { htmlReport } from "./html-report.ts";
@@ -75,6 +76,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "The linearizability checker",
     measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),
   },
+  dr: { title: "Disaster recovery", measure: dr },
   pool: { title: "Restarts in a pool", measure: pool },
   compose: { title: "The compose cluster", measure: compose },
   limits: { title: "Distance sweeps", measure: limits },

@@ -84,3 +84,19 @@ await t.test("limits measures a point", options, async (t) => {
     curves: [{ points: [{ incomplete: null, lostWrites: 0, writeMs: { n: 100 } }] }],
   });
 });
+
+await t.test("the dr profile serves on the same port after a disaster", options, async (t) => {
+  const project = await newProject({ FAULTLINE_DR: "20ms" });
+  t.teardown(() => project.remove());
+  await project.build();
+  await project.compose("--profile=dr", "up", "-d", "--wait");
+  const dr = (...args: string[]) =>
+    project.compose("exec", "-T", "controller", "faultline", "dr", ...args);
+  const client = await project.clientAddress("s1");
+  t.equal(await askGuest(client, "SET", "hello", "world"), "OK");
+  await dr("failover");
+  await dr("failback");
+  await project.compose("kill", "host-a", "host-b");
+  await dr("failover", "--force");
+  t.equal(await askGuest(client, "GET", "hello"), "world");
+});

@@ -1,1 +1,0 @@
-export { eventFold } from "../../harness/record/event-fold.ts";
