@@ -13,6 +13,7 @@ import type { Testbed } from "./testbed.ts";
 const PROBE_PERIOD_US = 5_000;
 /** Writes acknowledged before the loss, and after the takeover: the resync copies the latter. */
 const WRITES = { before: 20, after: 100 } as const;
+const ATTEMPTS = 5;
 const TAKEOVER_ALLOWANCE_MS = 10_000;
 
 export interface SiteLoss {
@@ -53,7 +54,7 @@ export async function loseActiveSite(
     }
   };
   try {
-    await probe(WRITES.before, () => true, "site b was not served");
+    await endRedundant(rig, spec, () => probe(WRITES.before, () => true, "site b was not served"));
     const lastAck = acks.length - 1;
     const silence = async (): Promise<ActiveFault> => {
       const fault = await cutSitePower.inject({ on: "site-a" }, rig, { images: [] });
@@ -80,6 +81,20 @@ export async function loseActiveSite(
     lost.close();
     surviving.close();
   }
+}
+
+/**
+ * Repeats `work` if a lossy link caused a false failover during it. Site b would have a stale copy
+ * and rightly refuse to take over.
+ */
+async function endRedundant(rig: Rig, spec: ClusterSpec, work: () => Promise<void>): Promise<void> {
+  for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
+    await untilRedundant(rig, spec, "a false failover");
+    if (rig.resolve("active") !== rig.resolve("site-a")) break;
+    await work();
+    if (rig.isRedundant()) return;
+  }
+  throw new Incomplete("false failovers prevented the test of a site loss");
 }
 
 /**
