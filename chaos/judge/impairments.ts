@@ -31,7 +31,7 @@ export function impairmentsOf({ plan, injected, events }: Evidence): readonly Im
     // A target reads like "a" or "a (alink, mgmt)".
     const [on = target] = target.split(" (");
     const healed = healedAt({ fault, target, at }, events);
-    const damagesData = isSilentOnDisk(fault) || fault === "old-disk";
+    const damagesData = isSilentOnDisk(fault) || fault === "old-disk" || fault === "restore-quorum";
     const to = damagesData ? redundantAfter(healed, events) : healed;
     return { fault, parts: partsOf(step, on, places), from: at, to };
   });
@@ -43,7 +43,8 @@ function redundantAfter(from: Micros, events: Evidence["events"]): Micros {
 }
 
 function partsOf(step: PlanStep, on: string, places: Places): readonly string[] {
-  if (!isFaultStep(step)) return [];
+  // No timeout depends on the wall clock.
+  if (!isFaultStep(step) || step.fault === "jump-clock") return [];
   const ids = ({ links }: LinkTarget): readonly string[] => links.map(({ id }) => id);
   const linksOf = (channels: readonly string[] | undefined): readonly string[] =>
     ids(resolveLinks({ on, channels, way: "both" }, places));

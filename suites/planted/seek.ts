@@ -10,7 +10,7 @@ import type { Sought } from "./plant.ts";
 const TURNS = [
   ...["swarm/everything", "swarm/disk", "swarm/network", "swarm/everything", "swarm/site"],
   ...["swarm/power", "split/without-quorum", "split/resolved", "level2/late-frames"],
-  "split/quorum-falls-silent",
+  ...["split/quorum-falls-silent", "swarm/grey"],
 ];
 /** A join, a pass and a takeover from memory take milliseconds: the scenarios aim at them, and ask for every session, which random plans do not. */
 const LOCKSTEP_TURNS = [

@@ -17,4 +17,7 @@ budget: inside
 expect:
   boots: 0
   alone: 0
+  resets: 0
+  unserved: 0
+  interruptionMaxMs: { sim: 300, local: 900 }
 checks: [linearizability, durability, divergence, one-runner, invariants, recovery]

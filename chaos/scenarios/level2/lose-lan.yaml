@@ -19,5 +19,6 @@ expect:
   boots: 0
   alone: 0
   resets: 0
-  interruptionMaxMs: { sim: 1500, local: 2500 }
+  unserved: 0
+  interruptionMaxMs: { sim: 300, local: 900 }
 checks: [linearizability, durability, divergence, one-runner, invariants, recovery]

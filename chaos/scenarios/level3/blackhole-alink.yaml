@@ -19,4 +19,5 @@ expect:
   alone: 0
   resets: 0
   unserved: 0
+  interruptionMaxMs: { sim: 300, local: 900 }
 checks: [linearizability, durability, divergence, one-runner, invariants, recovery]

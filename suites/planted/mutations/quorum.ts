@@ -1,9 +1,20 @@
 /** The quorum service, and what its word counts for. */
 import type { Mutation } from "./mutation.ts";
 
+const PRE_VOTE = "node/core/pair/authority/pre-vote.ts";
 const SERVICE = "node/core/quorum/service.ts";
 
 export const QUORUM_MUTATIONS: readonly Mutation[] = [
+  {
+    name: "a host that receives nothing claims",
+    rule: "P28",
+    edits: [{ file: PRE_VOTE, find: "!isReceiving(host, service) || ", replace: "" }],
+  },
+  {
+    name: "a host without clients claims first",
+    rule: "P29",
+    edits: [{ file: PRE_VOTE, find: "!lan.isDoubtful || ", replace: "lan.silentFor >= 0 || " }],
+  },
   {
     name: "the quorum service grants before it persists",
     rule: "P13",

@@ -11,7 +11,7 @@ import type { PathState } from "../state/session.ts";
 
 export type Finding = readonly [name: string, problem: Problem | null];
 
-/** The switches probe every 100 ms. */
+/** Several missed probes of the switches. */
 const NIC_SILENT: Milliseconds = 350;
 
 const failed = (code: Problem["code"], detail: string): Problem => ({
