@@ -140,7 +140,7 @@ function systemFrom(flags: SweepFlags): SystemChoice {
 }
 
 function sitesAt(rtt: number, flags: SweepFlags): Sites {
-  if (flags.dr === true && (rtt > DR_RTT_MAX_MS || "system" in flags)) {
+  if (flags.dr === true && (rtt > DR_RTT_MAX_MS || (flags.system ?? "pair") !== "pair")) {
     throw badFlag(
       `--dr needs the pair and round trips of at most ${DR_RTT_MAX_MS}ms`,
       "--rtt 0..80ms --dr",

@@ -50,7 +50,9 @@ export async function startTestbed(
 }
 
 export function simulatedTestbed(spec: ClusterSpec): Testbed {
-  const { rig, world, cluster } = startParts(spec, { scenario: "limits", runDir: null });
+  // A kill that waits for a host's next step would let the WAN drain, and understate the RPO.
+  const kills = spec.dr === undefined ? {} : { killAtEffectPerMille: 0 };
+  const { rig, world, cluster } = startParts(spec, { scenario: "limits", runDir: null, ...kills });
   const switches = [...cluster.switches.values()];
   const link = cluster.links.get(spanOf(rig));
   invariant(link !== undefined, "a pair has a mirror link");
