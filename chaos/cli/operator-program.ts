@@ -1,10 +1,11 @@
 /** The options of the operator commands. */
 
 import type { Command } from "@commander-js/extra-typings";
-import { CLUSTER, JSON_ONLY, OUT, parseClusterLevel } from "./cluster-options.ts";
+import { CLUSTER, JSON_ONLY, OUT } from "./cluster-options.ts";
 import type { End } from "./exit-status.ts";
 import { addProtectCommands } from "./protect-program.ts";
 import type { Shell } from "./shell.ts";
+import { parseLevel } from "./values.ts";
 
 export function addOperatorCommands(program: Command, shell: Shell, end: End): void {
   addResolve(program, shell, end);
@@ -70,7 +71,7 @@ function addLevel(program: Command, shell: Shell, end: End): void {
     .command("level")
     .description("Change a VM's level; to or from 1 restarts it.")
     .argument("<vm>", "VM name, as shown by faultline status")
-    .argument("<level>", "1: pool; 2: mirrored disk; 3: lockstep", parseClusterLevel)
+    .argument("<level>", "1: pool; 2: mirrored disk; 3: lockstep", parseLevel)
     .option(...CLUSTER)
     .option(...OUT)
     .option(...JSON_ONLY)

@@ -22,7 +22,7 @@ import { readIntactSummary } from "../batch/summary-file.ts";
 import type { BedName, WorkloadName } from "../plan/choices.ts";
 import { readDataFile } from "../plan/data-file.ts";
 import { type Plan, parsePlan } from "../plan/plan.ts";
-import type { Protection } from "../plan/steps.ts";
+import type { Level } from "../plan/system.ts";
 import type { LeftBehind } from "../run/run.ts";
 import { renderCluster, statusPrinter } from "./cluster-text.ts";
 import { UsageError } from "./failure.ts";
@@ -41,7 +41,7 @@ export interface RunCommandOptions extends ReportOptions, GateOptions {
   /** Threads of a simulated batch; undefined: one for each core. */
   readonly jobs?: number | undefined;
   readonly bed?: BedName | undefined;
-  readonly level?: Protection | undefined;
+  readonly level?: Level | undefined;
   readonly workload?: WorkloadName | undefined;
   readonly bootMs: number;
   readonly plan?: string | undefined;

@@ -2,7 +2,6 @@
 import { type Command, Option } from "@commander-js/extra-typings";
 import { BEDS, WORKLOADS } from "../plan/choices.ts";
 import { PROFILES } from "../swarm/profiles.ts";
-import { parseClusterLevel } from "./cluster-options.ts";
 import { type End, EXIT_HELP } from "./exit-status.ts";
 import { BASELINE, parseLimit, parseShare, REPORTER, SHARD } from "./report-options.ts";
 import type { Shell } from "./shell.ts";
@@ -94,7 +93,7 @@ export function addSim(program: Command, shell: Shell, end: End): void {
         "pool",
       ] as const),
     )
-    .option("--level <n>", "protection: 1 (profile pool), 2 (default) or 3", parseClusterLevel)
+    .option("--level <n>", "protection: 1 (profile pool), 2 (default) or 3", parseLevel)
     .option("--jobs <n>", "parallel runs (default: all cores)", parseJobs)
     .addOption(
       new Option("--queue <url>", "run on workers, through redis://host:6379")

@@ -1,10 +1,11 @@
 /** The options of `faultline up`. */
 import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "../plan/choices.ts";
-import { OUT, parseClusterLevel } from "./cluster-options.ts";
+import { OUT } from "./cluster-options.ts";
 import type { End } from "./exit-status.ts";
 import type { Shell } from "./shell.ts";
 import { SITE_FLAGS } from "./site-options.ts";
+import { parseLevel } from "./values.ts";
 
 const poolVmsOption = (): Option<"--pool-vms <list>"> =>
   new Option("--pool-vms <list>", "Level 1: priority and MiB: high:8,normal,best-effort").conflicts(
@@ -23,7 +24,7 @@ export function addUp(program: Command, shell: Shell, end: End): void {
     .command("up")
     .description("Start a cluster and run it until Ctrl-C.")
     .option("--name <name>", "name for other commands' --cluster", "demo")
-    .option("--level <n>", "protection: 1, 2 or 3", parseClusterLevel, 2 as const)
+    .option("--level <n>", "protection: 1, 2 or 3", parseLevel, 2 as const)
     .option("--hosts <n>", "Level 1: 2 to 16 hosts (default: 3)")
     .option("--host-memory <MiB>", "Level 1: memory of each host (default: 64)")
     .option("--tolerate <n>", "Level 1: host failures to plan for (default: 1)")

@@ -7,7 +7,7 @@ import {
   type Quantity,
   wholeNumber,
 } from "../../harness/input/quantities.ts";
-import { PROTECTIONS, type Protection } from "../plan/steps.ts";
+import type { Level } from "../plan/system.ts";
 
 /** The default of `--out`. */
 export const OUT_FOLDER = ".faultline";
@@ -40,10 +40,9 @@ export function parseSeeds(text: string): SeedRange {
   return { first, last };
 }
 
-export function parseLevel(text: string): Protection {
-  const level = PROTECTIONS.find((known) => String(known) === text);
-  if (level !== undefined) return level;
-  throw new InvalidArgumentError("Write 2 or 3.");
+export function parseLevel(text: string): Level {
+  if (/^[123]$/.test(text)) return Number(text) as Level;
+  throw new InvalidArgumentError("Write 1, 2 or 3.");
 }
 
 export function parseJobs(text: string): number {

@@ -279,9 +279,13 @@ type LinkMaker = <Forward, Backward>(
   drawnFrom?: World,
 ) => SimLink<Forward, Backward>;
 
-function linkMaker(
+export function linkMaker(
   world: World,
-  by: { readonly spec: ClusterSpec; readonly topology: Topology; readonly timing: Timing },
+  by: {
+    readonly spec: ClusterSpec;
+    readonly topology: Topology;
+    readonly timing: Pick<Timing, "redial">;
+  },
 ): LinkMaker {
   const { spec, topology, timing } = by;
   let conns = 0;
@@ -338,10 +342,10 @@ function joinService(
   return link;
 }
 
-function joinSwitch(
+export function joinSwitch(
   world: World,
   link: SimLink<ToSwitch, FromSwitch>,
-  by: { readonly dialler: HostGroup; readonly lan: SimSwitch },
+  by: { readonly dialler: Pick<HostGroup, "name" | "attachSwitch">; readonly lan: SimSwitch },
 ): AnyLink {
   const outlet: Outlet<ToSwitch> = {
     send(conn, frame) {

@@ -59,6 +59,7 @@ function tellersOf({ source }: RunEvent): Tellers | undefined {
   if (source === "harness") return HARNESS;
   if (source === "invariant") return RULES;
   if (nameOf(source, "host") !== null || source === RECOVERY_SOURCE) return HOST;
+  if (nameOf(source, "shared") !== null) return HOST;
   if (nameOf(source, "quorum") !== null) return QUORUM;
   return nameOf(source, "switch") === null ? undefined : SWITCH;
 }
@@ -119,6 +120,16 @@ const HOST: Tellers = new Map<string, Teller>([
       return `session ${wordOf(it["state"])}${row === null ? "" : ` (${row})`}${because(it)}`;
     },
   ],
+  [
+    "pool",
+    (it) =>
+      `pool of ${[it["members"]].flat().map(wordOf).join(" ")}; failures tolerated: ${wordOf(it["tolerates"])}`,
+  ],
+  [
+    "token",
+    (it) =>
+      `fencing token ${wordOf(it["token"])} of host ${wordOf(it["host"])} ${wordOf(it["state"])}`,
+  ],
   ["suspect", (it) => `suspects its peer${because(it)}`],
   [
     "claim",
@@ -126,7 +137,8 @@ const HOST: Tellers = new Map<string, Teller>([
       const gen = names.gen(it["gen"]);
       const from = wordOf(it["from"]);
       if (it["state"] === "cancelled") return `claim of ${gen} cancelled: ${from}`;
-      return `claim ${wordOf(it["state"])}: ${gen} after ${names.gen(from)}`;
+      const after = "from" in it ? ` after ${names.gen(from)}` : "";
+      return `claim ${wordOf(it["state"])}: ${gen}${after}`;
     },
   ],
   [

@@ -2,24 +2,15 @@
 import { invariant } from "../../../node/core/invariant.ts";
 import type { PoolMessage } from "../../../node/core/pool/messages.ts";
 import { poolTiming } from "../../../node/core/pool/timing.ts";
-import type { FromSwitch, ToSwitch } from "../../../node/core/switch/frames.ts";
 import { encodePoolMessage, parsePoolMessage } from "../../../node/wire/pool.ts";
-import { encodeToSwitch } from "../../../node/wire/switch.ts";
 import { planAddresses } from "../../local/address-plan.ts";
-import type { ClusterSpec, LinkName } from "../../rig/rig.ts";
-import { distanceOf } from "../../rig/sites.ts";
-import { type AnyLink, createLink, type SimLink } from "../../sim/link.ts";
+import type { ClusterSpec } from "../../rig/rig.ts";
+import { joinSwitch, linkMaker } from "../../sim/cluster.ts";
+import type { AnyLink, SimLink } from "../../sim/link.ts";
 import { SimBed, type SimBedOptions } from "../../sim/sim-bed.ts";
-import { createSimSwitch, type SimSwitch } from "../../sim/sim-switch.ts";
+import { createSimSwitch } from "../../sim/sim-switch.ts";
 import { createWorld } from "../../sim/start-sim.ts";
-import {
-  drawsOf,
-  millis,
-  parcelOf,
-  type SimProcess,
-  sizeOfAll,
-  type World,
-} from "../../sim/world.ts";
+import { parcelOf, type SimProcess, type World } from "../../sim/world.ts";
 import { poolConfigOf, poolMembersOf } from "./options.ts";
 import { PoolView } from "./pool-view.ts";
 import { SimPoolProcess } from "./sim-process.ts";
@@ -54,42 +45,19 @@ export function startSimPool(spec: ClusterSpec, options: SimBedOptions): SimBed 
       createSimSwitch(world, { name, site: index + 1, vms, ready: ready(name) }),
     ]),
   );
-  let conns = 0;
-  const redialUs = millis(poolTiming(config.timeout).heartbeat);
-  const makeLink = <Forward, Backward>(name: LinkName): SimLink<Forward, Backward> =>
-    createLink({
-      ...name,
-      clock: world.clock,
-      draws: drawsOf(world, `link ${name.id}`),
-      delayUs: millis(distanceOf(name, topology, spec)),
-      redialUs,
-      nextConn: () => ++conns,
-    });
+  const timing = { redial: poolTiming(config.timeout).heartbeat };
+  const makeLink = linkMaker(world, { spec, topology, timing });
   for (const name of topology.links) {
     const [dialler, peer] = [nodes.get(name.dialler), nodes.get(name.listener)];
     const lan = switches.get(name.listener);
     invariant(dialler !== undefined, "only hosts dial");
-    if (lan !== undefined) links.set(name.id, joinSwitch(makeLink(name), dialler, lan));
+    if (lan !== undefined) links.set(name.id, joinSwitch(world, makeLink(name), { dialler, lan }));
     if (peer !== undefined) links.set(name.id, joinPeers(world, makeLink(name), dialler, peer));
   }
   const processes = new Map<string, SimProcess>([...nodes, ...switches]);
   const bed: SimBed = new SimPool(world, { topology, processes, links, switches }, options);
   for (const process of processes.values()) process.start();
   return bed;
-}
-
-function joinSwitch(
-  link: SimLink<ToSwitch, FromSwitch>,
-  host: SimPoolProcess,
-  lan: SimSwitch,
-): AnyLink {
-  const end = host.attachSwitch(lan.name, {
-    send: (conn, frame) =>
-      link.sendForward(conn, { open: () => frame, size: () => sizeOfAll(encodeToSwitch(frame)) }),
-    close: (conn) => link.close("dialler", conn),
-  });
-  link.attach(end, lan.attach(host.name, link));
-  return link;
 }
 
 function joinPeers(

@@ -19,6 +19,7 @@ export class Restarts {
   readonly #stoppedSince = new Map<VmId, Instant>();
   /** The planner's last input and result. It runs only when the input changes. */
   #plan: { readonly input: string; readonly next: ReturnType<typeof nextStart> } | null = null;
+  #isReporting = false;
 
   constructor(host: HostId, config: PoolConfig, report: Report) {
     this.#host = host;
@@ -58,7 +59,9 @@ export class Restarts {
       vms: this.#config.vms.filter(({ vm }) => vms.some((listed) => listed.vm === vm)),
       placement: new Map(vms.flatMap(({ vm, owner }) => (owner === null ? [] : [[vm, owner]]))),
     };
-    if (members[0] === this.#host) {
+    // The lowest member reports the plan. It never stops, since its view may have been transient.
+    this.#isReporting ||= members[0] === this.#host;
+    if (this.#isReporting) {
       this.#report({ what: "pool", members, tolerates: failuresTolerated(pool) });
     }
     this.#plan = { input, next: nextStart(pool) };

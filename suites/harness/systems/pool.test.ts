@@ -95,12 +95,14 @@ await t.test("sim, replay and shrink work on a pool", async (t) => {
   });
   t.match(await run("run level1/kill-host --level 3"), { status: 4, err: /needs Level 1/ });
   t.match(await run("sim --profile pool --level 3 --seeds 1..2"), { status: 4 });
-  const slow = "run level1/kill-host --bed sim --seed 1 --workload short --max-downtime 100ms";
+  const slow =
+    "run level1/kill-host --level 1 --bed sim --seed 1 --workload short --max-downtime 100ms";
   t.match(await run(slow), { status: 1 });
   t.match(await run("replay .faultline/runs/latest --until 1500ms"), { out: /member/ });
   t.match(await run("shrink .faultline/runs/latest --seconds 1"), { status: 0 });
 });
 
 await t.test("random plans pass", async (t) => {
-  for (const seed of [1, 2, 3]) await passes(t, planOf("swarm/pool", seed, 1), `seed ${seed}`);
+  // In 122, a host is briefly alone on the restarted storage and must correct its report.
+  for (const seed of [2, 4, 122]) await passes(t, planOf("swarm/pool", seed, 1), `seed ${seed}`);
 });
