@@ -6,6 +6,7 @@
  */
 import { nameOf } from "../../harness/check/events.ts";
 import type { Operation } from "../../harness/check/operations.ts";
+import { RECOVERY_HOST } from "../../harness/record/dr.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
 import { timingOf } from "../../harness/rig/sites.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
@@ -33,7 +34,7 @@ const PEERS = [
 ] as const;
 const SWITCH_AT = { a: "s1", b: "s2" } as const;
 const RECORD_CHANGES = ["registered", "granted", "overridden"];
-const CHANGES = ["state", "page", "vm", "exit", "started", "fault", ...RECORD_CHANGES];
+const CHANGES = ["state", "page", "vm", "exit", "started", "fault", "dr-role", ...RECORD_CHANGES];
 
 interface Cluster {
   readonly plan: Plan;
@@ -50,6 +51,8 @@ interface Cluster {
   changedAt: Micros;
   /** A host that took the grant under the current faults and then served nothing. */
   blocker: unknown;
+  /** With a recovery site: the record of the site that was promoted last. */
+  promoted?: RunEvent;
 }
 
 export function periodsOf(evidence: Evidence, operations: readonly Operation[]): readonly Period[] {
@@ -75,6 +78,7 @@ export function periodsOf(evidence: Evidence, operations: readonly Operation[]):
     const faults = impairments.filter(({ from, to }) => from <= at && at < to);
     cluster.faults = faults;
     const obstacles = new Map(PEERS.map(([host, peer]) => [host, obstacleOf(host, peer, cluster)]));
+    applySiteRoles(obstacles, cluster);
     const to = changes[index + 1]?.at ?? watchedTo;
     return { from: at, to, changedAt: cluster.changedAt, faults, obstacles };
   });
@@ -93,6 +97,9 @@ function apply(event: RunEvent, cluster: Cluster): void {
     cluster.changedAt = event.at;
     cluster.blocker = null;
   }
+  const isOwner = what === "dr-role" && event["role"] !== "replica";
+  if (isOwner && Number(event["epoch"]) >= Number(cluster.promoted?.["epoch"] ?? 0))
+    cluster.promoted = event;
   if (what === "started") cluster.down.delete(event["process"]);
   if (what === "exit") {
     cluster.down.add(event["process"]);
@@ -108,6 +115,18 @@ function applyToHost(host: string, event: RunEvent, { states, pages, crashed }: 
   if (event.what === "page") pages.set(host, event);
   if (event.what === "vm" && event.state === "trapped") crashed.add(host);
   if (event["derived"] === "duplex" || event["state"] === "ready") crashed.delete(host);
+}
+
+/** Only the promoted site has to serve. The other one waits for an operator. */
+function applySiteRoles(obstacles: Map<string, string | null>, cluster: Cluster): void {
+  const { promoted, plan } = cluster;
+  const isReleased = promoted?.["role"] === "released";
+  if (!isReleased && promoted?.["site"] !== "recovery") return;
+  for (const [host] of PEERS) obstacles.set(host, "was not at an active site");
+  if (isReleased) return;
+  const lans = plan.workload.spec.sites.map((site) => `${RECOVERY_HOST}>${SWITCH_AT[site]}/lan`);
+  const isAble = works(RECOVERY_HOST, cluster) && lans.some((lan) => works(lan, cluster));
+  obstacles.set(RECOVERY_HOST, isAble ? null : "was down or unreachable");
 }
 
 function faultOn(part: string, { faults }: Cluster): string | undefined {

@@ -52,7 +52,7 @@ function partsOf(step: PlanStep, on: string, places: Places): readonly string[] 
     const { latencyMs, jitterMs, rateKBps, lossPercent = 0 } = step;
     if (latencyMs + jitterMs <= HARMLESS_DELAY_MS && rateKBps + lossPercent === 0) return [];
   }
-  if (step.fault === "isolate-host") return linksOf(["alink", "mgmt", "quorum"]);
+  if (step.fault === "isolate-host") return linksOf(["alink", "mgmt", "quorum", "wan"]);
   if (step.fault === "isolate-site") return ids(resolveSite(on, places));
   if (step.fault === "cut-site-power") return [on, ...ids(resolveSite(on, places))];
   if (step.fault.endsWith("-link")) return linksOf("channels" in step ? step.channels : undefined);
