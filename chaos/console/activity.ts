@@ -49,6 +49,7 @@ export function faultSpansOf(rig: LiveContext["rig"], now: number): readonly Fau
 function markOf(event: RunEvent, at: number): Mark | null {
   const instant = (label: string): Mark => ({ label, from: at, to: at });
   if (event.what === "operator" && event.state === "accepted") return instant(wordOf(event["op"]));
+  if (event.what === "distance") return instant(`move to ${wordOf(event["miles"])} mi`);
   if (event.what === "exit" && event["expected"] === false) {
     return instant(`exit of ${wordOf(event["process"])}`);
   }

@@ -35,5 +35,6 @@ async function move(context: LiveContext, miles: number): Promise<void> {
     const hint = "Start the cluster with --distance.";
     throw new HarnessError("BAD_SCENARIO", refusal, { hint });
   }
+  rig.report("distance", { miles, rttMs });
   await rig.links.move(moved);
 }

@@ -22,6 +22,7 @@ type HarnessEvent =
   | "audit"
   | "connections"
   | "converged"
+  | "distance"
   | "exit"
   | "handed-over"
   | "never-served"

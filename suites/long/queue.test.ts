@@ -98,7 +98,7 @@ await t.test(
   async (t) => {
     const { redis, run, totals } = await setUp(t);
     const sim = (rest: string) => run(`sim --seeds 1..1 --profile calm ${rest}`).ended;
-    t.match(await sim(`--queue ${redis.url} --minutes 0.01`), { exitCode: 3, stderr: /no worker/ });
+    t.match(await sim(`--queue ${redis.url} --minutes 1s`), { exitCode: 3, stderr: /no worker/ });
 
     const server = await QueueServer.connect(redis.url, { role: "worker", threads: 1 });
     const broken = new Worker(
