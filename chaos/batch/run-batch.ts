@@ -1,6 +1,7 @@
 /** Runs a list of tasks: simulated ones in parallel, then real-time ones one at a time. */
 
 import { setImmediate } from "node:timers/promises";
+import { isSimulated } from "../../harness/record/beds.ts";
 import { defaultJobs } from "../../harness/resources.ts";
 import type { RunEntry } from "../../reports/ci/summary.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -36,7 +37,7 @@ export async function runBatch(
       return true;
     });
   };
-  const simulated = tasks.filter(({ scenario }) => scenario.bed === "sim");
+  const simulated = tasks.filter(({ scenario }) => isSimulated(scenario.bed));
   const count = Math.min(jobs, simulated.length);
   if (count > 1) {
     const threads = openJobs(count, place);
@@ -52,7 +53,7 @@ export async function runBatch(
     await runAll(simulated, [runHere]);
   }
   await runAll(
-    tasks.filter(({ scenario }) => scenario.bed !== "sim"),
+    tasks.filter(({ scenario }) => !isSimulated(scenario.bed)),
     [runHere],
   );
   return inRunOrder(runs);

@@ -3,6 +3,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { HarnessError } from "../../harness/errors.ts";
+import { usesContainers } from "../../harness/record/beds.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { isForeign, systemOf } from "../../harness/systems/registry.ts";
 import { describeDistance } from "../../reports/limits/answer.ts";
@@ -94,7 +95,7 @@ async function addPoint(sweep: Sweep, spec: ClusterSpec, run: SweepRun): Promise
   const job = { bed: run.origin.bed, spec, impairment, samples };
   // Only the first start has news, such as the installation of Toxiproxy.
   const context = sweep.measurements.length === 0 ? run : { ...run, onProgress: () => undefined };
-  const measure = job.bed === "compose" ? runPointInCompose : runPoint;
+  const measure = usesContainers(job.bed) ? runPointInCompose : runPoint;
   const { measurement, proxy, leftovers } = await measure(job, runDir, context);
   sweep.proxy = proxy;
   if (spec.dr === undefined) sweep.measurements.push(measurement);

@@ -2,6 +2,7 @@ import { randomInt } from "node:crypto";
 import { join, resolve } from "node:path";
 import { clusterFolder } from "../../harness/cluster/cluster-file.ts";
 import { shortPath } from "../../harness/command-line.ts";
+import { isSimulated, usesChildProcesses } from "../../harness/record/beds.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import { commitOf } from "../../harness/record/origin.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
@@ -261,7 +262,7 @@ function refuseOutsideLocal(
   { bed }: ScenarioRuns,
   { hostCommand, keep, seeds }: RunCommandOptions,
 ): void {
-  if (bed !== "local" && (hostCommand !== undefined || keep)) {
+  if (!usesChildProcesses(bed) && (hostCommand !== undefined || keep)) {
     throw new UsageError(
       "--host-command and --keep are for real processes",
       "Add --bed local, or leave them out.",
@@ -273,7 +274,7 @@ function refuseOutsideLocal(
 }
 
 function refuseJobs({ bed }: ScenarioRuns, { jobs, seeds }: RunCommandOptions): void {
-  if (jobs === undefined || (seeds !== undefined && bed === "sim")) return;
+  if (jobs === undefined || (seeds !== undefined && isSimulated(bed))) return;
   throw new UsageError(
     "--jobs is for many seeds in bed sim",
     "Leave it out: parallel real-time runs would distort the timings.",

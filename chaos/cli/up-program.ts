@@ -5,6 +5,7 @@ import { OUT } from "./cluster-options.ts";
 import type { End } from "./exit-status.ts";
 import type { Shell } from "./shell.ts";
 import { SITE_FLAGS } from "./site-options.ts";
+import { OPTION, SYSTEM } from "./system-options.ts";
 import { parseLevel } from "./values.ts";
 
 const poolVmsOption = (): Option<"--pool-vms <list>"> =>
@@ -40,6 +41,8 @@ export function addUp(program: Command, shell: Shell, end: End): void {
         SWITCHES,
       ),
     )
+    .option(...SYSTEM)
+    .option(...OPTION)
     .option("--data <dir>", "keep the disks here and reuse them at the next start")
     .option("--port <n>", "serve clients on this port of 127.0.0.1", parsePort)
     .option("--console [port]", "serve the web console (default: on a free port)", (text) =>

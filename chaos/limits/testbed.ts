@@ -1,6 +1,7 @@
 /** A cluster whose clients run in the harness process, so that one load serves every bed. */
 
 import { AdapterRig } from "../../harness/adapter/adapter-rig.ts";
+import { isSimulated } from "../../harness/record/beds.ts";
 import type { ClusterSpec, Rig, SiteName } from "../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../harness/rig/sites.ts";
 import { createSimConnection } from "../../harness/sim/sim-connection.ts";
@@ -42,7 +43,7 @@ export async function startTestbed(
   spec: ClusterSpec,
   { env, ...context }: Context & { readonly runDir: string },
 ): Promise<Testbed> {
-  if (bed === "sim") return simulatedTestbed(spec);
+  if (isSimulated(bed)) return simulatedTestbed(spec);
   const plan = { ...planOf({ bed }), topology: spec };
   return realTestbed(
     await bedStarter(bed, { env })(spec, { ...context, scenario: "limits", plan }),
