@@ -88,7 +88,10 @@ export async function startLocalRun(spec: ClusterSpec, options: LocalOptions): P
   makeFolder(runDir);
   const clock = startRunClock();
   const number = await reserveProxiedNumber(source, members, options.port, options.number);
-  const { readyMs = READY_MS + READY_MS_A_BLOCK * spec.volumeBlocks, isKept = false } = options;
+  const {
+    readyMs = READY_MS + READY_MS_A_BLOCK * spec.volumeBlocks * (spec.vms?.length ?? 1),
+    isKept = false,
+  } = options;
   const common = { spec, runDir, scenario, env, clock, plan: number.plan, commandOf };
   const run = new LocalRun({
     ...common,

@@ -50,7 +50,12 @@ async function spawn(run: LocalRun, name: string): Promise<Child> {
   const child = await run.supervisor.spawn({
     name,
     command: [...run.commandOf(roleOf(run, name)), "--file", file],
-    env: { ...ALLOCATOR, ...run.hardware.envOf(name) },
+    // Each added VM gets a thread beyond the default four, so that no flush waits for another VM's.
+    env: {
+      ...ALLOCATOR,
+      UV_THREADPOOL_SIZE: String(3 + run.plan.vms.length),
+      ...run.hardware.envOf(name),
+    },
     stderrFile: join(run.runDir, `${name}.stderr`),
   });
   run.adopt(child);

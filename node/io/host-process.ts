@@ -50,6 +50,9 @@ export async function runHost(
   hosted.push(...(await Promise.all(file.vms.map((vm) => hostVm(vm, hosting)))));
   const find = (name: string | undefined): Hosted | undefined =>
     name === undefined ? hosted[0] : hosted.find(({ vm }) => vm === name);
+  const loaded = Promise.all(hosted.map(({ machine }) => machine.loaded));
+  // Many threads starting at once would delay the first heartbeats.
+  if (hosted.length > 1) await loaded;
   // Bound before the core starts: a host that cannot be reached changes nothing on its disk.
   await links.listen();
   for (const { driver } of hosted) driver.start();
@@ -59,7 +62,7 @@ export async function runHost(
     lag.tick(monotonicMs());
     for (const { driver } of hosted) driver.dispatch({ kind: "tick" });
   }, file.timing.tick);
-  await Promise.all(hosted.map(({ machine }) => machine.loaded));
+  await loaded;
   return {
     quiesce: (done) => quiesce({ hosted, links, file }, done),
     release: () => links.resumeSwitches(),

@@ -166,6 +166,16 @@ interface Spares {
   close(): void;
 }
 
+/** The VMs of a host take turns, because starting all their threads at once delays heartbeats. */
+const SPARES_APART_MS = 250;
+let lastSpareAt = 0;
+
+function spareDelayMs(): Milliseconds {
+  const now = performance.now();
+  lastSpareAt = Math.max(now + SPARE_AFTER_MS, lastSpareAt + SPARES_APART_MS);
+  return lastSpareAt - now;
+}
+
 function keepSpares(first: Worker, options: Threads): Spares {
   let spare: Worker | null = null;
   let timer: NodeJS.Timeout | null = null;
@@ -186,7 +196,7 @@ function keepSpares(first: Worker, options: Threads): Spares {
       timer ??= setTimeout(() => {
         timer = null;
         if (spare === null) keep(spawn(options));
-      }, SPARE_AFTER_MS);
+      }, spareDelayMs());
       return worker;
     },
     close() {
