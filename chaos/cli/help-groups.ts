@@ -8,6 +8,8 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Inspect results:": ["report", "trace", "replay", "shrink", "check", "audit"],
   "Run a cluster:": ["up", "status", "console", "fault", "heal", "logs", "down"],
   "Operate a running cluster:": [
+    "protect",
+    "unprotect",
     "migrate",
     "level",
     "drain",

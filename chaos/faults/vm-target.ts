@@ -4,7 +4,7 @@ import type { Topology } from "../../harness/rig/rig.ts";
 import { indexOfVm } from "../../harness/rig/vm-view.ts";
 
 /** These act on exactly one VM. Others hit a host or link, and `vm` only says whose `active`. */
-const FOR_ONE_VM: ReadonlySet<string> = new Set([
+export const FOR_ONE_VM: ReadonlySet<string> = new Set([
   ...["pause-machine", "memory-bitflip", "crash-guest", "rot-disk"],
   ...["resolve", "force-boot", "switch-over", "migrate", "level", "protect", "unprotect"],
 ]);

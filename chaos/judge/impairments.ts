@@ -1,4 +1,5 @@
 /** Which processes and links each injected fault impaired, and for how long. */
+
 import { healedAt } from "../../harness/check/events.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
@@ -6,6 +7,7 @@ import { isSilentOnDisk } from "../faults/fault.ts";
 import { type LinkTarget, resolveLinks } from "../faults/link-target.ts";
 import { resolveSite } from "../faults/site-faults.ts";
 import type { Places } from "../faults/target.ts";
+import { FOR_ONE_VM } from "../faults/vm-target.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
 
@@ -20,13 +22,17 @@ export interface Impairment {
 /** Every set of timeouts allows for this much added delay. */
 const HARMLESS_DELAY_MS = 20;
 
-export function impairmentsOf({ plan, injected, events }: Evidence): readonly Impairment[] {
+export function impairmentsOf({ plan, injected, events, vm }: Evidence): readonly Impairment[] {
   const topology = systemOf(plan.topology).topology(plan.topology);
   const places: Places = {
     topology: { ...topology, quorumSite: plan.topology.quorumSite },
     resolve: (name) => name,
   };
-  return injected.map(({ step, target, at }) => {
+  // A fault inside another VM excuses no outage of this one.
+  const own = injected.filter(
+    ({ step }) => vm === undefined || step.vm === vm || !FOR_ONE_VM.has(nameOfStep(step)),
+  );
+  return own.map(({ step, target, at }) => {
     const fault = nameOfStep(step);
     // A target reads like "a" or "a (alink, mgmt)".
     const [on = target] = target.split(" (");

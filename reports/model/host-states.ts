@@ -12,6 +12,7 @@ export const STATE_GROUPS: Readonly<Record<HostState, typeof DOWN>> = {
   duplex: REDUNDANT,
   "pre-elected": REDUNDANT,
   simplex: STANDALONE,
+  unprotected: STANDALONE,
   redirect: { label: "using the peer's disk", colour: "var(--teal)" },
   joining: SYNCING,
   "resync-source": SYNCING,

@@ -15,6 +15,7 @@ export const HOST_STATES = {
   duplex: { letter: "d", meaning: "duplex (protected)" },
   "pre-elected": { letter: "e", meaning: "pre-elected (protected)" },
   simplex: { letter: "s", meaning: "simplex (standalone)" },
+  unprotected: { letter: "u", meaning: "unprotected" },
   "resync-source": { letter: "f", meaning: "resync source (from)" },
   "resync-target": { letter: "t", meaning: "resync target (to)" },
   redirect: { letter: "r", meaning: "redirect (peer's disk)" },

@@ -27,6 +27,8 @@ const COMMANDS: ReadonlySet<string> = new Set([
   "level",
   "drain",
   "undrain",
+  "protect",
+  "unprotect",
   "dr-failover",
   "dr-failback",
 ]);

@@ -2,6 +2,7 @@
  * Runs benchmark groups. Each replaces its own section of docs/measurements.md when it finishes.
  * Usage: npm run bench [-- --full] [-- --only <group> ...]. Exits 1 if a target is missed.
  */
+
 import { execFileSync } from "node:child_process";
 import { cpus, loadavg, totalmem } from "node:os";
 import { parseArgs } from "node:util";
@@ -34,6 +35,7 @@ import { speed } from "./speed.ts";
 import { stalls } from "./stalls.ts";
 import { standstills } from "./standstill.ts";
 import { adapters, compareSystems } from "./systems.ts";
+import { protectionCost, tenVms } from "./vms.ts";
 
 const WORST_STATUS = 1;
 const USAGE_STATUS = 4;
@@ -61,6 +63,11 @@ const GROUPS: Readonly<Record<string, Group>> = {
   },
   stalls: { title: "Component failures at Level 2, `local`", measure: stalls },
   speed: { title: "Speed against c8fc6af", measure: speed },
+  vms: { title: "Ten VMs against one at Level 2, `local`", measure: tenVms },
+  "protection-cost": {
+    title: "Protected against unprotected throughput, `local`",
+    measure: protectionCost,
+  },
   resync: { title: "Resync", measure: resyncs },
   "guest-latency": { title: "Guest latency during resync", measure: guestLatency },
   "false-failovers": { title: "False failovers", measure: falseFailovers },
