@@ -1,12 +1,12 @@
 /**
- * Builds, runs every static gate, then the suites as they were built. The last line
- * is always one plain `N passed, N failed`: assertions, and one failure for each stage that failed in another way, for a failed gate too, and for a run
- * in which nothing was asserted.
- * Usage: node .config/test.mjs [--long] | [suite file ...]
- * Without a file every suite runs, but for the long ones; named files run without the gates.
+ * Builds, runs the static checks, then the tests. The last line is `N passed, N failed`. It counts
+ * assertions, plus one failure for a failed build, failed checks or a run without assertions.
+ * Usage: node .config/test.mjs [--slow | --long | file ...]. Named files skip the static checks.
  */
 import { spawnSync } from "node:child_process";
-import { createWriteStream, existsSync, mkdirSync, readdirSync } from "node:fs";
+import { createWriteStream, existsSync, mkdirSync } from "node:fs";
+import { parseArgs } from "node:util";
+import { testFiles } from "./test-tiers.mjs";
 import { runSuites } from "./run-suites.mjs";
 import { countTap } from "./tap-counter.mjs";
 
@@ -15,23 +15,19 @@ const RAW_TAP = ".tap/last-run.tap";
 const runNode = (script) =>
   spawnSync(process.execPath, [script], { stdio: ["ignore", "inherit", "inherit"] }).status === 0;
 
-const LONG = "--long";
-
-const allSuites = (withLong) =>
-  readdirSync("suites", { recursive: true })
-    .filter((file) => file.endsWith(".test.ts") && (withLong || !file.startsWith("long/")))
-    .map((file) => `suites/${file}`);
+const { values: tier, positionals: named } = parseArgs({
+options: { slow: { type: "boolean" }, long: { type: "boolean" } }, allowPositionals: true });
 
 const asBuilt = (word) => word.replace(/^suites\/(.*)\.ts$/, "dist/suites/$1.js");
 
-/** What tap makes of its plugins. As installed it has all of them, and loads a compiler into each suite's process: half a second of a core. */
+/** Exists after `tap build`. Without it, tap loads a TypeScript compiler into every test. */
 const TAP_AS_BUILT = "node_modules/@tapjs/test/test-built/node_modules";
 
 function buildTap() {
   if (!existsSync(TAP_AS_BUILT)) spawnSync("node_modules/.bin/tap", ["build"], { stdio: "ignore" });
 }
 
-/** Prints one line for each file and everything about each failure; the whole stream goes to `RAW_TAP`. */
+/** Prints a line for each file and the details of failures. `RAW_TAP` gets the whole stream. */
 async function countSuites(files) {
   mkdirSync(".tap", { recursive: true });
   const raw = createWriteStream(RAW_TAP);
@@ -48,10 +44,7 @@ async function countSuites(files) {
   return total;
 }
 
-/**
- * What an installation has left in the kernel's cache is written back at some later moment, and a flush of any file then takes a quarter of a
- * second (ext4, 500 MB): hosts that are measured must not wait for that. Where there is no such command, nothing happens.
- */
+/** Flushes the page cache. Write-back after an install would stall the hosts in real-time tests. */
 function writeBack() {
   spawnSync("sync", { stdio: "ignore" });
 }
@@ -65,13 +58,11 @@ function fail(why) {
 
 const isBuilt = runNode(".config/build.mjs");
 if (!isBuilt) fail("build");
-const words = process.argv.slice(2);
-const named = words.filter((word) => word !== LONG);
 if (named.length === 0 && !runNode(".config/check.mjs")) fail("check");
 if (isBuilt) {
   buildTap();
   writeBack();
-  const files = named.length > 0 ? named : allSuites(words.includes(LONG));
+  const files = named.length > 0 ? named : testFiles(tier);
   const suites = await countSuites(files.map(asBuilt));
   passed += suites.passed;
   failed += suites.failed;

@@ -1,0 +1,22 @@
+/** Which test files each command runs. A tier includes the ones before it. */
+import { readdirSync } from "node:fs";
+
+/** Paths below suites/ that start clusters, servers or a browser, or simulate many runs. */
+const SLOW = [
+  /^e2e\/(?!cli\/local\.)/,
+  /^chaos\/(compare|dr|limits|shrink|swarm|vms)\//,
+  /^chaos\/cli\/(baseline-guards|cli|sim)\./,
+  /^chaos\/(batch\/commands|grey-links|faults\/hardware-faults|judge\/gates)\./,
+  /^harness\/(adapter|systems)\//,
+  /^reports\/(browser|limits\/page)\./,
+  /^(gates\/gates|node\/machine\/build-gate|planted\/few)\./,
+];
+
+export function testFiles({ slow, long }) {
+  return readdirSync("suites", { recursive: true })
+    .filter((file) => file.endsWith(".test.ts"))
+    .filter((file) => long || !file.startsWith("long/"))
+    .filter((file) => long || slow || !SLOW.some((pattern) => pattern.test(file)))
+    .sort()
+    .map((file) => `suites/${file}`);
+}
