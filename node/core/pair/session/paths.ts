@@ -79,6 +79,8 @@ export function isAwaitingHello(host: HostState): boolean {
 
 /** Every path to the peer is silent. */
 export function isPeerSilent(host: HostState): boolean {
+  // The usual case, without allocating: this runs after every event.
+  for (const path of host.paths) if (!isSilent(host, path, true)) return false;
   const dialled = host.paths.filter((path) => path.config.dials);
   const isAllRefused =
     dialled.length > 0 && dialled.every((path) => path.conn === null && path.isRefused);

@@ -23,7 +23,7 @@ export function settle(host: HostState): void {
   if (completed > mirror.completed) mirror.completed = completed;
   const ended = mirror.flushEnds.findIndex(({ upTo }) => upTo > mirror.completed);
   const done = ended === -1 ? mirror.flushEnds.length : ended;
-  const last = mirror.flushEnds[done - 1];
+  const last = done === 0 ? undefined : mirror.flushEnds[done - 1];
   if (last === undefined) return;
   mirror.completedFlush = last.flush;
   mirror.flushEnds = mirror.flushEnds.slice(done);
