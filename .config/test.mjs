@@ -6,9 +6,9 @@
 import { spawnSync } from "node:child_process";
 import { createWriteStream, existsSync, mkdirSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { testFiles } from "./test-tiers.mjs";
 import { runSuites } from "./run-suites.mjs";
 import { countTap } from "./tap-counter.mjs";
+import { testFiles } from "./test-tiers.mjs";
 
 const RAW_TAP = ".tap/last-run.tap";
 
@@ -16,7 +16,9 @@ const runNode = (script) =>
   spawnSync(process.execPath, [script], { stdio: ["ignore", "inherit", "inherit"] }).status === 0;
 
 const { values: tier, positionals: named } = parseArgs({
-options: { slow: { type: "boolean" }, long: { type: "boolean" } }, allowPositionals: true });
+  options: { slow: { type: "boolean" }, long: { type: "boolean" } },
+  allowPositionals: true,
+});
 
 const asBuilt = (word) => word.replace(/^suites\/(.*)\.ts$/, "dist/suites/$1.js");
 

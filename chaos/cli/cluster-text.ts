@@ -1,4 +1,4 @@
-/** A cluster that is kept running, for people: how to use and break it, and how it is. */
+/** Renders a live cluster's status and usage hints. */
 
 import type { ClusterStatus, FaultView } from "../../harness/cluster/control.ts";
 import { FAULTLINE, quoted } from "../../harness/command-line.ts";
@@ -11,12 +11,12 @@ import { vmSummary, vmTable } from "./vm-text.ts";
 
 const LABEL_WIDTH = 12;
 
-/** A command that finds the cluster, as it can be pasted. @param out folder that the cluster's own command was given */
+/** A command line for the cluster that was started with this `--out`. */
 export function commandFor(words: string, out: string): string {
   return `${FAULTLINE} ${words}${out === OUT_FOLDER ? "" : ` --out ${quoted(out)}`}`;
 }
 
-/** What is printed once, when it is up. */
+/** The banner that is printed when the cluster is up. */
 export function renderCluster(
   status: ClusterStatus,
   {
@@ -108,17 +108,15 @@ export function renderHosts(status: ClusterStatus): string {
 }
 
 /**
- * Draws lines over those that were drawn before. The terminal cuts them at its edge, wherever that is now: one that wrapped would take more rows than are
- * gone up the next time.
- *
- * @param height how many lines were drawn before; 0: none
+ * Overwrites the previous `height` lines. The terminal clips long lines, because wrapping would
+ * break the next redraw.
  */
 export function drawAgain(lines: readonly string[], height: number): string {
   const back = height > 0 ? `\u001b[${height}A\u001b[J` : "";
   return `${back}\u001b[?7l${lines.join("\n")}\u001b[?7h\n`;
 }
 
-/** As a table, for a screen that is drawn again and again. */
+/** The status table for a terminal. */
 export function statusLines(status: ClusterStatus, screen: Screen): readonly string[] {
   const paint = painter(screen);
   const clip = (text: string): string =>
