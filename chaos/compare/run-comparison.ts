@@ -54,12 +54,18 @@ export async function runComparison(
   }).path;
   const rows = entrants.map((entrant) => ({ entrant, outcomes: [] as RunOutcome[] }));
   const turns = Array.from({ length: runs }, () => rows).flat();
+  const periods = entrants.map(
+    ({ scenario }) => planRun(scenario, { seed, bed }).workload.probePeriodMs,
+  );
+  // Latency and lost writes depend on the rate, so all systems get the slowest one's.
+  const probePeriodMs = Math.max(...periods);
   const runPlan = planRunner(request, place);
   for (const [index, { entrant, outcomes }] of turns.entries()) {
     // A simulated run may never yield to the event loop, which delivers Ctrl-C.
     await setImmediate();
     if (place.signal.aborted) break;
-    const plan = planRun(entrant.scenario, { seed: seed + outcomes.length, bed });
+    const own = planRun(entrant.scenario, { seed: seed + outcomes.length, bed });
+    const plan = { ...own, workload: { ...own.workload, probePeriodMs } };
     onProgress(`run ${index + 1} of ${turns.length}: ${entrant.name}, seed ${plan.seed}`);
     const adapter = entrant.file === undefined ? "" : ` --system ${quoted(entrant.file)}`;
     const outcome = await runPlan(plan, {
@@ -72,6 +78,7 @@ export async function runComparison(
     schema: 1,
     ...{ fault, on, bed, commit },
     rttMs: 2 * parseSites(request).linkDelayMs,
+    writesPerSecond: 1_000 / probePeriodMs,
     environment: factsOfMachine(),
     systems: rows.map(({ entrant, outcomes }) => resultOf(entrant, outcomes, request)),
   };
@@ -84,17 +91,18 @@ function resultOf(
   outcomes: readonly RunOutcome[],
   { seed, bed, commit, fault }: CompareRequest,
 ): ComparedSystem {
-  const { topology, workload } = planRun(scenario, { seed, bed });
+  const { topology } = planRun(scenario, { seed, bed });
   const system = systemOf(topology);
   const facts = outcomes.find(({ verdict }) => verdict.broken === null)?.verdict.system;
   const isOwn = system.capabilities.includes("vm");
   return {
     name,
     hasOwnFault: !scenario.steps.some((step) => "fault" in step && step.fault === fault),
-    version: isOwn ? `Faultline ${commit}` : (facts?.version ?? "version unknown"),
+    version: isOwn
+      ? `Faultline ${commit.replace(/(?<=^\w{7})\w{33}/, "")}`
+      : (facts?.version ?? "version unknown"),
     options: topology.options ?? {},
     timeoutsMs: system.timeouts?.(topology) ?? {},
-    writesPerSecond: 1_000 / workload.probePeriodMs,
     notes: [
       ...(scenario.title === scenario.name ? [] : [`${scenario.title}.`]),
       ...(isOwn ? [] : (facts?.notes ?? [])),

@@ -51,7 +51,7 @@ export function workloadFor(
     readonly system?: string | undefined;
   },
 ): {
-  readonly spec: Required<WorkloadSpec>;
+  readonly spec: Required<Omit<WorkloadSpec, "probePeriodMs">>;
   readonly afterServiceMs: number;
   readonly probePeriodMs: number;
 } {

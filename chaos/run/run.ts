@@ -174,8 +174,8 @@ async function drive(
   const { rig, timeline, onProgress } = run;
   await untilRedundant(rig, plan);
   onProgress(`redundant after ${seconds(rig.now())} s`);
-  const { spec } = plan.workload;
-  const workload = await rig.startWorkload(spec);
+  const { spec, probePeriodMs } = plan.workload;
+  const workload = await rig.startWorkload({ ...spec, probePeriodMs });
   onProgress(`load: ${plan.workload.name}, ${describeLoad(plan)}`);
   await rig.until(rig.now() + spec.warmUpMs * 1_000);
   await workload.phase("calm");

@@ -32,6 +32,7 @@ const ROLES: readonly unknown[] = ["primary", "standby", "waiting"] satisfies Ro
 
 interface Settings {
   readonly adapter: Adapter;
+  readonly version: string | undefined;
   readonly dataDir: string;
   readonly probePeriodMs: number;
 }
@@ -62,6 +63,7 @@ export class AdapterRig extends LocalBed {
     await this.#network.listen([...adapter.ports, ...this.clients().map(({ port }) => port)]);
     const driver = await adapter.open({
       options: this.run.spec.options as AdapterOptions,
+      version: this.#settings.version,
       nodes: this.#nodes,
       node: (name) => this.#node(name),
       restart: async (name) => {

@@ -44,6 +44,8 @@ export interface Requirements {
 
 export interface AdapterCluster {
   readonly options: AdapterOptions;
+  /** Of the first program in `requires`. */
+  readonly version: string | undefined;
   /** Data nodes, then witnesses. */
   readonly nodes: readonly AdapterNode[];
   node(name: string): AdapterNode;

@@ -1,7 +1,8 @@
 /**
  * Keeps traffic between nodes on their proxies. Systems such as etcd advertise one address per node
  * to all peers, but a partition needs one proxy per pair. A relay on the advertised address looks up
- * which node owns each incoming connection and forwards it to that node's proxy.
+ * which node owns each incoming connection and forwards it to that node's proxy. The lookup is
+ * immediate for a node that connects from its own address; otherwise it asks the kernel.
  */
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
@@ -53,7 +54,7 @@ export class NodeNetwork {
       this.#classify(sockets);
       return sockets;
     });
-    this.#running = this.#next;
+    this.#running = this.#next.catch(() => undefined);
     return this.#next;
   }
 
@@ -101,7 +102,7 @@ export class NodeNetwork {
       `${socket.remoteAddress}:${socket.remotePort}`,
       `${node.advertised}:${port}`,
     ];
-    let owner: string | undefined;
+    let owner = this.#nodes.find(({ address }) => address === socket.remoteAddress)?.name;
     for (let count = 0; owner === undefined && count < LOOKUPS_MAX; count += 1) {
       owner = (await this.sample()).find(
         ({ local, remote }) => local === from && remote === to,

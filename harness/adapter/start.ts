@@ -56,7 +56,7 @@ export async function startAdapter(
       await spawnProxy(source, { api: run.plan.proxyApi, logFile, trash: dataDir, env }),
     );
     run.proxyName = await run.proxy.ready();
-    rig = new AdapterRig(run, { adapter, dataDir, probePeriodMs: context.probePeriodMs });
+    rig = new AdapterRig(run, { adapter, version, dataDir, probePeriodMs: context.probePeriodMs });
     await run.proxy.links.create(proxyLinksOf(run));
     run.report("system", { name, version: version ?? null, isOnTmpfs });
     onProgress(`cluster ${run.plan.number}: starting ${name} in ${dataDir}`);

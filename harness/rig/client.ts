@@ -30,6 +30,8 @@ export interface WorkloadSpec {
   readonly keys?: "shared" | "disjoint";
   /** Size of every value that is written. Default 100. */
   readonly valueBytes?: number;
+  /** Time between two writes of each probe on real processes. */
+  readonly probePeriodMs?: number | undefined;
 }
 
 export interface Workload {

@@ -36,9 +36,27 @@ export const redisSentinel: Adapter = {
     // Written once: Redis keeps its role in this file, and a restart must find it there.
     for (const node of cluster.nodes) {
       const own = isSentinel(node) ? sentinelConfig(node, cluster) : serverConfig(node, cluster);
-      const lines = [`bind ${node.address}`, `port ${PORT}`, ...own, ""];
+      // Spares the relay a lookup. Before version 7, Redis connects from `bind` by itself.
+      const source =
+        Number.parseInt(cluster.version ?? "", 10) >= 7 ? [`bind-source-addr ${node.address}`] : [];
+      const lines = [...source, `bind ${node.address}`, `port ${PORT}`, ...own, ""];
       writeFileSync(join(node.dir, "redis.conf"), lines.join("\n"));
     }
+    const dial = async (node: AdapterNode) => {
+      const redis = new library.Redis(PORT, node.address, {
+        protocol: 2,
+        lazyConnect: true,
+        retryStrategy: () => null,
+        maxRetriesPerRequest: 0,
+        enableOfflineQueue: false,
+        enableReadyCheck: false,
+        autoResendUnfulfilledCommands: false,
+        disconnectTimeout: 0,
+      });
+      // Each pending command rejects too.
+      await redis.on("error", () => undefined).connect();
+      return redis;
+    };
     return {
       command: (node) => [
         "redis-server",
@@ -46,24 +64,20 @@ export const redisSentinel: Adapter = {
         ...(isSentinel(node) ? ["--sentinel"] : []),
       ],
       async connect(node) {
-        const redis = new library.Redis(PORT, node.address, {
-          protocol: 2,
-          lazyConnect: true,
-          retryStrategy: () => null,
-          maxRetriesPerRequest: 0,
-          enableOfflineQueue: false,
-          enableReadyCheck: false,
-          autoResendUnfulfilledCommands: false,
-          disconnectTimeout: 0,
-        });
-        // Each pending command rejects too.
-        await redis.on("error", () => undefined).connect();
+        const redis = await dial(node);
         return {
           role: () => (isSentinel(node) ? sentinelRole(redis) : serverRole(redis)),
           read: (key) => redis.get(key),
           write: (key, value) => redis.set(key, value),
           close: () => redis.disconnect(),
         };
+      },
+      async setUp() {
+        const setting = ["down-after-milliseconds", `${cluster.options["downAfterMs"]}`];
+        for (const node of cluster.nodes.filter(isSentinel)) {
+          const redis = await dial(node);
+          await redis.call("SENTINEL", "SET", GROUP, ...setting).finally(() => redis.disconnect());
+        }
       },
       isRefusal: ({ message }) => /^(READONLY|LOADING|MASTERDOWN)\b/.test(message),
     };
@@ -93,7 +107,7 @@ function sentinelConfig(node: AdapterNode, cluster: AdapterCluster): readonly st
     `myid ${idOf(node.name)}`,
     `announce-ip ${node.advertised}`,
     `monitor ${at("a")} 2`,
-    `down-after-milliseconds ${GROUP} ${cluster.options["downAfterMs"]}`,
+    // The short `down-after` is set once all nodes are up, or a slow start would fail over.
     `failover-timeout ${GROUP} ${cluster.options["failoverMs"]}`,
     `known-replica ${at("b")}`,
     ...SENTINELS.filter((name) => name !== node.name).map(

@@ -21,6 +21,7 @@ const WorkloadFileSchema = v.object({
     calmMs: count,
     seed: v.pipe(v.number(), v.safeInteger()),
     keys: v.optional(v.picklist(["shared", "disjoint"]), "shared"),
+    probePeriodMs: v.optional(v.pipe(count, v.minValue(1))),
     valueBytes: v.optional(v.pipe(count, v.minValue(1)), VALUE_BYTES),
   }),
   /** One for each VM and site. */

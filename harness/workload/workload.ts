@@ -102,12 +102,13 @@ export function startWorkload(options: WorkloadOptions): RunningWorkload {
 }
 
 function startProbes(
-  { now, liveMax = LIVE_MAX }: WorkloadOptions,
+  { spec, now, liveMax = LIVE_MAX }: WorkloadOptions,
   places: readonly Place<Target>[],
   late: (lateUs: number) => void,
 ): readonly Probing[] {
   const vms = new Set(places.map(({ vm }) => vm)).size;
-  const periodUs = 1_000 * sharedProbePeriodMs(PROBE_PERIOD_US / 1_000, vms);
+  const periodUs =
+    1_000 * (spec.probePeriodMs ?? sharedProbePeriodMs(PROBE_PERIOD_US / 1_000, vms));
   return places.map((place) => {
     const probe = startProbe({ ...place, now, late, periodUs });
     const own = Math.ceil((liveMax * vms) / places.length);

@@ -29,7 +29,6 @@ export interface ComparedSystem {
   readonly version: string;
   readonly options: Readonly<Record<string, unknown>>;
   readonly timeoutsMs: Readonly<Record<string, number>>;
-  readonly writesPerSecond: number;
   readonly notes: readonly string[];
   readonly samples: readonly Sample[];
 }
@@ -40,6 +39,7 @@ export interface SystemComparison {
   readonly on: string;
   readonly bed: string;
   readonly rttMs: number;
+  readonly writesPerSecond: number;
   readonly commit: string;
   readonly environment: Readonly<Record<string, unknown>>;
   readonly systems: readonly ComparedSystem[];
@@ -84,8 +84,8 @@ export function figure(value: number | null, key: Measure): string {
   return key === "writeP50Ms" && value < 100 ? value.toFixed(1) : whole(value);
 }
 
-export function titleOf({ fault, on, bed, rttMs }: SystemComparison): string {
-  return `${fault} of ${on}, bed ${bed}, ${rttMs} ms round trip`;
+export function titleOf({ fault, on, bed, rttMs, writesPerSecond }: SystemComparison): string {
+  return `${fault} of ${on}, bed ${bed}, ${rttMs} ms round trip, ${whole(writesPerSecond)} writes/s`;
 }
 
 export function labelOf({ name, hasOwnFault }: ComparedSystem): string {
@@ -110,15 +110,14 @@ export function tableOf({ systems }: SystemComparison): readonly (readonly strin
 
 /** Each system's version and settings, then each note once with the systems that it concerns. */
 export function settingsOf({ systems }: SystemComparison): readonly string[] {
-  const settings = systems.map(({ name, version, options, timeoutsMs, writesPerSecond }) => {
+  const settings = systems.map(({ name, version, options, timeoutsMs }) => {
     const parts = [
       ...Object.entries(timeoutsMs).map(([timeout, ms]) => `${timeout} ${whole(ms)} ms`),
       ...Object.entries(options).flatMap(([key, value]) =>
         key.endsWith("Ms") || typeof value === "object" ? [] : `${key} ${value as string}`,
       ),
-      `${whole(writesPerSecond)} writes/s`,
     ];
-    return `${name} (${version}): ${parts.join(", ")}.`;
+    return `${name} (${version}): ${parts.join(", ") || "no timeouts given"}.`;
   });
   const notes = [...new Set(systems.flatMap((it) => it.notes))].map((note) => {
     const names = systems.filter((it) => it.notes.includes(note)).map(labelOf);
