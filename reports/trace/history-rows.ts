@@ -1,5 +1,7 @@
 /** What clients saw, as events: operations that failed or that nobody knows the end of, phases, and how long the probe went unanswered. */
+
 import { phaseStart } from "../../harness/check/operations.ts";
+import { linesOfVm } from "../../harness/record/by-vm.ts";
 import type { HistoryEvent, HistoryLine, Micros } from "../../harness/record/types.ts";
 import { ms } from "./recorded.ts";
 import type { Told } from "./words.ts";
@@ -33,8 +35,16 @@ interface Numbered<Line> {
 export function historyEntries(
   lines: readonly HistoryLine[],
   until: Micros,
+  vm: string | null = null,
 ): readonly HistoryEntry[] {
-  return [...lineEntries(lines), ...probeEntries(lines, until)];
+  // Replies of another VM must not hide this one's downtime. Line numbers stay those of the file.
+  const kept = new Set(vm === null ? lines : linesOfVm(lines, vm));
+  const own = [...kept];
+  const numbers = lines.flatMap((line, index) => (kept.has(line) ? index + 1 : []));
+  return [...lineEntries(own), ...probeEntries(own, until)].map((entry) => ({
+    ...entry,
+    line: numbers[entry.line - 1] ?? entry.line,
+  }));
 }
 
 /** Operations that went well, for which there is no entry. */

@@ -1,5 +1,7 @@
 /** A record as rows of one table: what was said and seen, in the order of the run's clock, with the states after each of it. */
+
 import { nameOf } from "../../harness/check/events.ts";
+import { concerns } from "../../harness/record/by-vm.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
 import { createColumns, type Processes, type Snapshot } from "./columns.ts";
 import { type HistoryEntry, historyEntries } from "./history-rows.ts";
@@ -47,7 +49,7 @@ export function rowsOf(
   const columns = createColumns(shown.processes, shown.vm);
   const active = new Set<string>();
   let since: Micros | null = null;
-  const entries = history === null ? [] : historyEntries(history, endOfFaults(events));
+  const entries = history === null ? [] : historyEntries(history, endOfFaults(events), shown.vm);
   return inOrder(events, entries).map((item): Row => {
     const { at, line, of } = item;
     if (!isEvent(of)) {
@@ -57,7 +59,9 @@ export function rowsOf(
       const seen = { active: active.size, after: columns.snapshot(), event: null, site };
       return { id: `h${line}`, at, sinceUs, mark, who: "", what, noise, text, ...seen };
     }
-    const { text, mark } = tell(of, names);
+    const { text: told, mark } = tell(of, names);
+    const isOfOtherVm = shown.vm !== null && !concerns(of, shown.vm);
+    const text = isOfOtherVm ? `[${wordOf(of["vm"])}] ${told}` : told;
     columns.take(of);
     count(of, active);
     if (mark === "fault" || mark === "command" || mark === "heal") since = at;

@@ -1,4 +1,5 @@
 /** Several VMs on a simulated pair: isolation, commands, checks and input errors. */
+
 import t from "tap";
 import { evidenceOf } from "../../../chaos/judge/evidence.ts";
 import { judge } from "../../../chaos/judge/judge.ts";
@@ -13,6 +14,7 @@ import type { HistoryLine } from "../../../harness/record/types.ts";
 import { readVerdict } from "../../../harness/record/verdict-file.ts";
 import { readDetails } from "../../../reports/model/details.ts";
 import { summaryView } from "../../../reports/model/summary.ts";
+import { historyEntries } from "../../../reports/trace/history-rows.ts";
 import { passes } from "../passes.ts";
 import { command, planOf, settle, startPair, statesOf } from "./support.ts";
 
@@ -78,6 +80,9 @@ await t.test("each VM is checked and reported on its own", async (t) => {
 
   const { lines } = readHistory(`${folder}/history.ndjson`);
   const events = readEvents(`${folder}/events.ndjson`).lines;
+  const stalls = (vm: string) =>
+    historyEntries(lines, Infinity, vm).filter(({ what }) => what === "interrupted");
+  t.equal(stalls("vm2").length, stalls("vm1").length + 1, "the trace shows one VM's downtime");
   const judged = (history: Iterable<HistoryLine>) => judge(evidenceOf(plan, [...history], events));
   const reads = lines.flatMap((it) =>
     it.type === "invoke" && it.f === "read" && it.key === "vm2.p5" ? it.op : [],
