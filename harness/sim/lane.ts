@@ -28,6 +28,8 @@ export interface Lane<Frame> {
   cutShort(closeAfter: Micros): void;
   /** The receiver is gone: nothing arrives any more. */
   clear(): void;
+  /** A rate limit was lifted: its backlog is sent at the new speed. */
+  reschedule(): void;
 }
 
 export interface LaneOptions<Frame> {
@@ -117,6 +119,12 @@ export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
       }
       takeYoungest();
       put({ kind: "close" }, closeAfter);
+    },
+    reschedule() {
+      if (sentAt <= clock.now()) return;
+      const waiting = queue;
+      [queue, lastAt, sentAt] = [[], 0, 0];
+      for (const { item } of waiting) pass(item);
     },
     clear() {
       queue = [];

@@ -172,6 +172,10 @@ class Link<Forward, Backward> implements SimLink<Forward, Backward> {
 
   undelay(): void {
     this.#slow.clear();
+    for (const { forward, backward } of this.#connections) {
+      forward.reschedule();
+      backward.reschedule();
+    }
   }
 
   delayed(): number {

@@ -81,3 +81,8 @@ await t.test("the resync rate limits a rebuild", async (t) => {
   const [free, limited] = [await rebuildMs(0), await rebuildMs(100)];
   t.ok(limited > free + 500, `${limited} ms at 100 kB/s, ${free} ms without a limit`);
 });
+
+await t.test("healing a thin link releases its backlog", async (t) => {
+  const steps = [{ ...DELAY, on: "all", channels: ["lan"], rateKBps: 2, forMs: 1_000 }];
+  await passes(t, plan({ steps, expect: { unserved: 0 } }), "no request times out");
+});
