@@ -1,6 +1,7 @@
 /** Courses that many schedules of the small world of world.ts begin with, and what they are asked in the end. */
 import type { Test } from "tap";
 import type { OperatorCommand } from "../../../../node/core/pair/contract/contract.ts";
+import { HINTS } from "../../../../node/core/pair/contract/health.ts";
 import {
   blocksOf,
   boot,
@@ -160,6 +161,9 @@ export function watchAnswers(world: World): Readonly<Record<Host, number>> {
 
 export function codesOf(world: World, since: number): readonly string[] {
   return world.notes.flatMap(({ time, note }) =>
-    time >= since && note.what === "alert" ? [note.code] : [],
+    time >= since && note.what === "alert" && !isValidation(note.code) ? [note.code] : [],
   );
 }
+
+/** Alerts about the components that a test has broken are covered in ../health. */
+const isValidation = (code: string) => code in HINTS && code !== "disk-dead";

@@ -1,4 +1,5 @@
 /** What the small world of world.ts holds, and its clock. */
+
 import { createHash } from "node:crypto";
 import { blankPage, type Page } from "../../../../node/core/disk/page.ts";
 import type { RandomId, VmBoot, VolumeId } from "../../../../node/core/identity.ts";
@@ -6,6 +7,7 @@ import type { GuestWrite } from "../../../../node/core/machine/entry.ts";
 import type { HostMark } from "../../../../node/core/marks.ts";
 import type { HostConfig, HostNote } from "../../../../node/core/pair/contract/contract.ts";
 import type { BlockRuns, PeerFrame } from "../../../../node/core/pair/contract/frames.ts";
+import { DEFAULT_POLICY } from "../../../../node/core/pair/contract/policy.ts";
 import { createHost, type HostCore } from "../../../../node/core/pair/host/host.ts";
 import { createQuorumService, type QuorumService } from "../../../../node/core/quorum/service.ts";
 import type { ToSwitch } from "../../../../node/core/switch/frames.ts";
@@ -228,6 +230,8 @@ export function coreOf(host: Host, timing: Timing, policies: Policies = POLICIES
     protect: host === "a",
     peerLoss: "preferred",
     bootDelay: 0,
+    // These tests use slow disks to open races, so only a stall fails one.
+    policy: { ...DEFAULT_POLICY, slowDiskMs: 1_000 },
     ...policies,
     level: 2,
     machine: MACHINE,
