@@ -27,7 +27,10 @@ export function vmItems(
       name: vm,
       state: stateOf(status),
       detail: detail.join(", "),
-      addresses: clients.map(({ address, port }) => `${address}:${port}`),
+      // A container's service name means nothing where the browser runs.
+      addresses: clients
+        .filter(({ address }) => address.startsWith("127."))
+        .map(({ address, port }) => `${address}:${port}`),
       resyncPercent,
       actions: [
         ...(canRestart && vms.length === 1 && level !== null ? [restartAction(status)] : []),

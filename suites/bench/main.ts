@@ -13,6 +13,7 @@ import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { commands } from "./commands.ts";
 import { compose } from "./compose.ts";
+import { consoleRows } from "./console.ts";
 import { dr } from "./dr.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { guestLatency } from "./guest-latency.ts";
@@ -25,6 +26,7 @@ import { lockstepLatency } from "./lockstep-latency.ts";
 import { mirrorWrites } from "./mirror-write.ts";
 import { planted } from "./planted.ts";
 import { pool } from "./pool.ts";
+import { queueOverhead } from "./queue.ts";
 import { type MeasuredGroup, renderGroup } from "./report.ts";
 import { resyncs } from "./resync.ts";
 import { type Row, unmeasured } from "./row.ts";
@@ -92,6 +94,8 @@ const GROUPS: Readonly<Record<string, Group>> = {
   baseline: { title: "Baselines, `local`", measure: localBaseline },
   commands: { title: "Cluster start and stop", measure: commands },
   "html-report": { title: "The HTML report", measure: htmlReport },
+  console: { title: "The web console", measure: consoleRows },
+  queue: { title: "Campaigns on a queue", measure: queueOverhead },
   simulator: { title: "Simulator speed", measure: simulator },
   planted: { title: "Mutation testing", measure: planted },
 };

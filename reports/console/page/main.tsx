@@ -68,9 +68,9 @@ function Panels(props: {
         <Network {...cluster} />
         {sites[1]}
       </div>
-      <div class="row wide-first">
+      <div class={sites.length > 3 ? "row" : "row wide-first"}>
         <Vms {...cluster} />
-        {sites.length > 2 && <div class="stack">{sites.slice(2)}</div>}
+        {sites.slice(2)}
       </div>
       <div class="row">
         <Links {...cluster} />
