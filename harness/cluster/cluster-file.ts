@@ -5,6 +5,7 @@
  */
 
 import {
+  mkdirSync,
   readdirSync,
   readFileSync,
   readlinkSync,
@@ -70,6 +71,7 @@ export function writeClusterFile(folder: string, privateDir: string, file: Clust
   const draft = `${path}.${file.pid}`;
   makeFolder(folder);
   try {
+    mkdirSync(privateDir, { recursive: true, mode: 0o700 });
     const target = join(privateDir, "cluster.json");
     writeFileSync(
       target,
