@@ -28,7 +28,9 @@ export function judgeDr(evidence: Evidence, operations: readonly Operation[]): D
   const { check, figures } = guardChecker("consistent-prefix", () => {
     const from = phaseStart(lines, "calm") ?? 0;
     const { n, p50, p95 } = summarize(lagsBetween(events, from, phaseStart(lines, "fault") ?? 0));
-    const { max } = summarize(lagsBetween(events, from, watchedTo ?? from));
+    // After a disaster the lag of the reverse direction only says how long the run went on.
+    const firstEpoch = events.filter((event) => event["epoch"] === 1);
+    const { max } = summarize(lagsBetween(firstEpoch, from, watchedTo ?? from));
     return { ...checkConsistentPrefix(operations, events, budget), lagMs: { n, p50, p95, max } };
   });
   if (figures === null) return { ...none, checks: [check] };

@@ -1,8 +1,10 @@
 /** Disk files as a whole: sparse ones, so holes stay holes. */
 import { type FileHandle, open } from "node:fs/promises";
+import { execa } from "execa";
 
 const BLOCK = 4_096;
 const CHUNK = 256 * BLOCK;
+const LARGE_HOLE = 8 * CHUNK;
 const ZEROS = Buffer.alloc(BLOCK);
 
 /** Writes a new file; blocks of zeros take no room in it. Replaces what is there. */
@@ -11,7 +13,8 @@ export async function copySparse(from: string, to: string): Promise<void> {
   try {
     const target = await open(to, "w", 0o600);
     try {
-      const { size } = await source.stat();
+      const { size, blocks } = await source.stat();
+      if (size - 512 * blocks > LARGE_HOLE && (await copyBySeeking(from, to))) return;
       await target.truncate(size);
       for (let at = 0; at < size; at += CHUNK) {
         const chunk = await readChunk(source, at);
@@ -25,6 +28,15 @@ export async function copySparse(from: string, to: string): Promise<void> {
   } finally {
     await source.close();
   }
+}
+
+/**
+ * A host is paused while its disk is copied, and reading through a large hole takes long enough to
+ * cause a failover. GNU cp can seek over holes, which Node cannot. False if that did not work.
+ */
+async function copyBySeeking(from: string, to: string): Promise<boolean> {
+  const { failed } = await execa("cp", ["--sparse=always", "--", from, to], { reject: false });
+  return !failed;
 }
 
 /** Counts the differing 4 KiB blocks. Bytes past the end are zeros, and null is an empty file. */

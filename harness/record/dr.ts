@@ -20,7 +20,7 @@ export interface Promotion {
 
 export interface DrFigures {
   readonly promotions: readonly Promotion[];
-  /** The highest lag of each 250 ms. Percentiles cover the baseline, `max` the whole load. */
+  /** The highest lag of each 250 ms. Percentiles cover the baseline, `max` the first epoch. */
   readonly lagMs: {
     readonly n: number;
     readonly p50: number | null;

@@ -242,8 +242,7 @@ export class Site {
   #expireCommand(): void {
     const patience = WAN_TIMEOUT_MS + 8 * this.#port.config.rttMs;
     if (this.#command === null || this.#port.now() - this.#sourceSeenAt < patience) return;
-    const hint = "use --force to promote this copy without the writes that were not shipped";
-    this.#answer("refused", `the other site is not replicating: ${hint}`);
+    this.#answer("refused", "the other site is not replicating; --force gives up unshipped writes");
   }
 
   #answer(state: "done" | "refused", why: string): void {

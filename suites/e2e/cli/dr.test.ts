@@ -7,6 +7,7 @@ import { json, start, until, up } from "./by-hand.ts";
 
 await t.test("one address serves through a disaster and the failback", async (t) => {
   const { cluster } = await up(t, "tour", "--dr", "20ms");
+  await until(t, "the first copy is complete", /"streaming"/);
   const { address = "", port = 0 } = cluster.clients[0] ?? {};
   const ask = async (command: string): Promise<string> => {
     const client = await openClient({ address, port });

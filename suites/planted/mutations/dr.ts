@@ -19,7 +19,7 @@ export const DR_MUTATIONS: readonly Mutation[] = [
   {
     name: "DR: a planned failover does not wait for the final batch",
     rule: "DR5",
-    only,
+    only: "dr/planned-failover",
     edits: [
       {
         file: "node/core/dr/receiver.ts",

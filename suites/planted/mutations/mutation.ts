@@ -11,7 +11,7 @@ export interface Mutation {
   readonly name: string;
   /** The rules it breaks; see docs/protocol/README.md. */
   readonly rule: string;
-  /** The only profile that reaches the changed code. Default: all of its level, in turns. */
+  /** The profile or scenario to search with. Default: all of its level, in turns. */
   readonly only?: string;
   /** No two of the same place. */
   readonly edits: readonly Edit[];
