@@ -65,7 +65,13 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
     view.vms.length > 0 &&
       section(
         "VMs",
-        factList(view.vms),
+        table(
+          ["VM", "Result"],
+          view.vms.map(({ label, value, tone }) => [
+            label,
+            html`<span class="${tone}">${value}</span>`,
+          ]),
+        ),
         details !== null &&
           note(html`The charts and events below are those of ${details.vm}, which fared worst.
 <code>faultline trace --vm</code> shows another.`),

@@ -160,7 +160,7 @@ await t.test("each state of a host has its letter, with the VM in capitals", (t)
   ];
   const text = renderTrace(trace({}, { events, verdict: null }), whole, PIPE);
   const letters = [...text.matchAll(/^ +\d+ +\d\.\d{3}[ +.\d]* {2}(\S) {2}/gm)].map(([, it]) => it);
-  t.equal(letters.join(""), "O?OJDESUFTRWWHY????Z??xxo", text);
+  t.equal(letters.join(""), "O?OJDESUFTRWWHYPBWMN????Z??xxo", text);
   t.match(text, /! {3}a ended with status 10: A RULE IS BROKEN\n/);
   for (const { letter, meaning } of Object.values(HOST_STATES)) {
     t.ok(TRACE_LEGEND.includes(`${letter} ${meaning}`), `the legend has ${letter}`);
@@ -208,7 +208,7 @@ await t.test("of two VMs the columns show one, and its events are told apart", (
     / VM +vm1; there are vm1, vm2\n[\s\S]* d D - {2}b +q1 \[vm2\] grants gen 1-7/,
   );
   const second = trace({ vm: "vm2", host: "q1" }, { events });
-  t.match(renderTrace(second, whole, PIPE), / s D a {2}\. +q1 \[vm2\] grants gen 1-7 to a\n/);
+  t.match(renderTrace(second, whole, PIPE), / s D a {2}\. +q1 grants gen 1-7 to a\n/);
   t.equal(idsOf(second), "31 26 29", "what the other VM's events say is left out");
   t.end();
 });
