@@ -1,6 +1,6 @@
 /** Finds the programs and client libraries that an adapter needs. */
-import { existsSync } from "node:fs";
-import { delimiter, resolve } from "node:path";
+import { existsSync, realpathSync } from "node:fs";
+import { delimiter, dirname, resolve } from "node:path";
 import { HarnessError } from "../errors.ts";
 import type { StartContext } from "../rig/definition.ts";
 import type { Adapter } from "./adapter.ts";
@@ -10,7 +10,14 @@ type Env = StartContext["env"];
 /** The nodes' PATH. Its entries are absolute, since each node runs in a folder of its own. */
 export function pathOf({ requires }: Adapter, env: Env): string {
   const folders = [...(env["PATH"] ?? "").split(delimiter), ...(requires?.folders?.() ?? [])];
-  return folders.flatMap((folder) => (folder === "" ? [] : resolve(folder))).join(delimiter);
+  const absolute = folders.flatMap((folder) => (folder === "" ? [] : resolve(folder)));
+  // With several versions installed, the tools beside the first program are the matching ones.
+  const [first] = requires?.programs ?? [];
+  const found =
+    first === undefined ? undefined : absolute.map((it) => resolve(it, first)).find(existsSync);
+  return [...(found === undefined ? [] : [dirname(realpathSync(found))]), ...absolute].join(
+    delimiter,
+  );
 }
 
 /** @throws HarnessError SERVER_NOT_FOUND */
