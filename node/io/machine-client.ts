@@ -1,6 +1,6 @@
 /**
- * The machine port of a real host: each machine in a worker thread of its own, which ends with it. One more worker waits with the compiled guest,
- * so that a boot does not wait for a thread to start.
+ * The machine port of a real host. Each machine has a worker thread that ends with it. While there
+ * is no machine, a spare thread waits with the compiled guest, so that a failover need not start one.
  */
 import { Worker } from "node:worker_threads";
 import type { VmBoot } from "../core/identity.ts";
@@ -18,7 +18,7 @@ import {
 import { packEntries, unpackResult } from "./machine-packing.ts";
 
 /** Starting a thread takes tens of milliseconds of a core, which a takeover under way needs more. */
-const SPARE_AFTER_MS = 2_000;
+const SPARE_AFTER_MS = 300;
 /** Parts of a copy given to a thread in one turn, 4 MiB: a message copies them, and a full volume at once would hold up the host for longer than its peer waits. */
 const PARTS_A_TURN = 16;
 
@@ -94,6 +94,7 @@ export function createMachineClient(given: MachineClientOptions): MachineClient 
     running.pausing?.(false);
     endWorker(running.worker);
     running = null;
+    spares.refill();
   }
 
   function replace(vmBoot: VmBoot): Running {
@@ -161,8 +162,10 @@ type Threads = MachineClientOptions &
   };
 
 interface Spares {
-  /** The one that waits, or a new one; another one takes its place a little later. */
+  /** The spare, or else a new thread. */
   take(): Worker;
+  /** Starts a spare soon. None is kept beside a running machine, since it takes several MiB. */
+  refill(): void;
   close(): void;
 }
 
@@ -193,11 +196,15 @@ function keepSpares(first: Worker, options: Threads): Spares {
     take() {
       const worker = spare ?? spawn(options);
       spare = null;
+      if (timer !== null) clearTimeout(timer);
+      timer = null;
+      return worker;
+    },
+    refill() {
       timer ??= setTimeout(() => {
         timer = null;
         if (spare === null) keep(spawn(options));
       }, spareDelayMs());
-      return worker;
     },
     close() {
       if (timer !== null) clearTimeout(timer);
