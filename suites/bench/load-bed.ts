@@ -32,7 +32,7 @@ export async function startLoadBed(
 ): Promise<LoadBed> {
   type Local = typeof import("../../harness/local/start-local.ts");
   const local = pathToFileURL(join(root, "dist/harness/local/start-local.js"));
-  const { GUEST, startLocal } = (await import(local.href)) as Local;
+  const { startLocal } = (await import(local.href)) as Local;
   const runDir = mkdtempSync(join(tmpdir(), `faultline-${program}-`));
   const main = join(root, `dist/suites/bench/${program}.js`);
   const rig = await startLocal(REFERENCE, {
@@ -40,7 +40,7 @@ export async function startLoadBed(
     scenario: "bench",
     env: process.env,
     // The guest never runs, but the hosts compare its hash.
-    guest: join(root, "dist", GUEST),
+    guest: join(root, "dist/node/guests/kv.wasm"),
     commands: { host: [process.execPath, main] },
   });
   const socketOf = (host: string): string => loadSocketOf(join(runDir, `${host}.log`), host);
