@@ -42,7 +42,7 @@ export function ActionScope(props: {
   useLayoutEffect(() => {
     if (outcome === undefined) return;
     const { title, error } = outcome;
-    setToast({ text: `${title}: ${error ?? "done"}`, tone: error === null ? "pass" : "fail" });
+    setToast({ text: `${title}: ${error ?? "OK"}`, tone: error === null ? "pass" : "fail" });
   }, [outcome]);
   useLayoutEffect(() => {
     const timer = setTimeout(() => toast?.tone === "pass" && setToast(null), SUCCESS_SHOWN_MS);

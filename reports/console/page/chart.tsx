@@ -6,7 +6,7 @@ import { ms } from "../../model/format.ts";
 import { CHART_SECONDS, type ChartView } from "../view.ts";
 import { Panel } from "./parts.tsx";
 
-const HEIGHT = 170;
+const HEIGHT = 190;
 const FONT_PIXELS = 11;
 const LABEL_ROWS = 3;
 
