@@ -52,7 +52,7 @@ const PROTOCOL = filesIn("docs/protocol", /\.md$/);
 const SOURCES = ["node", "harness", "chaos", "reports", "suites", ".config"].flatMap((folder) =>
   filesIn(folder, /\.(ts|mjs|yaml)$/),
 );
-const RULE_NUMBER = /\b(?!P50|P9\d)((?:P|T|D|S|LS|SW|HA|LAN)[1-9]\d?)\b/g;
+const RULE_NUMBER = /\b(?!P50|P9\d)((?:P|T|D|S|LS|SW|HA|DR|LAN)[1-9]\d?)\b/g;
 
 await t.test("generated tables are up to date (npm run docs)", (t) => {
   const documents = referenceDocs(process.cwd());
