@@ -28,7 +28,7 @@ for (const pair of PAIRS) {
     const expect = { maxDowntimeMs: 1_000 };
     for (const cut of [
       { way: "in", channels: ["alink", "mgmt", "quorum"] },
-      { way: "out", channels: ["alink", "mgmt", "lan"] },
+      { way: "both", channels: ["alink", "mgmt", "lan"] },
     ]) {
       await passes(t, plan(pair, { steps: [{ ...CUT, ...cut }], expect }), cut.way);
     }
