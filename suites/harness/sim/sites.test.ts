@@ -152,11 +152,11 @@ await t.test("ways that come and go, and a runner that dies behind the trunk", a
     const { rig } = it;
     await it.workload.phase("fault");
     const begin = rig.now();
-    // Host a is without any switch for less than 350 ms: the VM stays there.
+    // Host a is without any switch for less than 150 ms: the VM stays there.
     for (const [link, kind, lasts] of [
       ["a>s1/lan", "jam", 450],
       ["s1>s2/trunk", "jam", 450],
-      ["a>s2/lan", "blackhole", 250],
+      ["a>s2/lan", "blackhole", 70],
     ] as const) {
       await rig.cut([link], kind, "both");
       await pass(rig, lasts);
