@@ -70,7 +70,11 @@ async function serve(server: QueueServer, options: WorkerOptions, place: Place):
     if (isConnected()) server.heartbeat().then(check, (error: unknown) => warn(String(error)));
   }
   // Without the server, ranges cannot be handed back. Their locks expire instead.
-  await server.reply(worker.close(!isConnected())).finally(() => threads.close());
+  try {
+    await server.reply(worker.close(!isConnected()));
+  } finally {
+    await threads.close();
+  }
 }
 
 function refusalOf(members: readonly Member[], own: string): string | null {

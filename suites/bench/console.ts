@@ -43,11 +43,15 @@ export function consoleRows(bench: Bench): Promise<readonly Row[]> {
     const { signal } = new AbortController();
     const host = { cwd, env: process.env, signal, onProgress: bench.say, onError: bench.say };
     const browser = await launchBrowser();
-    await withCluster(CLUSTER, host, async (service) => {
-      const page = await browser.newPage();
-      const stop = await startConsole(service, 0);
-      rows.push(...(await measure(service, page, bench).finally(stop)));
-    }).finally(() => browser.close());
+    try {
+      await withCluster(CLUSTER, host, async (service) => {
+        const page = await browser.newPage();
+        const stop = await startConsole(service, 0);
+        rows.push(...(await measure(service, page, bench).finally(stop)));
+      });
+    } finally {
+      await browser.close();
+    }
     return rows;
   });
 }

@@ -27,11 +27,12 @@ export function queueOverhead(bench: Bench): Promise<readonly Row[]> {
         const local = await timed(`--jobs ${jobs}`);
         // A new worker each time, so that both sides start with a cold JIT.
         const worker = faultline(`worker --queue ${redis.url} --jobs ${jobs}`, cwd);
-        await worker.prints(/worker of build/);
-        rounds.push({
-          local,
-          queued: await timed(`--queue ${redis.url}`).finally(() => worker.stop()),
-        });
+        try {
+          await worker.prints(/worker of build/);
+          rounds.push({ local, queued: await timed(`--queue ${redis.url}`) });
+        } finally {
+          await worker.stop();
+        }
       }
     } finally {
       await redis.stop();

@@ -48,7 +48,8 @@ await t.test(
     t.match(await worker().prints(/running .*\n/), "seeds 1..1", "the range was handed back");
     await redis.stop();
     const empty = await startRedis(cwd, { port: redis.port, password: "s3cret/@" });
-    t.match(await campaign.ended.finally(() => empty.stop()), { exitCode: 0, stdout: /4 of 4/ });
+    t.teardown(() => empty.stop());
+    t.match(await campaign.ended, { exitCode: 0, stdout: /4 of 4/ });
   },
 );
 
