@@ -143,7 +143,8 @@ function commandOf({ operator, keep, damaged, level }: OperatorStep, rig: Rig): 
     case "drain":
     case "undrain":
       return { op: operator };
-    default:
+    case "dr-failover":
+    case "dr-failback":
       return unsupported(operator);
   }
 }

@@ -3,7 +3,7 @@ import { HarnessError } from "../../harness/errors.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { drStatusOf } from "../../harness/rig/dr-status.ts";
 import type { RigWith } from "../../harness/rig/rig.ts";
-import type { DrCommand } from "../../node/core/dr/messages.ts";
+import type { DrCommand } from "../../node/core/dr/contract/messages.ts";
 import type { ActiveFault } from "../faults/fault.ts";
 import { resolvePromoted } from "../faults/lose-site.ts";
 

@@ -1,6 +1,7 @@
 /** What a recovery site adds to a pair's cluster, on every bed. */
+
+import type { DrConfig } from "../../node/core/dr/contract/messages.ts";
 import { DR_VOLUME, drVolumeBlocks, GUEST_VOLUME } from "../../node/core/dr/copy.ts";
-import type { DrConfig } from "../../node/core/dr/messages.ts";
 import type { VolumeShape } from "../../node/core/machine/entry.ts";
 import { RECOVERY_HOST } from "../record/dr.ts";
 import type { ClusterSpec } from "./spec.ts";

@@ -32,8 +32,11 @@ export function createHostDisk(world: World, options: Options): HostDisk {
   const probed = (error: string | null): void => tell({ kind: "disk-probed", error });
   const probe = (): void => {
     options.reopen();
-    const failure = attemptRead(() => void store.touch());
-    if (failure === undefined) disk.flush(probed);
+    const failure = attemptRead(() => {
+      store.touch();
+      return null;
+    });
+    if (failure === null) disk.flush(probed);
     else probed(failure.failed);
   };
   const reload = (): void =>

@@ -1,5 +1,5 @@
 /** The simulated WAN between a host of the pair and the recovery host. */
-import type { WanEffect, WanFrame } from "../../node/core/dr/messages.ts";
+import type { WanEffect, WanFrame } from "../../node/core/dr/contract/messages.ts";
 import { encodeDr, parseWanFrame } from "../../node/wire/dr.ts";
 import type { Hearer } from "./host-ends.ts";
 import type { AnyLink, LinkEnd, SimLink } from "./link.ts";

@@ -59,7 +59,11 @@ export async function openHostDisk(device: FileDevice, owner: DiskOwner): Promis
   if ("error" in loaded) throw new EndProcess("diskFailed", loaded.error);
   return createHostDisk(device, store, {
     contents: loaded.contents,
-    reopen: async () => attempt(() => void device.reopen()) ?? load(device, store, owner),
+    reopen: async () =>
+      attempt(() => {
+        device.reopen();
+        return null;
+      }) ?? load(device, store, owner),
   });
 }
 

@@ -49,7 +49,8 @@ export class HostHardware {
     const isDiskChanged = !isDeepStrictEqual(faults.disk, this.#faults.disk);
     this.#faults = faults;
     this.#report();
-    this.#timer ??= setInterval(() => this.#report(), REPORT_EVERY_MS).unref();
+    if (this.#timer === null)
+      this.#timer = setInterval(() => this.#report(), REPORT_EVERY_MS).unref();
     this.clock.set(faults.clock, monotonicMs());
     if (!isDiskChanged) return;
     this.#isProofDue = true;

@@ -1,5 +1,5 @@
 /** A host's WAN connections: the hosts of the pair dial, and the recovery host listens. */
-import type { WanEffect, WanEvent } from "../core/dr/messages.ts";
+import type { WanEffect, WanEvent } from "../core/dr/contract/messages.ts";
 import type { WanFile } from "../ports/process-file.ts";
 import { encodeDr, parseWanFrame } from "../wire/dr.ts";
 import { PEER_FRAME_BYTES_MAX } from "../wire/envelope.ts";

@@ -2,6 +2,8 @@
  * The machine's part of disaster recovery. With a DR volume, the guest has power only while the
  * site record says `active`. That state is derived from the volume, so machine copies carry it.
  */
+
+import type { CopyReply, CopyRequest } from "../core/dr/contract/messages.ts";
 import {
   type CopyDevice,
   DR_VOLUME,
@@ -10,7 +12,6 @@ import {
   recoverCopy,
   serveCopy,
 } from "../core/dr/copy.ts";
-import type { CopyReply, CopyRequest } from "../core/dr/messages.ts";
 import type { Entry, MachineResult } from "../core/machine/entry.ts";
 import type { Devices } from "./guest-imports.ts";
 

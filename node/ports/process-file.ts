@@ -2,7 +2,7 @@
  * The file that a bed writes for each process: every address and name it needs. A process computes no address. JSON, mode 0600.
  */
 
-import type { DrConfig } from "../core/dr/messages.ts";
+import type { DrConfig } from "../core/dr/contract/messages.ts";
 import type { HostId, ServiceId, VmId } from "../core/identity.ts";
 import type { VolumeShape } from "../core/machine/entry.ts";
 import type { SwitchId } from "../core/pair/contract/contract.ts";

@@ -6,7 +6,7 @@ import {
   RANGE_BLOCKS,
   type SiteRecord,
   type WanFrame,
-} from "../core/dr/messages.ts";
+} from "../core/dr/contract/messages.ts";
 import { encodeBlockMessage, parseBlockMessage } from "./block-message.ts";
 import {
   type Checks,

@@ -43,7 +43,11 @@ async function withCluster(
   const api = pathToFileURL(createRequire(join(build.root, "package.json")).resolve("faultline"));
   const { startCluster } = (await import(api.href)) as Api;
   const cluster = await startCluster({ level, seed: 1, out: build.out });
-  return measure(cluster).finally(() => cluster.close());
+  try {
+    return await measure(cluster);
+  } finally {
+    await cluster.close();
+  }
 }
 
 /** Operations a second, after a warm-up of the same length. */

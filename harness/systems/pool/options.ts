@@ -18,7 +18,7 @@ import { vmNamesOf } from "../../rig/vms.ts";
 
 export const PAGES_PER_MIB = 16;
 const PAIR_ONLY = /^(lease|quorumSite|quorumRtt|hardware|policy|dr)$/;
-const HOST_NAMES = [..."abcdefghijklmnop"];
+const HOST_NAMES = "abcdefghijklmnop".split("");
 
 const vmSchema = v.strictObject({
   /** Default: the topology's `memoryPages`. */

@@ -7,7 +7,14 @@
 import { sumOfBlock, sumOfWords } from "../block-sum.ts";
 import { invariant } from "../invariant.ts";
 import { BLOCK_SIZE, type Lba, SECTOR_SIZE } from "../units.ts";
-import type { Block, CopyReply, CopyRequest, Origin, SiteRecord, Sums } from "./messages.ts";
+import type {
+  Block,
+  CopyReply,
+  CopyRequest,
+  Origin,
+  SiteRecord,
+  Sums,
+} from "./contract/messages.ts";
 
 export const GUEST_VOLUME = 0;
 export const DR_VOLUME = 1;

@@ -1,5 +1,5 @@
 import type { Instant } from "../units.ts";
-import type { LagReport } from "./messages.ts";
+import type { LagReport } from "./contract/messages.ts";
 
 /** A point in the guest's writes that was sent as a commit. */
 export interface Cut {

@@ -1,5 +1,5 @@
 import type { Instant, Lba } from "../units.ts";
-import type { CopyReply, CopyRequest, DrCommand, DrConfig, DrNote } from "./messages.ts";
+import type { CopyReply, CopyRequest, DrCommand, DrConfig, DrNote } from "./contract/messages.ts";
 
 type SiteNote =
   | DrNote

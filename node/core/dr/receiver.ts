@@ -6,7 +6,7 @@ import {
   RANGE_BLOCKS,
   type SiteRecord,
   type WanMessage,
-} from "./messages.ts";
+} from "./contract/messages.ts";
 import type { SitePort } from "./port.ts";
 
 export class Receiver {

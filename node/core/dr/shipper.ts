@@ -3,8 +3,14 @@
  * the guest's writes in batches. The guest never waits for it.
  */
 import { type Instant, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
+import {
+  type BatchEnd,
+  type Block,
+  RANGE_BLOCKS,
+  type Sums,
+  type WanMessage,
+} from "./contract/messages.ts";
 import type { Cut, LagMeter } from "./lag.ts";
-import { type BatchEnd, type Block, RANGE_BLOCKS, type Sums, type WanMessage } from "./messages.ts";
 import type { SitePort } from "./port.ts";
 
 /** Writes to one block within this period are sent once. */

@@ -3,7 +3,6 @@
  * direction. One instance lives for as long as the site's machine runs on one host.
  */
 import type { Instant } from "../units.ts";
-import { LagMeter } from "./lag.ts";
 import type {
   Assignment,
   Block,
@@ -11,7 +10,8 @@ import type {
   DrCommand,
   SiteRecord,
   WanMessage,
-} from "./messages.ts";
+} from "./contract/messages.ts";
+import { LagMeter } from "./lag.ts";
 import type { SitePort } from "./port.ts";
 import { Receiver } from "./receiver.ts";
 import { Shipper } from "./shipper.ts";
@@ -127,7 +127,7 @@ export class Site {
     else if (record.role !== "replica") this.#ship(record);
     else if (record.hasUnshipped) this.#saveUnshipped(record);
     else this.#receive(record);
-    if (!this.#isChanging) this.#expireCommand();
+    this.#expireCommand();
   }
 
   #promote(after: number, isForced: boolean): void {
@@ -240,6 +240,7 @@ export class Site {
   }
 
   #expireCommand(): void {
+    if (this.#isChanging) return;
     const patience = WAN_TIMEOUT_MS + 8 * this.#port.config.rttMs;
     if (this.#command === null || this.#port.now() - this.#sourceSeenAt < patience) return;
     this.#answer("refused", "the other site is not replicating; --force gives up unshipped writes");

@@ -3,7 +3,7 @@
  * is the only way to end that session, so no frame of an old session reaches a new one.
  */
 import type { Instant, Milliseconds } from "../units.ts";
-import type { SiteRecord, WanEffect, WanEvent, WanMessage } from "./messages.ts";
+import type { SiteRecord, WanEffect, WanEvent, WanMessage } from "./contract/messages.ts";
 
 const HEARTBEAT_MS = 200;
 /** A connection that is silent for this long is closed, which frees whatever is queued on it. */

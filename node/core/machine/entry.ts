@@ -3,7 +3,7 @@
  * the simulator, and (at Level 3) one on each host are driven alike: equal entries give equal results.
  */
 
-import type { CopyReply, CopyRequest } from "../dr/messages.ts";
+import type { CopyReply, CopyRequest } from "../dr/contract/messages.ts";
 import type { VmBoot, VolumeId } from "../identity.ts";
 import type { Lba } from "../units.ts";
 

@@ -6,8 +6,8 @@
 import { sameBoot, type VmBoot } from "../../identity.ts";
 import type { HostConfig, HostEffect, HostEvent } from "../../pair/contract/contract.ts";
 import type { HostCore } from "../../pair/host/host.ts";
+import type { DrCommand, DrConfig, WanEvent } from "../contract/messages.ts";
 import { GUEST_VOLUME } from "../copy.ts";
-import type { DrCommand, DrConfig, WanEvent } from "../messages.ts";
 import type { SitePort } from "../port.ts";
 import { Site } from "../site.ts";
 import { Wan } from "../wan.ts";

@@ -1,5 +1,5 @@
 import type { Entry, EntryPayload, MachineResult } from "../../machine/entry.ts";
-import type { CopyReply, CopyRequest } from "../messages.ts";
+import type { CopyReply, CopyRequest } from "../contract/messages.ts";
 
 type OnReply = (reply: CopyReply) => void;
 

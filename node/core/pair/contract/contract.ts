@@ -6,7 +6,13 @@
 import type { Reservations } from "../../admission/reservations.ts";
 import type { DiskContents, DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { Page } from "../../disk/page.ts";
-import type { DrCommand, DrConfig, DrNote, WanEffect, WanEvent } from "../../dr/messages.ts";
+import type {
+  DrCommand,
+  DrConfig,
+  DrNote,
+  WanEffect,
+  WanEvent,
+} from "../../dr/contract/messages.ts";
 import type {
   HostId,
   RandomId,

@@ -68,7 +68,7 @@ function diskProblem({ disk, mirror, policy }: HostState): Problem | null {
 }
 
 function redundancyProblem(host: HostState): Problem | null {
-  const { peer } = host.config;
+  const peer = `host ${host.config.peer}`;
   const { barred, backOff } = host.eligibility;
   if (backOff.until === Number.POSITIVE_INFINITY)
     return failed("needs-operator", "the guest reached its crash limit here");

@@ -2,7 +2,7 @@
 
 import type { DiskOp } from "../../disk/ops.ts";
 import { type Page, succeed } from "../../disk/page.ts";
-import type { DrCommand } from "../../dr/messages.ts";
+import type { DrCommand } from "../../dr/contract/messages.ts";
 import { type Generation, sameGeneration } from "../../identity.ts";
 import { drawId } from "../../vm/host.ts";
 import { cancelClaim, nextGeneration, numberedAbove } from "../authority/claims.ts";

@@ -1,8 +1,8 @@
 /** Two sites on in-memory disks, joined by a link that the test controls. */
 import type { Random } from "../../../../harness/workload/forked-random.ts";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
+import type { DrConfig, WanEffect } from "../../../../node/core/dr/contract/messages.ts";
 import { type CopyDevice, readRecord, serveCopy } from "../../../../node/core/dr/copy.ts";
-import type { DrConfig, WanEffect } from "../../../../node/core/dr/messages.ts";
 import type { SitePort } from "../../../../node/core/dr/port.ts";
 import { Site } from "../../../../node/core/dr/site.ts";
 import { Wan } from "../../../../node/core/dr/wan.ts";

@@ -84,7 +84,11 @@ await t.test("the number of tolerated failures is exact", async (t) => {
     }),
     RUNS,
   );
-  t.same([...seen].sort(), [-1, 0, 1, 2, 3, 4], "the sample covers every result");
+  t.same(
+    [...seen].sort((a, b) => a - b),
+    [-1, 0, 1, 2, 3, 4],
+    "the sample covers every result",
+  );
 });
 
 await t.test("after any failure, exactly the VMs that fit by priority restart", async (t) => {

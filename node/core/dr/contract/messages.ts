@@ -1,5 +1,5 @@
 /** The data types of disaster recovery (docs/protocol/disaster-recovery.md). */
-import type { Lba, Milliseconds } from "../units.ts";
+import type { Lba, Milliseconds } from "../../units.ts";
 
 export interface DrConfig {
   readonly site: "primary" | "recovery";
