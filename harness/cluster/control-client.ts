@@ -1,4 +1,5 @@
-import { HarnessError, type HarnessErrorCode } from "../errors.ts";
+import { HarnessError, type HarnessErrorCode, messageOf } from "../errors.ts";
+import { fetchText } from "../process/fetch-text.ts";
 import type { ClusterFile } from "./cluster-file.ts";
 import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./control.ts";
 
@@ -11,22 +12,20 @@ const ANSWER_WITHIN_MS = 30_000;
  */
 export async function askCluster(cluster: ClusterFile, asked: ControlRequest): Promise<unknown> {
   const { address, port } = cluster.control;
-  const signal = AbortSignal.timeout(ANSWER_WITHIN_MS);
   let answer: ControlAnswer;
   try {
-    const response = await fetch(`http://${address}:${port}/`, {
+    const init = {
       method: "POST",
       headers: { [SECRET_HEADER]: cluster.secret, connection: "close" },
       body: JSON.stringify(asked),
-      signal,
-    });
+    };
+    const { text } = await fetchText(`http://${address}:${port}/`, init, ANSWER_WITHIN_MS);
     // The other end is this program.
-    answer = (await response.json()) as ControlAnswer;
+    answer = JSON.parse(text) as ControlAnswer;
   } catch (cause: unknown) {
-    const why = signal.aborted ? `no answer within ${ANSWER_WITHIN_MS} ms` : reasonOf(cause);
     throw new HarnessError(
       "CLUSTER_LOST",
-      `cluster ${cluster.name} at ${address}:${port}: ${why}`,
+      `cluster ${cluster.name} at ${address}:${port}: ${messageOf(cause)}`,
       {
         hint: "Look at the terminal in which faultline up runs.",
         cause,
@@ -36,9 +35,4 @@ export async function askCluster(cluster: ClusterFile, asked: ControlRequest): P
   if (answer.ok) return answer.value;
   // Its codes are this program's.
   throw new HarnessError(answer.code as HarnessErrorCode, answer.message, { hint: answer.hint });
-}
-
-function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? error.cause.message : error.message;
 }

@@ -1,5 +1,6 @@
 import { HttpClient } from "toxiproxy-node-client/dist/HttpClient.js";
 import { HarnessError, messageOf } from "../errors.ts";
+import { fetchText } from "../process/fetch-text.ts";
 
 /** Longest that a call may take. The server answers within milliseconds; a removed toxic may wait up to 5 s for a blocked writer. */
 const CALL_DEADLINE_MS = 8_000;
@@ -70,30 +71,14 @@ async function call(
   { method, url, body }: { readonly method: string; readonly url: string; readonly body: unknown },
   deadlineMs: number,
 ): Promise<string> {
-  const signal = AbortSignal.timeout(deadlineMs);
-  const init: RequestInit = { method, signal };
+  const init: RequestInit = { method };
   if (body !== undefined) {
     init.body = JSON.stringify(body);
     init.headers = { "content-type": "application/json" };
   }
-  let status: number;
-  let text: string;
-  try {
-    const response = await fetch(url, init);
-    status = response.status;
-    text = await response.text();
-  } catch (cause: unknown) {
-    const why = signal.aborted ? `no answer within ${deadlineMs} ms` : reasonOf(cause);
-    throw new Error(why, { cause });
-  }
+  const { status, text } = await fetchText(url, init, deadlineMs);
   if (status >= 400) throw new Error(`status ${status}: ${text.trim().slice(0, 500)}`);
   return text;
-}
-
-/** `fetch` says only "fetch failed"; what happened is its cause. */
-function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? error.cause.message : error.message;
 }
 
 /** The shape of an answer is the client's claim, checked where this project reads it. */
