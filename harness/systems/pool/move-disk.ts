@@ -5,6 +5,7 @@ import {
   fsyncSync,
   mkdtempSync,
   openSync,
+  readdirSync,
   renameSync,
   rmSync,
   writeSync,
@@ -36,13 +37,14 @@ interface Copy {
  * durable before any old file is touched.
  *
  * @returns the subfolder that now holds the old files
- * @throws HarnessError BAD_DISK if no intact, current copy exists
+ * @throws HarnessError BAD_DISK if no intact, current copy exists, or the folder holds other VMs
  */
 export function moveDisk(
   folder: string,
   level: number,
   spec: Pick<ClusterSpec, "preferred" | "volumeBlocks">,
 ): string {
+  refuseOtherVms(folder);
   const pathOf = (host: string): string => join(folder, `${host}.disk`);
   const [sources, target] = level === 1 ? [["a", "b"], STORAGE] : [[STORAGE], spec.preferred];
   const cluster = storedClusterId(sources.map(pathOf)) ?? "";
@@ -68,6 +70,15 @@ export function moveDisk(
   } finally {
     rmSync(draft, { force: true });
   }
+}
+
+/** A disk left in the old layout would be ignored, and its VM would next start empty. */
+function refuseOtherVms(folder: string): void {
+  const other = readdirSync(folder).find((name) => /^([ab]|storage)\.vm\d+\.disk$/.test(name));
+  if (other === undefined) return;
+  throw new HarnessError("BAD_DISK", `${join(folder, other)} holds another VM`, {
+    hint: "Nothing was changed. Use a data folder with one VM.",
+  });
 }
 
 function readCopy(path: string, identity: DiskIdentity): Copy {

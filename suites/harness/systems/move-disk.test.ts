@@ -68,3 +68,10 @@ await t.test("a corrupt copy is replaced by its mirror, but never by a stale one
   moveDisk(folder, 1, SPEC);
   t.equal(firstByte(folder, "storage"), 5);
 });
+
+await t.test("the disk of a VM that was not started is not left behind", async (t) => {
+  const folder = t.testdir({ "storage.vm2.disk": "" });
+  writeCopy(folder, "storage", "inconsistent", 1);
+  t.throws(() => moveDisk(folder, 2, SPEC), /storage\.vm2\.disk holds another VM/);
+  t.same(readdirSync(folder).sort(), ["storage.disk", "storage.vm2.disk"]);
+});
