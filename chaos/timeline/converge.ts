@@ -115,9 +115,12 @@ async function untilResolved(
       if (!(await rig.waitFor(() => !isWhole(), rig.now() + holdUs))) return rig.now();
       continue;
     }
-    const keep = pick(plan.seed + (isStill() ? Math.floor(told / hosts.length) : 0));
+    if (rig.now() >= deadline) return null;
+ // With the other copy in quarantine, a restarted host is the only choice left.
+ const damaged = isStill() && rig.hosts().some(({ right }) => right === "none");
+ const keep = pick(plan.seed + (isStill() ? Math.floor(told / hosts.length) : 0));
     rig.report(ASKED, { op: "resolve", on: pick(told), keep });
-    await rig.operator(pick(told), { op: "resolve", keep, damaged: false });
+    await rig.operator(pick(told), { op: "resolve", keep, damaged });
     told += 1;
     await rig.waitFor(isWhole, Math.min(deadline, rig.now() + OBEYED_US));
   }
