@@ -6,6 +6,8 @@ const files = process.argv.splice(2);
 const { default: t } = await import("tap");
 
 for (const file of files) {
+  // The timeout applies to each file.
+  t.setTimeout(1_000 * Number(process.env.TAP_TIMEOUT ?? 30));
   const before = t.count;
   t.comment(file);
   await import(pathToFileURL(file).href).catch((error) => t.error(error, `${file} threw`));

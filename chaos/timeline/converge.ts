@@ -116,9 +116,9 @@ async function untilResolved(
       continue;
     }
     if (rig.now() >= deadline) return null;
- // With the other copy in quarantine, a restarted host is the only choice left.
- const damaged = isStill() && rig.hosts().some(({ right }) => right === "none");
- const keep = pick(plan.seed + (isStill() ? Math.floor(told / hosts.length) : 0));
+    // With the other copy in quarantine, a restarted host is the only choice left.
+    const damaged = isStill() && rig.hosts().some(({ right }) => right === "none");
+    const keep = pick(plan.seed + (isStill() ? Math.floor(told / hosts.length) : 0));
     rig.report(ASKED, { op: "resolve", on: pick(told), keep });
     await rig.operator(pick(told), { op: "resolve", keep, damaged });
     told += 1;

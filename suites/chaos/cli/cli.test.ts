@@ -330,7 +330,7 @@ await t.test("a shell completes the command, also behind npx", async (t) => {
   };
   t.equal(await completed("faultline run --see"), "--seed --seeds");
   t.equal(await completed("npx faultline run --see"), "--seed --seeds");
-  t.equal(await completed("npx faultline comp"), "completion");
+  t.equal(await completed("npx faultline compl"), "completion");
   t.equal(await completed("npx fau"), "faultline");
   const own = "mine() { COMPREPLY=(mine); }; complete -F mine npx";
   t.equal(await completed("npx fau", own), "mine", "one that was there stays");

@@ -228,7 +228,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/switch/host-stream.ts",
-        find: "      const bytes = frame.bytes.subarray(overlap);\n",
+        find: "      const bytes = overlap === 0 ? frame.bytes : frame.bytes.subarray(overlap);\n",
         replace: "      const { bytes } = frame;\n",
       },
       {

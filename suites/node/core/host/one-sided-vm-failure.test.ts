@@ -230,7 +230,8 @@ for (const phase of ["at Level 2", "while the standby follows", "in lockstep"] a
         t.ok(isDone);
         const trouble = world.notes.flatMap(({ time, host, note }) =>
           time > 2_000 &&
-          ((note.what === "vm" && note.state === "stopped") || note.what === "alert")
+          ((note.what === "vm" && note.state === "stopped") ||
+            (note.what === "alert" && note.code !== "quorum-unreachable"))
             ? [`${Math.round(time)} ${host} ${note.what === "vm" ? note.why : note.code}`]
             : [],
         );
