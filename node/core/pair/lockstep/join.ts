@@ -243,8 +243,9 @@ function sendParts(
   vm: RunningVm,
   lock: ActiveLockstep,
 ): void {
-  // Clients may be waiting for a migration, so the resync rate does not apply to it.
-  const rateKBps = host.move.handover === null ? host.policy.resyncKBps : 0;
+  // A migration ignores the resync rate: clients may be waiting, and a redirected VM would reboot.
+  const isMigration = host.move.handover !== null || isOverPeer(host);
+  const rateKBps = isMigration ? 0 : host.policy.resyncKBps;
   while (lock.unsent !== null) {
     const inFlight = lock.partsOut.reduce((sum, { bytes }) => sum + bytes, 0);
     const size = lock.pacer.allowance(inFlight, WINDOW_MAX, host.now);

@@ -38,6 +38,12 @@ for (const [level, on, fault, resync] of [
   });
 }
 
+await t.test("a low resyncKBps does not reboot the VM when its disk returns", async (t) => {
+  const topology = { policy: { resyncKBps: 20 } };
+  const { problems } = await run([broken("a", { forMs: 300 })], { topology, expect: UNNOTICED });
+  t.same(problems, []);
+});
+
 await t.test("a disk below slowDiskMs stays in service", async (t) => {
   const topology = { policy: { slowDiskMs: 300 } };
   const { problems, named } = await run([broken("b", { how: "slow", slowMs: 110 })], { topology });
