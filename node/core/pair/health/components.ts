@@ -67,11 +67,18 @@ function diskProblem({ disk, mirror, policy }: HostState): Problem | null {
   return mirror.rotten.size > 0 ? degraded("corrupt-blocks", "the disk has corrupt blocks") : null;
 }
 
+/** A pair configured without a quorum service is pre-elected by design. */
+function hasLostQuorum(host: HostState): boolean {
+  const { derived, services, session } = host;
+  if (derived !== "pre-elected" || services.length === 0 || session.kind !== "open") return false;
+  return !seenServices(host).some((id) => session.peerSeen.includes(id));
+}
+
 function redundancyProblem(host: HostState): Problem | null {
   const peer = `host ${host.config.peer}`;
   const { barred, backOff } = host.eligibility;
   if (backOff.until === Number.POSITIVE_INFINITY)
-    return failed("needs-operator", "the guest reached its crash limit here");
+    return failed("needs-operator", "the guest reached its crash limit here: restart this host");
   if (barred !== null) {
     const code =
       host.handshake.needsOperator && host.disk.isGood ? "needs-operator" : "not-redundant";
@@ -83,6 +90,8 @@ function redundancyProblem(host: HostState): Problem | null {
     case "duplex":
     case "pre-elected":
     case "joining":
+      if (hasLostQuorum(host))
+        return degraded("not-redundant", "only the elected host could continue standalone");
       return isAtLevel(host)
         ? null
         : degraded("not-in-lockstep", "protected at Level 2: a failover would reboot the VM");

@@ -31,7 +31,7 @@ await t.test("a failed link of an idle pair is named within 2 s, and clears", as
   for (const [link, expected] of [
     ["a>b/alink1", ["a alink1"]],
     ["b>s1/lan", ["b nic"]],
-    ["b>q1/quorum", ["b q1"]],
+    ["b>q1/quorum", ["a redundancy", "b q1", "b redundancy"]],
   ] as const) {
     for (const direction of ["forward", "backward"] as const) {
       await rig.cut([link], "blackhole", direction);
