@@ -57,6 +57,7 @@ export function summarizeCampaign(
     readonly requireMarks: boolean;
     /** The coverage of a shard is checked by `merge`, over all shards. */
     readonly isShard?: boolean;
+    readonly isInterrupted?: boolean;
   },
 ): CampaignSummary {
   const { profile, level, commit, first, last, next, done, failures } = state;
@@ -68,7 +69,7 @@ export function summarizeCampaign(
   const mustReachAll = by.isShard !== true && needsFullCoverage(state, by.requireMarks);
   const isUncovered = mustReachAll && marksMissed.length > 0;
   const [failed, broken, unknown] = [of("fail"), of("broken"), of("unknown")];
-  const isUnknown = unknown.length > 0 || isUncovered || done === 0;
+  const isUnknown = unknown.length > 0 || isUncovered || done === 0 || by.isInterrupted === true;
   return {
     schema: RECORD_SCHEMA,
     verdict:

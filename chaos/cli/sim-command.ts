@@ -83,11 +83,18 @@ export async function simCommand(options: SimCommandOptions, shell: Shell): Prom
   }
   const state = campaign.state();
   const isShard = shard !== undefined;
-  const own = summarizeCampaign(state, { listed: listedMarks(level), jobs, requireMarks, isShard });
+  const isInterrupted = shell.signal.aborted;
+  const own = summarizeCampaign(state, {
+    listed: listedMarks(level),
+    jobs,
+    requireMarks,
+    isShard,
+    isInterrupted,
+  });
   const text = `${json ? canonicalJson(own, 2) : renderCampaign(own, shell.outScreen)}\n`;
   // The JSON of a shard is its summary, which `merge` can read.
   const output = { files, json, text: json && isShard ? undefined : text };
-  return publish(summaryOf(state, options, shell.signal.aborted), output, shell);
+  return publish(summaryOf(state, options, isInterrupted), output, shell);
 }
 
 function summaryOf(

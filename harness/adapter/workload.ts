@@ -72,9 +72,12 @@ export class RegisterLoad implements Workload {
     return this.#recorder.inFlightWrites();
   }
 
+  /** Each reply renews the time until `deadline`, since the keys grow with the length of the run. */
   async finish(deadline: Micros): Promise<void> {
     const { probe, now } = this.#options;
     const isOpen = (): boolean => this.#stage !== "closed";
+    const patienceUs = deadline - now();
+    let giveUpAt = deadline;
     this.#stage = "read-back";
     await this.#recorder.idle();
     if (isOpen()) this.#recorder.phase("final-reads");
@@ -83,9 +86,11 @@ export class RegisterLoad implements Workload {
       for (const key of keys) {
         // Past the deadline each key is still recorded as unanswered, so that durability is unknown.
         while (isOpen()) {
-          const isLate = now() > deadline;
+          const isLate = now() > giveUpAt;
           const read = { f: "read", key, value: null, role: "readback" } as const;
-          if ((await this.#invoke(read, isLate ? null : probe)) === "ok" || isLate) break;
+          const isRead = (await this.#invoke(read, isLate ? null : probe)) === "ok";
+          if (isRead) giveUpAt = now() + patienceUs;
+          if (isRead || isLate) break;
           await pause(RETRY_MS);
         }
       }

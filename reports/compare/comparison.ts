@@ -1,5 +1,4 @@
 /** The result of `faultline compare`, and the table that all its formats show. */
-import { percentile } from "../../harness/check/stats.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import { downtimeMs } from "../ci/figures.ts";
 import { counted, whole } from "../model/format.ts";
@@ -37,6 +36,8 @@ export interface SystemComparison {
   readonly schema: 1;
   readonly fault: string;
   readonly on: string;
+  /** Absent if the fault was never healed. */
+  readonly forMs?: number;
   readonly bed: string;
   readonly rttMs: number;
   readonly writesPerSecond: number;
@@ -78,14 +79,30 @@ export function valuesOf({ samples }: ComparedSystem, key: Measure): readonly nu
   );
 }
 
+/** Averages the middle two of an even count. The nearest rank would report the better of two runs. */
+export function medianOf(values: readonly number[]): number | null {
+  const sorted = [...values].sort((left, right) => left - right);
+  const middle = (sorted.length - 1) / 2;
+  const [low, high] = [sorted[Math.floor(middle)], sorted[Math.ceil(middle)]];
+  return low === undefined || high === undefined ? null : (low + high) / 2;
+}
+
 export function figure(value: number | null, key: Measure): string {
   if (value === null) return "unknown";
   if (value === Infinity) return "no end";
   return key === "writeP50Ms" && value < 100 ? value.toFixed(1) : whole(value);
 }
 
-export function titleOf({ fault, on, bed, rttMs, writesPerSecond }: SystemComparison): string {
-  return `${fault} of ${on}, bed ${bed}, ${rttMs} ms round trip, ${whole(writesPerSecond)} writes/s`;
+export function titleOf({
+  fault,
+  on,
+  forMs,
+  bed,
+  rttMs,
+  writesPerSecond,
+}: SystemComparison): string {
+  const duration = forMs === undefined ? "" : ` for ${whole(forMs)} ms`;
+  return `${fault} of ${on}${duration}, bed ${bed}, ${rttMs} ms round trip, ${whole(writesPerSecond)} writes/s`;
 }
 
 export function labelOf({ name, hasOwnFault }: ComparedSystem): string {
@@ -101,7 +118,7 @@ export function tableOf({ systems }: SystemComparison): readonly (readonly strin
       const [low, high] = [Math.min(...values), Math.max(...values)].map((it) => figure(it, key));
       const spread = low === high ? "" : ` (${low} to ${high})`;
       const count = values.length < system.samples.length ? ` n=${values.length}` : "";
-      return figure(percentile(values, 0.5), key) + spread + count;
+      return figure(medianOf(values), key) + spread + count;
     });
     return [labelOf(system), String(system.samples.length), ...cells];
   });

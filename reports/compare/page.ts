@@ -1,6 +1,5 @@
 /** A comparison as an SVG chart and as an HTML page. Bars are medians, and dots are runs. */
 import * as Plot from "@observablehq/plot";
-import { percentile } from "../../harness/check/stats.ts";
 import { plainText } from "../ci/escape.ts";
 import { chart, svg } from "../html/chart.ts";
 import { page } from "../html/page.ts";
@@ -11,6 +10,7 @@ import {
   LEGEND,
   labelOf,
   MEASURES,
+  medianOf,
   type SystemComparison,
   settingsOf,
   tableOf,
@@ -59,7 +59,7 @@ function panel(
 ): Plot.PlotOptions {
   const rows = comparison.systems.map((system) => {
     const values = valuesOf(system, key);
-    const median = percentile(values, 0.5);
+    const median = medianOf(values);
     return { name: plainText(labelOf(system)), values, median, text: figure(median, key) };
   });
   const runs = rows.flatMap(({ name, values }) =>

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { Pool } from "pg";
 import type { Adapter, AdapterNode, NodeClient } from "../../adapter/adapter.ts";
 import { missingLibrary } from "../../adapter/programs.ts";
+import { Backlog, NotSent } from "./backlog.ts";
 import { Failover } from "./failover.ts";
 
 const PORT = 7_482;
@@ -50,6 +51,7 @@ export const postgres: Adapter = {
         query_timeout: timeoutMs,
       }).on("error", () => undefined);
     const failover = new Failover(cluster, dial);
+    const backlog = new Backlog();
     return {
       command(node) {
         releaseLocks(node);
@@ -57,8 +59,12 @@ export const postgres: Adapter = {
         if (failover.takeStale(node)) renameSync(join(node.dir, "data"), join(node.dir, "new"));
         return ["sh", "-ec", scriptOf(node, failover.primary)];
       },
-      connect: (node) => clientOf(dial(node.address), failover),
-      isRefusal: (error) => "code" in error && error.code === READ_ONLY_TRANSACTION,
+      connect: (node) => {
+        const pool = dial(node.address);
+        return backlog.limit(clientOf(pool, failover), node.name, pool);
+      },
+      isRefusal: (error) =>
+        error instanceof NotSent || ("code" in error && error.code === READ_ONLY_TRANSACTION),
       supervise: () => failover.step(),
       close() {
         failover.close();

@@ -84,8 +84,9 @@ await t.test("a stopped campaign goes on where it was", async (t) => {
   const isBegun = (): boolean => existsSync(file) && (readCampaign(file)?.done ?? 0) > 0;
   t.ok(await eventually(isBegun, 60_000), "it is saved while it runs");
   run.kill("SIGINT");
-  const { exitCode } = await run;
+  const { exitCode, stdout } = await run;
   t.equal(exitCode, 130);
+  t.match(stdout, /^UNKNOWN/, "an interrupted campaign has not passed");
   const stopped = readCampaign(file);
   if (stopped === null) throw new Error(`${file} holds no campaign`);
   t.ok(stopped.done > 0 && stopped.done < 400, `${stopped.done} seeds are through`);

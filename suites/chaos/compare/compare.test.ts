@@ -64,6 +64,13 @@ await t.test("compare runs the systems in turns and reports their records", asyn
     "20 (10 to no end) n=3",
     "an outage counts, a missed fault does not",
   );
+  const even = {
+    ...comparison,
+    forMs: 500,
+    systems: [{ ...system, samples: samples.slice(0, 2) }],
+  };
+  t.equal(tableOf(even)[1]?.[2], "15 (10 to 20)");
+  t.match(renderCompareMarkdown(even), "of active for 500 ms");
   for (const render of [renderComparePage, renderCompareChart, renderCompareMarkdown]) {
     t.notMatch(render(odd), /<img>|NaN/, render.name);
   }

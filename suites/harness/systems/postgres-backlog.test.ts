@@ -1,0 +1,23 @@
+import t from "tap";
+import type { NodeClient } from "../../../harness/adapter/adapter.ts";
+import { Backlog, NotSent } from "../../../harness/systems/postgres/backlog.ts";
+
+await t.test("blocked commits stop further writes to their node until they end", async (t) => {
+  const sent: string[] = [];
+  const client: NodeClient = {
+    write: async (key) => sent.push(key),
+    read: async () => "value",
+    role: async () => "primary",
+    close: () => undefined,
+  };
+  const backlog = new Backlog();
+  const connect = (node: string): NodeClient => backlog.limit(client, node, { totalCount: 1 });
+  const blocked = [{ totalCount: 56 }, { totalCount: 56 }];
+  for (const pool of blocked) await backlog.limit(client, "a", pool).close();
+  await t.rejects(async () => connect("a").write("refused", ""), NotSent);
+  t.equal(await connect("a").read("key"), "value");
+  await connect("b").write("other node", "");
+  for (const pool of blocked) pool.totalCount = 0;
+  await connect("a").write("drained", "");
+  t.same(sent, ["other node", "drained"]);
+});
