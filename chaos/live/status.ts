@@ -1,10 +1,11 @@
 import type { ClusterStatus } from "../../harness/cluster/control.ts";
 import { hasRecoverySite, recoveryHostsOf } from "../../harness/rig/dr-site.ts";
 import { drStatusOf } from "../../harness/rig/dr-status.ts";
+import { has } from "../../harness/rig/rig.ts";
 import { onVm, vmsInTopology } from "../../harness/rig/vm-view.ts";
 import { RealPool } from "../../harness/systems/pool/real-pool.ts";
 import type { LiveContext } from "./context.ts";
-import { vmStatusOf } from "./vm-status.ts";
+import { runningLevelOf, vmStatusOf } from "./vm-status.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
@@ -20,7 +21,10 @@ export function statusOf(context: LiveContext): ClusterStatus {
 
 function clusterStatusOf(context: LiveContext): ClusterStatus {
   const { name, rig, faults } = context;
-  const levelOf = (vm: string): number => context.levels.get(vm) ?? context.level;
+  const levelOf = (vm: string): number =>
+    (has(rig, "pair") ? runningLevelOf(onVm(rig, vm)) : undefined) ??
+    context.levels.get(vm) ??
+    context.level;
   const { topology } = rig;
   const others = [...topology.services, ...topology.switches, ...recoveryHostsOf(topology)];
   const pool = rig instanceof RealPool ? rig.poolStatus() : undefined;

@@ -1,6 +1,6 @@
 import type { PoolStatus, VmStatus } from "../../harness/cluster/control.ts";
 import { eventFold } from "../../harness/record/event-fold.ts";
-import type { HostView } from "../../harness/rig/rig.ts";
+import type { HostView, Rig } from "../../harness/rig/rig.ts";
 import type { LiveContext } from "./context.ts";
 import { healthOf } from "./health.ts";
 
@@ -13,6 +13,18 @@ const resyncPercentOf = eventFold(
     return event.state === "progress" ? Number(event["percent"]) : 0;
   },
 );
+
+const levelsOf = eventFold(
+  () => new Map<string, number>(),
+  (levels, { what, source, level }) =>
+    what === "state" && typeof level === "number" ? levels.set(source, level) : levels,
+);
+
+/** The level at the host that runs the VM. A requested level is lost when both hosts restart. */
+export function runningLevelOf(rig: Rig): number | undefined {
+  const active = rig.hosts().find(({ host, runs }) => runs && !rig.isPaused(host));
+  return active && levelsOf(rig).get(`host ${active.host}`);
+}
 
 /** The status of one VM on a pair, or in a pool. */
 export function vmStatusOf(

@@ -279,7 +279,7 @@ export type HostNote =
   | { readonly what: "reattached"; readonly isBlank: boolean }
   | { readonly what: "health"; readonly components: readonly ComponentHealth[] }
   | { readonly what: "repaired"; readonly volume: VolumeId; readonly lba: Lba }
-  | { readonly what: "state"; readonly derived: DerivedState }
+  | { readonly what: "state"; readonly derived: DerivedState; readonly level?: Level }
   | {
       readonly what: "resync";
       readonly state: ResyncNote;

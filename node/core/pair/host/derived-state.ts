@@ -8,9 +8,11 @@ import type { HostState } from "../state/host-state.ts";
 
 export function noteDerived(host: HostState): void {
   const derived = derive(host);
-  if (derived === host.derived) return;
+  const { level } = host.protection;
+  if (derived === host.derived && level === host.reportedLevel) return;
+  host.reportedLevel = level;
   host.derived = derived;
-  note(host, { what: "state", derived });
+  note(host, { what: "state", derived, level });
 }
 
 function derive(host: HostState): DerivedState {

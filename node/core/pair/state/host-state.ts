@@ -39,6 +39,7 @@ export interface HostState {
   out: HostEffect[];
   isStarted: boolean;
   derived: DerivedState;
+  reportedLevel: HostConfig["level"];
   readonly ids: RandomId[];
 
   /** The durable metadata page (state/commits.ts). */
@@ -99,6 +100,7 @@ export function initialState(config: HostConfig): HostState {
     out: [],
     isStarted: false,
     derived: "starting",
+    reportedLevel: config.level,
     ids: [],
     page,
     pageNext: page,

@@ -1,6 +1,7 @@
 import t from "tap";
 import { healthLines } from "../../../../chaos/cli/health-text.ts";
 import { healthOf } from "../../../../chaos/live/health.ts";
+import { runningLevelOf } from "../../../../chaos/live/vm-status.ts";
 import { parseClusterSpec } from "../../../../chaos/plan/topology.ts";
 import type { MakeCore } from "../../../../harness/sim/core.ts";
 import { startSim } from "../../../../harness/sim/start-sim.ts";
@@ -86,4 +87,15 @@ await t.test("a guest stays down after guestCrashLimit reboots in quick successi
   };
   t.same(leftDown([0, 2_000, 5_000]), [false, false, true]);
   t.same(leftDown([0, 2_000, 70_000]), [false, false, false]);
+});
+
+await t.test("status shows the level in force, also after both hosts restart", async (t) => {
+  const { rig } = await idlePair();
+  await rig.operator("a", { op: "level", level: 3 });
+  await rig.until(6 * SECOND);
+  t.equal(runningLevelOf(rig), 3);
+  await rig.kill("a", "b");
+  for (const host of ["a", "b"]) await rig.start(host);
+  await rig.until(9 * SECOND);
+  t.equal(runningLevelOf(rig), 2);
 });
