@@ -16,7 +16,7 @@ interface BlockMessage {
 
 export function encodeBlockMessage(type: number, message: BlockMessage): Uint8Array {
   const { blocks = [] } = message;
-  const listed = message.blocks?.map(({ data: _, ...fields }) => fields);
+  const listed = message.blocks?.map(({ data: _data, ...fields }) => fields);
   const json = JSON.stringify({ ...message, blocks: listed });
   const dataAt = JSON_AT + Buffer.byteLength(json);
   const frame = openFrame(type, dataAt + BLOCK_SIZE * blocks.length - ENVELOPE_BYTES, JSON_AT);

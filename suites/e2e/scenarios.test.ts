@@ -151,6 +151,8 @@ async function simulate(t: Test, plan: Plan): Promise<void> {
 
 for (const name of scenarios) {
   const scenario = loadScenario(name);
+  // Real servers cannot be simulated. See systems/known-results.test.ts.
+  if (!scenario.beds.includes("sim")) continue;
   await t.test(`${name} passes two seeds in simulated time, one in lockstep`, async (t) => {
     const short = (options: Pick<PlanOptions, "seed" | "level">): Plan => {
       const plan = planRun(scenario, { ...options, bed: "sim", workload: "short" });

@@ -40,7 +40,7 @@ export const CLEAN: Sources = {
   "node/ports/clock.ts":
     'import type { BLOCK_SIZE } from "../core/units.ts";\n\nexport type Size = typeof BLOCK_SIZE;\n',
   "node/wire/frame.ts":
-    'import { createHash } from "node:crypto";\nimport { PAGE_SIZE } from "../core/pair/page.ts";\n\nexport const hash = createHash("sha256").update(String(PAGE_SIZE)).digest("hex");\n',
+    'import { createHash } from "node:crypto";\nimport { PAGE_SIZE } from "../core/disk/page.ts";\n\nexport const hash = createHash("sha256").update(String(PAGE_SIZE)).digest("hex");\n',
   "node/machine/wasm.ts":
     'import { constants } from "node:zlib";\nimport type { Size } from "../ports/clock.ts";\n\nexport const level: Size | string = String(constants.Z_BEST_SPEED);\n',
   "node/io/machine-worker.ts":

@@ -37,7 +37,7 @@ import { type Doubts, sessionTruth } from "./session-truth.ts";
 import { SumBook } from "./sum-book.ts";
 import type { Watch } from "./watch.ts";
 import type { ObservedHost } from "./watched.ts";
-import { blocksOf, lookAt, noteRepairs, type Watched, watch } from "./watched.ts";
+import { blocksOf, lookAt, noteRepairs, type Watched, wasForced, watch } from "./watched.ts";
 
 export interface RuleWatchOptions {
   readonly now: () => Micros;
@@ -366,10 +366,7 @@ class RuleWatch implements Watch {
   /** Tracks a permitted or forced split. Its end discards one side, so the bookkeeping restarts. */
   #followSplit({ hosts }: PairLook): void {
     const areSole = hosts.length === 2 && hosts.every((host) => rightIn(host) === "sole");
-    const isForced = hosts.some(({ image }) => {
-      const kind = image.page()?.gen?.kind;
-      return kind === "forced" || kind === "damaged";
-    });
+    const isForced = hosts.some(wasForced);
     const wasSplit = this.#isSplit;
     this.#isSplit = areSole && (this.#options.maySplit || isForced);
     if (!wasSplit || this.#isSplit) return;

@@ -85,3 +85,8 @@ export function noteRepairs(
   const peer = hosts.find((other) => other !== host);
   for (const { key, sum } of blocks) if (peer?.image.sum(key) === sum) host.repairs.add(key);
 }
+
+export function wasForced({ image }: HostLook): boolean {
+  const kind = image.page()?.gen?.kind;
+  return kind === "forced" || kind === "damaged";
+}

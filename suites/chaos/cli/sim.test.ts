@@ -108,6 +108,6 @@ await t.test("a stopped campaign goes on where it was", async (t) => {
 await t.test("wrong usage names what is known", async (t) => {
   const { exitCode, stderr } = await sim("--seeds", "1..2", "--profile", "chaos");
   t.equal(exitCode, 4);
-  t.match(stderr, /Allowed choices are calm, network, disk, power, site, everything/);
+  t.match(stderr, /Allowed choices are calm, network, disk, power, site, grey, everything/);
   t.equal((await sim()).exitCode, 4);
 });

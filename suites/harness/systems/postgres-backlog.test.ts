@@ -14,7 +14,7 @@ await t.test("blocked commits stop further writes to their node until they end",
   const connect = (node: string): NodeClient => backlog.limit(client, node, { totalCount: 1 });
   const blocked = [{ totalCount: 56 }, { totalCount: 56 }];
   for (const pool of blocked) await backlog.limit(client, "a", pool).close();
-  await t.rejects(async () => connect("a").write("refused", ""), NotSent);
+  t.type(await t.rejects(async () => connect("a").write("refused", "")), NotSent);
   t.equal(await connect("a").read("key"), "value");
   await connect("b").write("other node", "");
   for (const pool of blocked) pool.totalCount = 0;

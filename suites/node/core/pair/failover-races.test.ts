@@ -228,17 +228,18 @@ await t.test(
     at(world, 100, () => {
       world.serviceDelay = 100;
     });
-    at(world, 300, () => openAll(world));
+    // The claim waits for a reply of the slow service (P28).
+    at(world, 500, () => openAll(world));
     at(world, 600, () => {
       world.serviceDelay = 0.3;
     });
-    runTo(world, 299);
+    runTo(world, 499);
     t.match(stand(world, "a"), { right: "open", session: false });
     t.match(stand(world, "b"), { right: "ceded", session: false });
     runTo(world, 3_000);
     const claims = world.notes.flatMap(({ note }) => (note.what === "claim" ? [note.state] : []));
     t.same(claims, ["sent", "cancelled"]);
-    const sessions = world.notes.filter(({ time, note }) => time > 299 && note.what === "session");
+    const sessions = world.notes.filter(({ time, note }) => time > 499 && note.what === "session");
     t.equal(sessions.length, 2, "one session, at both ends", { notes: notesSince(world, 200) });
     isAtPar(t, world);
     t.equal(stand(world, "a").gen, stand(world, "b").gen);
