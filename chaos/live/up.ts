@@ -8,7 +8,7 @@ import { HEALTH_FILE } from "../../harness/compose/layout.ts";
 import { HarnessError } from "../../harness/errors.ts";
 import { LocalBed } from "../../harness/local/local-bed.ts";
 import { requireLinux } from "../../harness/local/start-local.ts";
-import { lockDataFolder } from "../../harness/local/stored-data.ts";
+import { lockDataFolder, storedVmCount } from "../../harness/local/stored-data.ts";
 import { copyEvents } from "../../harness/record/event-copy.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { createRunFolder, RUN_FILES } from "../../harness/record/run-folder.ts";
@@ -75,7 +75,11 @@ export async function withCluster(
 ): Promise<void> {
   if (options.data === undefined) return runAtEachLevel(options, host, use);
   requireLinux();
-  const unlock = await lockDataFolder(resolve(host.cwd, options.data));
+  const folder = resolve(host.cwd, options.data);
+  const unlock = await lockDataFolder(folder);
+  const stored = storedVmCount(folder);
+  if (options.level !== 1 && stored > Number(options.vms ?? 1))
+    host.onProgress(`${options.data} holds ${stored} VMs: use --vms ${stored} to start them all`);
   return runAtEachLevel(options, host, use).finally(unlock);
 }
 

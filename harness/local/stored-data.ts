@@ -28,6 +28,12 @@ export function storedFilesIn(folder: string): readonly string[] {
     .map((name) => join(folder, name));
 }
 
+/** The number of VMs that a pair needs to start every disk in a data folder. At least 1. */
+export function storedVmCount(folder: string): number {
+  const numbers = readdirSync(folder).map((name) => /^[ab]\.vm(\d+)\.disk$/.exec(name)?.[1] ?? 1);
+  return Math.max(1, ...numbers.map(Number));
+}
+
 /**
  * A pair and a pool use different files, and would start empty beside each other's data.
  *

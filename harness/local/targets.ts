@@ -20,7 +20,7 @@ export function resolveTarget(target: TargetWord, context: TargetContext): strin
   const known = (name: string | null | undefined): string => {
     if (name !== null && name !== undefined) return name;
     throw new HarnessError("BAD_SCENARIO", `there is no "${target}" now`, {
-      hint: "Let the plan wait until the VM runs, and name only what its topology has.",
+      hint: "Heal the cluster or wait until the VM runs. The target must be in its topology.",
     });
   };
   switch (target) {

@@ -20,7 +20,7 @@ async function send({ clients: [address] }: VmStatus, command: string): Promise<
 
 await t.test("a VM with data is protected, and survives its host", async (t) => {
   const flags = ["--vms=2", "--unprotected=all", "--hardware=b.memoryMiB=4", "--data=disks"];
-  await up(t, "demo", ...flags, "--failure-timeout=1s");
+  const { running } = await up(t, "demo", ...flags, "--failure-timeout=1s");
   const [first, second] = (await json("status"))["vms"] as [VmStatus, VmStatus];
   t.match(
     [first, second],
@@ -48,4 +48,14 @@ await t.test("a VM with data is protected, and survives its host", async (t) => 
   await json("fault", "kill-host", "--on", "active", "--vm", "vm2");
   await until(t, "only the protected VM fails over", /"active":null.*"active":"b"/);
   t.equal(await send(second, "GET kept"), "$3\r\nyes\r\n");
+
+  await json("fault", "kill-host", "--on", "b");
+  await json("heal");
+  await until(t, "status shows the level after a restart", /"level":2,[^{]*"redundant":true/);
+
+  running.kill("SIGINT");
+  await running;
+  const fewer = await up(t, "demo", "--data=disks");
+  fewer.running.kill("SIGINT");
+  t.match((await fewer.running).stderr, /disks holds 2 VMs: use --vms 2/);
 });
