@@ -1,6 +1,6 @@
 import type { RunEvent } from "./types.ts";
 
-interface EventSource {
+export interface EventSource {
   events(): readonly RunEvent[];
 }
 
