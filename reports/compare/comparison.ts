@@ -16,7 +16,7 @@ export interface Sample extends Readonly<Record<Measure, number | null>> {
   readonly verdict: Verdict;
   readonly neverRecovered: boolean;
   readonly isOverloaded: boolean;
-  /** The checks that did not pass. */
+  /** The checks that did not pass, failures first. */
   readonly problems: readonly string[];
   readonly record: string;
 }
@@ -58,6 +58,7 @@ export function sampleOf(run: VerdictDocument, record: string): Sample {
   const downtime = isValid ? downtimeMs(run) : null;
   const problems = checks
     .filter((it) => it.verdict !== "pass")
+    .sort((left, right) => Number(right.verdict === "fail") - Number(left.verdict === "fail"))
     .map(({ name, why }) => `${name}: ${why}`);
   return {
     seed,

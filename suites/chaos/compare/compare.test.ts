@@ -64,6 +64,12 @@ await t.test("compare runs the systems in turns and reports their records", asyn
     "20 (10 to no end) n=3",
     "an outage counts, a missed fault does not",
   );
+  const checks = (["unknown", "fail"] as const).map((verdict) => ({
+    name: verdict,
+    verdict,
+    why: "x",
+  }));
+  t.same(sampleOf({ ...run, checks }, "").problems, ["fail: x", "unknown: x"]);
   const even = {
     ...comparison,
     forMs: 500,
