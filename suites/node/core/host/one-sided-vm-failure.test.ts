@@ -203,6 +203,9 @@ function storm(world: World): void {
   }
 }
 
+/** The second quorum service is down in this world, and the join is slow. */
+const EXPECTED = ["quorum-unreachable", "not-in-lockstep"];
+
 for (const phase of ["at Level 2", "while the standby follows", "in lockstep"] as const)
   for (const perRequest of [1, 4, 10])
     await t.test(
@@ -231,7 +234,7 @@ for (const phase of ["at Level 2", "while the standby follows", "in lockstep"] a
         const trouble = world.notes.flatMap(({ time, host, note }) =>
           time > 2_000 &&
           ((note.what === "vm" && note.state === "stopped") ||
-            (note.what === "alert" && note.code !== "quorum-unreachable"))
+            (note.what === "alert" && !EXPECTED.includes(note.code)))
             ? [`${Math.round(time)} ${host} ${note.what === "vm" ? note.why : note.code}`]
             : [],
         );
