@@ -6,7 +6,7 @@ const JOIN = "node/core/pair/lockstep/join.ts";
 const MIRROR = "node/core/pair/mirror/mirror.ts";
 const RUNNER = "node/core/pair/lockstep/active.ts";
 const STANDBY = "node/core/pair/lockstep/standby.ts";
-const SUMS = "node/core/pair/lockstep/checksums.ts";
+const SUMS = "node/core/pair/state/comparison.ts";
 const TAKEOVER = "node/core/pair/lockstep/takeover.ts";
 const VM = "node/core/pair/guest/run.ts";
 
@@ -30,7 +30,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
         file: RUNNER,
         find: "    sendLog(host, host.session, entries);\n",
         replace:
-          "    sendLog(host, host.session, entries);\n  if (isLockstepOn(vm)) lock.received = vm.last;\n",
+          "    sendLog(host, host.session, entries);\n  if (isLockstepOn(vm)) lock.log.received = vm.last;\n",
       },
       {
         file: RUNNER,
@@ -56,7 +56,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: MIRROR,
-        find: "    mirror.unacked.push(...due.filter((write) => !isAnswered(host, write)));\n",
+        find: "    mirror.awaitPeer(due.filter((write) => !isAnswered(host, write)));\n",
         replace: "    for (const write of due) isAnswered(host, write);\n",
       },
     ],
@@ -67,7 +67,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/pair/state/lockstep.ts",
-        find: "return Math.min(known, vm.lock.compared);",
+        find: "return Math.min(known, vm.lock.comparison.compared);",
         replace: "return known;",
       },
     ],
@@ -80,7 +80,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
         file: SUMS,
         find: "      mine.set(key, sum);\n",
         replace:
-          "      mine.set(key, sum);\n      if (key % PAGES === 0) compared = Math.max(compared, key / PAGES);\n",
+          "        mine.set(key, sum);\n      if (key % PAGES === 0) compared = Math.max(compared, key / PAGES);\n",
       },
     ],
   },
@@ -96,14 +96,14 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
       },
       {
         file: END,
-        find: "import { abandonWrites,",
-        replace: 'import { settle } from "../storage/complete.ts";\nimport { abandonWrites,',
+        find: "import { sendStream }",
+        replace: 'import { settle } from "../storage/complete.ts";\nimport { sendStream }',
       },
       {
         file: END,
         find: '  if (vm.kind !== "running" || isLockstepOn(vm)) return;',
         replace:
-          '  if (vm.kind === "running" && vm.lock !== null) {\n    host.mirror.unacked = [];\n    settle(host);\n  }\n  if (vm.kind !== "running" || isLockstepOn(vm)) return;',
+          '  if (vm.kind === "running" && vm.lock !== null) {\n    host.mirror.forgetUnacked(Number.MAX_SAFE_INTEGER);\n    settle(host);\n  }\n  if (vm.kind !== "running" || isLockstepOn(vm)) return;',
       },
     ],
   },
@@ -124,9 +124,9 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: STANDBY,
-        find: "shadow.running = shadow.queue.slice(0, size);",
+        find: "const entries = shadow.beginBatch(host.now);",
         replace:
-          "const t = Math.floor(host.now * 1_000);\n  shadow.running = shadow.queue.slice(0, size).map((entry) => ({ ...entry, t: Math.max(entry.t, t) }));",
+          "const t = Math.floor(host.now * 1_000);\n  const entries = shadow.beginBatch(host.now).map((entry) => ({ ...entry, t: Math.max(entry.t, t) }));",
       },
     ],
   },
@@ -136,9 +136,9 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: STANDBY,
-        find: "shadow.running = shadow.queue.slice(0, size);",
+        find: "const entries = shadow.beginBatch(host.now);",
         replace:
-          'shadow.running = shadow.queue\n    .slice(0, size)\n    .map((entry) => (entry.kind === "wall" ? { ...entry, offset: host.wall.microsAt(shadow.vm.bootedAt) } : entry));',
+          'const entries = shadow\n    .beginBatch(host.now)\n    .map((entry) => (entry.kind === "wall" ? { ...entry, offset: host.wall.microsAt(shadow.vm.bootedAt) } : entry));',
       },
     ],
   },
@@ -170,7 +170,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: END,
-        find: "if (shadow !== null && !isShadowKept(shadow)) dropShadow",
+        find: "if (shadow !== null && !shadow.isKept) dropShadow",
         replace: "if (shadow !== null) dropShadow",
       },
     ],
@@ -181,8 +181,8 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: TAKEOVER,
-        find: "  vm.backlog = queue;\n",
-        replace: "  vm.backlog = queue.slice(0, 0);\n",
+        find: "vm.backlog = shadow.takeQueue();",
+        replace: "vm.backlog = [];",
       },
     ],
   },
@@ -201,15 +201,21 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: TAKEOVER,
-        find: 'vm.lock = newLockstep("on", host.now, vm.last);',
-        replace: 'vm.lock = newLockstep("on", host.now, Number.MAX_SAFE_INTEGER);',
+        find: "vm.lock = ActiveLockstep.established(vm.last, host.now);",
+        replace: "vm.lock = ActiveLockstep.established(Number.MAX_SAFE_INTEGER, host.now);",
       },
     ],
   },
   {
     name: "machine checksums are assumed to match",
     rule: "divergence",
-    edits: [{ file: SUMS, find: "    if (other !== sum) {\n", replace: "    if (other < 0) {\n" }],
+    edits: [
+      {
+        file: SUMS,
+        find: "if (other !== sum)",
+        replace: "if (other < 0)",
+      },
+    ],
   },
   {
     name: "mirrored writes overtake the end of lockstep",
@@ -217,7 +223,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: END,
-        find: '  if (lock.phase === "on") lock.phase = "leaving";\n  else endLockstep(host, why);\n',
+        find: '  if (lock.phase === "on") lock.leave();\n  else endLockstep(host, why);\n',
         replace: "  endLockstep(host, why);\n",
       },
     ],

@@ -2,7 +2,6 @@
 import type { Mutation } from "./mutation.ts";
 
 const COMPLETE = "node/core/pair/storage/complete.ts";
-const INTENTS = "node/core/pair/storage/intents.ts";
 const MIRROR = "node/core/pair/mirror/mirror.ts";
 const WRITER = "node/core/pair/storage/writer.ts";
 
@@ -12,7 +11,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     rule: "P2",
     edits: [
       {
-        file: COMPLETE,
+        file: "node/core/pair/state/mirror.ts",
         find: "Math.min(here, first === undefined ? here : first.number - 1)",
         replace: "first === undefined ? here : Math.max(here, first.number - 1)",
       },
@@ -36,8 +35,8 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: COMPLETE,
-        find: "isOverPeer(host) ? mirror.lastWrite : mirror.writer.durable",
-        replace: "host.vm.kind === 'running' ? mirror.lastWrite : mirror.writer.durable",
+        find: "isOverPeer(host) ? mirror.lastWrite",
+        replace: 'host.vm.kind === "running" ? mirror.lastWrite',
       },
     ],
   },
@@ -80,7 +79,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     rule: "P1",
     edits: [
       {
-        file: INTENTS,
+        file: "node/core/pair/state/intent-log.ts",
         find: 'return [...cold].map(([volume, set]) => ({ op: "intents", volume, set, clear: [] }));',
         replace: "return [];",
       },
@@ -92,7 +91,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: WRITER,
-        find: '  const token = commit(host, ops, { kind: "round" });\n  writer.round = { phase: "intents", token, writes };\n',
+        find: '  const token = commit(host, ops, { kind: "round" });\n  writer.submitted({ phase: "intents", token, writes });\n',
         replace: '  commit(host, ops, { kind: "clear" });\n  startData(host, writes);\n',
       },
     ],
@@ -102,9 +101,9 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     rule: "P16",
     edits: [
       {
-        file: INTENTS,
-        find: 'if (host.vm.kind === "running") return mirror.completed;',
-        replace: 'if (host.vm.kind === "running") return mirror.writer.durable;',
+        file: "node/core/pair/storage/bitmaps.ts",
+        find: "return host.mirror.completed;",
+        replace: "return host.writer.durable;",
       },
     ],
   },
@@ -113,7 +112,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     rule: "P15",
     edits: [
       {
-        file: WRITER,
+        file: "node/core/pair/state/write-queue.ts",
         find: "write.epoch !== epoch || seen.has(block) || ",
         replace: "",
       },
@@ -135,7 +134,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     rule: "P1",
     edits: [
       {
-        file: "node/core/pair/storage/dirty.ts",
+        file: "node/core/pair/state/dirty-map.ts",
         find: 'return set.length > 0 ? [{ op: "dirty", volume, set, clear: [] }] : [];',
         replace: "return [];",
       },
@@ -148,9 +147,9 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
       { file: WRITER, find: "[...dirtyOps(host, writes)]", replace: "[]" },
       {
         file: WRITER,
-        find: "  writer.durable = Math.max(writer.durable, last.number);\n",
+        find: "  const { phase, writes } = host.writer.committed(token);\n",
         replace:
-          '  const late = dirtyOps(host, round.writes);\n  if (late.length > 0) commit(host, late, { kind: "clear" });\n  writer.durable = Math.max(writer.durable, last.number);\n',
+          '  const { round } = host.writer;\n  const late = round?.phase === "data" ? dirtyOps(host, round.writes) : [];\n  if (late.length > 0) commit(host, late, { kind: "clear" });\n  const { phase, writes } = host.writer.committed(token);\n',
       },
     ],
   },
@@ -166,9 +165,9 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
       },
       {
         file: "node/core/pair/authority/claims.ts",
-        find: 'import { markIntentsDirty } from "../storage/dirty.ts";\n',
+        find: 'import { markIntentsDirty } from "../storage/bitmaps.ts";\n',
         replace:
-          'import { forgetUnacked } from "../storage/complete.ts";\nimport { markIntentsDirty } from "../storage/dirty.ts";\n',
+          'import { forgetUnacked } from "../storage/complete.ts";\nimport { markIntentsDirty } from "../storage/bitmaps.ts";\n',
       },
     ],
   },

@@ -14,7 +14,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
         file: SOURCE,
         find: 'if (blocks.length > 0) sendStream(host, session, { kind: "copy", volume, blocks });',
         replace:
-          'if (blocks.length > 0) sendStream(host, session, { kind: "copy", volume, blocks });\n  for (const { lba } of blocks) takeDirty(host, volume, lba);\n  clearBits(host, volume, blocks.map(({ lba }) => lba));',
+          'if (blocks.length > 0) sendStream(host, session, { kind: "copy", volume, blocks });\n  for (const { lba } of blocks) host.dirty.clear(volume, lba);',
       },
     ],
   },
@@ -24,7 +24,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: SOURCE,
-        find: "if (copy.isTouched || sum !== sumOf(host.mirror.sumsHere, volume, lba)) {",
+        find: "if (copy.isTouched || sum !== host.checksums.of(volume, lba)) {",
         replace: "if (copy.isTouched && sum < 0) {",
       },
     ],
@@ -35,12 +35,12 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/pair/mirror/mirror.ts",
-        find: "    touch(resync, blockKey(write.volume, write.lba));\n    return false;\n",
-        replace: "    host.mirror.writer.mirrored.add(write.number);\n    return true;\n",
+        find: "    resync.touch(blockKey(write.volume, write.lba));\n    return false;\n",
+        replace: "    host.writer.markMirrored(write);\n    return true;\n",
       },
       {
         file: SOURCE,
-        find: "if (copy.isTouched || sum !== sumOf(host.mirror.sumsHere, volume, lba)) {",
+        find: "if (copy.isTouched || sum !== host.checksums.of(volume, lba)) {",
         replace: "if (copy.isTouched) {",
       },
     ],
@@ -77,8 +77,13 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: SOURCE,
-        find: "    ...resync.intents.flatMap(({ volume, extents }) => addDirtyExtents(host, volume, extents)),\n",
-        replace: "",
+        find: "    ...resync.intents.flatMap(({ volume, extents }) => host.dirty.addExtents(volume, extents)),\n",
+        replace: "resync.isDrained",
+      },
+      {
+        file: "node/core/pair/state/resync-source.ts",
+        find: "this.#blocksLeft === 0",
+        replace: "!this.hasQueued",
       },
     ],
   },
@@ -88,8 +93,8 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: SOURCE,
-        find: "    resync.copying.size === 0 &&\n    isDirtyEmpty(host)\n",
-        replace: "    isDirtyEmpty(host) === isDirtyEmpty(host)\n",
+        find: "resync.isDrained && host.dirty.isEmpty",
+        replace: "resync.isSent",
       },
     ],
   },
@@ -206,7 +211,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/pair/storage/complete.ts",
-        find: 'commit(host, addDirtyWrites(host, unacked), { kind: "marked", upTo: last.number });',
+        find: 'commit(host, host.dirty.addWrites(unacked), { kind: "marked", upTo: last.number });',
         replace: 'commit(host, [], { kind: "marked", upTo: last.number });',
       },
     ],

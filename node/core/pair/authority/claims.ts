@@ -16,7 +16,7 @@ import { persistPage, persistTwice } from "../state/commits.ts";
 import { copyOf, isHalted, isRightChanging, note, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { ServiceState } from "../state/session.ts";
-import { markIntentsDirty } from "../storage/dirty.ts";
+import { markIntentsDirty } from "../storage/bitmaps.ts";
 import { isClaimDeferred } from "./pre-vote.ts";
 
 /** The active host need not wait for this, nor a standby that takes over from memory (LS17). */
@@ -248,7 +248,7 @@ export function becomeStandalone(host: HostState, gen: Generation, why: string):
   const joint = page.gen.kind === "joint" ? page.gen : null;
   const ops: DiskOp[] = markIntentsDirty(host);
   // Unacknowledged writes of the last resync need dirty bits now.
-  host.mirror.writer.mirrored.clear();
+  host.writer.forgetMirrored();
   const parent = page.parent?.kind === "joint" ? page.parent : null;
   persistTwice(
     host,

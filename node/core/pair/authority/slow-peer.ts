@@ -21,7 +21,7 @@ export function watchReplication(host: HostState, counted: Milliseconds): void {
   }
   const { stepTimeout } = host.config.timing;
   // Only what is durable here counts, or a stall of both disks would be blamed on the peer.
-  const sent = { write: mirror.writer.durable, entry: vm.last };
+  const sent = { write: host.writer.durable, entry: vm.last };
   const acked = {
     write: (mirror.unacked[0]?.number ?? Number.POSITIVE_INFINITY) - 1,
     // All input waits until the standby confirms that it has left lockstep.

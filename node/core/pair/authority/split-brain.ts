@@ -13,11 +13,8 @@ import { stopVm } from "../session/stop-vm.ts";
 import { commit, expectRead, persistPage } from "../state/commits.ts";
 import { emit, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { blocksOfRuns, runsOf } from "../state/keys.ts";
+import { blocksOf, blocksOfRuns } from "../state/keys.ts";
 import type { OpenSession } from "../state/session.ts";
-import { addDirty, addDirtyAll, addDirtyExtents, blocksOf } from "../storage/dirty.ts";
-import { intentList } from "../storage/intents.ts";
-import { isWriterIdle } from "../storage/writer.ts";
 import { numberedAbove } from "./claims.ts";
 
 export function meetSplitBrain(host: HostState, session: OpenSession): void {
@@ -114,14 +111,14 @@ export function genAbovePeer({ pageNext, services }: HostState): Generation | nu
 export function sendMapsIfDue(host: HostState): void {
   const { session } = host;
   if (session.kind !== "open" || session.verdict.kind !== "discard" || session.areMapsSent) return;
-  if (session.verdict.loser !== host.config.host || !isWriterIdle(host)) return;
+  if (session.verdict.loser !== host.config.host || !host.writer.isIdle) return;
   if (host.vm.kind !== "none" || host.pages.length > 0 || host.now < host.rejoin.saveAt) return;
   session.areMapsSent = true;
   sendStream(host, session, {
     kind: "maps",
     base: host.page.base,
-    dirty: [...host.mirror.dirty].map(([volume, blocks]) => runsOf(volume, blocks)),
-    intents: intentList(host),
+    dirty: host.dirty.runs(),
+    intents: host.intents.list(),
   });
 }
 
@@ -142,13 +139,16 @@ export function takeMaps(
   const ops = doLineagesMeet(host.page.base, body.base)
     ? [
         ...body.dirty.flatMap((runs) =>
-          addDirty(host, runs.volume, blocksOfRuns(runs, blocksOf(host, runs.volume))),
+          host.dirty.add(
+            runs.volume,
+            blocksOfRuns(runs, blocksOf(host.config.volumes, runs.volume)),
+          ),
         ),
-        ...[...body.intents, ...intentList(host)].flatMap(({ volume, extents }) =>
-          addDirtyExtents(host, volume, extents),
+        ...[...body.intents, ...host.intents.list()].flatMap(({ volume, extents }) =>
+          host.dirty.addExtents(volume, extents),
         ),
       ]
-    : addDirtyAll(host);
+    : host.dirty.addAll();
   commit(host, ops, { kind: "mapped", session: session.id });
   if (host.pageNext.hold !== null && host.pageNext.hold.kind !== "discard")
     persistPage(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
@@ -162,7 +162,7 @@ function doLineagesMeet(one: Lineage | null, two: Lineage | null): boolean {
 }
 
 export function sendMapped(host: HostState, session: OpenSession): void {
-  const blocks = [...host.mirror.dirty].map(([volume, dirty]) => runsOf(volume, dirty));
+  const blocks = host.dirty.runs();
   sendStream(host, session, { kind: "mapped", blocks });
 }
 

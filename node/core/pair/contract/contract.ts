@@ -143,7 +143,7 @@ export type HostEvent = {
   | { readonly kind: "disk-failed"; readonly token: number; readonly code: string }
   /**
    * Answer to `read-volumes`. `bad` lists the blocks whose checksum, address or entry is wrong,
-   * with the bytes as read and the CRC-32 of those; `blocks` holds them too. /
+   * with the bytes as read and the CRC-32 of those; `blocks` holds them too.
    */
   | {
       readonly kind: "volumes-read";

@@ -1,7 +1,7 @@
 /**
  * Frames between the two hosts of a VM. Frames of all paths belong to one pair session; those with
  * a `number` above 0 ride on the ordered stream (one A-link), where a gap or repetition closes the
- * session. /
+ * session.
  */
 
 import type { Arbiter, Lineage, Page, Right } from "../../disk/page.ts";
@@ -67,7 +67,7 @@ export interface HelloView {
   readonly vmBoot: VmBoot | null;
   /**
    * Every write of `vmBoot` up to this number is durable here. Exact for a host that did not
-   * restart since; after a restart the number recorded by the last commit but one. /
+   * restart since; after a restart the number recorded by the last commit but one.
    */
   readonly applied: number;
   /** Number of the last write of the VM in memory; 0: none runs here, or it has written nothing. */

@@ -11,7 +11,6 @@ import { backOff } from "../session/close.ts";
 import { beatNow } from "../session/heartbeats.ts";
 import { isPeerSilent, mustSendHello } from "../session/paths.ts";
 import { isPeerRunning, sendStream } from "../session/send.ts";
-import { noteSum, sumOf } from "../state/checksums.ts";
 import { commit, persistPage } from "../state/commits.ts";
 import {
   copyOf,
@@ -23,15 +22,12 @@ import {
   rightOf,
   syncedSession,
 } from "../state/context.ts";
-import { noteCorrupt } from "../state/corrupt-blocks.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blockKey } from "../state/keys.ts";
-import { touch } from "../state/resync.ts";
 import type { OpenSession } from "../state/session.ts";
 import type { VmState } from "../state/vm.ts";
-import { clearDirty, isDirtyEmpty } from "../storage/dirty.ts";
-import { intentCount } from "../storage/intents.ts";
-import { durableFor, forgetBoot, isWriterIdle } from "../storage/writer.ts";
+import { clearDirty } from "../storage/bitmaps.ts";
+import { forgetBoot } from "../storage/writer.ts";
 import { startRunning } from "./run.ts";
 
 type BootingVm = Extract<VmState, { readonly kind: "booting" }>;
@@ -45,7 +41,7 @@ export function bootIfDue(host: HostState): void {
     host.eligibility.barred !== null
   )
     return;
-  if (isRightChanging(host) || !isPromiseOver(host) || !isWriterIdle(host) || isHeld(host)) return;
+  if (isRightChanging(host) || !isPromiseOver(host) || !host.writer.isIdle || isHeld(host)) return;
   if (!isBootTurn(host)) return;
   const { session } = host;
   const peerN = session.kind === "open" ? session.peerBootN : 0;
@@ -98,7 +94,7 @@ function isBootTurn(host: HostState): boolean {
   if (par === null || par.step !== null || copyOf(host) !== "in-sync") return false;
   if (par.verdict.kind === "par" && par.verdict.equalise !== null) return false;
   if (par.turn !== host.config.host || isPeerRunning(par, host)) return false;
-  if (intentCount(host) > 0 || !par.peerIntentsEmpty) return false;
+  if (host.intents.count > 0 || !par.peerIntentsEmpty) return false;
   // Even an elected host needs a lease, since its peer may have begun a boot in an earlier session.
   return host.lease.isHeld(host.now);
 }
@@ -146,7 +142,7 @@ export function volumesRead(host: HostState, event: HostEvent & { kind: "volumes
   for (const { volume, lba } of event.bad) {
     const key = blockKey(volume, lba);
     // If only the stored checksum is corrupt, the peer has the same bytes.
-    const sum = host.mirror.rotten.get(key) ?? sumOf(host.mirror.sumsHere, volume, lba);
+    const sum = host.corrupt.expectedSum(volume, lba);
     vm.rotten.set(key, sum);
     sendStream(host, session, { kind: "fetch", volume, lba });
   }
@@ -186,11 +182,9 @@ function giveUpBoot(host: HostState, lost: readonly ReadBlock[]): void {
     return;
   }
   // Record their real checksums, so that the next handshake finds the difference.
-  for (const { volume, lba, sum, data } of lost) {
-    const written =
-      host.mirror.rotten.get(blockKey(volume, lba)) ?? sumOf(host.mirror.sumsHere, volume, lba);
-    noteCorrupt(host, { volume, lba, sum: written, data });
-    noteSum(host.mirror.sumsHere, volume, lba, sum);
+  for (const { volume, lba, sum } of lost) {
+    host.corrupt.add(volume, lba);
+    host.checksums.set(volume, lba, sum);
   }
   backOff(host, "bad-block");
 }
@@ -199,9 +193,9 @@ function repairBlock(host: HostState, vm: BootingVm, { volume, lba, sum, data }:
   const { session } = host;
   const key = blockKey(volume, lba);
   mark(host, "block-repaired");
-  noteSum(host.mirror.sumsHere, volume, lba, sum);
+  host.checksums.set(volume, lba, sum);
   commit(host, [{ op: "block", volume, lba, data, sum }], { kind: "clear" });
-  if (session.kind === "open" && session.resync?.side === "source") touch(session.resync, key);
+  if (session.kind === "open" && session.resync?.side === "source") session.resync.touch(key);
   const at = vm.blocks?.findIndex((own) => own.volume === volume && own.lba === lba) ?? -1;
   // The disk and the machine each keep their buffer.
   if (at !== -1) vm.blocks?.splice(at, 1, { volume, lba, data: data.slice() });
@@ -225,8 +219,8 @@ export function startMachineIfDue(host: HostState): void {
 export function machineReady(host: HostState, event: HostEvent & { kind: "machine-ready" }): void {
   const { vm } = host;
   if (vm.kind !== "booting" || vm.vmBoot.id !== event.vmBoot.id) return;
-  invariant(durableFor(host) === 0, "a boot has written nothing before it runs");
-  if (host.page.right !== "sole" && !isDirtyEmpty(host)) clearDirty(host);
+  invariant(host.writer.durable === 0, "a boot has written nothing before it runs");
+  if (host.page.right !== "sole" && !host.dirty.isEmpty) clearDirty(host);
   startRunning(host, vm.vmBoot);
   const { session } = host;
   if (session.kind === "open") beatNow(host, session);

@@ -11,8 +11,8 @@ import { stopVm } from "../session/stop-vm.ts";
 import { isRightChanging, note, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
+import { clearIdleIntents } from "../storage/bitmaps.ts";
 import { isSettled } from "../storage/complete.ts";
-import { clearIdleIntents, intentCount } from "../storage/intents.ts";
 
 /** A move ends with its session. Otherwise the VM could wait for a lost peer for ever. */
 export function endMoveIfCut(host: HostState): void {
@@ -44,7 +44,7 @@ export function handOverIfDue(host: HostState): void {
   if (!isSettled(host, vm)) return;
   sendClean(host);
   clearIdleIntents(host, 0);
-  if (intentCount(host) > 0) return;
+  if (host.intents.count > 0) return;
   const { vmBoot } = vm;
   const { op } = handover;
   host.move.endHandover();

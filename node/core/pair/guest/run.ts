@@ -20,11 +20,10 @@ import { isInputToWait } from "../resync/source.ts";
 import { backOff } from "../session/close.ts";
 import { mayIntake } from "../session/heartbeats.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { isHalted, note } from "../state/context.ts";
+import { isHalted, isStandalone, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { isLockstepOn, releasableTo } from "../state/lockstep.ts";
 import { newPairVm, type RunningVm } from "../state/vm.ts";
-import { isStandalone } from "../storage/dirty.ts";
 
 export function startRunning(host: HostState, vmBoot: VmBoot): void {
   host.vm = newPairVm(host, vmBoot);

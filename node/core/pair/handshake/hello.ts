@@ -15,15 +15,11 @@ import { closeSession } from "../session/close.ts";
 import { heard, isUpAlink, pathOf } from "../session/paths.ts";
 import { isLower, sendLoose, sendStream } from "../session/send.ts";
 import { seenServices } from "../session/services.ts";
-import { digestsOf } from "../state/checksums.ts";
 import { persistPage } from "../state/commits.ts";
 import { note, rightOf, syncedSession } from "../state/context.ts";
-import { corruptExtents } from "../state/corrupt-blocks.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
 import { isOwing } from "../storage/complete.ts";
-import { intentList } from "../storage/intents.ts";
-import { durableFor, isWriterIdle } from "../storage/writer.ts";
 import { enterVerdict } from "./verdicts.ts";
 
 /**
@@ -38,7 +34,7 @@ function isReadyForHello(host: HostState): boolean {
     ({ page, after }) => page !== host.page || after.kind !== "nothing",
   );
   if (isMoving || isStalledTooLong(host)) return false;
-  return host.vm.kind === "running" || host.shadow !== null || isWriterIdle(host);
+  return host.vm.kind === "running" || host.shadow !== null || host.writer.isIdle;
 }
 
 /** A standalone host never falls silent, since a peer that was elected earlier might take over. */
@@ -54,13 +50,13 @@ function viewOf(host: HostState): HelloView {
     running: vm.kind === "running",
     suspended: vm.kind === "running" && vm.isSuspended,
     vmBoot: vm.kind === "running" ? vm.vmBoot : host.page.vmBoot,
-    applied: durableFor(host),
+    applied: host.writer.durable,
     lastWrite: vm.kind === "running" ? host.mirror.lastWrite : 0,
     doubts: vm.kind === "running" && isCopySuspect(host),
-    intents: intentList(host),
-    digests: digestsOf(host.mirror.sumsHere),
+    intents: host.intents.list(),
+    digests: host.checksums.digests(),
     diskGood: host.disk.isGood,
-    rotten: corruptExtents(host),
+    rotten: host.corrupt.extents(),
     protect: host.config.protect,
     seen: seenServices(host),
     mustRearm: host.claim.mustRearm,

@@ -20,7 +20,7 @@ import { commit, persistPage, persistTwice } from "../state/commits.ts";
 import { note, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
-import { clearAllIntents, nameIntents } from "../storage/intents.ts";
+import { clearAllIntents } from "../storage/bitmaps.ts";
 
 export function enterVerdict(
   host: HostState,
@@ -79,11 +79,9 @@ export function isLeftToOperator({ verdict, peerRight, peerBoot }: OpenSession):
 
 /** Rewrites corrupt checksum entries where the peer holds the same bytes, so this copy can boot. */
 function proveBlocks(host: HostState, mine: HelloView, peer: HelloView): void {
-  const { unproven } = host.mirror;
-  if (unproven.size === 0) return;
-  const alike = [...unproven.values()].filter(({ volume, lba }) =>
-    isExtentAlike(mine, peer, { volume, extent: extentOf(lba) }),
-  );
+  const alike = host.corrupt
+    .unproven()
+    .filter(({ volume, lba }) => isExtentAlike(mine, peer, { volume, extent: extentOf(lba) }));
   if (alike.length === 0) return;
   mark(host, "block-repaired");
   commit(
@@ -170,7 +168,7 @@ function meetInSync(
     host.claim.schedule(host.now + host.config.timing.stepTimeout);
   if (peer.running && peer.vmBoot !== null) {
     followBoot(host, peer.vmBoot);
-    nameIntents(host, peer.lastWrite);
+    host.intents.numberUnknown(peer.lastWrite);
   }
   // The VM finished booting during the handshake. The peer must learn the boot before its writes.
   const isReadySince = host.vm.kind === "running" && !mine.running;

@@ -58,13 +58,13 @@ function linkProblem(
   return isWithdrawn || !isPeerSilent(host) ? null : degraded("link-down", `${id} is silent`);
 }
 
-function diskProblem({ disk, mirror, policy }: HostState): Problem | null {
+function diskProblem({ disk, corrupt, policy }: HostState): Problem | null {
   if (disk.failure !== null)
     return failed("disk-dead", `the disk is out of service: ${disk.failure}`);
   if (disk.readError !== null) return degraded("disk-unreadable", `reads fail: ${disk.readError}`);
   if (disk.lateFor > 0)
     return degraded("disk-slow", `flushes take ${policy.slowDiskMs} ms or more`);
-  return mirror.rotten.size > 0 ? degraded("corrupt-blocks", "the disk has corrupt blocks") : null;
+  return corrupt.count > 0 ? degraded("corrupt-blocks", "the disk has corrupt blocks") : null;
 }
 
 /** A pair configured without a quorum service is pre-elected by design. */

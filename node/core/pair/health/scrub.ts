@@ -7,13 +7,11 @@ import { mark } from "../../vm/host.ts";
 import type { HostEvent } from "../contract/contract.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
 import { sendStream } from "../session/send.ts";
-import { noteSum, sumOf } from "../state/checksums.ts";
 import { commit, persistPage } from "../state/commits.ts";
 import { emit, note, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { blockKey } from "../state/keys.ts";
+import { blocksOf } from "../state/keys.ts";
 import { CHECK_EVERY } from "../state/validation.ts";
-import { blocksOf } from "../storage/dirty.ts";
 
 /** A disk that has completed no write for this long gets a test write. */
 const IDLE_MAX: Milliseconds = 1_000;
@@ -47,7 +45,7 @@ export function diskChecked(
   if (host.pages.length === 0 && (isIdle || !result.isPageIntact))
     persistPage(host, host.pageNext, { kind: "nothing" });
   validation.cursor =
-    result.next < blocksOf(host, slice.volume)
+    result.next < blocksOf(host.config.volumes, slice.volume)
       ? { index: cursor.index, lba: result.next }
       : { index: (cursor.index + 1) % config.volumes.length, lba: 0 };
   if (result.corrupt.length > 0) requestRepairs(host, slice.volume, result.corrupt);
@@ -55,22 +53,19 @@ export function diskChecked(
 
 /** A block that the peer cannot supply now is requested again on the next pass. */
 function requestRepairs(host: HostState, volume: VolumeId, corrupt: Scrubbed["corrupt"]): void {
-  const { rotten, sumsHere } = host.mirror;
-  const known = rotten.size;
+  const known = host.corrupt.count;
   const session = syncedSession(host);
   for (const { lba, sum } of corrupt) {
-    const key = blockKey(volume, lba);
-    const expected = rotten.get(key) ?? sumOf(sumsHere, volume, lba);
     // The guest has overwritten the block since it was read.
-    if (sum !== null && sum !== expected) continue;
-    rotten.set(key, expected);
+    if (sum !== null && sum !== host.corrupt.expectedSum(volume, lba)) continue;
+    host.corrupt.add(volume, lba);
     if (session !== null) sendStream(host, session, { kind: "fetch", volume, lba });
   }
-  if (rotten.size === known) return;
+  if (host.corrupt.count === known) return;
   note(host, {
     what: "alert",
     code: "bad-block",
-    detail: `the scrub found corrupt blocks: ${rotten.size - known}`,
+    detail: `the scrub found corrupt blocks: ${host.corrupt.count - known}`,
   });
 }
 
@@ -79,10 +74,11 @@ function requestRepairs(host: HostState, volume: VolumeId, corrupt: Scrubbed["co
  * crash that would make the corruption pass for a torn write.
  */
 export function repairScrubbed(host: HostState, volume: VolumeId, block: CopiedBlock | null): void {
-  if (block === null || host.mirror.rotten.get(blockKey(volume, block.lba)) !== block.sum) return;
+  if (block === null || !host.corrupt.has(volume, block.lba)) return;
+  if (host.corrupt.expectedSum(volume, block.lba) !== block.sum) return;
   if (syncedSession(host) === null) return;
   mark(host, "block-repaired");
-  noteSum(host.mirror.sumsHere, volume, block.lba, block.sum);
+  host.checksums.set(volume, block.lba, block.sum);
   commit(host, [{ op: "block", volume, ...block }], { kind: "clear" });
   note(host, { what: "repaired", volume, lba: block.lba });
 }

@@ -23,9 +23,8 @@ import { note } from "../state/context.ts";
 import type { AfterPage } from "../state/disk-health.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
+import { clearAllIntents, clearDirty } from "../storage/bitmaps.ts";
 import { forgetUnacked, settle } from "../storage/complete.ts";
-import { clearDirty } from "../storage/dirty.ts";
-import { clearAllIntents } from "../storage/intents.ts";
 import { roundDone } from "../storage/writer.ts";
 
 export function committed(host: HostState, token: number): void {

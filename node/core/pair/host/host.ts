@@ -1,6 +1,6 @@
 /**
  * The host core for one VM: `step(event) → effects`. Pure but for its own private state. A driver
- * performs the effects of a step in order and awaits none of them. /
+ * performs the effects of a step in order and awaits none of them.
  */
 
 import { sameBoot } from "../../identity.ts";

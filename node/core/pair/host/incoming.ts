@@ -26,7 +26,7 @@ import { expectRead } from "../state/commits.ts";
 import { emit } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
-import { forgetClean } from "../storage/transitions.ts";
+import { forgetClean } from "../storage/complete.ts";
 import { takeReserve, takeReserved } from "./protect.ts";
 
 export function takePeerFrame(host: HostState, id: PathId, conn: number, frame: PeerFrame): void {

@@ -21,11 +21,10 @@ import { mayIntake } from "../session/heartbeats.ts";
 import { isPeerSilent, mustSendHello } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { noteSum } from "../state/checksums.ts";
 import { persistPage, persistTwice } from "../state/commits.ts";
 import { isHalted, isRightChanging, note, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { addDirty, markIntentsDirty } from "../storage/dirty.ts";
+import { markIntentsDirty } from "../storage/bitmaps.ts";
 import { beginProtect, beginUnprotect, refusalByProtection } from "./protect.ts";
 
 type PairCommand = Exclude<OperatorCommand, DrCommand>;
@@ -292,8 +291,8 @@ function baseOfLone({ right, base }: Page): Page["base"] {
 function sealBadBlocks(host: HostState): readonly DiskOp[] {
   const blocks = host.eligibility.takeBadBlocks();
   return blocks.flatMap(({ volume, lba, data, sum }): readonly DiskOp[] => {
-    noteSum(host.mirror.sumsHere, volume, lba, sum);
-    return [{ op: "block", volume, lba, data, sum }, ...addDirty(host, volume, [lba])];
+    host.checksums.set(volume, lba, sum);
+    return [{ op: "block", volume, lba, data, sum }, ...host.dirty.add(volume, [lba])];
   });
 }
 

@@ -126,7 +126,7 @@ class Peek implements HostPeek {
   }
 
   get durable(): number {
-    return this.#host.mirror.writer.durable;
+    return this.#host.writer.durable;
   }
 
   get completed(): number {
@@ -138,10 +138,7 @@ class Peek implements HostPeek {
   }
 
   get intents(): HostPeek["intents"] {
-    const { intents } = this.#host.mirror;
-    return new Map(
-      [...intents].map(([volume, extents]) => [volume, new Set(extents.keys())] as const),
-    );
+    return this.#host.intents.byVolume();
   }
 
   get derived(): DerivedState {

@@ -7,9 +7,8 @@ import type { HostEvent } from "../contract/contract.ts";
 import { heard } from "../session/paths.ts";
 import { persistStart } from "../state/commits.ts";
 import { isHalted, note } from "../state/context.ts";
-import { type HostState, initialState } from "../state/host-state.ts";
-import { markIntentsDirty } from "../storage/dirty.ts";
-import { loadMirror } from "../storage/transitions.ts";
+import { emptyCopy, type HostState, initialState } from "../state/host-state.ts";
+import { markIntentsDirty } from "../storage/bitmaps.ts";
 
 /**
  * `starts` is durable before anything else happens (P1), and a host behaves as if it had promised
@@ -28,7 +27,7 @@ export function start(host: HostState, event: HostEvent & { kind: "start" }): vo
   }
   const found: Page = disk.page ?? { ...blankPage(identity), copy: "inconsistent" };
   host.protection.resume(found);
-  loadMirror(host, disk);
+  loadCopy(host, disk);
   // Until the hosts meet, assume that the restart may have damaged this copy.
   if (found.hold?.kind === "mismatch")
     host.mismatch.blameRestart(found.hold.worn ?? host.config.host);
@@ -46,6 +45,15 @@ export function start(host: HostState, event: HostEvent & { kind: "start" }): vo
   persistStart(host, found, page, ops);
 }
 
+function loadCopy(host: HostState, disk: DiskContents): void {
+  host.checksums.load(disk.sums);
+  host.corrupt.load(disk.rotten);
+  host.intents.load(disk.intents, host.now);
+  host.dirty.load(disk.dirty);
+  if (disk.applied !== null && disk.applied.boot === disk.page?.vmBoot?.id)
+    host.writer.startFrom(disk.applied.number);
+}
+
 /**
  * A reload counts as a start. Everything derived from the failed disk is reset; connections and an
  * operator's requests stay. Returns the contents to start from.
@@ -54,8 +62,8 @@ function forgetFailedDisk(host: HostState, found: DiskContents): DiskContents {
   // The disk may have failed before it recorded a mismatch.
   const isHeld = isHalted(host) && found.page?.copy === "in-sync";
   const page = isHeld ? { ...found.page, hold: host.pageNext.hold } : found.page;
-  const { mirror, handshake, claim, suspicion } = initialState(host.config);
-  Object.assign(host, { mirror, handshake, claim, suspicion, isStarted: false });
+  const { handshake, claim, suspicion } = initialState(host.config);
+  Object.assign(host, emptyCopy(host.config), { handshake, claim, suspicion, isStarted: false });
   host.disk.reloaded();
   host.eligibility.sessionOpened();
   host.handshake.linkUp(host.now, true);

@@ -75,17 +75,9 @@ export function watchStandby(host: HostState, counted: number): void {
   const { lock } = vm;
   const isWaiting = mirror.unacked.length > 0 || vm.held.length > 0;
   // A mismatch halts the standby on purpose, and the operator may still choose its memory.
-  if (isHalted(host) || !isWaiting || lock.exec >= vm.exec) {
-    lock.lag = null;
-    return;
-  }
-  if (lock.lag === null || lock.exec >= lock.lag.entry) {
-    lock.lag = { entry: vm.exec, for: 0 };
-    return;
-  }
-  lock.lag.for += counted;
+  const lag = lock.countLag(isWaiting && !isHalted(host) ? vm.exec : null, counted);
   // Allow for a short stall of the link.
-  if (lock.lag.for < Math.max(SLOW_MAX, 2 * config.timing.silence)) return;
+  if (lag < Math.max(SLOW_MAX, 2 * config.timing.silence)) return;
   mark(host, "standby-slow");
   leaveLockstep(host, "the standby's machine cannot keep up");
 }

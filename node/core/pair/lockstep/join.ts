@@ -16,7 +16,7 @@ import {
   note,
 } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { type ActiveLockstep, isLockstepOn, newLockstep } from "../state/lockstep.ts";
+import { ActiveLockstep, isLockstepOn } from "../state/lockstep.ts";
 import { JOIN_WAIT, JOIN_WAIT_MAX } from "../state/protection.ts";
 import type { OpenSession } from "../state/session.ts";
 import type { RunningVm } from "../state/vm.ts";
@@ -25,8 +25,6 @@ import { sendLog } from "./active.ts";
 import { passRedirected } from "./end-redirect.ts";
 import { doubtUncompared, isCopyDoubted } from "./mismatch.ts";
 
-/** Bytes of the copy in flight at most. */
-const WINDOW_MAX = 1024 * 1024;
 /**
  * Entries that the standby may lag when lockstep begins. On a long link it always lags by a round
  * trip of input.
@@ -36,10 +34,8 @@ const NEAR = 1_024;
 const JOIN_MAX = 60_000;
 /** Bytes of input that the standby may buffer before the join restarts with a newer copy. */
 const KEPT_MAX = 64 * 1024 * 1024;
-/** Milliseconds that input may wait for all writes to complete. */
-const MEET_MAX = 100;
-/** The wait grows by that much after each miss, this many times. */
-const MEET_EXTENSIONS = 4;
+/** Milliseconds without progress after which the standby's machine counts as hung. */
+const STILL_MAX = 1_000;
 
 export function joinIfDue(host: HostState): void {
   const { vm } = host;
@@ -57,7 +53,7 @@ export function joinIfDue(host: HostState): void {
     alertIncompatible(host, session, session.unlike);
     return;
   }
-  vm.lock = newLockstep("freezing", host.now, vm.last);
+  vm.lock = new ActiveLockstep(vm.last, host.now);
   emit(host, { kind: "machine-freeze", vmBoot: vm.vmBoot });
 }
 
@@ -83,9 +79,15 @@ function alertIncompatible(host: HostState, session: OpenSession, why: string): 
   note(host, { what: "alert", code: "hosts-unlike", detail: why });
 }
 
-function goOn(host: HostState, session: OpenSession, vm: RunningVm, lock: ActiveLockstep): void {
+function goOn(
+  host: HostState,
+  session: OpenSession,
+  vm: RunningVm,
+  lock: Readonly<ActiveLockstep>,
+): void {
   if (lock.phase === "leaving") return;
-  if (isStandbyHung(host, vm, lock)) {
+  // Checked on every step, since input and output may be waiting.
+  if (lock.stalledFor(vm.exec, host.now) >= STILL_MAX) {
     leaveLockstep(host, "the standby's machine hangs");
     return;
   }
@@ -98,7 +100,7 @@ function goOn(host: HostState, session: OpenSession, vm: RunningVm, lock: Active
     leaveLockstep(host, "the standby did not catch up");
     return;
   }
-  if (lock.keptBytes > KEPT_MAX) {
+  if (lock.log.bufferedBytes > KEPT_MAX) {
     mark(host, "log-outgrew-copy");
     leaveLockstep(host, "input exceeded the standby's buffer");
     return;
@@ -112,23 +114,17 @@ function meetIfDue(
   host: HostState,
   session: OpenSession,
   vm: RunningVm,
-  lock: ActiveLockstep,
+  lock: Readonly<ActiveLockstep>,
 ): void {
   if (lock.phase === "following") {
     if (lock.exec === 0 || vm.last - lock.exec > NEAR || host.now < lock.meetAt) return;
-    lock.phase = "meeting";
-    // The standby's acknowledgement of the last entry takes a round trip, behind any queue.
-    const roundTrip = Math.max(3 * host.handshake.roundTrip, lock.pacer.delay);
-    const pause = MEET_MAX * (1 + Math.min(lock.missedMeetings, MEET_EXTENSIONS));
-    lock.meetAt = host.now + pause + roundTrip;
+    lock.beginMeeting(host.handshake.roundTrip, host.now);
   }
   if (lock.phase !== "meeting") return;
   if (!isSettled(host, vm) || lock.exec < vm.last) {
     if (host.now < lock.meetAt) return;
     mark(host, "meeting-in-vain");
-    lock.missedMeetings += 1;
-    lock.phase = "following";
-    lock.meetAt = host.now + JOIN_WAIT;
+    lock.meetingMissed(host.now);
     return;
   }
   sendStream(host, session, { kind: "lockstep" });
@@ -136,26 +132,8 @@ function meetIfDue(
     passRedirected(host, vm);
     return;
   }
-  lock.phase = "on";
-  lock.since = host.now;
-  lock.received = vm.last;
-  lock.compared = vm.last;
-  lock.log = [];
-  lock.logBytes = 0;
+  lock.begin(vm.last, host.now);
   note(host, { what: "lockstep", state: "on", entry: vm.last, why: "the standby follows" });
-}
-
-/** Milliseconds without progress after which the standby's machine counts as hung. */
-const STILL_MAX = 1_000;
-
-/** Checked on every step, since input and output may be waiting. A restoring machine is exempt. */
-function isStandbyHung(host: HostState, vm: RunningVm, lock: ActiveLockstep): boolean {
-  if (lock.exec === 0 || lock.exec >= vm.exec) {
-    lock.stillSince = null;
-    return false;
-  }
-  lock.stillSince ??= host.now;
-  return host.now - lock.stillSince >= STILL_MAX;
 }
 
 /** Sends a level change to a peer outside lockstep, which would not learn of it otherwise. */
@@ -200,7 +178,7 @@ export function machineFrozen(host: HostState, vmBoot: VmBoot): void {
   const joining = joiningOf(host, vmBoot);
   if (joining === null || joining.lock.phase !== "freezing") return;
   const { session, vm, lock } = joining;
-  lock.phase = "copying";
+  lock.frozen();
   const { term } = vm;
   const { copiedAt: last } = lock;
   const time = guestTime(host, vm);
@@ -214,7 +192,7 @@ export function machineFrozen(host: HostState, vmBoot: VmBoot): void {
     level: host.protection.level,
     ended,
   });
-  sendLog(host, session, lock.log);
+  sendLog(host, session, lock.log.entries);
   note(host, { what: "lockstep", state: "joining", entry: last, why: "the machine was copied" });
 }
 
@@ -229,7 +207,7 @@ function endedOf({ ended, received, sent, held }: RunningVm): readonly EndedSess
 function joiningOf(
   host: HostState,
   vmBoot: VmBoot,
-): { session: OpenSession; vm: RunningVm; lock: ActiveLockstep } | null {
+): { session: OpenSession; vm: RunningVm; lock: Readonly<ActiveLockstep> } | null {
   const { vm } = host;
   const session = followingSession(host);
   if (vm.kind !== "running" || vm.vmBoot.id !== vmBoot.id || vm.lock === null) return null;
@@ -241,25 +219,18 @@ function sendParts(
   host: HostState,
   session: OpenSession,
   vm: RunningVm,
-  lock: ActiveLockstep,
+  lock: Readonly<ActiveLockstep>,
 ): void {
   // A migration ignores the resync rate: clients may be waiting, and a redirected VM would reboot.
   const isMigration = host.move.handover !== null || isOverPeer(host);
   const rateKBps = isMigration ? 0 : host.policy.resyncKBps;
-  while (lock.unsent !== null) {
-    const inFlight = lock.partsOut.reduce((sum, { bytes }) => sum + bytes, 0);
-    const size = lock.pacer.allowance(inFlight, WINDOW_MAX, host.now);
-    if (size === 0) return;
-    const [bytes, rest] = [lock.unsent.bytes.subarray(0, size), lock.unsent.bytes.subarray(size)];
-    const isLast = lock.unsent.isLast && rest.length === 0;
-    lock.unsent = rest.length === 0 ? null : { ...lock.unsent, bytes: rest };
-    lock.partsOut.push({ bytes: bytes.length, sentAt: host.now });
-    lock.pacer.sent(bytes.length, rateKBps, host.now);
-    sendStream(host, session, { kind: "machine-part", bytes, isLast });
-    if (isLast) lock.phase = "following";
+  for (;;) {
+    const part = lock.copy.take(rateKBps, host.now);
+    if (part === null) break;
+    sendStream(host, session, { kind: "machine-part", ...part });
+    if (part.isLast) lock.copySent();
   }
-  if (lock.phase !== "copying" || lock.isReading) return;
-  lock.isReading = true;
+  if (lock.phase !== "copying" || !lock.copy.beginRead()) return;
   emit(host, { kind: "machine-read", vmBoot: vm.vmBoot });
 }
 
@@ -268,21 +239,16 @@ export function machinePart(
   part: { readonly vmBoot: VmBoot; readonly bytes: Uint8Array; readonly isLast: boolean },
 ): void {
   const joining = joiningOf(host, part.vmBoot);
-  if (joining === null || joining.lock.phase !== "copying" || !joining.lock.isReading) {
+  if (joining === null || joining.lock.phase !== "copying" || !joining.lock.copy.isReading) {
     mark(host, "machine-part-late");
     return;
   }
-  joining.lock.isReading = false;
-  joining.lock.unsent = { bytes: part.bytes, isLast: part.isLast };
+  joining.lock.copy.read(part);
 }
 
 export function takeNext(host: HostState): void {
   const { vm } = host;
-  if (vm.kind !== "running" || vm.lock === null) return;
-  const part = vm.lock.partsOut.shift();
-  if (part === undefined) return;
-  vm.lock.pacer.acknowledged(part.bytes, host.now - part.sentAt);
-  vm.lock.since = host.now;
+  if (vm.kind === "running") vm.lock?.partAcknowledged(host.now);
 }
 
 /**

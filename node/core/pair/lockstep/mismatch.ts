@@ -18,7 +18,6 @@ import type { ActiveLockstep } from "../state/lockstep.ts";
 import type { OpenSession } from "../state/session.ts";
 import type { RunningVm } from "../state/vm.ts";
 import { isOwing } from "../storage/complete.ts";
-import { trustStandbyWrites } from "../storage/transitions.ts";
 
 /** Found by the active host, which compares. `where` begins a sentence: "after entry 7". */
 export function machinesDiffer(host: HostState, vm: RunningVm, where: string): void {
@@ -39,8 +38,8 @@ export function machinesDiffer(host: HostState, vm: RunningVm, where: string): v
  * Lockstep ends, and the standby may have executed up to `to`. Beyond the last compared entry it
  * could have written anywhere.
  */
-export function doubtUncompared(host: HostState, { compared }: ActiveLockstep, to: number): void {
-  if (compared < to) host.mismatch.doubtCopy();
+export function doubtUncompared(host: HostState, lock: Readonly<ActiveLockstep>, to: number): void {
+  if (lock.comparison.compared < to) host.mismatch.doubtCopy();
 }
 
 /**
@@ -62,7 +61,7 @@ export function checkPeerCopy(host: HostState, mine: HelloView, peer: HelloView)
   const { inside, outside } = differencesOf(mine, peer);
   if (mine.doubts) host.mismatch.rateCopy(inside > 0 ? "wrong" : "trusted");
   // Equal copies prove those writes. Resending them would put older epochs over newer ones.
-  if (inside + outside.length === 0) trustStandbyWrites(host);
+  if (inside + outside.length === 0) host.mirror.trustPeer();
 }
 
 export function takeMismatch(
@@ -71,19 +70,19 @@ export function takeMismatch(
 ): void {
   host.mismatch.diverged(where);
   if (isStop) halt(host);
-  else if (host.shadow !== null) host.shadow.isDoubted = true;
+  else host.shadow?.diverged();
 }
 
 /** The standby's guest trapped. That is a mismatch unless this guest traps at the same entry. */
 export function takeTrapped(host: HostState, { at }: PeerBody & { kind: "trapped" }): void {
   const { vm } = host;
   if (vm.kind !== "running" || vm.lock === null) return;
-  vm.lock.trappedAt = at;
+  vm.lock.comparison.standbyTrapped(at);
   checkTrap(host, vm, vm.lock);
 }
 
-export function checkTrap(host: HostState, vm: RunningVm, lock: ActiveLockstep): void {
-  const { trappedAt, differsAt } = lock;
+export function checkTrap(host: HostState, vm: RunningVm, lock: Readonly<ActiveLockstep>): void {
+  const { trappedAt, differsAt } = lock.comparison;
   if (trappedAt === null || differsAt !== null || vm.exec < trappedAt) return;
   mark(host, "trapped-alone");
   machinesDiffer(host, vm, `at entry ${trappedAt}, where only the standby's guest trapped,`);

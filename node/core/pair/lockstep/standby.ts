@@ -11,18 +11,16 @@ import {
 import { mark } from "../../vm/host.ts";
 import { forgetTaken, noteEnded } from "../../vm/sessions.ts";
 import type { EndedSession, PeerBody } from "../contract/frames.ts";
-import { noteWrites } from "../mirror/mirror.ts";
 import { closeSession } from "../session/close.ts";
 import { dropShadow } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import { emit, followingSession, isHalted } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
-import type { Shadow } from "../state/shadow.ts";
+import { Shadow } from "../state/shadow.ts";
 import { newPairVm, type RunningVm } from "../state/vm.ts";
 import { settle } from "../storage/complete.ts";
-import { beginOwnWrites, followMachine } from "../storage/transitions.ts";
-import { enqueue, isWriterIdle } from "../storage/writer.ts";
+import { enqueue } from "../storage/writer.ts";
 
 export function takeJoin(
   host: HostState,
@@ -49,21 +47,7 @@ export function takeJoin(
   vm.lastT = body.time;
   vm.term = body.term;
   for (const ended of body.ended) rememberEnded(vm, ended);
-  host.shadow = {
-    phase: "receiving",
-    vm,
-    parts: [],
-    queue: [],
-    running: [],
-    ranAt: 0,
-    pace: RUN_BEHIND_MS,
-    heardAt: host.now,
-    trappedAt: null,
-    sum: null,
-    isDoubted: false,
-    isPasser: false,
-    isLeft: false,
-  };
+  host.shadow = new Shadow(vm, host.now);
 }
 
 export function takePart(
@@ -76,24 +60,20 @@ export function takePart(
     mark(host, "machine-part-late");
     return;
   }
-  shadow.parts.push(bytes);
+  const parts = shadow.addPart(bytes, isLast);
   sendStream(host, session, { kind: "machine-next" });
-  if (!isLast) return;
-  shadow.phase = "restoring";
-  const { parts, vm } = shadow;
-  shadow.parts = [];
-  emit(host, { kind: "machine-restore", vmBoot: vm.vmBoot, parts });
+  if (parts !== null) emit(host, { kind: "machine-restore", vmBoot: shadow.vm.vmBoot, parts });
 }
 
 export function machineRestored(host: HostState, vmBoot: VmBoot, state: RestoredMachine): void {
   const { shadow } = host;
   if (shadow === null || !sameBoot(shadow.vm.vmBoot, vmBoot)) return;
   const { vm } = shadow;
-  if (shadow.phase === "restoring") shadow.phase = "following";
+  shadow.restored();
   vm.exec = state.exec;
   vm.timerAt = state.timerAt;
   vm.lastT = Math.max(vm.lastT, state.time);
-  followMachine(host, state);
+  host.mirror.follow(state);
   keepOutputs(shadow, state.outputs);
   noteReceived(vm, state.receives);
   vm.isBusy = false;
@@ -112,27 +92,18 @@ export function takeLog(
     mark(host, "log-without-a-machine");
     return;
   }
-  const { vm } = shadow;
-  const fresh = entries.filter(({ i }) => i > vm.last);
-  const [first] = fresh;
-  if (first !== undefined && first.i !== vm.last + 1) {
+  if (!shadow.append(entries, host.now)) {
     mark(host, "log-gap");
     giveUp(host, "the log has a gap");
     return;
   }
-  for (const entry of fresh) {
-    shadow.queue.push(entry);
-    vm.last = entry.i;
-    vm.lastT = Math.max(vm.lastT, entry.t);
-  }
-  shadow.heardAt = host.now;
   sendLogged(host, session, shadow, null);
 }
 
 function sendLogged(
   host: HostState,
   session: OpenSession,
-  { vm }: Shadow,
+  { vm }: Readonly<Shadow>,
   result: MachineResult | null,
 ): void {
   const { chains, pages } = result ?? { chains: [], pages: [] };
@@ -143,7 +114,11 @@ function sendLogged(
  * Repeats what the last session may have lost: a trap, and the latest checksum, for which output
  * may be waiting.
  */
-export function resendExecuted(host: HostState, session: OpenSession, shadow: Shadow): void {
+export function resendExecuted(
+  host: HostState,
+  session: OpenSession,
+  shadow: Readonly<Shadow>,
+): void {
   const { vm, sum, trappedAt } = shadow;
   const chains = sum === null ? [] : [sum];
   sendStream(host, session, {
@@ -167,41 +142,18 @@ export function beginOwn(host: HostState): void {
     giveUp(host, "lockstep began without this host's machine");
     return;
   }
-  shadow.phase = "on";
+  shadow.beginLockstep();
   host.mismatch.machineReplaced();
-  beginOwnWrites(host);
-}
-
-/** Entries in one run. */
-const RUN_MAX = 1_024;
-/**
- * Entries and milliseconds per batch while catching up. Progress is reported after each batch, so a
- * long one would look like a hang.
- */
-const RUN_MAX_BEHIND = 64;
-const RUN_BEHIND_MS = 100;
-
-function sizeOfRun({ phase, pace }: Shadow): number {
-  if (phase === "on") return RUN_MAX;
-  return Math.max(1, Math.min(RUN_MAX_BEHIND, Math.floor(RUN_BEHIND_MS / pace)));
+  host.mirror.beginLockstep();
+  host.writer.startFrom(host.mirror.lastWrite);
+  settle(host);
 }
 
 export function executeIfDue(host: HostState): void {
   const { shadow } = host;
-  if (isHalted(host)) return;
-  if (shadow === null || shadow.vm.isBusy || shadow.queue.length === 0 || host.isMoreDue) return;
-  if (shadow.phase === "receiving" || shadow.phase === "restoring" || shadow.vm.exec === 0) return;
-  if (shadow.trappedAt !== null) return;
-  const size = sizeOfRun(shadow);
-  shadow.running = shadow.queue.slice(0, size);
-  shadow.queue = shadow.queue.slice(size);
-  shadow.ranAt = host.now;
-  shadow.vm.isBusy = true;
-  emit(host, {
-    kind: "machine-run",
-    vmBoot: shadow.vm.vmBoot,
-    entries: shadow.running,
-  });
+  if (shadow === null || !shadow.hasWork || host.isMoreDue || isHalted(host)) return;
+  const entries = shadow.beginBatch(host.now);
+  emit(host, { kind: "machine-run", vmBoot: shadow.vm.vmBoot, entries });
 }
 
 /** A reset discards unread output, as in TCP. */
@@ -221,26 +173,24 @@ function noteReceived(vm: RunningVm, marks: readonly ReceiveMark[]): void {
   }
 }
 
-export function shadowResult(host: HostState, shadow: Shadow, result: MachineResult): void {
+export function shadowResult(
+  host: HostState,
+  shadow: Readonly<Shadow>,
+  result: MachineResult,
+): void {
   const { vm } = shadow;
-  vm.isBusy = false;
-  shadow.pace = (host.now - shadow.ranAt) / Math.max(1, shadow.running.length);
-  vm.timerAt = result.timerAt;
-  vm.exec = result.exec;
-  if (result.trap !== null) shadow.trappedAt = result.trap.at;
-  shadow.sum = result.chains.at(-1) ?? shadow.sum;
+  const entries = shadow.endBatch(result, host.now);
   keepOutputs(shadow, result.outputs);
   noteReceived(vm, result.receives);
   // This comes after `keepOutputs`, since the client may already have that output.
-  for (const entry of shadow.running) {
+  for (const entry of entries) {
     if (entry.kind === "sent-through") forgetTaken(vm, entry.session, entry.position);
     if (entry.kind === "session" && entry.what === "reset") vm.sent.delete(entry.session);
   }
   noteEnded(vm, result.ended);
-  shadow.running = [];
-  noteWrites(host, result);
+  host.mirror.executed(result);
   if (shadow.phase === "on" && result.writes.length > 0) {
-    host.mirror.unacked.push(...result.writes);
+    host.mirror.awaitPeer(result.writes);
     enqueue(host, result.writes);
   }
   settle(host);
@@ -251,7 +201,7 @@ export function shadowResult(host: HostState, shadow: Shadow, result: MachineRes
 }
 
 /** After a takeover these are resent from each client's position. */
-function keepOutputs({ vm }: Shadow, outputs: readonly MachineOutput[]): void {
+function keepOutputs({ vm }: Readonly<Shadow>, outputs: readonly MachineOutput[]): void {
   for (const output of outputs) {
     const kept = vm.sent.get(output.session);
     if (kept === undefined) vm.sent.set(output.session, [output]);
@@ -269,7 +219,7 @@ export function takeLeave(
   const wasOn = shadow?.phase === "on";
   if (shadow !== null) dropShadow(host, why);
   if (!wasOn) return;
-  if (isWriterIdle(host)) sendStream(host, session, { kind: "left-lockstep", why });
+  if (host.writer.isIdle) sendStream(host, session, { kind: "left-lockstep", why });
   else closeAfterDrop(host, why);
 }
 

@@ -13,13 +13,12 @@ import { beatNow } from "../session/heartbeats.ts";
 import { isLower, sendStream } from "../session/send.ts";
 import { isRightChanging, note, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { isLockstepOn, newLockstep, releasableTo } from "../state/lockstep.ts";
+import { ActiveLockstep, isLockstepOn, releasableTo } from "../state/lockstep.ts";
 import type { OpenSession } from "../state/session.ts";
-import { isShadowKept, isShadowReady, type Shadow } from "../state/shadow.ts";
+import { Shadow } from "../state/shadow.ts";
 import type { RunningVm } from "../state/vm.ts";
 import { isSettled, settle } from "../storage/complete.ts";
-import { inheritWrites } from "../storage/transitions.ts";
-import { forgetLog, sendLog } from "./active.ts";
+import { sendLog } from "./active.ts";
 import { doubtUncompared, meetHalted } from "./mismatch.ts";
 import { giveUp, resendExecuted } from "./standby.ts";
 
@@ -27,7 +26,7 @@ import { giveUp, resendExecuted } from "./standby.ts";
 export function takeOverFromMemory(host: HostState): void {
   const { shadow } = host;
   if (shadow === null) return;
-  if (!isShadowReady(shadow)) {
+  if (!shadow.isReady) {
     mark(host, "memory-not-usable");
     dropShadow(host, "this machine cannot go on from memory");
     return;
@@ -39,10 +38,11 @@ export function takeOverFromMemory(host: HostState): void {
 }
 
 /** The standby's machine becomes the VM of this host. */
-function run(host: HostState, { vm, queue, heardAt }: Shadow, why: string): RunningVm {
+function run(host: HostState, shadow: Readonly<Shadow>, why: string): RunningVm {
+  const { vm, heardAt } = shadow;
   host.shadow = null;
   host.vm = vm;
-  vm.backlog = queue;
+  vm.backlog = shadow.takeQueue();
   vm.tookOverAt = host.now;
   vm.inheritedTo = vm.last;
   vm.isSeedDue = true;
@@ -106,22 +106,7 @@ function becomeStandby(host: HostState, vm: RunningVm): void {
   vm.routes.clear();
   vm.unbrokenTo.clear();
   vm.switchOf.clear();
-  host.shadow = {
-    phase: "on",
-    vm,
-    parts: [],
-    queue: [],
-    running: [],
-    ranAt: 0,
-    pace: 0,
-    // When the last entry was made: an idle VM may be taken back.
-    heardAt: vm.bootedAt + vm.lastT / 1_000,
-    trappedAt: null,
-    sum: null,
-    isDoubted: false,
-    isPasser: true,
-    isLeft: false,
-  };
+  host.shadow = Shadow.ofPassed(vm);
   host.vm = { kind: "none" };
 }
 
@@ -132,7 +117,7 @@ export function takePass(
 ): void {
   host.protection.follow(level);
   const { shadow } = host;
-  if (shadow === null || !isShadowReady(shadow)) {
+  if (shadow === null || !shadow.isReady) {
     mark(host, "pass-ignored");
     giveUp(host, "the VM was passed to a host that cannot run it");
     return;
@@ -141,9 +126,9 @@ export function takePass(
   session.turn = host.config.host;
   host.lease.endPromise(host.now);
   shadow.vm.term = term;
-  inheritWrites(host);
+  host.mirror.inherit();
   const vm = run(host, shadow, "was passed on");
-  vm.lock = newLockstep("on", host.now, vm.last);
+  vm.lock = ActiveLockstep.established(vm.last, host.now);
   sendStream(host, session, { kind: "took", term });
   note(host, { what: "lockstep", state: "took", entry: vm.last, why: "the peer passed the VM on" });
   beatNow(host, session);
@@ -153,7 +138,7 @@ export function takeTook(host: HostState): void {
   const { shadow } = host;
   const { handover } = host.move;
   if (shadow === null || !shadow.isPasser) return;
-  shadow.isPasser = false;
+  shadow.passConfirmed();
   // These receipts were kept in case the pass was lost. Switches do not repeat them.
   shadow.vm.taken.clear();
   shadow.vm.takenSince = null;
@@ -173,7 +158,7 @@ export function lockstepView({ vm, shadow }: HostState): LockstepView | null {
   if (vm.kind === "running" && isLockstepOn(vm)) {
     return { role: "runner", boot: vm.vmBoot.id, last: vm.last, isPasser: false };
   }
-  if (shadow === null || !isShadowKept(shadow)) return null;
+  if (shadow === null || !shadow.isKept) return null;
   const { vmBoot, last } = shadow.vm;
   return { role: "standby", boot: vmBoot.id, last, isPasser: shadow.isPasser };
 }
@@ -193,7 +178,7 @@ function isResumable(verdict: Verdict, mine: HelloView, peer: HelloView): boolea
  * Whether this host resumes after a lost pass. If both hosts passed, no entry was made in between
  * and the lower host resumes.
  */
-function isTakenBack(host: HostState, { isPasser }: Shadow, peer: HelloView): boolean {
+function isTakenBack(host: HostState, { isPasser }: Readonly<Shadow>, peer: HelloView): boolean {
   if (peer.running || !isPasser) return false;
   return peer.lockstep?.isPasser !== true || isLower(host);
 }
@@ -270,9 +255,7 @@ function leaveMemory(host: HostState, { verdict }: OpenSession, peer: HelloView)
   // The peer's copy is unusable, so keep the machine for the takeover.
   if (verdict.kind === "refuse" && verdict.survivor === host.config.host) return;
   const isLeft = verdict.kind === "par" && !peer.running && peer.lockstep === null;
-  const isUsable = shadow !== null && isShadowReady(shadow) && !shadow.isLeft;
-  if (isLeft && isUsable && (right === "open" || right === "elected")) {
-    shadow.isLeft = true;
+  if (isLeft && (right === "open" || right === "elected") && shadow?.tryTakeover() === true) {
     mark(host, "runner-without-memory");
     host.suspicion.excludeAsGone("it lost the VM's memory", host.now);
     return;
@@ -293,20 +276,19 @@ function resumeLog(host: HostState, session: OpenSession, peer: HelloView): void
   if (shadow !== null) {
     shadow.vm.term += 2;
     const again = run(host, shadow, "the pass did not arrive");
-    again.lock = newLockstep("on", host.now, last);
+    again.lock = ActiveLockstep.established(last, host.now);
     endMove(host, "the session with the peer ended: try again");
     return;
   }
   if (vm.kind !== "running" || vm.lock === null) return;
-  vm.lock.received = Math.max(vm.lock.received, last);
-  vm.lock.stillSince = null;
-  forgetLog(vm.lock, last);
+  vm.lock.resume(last);
   if (vm.lock.phase !== "leaving") {
-    sendLog(host, session, vm.lock.log);
+    sendLog(host, session, vm.lock.log.entries);
     return;
   }
   // Skip the log: on a slow link the request to leave would never get past it.
-  if (vm.lock.differsAt !== null) sendMismatch(host, vm, vm.lock.differsAt);
+  const { differsAt } = vm.lock.comparison;
+  if (differsAt !== null) sendMismatch(host, vm, differsAt);
   const why = "asked for before the session ended";
   sendStream(host, session, { kind: "leave-lockstep", level: host.protection.level, why });
 }
@@ -316,8 +298,8 @@ const WROTE_MAX = 1_000;
 
 /** Repeats write acknowledgements that the last session may have lost. */
 function resendWritten(host: HostState, session: OpenSession): void {
-  const { unacked, writer } = host.mirror;
-  const sums = unacked
+  const { mirror, writer } = host;
+  const sums = mirror.unacked
     .filter(({ number }) => number <= writer.durable)
     .map(({ number, sum }) => [number, sum] as const);
   for (let from = 0; from < Math.max(sums.length, 1); from += WROTE_MAX) {

@@ -18,7 +18,7 @@ export function sendMismatch(host: HostState, vm: RunningVm, where: string): boo
   const isCounting = isLockstepOn(vm) && host.pageNext.right !== "sole";
   const isStop = config.mismatch === "stop" && isCounting;
   if (isCounting) host.mismatch.doubtCopy();
-  if (vm.lock !== null) vm.lock.differsAt = where;
+  vm.lock?.comparison.diverged(where);
   if (session.kind === "open") sendStream(host, session, { kind: "mismatch", where, isStop });
   if (isStop) halt(host);
   return isStop;

@@ -1,6 +1,6 @@
 /**
  * The reconnect table: what two hosts do about each other when a session opens. A pure function of
- * the two views, so both compute the same. The first row that applies counts. /
+ * the two views, so both compute the same. The first row that applies counts.
  */
 
 import type { Lineage } from "../../disk/page.ts";

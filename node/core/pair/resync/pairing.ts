@@ -23,7 +23,7 @@ import { persistPage } from "../state/commits.ts";
 import { isRightChanging, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
-import { forgetBoot, isWriterIdle } from "../storage/writer.ts";
+import { forgetBoot } from "../storage/writer.ts";
 import { isCopied } from "./source.ts";
 
 /** D3: the host that was told to protect makes generation 1. */
@@ -74,9 +74,9 @@ function isPairDue(host: HostState, session: OpenSession): boolean {
  */
 function isCaughtUp({ mirror }: HostState, { resync }: OpenSession): boolean {
   if (resync?.side !== "source") return false;
-  resync.copiedTo ??= mirror.lastWrite;
+  const copiedTo = resync.finishAt(mirror.lastWrite);
   const [first] = mirror.unacked;
-  return first === undefined || first.number > resync.copiedTo;
+  return first === undefined || first.number > copiedTo;
 }
 
 export function takePair(
@@ -95,7 +95,7 @@ export function takePair(
   }
   const vmBoot = newerOf(session.peerBoot, body.vmBoot);
   if (!sameBoot(host.pageNext.vmBoot, vmBoot)) {
-    if (!isWriterIdle(host)) {
+    if (!host.writer.isIdle) {
       mark(host, "pair-ignored");
       return;
     }

@@ -11,59 +11,26 @@ import { COPY_MAX, type ExtentList, type HelloView, type PeerBody } from "../con
 import { countExtents, differencesOf } from "../reconnect/equality.ts";
 import { isLanLost } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
-import { sumOf } from "../state/checksums.ts";
 import { commit, expectRead } from "../state/commits.ts";
-import { emit, isUnprotected, note } from "../state/context.ts";
+import { emit, isStandalone, isUnprotected, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { blockKey, lbaOfKey, volumeOfKey } from "../state/keys.ts";
-import { Pacer } from "../state/pacer.ts";
-import type { SourceResync } from "../state/resync.ts";
+import { type BlockKey, blockKey, lbaOfKey, volumeOfKey } from "../state/keys.ts";
+import { ResyncSource } from "../state/resync-source.ts";
 import type { OpenSession } from "../state/session.ts";
-import type { BlockKey } from "../state/vm.ts";
-import {
-  addDirty,
-  addDirtyAll,
-  addDirtyExtents,
-  addDirtyWrites,
-  dirtyExtents,
-  isDirty,
-  isDirtyEmpty,
-  isStandalone,
-  markIntentsDirty,
-  takeDirty,
-} from "../storage/dirty.ts";
-import { notBegun } from "../storage/writer.ts";
+import { markIntentsDirty } from "../storage/bitmaps.ts";
 
 /** Blocks in flight: 8 MiB, or 128 KiB while the guest's writes would queue behind them. */
 const OUTSTANDING_MAX = 2_048;
 const OUTSTANDING_BESIDE_GUEST = 32;
 /** Milliseconds after its last write for which the guest counts as writing. */
 const GUEST_QUIET_AFTER = 100;
-/** Cleared bits awaiting a commit. A crash would copy this many blocks again. */
-const CLEARING_MAX = 1_024;
-/** Bounds the work of one step when every queued block is being written. */
-const LOOKED_AT_MAX = 64;
 
 export function beginSource(
   host: HostState,
   session: OpenSession,
   by: { readonly isFull: boolean; readonly mine: HelloView; readonly peer: HelloView },
 ): void {
-  session.resync = {
-    side: "source",
-    isFull: by.isFull,
-    phase: "unready",
-    intents: null,
-    unseen: new Set(),
-    total: 0,
-    reportedTenth: 0,
-    queue: [],
-    copying: new Map(),
-    pacer: new Pacer(),
-    rotten: new Set(),
-    near: null,
-    copiedTo: null,
-  };
+  session.resync = new ResyncSource(by.isFull);
   if (!by.isFull) suspectSilent(host, by.mine, by.peer);
 }
 
@@ -73,7 +40,7 @@ export function beginSource(
  */
 function suspectSilent(host: HostState, mine: HelloView, peer: HelloView): void {
   const marked = new Map(
-    dirtyExtents(host).map(({ volume, extents }) => [volume, new Set(extents)] as const),
+    host.dirty.extents().map(({ volume, extents }) => [volume, new Set(extents)] as const),
   );
   const silent = differencesOf({ ...mine, intents: [] }, peer)
     .outside.map(({ volume, extents }) => ({
@@ -88,11 +55,7 @@ function suspectSilent(host: HostState, mine: HelloView, peer: HelloView): void 
 export function suspect(host: HostState, silent: readonly ExtentList[]): void {
   mark(host, "silent-divergence");
   alertDivergence(host, `${countExtents(silent)} extents`);
-  for (const { volume, extents } of silent) {
-    const known = host.mirror.suspect.get(volume) ?? new Set();
-    for (const extent of extents) known.add(extent);
-    host.mirror.suspect.set(volume, known);
-  }
+  host.dirty.suspect(silent);
 }
 
 function alertDivergence(host: HostState, what: string): void {
@@ -110,7 +73,7 @@ export function takeReady(
     mark(host, "ready-ignored");
     return;
   }
-  resync.intents = body.intents;
+  resync.targetReady(body.intents);
 }
 
 /** The links flapped, and nothing is copied until they have been stable for a while. */
@@ -132,11 +95,11 @@ export function mergeIfDue(host: HostState): void {
   const stableFor = isLanLost(host) ? Math.min(wait, host.config.timing.rejoin) : wait;
   if (host.now < session.openedAt + stableFor) return;
   if (isUnprotected(host)) return;
-  resync.phase = "merging";
+  resync.beginMerge();
   const ops: DiskOp[] = [
-    ...(resync.isFull ? addDirtyAll(host) : []),
+    ...(resync.isFull ? host.dirty.addAll() : []),
     ...markIntentsDirty(host),
-    ...resync.intents.flatMap(({ volume, extents }) => addDirtyExtents(host, volume, extents)),
+    ...resync.intents.flatMap(({ volume, extents }) => host.dirty.addExtents(volume, extents)),
   ];
   commit(host, ops, { kind: "merged", session: session.id });
 }
@@ -148,17 +111,13 @@ export function mergeIfDue(host: HostState): void {
 export function merged(host: HostState, session: OpenSession): void {
   const { resync } = session;
   if (resync?.side !== "source") return;
-  const ops = addDirtyWrites(host, notBegun(host));
+  const ops = host.dirty.addWrites(host.writer.notBegun());
   if (ops.length > 0) {
     mark(host, "writes-wait-at-merge");
     commit(host, ops, { kind: "clear" });
   }
-  const extents = dirtyExtents(host);
-  for (const list of extents) {
-    for (const extent of list.extents) resync.unseen.add(blockKey(list.volume, extent));
-  }
-  resync.total = resync.unseen.size;
-  resync.phase = "copying";
+  const extents = host.dirty.extents();
+  resync.beginCopy(extents);
   note(host, { what: "resync", state: "started", isFull: resync.isFull, percent: 0 });
   sendStream(host, session, { kind: "merged", extents });
 }
@@ -173,25 +132,23 @@ export function takeSums(
   if (resync?.side !== "source" || resync.phase !== "copying") return;
   sendStream(host, session, { kind: "sums-next" });
   const { volume, first, sums } = body;
-  const clear: number[] = [];
   const silent: number[] = [];
   for (const [at, sum] of sums.entries()) {
     const lba = first + at;
     const key = blockKey(volume, lba);
-    const isEqual = sum === sumOf(host.mirror.sumsHere, volume, lba);
-    if (!isDirty(host, volume, lba)) {
+    const isEqual = sum === host.checksums.of(volume, lba);
+    if (!host.dirty.has(volume, lba)) {
       if (!isEqual && !isOnItsWay(host, key)) silent.push(lba);
       continue;
     }
-    if (isEqual && !host.mirror.writer.pending.has(key) && !resync.copying.has(key)) {
-      takeDirty(host, volume, lba);
-      clear.push(lba);
-    } else resync.queue.push(key);
+    if (isEqual && !host.writer.isPending(key) && !resync.isCopying(key))
+      host.dirty.clear(volume, lba);
+    else resync.enqueue(key);
   }
   for (let lba = first; lba < first + sums.length; lba += BLOCKS_PER_EXTENT) {
-    resync.unseen.delete(blockKey(volume, extentOf(lba)));
+    resync.compared(blockKey(volume, extentOf(lba)));
   }
-  clearBits(host, volume, clear);
+  commitClearingIfDue(host, volume);
   if (silent.length > 0) copySilent(host, resync, volume, silent);
   reportProgress(host, resync);
 }
@@ -199,53 +156,34 @@ export function takeSums(
 /** A write to the block is in flight, so the checksums may differ for now. */
 function isOnItsWay(host: HostState, key: BlockKey): boolean {
   // The target may have it before this host's own disk.
-  if (host.mirror.writer.pending.has(key)) return true;
+  if (host.writer.isPending(key)) return true;
   return host.mirror.unacked.some(({ volume, lba }) => blockKey(volume, lba) === key);
 }
 
 /** P18: extent digests hide an unmarked difference next to a dirty block. */
 function copySilent(
   host: HostState,
-  resync: SourceResync,
+  resync: Readonly<ResyncSource>,
   volume: VolumeId,
   lbas: readonly number[],
 ): void {
   mark(host, "silent-blocks");
   alertDivergence(host, `${lbas.length} blocks of volume ${volume}`);
-  commit(host, addDirty(host, volume, lbas), { kind: "clear" });
-  for (const lba of lbas) resync.queue.push(blockKey(volume, lba));
+  commit(host, host.dirty.add(volume, lbas), { kind: "clear" });
+  for (const lba of lbas) resync.enqueue(blockKey(volume, lba));
 }
 
-/** Clears the bits with the next commit. A crash before it only repeats some copying. */
-function clearBits(host: HostState, volume: VolumeId, clear: readonly number[]): void {
-  if (clear.length === 0) return;
-  const waiting = host.mirror.clearing.get(volume) ?? [];
-  waiting.push(...clear);
-  host.mirror.clearing.set(volume, waiting);
-  if (waiting.length >= CLEARING_MAX) commit(host, [], { kind: "clear" });
+function commitClearingIfDue(host: HostState, volume: VolumeId): void {
+  if (host.dirty.isClearingDue(volume)) commit(host, [], { kind: "clear" });
 }
 
-/** With this many blocks left, the resync is nearly done. */
-const NEAR = 512;
 /**
- * Milliseconds that a guest may keep rewriting the last blocks. Then input pauses until fewer are
- * left, for at most a step timeout, which covers both disks' queues.
+ * Input waits, or the resync would not end while this guest writes. The pause lasts at most a step
+ * timeout, which covers both disks' queues.
  */
-const NEAR_MAX = 1_000;
-
-/** Input waits, or the resync would not end while this guest writes. */
-export function isInputToWait(host: HostState): boolean {
-  const { session } = host;
+export function isInputToWait({ session, config, handshake, now }: HostState): boolean {
   if (session.kind !== "open" || session.resync?.side !== "source") return false;
-  const { resync } = session;
-  const left = resync.queue.length + resync.copying.size;
-  if (resync.phase !== "copying" || resync.unseen.size > 0 || left === 0 || left > NEAR) {
-    resync.near = null;
-    return false;
-  }
-  if (resync.near === null || left < resync.near.left) resync.near = { left, since: host.now };
-  const waits = host.config.timing.stepTimeout + 3 * host.handshake.roundTrip;
-  return (host.now - resync.near.since) % (NEAR_MAX + waits) >= NEAR_MAX;
+  return session.resync.isOutrun(config.timing.stepTimeout + 3 * handshake.roundTrip, now);
 }
 
 /** Reads as many blocks as the window allows. Blocks with a write in flight wait. */
@@ -253,19 +191,18 @@ export function copyIfDue(host: HostState): void {
   const { session } = host;
   if (session.kind !== "open" || session.resync?.side !== "source") return;
   const { resync } = session;
-  if (resync.phase !== "copying" || resync.queue.length === 0) return;
+  if (resync.phase !== "copying" || !resync.hasQueued) return;
   const window = isGuestWriting(host) ? OUTSTANDING_BESIDE_GUEST : OUTSTANDING_MAX;
-  const { pacer, copying } = resync;
+  const { pacer } = resync;
+  const isBusy = (key: BlockKey): boolean => host.writer.isPending(key);
   for (;;) {
-    const bytes = pacer.allowance(copying.size * BLOCK_SIZE, window * BLOCK_SIZE, host.now);
+    const bytes = pacer.allowance(resync.bytesInFlight, window * BLOCK_SIZE, host.now);
     if (bytes === 0) return;
-    const batch = takeBatch(host, resync, Math.min(COPY_MAX, bytes / BLOCK_SIZE));
+    const batch = resync.takeBatch(Math.min(COPY_MAX, bytes / BLOCK_SIZE), isBusy, host.now);
     const [first] = batch;
     if (first === undefined) return;
     const volume = volumeOfKey(first);
-    for (const key of batch) copying.set(key, { isTouched: false, since: host.now });
     pacer.sent(batch.length * BLOCK_SIZE, host.policy.resyncKBps, host.now);
-    resync.copiedTo = null;
     const token = expectRead(host, { kind: "copy", session: session.id, volume });
     emit(host, { kind: "read-blocks", token, volume, lbas: batch.map(lbaOfKey) });
   }
@@ -273,24 +210,6 @@ export function copyIfDue(host: HostState): void {
 
 function isGuestWriting(host: HostState): boolean {
   return host.vm.kind === "running" && host.now - host.mirror.wroteAt < GUEST_QUIET_AFTER;
-}
-
-/** Blocks of one volume. */
-function takeBatch(host: HostState, resync: SourceResync, size: number): readonly BlockKey[] {
-  const batch: BlockKey[] = [];
-  const later: BlockKey[] = [];
-  let taken = 0;
-  for (const key of resync.queue) {
-    if (batch.length === size || taken === LOOKED_AT_MAX) break;
-    const [first] = batch;
-    if (first !== undefined && volumeOfKey(first) !== volumeOfKey(key)) break;
-    taken += 1;
-    if (host.mirror.writer.pending.has(key)) later.push(key);
-    else batch.push(key);
-  }
-  resync.queue.splice(0, taken);
-  resync.queue.push(...later);
-  return batch;
 }
 
 export function sendCopies(
@@ -305,24 +224,14 @@ export function sendCopies(
     mark(host, "bad-block-at-source");
     const detail = `${volume}/${rotten.lba} does not match its checksum: the target cannot become current`;
     note(host, { what: "alert", code: "bad-block", detail });
-    setAside(session, bad);
+    const { resync } = session;
+    if (resync?.side === "source")
+      for (const { lba } of bad) resync.setAside(blockKey(volume, lba));
   }
   const blocks = read.blocks
     .filter(({ isBad }) => !isBad)
     .map(({ lba, sum, data }) => ({ lba, sum, data }));
   if (blocks.length > 0) sendStream(host, session, { kind: "copy", volume, blocks });
-}
-
-/** Parks corrupt blocks, unless the guest overwrote them during the read. */
-function setAside({ resync }: OpenSession, bad: readonly ReadBlock[]): void {
-  if (resync?.side !== "source") return;
-  for (const { volume, lba } of bad) {
-    const key = blockKey(volume, lba);
-    const isWritten = resync.copying.get(key)?.isTouched === true;
-    resync.copying.delete(key);
-    if (isWritten) resync.queue.push(key);
-    else resync.rotten.add(key);
-  }
 }
 
 /**
@@ -337,43 +246,29 @@ export function takeCopied(
   const { resync } = session;
   if (resync?.side !== "source") return;
   const { volume } = body;
-  const clear: number[] = [];
   for (const [lba, sum] of body.blocks) {
     const key = blockKey(volume, lba);
-    const copy = resync.copying.get(key);
-    if (copy === undefined) {
+    const copy = resync.acknowledged(key, host.now);
+    if (copy === null) {
       mark(host, "copied-unasked");
       continue;
     }
-    resync.copying.delete(key);
-    resync.pacer.acknowledged(BLOCK_SIZE, host.now - copy.since);
-    if (copy.isTouched || sum !== sumOf(host.mirror.sumsHere, volume, lba)) {
+    if (copy.isTouched || sum !== host.checksums.of(volume, lba)) {
       mark(host, "copied-and-touched");
-      resync.queue.push(key);
-    } else if (takeDirty(host, volume, lba)) clear.push(lba);
+      resync.enqueue(key);
+    } else host.dirty.clear(volume, lba);
   }
-  clearBits(host, volume, clear);
+  commitClearingIfDue(host, volume);
   reportProgress(host, resync);
 }
 
-function reportProgress(host: HostState, resync: SourceResync): void {
-  if (resync.total === 0) return;
-  const left = resync.unseen.size + (resync.queue.length + resync.copying.size) / BLOCKS_PER_EXTENT;
-  const percent = Math.max(0, Math.floor(100 * (1 - left / resync.total)));
-  const tenth = Math.floor(percent / 10);
-  if (tenth <= resync.reportedTenth) return;
-  resync.reportedTenth = tenth;
+function reportProgress(host: HostState, resync: Readonly<ResyncSource>): void {
+  const percent = resync.takeProgress();
+  if (percent === null) return;
   note(host, { what: "resync", state: "progress", isFull: resync.isFull, percent });
 }
 
 /** Everything is at the target: T4 may begin. */
 export function isCopied(host: HostState, { resync }: OpenSession): boolean {
-  return (
-    resync?.side === "source" &&
-    resync.phase === "copying" &&
-    resync.unseen.size === 0 &&
-    resync.queue.length === 0 &&
-    resync.copying.size === 0 &&
-    isDirtyEmpty(host)
-  );
+  return resync?.side === "source" && resync.isDrained && host.dirty.isEmpty;
 }

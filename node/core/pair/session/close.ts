@@ -2,8 +2,6 @@ import { note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { markUnacked } from "../storage/complete.ts";
-import { holdWrites } from "../storage/transitions.ts";
-import { dropQueued } from "../storage/writer.ts";
 import { cutLockstep, dropShadow } from "./end-lockstep.ts";
 import { pathOf } from "./paths.ts";
 import { sendLoose } from "./send.ts";
@@ -53,11 +51,11 @@ export function closeSession(host: HostState, why: string): void {
   } else host.handshake.abandon(session);
   host.session = { kind: "none" };
   host.lease.sessionClosed();
-  holdWrites(host, false);
+  host.writer.hold(false);
   if (session.kind === "open" && session.resync !== null) leaveResync(host, session);
   cutLockstep(host);
   // A standby in lockstep keeps its own machine's writes.
-  if (host.vm.kind !== "running" && host.shadow === null) dropQueued(host);
+  if (host.vm.kind !== "running" && host.shadow === null) host.writer.dropQueued();
 }
 
 /**

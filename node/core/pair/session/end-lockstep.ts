@@ -5,19 +5,18 @@ import { emit, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { isLockstepOn } from "../state/lockstep.ts";
 import { JOIN_WAIT_MAX } from "../state/protection.ts";
-import { isShadowKept } from "../state/shadow.ts";
-import { abandonWrites, distrustStandbyWrites } from "../storage/transitions.ts";
 import { sendStream } from "./send.ts";
 
 /** Releases everything that was waiting for the standby. */
 export function endLockstep(host: HostState, why: string): void {
   const { vm } = host;
   if (vm.kind !== "running" || vm.lock === null) return;
-  const { receives, phase } = vm.lock;
+  const { lock } = vm;
   vm.lock = null;
-  distrustStandbyWrites(host);
-  for (const { marks } of receives) acknowledge(host, vm, marks);
-  if (phase !== "freezing") note(host, { what: "lockstep", state: "off", entry: vm.last, why });
+  host.mirror.distrustPeer();
+  for (const { marks } of lock.takeMarks(Number.POSITIVE_INFINITY)) acknowledge(host, vm, marks);
+  if (lock.phase !== "freezing")
+    note(host, { what: "lockstep", state: "off", entry: vm.last, why });
 }
 
 /** Asks the standby to drop its machine. It could still take over until it confirms. */
@@ -30,7 +29,7 @@ export function leaveLockstep(host: HostState, why: string): void {
   if (session.kind === "open" && lock.phase !== "freezing")
     sendStream(host, session, { kind: "leave-lockstep", level: host.protection.level, why });
   // Nothing depends on the standby during a join.
-  if (lock.phase === "on") lock.phase = "leaving";
+  if (lock.phase === "on") lock.leave();
   else endLockstep(host, why);
 }
 
@@ -41,7 +40,9 @@ export function dropShadow(host: HostState, why: string): void {
   emit(host, { kind: "machine-stop" });
   note(host, { what: "lockstep", state: "off", entry: shadow.vm.last, why });
   if (shadow.isPasser) endMove(host, "the peer continued without confirming the migration");
-  if (shadow.phase === "on") abandonWrites(host);
+  if (shadow.phase !== "on") return;
+  host.writer.dropQueued();
+  host.mirror.abandon();
 }
 
 /** Reports a move or drain as failed. */
@@ -56,7 +57,7 @@ export function endMove(host: HostState, why: string): void {
 /** The session ended. Established lockstep can resume or take over; a join is abandoned. */
 export function cutLockstep(host: HostState): void {
   const { vm, shadow } = host;
-  if (shadow !== null && !isShadowKept(shadow)) dropShadow(host, "the session ended");
+  if (shadow !== null && !shadow.isKept) dropShadow(host, "the session ended");
   if (vm.kind !== "running" || isLockstepOn(vm)) return;
   // The copy itself may have overloaded the link.
   if (vm.lock !== null) {

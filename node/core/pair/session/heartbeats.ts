@@ -4,12 +4,10 @@ import { sameBoot, type VmBoot } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
 import type { PeerBody } from "../contract/frames.ts";
 import { persistPage } from "../state/commits.ts";
-import { copyOf, isHalted, isOverPeer, rightOf } from "../state/context.ts";
+import { copyOf, isHalted, isOverPeer, isStandalone, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
-import { isStandalone } from "../storage/dirty.ts";
-import { intentCount } from "../storage/intents.ts";
-import { forgetBoot, isWriterIdle } from "../storage/writer.ts";
+import { forgetBoot } from "../storage/writer.ts";
 import { closeSession } from "./close.ts";
 import { isLower, isPeerRunning, sendLoose } from "./send.ts";
 import { seenServices } from "./services.ts";
@@ -58,7 +56,7 @@ export function takeBeat(
     gen: host.page.gen,
     right: rightOf(host),
     vmBoot: host.page.vmBoot,
-    intentsEmpty: intentCount(host) === 0,
+    intentsEmpty: host.intents.count === 0,
     seen: seenServices(host),
     lanSilentFor: Math.round(host.lan.silentFor),
   });
@@ -102,7 +100,7 @@ function mayConfirm(host: HostState, session: OpenSession, vmBoot: VmBoot | null
  */
 export function followBoot(host: HostState, vmBoot: VmBoot): void {
   if (sameBoot(host.pageNext.vmBoot, vmBoot) || host.vm.kind !== "none") return;
-  if (!isWriterIdle(host)) {
+  if (!host.writer.isIdle) {
     mark(host, "boot-amid-writes");
     closeSession(host, "the peer boots anew while writes of its last boot are under way");
     return;

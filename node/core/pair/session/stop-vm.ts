@@ -2,10 +2,8 @@
 
 import { withdraw } from "../../vm/sessions.ts";
 import { commit } from "../state/commits.ts";
-import { emit, note } from "../state/context.ts";
+import { emit, isStandalone, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { addDirtyWrites, isStandalone } from "../storage/dirty.ts";
-import { abandonWrites } from "../storage/transitions.ts";
 import { closeSession } from "./close.ts";
 
 /** Drops the VM with its unreleased output. `isLost`: its acknowledged writes are discarded too. */
@@ -16,12 +14,12 @@ export function stopVm(host: HostState, why: string, isLost = false): void {
   if (vm.kind === "running") withdraw(host, vm, isLost);
   // Writes in flight may be on only one disk. Mark them dirty and restart the resync.
   if (isStandalone(host) && host.session.kind === "open" && host.session.resync !== null) {
-    const open = [...host.mirror.unacked, ...host.mirror.writer.queue];
-    if (open.length > 0) commit(host, addDirtyWrites(host, open), { kind: "clear" });
+    const open = [...host.mirror.unacked, ...host.writer.queued];
+    if (open.length > 0) commit(host, host.dirty.addWrites(open), { kind: "clear" });
     closeSession(host, `the VM stopped: ${why}`);
   }
   host.vm = { kind: "none" };
-  abandonWrites(host);
-  host.mirror.sums.clear();
+  host.writer.dropQueued();
+  host.mirror.vmStopped();
   note(host, { what: "vm", state: "stopped", boot: vm.vmBoot.id, why });
 }

@@ -6,60 +6,65 @@ import { invariant } from "../../invariant.ts";
 import type { VolumeShape } from "../../machine/entry.ts";
 import { BLOCKS_PER_EXTENT, extentOf, type Lba, ZERO_BLOCK_SUM } from "../../units.ts";
 
-export interface VolumeSums {
+interface VolumeSums {
   readonly sums: Uint32Array;
-  /** Of each extent; stale where `stale` says so. */
+  /** One for each extent. */
   readonly digests: Uint32Array;
+  /** Extents whose digest is out of date. */
   readonly stale: Set<number>;
 }
 
-export type SumBook = ReadonlyMap<VolumeId, VolumeSums>;
+export class Checksums {
+  readonly #shapes: readonly VolumeShape[];
+  readonly #volumes = new Map<VolumeId, VolumeSums>();
 
-/** @param known what the disk holds; a volume that is not named holds zeros */
-export function openBook(
-  shapes: readonly VolumeShape[],
-  known: ReadonlyMap<VolumeId, Uint32Array>,
-): SumBook {
-  return new Map(
-    shapes.map(({ id, blocks }) => {
-      const sums = known.get(id) ?? new Uint32Array(blocks).fill(ZERO_BLOCK_SUM);
+  constructor(shapes: readonly VolumeShape[]) {
+    this.#shapes = shapes;
+    this.load(new Map());
+  }
+
+  /** A volume that `found` does not name holds zeros. */
+  load(found: ReadonlyMap<VolumeId, Uint32Array>): void {
+    for (const { id, blocks } of this.#shapes) {
+      const sums = found.get(id) ?? new Uint32Array(blocks).fill(ZERO_BLOCK_SUM);
       invariant(sums.length === blocks, "a volume has one sum for each block");
       const digests = new Uint32Array(Math.ceil(blocks / BLOCKS_PER_EXTENT));
-      return [id, { sums, digests, stale: new Set(digests.keys()) }] as const;
-    }),
-  );
-}
-
-export function noteSum(book: SumBook, volume: VolumeId, lba: Lba, sum: number): void {
-  const own = book.get(volume);
-  invariant(own !== undefined && lba < own.sums.length, "a block lies in its volume");
-  if (own.sums[lba] === sum) return;
-  own.sums[lba] = sum;
-  own.stale.add(extentOf(lba));
-}
-
-export function sumOf(book: SumBook, volume: VolumeId, lba: Lba): number {
-  return book.get(volume)?.sums[lba] ?? ZERO_BLOCK_SUM;
-}
-
-/** Checksums of an extent's blocks, in their order. */
-export function sumsOf(book: SumBook, volume: VolumeId, extent: number): readonly number[] {
-  const first = extent * BLOCKS_PER_EXTENT;
-  return [...(book.get(volume)?.sums.subarray(first, first + BLOCKS_PER_EXTENT) ?? [])];
-}
-
-/**
- * One number per extent, volumes and extents in their order. Equal checksums give equal digests;
- * different ones differ but for 1 in 2^32.
- */
-export function digestsOf(book: SumBook): readonly number[] {
-  const all: number[] = [];
-  for (const own of book.values()) {
-    for (const extent of own.stale) own.digests[extent] = digest(own.sums, extent);
-    own.stale.clear();
-    for (const one of own.digests) all.push(one);
+      this.#volumes.set(id, { sums, digests, stale: new Set(digests.keys()) });
+    }
   }
-  return all;
+
+  /** Call this when the block is submitted to the disk. */
+  set(volume: VolumeId, lba: Lba, sum: number): void {
+    const own = this.#volumes.get(volume);
+    invariant(own !== undefined && lba < own.sums.length, "a block lies in its volume");
+    if (own.sums[lba] === sum) return;
+    own.sums[lba] = sum;
+    own.stale.add(extentOf(lba));
+  }
+
+  of(volume: VolumeId, lba: Lba): number {
+    return this.#volumes.get(volume)?.sums[lba] ?? ZERO_BLOCK_SUM;
+  }
+
+  /** Checksums of the blocks of `count` extents, in order. */
+  ofExtents(volume: VolumeId, first: number, count: number): number[] {
+    const [from, to] = [first * BLOCKS_PER_EXTENT, (first + count) * BLOCKS_PER_EXTENT];
+    return [...(this.#volumes.get(volume)?.sums.subarray(from, to) ?? [])];
+  }
+
+  /**
+   * One number per extent, volumes and extents in their order. Equal checksums give equal digests;
+   * different ones differ but for 1 in 2^32.
+   */
+  digests(): readonly number[] {
+    const all: number[] = [];
+    for (const own of this.#volumes.values()) {
+      for (const extent of own.stale) own.digests[extent] = digest(own.sums, extent);
+      own.stale.clear();
+      for (const one of own.digests) all.push(one);
+    }
+    return all;
+  }
 }
 
 function digest(sums: Uint32Array, extent: number): number {

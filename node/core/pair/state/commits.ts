@@ -3,7 +3,6 @@
 import type { DiskOp } from "../../disk/ops.ts";
 import type { Page } from "../../disk/page.ts";
 import { emit } from "./context.ts";
-import { forgetCorrupt } from "./corrupt-blocks.ts";
 import type { AfterPage, Continuation, ReadContinuation } from "./disk-health.ts";
 import type { HostState } from "./host-state.ts";
 
@@ -11,19 +10,10 @@ export function commit(host: HostState, ops: readonly DiskOp[], then: Continuati
   const token = host.disk.nextToken();
   if (!host.disk.isGood) return token;
   host.disk.submitted(token, then, host.now);
-  if (host.mirror.rotten.size > 0) forgetCorrupt(host, ops);
+  host.corrupt.overwrite(ops);
   // Bits that wait to be cleared go first: what `ops` sets stays set.
-  emit(host, { kind: "commit", token, ops: [...clearings(host), ...ops] });
+  emit(host, { kind: "commit", token, ops: [...host.dirty.takeClearings(), ...ops] });
   return token;
-}
-
-function clearings({ mirror }: HostState): readonly DiskOp[] {
-  if (mirror.clearing.size === 0) return [];
-  const ops = [...mirror.clearing].map(
-    ([volume, clear]): DiskOp => ({ op: "dirty", volume, set: [], clear }),
-  );
-  mirror.clearing.clear();
-  return ops;
 }
 
 /** Reads come back as an event with this token. */

@@ -19,6 +19,11 @@ export function isHalted({ page, pageNext }: HostState): boolean {
   return page.hold?.kind === "mismatch" || pageNext.hold?.kind === "mismatch";
 }
 
+/** Durably standalone, with no change in flight. */
+export function isStandalone(host: HostState): boolean {
+  return host.page.right === "sole" && host.pageNext.right === "sole";
+}
+
 const POWER = { none: 0, ceded: 1, open: 2, elected: 3, sole: 4 } as const satisfies Record<
   Right,
   number

@@ -1,39 +1,73 @@
 /** Blocks known to fail their checksum, until they are overwritten. */
 
-import type { DiskOp, RottenBlock } from "../../disk/ops.ts";
+import type { DiskOp, ReadBlock, RottenBlock } from "../../disk/ops.ts";
 import type { VolumeId } from "../../identity.ts";
-import { extentOf } from "../../units.ts";
+import { extentOf, type Lba } from "../../units.ts";
 import type { ExtentList } from "../contract/frames.ts";
-import { sumOf } from "./checksums.ts";
-import type { HostState } from "./host-state.ts";
-import { blockKey, lbaOfKey, volumeOfKey } from "./keys.ts";
+import type { Checksums } from "./checksums.ts";
+import { type BlockKey, blockKey, entryOf, lbaOfKey, volumeOfKey } from "./keys.ts";
 
-export function noteCorrupt({ mirror }: HostState, { volume, lba, sum, data }: RottenBlock): void {
-  const key = blockKey(volume, lba);
-  const sumNow = sumOf(mirror.sumsHere, volume, lba);
-  mirror.rotten.set(key, sum ?? sumNow);
-  if (sum === null) mirror.unproven.set(key, { volume, lba, sum: sumNow, data });
-}
+export class CorruptBlocks {
+  readonly #checksums: Readonly<Checksums>;
+  /** The checksum that each block should have. */
+  readonly #expected = new Map<BlockKey, number>();
+  readonly #unproven = new Map<BlockKey, ReadBlock>();
 
-/** A write repairs its block. */
-export function forgetCorrupt({ mirror }: HostState, ops: readonly DiskOp[]): void {
-  for (const op of ops) {
-    if (op.op !== "block") continue;
-    mirror.rotten.delete(blockKey(op.volume, op.lba));
-    mirror.unproven.delete(blockKey(op.volume, op.lba));
+  constructor(checksums: Readonly<Checksums>) {
+    this.#checksums = checksums;
   }
-}
 
-/** Extents in which data, not just a table entry, is corrupt. */
-export function corruptExtents({ mirror }: HostState): readonly ExtentList[] {
-  const found = new Map<VolumeId, Set<number>>();
-  for (const key of mirror.rotten.keys()) {
-    if (mirror.unproven.has(key)) continue;
-    const extents = found.get(volumeOfKey(key)) ?? new Set();
-    found.set(volumeOfKey(key), extents.add(extentOf(lbaOfKey(key))));
+  get count(): number {
+    return this.#expected.size;
   }
-  return [...found].map(([volume, extents]) => ({
-    volume,
-    extents: [...extents].sort((left, right) => left - right),
-  }));
+
+  /** Blocks whose table entry is corrupt. Their data is right if the peer has the same. */
+  unproven(): readonly ReadBlock[] {
+    return [...this.#unproven.values()];
+  }
+
+  has(volume: VolumeId, lba: Lba): boolean {
+    return this.#expected.has(blockKey(volume, lba));
+  }
+
+  /** The checksum that a block should have, whether or not it is corrupt. */
+  expectedSum(volume: VolumeId, lba: Lba): number {
+    return this.#expected.get(blockKey(volume, lba)) ?? this.#checksums.of(volume, lba);
+  }
+
+  /** Extents in which data, not just a table entry, is corrupt. */
+  extents(): readonly ExtentList[] {
+    const found = new Map<VolumeId, Set<number>>();
+    for (const key of this.#expected.keys()) {
+      if (this.#unproven.has(key)) continue;
+      entryOf(found, volumeOfKey(key), () => new Set()).add(extentOf(lbaOfKey(key)));
+    }
+    return [...found].map(([volume, extents]) => ({
+      volume,
+      extents: [...extents].sort((left, right) => left - right),
+    }));
+  }
+
+  load(found: readonly RottenBlock[]): void {
+    for (const { volume, lba, sum, data } of found) {
+      const key = blockKey(volume, lba);
+      const sumNow = this.#checksums.of(volume, lba);
+      this.#expected.set(key, sum ?? sumNow);
+      if (sum === null) this.#unproven.set(key, { volume, lba, sum: sumNow, data });
+    }
+  }
+
+  add(volume: VolumeId, lba: Lba): void {
+    this.#expected.set(blockKey(volume, lba), this.expectedSum(volume, lba));
+  }
+
+  /** A write repairs its block. */
+  overwrite(ops: readonly DiskOp[]): void {
+    if (this.#expected.size === 0) return;
+    for (const op of ops) {
+      if (op.op !== "block") continue;
+      this.#expected.delete(blockKey(op.volume, op.lba));
+      this.#unproven.delete(blockKey(op.volume, op.lba));
+    }
+  }
 }

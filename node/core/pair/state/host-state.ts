@@ -11,24 +11,39 @@ import { Lan } from "../../vm/lan.ts";
 import { WallClock } from "../../vm/wall.ts";
 import type { DerivedState, HostConfig, HostEffect } from "../contract/contract.ts";
 import { DEFAULT_POLICY, type Policy } from "../contract/policy.ts";
+import { Checksums } from "./checksums.ts";
 import { Claim } from "./claim.ts";
+import { CorruptBlocks } from "./corrupt-blocks.ts";
+import { DirtyMap } from "./dirty-map.ts";
 import { type AfterPage, DiskHealth } from "./disk-health.ts";
 import { Eligibility } from "./eligibility.ts";
 import { Handshake } from "./handshake.ts";
+import { IntentLog } from "./intent-log.ts";
 import { Lease } from "./lease.ts";
-import { emptyMirror, type MirrorState } from "./mirror.ts";
+import { Mirror } from "./mirror.ts";
 import { Mismatch } from "./mismatch.ts";
 import { Move } from "./move.ts";
 import { Protection } from "./protection.ts";
+import { Rejoin } from "./rejoin.ts";
 import { ReplicationLag } from "./replication-lag.ts";
-import { Rejoin } from "./resync.ts";
 import type { PathState, ServiceState, SessionState } from "./session.ts";
 import type { Shadow } from "./shadow.ts";
 import { Suspicion } from "./suspicion.ts";
 import { newValidation, type ValidationState } from "./validation.ts";
 import type { VmState } from "./vm.ts";
+import { WriteQueue } from "./write-queue.ts";
 
-export interface HostState {
+/** What a host knows of its copy of the disk. It is rebuilt when a failed disk is reloaded. */
+export interface CopyParts {
+  readonly checksums: Readonly<Checksums>;
+  readonly corrupt: Readonly<CorruptBlocks>;
+  readonly dirty: Readonly<DirtyMap>;
+  readonly intents: Readonly<IntentLog>;
+  readonly writer: Readonly<WriteQueue>;
+  readonly mirror: Readonly<Mirror>;
+}
+
+export interface HostState extends CopyParts {
   readonly config: HostConfig;
   readonly policy: Policy;
 
@@ -69,8 +84,6 @@ export interface HostState {
 
   /** Written in health/. */
   readonly validation: ValidationState;
-  /** Written in storage/ and mirror/. */
-  readonly mirror: MirrorState;
   /** Opened in handshake/, closed in session/close.ts. */
   session: SessionState;
   readonly paths: readonly PathState[];
@@ -84,7 +97,7 @@ export interface HostState {
   /** Started in guest/boot.ts or lockstep/takeover.ts, stopped in session/stop-vm.ts. */
   vm: VmState;
   /** The standby's copy of the peer's running VM (lockstep/). `vm` is `none` meanwhile. */
-  shadow: Shadow | null;
+  shadow: Readonly<Shadow> | null;
   /** Time spent at entry `exec`, and boots in a row that hung (lockstep/hang.ts). */
   machineStill: { readonly exec: number; for: number; readonly hung: number };
 }
@@ -119,7 +132,7 @@ export function initialState(config: HostConfig): HostState {
     move: new Move(),
     protection: new Protection(config),
     mismatch: new Mismatch(),
-    mirror: emptyMirror(config),
+    ...emptyCopy(config),
     session: { kind: "none" },
     paths: config.paths.map((it) => ({ config: it, conn: null, silentFor: 0, isRefused: false })),
     services: config.services.map((id) => ({
@@ -136,5 +149,17 @@ export function initialState(config: HostConfig): HostState {
     vm: { kind: "none" },
     shadow: null,
     machineStill: { exec: 0, for: 0, hung: 0 },
+  };
+}
+
+export function emptyCopy({ volumes }: HostConfig): CopyParts {
+  const checksums = new Checksums(volumes);
+  return {
+    checksums,
+    corrupt: new CorruptBlocks(checksums),
+    dirty: new DirtyMap(volumes),
+    intents: new IntentLog(volumes),
+    writer: new WriteQueue(),
+    mirror: new Mirror(),
   };
 }

@@ -1,14 +1,34 @@
 /** A block, or an extent, of any volume as one number. */
+
 import type { VolumeId } from "../../identity.ts";
+import type { VolumeShape } from "../../machine/entry.ts";
 import { BLOCKS_PER_EXTENT, extentOf, type Lba } from "../../units.ts";
 import type { BlockRuns } from "../contract/frames.ts";
-import type { BlockKey } from "./vm.ts";
+
+export type BlockKey = number;
 
 const VOLUME_FACTOR = 2 ** 32;
 
 export const blockKey = (volume: VolumeId, lba: Lba): BlockKey => volume * VOLUME_FACTOR + lba;
 export const volumeOfKey = (key: BlockKey): VolumeId => Math.floor(key / VOLUME_FACTOR);
 export const lbaOfKey = (key: BlockKey): Lba => key % VOLUME_FACTOR;
+
+export function blocksOf(volumes: readonly VolumeShape[], volume: VolumeId): number {
+  return volumes.find(({ id }) => id === volume)?.blocks ?? 0;
+}
+
+/** The value for a volume, which is created on first use. */
+export function entryOf<Value>(
+  map: Map<VolumeId, Value>,
+  volume: VolumeId,
+  create: () => NoInfer<Value>,
+): Value {
+  const known = map.get(volume);
+  if (known !== undefined) return known;
+  const created = create();
+  map.set(volume, created);
+  return created;
+}
 
 /** A longer list is rounded to whole extents, so that it fits in a frame. */
 const RUNS_MAX = 4_000;

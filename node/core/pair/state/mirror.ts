@@ -1,116 +1,202 @@
-/** Bookkeeping for this host's copy and its writes in flight. */
+/**
+ * The progress of one boot's writes on the two copies. Writes and flushes are numbered from 1 in
+ * each boot. A write is complete when it is durable on every copy that counts (P2).
+ */
 
-import type { ReadBlock } from "../../disk/ops.ts";
-import type { RandomId, VolumeId } from "../../identity.ts";
-import type { GuestWrite } from "../../machine/entry.ts";
-import type { Instant } from "../../units.ts";
-import type { HostConfig } from "../contract/contract.ts";
-import { openBook, type SumBook } from "./checksums.ts";
-import type { BlockKey } from "./vm.ts";
+import type { GuestWrite, MachineResult, RestoredMachine } from "../../machine/entry.ts";
+import type { Instant, Milliseconds } from "../../units.ts";
+import type { PeerBody } from "../contract/frames.ts";
 
-export interface ExtentIntent {
-  lastWrite: number;
-  lastAt: Instant;
-}
+type Wrote = PeerBody & { readonly kind: "wrote" };
 
-export interface WriterState {
-  /** Writes given and not yet begun. */
-  queue: GuestWrite[];
-  round: {
-    readonly phase: "intents" | "data";
-    readonly token: number;
-    readonly writes: readonly GuestWrite[];
-  } | null;
-  /**
-   * Session whose peer is sending the rest of the queue's last epoch; null: it has been sent whole.
-   */
-  moreDueFrom: RandomId | null;
-  /** When the first write of such a part came. */
-  partSince: Instant;
-  /** Every write up to this number of the copy's boot is durable here. */
-  durable: number;
-  /** Writes queued or in flight, by block: how many. */
-  readonly pending: Map<BlockKey, number>;
-  /** Numbers of writes not yet durable here that a resync mirrors: they need no dirty bit. */
-  readonly mirrored: Set<number>;
-  /** A resync target writes nothing until its copy is marked `inconsistent`. */
-  isHeld: boolean;
-}
+const TIDY_EVERY: Milliseconds = 250;
 
-export interface MirrorState {
-  readonly writer: WriterState;
-  /** Set bits, durable or in flight; removed when the clearing is given to the disk. */
-  readonly intents: Map<VolumeId, Map<number, ExtentIntent>>;
-  readonly dirty: Map<VolumeId, Set<number>>;
-  /** Dirty bits to clear with the next commit. A flush of their own would delay the guest. */
-  readonly clearing: Map<VolumeId, number[]>;
-  /** CRC-32 of what each block of this copy holds, as given to the disk. */
-  sumsHere: SumBook;
-  /**
-   * Extents that differ from the peer's and that no map marks; they become dirty with the next
-   * `sole` page or resync.
-   */
-  readonly suspect: Map<VolumeId, Set<number>>;
-  /** Corrupt blocks, with the checksum that they should have. */
-  readonly rotten: Map<BlockKey, number>;
-  /** The subset whose table entry is corrupt. Their data is right if the peer has the same. */
-  readonly unproven: Map<BlockKey, ReadBlock>;
-  /** Active host: writes not known durable on the peer, in order. */
-  unacked: GuestWrite[];
-  /** Active host: every write up to this number is durable at the peer. */
-  peerDurable: number;
-  /**
-   * Active host: first write that the peer stored differently, or may have, and has not stored
-   * again; infinite: none.
-   */
-  differsFrom: number;
-  /** Active host: checksums of writes sent and not yet answered. */
-  readonly sums: Map<number, number>;
-  /** Active host: number of the last write before each flush not yet complete. */
-  flushEnds: { readonly flush: number; readonly upTo: number }[];
-  lastWrite: number;
-  /** When the VM last wrote; 0: never. */
-  wroteAt: Instant;
-  flushes: number;
-  completed: number;
-  completedFlush: number;
-  /** Standby: writes up to this number are durable on both. */
-  cleanTo: number;
-  cleanSent: number;
-  tidyAt: Instant;
-}
+export class Mirror {
+  lastWrite = 0;
+  flushes = 0;
+  completed = 0;
+  completedFlush = 0;
+  /** When the VM last wrote; 0 if never. */
+  wroteAt: Instant = 0;
+  /** Active host: every write up to this number is durable on the peer. */
+  peerDurable = 0;
+  /** Standby: writes up to this number are durable on both hosts. */
+  cleanTo = 0;
+  #unacked: GuestWrite[] = [];
+  /** The first write that the peer may have stored differently, until it is stored again. */
+  #differsFrom = Number.POSITIVE_INFINITY;
+  /** Checksums of writes that only one of the hosts has reported so far. */
+  readonly #sums = new Map<number, number>();
+  /** The last write before each incomplete flush. */
+  #flushEnds: { readonly flush: number; readonly upTo: number }[] = [];
+  #cleanSent = 0;
+  #tidiedAt: Instant = 0;
 
-export function emptyMirror(config: HostConfig): MirrorState {
-  return {
-    writer: {
-      queue: [],
-      round: null,
-      moreDueFrom: null,
-      partSince: 0,
-      durable: 0,
-      pending: new Map(),
-      mirrored: new Set(),
-      isHeld: false,
-    },
-    intents: new Map(),
-    dirty: new Map(),
-    clearing: new Map(),
-    sumsHere: openBook(config.volumes, new Map()),
-    suspect: new Map(),
-    rotten: new Map(),
-    unproven: new Map(),
-    unacked: [],
-    peerDurable: 0,
-    differsFrom: Number.POSITIVE_INFINITY,
-    sums: new Map(),
-    flushEnds: [],
-    lastWrite: 0,
-    wroteAt: 0,
-    flushes: 0,
-    completed: 0,
-    completedFlush: 0,
-    cleanTo: 0,
-    cleanSent: 0,
-    tidyAt: 0,
-  };
+  /** Writes not known to be durable on the peer, in order. */
+  get unacked(): readonly GuestWrite[] {
+    return this.#unacked;
+  }
+
+  /** Numbers the writes and flushes of a batch. */
+  executed({ writes, flushes }: MachineResult): void {
+    const before = this.lastWrite;
+    this.lastWrite = writes.at(-1)?.number ?? before;
+    for (let flush = this.flushes + 1; flush <= flushes; flush += 1) {
+      const inside = writes.findLast(({ epoch }) => epoch <= flush);
+      this.#flushEnds.push({ flush, upTo: inside?.number ?? before });
+    }
+    this.flushes = flushes;
+  }
+
+  guestWrote(now: Instant): void {
+    this.wroteAt = now;
+  }
+
+  awaitPeer(writes: readonly GuestWrite[]): void {
+    this.#unacked.push(...writes);
+  }
+
+  sent({ number, sum }: GuestWrite): void {
+    this.#sums.set(number, sum);
+  }
+
+  /** In lockstep the standby may have stored a write before this host's machine makes it. */
+  compareWithStandby({ number, sum }: GuestWrite): "differs" | "stored" | "awaited" {
+    if ((this.#sums.get(number) ?? sum) !== sum) return "differs";
+    if (number > this.peerDurable) this.#sums.set(number, sum);
+    else this.#sums.delete(number);
+    return number > this.peerDurable ? "awaited" : "stored";
+  }
+
+  /** The first write whose checksum on the peer is not the expected one. */
+  firstDifference({ sums }: Wrote): number | undefined {
+    return sums.find(([number, sum]) => (this.#sums.get(number) ?? sum) !== sum)?.[0];
+  }
+
+  /** Returns whether the acknowledgement covers new writes. */
+  acknowledged({ sums, upTo }: Wrote): boolean {
+    for (const [number, sum] of sums) {
+      if (number > this.lastWrite) this.#sums.set(number, sum);
+      else this.#sums.delete(number);
+    }
+    if (upTo >= this.#differsFrom) this.trustPeer();
+    if (upTo <= this.peerDurable) return false;
+    this.peerDurable = upTo;
+    this.#dropUnacked(upTo);
+    return true;
+  }
+
+  storedDifferently(number: number): void {
+    this.#differsFrom = Math.min(this.#differsFrom, number);
+    // A standby in lockstep may have answered before this host's machine made the write.
+    this.peerDurable = Math.min(this.peerDurable, number - 1);
+  }
+
+  /** Lockstep ends. The standby's writes count only as far as their checksums were compared. */
+  distrustPeer(): void {
+    this.peerDurable = Math.min(this.peerDurable, this.lastWrite);
+    this.#differsFrom = Math.min(this.#differsFrom, this.peerDurable + 1);
+  }
+
+  trustPeer(): void {
+    this.#differsFrom = Number.POSITIVE_INFINITY;
+  }
+
+  /** A new session begins, in which the peer reports writes up to `stated` as durable. */
+  resume(stated: number): void {
+    // Writes that the standby's machine made ahead of this one will be sent again.
+    const believed = Math.min(stated, this.#differsFrom - 1);
+    this.peerDurable = Math.min(Math.max(this.peerDurable, believed), this.lastWrite);
+    this.#dropUnacked(this.peerDurable);
+    this.#sums.clear();
+    this.#cleanSent = 0;
+  }
+
+  /** Completes the writes up to `here`, this host's last durable one, that the peer has too. */
+  settle(here: number): void {
+    const [first] = this.#unacked;
+    const completed = Math.min(here, first === undefined ? here : first.number - 1);
+    if (completed > this.completed) this.completed = completed;
+    for (let end = this.#flushEnds[0]; end !== undefined; end = this.#flushEnds[0]) {
+      if (end.upTo > this.completed) return;
+      this.completedFlush = end.flush;
+      this.#flushEnds.shift();
+    }
+  }
+
+  /** Stops waiting for the peer, once the dirty map covers these writes. */
+  forgetUnacked(upTo: number): void {
+    this.#dropUnacked(upTo);
+    if (this.#unacked.length === 0) this.trustPeer();
+    this.#sums.clear();
+  }
+
+  /** The number to announce with `clean-to`, or null if the standby knows it already. */
+  takeClean(): number | null {
+    if (this.completed <= this.#cleanSent) return null;
+    this.#cleanSent = this.completed;
+    return this.completed;
+  }
+
+  /** Standby: writes up to `upTo` are durable on both hosts, so a takeover does not need them. */
+  cleanedTo(upTo: number, isInLockstep: boolean): void {
+    this.cleanTo = Math.max(this.cleanTo, upTo);
+    if (isInLockstep) this.#dropUnacked(this.cleanTo);
+  }
+
+  /** True once per interval at which idle intents are cleared. */
+  takeTidyTurn(now: Instant): boolean {
+    if (now - this.#tidiedAt < TIDY_EVERY) return false;
+    this.#tidiedAt = now;
+    return true;
+  }
+
+  /** The standby numbers its writes and flushes from where the copied machine stood. */
+  follow({ lastWrite, flushes }: RestoredMachine): void {
+    this.lastWrite = lastWrite;
+    this.flushes = flushes;
+    this.#flushEnds = [];
+  }
+
+  /** Lockstep begins on the standby, with every earlier write durable on both hosts. */
+  beginLockstep(): void {
+    this.abandon();
+    this.completedFlush = this.flushes;
+  }
+
+  /** The peer passed the VM on with no write in flight. */
+  inherit(): void {
+    this.#unacked = [];
+    this.#sums.clear();
+    this.peerDurable = this.lastWrite;
+    this.#cleanSent = 0;
+  }
+
+  /** The machine that made the incomplete writes is gone. */
+  abandon(): void {
+    this.#unacked = [];
+    this.#flushEnds = [];
+  }
+
+  vmStopped(): void {
+    this.abandon();
+    this.#sums.clear();
+  }
+
+  newBoot(): void {
+    this.vmStopped();
+    this.trustPeer();
+    this.peerDurable = 0;
+    this.lastWrite = 0;
+    this.flushes = 0;
+    this.completed = 0;
+    this.completedFlush = 0;
+    this.cleanTo = 0;
+    this.#cleanSent = 0;
+  }
+
+  #dropUnacked(upTo: number): void {
+    const rest = this.#unacked.findIndex(({ number }) => number > upTo);
+    this.#unacked = rest === -1 ? [] : this.#unacked.slice(rest);
+  }
 }

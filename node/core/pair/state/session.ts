@@ -7,7 +7,8 @@ import type { Instant } from "../../units.ts";
 import type { PathConfig } from "../contract/contract.ts";
 import type { HelloView, Level, PathId, PeerBody } from "../contract/frames.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
-import type { SourceResync, TargetResync } from "./resync.ts";
+import type { ResyncSource } from "./resync-source.ts";
+import type { ResyncTarget } from "./resync-target.ts";
 
 export interface PathState {
   readonly config: PathConfig;
@@ -109,7 +110,7 @@ export interface OpenSession {
   turn: HostId;
   /** The boot that the peer handed over. Its late heartbeats are ignored. */
   endedBoot: RandomId | null;
-  resync: SourceResync | TargetResync | null;
+  resync: Readonly<ResyncSource> | Readonly<ResyncTarget> | null;
   /** The peer is draining, so this host gets elected and goes standalone. */
   isLeaving: boolean;
   isLeaveSent: boolean;

@@ -5,10 +5,8 @@ import type { VmBoot } from "../../identity.ts";
 import type { BootBlock } from "../../machine/entry.ts";
 import type { VmHost } from "../../vm/host.ts";
 import { newVm, type Vm } from "../../vm/state.ts";
+import type { BlockKey } from "./keys.ts";
 import type { ActiveLockstep } from "./lockstep.ts";
-
-/** A block of any volume as one number. */
-export type BlockKey = number;
 
 export type VmState =
   | { readonly kind: "none" }
@@ -30,7 +28,7 @@ export type VmState =
 
 export interface RunningVm extends Vm {
   /** Null at Level 2 and while standalone. */
-  lock: ActiveLockstep | null;
+  lock: Readonly<ActiveLockstep> | null;
 }
 
 export function newPairVm(host: VmHost, vmBoot: VmBoot): RunningVm {

@@ -1,0 +1,125 @@
+/**
+ * The dirty map: blocks that the peer lacks while this host is standalone. Methods that set bits
+ * return the ops that persist them.
+ */
+
+import type { DiskContents, DiskOp } from "../../disk/ops.ts";
+import type { VolumeId } from "../../identity.ts";
+import type { GuestWrite, VolumeShape } from "../../machine/entry.ts";
+import { BLOCKS_PER_EXTENT, extentOf, type Lba } from "../../units.ts";
+import type { BlockRuns, ExtentList } from "../contract/frames.ts";
+import { blocksOf, entryOf, runsOf } from "./keys.ts";
+
+/** Cleared bits that may await a commit. A crash would copy this many blocks again. */
+const CLEARING_MAX = 1_024;
+
+export class DirtyMap {
+  readonly #volumes: readonly VolumeShape[];
+  readonly #blocks = new Map<VolumeId, Set<Lba>>();
+  /** Bits to clear with the next commit. A flush of their own would delay the guest. */
+  readonly #clearing = new Map<VolumeId, Lba[]>();
+  /** Extents that differ from the peer's although no map marks them. */
+  readonly #suspects = new Map<VolumeId, Set<number>>();
+
+  constructor(volumes: readonly VolumeShape[]) {
+    this.#volumes = volumes;
+  }
+
+  get isEmpty(): boolean {
+    for (const blocks of this.#blocks.values()) if (blocks.size > 0) return false;
+    return true;
+  }
+
+  has(volume: VolumeId, lba: Lba): boolean {
+    return this.#blocks.get(volume)?.has(lba) === true;
+  }
+
+  /** Extents that hold a dirty block, ascending. */
+  extents(): readonly ExtentList[] {
+    return [...this.#blocks].flatMap(([volume, blocks]) => {
+      const extents = [...new Set([...blocks].map(extentOf))].sort((left, right) => left - right);
+      return extents.length > 0 ? [{ volume, extents }] : [];
+    });
+  }
+
+  runs(): readonly BlockRuns[] {
+    return [...this.#blocks].map(([volume, blocks]) => runsOf(volume, blocks));
+  }
+
+  load(found: DiskContents["dirty"]): void {
+    for (const [volume, blocks] of found) this.#blocks.set(volume, new Set(blocks));
+  }
+
+  add(volume: VolumeId, blocks: Iterable<Lba>): DiskOp[] {
+    const dirty = entryOf(this.#blocks, volume, () => new Set());
+    const set: Lba[] = [];
+    for (const lba of blocks) {
+      if (dirty.has(lba)) continue;
+      dirty.add(lba);
+      set.push(lba);
+    }
+    return set.length > 0 ? [{ op: "dirty", volume, set, clear: [] }] : [];
+  }
+
+  addExtents(volume: VolumeId, extents: Iterable<number>): DiskOp[] {
+    const size = blocksOf(this.#volumes, volume);
+    const blocks: Lba[] = [];
+    for (const extent of extents) {
+      const end = Math.min((extent + 1) * BLOCKS_PER_EXTENT, size);
+      for (let lba = extent * BLOCKS_PER_EXTENT; lba < end; lba += 1) blocks.push(lba);
+    }
+    return this.add(volume, blocks);
+  }
+
+  addAll(): DiskOp[] {
+    return this.#volumes.flatMap(({ id, blocks }) => this.add(id, new Array(blocks).keys()));
+  }
+
+  addWrites(writes: readonly GuestWrite[]): DiskOp[] {
+    const byVolume = new Map<VolumeId, Lba[]>();
+    for (const { volume, lba } of writes) entryOf(byVolume, volume, () => []).push(lba);
+    return [...byVolume].flatMap(([volume, blocks]) => this.add(volume, blocks));
+  }
+
+  /** Keeps extents for `addSuspects`, since a host that is in sync has no dirty map. */
+  suspect(lists: readonly ExtentList[]): void {
+    for (const { volume, extents } of lists) {
+      const known = entryOf(this.#suspects, volume, () => new Set());
+      for (const extent of extents) known.add(extent);
+    }
+  }
+
+  addSuspects(): DiskOp[] {
+    const ops = [...this.#suspects].flatMap(([volume, extents]) =>
+      this.addExtents(volume, extents),
+    );
+    this.#suspects.clear();
+    return ops;
+  }
+
+  /** The peer has this block. The bit stays on the disk until `takeClearings` is committed. */
+  clear(volume: VolumeId, lba: Lba): void {
+    if (this.#blocks.get(volume)?.delete(lba)) entryOf(this.#clearing, volume, () => []).push(lba);
+  }
+
+  isClearingDue(volume: VolumeId): boolean {
+    return (this.#clearing.get(volume)?.length ?? 0) >= CLEARING_MAX;
+  }
+
+  takeClearings(): DiskOp[] {
+    const ops: DiskOp[] = [];
+    if (this.#clearing.size === 0) return ops;
+    for (const [volume, clear] of this.#clearing) ops.push({ op: "dirty", volume, set: [], clear });
+    this.#clearing.clear();
+    return ops;
+  }
+
+  clearAll(): DiskOp[] {
+    const ops: DiskOp[] = [];
+    for (const [volume, dirty] of this.#blocks) {
+      if (dirty.size > 0) ops.push({ op: "dirty", volume, set: [], clear: [...dirty] });
+      dirty.clear();
+    }
+    return ops;
+  }
+}

@@ -1,0 +1,48 @@
+/** The back-off between resyncs. */
+
+import type { RandomId } from "../../identity.ts";
+import type { Instant, Milliseconds } from "../../units.ts";
+
+/** Resyncs interrupted within this time count as one flapping link. */
+const FLAP_WINDOW: Milliseconds = 300_000;
+/** This many link losses in a row, each within this time of the last, raise an alert. */
+const FLAP_ALERT = { losses: 3, within: 10_000 } as const;
+const SAVE_RETRY: Milliseconds = 5_000;
+
+export class Rejoin {
+  /** How long a session must have been open before copying begins. */
+  wait: Milliseconds;
+  /** After a split brain, the earliest time to save the blocks that this host discards. */
+  saveAt: Instant = 0;
+  readonly #firstWait: Milliseconds;
+  readonly #longestWait: Milliseconds;
+  #losses = { count: 0, at: 0, peerStart: null as RandomId | null };
+  #lostAt: Instant = 0;
+  #peerStart: RandomId | null = null;
+
+  constructor(firstWait: Milliseconds, longestWait: Milliseconds) {
+    this.#firstWait = Math.min(firstWait, longestWait);
+    this.#longestWait = longestWait;
+    this.wait = this.#firstWait;
+  }
+
+  /** A session's link failed. Returns true at the moment it counts as flapping. */
+  linkLost(peerStart: RandomId | null, now: Instant): boolean {
+    const last = this.#losses;
+    const isAgain = last.peerStart === peerStart && now - last.at < FLAP_ALERT.within;
+    this.#losses = { count: isAgain ? last.count + 1 : 1, at: now, peerStart };
+    return this.#losses.count === FLAP_ALERT.losses;
+  }
+
+  /** Losing the same peer process again points to the link, and doubles the wait. */
+  interrupted(peerStart: RandomId | null, now: Instant): void {
+    const isFlap = this.#peerStart === peerStart && now - this.#lostAt < FLAP_WINDOW;
+    this.wait = isFlap ? Math.min(2 * this.wait, this.#longestWait) : this.#firstWait;
+    this.#lostAt = now;
+    this.#peerStart = peerStart;
+  }
+
+  saveFailed(now: Instant): void {
+    this.saveAt = now + SAVE_RETRY;
+  }
+}

@@ -1,0 +1,155 @@
+/** Progress of a resync on its source. */
+
+import { BLOCK_SIZE, BLOCKS_PER_EXTENT, type Instant, type Milliseconds } from "../../units.ts";
+import type { ExtentList } from "../contract/frames.ts";
+import { type BlockKey, blockKey, volumeOfKey } from "./keys.ts";
+import { Pacer } from "./pacer.ts";
+
+/** Bounds the work of one step when every queued block is being written. */
+const LOOKED_AT_MAX = 64;
+/** With this many blocks left, the resync is nearly done. */
+const NEAR = 512;
+/** How long a guest may keep rewriting the last blocks before its input pauses. */
+const NEAR_MAX: Milliseconds = 1_000;
+
+export class ResyncSource {
+  readonly side = "source";
+  readonly isFull: boolean;
+  readonly pacer = new Pacer();
+  /**
+   * `unready`: the target steps down. `merging`: the maps are in flight. `copying`: writes to clean
+   * blocks are mirrored.
+   */
+  phase: "unready" | "merging" | "copying" = "unready";
+  /** The target's intent log, once it is ready. */
+  intents: readonly ExtentList[] | null = null;
+  /** Extents whose checksums the target has not sent yet. */
+  readonly #unseen = new Set<BlockKey>();
+  #extents = 0;
+  #reportedTenth = 0;
+  /** Blocks known to differ, not yet read. */
+  readonly #queue: BlockKey[] = [];
+  /** Blocks being read, or sent and not acknowledged. A touched block was written meanwhile. */
+  readonly #copying = new Map<BlockKey, { isTouched: boolean; readonly since: Instant }>();
+  /** Corrupt dirty blocks. Only a new write repairs them. */
+  readonly #corrupt = new Set<BlockKey>();
+  /** The fewest blocks left so far near the end. Detects a guest that outruns the copy. */
+  #near: { readonly left: number; readonly since: Instant } | null = null;
+  #copiedTo: number | null = null;
+
+  constructor(isFull: boolean) {
+    this.isFull = isFull;
+  }
+
+  get hasQueued(): boolean {
+    return this.#queue.length > 0;
+  }
+
+  get bytesInFlight(): number {
+    return this.#copying.size * BLOCK_SIZE;
+  }
+
+  get isDrained(): boolean {
+    return this.phase === "copying" && this.#unseen.size === 0 && this.#blocksLeft === 0;
+  }
+
+  get #blocksLeft(): number {
+    return this.#queue.length + this.#copying.size;
+  }
+
+  isCopying(key: BlockKey): boolean {
+    return this.#copying.has(key);
+  }
+
+  targetReady(intents: readonly ExtentList[]): void {
+    this.intents = intents;
+  }
+
+  beginMerge(): void {
+    this.phase = "merging";
+  }
+
+  beginCopy(dirty: readonly ExtentList[]): void {
+    for (const { volume, extents } of dirty) {
+      for (const extent of extents) this.#unseen.add(blockKey(volume, extent));
+    }
+    this.#extents = this.#unseen.size;
+    this.phase = "copying";
+  }
+
+  compared(extent: BlockKey): void {
+    this.#unseen.delete(extent);
+  }
+
+  enqueue(key: BlockKey): void {
+    this.#queue.push(key);
+  }
+
+  /** Up to `size` blocks of one volume, which then count as in flight. Busy blocks are requeued. */
+  takeBatch(size: number, isBusy: (key: BlockKey) => boolean, now: Instant): readonly BlockKey[] {
+    const batch: BlockKey[] = [];
+    const later: BlockKey[] = [];
+    for (const key of this.#queue) {
+      if (batch.length === size || batch.length + later.length === LOOKED_AT_MAX) break;
+      if (volumeOfKey(batch[0] ?? key) !== volumeOfKey(key)) break;
+      (isBusy(key) ? later : batch).push(key);
+    }
+    this.#queue.splice(0, batch.length + later.length);
+    this.#queue.push(...later);
+    for (const key of batch) this.#copying.set(key, { isTouched: false, since: now });
+    if (batch.length > 0) this.#copiedTo = null;
+    return batch;
+  }
+
+  /** The guest wrote to a dirty block, which must be read again. */
+  touch(key: BlockKey): void {
+    const copy = this.#copying.get(key);
+    if (copy !== undefined) copy.isTouched = true;
+    if (this.#corrupt.delete(key)) this.#queue.push(key);
+  }
+
+  /** Parks a corrupt block, unless the guest overwrote it during the read. */
+  setAside(key: BlockKey): void {
+    const isWritten = this.#copying.get(key)?.isTouched === true;
+    this.#copying.delete(key);
+    if (isWritten) this.#queue.push(key);
+    else this.#corrupt.add(key);
+  }
+
+  /** The target has stored the block. Returns null if it was not in flight. */
+  acknowledged(key: BlockKey, now: Instant): { readonly isTouched: boolean } | null {
+    const copy = this.#copying.get(key);
+    if (copy === undefined) return null;
+    this.#copying.delete(key);
+    this.pacer.acknowledged(BLOCK_SIZE, now - copy.since);
+    return copy;
+  }
+
+  /** Whether to pause input now. A pause lasts until fewer blocks are left, or for `pause`. */
+  isOutrun(pause: Milliseconds, now: Instant): boolean {
+    const left = this.#blocksLeft;
+    if (this.phase !== "copying" || this.#unseen.size > 0 || left === 0 || left > NEAR) {
+      this.#near = null;
+      return false;
+    }
+    if (this.#near === null || left < this.#near.left) this.#near = { left, since: now };
+    return (now - this.#near.since) % (NEAR_MAX + pause) >= NEAR_MAX;
+  }
+
+  /** The percentage done, once for each new tenth. Otherwise null. */
+  takeProgress(): number | null {
+    if (this.#extents === 0) return null;
+    const left = this.#unseen.size + this.#blocksLeft / BLOCKS_PER_EXTENT;
+    const percent = Math.max(0, Math.floor(100 * (1 - left / this.#extents)));
+    const tenth = Math.floor(percent / 10);
+    if (tenth <= this.#reportedTenth) return null;
+    this.#reportedTenth = tenth;
+    return percent;
+  }
+
+  /** The VM's last write when copying finished. The target must store up to it before pairing. */
+  finishAt(lastWrite: number): number {
+    this.#copiedTo ??= lastWrite;
+    return this.#copiedTo;
+  }
+}
