@@ -5,6 +5,7 @@ import t from "tap";
 import { commandHere } from "./here.ts";
 
 const scenario = (slowMs: number) => `name: slow
+beds: [sim]
 workload: short
 topology: { policy: { slowDiskMs: 1s } }
 steps: [{ atMs: 0, fault: break-disk, on: standby, how: slow, slowMs: ${slowMs}, forMs: 3s }]`;
