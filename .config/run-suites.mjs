@@ -3,10 +3,11 @@
  * it loads its hooks into every child process, which triples the start time of a host.
  */
 import { spawn } from "node:child_process";
+import { constants, setPriority } from "node:os";
 import { createInterface } from "node:readline";
 
 /** These files depend on real time, so no two of them run together. */
-const REAL_TIME = /\/(e2e|failover|node\/io|harness\/(local|workload))\/|\/long\/(?!simulated\/)/;
+const REAL_TIME = /\/(e2e|node\/io|harness\/(local|workload))\/|\/long\/(?!simulated\/)/;
 
 /** The files below each of these folders share a process, so they must not use global state. */
 const SHARED = /^dist\/suites\/(node\/(core|machine|wire)|harness\/(check|sim))\//;
@@ -28,6 +29,8 @@ async function runFile(file, files) {
     timeout: HUNG_AFTER,
     killSignal: "SIGKILL",
   });
+  // Otherwise a file that only computes would starve the hosts of a real-time test beside it.
+  if (!REAL_TIME.test(file)) setPriority(child.pid, constants.priority.PRIORITY_LOW);
   const ended = new Promise((resolve) => {
     child.on("error", () => resolve(false));
     child.on("close", (status) => resolve(status === 0));

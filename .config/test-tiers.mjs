@@ -6,7 +6,7 @@ const SLOW = [
   /^e2e\/(?!cli\/local\.)/,
   /^chaos\/(compare|dr|limits|shrink|swarm|vms)\//,
   /^chaos\/cli\/(baseline-guards|cli|sim)\./,
-  /^chaos\/(batch\/commands|grey-links|faults\/hardware-faults|judge\/gates)\./,
+  /^chaos\/(batch\/commands|grey-links|scenarios|faults\/hardware-faults|judge\/gates)\./,
   /^harness\/(adapter|systems)\//,
   /^reports\/(browser|limits\/page)\./,
   /^(gates\/gates|node\/machine\/build-gate|planted\/few)\./,

@@ -34,15 +34,21 @@ async function countSuites(files) {
   mkdirSync(".tap", { recursive: true });
   const raw = createWriteStream(RAW_TAP);
   const total = { passed: 0, failed: 0 };
+  const failures = [];
   raw.write("TAP version 14\n");
   const count = await runSuites(files, ({ text, point, isGood }) => {
     raw.write(text);
-    const counts = countTap(text, console.log);
+    const counts = countTap(text, (line) => {
+      if (line.startsWith("not ok")) failures.push(line.split("\n")[0]);
+      console.log(line);
+    });
     total.passed += counts.passed;
     total.failed += Math.max(counts.failed, isGood ? 0 : 1);
     console.log(point);
   });
   raw.end(`1..${count}\n`);
+  // Repeated here, because CI services often show only the end of a log.
+  for (const failure of failures) console.log(failure);
   return total;
 }
 

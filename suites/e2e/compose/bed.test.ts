@@ -1,11 +1,13 @@
 /** Bed `compose` behind `run`, `limits` and `startCluster`. */
-import { join } from "node:path";
+
+import { basename, join } from "node:path";
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import { startCluster } from "../../../chaos/index.ts";
 import { inShell } from "../../chaos/cli/here.ts";
 import { newProject, resourcesOf, skipWithoutDocker as skip } from "../../support/docker.ts";
 import { askGuest } from "../../support/guest.ts";
+import { untimedCopy } from "../../support/untimed.ts";
 
 t.setTimeout(900_000);
 const options = { skip, timeout: 600_000 };
@@ -24,10 +26,8 @@ await t.test("without an engine the message says what to do", async (t) => {
 for (const level of [2, 3]) {
   await t.test(`kill-active passes at Level ${level} and leaves a record`, options, async (t) => {
     const dir = t.testdir({});
-    const ran = await faultline(
-      dir,
-      `run level${level}/kill-active --bed compose --workload short`,
-    );
+    const file = basename(untimedCopy(`level${level}/kill-active`, dir));
+    const ran = await faultline(dir, `run ${file} --bed compose --workload short`);
     t.match(ran, { status: 0, out: /^PASS.*bed compose/ });
     const record = ".faultline/runs/latest";
     t.match(await faultline(dir, `check ${record}`), { status: 0 });
