@@ -108,21 +108,22 @@ export const writeLatency = (build: Build): Promise<Samples> =>
     return { write: [median(latencies)], cpu: [100 * (1 - idle)], rss2 };
   });
 
-export const lockstepDowntime = (build: Build): Promise<Samples> =>
-  withCluster(build, 3, async (cluster) => {
-    await cluster.load("short");
-    const rss3: number[] = [];
-    for (let kill = 0; kill < KILLS; kill += 1) {
-      await cluster.run(800);
+/** Each kill gets a new cluster, because a host's return would add pauses of its own. */
+export async function lockstepDowntime(build: Build): Promise<Samples> {
+  const [downtime, rss3]: [number[], number[]] = [[], []];
+  for (let kill = 0; kill < KILLS; kill += 1) {
+    await withCluster(build, 3, async (cluster) => {
+      await cluster.load("short");
+      await cluster.run(1_000);
       rss3.push(largestHostMib(cluster));
-      const fault = await cluster.inject({ fault: "restart-host", on: "active" });
-      await cluster.run(1_200);
-      await fault.heal();
-      await cluster.waitFor("redundant");
-    }
-    const { recovery } = await cluster.finish();
-    return { downtime: recovery.map(spanOf), rss3 };
-  });
+      await cluster.inject({ fault: "kill-host", on: "active" });
+      await cluster.run(200);
+      downtime.push(...(await cluster.finish("served")).recovery.map(spanOf));
+      return {};
+    });
+  }
+  return { downtime, rss3 };
+}
 
 async function copyRate(
   build: Build,

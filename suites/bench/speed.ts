@@ -76,7 +76,7 @@ export async function speed(bench: Bench): Promise<readonly Row[]> {
   const rows: Row[] = [];
   for (const [name, each] of Object.entries(CASES)) {
     bench.say(`speed: ${name}`);
-    const measured = measureCase(each, released, bench.count(2, 8));
+    const measured = measureCase(each, released, bench.count(4, 8));
     rows.push(...(await measured.catch((error: unknown) => [unmeasured(name, error)])));
   }
   return rows;
