@@ -3,7 +3,7 @@ import { HOST_MARKS, SWITCH_MARKS } from "../../node/core/marks.ts";
 
 /**
  * Reasons why random plans cannot reach a coverage point. Many of these points are scripted in
- * suites/node/core/pair/rare-branches.test.ts.
+ * suites/node/core/pair/unexpected-frames.test.ts.
  */
 const STRANGERS = "the bed has one VM and one cluster, and nobody sends what is not his";
 const OPERATOR =

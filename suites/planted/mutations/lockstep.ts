@@ -192,7 +192,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [{ file: TAKEOVER, find: "const term = vm.term + 1;", replace: "const { term } = vm;" }],
     beyondPlans: {
       why: "The pair rearms when the switch ignores it, so clients see only a short delay",
-      suite: "suites/node/core/host/exactly-once.test.ts",
+      suite: "suites/node/core/pair/host/exactly-once.test.ts",
     },
   },
   {
@@ -277,7 +277,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     ],
     beyondPlans: {
       why: "The standby's disk must be several flushes behind at the takeover",
-      suite: "suites/node/core/lockstep/unflushed-output.test.ts",
+      suite: "suites/node/core/pair/lockstep/unflushed-output.test.ts",
     },
   },
   {

@@ -86,7 +86,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     ],
     beyondPlans: {
       why: "A host must fail within a two-second window, after a late grant of its old claim",
-      suite: "suites/node/core/lockstep/migration-races.test.ts",
+      suite: "suites/node/core/pair/lockstep/migration-races.test.ts",
     },
   },
   {

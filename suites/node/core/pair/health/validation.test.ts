@@ -1,0 +1,101 @@
+import t from "tap";
+import { healthLines } from "../../../../../chaos/cli/health-text.ts";
+import { healthOf } from "../../../../../chaos/live/health.ts";
+import { runningLevelOf } from "../../../../../chaos/live/vm-status.ts";
+import { parseClusterSpec } from "../../../../../chaos/plan/topology.ts";
+import type { MakeCore } from "../../../../../harness/sim/core.ts";
+import { startSim } from "../../../../../harness/sim/start-sim.ts";
+import { createHost } from "../../../../../node/core/pair/host/host.ts";
+import { Eligibility } from "../../../../../node/core/pair/state/eligibility.ts";
+
+const SECOND = 1e6;
+
+async function idlePair(makeCore: MakeCore = createHost) {
+  const spec = parseClusterSpec({ volumeBlocks: 4_096 }, { seed: 1, level: 2 });
+  const rig = await startSim(spec, {
+    runDir: null,
+    scenario: "test/idle",
+    probePeriodMs: 10,
+    makeCore,
+  });
+  await rig.until(5 * SECOND);
+  const problems = () =>
+    healthOf(rig).flatMap(({ host, components }) =>
+      components.filter(({ state }) => state !== "ok").map(({ name }) => `${host} ${name}`),
+    );
+  return { rig, problems };
+}
+
+await t.test("a failed link of an idle pair is named within 2 s, and clears", async (t) => {
+  const { rig, problems } = await idlePair();
+  t.same(problems(), []);
+  for (const [link, expected] of [
+    ["a>b/alink1", ["a alink1"]],
+    ["b>s1/lan", ["b nic"]],
+    ["b>q1/quorum", ["a redundancy", "b q1", "b redundancy"]],
+  ] as const) {
+    for (const direction of ["forward", "backward"] as const) {
+      await rig.cut([link], "blackhole", direction);
+      await rig.until(rig.now() + 2 * SECOND);
+      // The standby notices only the direction in which it receives heartbeats.
+      t.same(
+        problems().filter((it) => it !== "b alink1"),
+        expected,
+        `${link} ${direction}`,
+      );
+      await rig.mend([link]);
+      t.ok(await rig.waitFor(() => problems().length === 0, rig.now() + 5 * SECOND));
+    }
+  }
+});
+
+await t.test(
+  "an idle standby finds that its disk rejects writes, and status explains it",
+  async (t) => {
+    const { rig, problems } = await idlePair();
+    await rig.brokenDisks.set("b", { kind: "error", on: ["write"], code: "EROFS" });
+    await rig.until(rig.now() + 3 * SECOND);
+    t.same(problems(), ["a redundancy", "b disk", "b redundancy"]);
+    const vm = {
+      vm: "vm1",
+      level: 2,
+      active: "a",
+      redundant: false,
+      resyncPercent: null,
+      clients: [],
+      hosts: [],
+      health: healthOf(rig),
+    };
+    const text = healthLines([vm], { width: 80, isTty: false, colour: false }).join("\n");
+    t.match(text, /^ {2}disk +ok +failed$/m);
+    t.match(text, /ALERT disk-dead\n +host b: .*EROFS\n +Repair or replace/);
+  },
+);
+
+await t.test("both hosts report settings that differ", async (t) => {
+  const { rig, problems } = await idlePair((config) =>
+    createHost(config.host === "b" ? { ...config, mismatch: "stop" } : config),
+  );
+  t.same(problems(), ["a config", "b config"]);
+  t.ok(rig.events().some(({ detail }) => detail === "mismatch is keep-active here and stop on b"));
+});
+
+await t.test("a guest stays down after guestCrashLimit reboots in quick succession", async (t) => {
+  const leftDown = (times: number[]) => {
+    const eligibility = new Eligibility(2);
+    return times.map((now) => eligibility.vmFailed(null, now, 1_000));
+  };
+  t.same(leftDown([0, 2_000, 5_000]), [false, false, true]);
+  t.same(leftDown([0, 2_000, 70_000]), [false, false, false]);
+});
+
+await t.test("status shows the level in force, also after both hosts restart", async (t) => {
+  const { rig } = await idlePair();
+  await rig.operator("a", { op: "level", level: 3 });
+  await rig.until(6 * SECOND);
+  t.equal(runningLevelOf(rig), 3);
+  await rig.kill("a", "b");
+  for (const host of ["a", "b"]) await rig.start(host);
+  await rig.until(9 * SECOND);
+  t.equal(runningLevelOf(rig), 2);
+});

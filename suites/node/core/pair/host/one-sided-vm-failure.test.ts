@@ -1,0 +1,268 @@
+/**
+ * Goal: a VM that fails on one host alone is served by the other one, as soon as that has all of its data.
+ * Method: schedules found by attacking the finished core, told to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ */
+
+import t, { type Test } from "tap";
+import { sessionOf } from "../../../../../node/core/switch/home.ts";
+import {
+  ask,
+  codesOf,
+  cut,
+  die,
+  isDuplex,
+  locked,
+  NO_SERVICE,
+  started,
+  written,
+} from "../../support/courses.ts";
+import { boot, cutService, input, inputEvery, openAll, stand } from "../../support/world.ts";
+import { tell } from "../../support/world-effects.ts";
+import { at, createWorld, HOSTS, type Host, runTo, type World } from "../../support/world-state.ts";
+
+/** `b` is dead from 2,000 on, and the guest traps at each boot of `a`; after seven of them, at 125 s, it is left down. */
+function leftDown(t: Test, until: number): World {
+  const world = written();
+  at(world, 2_000, () => die(world, "b"));
+  world.trapsIn = (host) => host === "a" && world.now > 3_000 && world.now < until;
+  inputEvery(world, 3_000, 3_001, 5);
+  runTo(world, 200_000);
+  t.match(codesOf(world, 3_000), { length: 8, 7: "vm-left-down" });
+  at(world, 200_000, () => boot(world, "b"));
+  at(world, 200_002, () => openAll(world));
+  return world;
+}
+
+for (const [what, until] of [
+  ["still fails there", Number.POSITIVE_INFINITY],
+  ["would run there again", 190_000],
+] as const) {
+  await t.test(`a VM was left down on a host that is alone, and ${what}`, (t) => {
+    // 1. `b` dies. 2. The guest traps at each boot of `a`, and is left down there. 3. `b` is back, and made equal. T4 waited until the VM boots on `a`, which it was never to do: nobody served beside a
+    // whole copy, and `b` could not be forced beside a peer that is there.
+    const world = leftDown(t, until);
+    runTo(world, 210_000);
+    isDuplex(t, world, "b");
+    t.end();
+  });
+}
+
+await t.test("a machine hangs in the first run of each boot, on one host alone", (t) => {
+  // It was replaced on that host for ever, after 5 s, 10 s, 20 s and so on, beside a peer that could have served.
+  const world = started();
+  world.runTime = (host) => (host === "a" ? 1e9 : 0.1);
+  inputEvery(world, 1_000, 20_000, 50);
+  runTo(world, 15_000);
+  t.match(stand(world, "a"), { running: true }, "it is tried twice");
+  runTo(world, 21_000);
+  isDuplex(t, world, "b");
+  t.end();
+});
+
+for (const why of ["no service is configured", "the service is away"] as const) {
+  for (const how of why === "the service is away"
+    ? (["traps"] as const)
+    : (["traps", "hangs"] as const)) {
+    await t.test(`the guest ${how} on elected a alone, and ${why}`, (t) => {
+      const isAway = why === "the service is away";
+      const world = written(createWorld(undefined, isAway ? undefined : NO_SERVICE));
+      if (isAway) at(world, 1_500, () => cutService(world));
+      inputEvery(world, 1_000, 150_000, 500);
+      runTo(world, 3_900);
+      t.match(stand(world, "a"), { right: "elected", running: true, intake: true });
+      t.match(stand(world, "b"), { right: "ceded", session: true });
+      // The processor of a is sick from here on; b's is not.
+      if (how === "traps") world.trapsIn = (host) => host === "a" && world.now > 4_000;
+      else {
+        world.runTime = (host) => (host === "a" && world.now > 4_000 ? 1e9 : 0.1);
+        // As by a reboot of the guest: the machine ends nothing after its boot.
+        let isDone = false;
+        world.trapsIn = (host) => {
+          if (isDone || host !== "a" || world.now < 3_950) return false;
+          isDone = true;
+          return true;
+        };
+      }
+      let served = 0;
+      for (let time = 5_000; time <= 150_000; time += 1_000) {
+        runTo(world, time);
+        const { running, intake, completed } = stand(world, "b");
+        if (running && intake && completed > 0) served += 1;
+      }
+      t.ok(served > 100, `b serves for ${served} of 145 s`);
+      t.end();
+    });
+  }
+}
+
+await t.test("a machine hangs alone while the standby's, a copy of it, is ahead of it", (t) => {
+  // 1. Level 3 is asked for; `a`'s machine is copied. 2. It hangs in the next entry, on `a` alone. 3. `b`'s machine, made of the copy, executes that entry, and says so.
+  const world = written();
+  inputEvery(world, 2_000, 2_300, 1);
+  inputEvery(world, 2_300, 15_000, 50);
+  let isHung = false;
+  world.runTime = (host) => (host === "a" && isHung ? 1e9 : 0.1);
+  world.onSend = (frame, from) => {
+    // The whole copy was read: nothing more is asked of the machine.
+    if (from === "a" && frame.body.kind === "machine-part" && frame.body.isLast) isHung = true;
+    return frame;
+  };
+  at(world, 2_100, () => ask(world, "a", { op: "level", level: 3 }));
+  runTo(world, 2_200);
+  const { a, b } = world.hosts;
+  t.ok((b.guest?.exec ?? 0) > (a.guest?.exec ?? 0), "b's machine is ahead");
+  runTo(world, 15_000);
+  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
+  t.end();
+});
+
+await t.test("a machine hangs alone at Level 2, after it has served", (t) => {
+  const world = written();
+  inputEvery(world, 2_000, 40_000, 50);
+  world.runTime = (host) => (host === "a" && world.now > 2_500 ? 1e9 : 0.1);
+  runTo(world, 40_000);
+  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
+  t.end();
+});
+
+await t.test("a machine hangs alone, and the links blink before that shows", (t) => {
+  // 1. Lockstep is on; `a`'s machine hangs. 2. Before the second is over in which that would show, all links are cut for 400 ms: the runner claims first, is granted, and `b` gives its good memory up.
+  // 3. The pair is whole again; `a`'s machine ends nothing and gives no copy of itself.
+  const world = written();
+  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+  inputEvery(world, 1_500, 40_000, 50);
+  runTo(world, 2_000);
+  t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
+  const hung = world.hosts.a.guest;
+  world.runTime = (host) => (world.hosts[host].guest === hung ? 1e9 : 0.1);
+  const { core } = world.hosts.a;
+  world.hosts.a.core = {
+    peek: () => core.peek(),
+    step: (event) =>
+      event.kind === "machine-frozen" && world.hosts.a.guest === hung ? [] : core.step(event),
+  };
+  at(world, 2_060, () => cut(world));
+  at(world, 2_460, () => openAll(world));
+  runTo(world, 40_000);
+  const isServed = HOSTS.some(
+    (name) => stand(world, name).intake && world.hosts[name].guest !== hung,
+  );
+  t.ok(isServed, "a machine that does not hang serves");
+  t.end();
+});
+
+await t.test("the guest traps on elected a alone, amid writes", (t) => {
+  const world = written(createWorld(undefined, NO_SERVICE));
+  inputEvery(world, 3_000, 30_000, 3);
+  world.commitTime = (host) => (host === "b" ? 6 : 0.5);
+  world.trapsIn = (host, entry) => host === "a" && world.now > 4_000 && entry >= 40;
+  let served = 0;
+  for (let time = 5_000; time <= 30_000; time += 100) {
+    runTo(world, time);
+    if (stand(world, "b").intake) served += 100;
+  }
+  t.ok(served > 15_000, `b serves for ${served} of 25,000 ms`);
+  t.ok((world.hosts.a.disk.page?.gen?.n ?? 0) < 8, `generation ${world.hosts.a.disk.page?.gen?.n}`);
+  t.end();
+});
+
+const CLIENTS = 400;
+
+/** What a run takes: so much for each `input` entry in it, on both hosts alike. */
+function countRequests(world: World, perRequest: number): void {
+  const requests: Record<Host, number> = { a: 0, b: 0 };
+  for (const name of HOSTS) {
+    const { core } = world.hosts[name];
+    world.hosts[name].core = {
+      peek: () => core.peek(),
+      step(event) {
+        const effects = core.step(event);
+        for (const effect of effects)
+          if (effect.kind === "machine-run")
+            requests[name] = effect.entries.filter(({ kind }) => kind === "input").length;
+        return effects;
+      },
+    };
+  }
+  world.runTime = (host) => 0.1 + requests[host] * perRequest;
+}
+
+/** So many clients connect at once, each with one request. */
+function storm(world: World): void {
+  const host = world.hosts.a;
+  const { vmBoot } = host.core.peek();
+  if (vmBoot === null) throw new Error("a runs the VM");
+  const of = { kind: "client", vm: "vm1", vmBoot, route: 1 } as const;
+  const from = { kind: "switch-frame", switch: "s1", conn: host.switchConn } as const;
+  for (let index = 0; index < CLIENTS; index += 1) {
+    const session = sessionOf(1, 100 + index);
+    const open = { session, position: 0, what: "open", bytes: new Uint8Array(0) } as const;
+    const data = { session, position: 1, what: "data", bytes: Uint8Array.of(1) } as const;
+    tell(world, host, { ...from, frame: { ...of, ...open } });
+    tell(world, host, { ...from, frame: { ...of, ...data } });
+  }
+}
+
+/** The second quorum service is down in this world, and the join is slow. */
+const EXPECTED = ["quorum-unreachable", "not-in-lockstep"];
+
+for (const phase of ["at Level 2", "while the standby follows", "in lockstep"] as const)
+  for (const perRequest of [1, 4, 10])
+    await t.test(
+      `${CLIENTS} clients connect at once ${phase}, each request takes ${perRequest} ms`,
+      (t) => {
+        const world = written();
+        countRequests(world, perRequest);
+        inputEvery(world, 1_000, 30_000, 50);
+        if (phase !== "at Level 2")
+          at(world, 2_000, () => ask(world, "a", { op: "level", level: 3 }));
+        let isDone = false;
+        world.afterEach = () => {
+          const isFollowing = world.hosts.b.guest !== null;
+          const isOn = world.hosts.a.core.peek().lockstep?.isOn === true;
+          const isDue = {
+            "at Level 2": true,
+            "while the standby follows": isFollowing && !isOn,
+            "in lockstep": isOn,
+          }[phase];
+          if (isDone || world.now < 2_000 || !isDue) return;
+          isDone = true;
+          storm(world);
+        };
+        runTo(world, 30_000);
+        t.ok(isDone);
+        const trouble = world.notes.flatMap(({ time, host, note }) =>
+          time > 2_000 &&
+          ((note.what === "vm" && note.state === "stopped") ||
+            (note.what === "alert" && !EXPECTED.includes(note.code)))
+            ? [`${Math.round(time)} ${host} ${note.what === "vm" ? note.why : note.code}`]
+            : [],
+        );
+        t.same(trouble, [], "nothing is stopped");
+        t.match(stand(world, "a"), { running: true, intake: true }, "a serves on");
+        t.end();
+      },
+    );
+
+for (const isInherited of [false, true])
+  await t.test(
+    `one run takes 7 s ${isInherited ? "after a takeover from memory" : "on a host that is alone"}`,
+    (t) => {
+      const world = isInherited ? locked() : written();
+      const [dead, runner] = isInherited ? (["a", "b"] as const) : (["b", "a"] as const);
+      runTo(world, 2_000);
+      const { vmBoot } = world.hosts.a.core.peek();
+      die(world, dead);
+      runTo(world, 3_000);
+      t.match(stand(world, runner), { running: true, intake: true });
+      t.same(world.hosts[runner].core.peek().vmBoot, vmBoot);
+      // Nothing has come in since: the machine has nothing to do.
+      runTo(world, 10_000);
+      world.runTime = () => (world.now < 10_050 ? 7_000 : 0.1);
+      at(world, 10_001, () => input(world));
+      runTo(world, 30_000);
+      t.same(codesOf(world, 3_000), [], "no alert");
+      t.same(world.hosts[runner].core.peek().vmBoot, vmBoot, "the VM lives on");
+      t.end();
+    },
+  );

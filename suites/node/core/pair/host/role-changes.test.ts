@@ -1,0 +1,96 @@
+/**
+ * Goal: clients' requests are carried out once, and answered once, whatever breaks at whichever moment of a change of role or level.
+ * Method: host cores, a real switch and real network devices (lan-bed.ts); a request every 0.6 ms, one client that ends its side behind its request, and one fault at each of several moments.
+ * Times are milliseconds of virtual time.
+ */
+import t from "tap";
+import { ask, cut, die } from "../../support/courses.ts";
+import { type Lan, SEVEN, SIX, served } from "../../support/lan-bed.ts";
+import { openAll, stand } from "../../support/world.ts";
+import { tell } from "../../support/world-effects.ts";
+import { at, HOSTS, type Host, otherOf, runTo, type World } from "../../support/world-state.ts";
+
+const BEGUN = 1_602;
+const MOMENTS = [0.3, 1.2, 2.1, 3, 4.5];
+const REQUESTS = 30;
+
+const CHANGES: Readonly<Record<string, (world: World) => void>> = {
+  "is moved": (world) => ask(world, "a", { op: "migrate" }),
+  "is moved there and back"(world) {
+    ask(world, "a", { op: "migrate" });
+    at(world, world.now + 3, () => {
+      if (stand(world, "b").running) ask(world, "b", { op: "migrate" });
+    });
+  },
+  "goes down to Level 2": (world) => ask(world, "a", { op: "level", level: 2 }),
+  "goes down to Level 2 and up again"(world) {
+    ask(world, "a", { op: "level", level: 2 });
+    at(world, world.now + 1, () => ask(world, "a", { op: "level", level: 3 }));
+  },
+};
+
+const FAULTS: Readonly<Record<string, (world: World, lan: Lan) => void>> = {
+  "all links between the hosts blink"(world) {
+    cut(world);
+    at(world, world.now + 4, () => openAll(world));
+  },
+  "the lan link of a is dialled anew": (_, lan) => lan.redial("a"),
+  "the lan link of a is dialled anew, and b dies"(world, lan) {
+    lan.redial("a");
+    at(world, world.now + 4, () => lose(world, lan, "b"));
+  },
+};
+
+/** A process that is killed: its connections are refused from then on. */
+function lose(world: World, lan: Lan, victim: Host): void {
+  lan.breakLink(victim);
+  die(world, victim);
+  const other = otherOf(victim);
+  for (const path of ["alink0", "alink1"] as const)
+    tell(world, world.hosts[other], { kind: "path-refused", path });
+}
+
+/** @returns what went wrong; nothing: null */
+function play(
+  change: (world: World) => void,
+  fault: (world: World, lan: Lan) => void,
+  moment: number,
+): string | null {
+  const { world, lan } = served(HOSTS);
+  ask(world, "a", { op: "level", level: 3 });
+  runTo(world, 1_600);
+  lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
+  const asked = Array.from({ length: REQUESTS }, (_, index) => `INCR ${index};`);
+  for (const [index, request] of asked.entries())
+    at(world, 1_600 + 0.6 * index, () => lan.say(SIX, request));
+  at(world, 1_601.1, () => {
+    lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
+    lan.say(SEVEN, "GET;");
+    lan.happen({ kind: "client-fin", session: SEVEN });
+  });
+  at(world, BEGUN, () => change(world));
+  at(world, BEGUN + moment, () => fault(world, lan));
+  runTo(world, 2_600);
+  const runner = HOSTS.find((name) => stand(world, name).intake);
+  if (runner === undefined) return "nobody serves";
+  if (lan.reset.length > 0) return `clients ${lan.reset.join(", ")} were reset`;
+  const done = lan.done[runner].join("");
+  if (done.split("GET;").length !== 2) return `not once: GET in ${done}`;
+  if (done.replace("GET;", "") !== asked.join("")) return `not each once, in order: ${done}`;
+  const answers = lan.done[runner].filter((request) => request !== "GET;").length;
+  if (lan.got.get(SIX) !== "+OK".repeat(answers)) return `answered ${lan.got.get(SIX)}`;
+  return lan.got.get(SEVEN) === "+OK" ? null : `who had ended was told ${lan.got.get(SEVEN)}`;
+}
+
+for (const [changed, change] of Object.entries(CHANGES)) {
+  for (const [broken, fault] of Object.entries(FAULTS)) {
+    await t.test(`the VM ${changed}; ${broken}`, (t) => {
+      const wrong = MOMENTS.flatMap((moment) => {
+        const found = play(change, fault, moment);
+        return found === null ? [] : [`${moment} ms later: ${found}`];
+      });
+      t.same(wrong, []);
+      t.end();
+    });
+  }
+}

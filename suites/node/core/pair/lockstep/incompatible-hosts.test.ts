@@ -1,0 +1,92 @@
+/**
+ * Goal: a machine is copied only to a host that makes the same of it; everything that needs no second machine goes on between unlike hosts.
+ * Method: as lockstep/progress.test.ts; each host's hello names an engine of its own. Times are milliseconds of virtual time.
+ */
+import t from "tap";
+import { unlikeness } from "../../../../../node/core/pair/lockstep/compatibility.ts";
+import { answersOf, ask, codesOf, die, isDuplex, written } from "../../support/courses.ts";
+import { blocksOf, inputEvery, openAll, restart, stand } from "../../support/world.ts";
+import { at, createWorld, MACHINE, runTo, type World } from "../../support/world-state.ts";
+
+/** As after the package of one host was replaced by a newer one. */
+function unlike(): World {
+  const world = createWorld();
+  beUnlike(world);
+  return written(world);
+}
+
+function beUnlike(world: World): void {
+  world.onSend = (frame, from) => {
+    const { body } = frame;
+    if (body.kind !== "hello") return frame;
+    const machine = { ...body.view.machine, engine: `V8 of ${from}` };
+    return { ...frame, body: { ...body, view: { ...body.view, machine } } };
+  };
+}
+
+/** What the runner said last of the standby's machine. */
+function isLocked(world: World): boolean {
+  const said = world.notes.flatMap(({ host, note }) =>
+    host === "a" && note.what === "lockstep" ? [note.state] : [],
+  );
+  return said.at(-1) === "on";
+}
+
+await t.test("what differs is named with both values, a hash by its beginning", (t) => {
+  t.equal(unlikeness(MACHINE, { ...MACHINE }), null);
+  const [here, peer] = ["0123456789abcdef".repeat(4), "f".repeat(64)];
+  t.equal(
+    unlikeness({ ...MACHINE, guest: here }, { ...MACHINE, guest: peer, processor: "arm64" }),
+    "lockstep needs matching hosts: guest 0123456789ab… here and ffffffffffff… at the peer, processor family p here and arm64 at the peer",
+  );
+  t.end();
+});
+
+await t.test("Level 3 and a live move are refused; the VM is served on", (t) => {
+  const world = unlike();
+  runTo(world, 1_000);
+  ask(world, "a", { op: "level", level: 3 });
+  ask(world, "a", { op: "migrate" });
+  runTo(world, 3_000);
+  t.same(answersOf(world, "a"), ["level refused", "migrate refused"]);
+  isDuplex(t, world, "a");
+  t.end();
+});
+
+await t.test("a standby that comes back with another engine leaves the VM at Level 2", (t) => {
+  const world = written();
+  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+  runTo(world, 2_000);
+  t.ok(isLocked(world), "in lockstep");
+  beUnlike(world);
+  at(world, 2_000, () => die(world, "b"));
+  at(world, 3_000, () => restart(world, "b"));
+  at(world, 3_005, () => openAll(world));
+  inputEvery(world, 3_100, 7_900, 100);
+  runTo(world, 8_000);
+  // At par, but not as redundant as wanted.
+  t.match(stand(world, "a"), { right: "open", derived: "joining", intake: true });
+  t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
+  t.notOk(isLocked(world), "no copy of the machine was made");
+  t.same(
+    codesOf(world, 3_000).filter((code) => code === "hosts-unlike"),
+    ["hosts-unlike"],
+    "an operator is told once",
+  );
+  t.end();
+});
+
+await t.test("a drain and a switch-over end the guest here and boot it there", (t) => {
+  const world = unlike();
+  inputEvery(world, 1_000, 6_000, 50);
+  runTo(world, 2_000);
+  ask(world, "a", { op: "switch-over" });
+  runTo(world, 3_000);
+  t.same(answersOf(world, "a"), ["switch-over accepted", "switch-over done"]);
+  isDuplex(t, world, "b");
+  ask(world, "b", { op: "drain" });
+  runTo(world, 7_000);
+  t.same(answersOf(world, "b"), ["drain accepted", "drain done"]);
+  t.match(stand(world, "a"), { right: "sole", running: true, intake: true }, "a serves alone");
+  t.end();
+});

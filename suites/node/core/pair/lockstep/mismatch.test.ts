@@ -1,0 +1,350 @@
+/**
+ * Goal: with the policies of Level 3 nothing leaves that only one machine made, and of two machines that differ an operator's word alone says which one goes on.
+ * Method: as lockstep/progress.test.ts; the machines' sums differ where a schedule says so. Times are milliseconds of virtual time.
+ */
+
+import t from "tap";
+import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
+import { answersOf, ask, codesOf, die, isDuplex, watchAnswers } from "../../support/courses.ts";
+import {
+  close,
+  cutService,
+  input,
+  mendService,
+  openAll,
+  restart,
+  stand,
+} from "../../support/world.ts";
+import { at, HOSTS, otherOf, type Policies, runTo } from "../../support/world-state.ts";
+import { differ, locked, STOP, serves, standsStill, stopped } from "./mismatch-setup.ts";
+
+const COMPARED: Policies = { release: "compared", mismatch: "keep-active" };
+const RESOLVE_REFUSED = ["resolve accepted", "resolve refused"];
+
+await t.test("an answer waits until the standby's machine has made the same", (t) => {
+  const world = locked(COMPARED);
+  const answers = watchAnswers(world);
+  world.runTime = (host) => (host === "b" ? 20 : 0.1);
+  at(world, 1_500, () => input(world, 1));
+  runTo(world, 1_515);
+  t.equal(answers.a, 0, "the standby has the entry, and has not executed it");
+  runTo(world, 1_530);
+  t.equal(answers.a, 1, "it has");
+  t.end();
+});
+
+await t.test("an answer whose comparison was lost with the session leaves in the next one", (t) => {
+  // What `b` says of the entry is lost, and no other one follows: every client waits.
+  const world = locked(COMPARED);
+  const answers = watchAnswers(world);
+  world.onSend = (frame, from) => (from === "b" && frame.body.kind === "logged" ? null : frame);
+  at(world, 1_500, () => input(world));
+  at(world, 1_510, () => {
+    t.equal(answers.a, 0, "nobody knows that they are equal");
+    world.onSend = (frame) => frame;
+    close(world, "alink0");
+  });
+  runTo(world, 1_600);
+  t.equal(answers.a, 1, "the client has its answer");
+  t.match(stand(world, "a"), { derived: "duplex" }, "in lockstep as before");
+  t.end();
+});
+
+await t.test("a VM is passed to and fro while its answers are compared", (t) => {
+  const world = locked(COMPARED);
+  at(world, 1_500, () => ask(world, "a", { op: "migrate" }));
+  runTo(world, 1_600);
+  serves(t, world, "b");
+  at(world, 1_700, () => ask(world, "b", { op: "migrate" }));
+  runTo(world, 1_800);
+  serves(t, world, "a");
+  t.end();
+});
+
+await t.test("what only the runner's machine made waits until the other one is gone", (t) => {
+  const world = locked(COMPARED);
+  const answers = watchAnswers(world);
+  differ(world);
+  let isLeft = false;
+  world.onSend = (frame) => {
+    if (frame.body.kind === "left-lockstep") {
+      isLeft = true;
+      t.equal(answers.a, 0, "nothing has left");
+    }
+    return frame;
+  };
+  for (const when of [1_500, 1_501, 1_502]) at(world, when, () => input(world));
+  runTo(world, 1_600);
+  t.equal(isLeft, true, "the standby dropped its machine");
+  t.equal(answers.a, 3, "the runner's word counts then");
+  t.same(codesOf(world, 1_500), ["machines-differ"], "said once");
+  t.end();
+});
+
+await t.test("a standby that knows of a mismatch boots from its copy when its runner dies", (t) => {
+  const world = locked({ release: "received", mismatch: "keep-active" });
+  differ(world);
+  // Its runner dies before it has said that the machine is to go.
+  world.onSend = (frame) => (frame.body.kind === "leave-lockstep" ? null : frame);
+  at(world, 1_500, () => input(world));
+  at(world, 1_502, () => die(world, "a"));
+  runTo(world, 2_500);
+  t.match(world.hosts.b.core.peek(), { running: true, vmBoot: { n: 2 } }, "b booted");
+  t.same(codesOf(world, 1_500), ["machines-differ", "boot-after-mismatch"]);
+  t.end();
+});
+
+await t.test("both hosts stand still until an operator keeps one, whichever is told", (t) => {
+  for (const keep of HOSTS) {
+    for (const told of HOSTS) {
+      const world = stopped(t);
+      const left: string[] = [];
+      world.onSwitchFrame = ({ kind }, from) => {
+        if (kind === "data" || kind === "rack") left.push(`${kind} of ${from}`);
+      };
+      at(world, 3_100, () => ask(world, "a", { op: "migrate" }));
+      runTo(world, 4_000);
+      standsStill(t, world, HOSTS);
+      t.same(left, [], "nothing has left");
+      t.same(answersOf(world, "a").slice(-1), ["migrate refused"]);
+      ask(world, told, { op: "resolve", keep, damaged: false });
+      runTo(world, 7_000);
+      t.same(answersOf(world, told).slice(-2), ["resolve accepted", "resolve done"]);
+      t.match(world.hosts[keep].core.peek(), { vmBoot: { n: 1 } }, "from memory");
+      const others = left.filter((frame) => !frame.endsWith(keep));
+      t.same(others, [], "the one that was given up says nothing more");
+      serves(t, world, keep);
+    }
+  }
+  t.end();
+});
+
+await t.test("whoever is left of two that stand still goes on when it is told to", (t) => {
+  for (const victim of HOSTS) {
+    const left = otherOf(victim);
+    const world = stopped(t);
+    at(world, 1_600, () => die(world, victim));
+    runTo(world, 4_000);
+    standsStill(t, world, [left]);
+    ask(world, left, { op: "resolve", keep: victim, damaged: false });
+    t.same(answersOf(world, left).slice(-1), ["resolve refused"], "nobody can tell the dead");
+    ask(world, left, { op: "resolve", keep: left, damaged: false });
+    runTo(world, 5_000);
+    t.match(stand(world, left), { running: true, intake: true, right: "sole" }, `${left} serves`);
+    t.match(world.hosts[left].core.peek(), { vmBoot: { n: 1 } }, "from memory");
+  }
+  t.end();
+});
+
+await t.test("a VM that stands still does not move to where a switch is heard", (t) => {
+  const world = stopped(t);
+  world.reached.delete("a");
+  runTo(world, 4_000);
+  standsStill(t, world, HOSTS);
+  t.match(stand(world, "a"), { running: true }, "it is where it was");
+  t.end();
+});
+
+await t.test("hosts that stand still boot nothing after a restart, of one or of both", (t) => {
+  for (const victims of [["a"], ["b"], ["a", "b"]] as const) {
+    const world = stopped(t);
+    at(world, 2_000, () => {
+      for (const victim of victims) restart(world, victim);
+    });
+    at(world, 2_010, () => openAll(world));
+    runTo(world, 5_000);
+    standsStill(t, world, HOSTS);
+    ask(world, "a", { op: "resolve", keep: "b", damaged: false });
+    runTo(world, 9_000);
+    const isKept = !victims.some((victim) => victim === "b");
+    const vmBoot = { n: isKept ? 1 : 2 };
+    t.match(world.hosts.b.core.peek(), { vmBoot }, isKept ? "from memory" : "by a boot");
+    serves(t, world, "b");
+  }
+  t.end();
+});
+
+await t.test(
+  "the copy of a host that restarted while both stood still is kept only if a damaged one will do",
+  (t) => {
+    const turns = [[], ["a"], ["a", "b"]] as const;
+    for (const [told, again] of HOSTS.flatMap((host) =>
+      turns.map((turn) => [host, turn] as const),
+    )) {
+      const world = stopped(t);
+      at(world, 2_000, () => {
+        // As its start leaves a block that rotted: sealed, like one that the power failure tore.
+        for (const lba of world.hosts.b.disk.blocks.keys())
+          world.hosts.b.disk.blocks.set(lba, new Uint8Array(BLOCK_SIZE));
+        restart(world, "b");
+      });
+      at(world, 2_010, () => openAll(world));
+      // Where the other one has restarted since, too, neither could say whose copy it was.
+      at(world, 3_000, () => {
+        for (const host of again) restart(world, host);
+      });
+      at(world, 3_010, () => openAll(world));
+      runTo(world, 5_000);
+      ask(world, told, { op: "resolve", keep: "b", damaged: false });
+      t.same(answersOf(world, told).slice(-1), ["resolve refused"], `${told} says no`);
+      runTo(world, 6_000);
+      standsStill(t, world, HOSTS);
+      const keep = told === "a" ? "a" : "b";
+      ask(world, told, { op: "resolve", keep, damaged: keep === "b" });
+      runTo(world, 10_000);
+      serves(t, world, keep);
+      isDuplex(t, world, keep);
+    }
+    t.end();
+  },
+);
+
+await t.test("that a copy may have rotted is forgotten when it was made equal", (t) => {
+  const world = stopped(t);
+  at(world, 2_000, () => {
+    for (const lba of world.hosts.b.disk.blocks.keys())
+      world.hosts.b.disk.blocks.set(lba, new Uint8Array(BLOCK_SIZE));
+    restart(world, "b");
+  });
+  at(world, 2_010, () => openAll(world));
+  runTo(world, 5_000);
+  ask(world, "a", { op: "resolve", keep: "a", damaged: false });
+  runTo(world, 10_000);
+  differ(world);
+  for (const when of [10_000, 10_000.5]) at(world, when, () => input(world));
+  runTo(world, 10_010);
+  world.sumOf = (_, entry) => entry;
+  standsStill(t, world, HOSTS);
+  ask(world, "b", { op: "resolve", keep: "b", damaged: false });
+  runTo(world, 15_000);
+  serves(t, world, "b");
+  t.end();
+});
+
+await t.test(
+  "a host that restarted while both stood still waits for the other one to be compared with",
+  (t) => {
+    const world = stopped(t);
+    at(world, 2_000, () => {
+      die(world, "a");
+      restart(world, "b");
+    });
+    runTo(world, 4_000);
+    for (const damaged of [false, true]) {
+      ask(world, "b", { op: "resolve", keep: "b", damaged });
+      const answer = damaged ? "resolve accepted" : "resolve refused";
+      t.same(answersOf(world, "b").slice(-1), [answer]);
+    }
+    runTo(world, 6_000);
+    t.match(stand(world, "b"), { running: true, intake: true, right: "sole" }, "b serves");
+    t.end();
+  },
+);
+
+await t.test("a guest that traps on the standby alone is a machine that differs", (t) => {
+  for (const mismatch of ["keep-active", "stop"] as const) {
+    const world = locked({ release: "received", mismatch });
+    const last = world.hosts.a.core.peek().lastEntry;
+    world.trapsIn = (host, entry) => host === "b" && entry > last;
+    at(world, 1_500, () => input(world));
+    runTo(world, 1_510);
+    world.trapsIn = () => false;
+    t.same(codesOf(world, 1_500), ["machines-differ"], "although no other entry follows");
+    if (mismatch === "stop") {
+      standsStill(t, world, HOSTS);
+      ask(world, "b", { op: "resolve", keep: "b", damaged: false });
+    }
+    runTo(world, 6_000);
+    // Its memory is worth nothing, so whoever keeps that host keeps its copy.
+    const isBooted = mismatch === "stop";
+    const alerts = ["machines-differ", ...(isBooted ? ["boot-after-mismatch"] : [])];
+    t.same(codesOf(world, 1_500), alerts);
+    serves(t, world, isBooted ? "b" : "a");
+  }
+  t.end();
+});
+
+await t.test("a trap of the standby's guest is told again when the session was lost", (t) => {
+  const world = locked(STOP);
+  const last = world.hosts.a.core.peek().lastEntry;
+  world.trapsIn = (host, entry) => host === "b" && entry > last;
+  world.onSend = (frame) => (frame.body.kind === "trapped" ? null : frame);
+  at(world, 1_500, () => input(world));
+  at(world, 1_510, () => {
+    t.same(codesOf(world, 1_500), [], "the runner does not know");
+    world.onSend = (frame) => frame;
+    close(world, "alink0");
+  });
+  runTo(world, 1_600);
+  t.same(codesOf(world, 1_500), ["machines-differ"]);
+  standsStill(t, world, HOSTS);
+  t.end();
+});
+
+await t.test("a guest that traps on both hosts is no machine that differs", (t) => {
+  for (const slow of HOSTS) {
+    const world = locked(STOP);
+    const last = world.hosts.a.core.peek().lastEntry;
+    world.trapsIn = (_, entry) => entry > last;
+    world.runTime = (host) => (host === slow ? 5 : 0.1);
+    at(world, 1_500, () => input(world));
+    runTo(world, 1_520);
+    t.same(codesOf(world, 1_500), ["guest-trapped"], `${slow} comes later`);
+  }
+  t.end();
+});
+
+await t.test("a write that the standby's machine made otherwise stops both", (t) => {
+  const world = locked(STOP);
+  const answers = watchAnswers(world);
+  world.onSend = (frame, from) => {
+    const { body } = frame;
+    if (from !== "b" || body.kind !== "wrote") return frame;
+    const sums = body.sums.map(([number, sum]) => [number, sum ^ 1] as const);
+    return { ...frame, body: { ...body, sums } };
+  };
+  for (const when of [1_500, 1_505]) at(world, when, () => input(world));
+  runTo(world, 1_700);
+  standsStill(t, world, HOSTS);
+  t.equal(answers.a, 0, "nothing has left");
+  world.onSend = (frame) => frame;
+  ask(world, "a", { op: "resolve", keep: "a", damaged: false });
+  runTo(world, 5_000);
+  serves(t, world, "a");
+  isDuplex(t, world, "a");
+  t.end();
+});
+
+await t.test("an operator whose word nobody grants is told to ask again", (t) => {
+  const world = stopped(t);
+  cutService(world);
+  ask(world, "a", { op: "resolve", keep: "b", damaged: false });
+  runTo(world, 6_000);
+  standsStill(t, world, HOSTS);
+  t.same(answersOf(world, "a"), ["level accepted", "level done", ...RESOLVE_REFUSED]);
+  mendService(world);
+  runTo(world, 8_000);
+  ask(world, "a", { op: "resolve", keep: "b", damaged: false });
+  runTo(world, 12_000);
+  serves(t, world, "b");
+  t.end();
+});
+
+await t.test("without a quorum service the elected host alone can be kept", (t) => {
+  const world = locked(STOP);
+  cutService(world);
+  runTo(world, 5_000);
+  differ(world);
+  at(world, 5_000, () => input(world));
+  runTo(world, 5_010);
+  world.sumOf = (_, entry) => entry;
+  standsStill(t, world, HOSTS);
+  for (const told of HOSTS) {
+    ask(world, told, { op: "resolve", keep: "b", damaged: false });
+    t.same(answersOf(world, told).slice(-1), ["resolve refused"], `${told} says no`);
+  }
+  ask(world, "b", { op: "resolve", keep: "a", damaged: false });
+  runTo(world, 9_000);
+  t.match(stand(world, "a"), { derived: "pre-elected", running: true, intake: true }, "a serves");
+  t.end();
+});

@@ -1,0 +1,47 @@
+/**
+ * Goal: a copy that may be booted holds no write of an epoch without all epochs before it (P15), also right after a resync.
+ * Method: schedules told to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ */
+import t from "tap";
+import { die, resyncing } from "../../support/courses.ts";
+import { blocksOf, input, inputEvery, stand } from "../../support/world.ts";
+import { at, runTo } from "../../support/world-state.ts";
+
+const HEADER = 0;
+const RECORDS = [600, 601, 602, 603, 604, 605];
+
+for (const flush of [5, 20]) {
+  await t.test(`the target's disk takes ${flush} ms, and its source dies as it is paired`, (t) => {
+    // 1. Only the guest's header is dirty still. 2. The guest writes six records to clean blocks, each with a flush, and the header that names them. 3. The records wait in `b`'s queue; the header
+    // was copied past them. 4. Nothing was dirty: T4, T5. 5. `a` dies, and `b` booted a header without its records.
+    const world = resyncing();
+    inputEvery(world, 10_500, 11_500, 100);
+    let first = Number.POSITIVE_INFINITY;
+    world.lbaOf = (number) => RECORDS[number - first] ?? HEADER;
+    world.commitTime = (host) => (world.now < 11_500 || host === "a" ? 0.5 : flush);
+    world.onSend = (frame, from) => {
+      if (from !== "b" || frame.body.kind !== "sums" || first < Number.POSITIVE_INFINITY)
+        return frame;
+      first = (world.hosts.a.guest?.writes.length ?? 0) + 1;
+      for (const count of [0, ...RECORDS.keys()])
+        at(world, world.now + 0.3 * count, () => input(world));
+      return frame;
+    };
+    let isDead = false;
+    world.afterEach = () => {
+      if (isDead || world.now < 11_500 || world.hosts.b.disk.page?.right !== "open") return;
+      isDead = true;
+      at(world, world.now, () => die(world, "a"));
+    };
+    runTo(world, 20_000);
+    t.match(stand(world, "b"), { right: "sole", running: true, intake: true });
+    const blocks = blocksOf(world, "b");
+    t.equal(blocks[HEADER], `1.${first + RECORDS.length}`, "the header is there");
+    t.same(
+      RECORDS.filter((lba) => blocks[lba] === undefined),
+      [],
+      "with its records",
+    );
+    t.end();
+  });
+}
