@@ -6,7 +6,7 @@ type WithoutNow<Event> = Event extends unknown ? Omit<Event, "nowUs"> : never;
 /** An event before the driver has read the clock for it. */
 export type SwitchInput = WithoutNow<SwitchEvent>;
 
-/** Like TCP's delayed ACK. Until it is told, the VM only keeps delivered bytes a little longer. */
+/** Like TCP's delayed ACK. The delay only makes the VM retain delivered bytes a little longer. */
 const DRAINED_DELAY_MS = 40;
 const DRAINED_BYTES_MAX = 256 * 1024;
 

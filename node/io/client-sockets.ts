@@ -1,4 +1,4 @@
-/** A switch's TCP side: the VM's addresses towards clients, and their connections by session number. */
+/** A switch's TCP side: the VMs' client-facing addresses, and client sockets by session number. */
 import { randomInt } from "node:crypto";
 import { createServer, type Server, type Socket } from "node:net";
 import type { VmId } from "../core/identity.ts";
@@ -12,14 +12,20 @@ import { codeOf, EndProcess } from "./end-process.ts";
 
 export type ClientEffect = Extract<SwitchEffect, { readonly session: SessionId }>;
 
-/** Sessions of one start are numbered in a row from a random begin, so that another start of the switch hardly meets one of them. */
+/**
+ * Session numbers count up from a random multiple of this step, so that a restarted switch is
+ * unlikely to reuse one.
+ */
 const BEGIN_STEP = 2 ** 12;
 const BEGINS = SESSIONS_OF_SITE / BEGIN_STEP;
 
-/** A client that lost its power says no farewell, and its session would stand for ever. Redis asks after the same time. Unit: milliseconds. */
+/**
+ * TCP keepalive delay, the same as Redis's. A client that loses power sends no FIN, so its session
+ * would otherwise stay open forever.
+ */
 const KEEP_ALIVE_MS = 300_000;
 
-/** A burst of clients is not to wait for the kernel's second try. */
+/** Large enough that a burst of clients does not wait for SYN retransmission. */
 const BACKLOG = 4_096;
 const ON_HEAP_BYTES_MAX = 64;
 
@@ -27,9 +33,9 @@ export interface ClientSockets {
   /** @throws EndProcess addressTaken when the address cannot be bound */
   listen(vm: VmId, endpoint: Endpoint): Promise<void>;
   perform(effect: ClientEffect): void;
-  /** Nothing more is read, and newcomers are reset. */
+  /** Stops reading from clients and resets new connections. */
   stopIntake(): void;
-  /** The way back. */
+  /** Undoes `stopIntake`. */
   resumeIntake(): void;
 }
 
@@ -39,13 +45,13 @@ export function createClientSockets(
 ): ClientSockets {
   const { dispatch, drained } = createClientEvents(step);
   const sockets = new Map<SessionId, Socket>();
-  /** Those that the switch does not read now. */
+  /** Sessions that the switch core has paused. */
   const paused = new Set<SessionId>();
   let next = randomInt(BEGINS) * BEGIN_STEP;
   let isStopped = false;
 
   function accept(vm: VmId, socket: Socket): void {
-    // Its cause is seen as the close that follows.
+    // Errors are handled by the `close` event that follows.
     socket.on("error", () => undefined);
     if (isStopped) return void socket.resetAndDestroy();
     const session = sessionOf(site, next);
@@ -55,7 +61,7 @@ export function createClientSockets(
     socket.on("end", () => dispatch({ kind: "client-fin", session }));
     socket.once("close", () => {
       paused.delete(session);
-      // False when the switch reset it.
+      // Already removed if the switch reset the session.
       if (!sockets.delete(session)) return;
       const isComplete = socket.readableEnded && socket.writableFinished;
       if (!isComplete) dispatch({ kind: "client-gone", session });

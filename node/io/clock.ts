@@ -1,11 +1,11 @@
 /** The machine's monotonic clock, which every process of a run shares. */
 
-/** Unit: milliseconds, with fractions. */
+/** In fractional milliseconds. */
 export function monotonicMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
-/** The same clock. Unit: microseconds, whole. */
+/** The same clock in whole microseconds. */
 export function monotonicUs(): number {
   return Number(process.hrtime.bigint() / 1_000n);
 }

@@ -1,4 +1,7 @@
-/** The control channel (node/wire/control.ts): events to every harness that attaches, and its requests. */
+/**
+ * The control channel (node/wire/control.ts). Streams events to every attached harness and serves
+ * its requests.
+ */
 import type { HardwareFaults } from "../core/faults/hardware.ts";
 import type { OperatorCommand } from "../core/pair/contract/contract.ts";
 import type { Endpoint } from "../ports/process-file.ts";
@@ -28,19 +31,19 @@ export interface ControlHandlers {
   quiesce(done: (fields: Fields) => void): void;
   /** Undoes `quiesce`. */
   release(): void;
-  /** False: this process obeys no operator. */
+  /** Returns false if this process accepts no operator commands. */
   operate(command: OperatorCommand, vm?: string): boolean;
-  /** False: there is no machine whose memory this could be. */
+  /** Flips a bit in the machine's memory. Returns false if there is no machine. */
   flip(at: number, vm?: string): boolean;
-  /** Calls `done` once the machine's thread stands still; false: there is none. */
+  /** Calls `done` once the machine's thread is paused, or with false if there is no machine. */
   pauseMachine(done: (isPaused: boolean) => void, vm?: string): void;
   resumeMachine(vm?: string): void;
-  /** False: there is no machine. */
+  /** Returns false if there is no machine. */
   crashMachine(vm?: string): boolean;
   setHardware(faults: HardwareFaults): void;
   swapDisk(): void;
   status(vm?: string): Fields;
-  /** Calls `done`, then ends the process in good order. */
+  /** Calls `done`, then exits cleanly. */
   stop(done: (fields: Fields) => void): void;
 }
 
@@ -181,7 +184,6 @@ function parseRequest(data: Uint8Array): Parsed<ControlRequest> {
   try {
     value = JSON.parse(Buffer.from(data).toString());
   } catch {
-    // Whatever it was, it is no request.
     return refuse("no JSON");
   }
   const wrong = request(value);

@@ -1,4 +1,4 @@
-/** Keeps one connection to an address: dials, greets, and dials again while it is down. */
+/** Maintains one connection to an address: dials, handshakes, and redials while it is down. */
 import { connect, type Socket } from "node:net";
 import { WebSocket } from "ws";
 import type { Endpoint } from "../ports/process-file.ts";
@@ -16,25 +16,25 @@ import { createLink, type Link, type LinkHandlers } from "./link.ts";
 
 export interface DiallerOptions {
   readonly endpoint: Endpoint;
-  /** Own address to dial from; null: any. */
+  /** Local address to dial from, or null for any. */
   readonly from: string | null;
   readonly self: Self;
-  /** Who must answer. `path` is told to the other side, and comes back. */
+  /** The expected remote identity. `path` is sent in the handshake and must be echoed. */
   readonly peer: Pick<Hello, "role" | "name" | "path">;
   readonly frameBytesMax: number;
   readonly redialMs: number;
   /** Shared with other diallers of the same address. */
   readonly queue?: DialQueue | undefined;
-  /** Both hellos were exchanged. The dialler dials again once this link has closed. */
+  /** Called when the handshake completes. The dialler redials once this link has closed. */
   greeted(createOn: (handlers: LinkHandlers) => Link): void;
   /** A dial was refused, or accepted and closed before the other side's hello. */
   refused(): void;
-  /** The other side answered and is not who it must be; `why` is one of few texts. */
+  /** The remote side failed the handshake check. `why` comes from a small fixed set. */
   foreign(why: string): void;
 }
 
 export interface Dialler {
-  /** Ends the connection and dials no more. */
+  /** Closes the connection and stops redialling. */
   close(): void;
 }
 
@@ -137,12 +137,12 @@ function openSocket(carrier: Socket, { endpoint, frameBytesMax }: DiallerOptions
     createConnection: () => carrier,
     perMessageDeflate: false,
     maxPayload: Math.max(frameBytesMax, HELLO_BYTES_MAX),
-    // Masking guards proxies of the open web; it would cost most of a message's time.
+    // Masking protects proxies on the public web, and would dominate the cost of a message here.
     generateMask: (mask) => mask.fill(0),
   });
 }
 
-/** Null: it is who it must be. */
+/** Returns why the handshake is rejected, or null if it comes from the expected peer. */
 function judge(data: Buffer, { self, peer }: DiallerOptions): string | null {
   const hello = parseHello(data.toString());
   if (!hello.ok) return hello.why;

@@ -1,6 +1,6 @@
 import type { ExitName } from "../wire/control.ts";
 
-/** The process cannot go on for a reason that has a name; `main.ts` ends it with that exit status. */
+/** A fatal error with a known cause. The process exits with the status that `exit` names. */
 export class EndProcess extends Error {
   override readonly name = "EndProcess";
   readonly exit: ExitName;
@@ -11,7 +11,7 @@ export class EndProcess extends Error {
   }
 }
 
-/** The `code` of a system error; of anything else its text. */
+/** The `code` of a system error, or the text of any other error. */
 export function codeOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return "code" in error && typeof error.code === "string" ? error.code : error.message;

@@ -1,9 +1,9 @@
 /**
- * A disk as a sparse file. What was not flushed lives in this process's memory: SIGKILL loses it, as power loss empties a disk's cache, while
- * the kernel's page cache would survive the process.
+ * A disk backed by a sparse file. Unflushed writes stay in this process's memory, so SIGKILL loses
+ * them as power loss empties a disk's cache. The kernel's page cache would survive the process.
  *
- * Reads and writes are synchronous: a call into the page cache takes 2 to 5 µs, a hop over the thread pool ten times that. Only fdatasync,
- * which waits for the medium, runs beside the loop.
+ * Reads and writes are synchronous: a call into the page cache takes 2 to 5 µs, and a trip through
+ * the thread pool ten times that. Only fdatasync, which waits for the medium, runs off the loop.
  */
 import {
   closeSync,
@@ -33,16 +33,17 @@ export interface FlushFigures {
 }
 
 export interface FileDevice extends RawDisk {
-  /** Nothing is cached, no flush is under way. */
+  /** True if nothing is cached and no flush is in progress. */
   readonly isIdle: boolean;
   readonly figures: FlushFigures;
-  /** Gives the file back; what is cached is lost. */
+  /** Closes the file. Cached writes are lost. */
   close(): void;
 }
 
 /**
- * @param destageSeed chooses which sectors reach the file before a flush: what is left of the cache of a process that is killed. Null: none, nothing is left
- * @throws EndProcess diskFailed when the file can neither be opened nor made
+ * @param destageSeed selects the sectors that reach the file before a flush and so survive a kill.
+ *   If null, none do.
+ * @throws EndProcess diskFailed when the file can be neither opened nor created
  */
 export function openFileDevice(path: string, destageSeed: number | null): FileDevice {
   return new CachedFile(path, destageSeed);
@@ -142,7 +143,7 @@ class CachedFile implements FileDevice {
     this.#isUnflushed = false;
     const end = (error: unknown): void => {
       if (error !== null) this.#failure ??= codeOf(error);
-      // What the callbacks write and flush still joins the next flush.
+      // Writes and flushes issued by these callbacks still join the next flush.
       const failure = this.#failure;
       for (const done of served) done(failure);
       this.#isFlushing = false;
@@ -153,7 +154,7 @@ class CachedFile implements FileDevice {
   }
 }
 
-/** Beyond the end of the file are zeros. */
+/** Reads zeros past the end of the file. */
 function readPadded(file: number, offset: number, length: number): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let filled = 0; filled < length; ) {
@@ -173,12 +174,15 @@ function writeRuns(
   for (const { from, count } of runs) {
     const at = from * SECTOR_SIZE;
     const length = count * SECTOR_SIZE;
-    // A disk that fills up, or a limit, takes a part and reports nothing.
+    // A full disk or a file size limit causes a short write without an error.
     if (writeSync(file, bytes, at, length, offset + at) !== length) throw new Error("SHORT_WRITE");
   }
 }
 
-/** Which sectors of each write reach the file before any flush: as a disk's cache writes back when it likes. */
+/**
+ * Selects the sectors of each write that reach the file before a flush, like a disk cache that
+ * writes back at arbitrary times.
+ */
 function earlyRuns(
   seed: number | null,
 ): (offset: number, bytes: Uint8Array) => readonly SectorRun[] {

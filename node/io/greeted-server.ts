@@ -1,7 +1,8 @@
 /**
- * A WebSocket server that nobody speaks to before both hellos were exchanged (docs/protocol/wire.md, "Handshake"). Whoever has not greeted costs at most
- * one of 16 places, 4 KiB and one second; a newcomer beyond the 16 pushes out the oldest, so that a crowd of silent ones cannot keep
- * a peer out.
+ * A WebSocket server that delivers no message until the handshake completes (docs/protocol/wire.md,
+ * "Handshake"). A pending connection costs at most one slot (of 16 by default), 4 KiB and one
+ * second. When the slots are full, a new connection evicts the oldest, so idle connections cannot
+ * lock out a peer.
  */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { Socket } from "node:net";
@@ -20,13 +21,13 @@ import type { Parsed } from "../wire/parsed.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 import { createLink, type Link, type LinkHandlers, type MessageKind } from "./link.ts";
 
-/** Connections of one server that have not greeted. */
+/** Default limit on one server's connections with an incomplete handshake. */
 const PENDING_MAX = 16;
 
-/** Beyond it the kernel drops a dial silently, and the dialler's own kernel tries again only after a second. */
+/** When the backlog is full, the kernel drops a SYN silently and the retry takes a second. */
 const BACKLOG = 4_096;
 
-/** Who this process is to all it meets. */
+/** The identity that this process presents in every handshake. */
 export type Self = Omit<Hello, "path">;
 
 export interface GreetedServerOptions {
@@ -36,16 +37,16 @@ export interface GreetedServerOptions {
   readonly frameBytesMax: number;
   /** Handshakes that peers start at once, if more than the default 16 must fit. */
   readonly handshakes?: number;
-  /** Cluster and secret are right; are role, name and path? */
+  /** Checks role, name and path. Cluster and secret are already verified. */
   readonly admit: (hello: Hello) => Parsed<null>;
-  /** Both hellos were exchanged. Called in the turn of the first one. */
+  /** Called when the handshake completes, in the event loop turn that received the peer's hello. */
   greeted(hello: Hello, createOn: (handlers: LinkHandlers) => Link): void;
-  /** Somebody was turned away; `why` is one of few texts. */
+  /** A connection was rejected. `why` comes from a small fixed set. */
   refused(why: string): void;
 }
 
 export interface GreetedServer {
-  /** Ends every connection, greeted or not, and stops listening. */
+  /** Closes every connection, including pending ones, and stops listening. */
   close(): void;
 }
 
@@ -116,12 +117,12 @@ function greet(
   { leave, turnAway }: Pending,
 ): void {
   const onError = (): void => turnAway(socket, "malformed");
-  // Counted from the connection's begin: the upgrade is a part of the 4 KiB.
+  // Counted from the start of the connection, so the 4 KiB include the upgrade request.
   const onData = (): void => {
     if (socket.bytesRead > HELLO_BYTES_MAX) turnAway(socket, "too much before the hello");
   };
   ws.on("error", onError);
-  // Before the WebSocket's own reader has seen the bytes.
+  // Runs before the WebSocket's own reader sees the bytes.
   socket.prependListener("data", onData);
   ws.once("message", (data: Buffer, isBinary: boolean) => {
     if (socket.destroyed) return;

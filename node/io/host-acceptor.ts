@@ -1,4 +1,7 @@
-/** The side of a quorum service or switch that hosts dial: one numbered connection a dial, frames parsed, nonsense ends its connection. */
+/**
+ * Accepts hosts' connections at a quorum service or switch. Numbers each connection and parses its
+ * frames. An invalid frame closes its connection.
+ */
 import type { HostId } from "../core/identity.ts";
 import type { Endpoint } from "../ports/process-file.ts";
 import { FRAME_BYTES_MAX } from "../wire/envelope.ts";
@@ -12,7 +15,7 @@ export interface HostAcceptorOptions<Frame> {
   readonly self: Self;
   readonly reporter: Reporter;
   parse(data: Uint8Array): Parsed<Frame>;
-  /** A newer connection of a host leaves older ones as they are: they end by themselves. */
+  /** A host's new connection does not replace its older ones, which close on their own. */
   up(conn: number, host: HostId): void;
   down(conn: number): void;
   frame(conn: number, frame: Frame): void;

@@ -1,4 +1,6 @@
-/** What a real host can offer its VMs: the configured hardware, but no more than the machine has. */
+/**
+ * What a real host can offer its VMs: the configured hardware, but no more than the machine has.
+ */
 import { statfsSync, statSync } from "node:fs";
 import { totalmem } from "node:os";
 import { dirname } from "node:path";

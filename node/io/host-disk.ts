@@ -1,6 +1,7 @@
 /**
- * The disk of one VM on a host: commits in, completions out. One flush is under way at a time; commits given meanwhile share the next one, in
- * which only the newest of several pages is written: both page slots are never at risk together.
+ * One VM's disk on a host, with group commit. One flush runs at a time, and commits submitted
+ * meanwhile share the next. A flush writes only its newest metadata page, so the two page slots are
+ * never at risk together.
  */
 import { crc32 } from "node:zlib";
 import { layoutOf, type VmLayout } from "../core/disk/layout.ts";
@@ -23,15 +24,15 @@ export interface VolumesRead {
 export interface HostDisk {
   readonly contents: DiskContents;
   readonly isIdle: boolean;
-  /** `done` follows in the order of the calls. */
+  /** Commits complete in submission order. */
   commit(ops: readonly DiskOp[], done: (error: string | null) => void): void;
-  /** As they are with every commit given before; durable or not. */
+  /** Reflects every earlier commit, whether durable or not. */
   readBlocks(
     volume: VolumeId,
     lbas: readonly Lba[],
     done: (read: readonly VerifiedBlock[] | { readonly error: string }) => void,
   ): void;
-  /** Once every commit given before is durable. Blocks of a disk that cannot be read come as an error. */
+  /** Reads once every earlier commit is durable. An unreadable disk yields an error. */
   readAll(done: (read: VolumesRead | { readonly error: string }) => void): void;
   /**
    * Reopens the disk after a failure and loads it as at a start, formatting a blank one. Waits
@@ -52,7 +53,10 @@ export interface DiskOwner {
   readonly volumes: readonly VolumeShape[];
 }
 
-/** @throws EndProcess diskFailed when the disk is somebody else's, or can be neither read nor formatted */
+/**
+ * @throws EndProcess diskFailed when the disk has another owner, or can be neither read nor
+ *   formatted
+ */
 export async function openHostDisk(device: FileDevice, owner: DiskOwner): Promise<HostDisk> {
   const store = createStore(device, crc32, owner);
   const loaded = await load(device, store, owner);
@@ -88,9 +92,12 @@ async function load(device: FileDevice, store: DiskStore, owner: DiskOwner): Pro
 }
 
 /**
- * When a flush has failed the kernel takes what it could not write for clean: a later process reads it, flushes without an error, and the medium
- * holds something else. So whatever the last flush of a former life may have covered is written once more: all but the data, and of that the
- * warm extents, or everything in a copy that takes blocks without intent bits.
+ * Rewrites everything that the previous incarnation's last flush may have covered. After a failed
+ * flush, the kernel marks the unwritten pages clean. A later process then reads them and flushes
+ * without an error, although the medium holds other data.
+ *
+ * This covers all metadata and the warm extents. It covers all data if the copy accepts blocks
+ * without intent bits.
  */
 function writeAgain(
   device: FileDevice,
@@ -122,10 +129,13 @@ interface Waiting {
   readonly done: (error: string | null) => void;
 }
 
-/** So much goes into one flush, as into a round of the mirror: a slow disk that ends nothing for long would count as a dead one. */
+/**
+ * Limits a flush to the size of a mirror round. Otherwise a slow disk could complete nothing for so
+ * long that it is declared failed.
+ */
 const OPS_A_FLUSH = 256;
 
-/** At least one commit, in their order. */
+/** How many leading commits fit in one flush. Always at least one. */
 function countForFlush(commits: readonly Waiting[]): number {
   let size = 0;
   const rest = commits.findIndex(({ ops }, index) => {
@@ -181,13 +191,15 @@ function createHostDisk(
     });
   }
 
-  /** Some milliseconds a turn: the host goes on answering its peer. */
+  /**
+   * Reads for a few milliseconds per event loop turn, so that the host keeps replying to its peer.
+   */
   function readOn(
     turns: ReturnType<DiskStore["readInTurns"]>,
     done: Parameters<HostDisk["readAll"]>[0],
     since = written,
   ): void {
-    // Blocks of two instants are no copy of anything: then all is read at once.
+    // A write since the first turn would make the snapshot inconsistent, so reread it in one go.
     const turn = attempt(() =>
       written === since ? turns.next() : { done: true as const, value: store.readAll() },
     );
@@ -210,7 +222,7 @@ function createHostDisk(
     },
     readBlocks(volume, lbas, done) {
       const read = (): void => done(attempt(() => store.readBlocks(volume, lbas)));
-      // What waits for the flush under way is not in the cache yet.
+      // Commits queued behind the current flush are not in the cache yet.
       if (commits.length === 0) setImmediate(read);
       else commits.push({ ops: [], done: read });
     },

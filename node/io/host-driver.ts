@@ -1,6 +1,7 @@
 /**
- * Drives one VM's core on a real host: each event gets the clocks' readings of its own, its effects are started in their order and none is awaited;
- * what they bring comes back as events. The only mutable place beside the core.
+ * Drives one VM's core on a real host. Stamps each event with fresh clock readings and starts its
+ * effects in order, without awaiting them. Their results return as events. Apart from the core,
+ * only the driver holds mutable state.
  */
 import { randomBytes } from "node:crypto";
 import type { SkewedClock } from "../core/faults/skewed-clock.ts";
@@ -46,7 +47,10 @@ export interface HostDriverOptions {
 export interface HostDriver {
   dispatch(input: HostInput): void;
   start(): void;
-  /** When work last began or arrived: a run, a commit, mirrored writes or their answers. On the driver's clock. */
+  /**
+   * Monotonic time of the last work started or received: a run, a commit, or mirrored writes and
+   * their acknowledgements.
+   */
   readonly workedAt: number;
 }
 
@@ -57,7 +61,7 @@ export function createHostDriver(options: HostDriverOptions): HostDriver {
     (effect) => send(effect, options),
   );
   let queue: HostInput[] = [];
-  // Until the core has started, what happens waits.
+  // Events are queued until the core has started.
   let isStarted = false;
   let isDrainDue = false;
   let workedAt = monotonicMs();
@@ -113,7 +117,7 @@ export function createHostDriver(options: HostDriverOptions): HostDriver {
 
 interface Loop {
   readonly dispatch: (input: HostInput) => void;
-  /** Before everything that waits. */
+  /** Puts the event at the front of the queue. */
   readonly dispatchNext: (input: HostInput) => void;
 }
 
@@ -145,7 +149,7 @@ function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): vo
       tellMachine(effect, machine);
       return;
     case "need-ids":
-      // The core counts on them within its next steps.
+      // The core needs the ids within its next few steps.
       loop.dispatchNext({ kind: "ids", ids: drawIds() });
       return;
     case "note": {
@@ -166,7 +170,7 @@ function tellDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop): v
   switch (effect.kind) {
     case "commit": {
       const { token, ops } = effect;
-      // Frames first: the peer's disk works while this one's is told what to do.
+      // Send frames first, so that the peer's disk works in parallel with this one.
       links.flush();
       disk.commit(ops, (code) => loop.dispatch(endOf(token, code)));
       return;

@@ -22,7 +22,9 @@ export class HostHardware {
   readonly #disks = new Map<string, FaultyDevice>();
   #faults = HEALTHY;
   #diskCalls = 0;
-  /** The next affected call is reported at once: the host may not live until the next report. */
+  /**
+   * The next affected call is reported at once, since the host may crash before the timer fires.
+   */
   #isProofDue = false;
   #reported: HardwareReport = { diskCalls: 0, driftMs: 0, jumpMs: 0 };
   #timer: NodeJS.Timeout | null = null;

@@ -22,7 +22,7 @@ import { type GreetedServer, listenGreeted, type Self } from "./greeted-server.t
 import type { Link, LinkHandlers } from "./link.ts";
 import type { Reporter } from "./reporter.ts";
 
-/** What a connection is for: a path by peer and path, a service or switch by its id. */
+/** The target of a connection: a peer path, a quorum service or a switch. */
 export type Place =
   /** `vm` is absent if the host has only one. */
   | { readonly kind: "path"; readonly peer: string; readonly id: string; readonly vm?: string }
@@ -51,10 +51,10 @@ export interface HostLinks {
   sendPeer(place: Place, conn: number, frame: PeerFrame): void;
   sendService(place: Place, conn: number, frame: QuorumFrame<QuorumRequest>): void;
   sendSwitch(place: Place, conn: number, frame: ToSwitch): void;
-  /** What was sent in this turn leaves now; without it, at the end of the turn. */
+  /** Sends buffered frames now instead of at the end of the event loop turn. */
   flush(): void;
   close(place: Place, conn: number): void;
-  /** Nothing more is read from the switches: clients' data waits there. */
+  /** Stops reading from the switches, so that client data queues there. */
   pauseSwitches(): void;
   resumeSwitches(): void;
 }
@@ -152,7 +152,7 @@ function createConnections(reporter: Reporter, events: LinkEvents): Connections 
         message: (data) => take(place, conn, data),
         closed: () => leave(place, conn),
       });
-      // A peer that dials anew knows that its old connection is gone before this host does.
+      // A peer can detect a broken connection and redial before this host notices the break.
       const older = connections.get(keyOf(place));
       connections.set(keyOf(place), { place, conn, link });
       byNumber.set(conn, { place, conn, link });
@@ -217,7 +217,7 @@ function placesOf(
   return vms.length === 1 ? [place] : vms.map(({ vm }) => ({ ...place, vm }));
 }
 
-/** As the handshake names it. */
+/** The path's name in the handshake. */
 function pathName({ id, vm }: PathPlace): string {
   return vm === undefined ? id : `${id}.${vm}`;
 }

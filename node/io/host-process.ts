@@ -1,4 +1,4 @@
-/** The role `host`: disk, machine, connections and one core per VM, put together. */
+/** The `host` role: wires up the connections and each VM's disk, machine and core. */
 
 import { Reservations } from "../core/admission/reservations.ts";
 import { unreachable } from "../core/invariant.ts";
@@ -13,14 +13,19 @@ import { createLagMeter } from "./lag-meter.ts";
 import type { Fields } from "./reporter.ts";
 import type { RoleOptions, RunningRole } from "./running-process.ts";
 
-/** Work has ended when none began for so long: at least twice the longest round trip of the preset (a beat is half of it). */
+/**
+ * A host is quiescent once no work has started for the longer of these two periods. That is at
+ * least twice the preset's longest round trip, which is two heartbeat intervals.
+ */
 const QUIET_MS_MIN = 50;
 const QUIET_BEATS = 4;
-/** A peer that is gone answers for no write any more: it is waited for so long. */
+/** How long to wait for the peer's write acknowledgements, since a dead peer never sends them. */
 const PEER_MS_MAX = 2_000;
 const QUIESCE_POLL_MS = 5;
 
-/** Returns once everything is bound, the disk is open, the core runs and its guest can. */
+/**
+ * Returns once the addresses are bound, the disks open, the cores started and the guests compiled.
+ */
 export async function runHost(
   options: RoleOptions<HostFile>,
   parts: HostParts = PARTS,
@@ -53,7 +58,7 @@ export async function runHost(
   const loaded = Promise.all(hosted.map(({ machine }) => machine.loaded));
   // Many threads starting at once would delay the first heartbeats.
   if (hosted.length > 1) await loaded;
-  // Bound before the core starts: a host that cannot be reached changes nothing on its disk.
+  // Bind before starting the core, so that an unreachable host changes nothing on its disk.
   await links.listen();
   for (const { driver } of hosted) driver.start();
   links.dial();
@@ -153,7 +158,7 @@ interface Quiescing {
   readonly file: HostFile;
 }
 
-/** Clients' data waits at the switches; what was taken in before runs to its end, on both hosts. */
+/** Holds client data at the switches and lets accepted input finish on both hosts. */
 function quiesce({ hosted, links, file }: Quiescing, done: (fields: Fields) => void): void {
   links.pauseSwitches();
   const quietMs = Math.max(QUIET_MS_MIN, QUIET_BEATS * file.timing.beat);

@@ -34,7 +34,7 @@ export interface Hosted {
   readonly driver: HostDriver;
 }
 
-/** Parts that a measurement replaces; everything else of a host stays what it is. */
+/** The parts of a host that a benchmark can replace. */
 export interface HostParts {
   createMachine(options: Omit<MachineClientOptions, "wasm">): MachineClient;
   createDriver(options: HostDriverOptions): HostDriver;

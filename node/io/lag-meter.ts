@@ -1,8 +1,11 @@
-/** The longest time that the event loop kept a timer waiting: above a few milliseconds, this process's own times mean little. */
+/**
+ * Measures the worst event loop lag. Above a few milliseconds, this process's own timings are
+ * unreliable.
+ */
 export interface LagMeter {
   /** Call it on every tick of a timer with period `periodMs`. */
   tick(nowMs: number): void;
-  /** Worst lag since the start, and since the last call. Unit: milliseconds. */
+  /** Worst lag since the start, and since the last call. */
   take(): { readonly worstMs: number; readonly lastWorstMs: number };
 }
 

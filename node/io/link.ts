@@ -1,48 +1,62 @@
-/** One greeted WebSocket connection: messages of one kind, a bound on what waits to be sent, and one `close` whatever ended it. */
+/**
+ * A WebSocket connection after its handshake. Carries one kind of message, bounds the send buffer,
+ * and reports `closed` exactly once, whatever the cause.
+ */
 import type { Socket } from "node:net";
 import type { WebSocket } from "ws";
 
-/** More may wait for a peer only while it takes some (it may be stopped); else the connection is given up. Unit: bytes. */
+/** Above this send backlog, the connection is closed if the peer stalls (it may be stopped). */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
-/** It takes nothing when it has taken nothing for so long. Unit: milliseconds. */
+/** A peer counts as stalled once it has read nothing for this long. */
 const STANDS_STILL_MS = 3_000;
-/** What one turn says leaves in pieces of this size. Unit: bytes. */
+/** Messages sent in one event loop turn are written in batches of about this size. */
 const CORKED_BYTES_MAX = 1024 * 1024;
 
 /**
- * A machine that lost its power says no farewell, and a connection over which nothing is due would stand for ever: its kernel is asked after so
- * long without a byte, and then every second. Unit: milliseconds.
+ * Idle time before TCP keepalive probes start; they then repeat every second. A machine that loses
+ * power sends no FIN, so an idle connection would otherwise stay open forever.
  */
 const KEEP_ALIVE_MS = 1_000;
 
 export interface LinkHandlers {
-  /** In the order of sending. The bytes are a view of a larger buffer, which is not used again: whoever keeps a part for long copies it, or keeps all of it. */
+  /**
+   * Messages arrive in order. `data` is a view of a larger buffer that is never reused. Copy it for
+   * long-term storage, or the whole buffer stays allocated.
+   */
   readonly message: (data: Uint8Array) => void;
-  /** Once, never inside a call of the link; no message follows. */
+  /** Called once, never from inside a `Link` method. No message follows. */
   readonly closed: () => void;
 }
 
 export interface Link {
-  /** Best effort; dropped once the connection is gone. Leaves with `flush`, or at the end of the turn. */
+  /**
+   * Best effort: dropped if the connection is closed. Buffered until `flush` or the end of the
+   * event loop turn.
+   */
   send(data: Uint8Array | string): void;
-  /** What was sent in this turn leaves now, in one write: each alone would be a system call and a wake-up of the other side. */
+  /**
+   * Sends the buffered messages now, in one write. Separate writes would each cost a system call
+   * and a wake-up of the receiver.
+   */
   flush(): void;
-  /** Drops the connection without a farewell; `closed` follows. Idempotent. */
+  /** Drops the connection without a closing handshake. `closed` follows. Idempotent. */
   close(): void;
-  /** No message until `resume`: the peer's data waits in the kernel. */
+  /** Stops reading until `resume`. The peer's data queues in the kernel. */
   pause(): void;
   resume(): void;
 }
 
 export type MessageKind = "binary" | "text";
 
-/** A WebSocket, and the connection that carries it. */
+/** A WebSocket and its underlying TCP socket. */
 export interface Carried {
   readonly socket: WebSocket;
   readonly carrier: Socket;
 }
 
-/** Takes over a socket whose hellos were exchanged in this call's turn; so no message is missed. */
+/**
+ * Wraps a socket. Call it in the turn that completes the handshake, so that no message is missed.
+ */
 export function createLink(
   { socket, carrier }: Carried,
   kind: MessageKind,
@@ -51,7 +65,7 @@ export function createLink(
   let isOpen = true;
   let isCorked = false;
   let corkedBytes = 0;
-  /** All that was sent, and how much of it the peer had taken, when. */
+  /** Total bytes sent, and the peer's last observed progress in reading them. */
   let sentBytes = 0;
   let taken: { readonly bytes: number; readonly at: number } | null = null;
   carrier.setKeepAlive(true, KEEP_ALIVE_MS);
@@ -81,7 +95,7 @@ export function createLink(
     if (isBinary === (kind === "binary")) handlers.message(data);
     else close();
   });
-  // Its cause is seen as the close that follows.
+  // Errors are handled by the `close` event that follows.
   socket.on("error", () => undefined);
   socket.once("close", () => {
     isOpen = false;

@@ -1,6 +1,7 @@
 /**
  * The machine port of a real host. Each machine has a worker thread that ends with it. While there
- * is no machine, a spare thread waits with the compiled guest, so that a failover need not start one.
+ * is no machine, a spare thread waits with the compiled guest, so that a failover need not start
+ * one.
  */
 import { Worker } from "node:worker_threads";
 import type { VmBoot } from "../core/identity.ts";
@@ -17,16 +18,19 @@ import {
 } from "./machine-messages.ts";
 import { packEntries, unpackResult } from "./machine-packing.ts";
 
-/** Starting a thread takes tens of milliseconds of a core, which a takeover under way needs more. */
+/** Starting a thread takes tens of milliseconds of CPU, which would slow a failover in progress. */
 const SPARE_AFTER_MS = 300;
-/** Parts of a copy given to a thread in one turn, 4 MiB: a message copies them, and a full volume at once would hold up the host for longer than its peer waits. */
+/**
+ * Snapshot parts posted to a thread per event loop turn (4 MiB). Posting copies them, so a full
+ * volume at once would block the host past its peer's timeout.
+ */
 const PARTS_A_TURN = 16;
 
 export interface MachineClientOptions extends Omit<WorkerInput, "gate"> {
   readonly ready: (vmBoot: VmBoot) => void;
   readonly result: (vmBoot: VmBoot, result: MachineResult) => void;
   readonly frozen: (vmBoot: VmBoot) => void;
-  /** Empty bytes come last. */
+  /** An empty part marks the end. */
   readonly part: (vmBoot: VmBoot, bytes: Uint8Array) => void;
   readonly restored: (vmBoot: VmBoot, state: RestoredMachine) => void;
   /** The guest cannot run at all. */
@@ -34,27 +38,33 @@ export interface MachineClientOptions extends Omit<WorkerInput, "gate"> {
 }
 
 export interface MachineClient {
-  /** The guest was compiled once; a guest that is refused ends the process instead. */
+  /** Resolves once the guest has compiled. A rejected guest ends the process instead. */
   readonly loaded: Promise<void>;
-  /** No machine boots, and none executes anything. */
+  /** True if no machine is booting or executing. */
   readonly isIdle: boolean;
-  /** Replaces the machine that runs. The blocks' bytes are given away. */
+  /** Replaces the running machine. Takes ownership of the blocks' buffers. */
   start(vmBoot: VmBoot, blocks: readonly BootBlock[], delay: Milliseconds): void;
-  /** Ignored unless this boot runs. */
+  /** Ignored unless `vmBoot` is the current boot. */
   run(vmBoot: VmBoot, entries: readonly Entry[]): void;
-  /** Copies the machine behind the run under way. Ignored unless this boot runs. */
+  /** Snapshots the machine after its current run. Ignored unless `vmBoot` is the current boot. */
   freeze(vmBoot: VmBoot): void;
-  /** Ignored unless this boot runs. */
+  /** Reads the next part of the snapshot. Ignored unless `vmBoot` is the current boot. */
   read(vmBoot: VmBoot): void;
-  /** Replaces the machine that runs. The parts' bytes are given away. A copy that is damaged gives a machine that trapped. */
+  /**
+   * Replaces the running machine. Takes ownership of the parts' buffers. A corrupt snapshot yields
+   * a trapped machine.
+   */
   restore(vmBoot: VmBoot, parts: readonly Uint8Array[]): void;
-  /** Flips a bit of this byte of the machine's memory. False: there is none. */
+  /** Flips a bit in byte `at` of the machine's memory. Returns false if there is no machine. */
   flip(at: number): boolean;
   /** Makes the guest trap in its next entry. False: there is no machine. */
   crash(): boolean;
-  /** Its thread stands still behind the run under way, and `done` is called when it does; false: there is no machine, or it was replaced. */
+  /**
+   * Pauses the thread after its current run, then calls `done`. Passes false if there is no
+   * machine, or if it was replaced.
+   */
   pause(done: (isPaused: boolean) => void): void;
-  /** A machine that was started meanwhile never stood still. */
+  /** A machine started since `pause` was never paused and is unaffected. */
   resume(): void;
   stop(): void;
   /** Ends every thread. */
@@ -67,13 +77,13 @@ interface Running {
   isStarted: boolean;
   isDue: boolean;
   isReady: boolean;
-  /** First entry of the run under way; 1 while a copy becomes a machine. */
+  /** First entry of the current run, or 1 while a snapshot is being restored. */
   runFrom: number | null;
   exec: number;
   flushes: number;
-  /** Waits for the thread to stand still. */
+  /** Callback of a pending `pause`. */
   pausing: ((isPaused: boolean) => void) | null;
-  /** Why its thread died; it traps at whatever it is given. */
+  /** Why the thread died. From then on, every run traps. */
   dead: string | null;
 }
 
@@ -154,10 +164,10 @@ export function createMachineClient(given: MachineClientOptions): MachineClient 
   };
 }
 
-/** What every thread is started with, and whom it tells. */
+/** Every thread's start-up data and callbacks. */
 type Threads = MachineClientOptions &
   WorkerInput & {
-    /** Any of them: the first one may be ended before it could say so. */
+    /** Called for every thread, since the first may be terminated before it reports. */
     readonly compiled: () => void;
   };
 
@@ -185,7 +195,7 @@ function keepSpares(first: Worker, options: Threads): Spares {
 
   function keep(worker: Worker): void {
     spare = worker;
-    // Nobody listens to a spare: one that died must not be taken.
+    // A spare has no other exit listener, and a dead one must not be handed out.
     worker.once("exit", () => {
       if (spare === worker) spare = null;
     });
@@ -240,19 +250,19 @@ function newRunning(vmBoot: VmBoot, worker: Worker): Running {
   };
 }
 
-/** As built: the thread runs no TypeScript. */
+/** The built file, since the thread cannot run TypeScript. */
 const WORKER_FILE = new URL("./machine-worker.js", import.meta.url);
 
 function spawn({ wasm, spec, gate, fatal, compiled }: Threads): Worker {
   const workerData: WorkerInput = { wasm, spec, gate };
-  // Loaders and hooks of the process are not the machine's: they would only delay its start.
+  // Do not inherit the process's loaders and hooks, which would only delay the start.
   const worker = new Worker(WORKER_FILE, { workerData, execArgv: [] });
   worker.on("message", (message: FromWorker) => {
     if (message.kind === "loaded") compiled();
     if (message.kind === "refused")
       fatal(new EndProcess("badFile", `${spec.guest}: ${message.why}`));
   });
-  // A thread that dies is seen by its `exit`; without a listener its error would end the process.
+  // `exit` handles a thread's death. Without an error listener, the process would crash.
   worker.on("error", () => undefined);
   return worker;
 }
@@ -316,7 +326,7 @@ function readyIfBoth(machine: Running, { ready }: MachineClientOptions): void {
   ready(machine.vmBoot);
 }
 
-/** A thread that died looks to the core like a guest that trapped in the entry under way. */
+/** Reports a dead thread to the core as a guest that trapped in the current entry. */
 function failRun(machine: Running, { result }: MachineClientOptions): void {
   const { runFrom, dead, exec, flushes } = machine;
   if (runFrom === null || dead === null) return;
@@ -345,7 +355,7 @@ function giveBlocks(worker: Worker, blocks: readonly BootBlock[]): void {
   post(worker, { kind: "start", runs: runsOfBlocks(blocks) }, [...buffers]);
 }
 
-/** @param isNeeded false: the machine was replaced meanwhile */
+/** @param isNeeded returns false once the machine has been replaced */
 function giveParts(
   worker: Worker,
   parts: readonly Uint8Array[],
@@ -364,7 +374,7 @@ function endWorker(worker: Worker): void {
   worker.removeAllListeners();
   worker.on("error", () => undefined);
   worker.terminate().catch((error: unknown) => {
-    // A thread that cannot be ended would go on without anyone who listens.
+    // Crash the process: a thread that cannot be terminated would keep running unsupervised.
     setImmediate(() => {
       throw error;
     });

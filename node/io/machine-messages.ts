@@ -1,4 +1,7 @@
-/** What the host's loop and the thread of its virtual machine say to each other. One worker runs at most one machine in its life. */
+/**
+ * Messages between the host's event loop and a VM's worker thread. A worker runs at most one
+ * machine.
+ */
 import type { VolumeId } from "../core/identity.ts";
 import type { BootBlock, MachineSpec, RestoredMachine } from "../core/machine/entry.ts";
 import { BLOCK_SIZE, type Lba } from "../core/units.ts";
@@ -7,11 +10,11 @@ import type { Packed } from "./machine-packing.ts";
 export interface WorkerInput {
   readonly wasm: Uint8Array;
   readonly spec: MachineSpec;
-  /** One word of shared memory: a machine that is paused waits as long as it is 1. */
+  /** One 32-bit word of shared memory. A paused machine blocks while it is 1. */
   readonly gate: Int32Array;
 }
 
-/** Neighbouring blocks that lie one behind the other in memory. */
+/** Consecutive blocks that are also contiguous in memory. */
 export interface BootRun {
   readonly volume: VolumeId;
   readonly first: Lba;
@@ -23,11 +26,11 @@ export type ToWorker =
   | { readonly kind: "run"; readonly entries: Packed }
   | { readonly kind: "freeze" }
   | { readonly kind: "read" }
-  /** A bit of this byte of memory. */
+  /** Flips a bit in byte `at` of memory. */
   | { readonly kind: "flip"; readonly at: number }
   | { readonly kind: "crash" }
   | { readonly kind: "pause" }
-  /** Some parts of a copy, in their order; the last ones make the machine. */
+  /** The next parts of a snapshot. The machine is restored when `isLast` is set. */
   | { readonly kind: "restore"; readonly parts: readonly Uint8Array[]; readonly isLast: boolean };
 
 export type FromWorker =
@@ -36,15 +39,18 @@ export type FromWorker =
   | { readonly kind: "started" }
   | { readonly kind: "result"; readonly result: Packed }
   | { readonly kind: "frozen" }
-  /** Said before the thread stands still. */
+  /** Sent just before the thread blocks. */
   | { readonly kind: "paused" }
-  /** Null: all parts were read. */
+  /** `bytes` is null once all parts have been read. */
   | { readonly kind: "part"; readonly bytes: Uint8Array | null }
   | { readonly kind: "restored"; readonly state: RestoredMachine }
-  /** The program is no guest, or does not fit its specification. */
+  /** The module is not a valid guest, or does not match its specification. */
   | { readonly kind: "refused"; readonly why: string };
 
-/** A message takes a microsecond for each object in it: a quarter of a million blocks, one by one, hold up the host for longer than its peer waits. */
+/**
+ * Merges blocks into runs. Posting a message costs a microsecond per object, so 250,000 separate
+ * blocks would block the host past its peer's timeout.
+ */
 export function runsOfBlocks(blocks: readonly BootBlock[]): readonly BootRun[] {
   const runs: BootRun[] = [];
   for (let at = 0; at < blocks.length; ) {
@@ -78,7 +84,7 @@ export function blocksOfRuns(runs: readonly BootRun[]): readonly BootBlock[] {
   return blocks;
 }
 
-/** Buffers that one view covers whole and may give away; smaller views are copied by the message. */
+/** The transferable buffers: those that a view covers entirely. Smaller views are copied. */
 export function buffersOf(views: Iterable<Uint8Array>): ArrayBuffer[] {
   const buffers = new Set<ArrayBuffer>();
   for (const view of views) {

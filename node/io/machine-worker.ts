@@ -1,4 +1,4 @@
-/** Entry of the worker thread that runs a virtual machine, so that a guest which never returns stops nothing but itself. */
+/** Entry point of a VM's worker thread. A guest that never returns blocks only this thread. */
 import { parentPort, workerData } from "node:worker_threads";
 import { unreachable } from "../core/invariant.ts";
 import type { MachineResult } from "../core/machine/entry.ts";
@@ -21,7 +21,7 @@ const post = (message: FromWorker, transfer: ArrayBuffer[] = []): void => {
   port.postMessage(message, transfer);
 };
 
-/** Null when the guest is refused, which is said. */
+/** If the guest is rejected, reports that to the host and returns null. */
 function unlessRefused<Made>(make: () => Made): Made | null {
   try {
     return make();
@@ -32,11 +32,11 @@ function unlessRefused<Made>(make: () => Made): Made | null {
   }
 }
 
-// The starter is the other half of this program, and gave exactly this.
+// The cast is safe: machine-client.ts starts this thread with exactly this data.
 const { wasm, spec, gate } = workerData as WorkerInput;
 const factory: MachineFactory | null = unlessRefused(() => createMachineFactory(wasm, spec));
 let machine: Machine | null = null;
-/** Of a copy that is not whole yet. */
+/** Parts of the snapshot received so far. */
 let parts: Uint8Array[] = [];
 if (factory !== null) post({ kind: "loaded" });
 
@@ -88,7 +88,7 @@ port.on("message", (message: ToWorker) => {
   }
 });
 
-/** Between two slices the machine runs. */
+/** Pause between reservation slices, in which the machine can run. */
 const RESERVE_EVERY_MS = 5;
 
 function reserveLater(of: Machine): void {

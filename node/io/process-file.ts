@@ -1,4 +1,7 @@
-/** Reads the file that a bed writes for a process (node/ports/process-file.ts). A wrong file is named with the field that is wrong. */
+/**
+ * Reads the process file that a bed writes (node/ports/process-file.ts). Errors name the file and
+ * the invalid field.
+ */
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import * as v from "valibot";
@@ -212,7 +215,7 @@ function checkHostFile(
   { host, diskFile, vms, paths, services, switches, timing: table }: HostFile,
 ): void {
   for (const [index, { hosts, preferred, protect, volumes }] of vms.entries()) {
-    // A hello has a digest of each extent: with more of them the hosts would never meet.
+    // The handshake carries a digest per extent, so with more extents it could never succeed.
     const extents = volumes.map(({ blocks }) => Math.ceil(blocks / BLOCKS_PER_EXTENT));
     if (extents.reduce((sum, count) => sum + count, 0) > EXTENTS_MAX)
       throw badFile(file, `vms.${index}.volumes: must hold at most 1 GiB together`);
@@ -235,7 +238,7 @@ function checkHostFile(
     if (new Set(names).size < names.length) throw badFile(file, `${field}: a name stands twice`);
   }
   try {
-    // At distance 0 the relations are at their weakest; the bed knows the real one.
+    // Distance 0 gives the weakest constraints. Only the bed knows the real distance.
     checkTiming(table, { peer: 0, quorum: 0 });
   } catch (error: unknown) {
     throw badFile(file, `timing: must hold that ${codeOf(error)}`, error);

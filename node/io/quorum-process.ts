@@ -1,4 +1,4 @@
-/** The role `quorum`: the service's core over a file and the hosts' connections. */
+/** The `quorum` role: connects the service's core to its store file and to the hosts. */
 import { unreachable } from "../core/invariant.ts";
 import {
   createQuorumService,
@@ -26,7 +26,7 @@ export async function runQuorum({
   let { records } = store;
   const { instance } = store;
   const core = createQuorumService({ cluster, service, instance, records, confirmAfterRestart });
-  // The store is written in line: a grant takes as long as its fsync, and nothing overtakes it.
+  // The store is written synchronously: a grant waits for its fsync, and nothing overtakes it.
   const queue: QuorumEvent[] = [];
   const dispatch = (event: QuorumEvent): void => {
     queue.push(event);

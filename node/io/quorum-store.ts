@@ -1,4 +1,7 @@
-/** A quorum service's file: JSON with a checksum, replaced whole. What a service grants is in it before anyone hears of it. */
+/**
+ * A quorum service's store: checksummed JSON, replaced atomically. A grant is persisted before any
+ * host learns of it.
+ */
 import { randomBytes } from "node:crypto";
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
@@ -19,7 +22,7 @@ import { quorumRecord } from "../wire/quorum.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 import { syncFolder } from "./file-device.ts";
 
-/** Most VMs of one service. */
+/** Maximum number of VMs per service. */
 const RECORDS_MAX = 1_024;
 const FORMAT = 1;
 
@@ -46,7 +49,8 @@ export interface QuorumStore {
   readonly instance: RandomId;
   readonly records: readonly QuorumRecord[];
   /**
-   * Returns when the records are durable: a power failure at any moment leaves the old file or the new one.
+   * Returns when the records are durable: a power failure at any moment leaves the old file or the
+   * new one.
    *
    * @throws EndProcess diskFailed
    */
@@ -59,10 +63,11 @@ export interface StoreOwner {
 }
 
 /**
- * A store that is not there is made: a new instance, which grants nothing before a registration.
+ * Opens the store, or creates a new instance that grants nothing until a pair registers.
  *
- * @throws EndProcess badFile with a code of docs/reference/errors.md for a store that is damaged or somebody else's: it is left as it is, and the process
- *   grants nothing; diskFailed when it cannot be made
+ * @throws EndProcess badFile, with a code from docs/reference/errors.md, if the store is corrupt or
+ *   has another owner. The file is left untouched and the process grants nothing.
+ * @throws EndProcess diskFailed if the store cannot be created
  */
 export function openQuorumStore(file: string, owner: StoreOwner): QuorumStore {
   const found = readStore(file, owner);
@@ -78,13 +83,14 @@ export function openQuorumStore(file: string, owner: StoreOwner): QuorumStore {
     orEnd(() => replaceFile(file, textOf({ format: FORMAT, ...owner, instance, records })));
   // The instance is durable before the first answer carries it.
   if (found === null) persist([]);
-  // A former life may have ended between the renaming and the folder's flush: what is read here is what a power failure would leave.
+  // The previous incarnation may have died between the rename and the folder's fsync. Sync now, so
+  // that what was just read survives a power failure.
   else orEnd(() => syncFolder(dirname(file)));
   return { instance, records: found?.records ?? [], persist };
 }
 
 const HINTS = {
-  /** Nothing in it can be trusted: part of it may be what a grant rests on. */
+  /** None of the file can be trusted, and a grant may depend on the corrupt part. */
   DAMAGED_STORE:
     "Move the file away while both hosts are connected to each other: a new store grants nothing until they register anew.",
   FOREIGN_STORE: "Name this service's own store in the process file; this one was left as it is.",
@@ -125,7 +131,7 @@ function readStore(file: string, owner: StoreOwner): StoreFile | null {
   return { crc, ...content };
 }
 
-/** A record that was put into another store says nothing about this one's grants. */
+/** Rejects duplicates, and records from another store, which do not describe this one's grants. */
 function checkRecords(
   { cluster, instance, records }: Omit<StoreFile, "crc">,
   fault: (why: string) => EndProcess,

@@ -1,19 +1,28 @@
-/** What a process says of itself: events for whoever observes, the same as lines of its log, and counts of rare branches. */
+/**
+ * A process's reporting: events for observers, the same events as log lines, and coverage point
+ * counts.
+ */
 import { destination, type Logger, pino } from "pino";
 import type { ControlEvent } from "../wire/control.ts";
 import { monotonicUs } from "./clock.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 
-/** Events kept for an observer that attaches late; the oldest go first, which `seq` shows. */
+/**
+ * Events kept for an observer that attaches late. The oldest are dropped first, which shows as a
+ * gap in `seq`.
+ */
 const EVENTS_MAX = 100_000;
 
 export type Fields = Readonly<Record<string, unknown>>;
-/** Different marks counted apart; a mark may name what a peer sent, so their number is bounded. */
+/** Limit on distinct coverage points, since a name may include text that a peer sent. */
 const MARKS_MAX = 1_000;
-/** Of the log what waits for room on its disk; beyond it lines are lost. Unit: bytes. */
+/** Bytes of log buffered while the disk is full. Further lines are dropped. */
 const WAITING_LOG_MAX = 1_024 * 1_024;
 
-/** Kept events told in one turn: all at once would hold up the host for a second, and its peer would take it for dead. */
+/**
+ * Events replayed per event loop turn. Replaying all at once would block the host for a second, and
+ * its peer would declare it dead.
+ */
 const TOLD_AT_ONCE = 500;
 
 type Listener = (event: ControlEvent) => void;
@@ -22,7 +31,7 @@ export interface Reporter {
   readonly log: Logger;
   /** Stamped with the machine's monotonic clock, in this call. */
   event(what: string, fields: Fields): void;
-  /** Counts a rare branch; the first time it is an event too. */
+  /** Counts a coverage point. The first hit also emits an event. */
   mark(mark: string): void;
   marks(): Readonly<Record<string, number>>;
   /** Calls `listener` for the kept events, over several turns, then for each new one. */
@@ -34,7 +43,7 @@ export interface Reporter {
 export function createReporter(logFile: string): Reporter {
   const log = openLog(logFile);
   const events: ControlEvent[] = [];
-  /** Each with the last event that it was told; those that are behind are told more in the next turn. */
+  /** The last `seq` delivered to each listener. A lagging listener catches up in later turns. */
   const listeners = new Map<Listener, number>();
   const marks = new Map<string, number>();
   let seq = 0;
@@ -82,11 +91,11 @@ export function createReporter(logFile: string): Reporter {
   };
 }
 
-/** Synchronous: a line that waits in memory is lost when the process is killed. */
+/** Synchronous, since buffered lines would be lost when the process is killed. */
 function openLog(file: string): Logger {
   try {
     const to = destination({ dest: file, sync: true, mode: 0o600, maxLength: WAITING_LOG_MAX });
-    // A full disk costs lines of the log, not the VM. What waits is written with the next line that finds room.
+    // A full disk must not stop the VM. Buffered lines are written with the next line that fits.
     to.on("error", () => undefined);
     return pino({ base: null, timestamp: () => `,"atUs":${monotonicUs()}` }, to);
   } catch (error: unknown) {

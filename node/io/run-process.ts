@@ -1,4 +1,4 @@
-/** Starts one process of ours and carries it to its end; which part it plays stands in its file (main.ts). */
+/** Runs one Faultline process from start to exit. Its process file selects the role (main.ts). */
 import { parseArgs } from "node:util";
 import { InvariantViolation } from "../core/invariant.ts";
 import type {
@@ -24,7 +24,10 @@ export interface Roles {
   pool?(options: RoleOptions<PoolFile>): Promise<RunningRole>;
 }
 
-/** Frames with a block in them are cut from slabs of this size: a buffer of its own for each costs more than filling it. Unit: bytes. */
+/**
+ * Frames that carry a block are allocated from slabs of this size. A separate buffer for each would
+ * cost more to allocate than to fill.
+ */
 const SLAB_BYTES = 256 * 1_024;
 
 let reporter: Reporter | null = null;
@@ -75,7 +78,7 @@ function readArguments(): Arguments {
   }
 }
 
-/** Ends the process with whoever started it: stdin ends, or nobody reads what it says. */
+/** Exits with the parent process: when stdin ends or an output pipe closes. */
 function watchStarter(isGuarded: boolean): void {
   const onPipeError = (): void => {
     if (isGuarded) end("orphaned", "the output pipe closed");
@@ -131,7 +134,7 @@ async function start(roles: Roles): Promise<void> {
   const self = selfOf(file);
   const to = createReporter(file.logFile);
   reporter = to;
-  // Bound first: whoever holds this address is the only process of this name.
+  // Bind this first: the address acts as a lock against a second process with the same name.
   await serveControl({
     endpoint: file.control,
     self,
@@ -157,7 +160,7 @@ async function start(roles: Roles): Promise<void> {
       stop(done) {
         role?.farewell();
         done({});
-        // What was just sent is on its way first.
+        // Let the reply go out first.
         setImmediate(end, "asked", "control channel");
       },
     },
@@ -172,7 +175,7 @@ async function start(roles: Roles): Promise<void> {
   process.stdout.write(`ready ${JSON.stringify({ pid: process.pid })}\n`);
 }
 
-/** Once a process: its life is this call's. */
+/** Entry point. Call it once per process. */
 export function runProcess(roles: Roles): void {
   Buffer.poolSize = SLAB_BYTES;
   process.on("uncaughtException", fatal);

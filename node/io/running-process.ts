@@ -5,21 +5,24 @@ import type { HostHardware } from "./host-hardware.ts";
 import type { MachineClient } from "./machine-client.ts";
 import type { Reporter } from "./reporter.ts";
 
-/** What every role is started with. The control channel is bound already: no second process of this name runs. */
+/**
+ * Start-up options of every role. The control channel is already bound, so no other process with
+ * this name is running.
+ */
 export interface RoleOptions<File extends ProcessFile> {
   readonly file: File;
   readonly self: Self;
   readonly reporter: Reporter;
-  /** Ends the process; for errors that no call stack leads to. */
+  /** Ends the process. For asynchronous errors that have no caller to throw to. */
   readonly fatal: (error: unknown) => void;
 }
 
-/** A role that runs, as the control channel sees it. */
+/** A running role, as the control channel sees it. */
 export interface RunningRole
   extends Pick<ControlHandlers, "quiesce" | "release" | "operate" | "status"> {
-  /** Hosts alone: what faults take hold of. */
+  /** Fault injection targets. Only hosts have them. */
   machine?(vm?: string): Pick<MachineClient, "flip" | "crash" | "pause" | "resume"> | undefined;
   readonly hardware?: HostHardware;
-  /** Says what was not reported yet; the process ends next. */
+  /** Emits any unreported events just before the process exits. */
   farewell(): void;
 }

@@ -1,6 +1,6 @@
 /**
- * Blocks that an operator gave up, kept in a file beside the disk (docs/protocol/disk-format.md, "Saved blocks"): what a split brain cost can be looked at
- * afterwards.
+ * Saves the blocks that an operator discards to a file beside the disk
+ * (docs/protocol/disk-format.md, "Saved blocks"), so that a split brain's losses can be inspected.
  */
 import { open, rm } from "node:fs/promises";
 import { dirname } from "node:path";
@@ -21,14 +21,16 @@ export type SaveBlocks = (
 /** Blocks read at a time: 1 MiB. */
 const READ_AT_ONCE = 256;
 
-/** @param diskPath the file goes beside it, named by the generation that is given up */
+/**
+ * @param diskPath the file is created beside it, by default named after the discarded generation
+ */
 export function createSaver(diskPath: string, disk: HostDisk): SaveBlocks {
   return (page, blocks, done, name) => {
     const file = `${diskPath}.saved-${name ?? page.gen?.id.slice(0, 8) ?? "none"}`;
     save(file, disk, page, blocks).then(
       () => done({ file }),
       async (error: unknown) => {
-        // It holds the last room of the folder that the disk lies in, and is no copy of anything.
+        // A partial file is useless, and may occupy the last free space in the disk's folder.
         await rm(file, { force: true }).catch(() => undefined);
         done({ error: codeOf(error) });
       },
@@ -36,7 +38,7 @@ export function createSaver(diskPath: string, disk: HostDisk): SaveBlocks {
   };
 }
 
-/** One line of JSON for the page, one for each block with its bytes in base64; fsynced with its folder. */
+/** Writes one JSON line for the page and one per block (in base64), then syncs file and folder. */
 async function save(
   path: string,
   disk: HostDisk,
@@ -45,7 +47,7 @@ async function save(
 ): Promise<void> {
   const file = await open(path, "w", 0o600);
   try {
-    // Not `write`: on a disk that fills up it takes a part and reports nothing.
+    // Not `write`, which makes a short write without an error when the disk fills up.
     await file.appendFile(`${JSON.stringify({ format: 1, page })}\n`);
     for (const runs of blocks) {
       const size = page.volumes.find(({ id }) => id === runs.volume)?.blocks ?? 0;

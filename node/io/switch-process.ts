@@ -1,4 +1,4 @@
-/** The role `switch`: its core over clients' TCP connections and the hosts' frames. */
+/** The `switch` role: connects the switch core to client sockets and to the hosts. */
 import { unreachable } from "../core/invariant.ts";
 import type { SwitchEffect, SwitchEvent } from "../core/switch/contract.ts";
 import type { SwitchState } from "../core/switch/state.ts";
@@ -24,7 +24,7 @@ export async function runSwitch({
 }: RoleOptions<SwitchFile>): Promise<RunningRole> {
   const { site } = file;
   const vms = file.vms.map(({ vm }) => vm);
-  // The monotonic clock begins anew with the machine, and the hosts' memory of routes does not.
+  // Uses wall time: the monotonic clock resets on reboot, but the hosts remember earlier routes.
   const firstRoute = Date.now() * 1_000;
   const state = createSwitch({ site, vms, startedAtUs: monotonicUs(), firstRoute });
   let trunk: TrunkEnd | null = null;

@@ -1,4 +1,4 @@
-/** A switch's end of the trunk: the one that dials, or the one that is dialled. One numbered connection at a time counts, the newest. */
+/** A switch's end of the trunk, dialling or listening. Only the newest connection is used. */
 import type { TrunkFrame } from "../core/switch/frames.ts";
 import type { TrunkFile } from "../ports/process-file.ts";
 import { FRAME_BYTES_MAX } from "../wire/envelope.ts";
@@ -10,7 +10,7 @@ import { listenGreeted, type Self } from "./greeted-server.ts";
 import type { Link, LinkHandlers } from "./link.ts";
 import type { Reporter } from "./reporter.ts";
 
-/** As between hosts on a LAN. Unit: milliseconds. */
+/** The same as between hosts on a LAN. */
 const REDIAL_MS = 20;
 
 export interface TrunkOptions {

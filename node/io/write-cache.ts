@@ -1,6 +1,6 @@
 /**
- * Sectors written and not yet given to the file. Kept by block: a block's buffer and which of its eight sectors it holds. A sector written
- * twice between two flushes is kept once, as a disk's cache does.
+ * Sectors not yet written to the file, stored as a buffer and a mask of eight sectors per block. As
+ * in a disk's cache, a sector written twice between flushes is kept once.
  */
 import { BLOCK_SIZE, SECTOR_SIZE } from "../core/units.ts";
 
@@ -8,14 +8,14 @@ interface CachedBlock {
   readonly bytes: Uint8Array;
   /** The writer's own bytes, which must not be changed or reused. */
   readonly isBorrowed: boolean;
-  /** Bit i: sector i of the block is here. */
+  /** Bit i is set if sector i of the block is cached. */
   sectors: number;
 }
 
-/** Neighbouring sectors, as one write of several buffers: one a block. */
+/** Consecutive sectors as one vectored write, with one buffer per block. */
 export interface Run {
   readonly offset: number;
-  /** Of all buffers. Unit: bytes. */
+  /** Total bytes in `buffers`. */
   readonly length: number;
   readonly buffers: readonly Uint8Array[];
 }
@@ -24,21 +24,21 @@ export type ReadSector = (offset: number) => Uint8Array;
 
 const SECTORS_PER_BLOCK = BLOCK_SIZE / SECTOR_SIZE;
 const WHOLE = (1 << SECTORS_PER_BLOCK) - 1;
-/** Empty blocks kept for the next writes: making one costs more than filling it. */
+/** Free blocks kept for reuse, since allocating one costs more than filling it. */
 const SPARES_MAX = 512;
 /** Limit of one vectored write (IOV_MAX). */
 const BUFFERS_MAX = 1_024;
 
 export interface WriteCache {
-  /** @param readSector current content of a sector that is not cached; called for the ends of a write that covers a sector in part */
+  /** @param readSector reads an uncached sector that the write covers only in part */
   put(offset: number, bytes: Uint8Array, readSector: ReadSector): void;
   /** Caches a whole, aligned block without a copy. The caller must not change it any more. */
   borrow(offset: number, bytes: Uint8Array): void;
-  /** Forgets whole sectors: the file has newer ones. */
+  /** Evicts whole sectors, because the file has newer data. */
   drop(offset: number, length: number): void;
   /** Puts the cached sectors into `into`, which was read at `offset`. */
   overlay(offset: number, into: Uint8Array): void;
-  /** Everything, in the order of its place. */
+  /** All cached sectors, in offset order. */
   runs(): readonly Run[];
   clear(): void;
 }
