@@ -1,4 +1,7 @@
-/** A bitmap on the disk (docs/protocol/disk-format.md, "Bitmaps"): held in memory whole, written by touched sector. */
+/**
+ * An on-disk bitmap (docs/protocol/disk-format.md, "Bitmaps"). It is held in memory in full, and
+ * only changed sectors are written.
+ */
 import { invariant } from "../invariant.ts";
 import { SECTOR_SIZE } from "../units.ts";
 import { type Crc32, isBlank, viewOf } from "./slots.ts";
@@ -13,9 +16,9 @@ export interface Bitmap {
 }
 
 export interface TouchedSector {
-  /** In the bitmap or table. Unit: bytes. */
+  /** Byte offset within the bitmap or table. */
   readonly offset: number;
-  /** A view: it is written before the next change. */
+  /** A view, which must be written before the next change. */
   readonly bytes: Uint8Array;
 }
 
@@ -37,7 +40,7 @@ export function openBitmap(crc32: Crc32, stored: Uint8Array, count: number): Bit
   const touched = new Set<number>();
   for (let sector = 0; sector < bitmapSectors(count); sector += 1) {
     const own = sectorOf(bytes, sector);
-    // What an unreadable sector said is unknown: "may differ" and "is lacking" are the answers that lose nothing.
+    // A corrupt sector's bits are unknown. Setting them all ("may differ", "peer lacks") is safe.
     if (!isBlank(own) && !isValid(crc32, own, sector)) own.fill(0xff, 0, BITS_SIZE);
   }
   const change = (index: number, isSet: boolean): void => {

@@ -1,27 +1,32 @@
 /**
- * Which sectors of a write reach the medium before any flush. A disk's cache writes back when it likes and in the order it likes, so a power
- * failure leaves unflushed writes torn and reordered. A killed process runs no code: what is left of its cache is prepared while it
- * lives. The choice depends on nothing but a seed and the number of the write, and is the same for a simulated disk and a real host's file.
+ * Selects the sectors of a write that reach the medium before a flush. A disk cache writes back at
+ * any time and in any order, so a power failure leaves unflushed writes torn and reordered. A
+ * killed process runs no code, so the surviving sectors are written in advance. The selection
+ * depends only on a seed and the write's number, and is the same for simulated and real disks.
  */
 
 /** Neighbouring sectors of one write. */
 export interface SectorRun {
-  /** Counted in the write, from 0. */
+  /** Index of the first sector within the write, from 0. */
   readonly from: number;
   readonly count: number;
 }
 
-/** So many writes in a row share a mood: else no power failure would find all of several writes, or nothing of them. */
+/**
+ * This many consecutive writes share a write-back mode. Otherwise a power failure would almost
+ * never keep, or lose, several writes in a row.
+ */
 const SPELL = 16;
 const NOTHING: readonly SectorRun[] = [];
 const MASK_BITS = 32;
 
 /**
- * In half of all spells nothing goes early, in a quarter everything, in the others nothing, some sectors or all of them by the write.
+ * Half of all write groups destage nothing and a quarter destage everything. In the rest, each
+ * write destages none, some or all of its sectors.
  *
- * @param write counts the writes of one disk
- * @param sectors whole sectors of that write
- * @returns in the order in which they go
+ * @param write the write's sequence number on its disk
+ * @param sectors the number of whole sectors in the write
+ * @returns the runs in write-back order
  */
 export function destaged(seed: number, write: number, sectors: number): readonly SectorRun[] {
   const mood = mix(seed, Math.floor(write / SPELL)) & 3;
@@ -34,7 +39,7 @@ export function destaged(seed: number, write: number, sectors: number): readonly
   return (draw & 1) === 0 ? runs : runs.reverse();
 }
 
-/** Each sector with one half. */
+/** Selects each sector with probability 1/2. */
 function someOf(seed: number, write: number, sectors: number): SectorRun[] {
   const runs: SectorRun[] = [];
   let from = -1;
@@ -50,7 +55,7 @@ function someOf(seed: number, write: number, sectors: number): SectorRun[] {
   return runs;
 }
 
-/** 32 bits that depend on every bit of both numbers (the finisher of MurmurHash3). */
+/** 32 bits that depend on every bit of both numbers (the MurmurHash3 finalizer). */
 function mix(seed: number, number: number): number {
   let bits = (seed ^ Math.imul(number + 1, 0x9e3779b1)) | 0;
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);

@@ -1,4 +1,7 @@
-/** Checked reading of the JSON texts on a disk. A text that does not fit is a disk's condition, so callers get a result, no exception. */
+/**
+ * Validates the JSON stored on a disk. Invalid content is an expected disk state, so callers get a
+ * result instead of an exception.
+ */
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -63,7 +66,7 @@ export function orNull<T>(fields: Fields, name: string, parse: (value: unknown) 
   return value === null ? null : parse(value);
 }
 
-/** Ends the parse: the text is well formed and says something that does not fit. */
+/** Aborts the parse, for JSON that is well formed but invalid. */
 export function unfit(why: string): never {
   throw new Unfit(why);
 }

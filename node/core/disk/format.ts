@@ -20,12 +20,15 @@ export interface Unusable {
 
 /** A disk with a volatile cache. */
 export interface DiskBytes {
-  /** Exactly `length` bytes, cached writes included, zero past the end. The bytes are the caller's to keep. */
+  /**
+   * Returns exactly `length` bytes, including cached writes, with zeros past the end. The caller
+   * owns the result.
+   */
   read(offset: number, length: number): Uint8Array;
   /**
-   * Into the cache. `bytes` is whole sectors at a sector border.
+   * Writes to the cache. `bytes` must be whole, aligned sectors.
    *
-   * @param isGiven nobody changes `bytes` any more, so the disk may keep them; else it does not
+   * @param isGiven true if `bytes` will not change again, so the disk may keep it without a copy
    */
   write(offset: number, bytes: Uint8Array, isGiven?: boolean): void;
 }
@@ -63,8 +66,9 @@ export function findLayout(medium: Medium, identity: DiskIdentity): FoundLayout 
 }
 
 /**
- * All of a new disk but its superblock, which goes last: a format cut short leaves a disk that is still blank. What an earlier life of the
- * disk left in the areas that are read is wiped, since an old page would have the higher sequence.
+ * Writes all of a new disk except the superblock, which goes last, so that an interrupted format
+ * leaves the disk blank. Wipes leftover metadata first, since an old page would have a higher
+ * sequence number.
  */
 function format({ raw, crc32 }: Medium, identity: DiskIdentity): VmLayout {
   const layout = layoutOf(identity);
@@ -90,8 +94,9 @@ export function writeSuperblock(
 }
 
 /**
- * It holds what a format leaves and nothing else. A host writes its page before it says a word to anybody, so nobody counts on this disk, and
- * a superblock that cannot be read is one that a power failure tore.
+ * True if the disk holds only what `format` writes. A host persists its page before it sends any
+ * message, so nothing depends on such a disk, and its unreadable superblock was torn by a power
+ * failure.
  */
 function isUntouched({ raw, crc32 }: Medium, identity: DiskIdentity): boolean {
   const { page, pageSize, applied, volumes } = layoutOf(identity);
@@ -102,7 +107,7 @@ function isUntouched({ raw, crc32 }: Medium, identity: DiskIdentity): boolean {
   return volumes.every(({ intents, data }) => isBlank(raw.read(intents, data - intents)));
 }
 
-/** Only where something is, so that a sparse file stays sparse. */
+/** Zeroes only non-blank blocks, so that a sparse file stays sparse. */
 function wipe(raw: DiskBytes, start: number, end: number): void {
   for (let offset = start; offset < end; offset += BLOCK_SIZE) {
     const length = Math.min(BLOCK_SIZE, end - offset);

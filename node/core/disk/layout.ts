@@ -1,4 +1,7 @@
-/** Where things lie on a disk (docs/protocol/disk-format.md, "Superblock"). Computed once, when a disk is formatted; afterwards the superblock's word counts. */
+/**
+ * The on-disk layout (docs/protocol/disk-format.md, "Superblock"). It is computed once, when a disk
+ * is formatted. After that the superblock is authoritative.
+ */
 import type { HostId, VmId, VolumeId } from "../identity.ts";
 import type { VolumeShape } from "../machine/entry.ts";
 import { BLOCK_SIZE, BLOCKS_PER_EXTENT, SECTOR_SIZE } from "../units.ts";
@@ -16,7 +19,7 @@ import {
 } from "./fields.ts";
 import { SUM_SIZE } from "./sums.ts";
 
-/** Who a disk belongs to. */
+/** A disk's owner. */
 export interface DiskIdentity {
   readonly cluster: string;
   readonly host: HostId;
@@ -24,7 +27,7 @@ export interface DiskIdentity {
   readonly volumes: readonly VolumeShape[];
 }
 
-/** All offsets from the start of the disk. Unit: bytes. */
+/** Offsets are in bytes from the start of the disk. */
 export interface VolumeLayout {
   readonly volume: VolumeId;
   readonly blocks: number;
@@ -125,7 +128,7 @@ function offsetPair(fields: Fields, name: string): readonly [number, number] {
   return [offset(offsets[0], name), offset(offsets[1], name)];
 }
 
-/** The superblock has offset 0 for itself, so nothing else starts before its end. */
+/** The superblock is at offset 0, so every other area must start after it. */
 function offset(value: unknown, name: string): number {
   const bytes = integerOf(value, name, SUPERBLOCK_SIZE);
   if (bytes % SECTOR_SIZE !== 0) unfit(`"${name}" is not at a sector border`);

@@ -1,9 +1,15 @@
-/** What the host core asks of its disk, above the format: the store (store.ts) turns these into sector writes. */
+/**
+ * The host core's disk operations, independent of the format. store.ts turns them into sector
+ * writes.
+ */
 import type { RandomId, VolumeId } from "../identity.ts";
 import type { Lba } from "../units.ts";
 import type { Page } from "./page.ts";
 
-/** One change of the disk. Changes are made in order in the volatile cache; nothing is durable before the commit's flush ended. */
+/**
+ * One change to the disk. Changes apply in order to the volatile cache, and are durable only once
+ * the commit's flush completes.
+ */
 export type DiskOp =
   | { readonly op: "page"; readonly page: Page }
   | { readonly op: "applied"; readonly boot: RandomId; readonly number: number }
@@ -23,7 +29,7 @@ export type DiskOp =
       readonly op: "block";
       readonly volume: VolumeId;
       readonly lba: Lba;
-      /** Nobody changes it any more. */
+      /** Must not be modified afterwards. */
       readonly data: Uint8Array;
       readonly sum: number;
     };
@@ -37,24 +43,25 @@ export interface DiskContents {
   readonly intents: ReadonlyMap<VolumeId, ReadonlySet<number>>;
   readonly dirty: ReadonlyMap<VolumeId, ReadonlySet<Lba>>;
   /**
-   * CRC-32 of the bytes of each block, by address; the reader may keep and change it. So a block that rotted shows as one that differs from the peer's.
+   * CRC-32 of each block's actual bytes, by address, so a corrupt block shows as differing from the
+   * peer's. The caller may keep and modify the arrays.
    */
   readonly sums: ReadonlyMap<VolumeId, Uint32Array>;
   /**
-   * Blocks whose table entry does not match their bytes, where a power failure may have torn a write: in extents whose intent bit is set, and
-   * anywhere in a copy in resync.
+   * Blocks that fail their checksum where a power failure may have torn a write: in extents whose
+   * intent bit is set, and anywhere in a resync target.
    */
   readonly torn: readonly ReadBlock[];
-  /** Any other block whose table entry does not match its bytes: it rotted, or was overwritten by a misdirected write. */
+  /** All other blocks that fail their checksum, through bit rot or a misdirected write. */
   readonly rotten: readonly RottenBlock[];
 }
 
 export interface RottenBlock {
   readonly volume: VolumeId;
   readonly lba: Lba;
-  /** What the table says that it held; null: the entry is damaged. */
+  /** The stored checksum, or null if the table entry is corrupt. */
   readonly sum: number | null;
-  /** What it holds. */
+  /** The block's actual contents. */
   readonly data: Uint8Array;
 }
 

@@ -10,9 +10,7 @@ export const PROTECTIONS = [UNPROTECTED, 2, 3] as const;
 type Protection = (typeof PROTECTIONS)[number];
 export type Hold = "force" | "split-brain" | "discard" | "keep" | "mismatch" | "down";
 
-/**
- * The quorum service that counts for a generation, with the highest counter this host saw from it.
- */
+/** The quorum service registered for a generation, and the highest counter seen from it. */
 export interface Arbiter {
   readonly service: ServiceId;
   readonly instance: RandomId;
@@ -28,15 +26,15 @@ export interface PeerMemory {
   readonly startId: RandomId | null;
 }
 
-/** Two generations, the newer one first: what a copy descends from by joint writes. */
+/** A generation and its parent: a copy's ancestry through joint writes. */
 export interface Lineage {
   readonly gen: Generation;
   readonly parent: Generation | null;
 }
 
 /**
- * Host metadata page of one VM, as stored (docs/protocol/disk-format.md). Immutable: each change is
- * a new page.
+ * A host's metadata page for one VM, as stored (docs/protocol/disk-format.md). Immutable: each
+ * change creates a new page.
  */
 export interface Page {
   readonly cluster: string;
@@ -46,23 +44,22 @@ export interface Page {
   readonly parent: Generation | null;
   readonly right: Right;
   readonly copy: CopyState;
-  /** While `sole`: the joint lineage that the dirty map counts from; else null. */
+  /** While `sole`: the joint lineage that the dirty map is relative to. Otherwise null. */
   readonly base: Lineage | null;
   /** Past generations, newest first; at most 32. */
   readonly history: readonly Generation[];
-  /** Null: no quorum service counts for this generation. */
+  /** Null if no quorum service is registered for this generation. */
   readonly arbiter: Arbiter | null;
   /** Boot whose writes this copy holds. */
   readonly vmBoot: VmBoot | null;
-  /**
-   * Number of starts of the host process on this disk; 0 only on a disk that no host has started
-   * on.
-   */
+  /** How often the host process has started on this disk. 0 only if it never has. */
   readonly starts: number;
   readonly startId: RandomId | null;
   readonly lastStartId: RandomId | null;
   readonly peer: PeerMemory | null;
-  /** While a resync target: generation of the source whose dirty map says what this copy lacks. */
+  /**
+   * While a resync target: the generation of the source whose dirty map lists the missing blocks.
+   */
   readonly resyncFrom: Generation | null;
   /**
    * While `sole`: `UNPROTECTED`, or the level of a `protect` whose copy is unfinished. Pairing
@@ -106,8 +103,8 @@ export function blankPage(identity: {
 }
 
 /**
- * The page after moving to `gen`: the generation left behind becomes the parent and the newest of
- * the history.
+ * The page after moving to `gen`. The previous generation becomes the parent and the newest history
+ * entry.
  */
 export function succeed(page: Page, gen: Generation): Page {
   const history = page.gen === null ? page.history : [page.gen, ...page.history];

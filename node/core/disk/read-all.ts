@@ -1,4 +1,4 @@
-/** Reads all that was ever written, for a boot. */
+/** Reads every block that was ever written, to boot a VM. */
 import { sumOfBlock } from "../block-sum.ts";
 import type { BootBlock } from "../machine/entry.ts";
 import { BLOCK_SIZE, type Lba } from "../units.ts";
@@ -12,12 +12,12 @@ export interface AllBlocks {
   readonly bad: readonly ReadBlock[];
 }
 
-/** Blocks read in one turn: some milliseconds. */
+/** Blocks read per turn, which takes a few milliseconds. */
 const BLOCKS_A_TURN = 64;
-/** Entries of the checksum table looked at in one turn: the same. */
+/** Checksum table entries scanned per turn, which also takes a few milliseconds. */
 const ENTRIES_A_TURN = 4_096;
 
-/** The volumes of a disk, a little at a time. */
+/** Reads a disk's volumes incrementally, yielding between turns. */
 export function* readVolumes(
   {
     read,
@@ -29,7 +29,7 @@ export function* readVolumes(
   const bad: ReadBlock[] = [];
   for (const layout of volumes) {
     const { volume } = layout;
-    // From the disk, not from memory: rot of the table is looked for too.
+    // Read the table from disk, not memory, to detect corruption in the table too.
     const table = read(layout.sums, sumTableSize(layout.blocks));
     const written: { readonly lba: Lba; readonly sum: number | null }[] = [];
     for (let first = 0; first < layout.blocks; first += ENTRIES_A_TURN) {
@@ -44,7 +44,8 @@ export function* readVolumes(
       const first = written[at]?.lba ?? 0;
       let count = 1;
       while (count < BLOCKS_A_TURN && written[at + count]?.lba === first + count) count += 1;
-      // Neighbours share a buffer: thousands of small ones are given to another thread in half a second.
+      // Consecutive blocks share a buffer: transferring thousands of small buffers to another
+      // thread takes half a second.
       const run = read(layout.data + BLOCK_SIZE * first, BLOCK_SIZE * count);
       for (const [index, { lba, sum: expected }] of written.slice(at, at + count).entries()) {
         const data = run.subarray(BLOCK_SIZE * index, BLOCK_SIZE * (index + 1));

@@ -7,11 +7,11 @@ import type { Crc32 } from "./slots.ts";
 import { readEntry, SUM_SIZE } from "./sums.ts";
 
 export interface VerifiedBlock extends ReadBlock {
-  /** Its checksum, address or entry is wrong. */
+  /** True if the checksum, address or table entry is wrong. */
   readonly isBad: boolean;
 }
 
-/** These blocks, in the order asked for. One that was never written is whole and all zero. */
+/** Returns the blocks in the order requested. An unwritten block is valid and all zero. */
 export function readBlocks(
   disk: { readonly read: (offset: number, length: number) => Uint8Array; readonly crc32: Crc32 },
   { volume, sums, data: start }: VolumeLayout,
@@ -19,7 +19,7 @@ export function readBlocks(
 ): readonly VerifiedBlock[] {
   const { read, crc32 } = disk;
   return runsOf(lbas).flatMap(({ first, count }) => {
-    // A run is two reads, however long it is: in a resync reads are most of what a source does.
+    // Two reads per run, whatever its length: reads dominate a resync source's work.
     const entries = read(sums + SUM_SIZE * first, SUM_SIZE * count);
     const run = read(start + BLOCK_SIZE * first, BLOCK_SIZE * count);
     return Array.from({ length: count }, (_, at): VerifiedBlock => {
@@ -41,7 +41,7 @@ export function readBlocks(
   });
 }
 
-/** Neighbours that stand one after the other. */
+/** Groups consecutive addresses into runs. */
 function runsOf(lbas: readonly Lba[]): readonly { readonly first: Lba; readonly count: number }[] {
   const runs: { first: Lba; count: number }[] = [];
   for (const lba of lbas) {

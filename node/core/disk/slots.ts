@@ -3,7 +3,7 @@ import type { RandomId } from "../identity.ts";
 import { invariant } from "../invariant.ts";
 import { SECTOR_SIZE } from "../units.ts";
 
-/** CRC-32 of zlib; `seed` is the sum of the bytes before. */
+/** zlib's CRC-32. `seed` is the checksum of the preceding bytes. */
 export type Crc32 = (bytes: Uint8Array, seed?: number) => number;
 
 export const SUPER_MAGIC = "FLSUPER1";
@@ -31,7 +31,7 @@ export interface AppliedSlot {
   readonly number: number;
 }
 
-/** @returns whole sectors, no more than the text needs: what lies behind it in the slot is never read */
+/** @returns only the sectors that the record needs. The rest of the slot is ignored on reading. */
 export function encodeSlot(crc32: Crc32, magic: string, slot: Slot, size: number): Uint8Array {
   const body = ENCODER.encode(slot.json);
   const length = HEAD_SIZE + body.length;
@@ -46,7 +46,7 @@ export function encodeSlot(crc32: Crc32, magic: string, slot: Slot, size: number
   return bytes;
 }
 
-/** Null: not valid. */
+/** Returns null if the slot is invalid. */
 export function decodeSlot(crc32: Crc32, magic: string, bytes: Uint8Array): Slot | null {
   if (!startsWith(bytes, magic)) return null;
   const view = viewOf(bytes);
@@ -58,7 +58,7 @@ export function decodeSlot(crc32: Crc32, magic: string, bytes: Uint8Array): Slot
   return { sequence: countAt(view, 8), json: DECODER.decode(body) };
 }
 
-/** @param bytes a sector that held nothing but such records; it is returned */
+/** @param bytes the sector to fill and return. It must have held only applied records. */
 export function encodeApplied(
   crc32: Crc32,
   applied: AppliedSlot,
@@ -73,7 +73,7 @@ export function encodeApplied(
   return bytes;
 }
 
-/** Null: not valid. */
+/** Returns null if the record is invalid. */
 export function decodeApplied(crc32: Crc32, bytes: Uint8Array): AppliedSlot | null {
   if (!startsWith(bytes, APPLIED_MAGIC)) return null;
   const view = viewOf(bytes);
@@ -97,7 +97,10 @@ export function newest<T extends { readonly sequence: number }>(
   return found;
 }
 
-/** All bytes are zero. Looked at by words: a blank disk is formatted, and a young volume read, at every boot. */
+/**
+ * True if all bytes are zero. Compares 32-bit words for speed, since every boot scans a blank disk
+ * or a mostly empty volume.
+ */
 export function isBlank(bytes: Uint8Array): boolean {
   const { buffer, byteOffset, length } = bytes;
   const words = byteOffset % WORD_SIZE === 0 ? Math.floor(length / WORD_SIZE) : 0;

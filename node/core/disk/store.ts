@@ -1,9 +1,10 @@
 /**
- * A host's disk above its sectors: the host core's `DiskOp`s become sector writes in docs/protocol/disk-format.md, and back.
+ * Translates between the host core's `DiskOp`s and sectors (docs/protocol/disk-format.md).
  *
- * It orders nothing and flushes nothing. Whatever one `apply` writes may reach the disk in any order, in part, torn at sector borders, until
- * the caller's flush has ended. So the flush of a page has ended before the next page is applied: two on their way at once could both be
- * torn, and with them both slots. Everything else may be applied while a flush is under way.
+ * The store neither orders nor flushes writes. Until the caller's flush completes, the writes of
+ * one `apply` may reach the disk in any order, in part, or torn at sector boundaries. The caller
+ * must therefore finish flushing one page before it applies the next: two pages in flight could
+ * tear both slots. Any other op may be applied during a flush.
  */
 
 import type { VolumeId } from "../identity.ts";
@@ -46,8 +47,8 @@ export type OpenResult =
       readonly ok: true;
       readonly contents: DiskContents;
       /**
-       * Null: the disk was formatted long ago. Else it is being formatted: once all that `open` wrote is durable, and not before, this writes
-       * the superblock, which is flushed too.
+       * Null if the disk was already formatted. Otherwise writes the superblock. Call it only once
+       * everything that `open` wrote is durable, then flush again.
        */
       readonly seal: (() => void) | null;
     }
@@ -55,20 +56,24 @@ export type OpenResult =
 
 export interface DiskStore {
   /**
-   * Before anything else. A blank disk (first block all zero) is formatted into the cache; so is one whose superblock is unreadable while
-   * everything else says that no host ever started on it: its first format was cut short.
+   * Must be called first. Formats a blank disk (first block all zero) into the cache. Also formats
+   * a disk whose first format was interrupted: its superblock is unreadable and no host has ever
+   * started on it.
    */
   open(): OpenResult;
-  /** Into the cache, in order. Of several pages, or applied records, only the last is written. */
+  /** Writes to the cache, in order. Only the last page and the last applied record are written. */
   apply(ops: readonly DiskOp[]): void;
-  /** These blocks of a volume, in the order asked for. One that was never written is whole and all zero. */
+  /** Returns the blocks in the order requested. An unwritten block is valid and all zero. */
   readBlocks(volume: VolumeId, lbas: readonly Lba[]): readonly VerifiedBlock[];
   /**
-   * Every block ever written, by volume and address. Blocks whose checksum, address or entry is wrong are in both lists. A block with
-   * an empty entry was never written, whatever its bytes are: a first write whose entry never arrived did not happen.
+   * Every block ever written, by volume and address. Blocks with a wrong checksum, address or entry
+   * are in both lists. A block with an empty entry counts as unwritten, whatever its bytes, so a
+   * first write that lost its entry has no effect.
    */
   readAll(): AllBlocks;
-  /** The same a little at a time: whoever reads a large volume for a boot must go on answering his peer. */
+  /**
+   * Incremental `readAll`, so that a host keeps replying to its peer while it reads a large volume.
+   */
   readInTurns(): Generator<void, AllBlocks>;
   /** Reads back the page written last, and scrubs a slice. */
   check(slice: ScrubSlice): DiskCheck;
@@ -84,7 +89,7 @@ interface OpenDisk {
   readonly layout: VmLayout;
   pageSequence: number;
   appliedSequence: number;
-  /** Holds the record while it is given to the disk. */
+  /** Reusable buffer for writing the applied record. */
   readonly appliedSector: Uint8Array;
   readonly volumes: ReadonlyMap<VolumeId, OpenVolume>;
 }
@@ -175,7 +180,7 @@ function load(
   const verified = new Map(
     Array.from(volumes, ([id, volume]) => [id, verify(medium, volume, page)] as const),
   );
-  // A record of another boot than the page's says nothing of this copy.
+  // An applied record from a different boot than the page's does not describe this copy.
   const isCounted = applied !== null && applied.boot === page?.vmBoot?.id;
   const contents: DiskContents = {
     page,
@@ -189,7 +194,10 @@ function load(
   return { disk, contents };
 }
 
-/** A copy in resync takes blocks whose extents no intent names: all of it is suspect. So is one whose page is lost. */
+/**
+ * A resync target accepts blocks without intent bits, so any of its blocks may be torn. The same
+ * holds for a copy whose page is lost.
+ */
 function verify({ raw, crc32 }: Medium, volume: OpenVolume, page: Page | null): VerifiedVolume {
   const intents = volume.intents.indices();
   const isAll = page === null || page.copy === "inconsistent";
@@ -201,8 +209,8 @@ function verify({ raw, crc32 }: Medium, volume: OpenVolume, page: Page | null): 
 }
 
 /**
- * Null for a page whose checksum is right and that makes no sense here. The older slot is no substitute: this one was written whole, and
- * the right in the older one may have been given up in it.
+ * Returns null for a page with a valid checksum but invalid or foreign content. The older slot is
+ * not a fallback: this page was written completely, and may have given up the older one's right.
  */
 function pageOf(json: string, identity: DiskIdentity): Page | null {
   const parsed = parsePage(json);
@@ -225,7 +233,10 @@ function openVolume({ raw, crc32 }: Medium, layout: VolumeLayout): OpenVolume {
 
 type OpOf<Name extends DiskOp["op"]> = Extract<DiskOp, { readonly op: Name }>;
 
-/** Sectors that several ops touch are written once, after the blocks: nothing is durable before the flush, so the order is free. */
+/**
+ * Sectors that several ops touch are written once, after the blocks. The order does not matter,
+ * since nothing is durable before the flush.
+ */
 function applyAll(medium: Medium, disk: OpenDisk, ops: readonly DiskOp[]): void {
   let page: OpOf<"page"> | null = null;
   let applied: OpOf<"applied"> | null = null;
@@ -283,7 +294,7 @@ function writeApplied({ raw, crc32 }: Medium, disk: OpenDisk, op: OpOf<"applied"
   raw.write(turnOf(disk.layout.applied, disk.appliedSequence), bytes);
 }
 
-/** The slot that is not in force, so that a torn write leaves the one that is. */
+/** Writes to the inactive slot, so that a torn write leaves the current page intact. */
 function writePage({ raw, crc32 }: Medium, disk: OpenDisk, page: Page): void {
   disk.pageSequence += 1;
   const slot = { sequence: disk.pageSequence, json: JSON.stringify(page) };

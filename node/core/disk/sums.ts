@@ -1,11 +1,14 @@
-/** The checksum table (docs/protocol/disk-format.md, "Checksum table"): apart from the blocks, so that a lost or misdirected write is seen. */
+/**
+ * The checksum table (docs/protocol/disk-format.md, "Checksum table"). It is stored apart from the
+ * blocks, so that lost and misdirected writes are detected.
+ */
 import type { VolumeId } from "../identity.ts";
 import { invariant } from "../invariant.ts";
 import { type Lba, SECTOR_SIZE } from "../units.ts";
 import { type TouchedSector, takeAscending } from "./bitmap.ts";
 import { type Crc32, isBlank, viewOf } from "./slots.ts";
 
-/** Size of one entry. Unit: bytes. */
+/** Bytes per entry. */
 export const SUM_SIZE = 16;
 const SUMMED_SIZE = 12;
 const WRITTEN = 1;
@@ -15,16 +18,16 @@ const entryBytes = new Uint8Array(SUM_SIZE);
 const entryView = viewOf(entryBytes);
 const summedBytes = entryBytes.subarray(0, SUMMED_SIZE);
 
-/** The table of one volume, held in memory whole: 4 KiB for a mebibyte of volume. */
+/** One volume's table, held in memory in full: 4 KiB per MiB of volume. */
 export interface SumTable {
   set(lba: Lba, sum: number): void;
   /** Sectors changed since the last call, ascending. */
   takeTouched(): readonly TouchedSector[];
 }
 
-/** What the table on the disk says of a block that was written. */
+/** The on-disk table entry of a written block. */
 export type WrittenEntry =
-  /** Does not match itself or its address. */
+  /** The entry fails its own checksum or has the wrong address. */
   { readonly kind: "bad" } | { readonly kind: "written"; readonly sum: number };
 
 /** Bytes of a table, up to the end of its last sector. */
@@ -32,7 +35,7 @@ export function sumTableSize(blocks: number): number {
   return Math.ceil((blocks * SUM_SIZE) / SECTOR_SIZE) * SECTOR_SIZE;
 }
 
-/** @param stored the table as it is on the disk, whole sectors; ownership passes */
+/** @param stored the on-disk table, in whole sectors. The table takes ownership of it. */
 export function openSums(
   crc32: Crc32,
   stored: Uint8Array,
@@ -60,10 +63,11 @@ export function openSums(
 }
 
 /**
- * Visits the blocks that were ever written, ascending. Most of a young volume was not, which is told apart by whole sectors.
+ * Visits every written block in ascending order. Skips blank table sectors, since most of a new
+ * volume is unwritten.
  *
- * @param table as it is on the disk
- * @param of `first`: begins there, at a sector's border. Default: 0; `blocks`: ends before it
+ * @param table the on-disk table
+ * @param of the range from `first` (sector-aligned, default 0) up to but excluding `blocks`
  */
 export function eachWritten(
   crc32: Crc32,
@@ -84,7 +88,7 @@ export function eachWritten(
   }
 }
 
-/** @returns what the 16 bytes on the disk say of their block; null: it was never written */
+/** Decodes a 16-byte table entry. Returns null if the block was never written. */
 export function readEntry(
   crc32: Crc32,
   bytes: Uint8Array,

@@ -1,4 +1,7 @@
-/** What the blocks of a volume hold, by their bytes: a copy is compared with its peer's by what is there, not by what the checksum table says. */
+/**
+ * Checksums a volume's actual bytes. Copies are compared by their contents, not by their checksum
+ * tables.
+ */
 import { sumOfBlock } from "../block-sum.ts";
 import { BLOCK_SIZE, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
 import type { VolumeLayout } from "./layout.ts";
@@ -11,7 +14,7 @@ export interface VerifiedVolume {
   readonly sums: Uint32Array;
   /** Suspect blocks whose entry does not match their bytes. */
   readonly torn: readonly ReadBlock[];
-  /** Others whose entry does not. */
+  /** All other blocks whose entry does not match. */
   readonly rotten: readonly RottenBlock[];
 }
 
