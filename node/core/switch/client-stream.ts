@@ -1,4 +1,7 @@
-/** Client → VM: bytes are kept until the machine's receive acknowledgement frees them, and go to the followed host only. */
+/**
+ * The client → VM stream. Bytes go only to the followed host, and are retained until the machine's
+ * receive acknowledgement frees them.
+ */
 
 import { sameBoot } from "../identity.ts";
 import { invariant } from "../invariant.ts";
@@ -58,7 +61,7 @@ export function takeClientFin(vm: VmState, session: Session, out: Out): void {
   send(vm, session, { position: session.clientFinAt, what: "fin", bytes: EMPTY }, out);
 }
 
-/** The followed host is told now, or as soon as one of the same boot announces. */
+/** Notifies the followed host now, or as soon as a host announces the same boot. */
 export function loseClient(state: SwitchState, vm: VmState, session: Session, out: Out): void {
   if (session.isGone) return;
   session.isGone = true;
@@ -69,8 +72,9 @@ export function loseClient(state: SwitchState, vm: VmState, session: Session, ou
 }
 
 /**
- * Frees client bytes. Only the followed host's word counts, which says it again where it came too early: the other side of a split brain runs the same boot, and has taken in
- * what this one's machine lacks.
+ * Frees acknowledged client bytes. Only the followed host's acknowledgement counts, and that host
+ * repeats one that arrived too early. The other side of a split brain runs the same boot, and may
+ * have accepted input that the followed machine lacks.
  */
 export function takeRack(
   state: SwitchState,
@@ -97,7 +101,7 @@ export function takeRack(
   forgetIfDone(state, vm, session);
 }
 
-/** Everything not freed, once more, to the host that is followed now. */
+/** Retransmits everything not yet freed to the currently followed host. */
 export function sendKept(state: SwitchState, vm: VmState, session: Session, out: Out): void {
   if (session.isGone) {
     tellGone(state, vm, session, out);
@@ -115,7 +119,7 @@ export function sendKept(state: SwitchState, vm: VmState, session: Session, out:
   }
 }
 
-/** Both directions have ended, and both ends know. */
+/** Removes the session once both directions are closed and acknowledged. */
 export function forgetIfDone(state: SwitchState, vm: VmState, session: Session): void {
   const { clientFinAt, hostFinAt, freed, delivered, received } = session;
   if (clientFinAt === null || hostFinAt === null) return;

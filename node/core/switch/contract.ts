@@ -1,7 +1,7 @@
 /**
- * The switch's border: events in, effects out. A switch is part of the environment: it survives, follows the hosts' announcements and carries
- * clients' TCP streams; it fences nobody, so that in a split brain an observer sees both sides.
- * See docs/protocol/switch.md.
+ * The switch's interface: events in, effects out. A switch is part of the environment. It survives
+ * host failures, follows the hosts' announcements and carries clients' TCP streams. It does no
+ * fencing, so an observer sees both sides of a split brain. See docs/protocol/switch.md.
  */
 
 import type { HostId, RandomId, VmId } from "../identity.ts";
@@ -10,41 +10,44 @@ import type { SwitchMark } from "../marks.ts";
 import type { FromSwitch, ToSwitch, TrunkFrame } from "./frames.ts";
 import type { SiteNumber } from "./home.ts";
 
-/** Most sessions of one VM: the positions of all fit into one frame. Beyond it new clients are refused. */
+/** Session limit per VM, so that all positions fit in one frame. Further clients are refused. */
 export const SESSIONS_MAX = 512;
-/** Client bytes kept for one session before its client is no longer read. Unit: bytes. */
+/** Client bytes retained per session before the switch stops reading from the client. */
 export const CLIENT_WINDOW = 262_144;
-/** Bytes written to a client and kept, to compare with what is sent again. Unit: bytes. */
+/** Bytes of output retained per session, to compare with retransmissions. */
 export const COMPARE_WINDOW = 65_536;
-/** Bytes written to a client that its socket has not taken before it is given up. Unit: bytes. */
+/** A client is reset once its socket has more than this many bytes of output pending. */
 export const UNTAKEN_MAX = 67_108_864;
-/** Least time between two reports of outputs. Unit: microseconds. */
+/** Minimum interval between periodic output reports. */
 export const REPORT_EVERY_US = 20_000;
-/** Most bytes in one `client` frame. */
+/** Maximum payload of one `client` frame. */
 export const CLIENT_FRAME_BYTES = 65_536;
 
-/** A link that was quiet for so long is asked. Unit: microseconds. */
+/** Heartbeat interval on a host's link. */
 export const LAN_BEAT_US = 50_000;
 export const TRUNK_BEAT_US = 100_000;
-/** A way that was not heard for so long is not used. Unit: microseconds, counted by own ticks. */
+/** A path that is silent for longer than this is not used. Measured in the switch's own ticks. */
 export const LAN_SILENCE_US = 350_000;
-/** So long a trunk that brings clients' bytes may leave every question unanswered: its answers wait behind them. Unit: microseconds. */
+/**
+ * How long a trunk that carries client data may leave heartbeats unanswered, since the replies
+ * queue behind that data.
+ */
 export const TRUNK_BUSY_US = 3_000_000;
-/** A host that was asked for what lies before a gap is asked again after so long. Unit: microseconds. */
+/** Retry interval for asking a host to retransmit the bytes missing from a gap. */
 export const GAP_AGAIN_US = 1_000_000;
-/** A tick that comes later adds nothing to anybody's silence: it was this process that did not run. Unit: microseconds. */
+/** A longer gap between ticks does not count as silence, since this process itself was stalled. */
 export const LATE_TICK_US = 50_000;
 
 export interface SwitchConfig {
-  /** Differs from every other switch's of the cluster. */
+  /** Unique among the cluster's switches. */
   readonly site: SiteNumber;
   /** VMs that have an address here, in order. */
   readonly vms: readonly VmId[];
   /** When this process started, on the clock of `nowUs`. */
   readonly startedAtUs: number;
   /**
-   * Above 0 and above every route that a process of this site has drawn (LAN6), also before its machine was started anew: hosts take in nothing under a lower
-   * one. Default: `startedAtUs`.
+   * Must exceed 0 and every route that this site has issued (LAN6), even before a reboot. Hosts
+   * reject input under a lower route. Default: `startedAtUs`.
    */
   readonly firstRoute?: number;
 }
@@ -52,29 +55,35 @@ export interface SwitchConfig {
 /** `nowUs`: the machine's monotonic clock (virtual in `sim`), the one of `intakeAtUs`. */
 export type SwitchEvent = {
   readonly nowUs: number;
-} /** A host's connection passed the hello; `host` comes from there. `conn` is new for every connection. */ & (
+} /** A host completed its handshake, which supplies `host`. `conn` is unique per connection. */ & (
   | { readonly kind: "host-up"; readonly conn: number; readonly host: HostId }
   | { readonly kind: "host-down"; readonly conn: number }
   | { readonly kind: "host-frame"; readonly conn: number; readonly frame: ToSwitch }
-  /** A connection to the other switch passed the hello; a newer one takes the place of an older. `conn` is new, among trunks. */
+  /**
+   * A trunk connection completed its handshake and replaces any older one. `conn` is unique among
+   * trunk connections.
+   */
   | { readonly kind: "trunk-up"; readonly conn: number }
   | { readonly kind: "trunk-down"; readonly conn: number }
   | { readonly kind: "trunk-frame"; readonly conn: number; readonly frame: TrunkFrame }
-  /** A client's connection was accepted at the VM's address. `session` is this site's, and was never used before in this cluster. */
+  /**
+   * A client connected to the VM's address. `session` belongs to this site and has never been used
+   * in this cluster.
+   */
   | { readonly kind: "client-accepted"; readonly vm: VmId; readonly session: SessionId }
-  /** `bytes` belong to the switch from here on. */
+  /** The switch takes ownership of `bytes`. */
   | { readonly kind: "client-data"; readonly session: SessionId; readonly bytes: Uint8Array }
-  /** The client sends no more, and may still read. */
+  /** The client half-closed the connection and may still read. */
   | { readonly kind: "client-fin"; readonly session: SessionId }
-  /** The client's connection is gone without both ends. */
+  /** The client's connection ended without a FIN in both directions. */
   | { readonly kind: "client-gone"; readonly session: SessionId }
-  /** The client's socket took what `write-client` or `end-client` with this `upTo` gave it. */
+  /** The client's socket accepted the `write-client` or `end-client` with this `upTo`. */
   | { readonly kind: "client-drained"; readonly session: SessionId; readonly upTo: Position }
-  /** The loop turn in which `want-turn` came is over. */
+  /** The event loop turn that emitted `want-turn` has ended. */
   | { readonly kind: "turn" }
-  /** At least every `REPORT_EVERY_US`. Silence is counted by it. */
+  /** Due at least every `REPORT_EVERY_US`. Ticks measure silence. */
   | { readonly kind: "tick" }
-  /** Report outputs now, changed or not since the last report; for quiesce and stop. */
+  /** Reports changed outputs now, without waiting for the interval. Used by quiesce and stop. */
   | { readonly kind: "report" }
 );
 
@@ -88,7 +97,7 @@ export type SwitchEffect =
       readonly bytes: Uint8Array;
       readonly upTo: Position;
     }
-  /** Nothing is written to this client any more; it may still send. */
+  /** Half-closes the connection. The client may still send. */
   | { readonly kind: "end-client"; readonly session: SessionId; readonly upTo: Position }
   /** Ends the client's connection at once (RST). Its later events are ignored. */
   | { readonly kind: "reset-client"; readonly session: SessionId }
@@ -98,12 +107,12 @@ export type SwitchEffect =
   /** Asks for one `turn`, after the events of this loop turn. */
   | { readonly kind: "want-turn" }
   | { readonly kind: "note"; readonly note: SwitchNote }
-  /** Counts a rare branch. */
+  /** Counts a coverage point. */
   | { readonly kind: "mark"; readonly mark: SwitchMark };
 
-/** `lan`: by the host's link to this switch; `trunk`: by way of the other switch. */
+/** The path to a host: `lan` is its link to this switch, `trunk` goes through the other switch. */
 export type WayKind = "lan" | "trunk";
-/** Why nobody is heard any more: the host said so, its last way closed, or it fell silent. */
+/** Why the followed host was lost: it withdrew, its last path closed, or it timed out. */
 export type LossReason = "withdrawn" | "closed" | "silent";
 
 /** What a switch reports, in the order it happens. */
@@ -122,9 +131,9 @@ export type SwitchNote =
       readonly via: WayKind;
       readonly why: string;
     }
-  /** The followed host is reached another way from now on. */
+  /** The path to the followed host changed. */
   | { readonly what: "way"; readonly vm: VmId; readonly host: HostId; readonly via: WayKind }
-  /** Nobody announces the VM any more. */
+  /** No host announces the VM any more. */
   | {
       readonly what: "unfollowed";
       readonly vm: VmId;
@@ -150,8 +159,8 @@ export type SwitchNote =
     };
 
 /**
- * What one host put out under one generation, counted from the switch's start: everything that arrived, also what was dropped as repeated or
- * as another boot's. Times in microseconds.
+ * One host's output in one generation since the switch started. Counts everything that arrived,
+ * including frames dropped as duplicates or as another boot's. Times are in microseconds.
  */
 export interface OutputsNote {
   readonly what: "outputs";

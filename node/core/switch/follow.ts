@@ -1,4 +1,7 @@
-/** Whom the switch follows (SW1) and by which way (LAN3): the hosts' gratuitous ARP, with generations in place of luck. */
+/**
+ * Selects the host that the switch follows (SW1) and the path to it (LAN3). Announcements act like
+ * gratuitous ARP, but generations decide the winner instead of arrival order.
+ */
 import {
   type Generation,
   type HostId,
@@ -22,7 +25,7 @@ import {
 } from "./state.ts";
 import { isUsable, tellTrunk, waysOf } from "./ways.ts";
 
-/** A host announces over this way; over the trunk by the other switch's word. */
+/** Handles an announcement, received directly or relayed by the other switch. */
 export function takeAnnouncement(
   state: SwitchState,
   way: Way,
@@ -36,7 +39,7 @@ export function takeAnnouncement(
   }
   way.heard.set(vm.vm, announcement);
   tellHeard(state, way, announcement, out);
-  // A trunk may bring words and swallow the answers: they are judged when it is heard again (LAN4).
+  // A trunk may work in one direction only. Defer its announcements until it replies again (LAN4).
   if (!isUsable(way)) return;
   const isAccepted = consider(state, vm, { way, announcement }, out);
   // A replaced site learns the epoch from the next probe; a higher generation would not help it.
@@ -45,7 +48,7 @@ export function takeAnnouncement(
   sendHost(way, { kind: "ignored", vm: vm.vm, vmBoot, gen, term }, out);
 }
 
-/** The VM stopped at that host, whichever way it was heard. Ignored unless the host announced this boot. */
+/** The VM stopped on that host. Applies to all paths to it, and only if it announced this boot. */
 export function takeWithdrawal(
   state: SwitchState,
   by: Way,
@@ -53,7 +56,7 @@ export function takeWithdrawal(
   out: Out,
 ): void {
   const last = by.heard.get(id);
-  // Another way may have brought since that the host has the VM again.
+  // Skip a path that has since carried a newer announcement from this host.
   const ways = waysOf(state, by.host).filter(({ heard }) => {
     const word = heard.get(id);
     if (word === undefined || !isOf(vmBoot, word)) return false;
@@ -61,20 +64,23 @@ export function takeWithdrawal(
   });
   const vm = state.vms.get(id);
   const way = vm?.followed?.way ?? null;
-  // Both sides of a split brain went on with one boot, and this one was given up.
+  // Both sides of a split brain continued the same boot, and this side was discarded.
   if (isLost && vm !== undefined && way !== null && ways.includes(way))
     resetSessions(state, vm, out);
   for (const { heard } of ways) heard.delete(id);
   for (const way of ways) leave(state, { way, vm: id, why: "withdrawn" }, out);
 }
 
-/** The other switch does not hear that host any more. */
+/** The other switch no longer receives that host's announcement. */
 export function takeUnheard(state: SwitchState, way: Way, vm: string, out: Out): void {
   way.heard.delete(vm);
   leave(state, { way, vm, why: "closed" }, out);
 }
 
-/** The way is gone, or silent, and no way of the switch's lists any more, or not usable now; what it said is judged no more. */
+/**
+ * Stops considering a path's announcements. The caller has already removed the closed path, or its
+ * silence has made it unusable.
+ */
 export function loseWay(
   state: SwitchState,
   way: Way,
@@ -84,7 +90,7 @@ export function loseWay(
   for (const vm of way.heard.keys()) leave(state, { way, vm, why }, out);
 }
 
-/** The way was silent and is heard again: what its host said last counts again. */
+/** A silent path has recovered, so its latest announcements are considered again. */
 export function regainWay(state: SwitchState, way: Way, out: Out): void {
   for (const announcement of way.heard.values()) {
     const vm = state.vms.get(announcement.vm);
@@ -94,7 +100,7 @@ export function regainWay(state: SwitchState, way: Way, out: Out): void {
   }
 }
 
-/** Where every session of the followed boot stands, to the host that is followed. */
+/** Sends the stream positions of all sessions to the followed host. */
 export function sendPositions(state: SwitchState, vm: VmState, out: Out): void {
   const { followed } = vm;
   if (followed === null || followed.way === null) return;
@@ -115,7 +121,9 @@ interface Judgement {
   readonly why: string;
 }
 
-/** @returns whether the announcement is followed from now on, over the way that it came or a better one of its host */
+/**
+ * @returns whether the announcement is now followed, over its own path or a better one to its host
+ */
 function consider(state: SwitchState, vm: VmState, heard: Heard, out: Out): boolean {
   const { way, announcement } = heard;
   const judgement = judge(vm.followed, announcement);
@@ -135,22 +143,26 @@ function consider(state: SwitchState, vm: VmState, heard: Heard, out: Out): bool
   const isSameHost = before?.announcement.host === announcement.host;
   const via = isSameHost ? before.via : null;
   vm.followed = { announcement, way: before?.way ?? null, via, route: before?.route ?? 0 };
-  // A second way of the host that is followed already is kept for later.
+  // An additional path to the followed host is only kept as a fallback.
   if (best === way || best !== before?.way || before.route < known)
     startRoute(state, vm, { best, followed: vm.followed }, out);
   return true;
 }
 
 /**
- * Of a split brain: at Level 3 both sides go on with one boot, each in a generation of its own that follows the same one. What clients were told by one side the
- * other one's machine does not know, nor after the hosts are a pair again.
+ * True if `other` is on the other side of a split brain. At Level 3 both sides continue the same
+ * boot, in sibling generations. One side's machine does not know what the other sent to clients,
+ * even after the hosts pair again.
  */
 export function isOtherSide(other: Generation | null, { gen, past }: Announcement): boolean {
   if (other === null || sameGeneration(other, gen)) return false;
   return other.n === gen.n || (other.kind !== "joint" && !past.includes(other.id));
 }
 
-/** Higher epoch, then higher generation, then higher (boot, term) of the same one. Of two with one number the announced one is kept: a split brain shows. */
+/**
+ * Ranks by epoch, then generation, then (boot, term) within a generation. Between two generations
+ * with the same number, the one still announced is kept, so that a split brain stays visible.
+ */
 function judge(followed: Followed | null, announcement: Announcement): Judgement {
   if (followed === null) return { isAccepted: true, why: "first" };
   const { announcement: last, way } = followed;
@@ -179,7 +191,10 @@ function judge(followed: Followed | null, announcement: Announcement): Judgement
     : { isAccepted: true, why: "nobody else announces" };
 }
 
-/** The host's own link before the trunk, of its own links the newest. Null: none over which it announces this boot. */
+/**
+ * Prefers the host's newest direct link, then the trunk. Returns null if no usable path announces
+ * this boot.
+ */
 function bestWay(state: SwitchState, { vm, vmBoot, host }: Announcement): Way | null {
   const ways = waysOf(state, host).filter(
     (way) => isUsable(way) && isOf(vmBoot, way.heard.get(vm)),
@@ -187,7 +202,10 @@ function bestWay(state: SwitchState, { vm, vmBoot, host }: Announcement): Way | 
   return ways.findLast(({ via }) => via === "lan") ?? ways.at(-1) ?? null;
 }
 
-/** A host that was not reached this way until now has received nothing by it; what it has by another it trims. */
+/**
+ * Starts a new route and retransmits, since the host has received nothing over it. The host trims
+ * data that it already received over another path.
+ */
 function startRoute(
   state: SwitchState,
   vm: VmState,
@@ -208,7 +226,7 @@ function startRoute(
   }
 }
 
-/** Over this way nothing is announced of the VM any more, or nothing is heard. */
+/** Handles a path that no longer announces the VM or has gone silent. */
 function leave(
   state: SwitchState,
   lost: { readonly way: Way; readonly vm: string; readonly why: LossReason },
@@ -230,7 +248,7 @@ function leave(
   judgeAgain(state, vm, out);
 }
 
-/** What was ignored beside the host that is gone (LAN3). */
+/** Reconsiders announcements that were ignored in favour of the lost host (LAN3). */
 function judgeAgain(state: SwitchState, vm: VmState, out: Out): void {
   const heard = [...state.lan.values(), ...(state.trunk?.ways.values() ?? [])]
     .filter(isUsable)
@@ -265,7 +283,7 @@ function isOf(boot: VmBoot, announcement: Announcement | undefined): boolean {
   return announcement !== undefined && sameBoot(announcement.vmBoot, boot);
 }
 
-/** Only what is heard on an own link goes over the trunk (LAN1). */
+/** Only announcements from a direct link are relayed over the trunk (LAN1). */
 function tellHeard(state: SwitchState, way: Way, announcement: Announcement, out: Out): void {
   if (way.via === "lan") tellTrunk(state, { kind: "heard", announcement }, out);
 }
@@ -275,12 +293,12 @@ function tellUnheard(state: SwitchState, { via, host }: Way, vm: string, out: Ou
   tellTrunk(state, { kind: "unheard", vm, host }, out);
 }
 
-/** A host that dialled anew has two connections for a while. */
+/** A host that redialled briefly has two connections. */
 function isHeardOnLan(state: SwitchState, host: HostId, vm: string): boolean {
   return waysOf(state, host).some((way) => way.via === "lan" && isUsable(way) && way.heard.has(vm));
 }
 
-/** The machine that the sessions lived in is gone. */
+/** Resets all sessions, because the machine that held their state is gone. */
 function resetSessions(state: SwitchState, vm: VmState, out: Out): void {
   const boot = bootOf(vm);
   const alive = [...vm.sessions.values()].filter((session) => !session.isGone);

@@ -1,6 +1,7 @@
 /**
- * Frames between a host and a site's switch: announcements, and the small reliable protocol that carries clients' TCP streams. Frames between
- * two switches carry the same, for hosts that only the other one hears.
+ * Frames between a host and a site's switch: announcements, and a small reliable protocol that
+ * carries clients' TCP streams. The trunk relays the same frames for hosts that only the other
+ * switch can reach.
  */
 import type { Generation, HostId, RandomId, VmBoot, VmId } from "../identity.ts";
 import type { Position, SessionId } from "../machine/entry.ts";
@@ -15,16 +16,22 @@ export interface Announcement {
   readonly host: HostId;
   /** With disaster recovery: the promotion that made the sender's site active. It ranks first. */
   readonly epoch?: number;
-  /** Generations in which a copy was alone that the sender's descends from: what was told to clients in any other such one its machine lacks. */
+  /**
+   * The standalone generations among the sender's ancestors. Its machine does not know what clients
+   * were sent in any other standalone generation.
+   */
   readonly past: readonly RandomId[];
-  /** Of each home, the highest route that this host knows: a switch whose clock was set back begins above its own. */
+  /**
+   * The highest route that this host knows for each home switch. A switch whose clock was set back
+   * continues above it.
+   */
   readonly routes: readonly { readonly home: SiteNumber; readonly route: number }[];
 }
 
 /** One session as the switch sees it. */
 export interface SessionPositions {
   readonly session: SessionId;
-  /** VM → client: everything below was taken by the client's socket. */
+  /** VM → client: the client's socket accepted everything below this position. */
   readonly delivered: Position;
   /** Client → VM: everything below was freed by the machine's receive acknowledgement. */
   readonly freed: Position;
@@ -32,7 +39,9 @@ export interface SessionPositions {
   readonly received: Position;
 }
 
-/** What is about one session: goes to the session's home, whichever switch the host sent it to. */
+/**
+ * A frame for one session. It is routed to the session's home switch, whichever one receives it.
+ */
 export type SessionFrame =
   | {
       readonly kind: "data";
@@ -43,7 +52,10 @@ export type SessionFrame =
       readonly position: Position;
       readonly what: "accept" | "data" | "fin" | "reset";
       readonly bytes: Uint8Array;
-      /** When the sender's host took in the cause of this output. Unit: microseconds on that machine's monotonic clock (virtual in `sim`). */
+      /**
+       * When the sending host accepted the input that caused this output, on that machine's
+       * monotonic clock (virtual in `sim`).
+       */
       readonly intakeAtUs: number;
     }
   | {
@@ -56,7 +68,10 @@ export type SessionFrame =
 
 export type ToSwitch =
   | { readonly kind: "announce"; readonly announcement: Announcement }
-  /** The VM stopped here; ignored unless this host and boot are followed. `isLost`: nobody goes on with what its clients were told. */
+  /**
+   * The VM stopped on this host. Ignored unless the host announced this boot. `isLost`: no host
+   * continues from the state that its clients saw.
+   */
   | {
       readonly kind: "withdraw";
       readonly vm: VmId;
@@ -73,10 +88,13 @@ export type FromSwitch =
       readonly kind: "positions";
       readonly vm: VmId;
       readonly vmBoot: VmBoot;
-      /** Of the announcement that is answered. */
+      /** The term of the announcement being answered. */
       readonly term: number;
       readonly home: SiteNumber;
-      /** Grows with every `positions` of this home that begins anew, over restarts of the switch too (LAN6). */
+      /**
+       * Increases with every `positions` that starts a new route, even across restarts of the home
+       * switch (LAN6).
+       */
       readonly route: number;
       readonly sessions: readonly SessionPositions[];
     }
@@ -85,11 +103,14 @@ export type FromSwitch =
       readonly kind: "ignored";
       readonly vm: VmId;
       readonly vmBoot: VmBoot;
-      /** What it named. */
+      /** The generation in the ignored announcement. */
       readonly gen: Generation;
       readonly term: number;
     }
-  /** Is the host there? Answered at once by every host, whether the VM runs there or not. `isHeard`: it counts as there until now. */
+  /**
+   * Heartbeat. Every host replies at once, whether or not it runs the VM. `isHeard`: the switch has
+   * been receiving timely replies from this host.
+   */
   | {
       readonly kind: "beat";
       readonly vm: VmId;
@@ -103,14 +124,14 @@ export type FromSwitch =
       readonly kind: "client";
       readonly vm: VmId;
       readonly vmBoot: VmBoot;
-      /** Of the `positions` that it follows; under another one it is late. */
+      /** The route of the preceding `positions`. A frame with any other route is stale. */
       readonly route: number;
       readonly session: SessionId;
       readonly position: Position;
       readonly what: "open" | "data" | "fin" | "reset";
       readonly bytes: Uint8Array;
     }
-  /** The client's socket took everything below `position`. */
+  /** The client's socket accepted everything below `position`. */
   | {
       readonly kind: "taken";
       readonly vm: VmId;
@@ -119,13 +140,16 @@ export type FromSwitch =
       readonly position: Position;
     };
 
-/** Either way over the trunk. */
+/** Sent in both directions over the trunk. */
 export type TrunkFrame =
-  /** A host announces this to the sender, on the sender's own lan link (LAN1). Replaces what was said of that host and VM. */
+  /**
+   * An announcement that the sender received on a direct link (LAN1). Replaces the previous one for
+   * that host and VM.
+   */
   | { readonly kind: "heard"; readonly announcement: Announcement }
-  /** It does so no more. */
+  /** The sender no longer receives that announcement. */
   | { readonly kind: "unheard"; readonly vm: VmId; readonly host: HostId }
-  /** A host sent this to the sender; its home is the receiver. */
+  /** Relayed from a host. The receiver is the session's home. */
   | { readonly kind: "from"; readonly host: HostId; readonly frame: SessionFrame }
   /** For a host on the receiver's lan link. */
   | { readonly kind: "to"; readonly host: HostId; readonly frame: FromSwitch }

@@ -1,6 +1,6 @@
 /**
- * Whose a client session is (LAN5). The number itself says it, so that any switch knows without asking where a session's bytes belong, and
- * numbers of two switches never meet.
+ * A session's home switch (LAN5) is encoded in its number. Any switch can route a session's bytes
+ * without a lookup, and two switches' numbers never collide.
  */
 import type { SessionId } from "../machine/entry.ts";
 

@@ -1,7 +1,8 @@
 /**
- * VM → client: bytes are written only where the client's stream stands; what was written before is compared and dropped, a gap is dropped and
- * answered with positions (SW3). Taken by position from any host of the followed boot: a late packet of a dead host is a repetition, or what
- * the living one would send (SW4).
+ * The VM → client stream. Bytes are written only at the stream's current position. Retransmitted
+ * bytes are compared and dropped. A frame after a gap is dropped and answered with positions (SW3).
+ * Any host of the followed boot may supply bytes: a dead host's late packet is either a duplicate
+ * or what the survivor would send (SW4).
  */
 import { sameBoot } from "../identity.ts";
 import { LAST_POSITION, type Position } from "../machine/entry.ts";
@@ -38,9 +39,10 @@ export function takeOutput(state: SwitchState, arrival: Arrival, out: Out): void
   if (session.isGone) return;
   if (frame.position > session.written && frame.position !== LAST_POSITION) {
     out.push({ kind: "mark", mark: "switch-gap" });
-    // Over another way, or from another host, it is late: whoever is followed was told where everything stands.
+    // A frame from another path or host is stale. The followed host already has the positions.
     if (vm.followed?.way !== way) return;
-    // All that was on its way when the host was asked lies behind the same gap: asked for each frame of it, the host would say everything again as often.
+    // Every frame in flight at the last request shows the same gap. A request per frame would make
+    // the host retransmit everything that many times.
     const isAsked = session.askedFor === session.written;
     if (isAsked && state.tickedAtUs - session.askedAtUs < GAP_AGAIN_US) return;
     noteAsked(state, session);
@@ -58,7 +60,7 @@ export function takeOutput(state: SwitchState, arrival: Arrival, out: Out): void
     out.push({ kind: "mark", mark: "switch-repeated" });
     if (!isRepetition(session, frame, overlap)) noteConflict(vm, session, arrival, out);
     else if (session.delivered >= frame.position + lengthOf(frame)) {
-      // Whoever says it again was not told that the client has it.
+      // A retransmission means that the sender missed the acknowledgement.
       vm.taken.add(session.id);
       wantTurn(state, out);
     }
@@ -67,12 +69,15 @@ export function takeOutput(state: SwitchState, arrival: Arrival, out: Out): void
     append(state, vm, session, { arrival, overlap }, out);
 }
 
-/** The other side of a split brain runs the same boot at Level 3: what it says is compared, and goes to no client, also when it comes after one side was chosen. */
+/**
+ * At Level 3 the other side of a split brain runs the same boot. Its output is compared but never
+ * delivered, even if it arrives after one side was chosen.
+ */
 function isOfOtherSide({ followed }: VmState, { gen }: DataFrame): boolean {
   return followed !== null && isOtherSide(gen, followed.announcement);
 }
 
-/** The client's socket took everything below `upTo`. */
+/** The client's socket accepted everything below `upTo`. */
 export function takeDrained(
   state: SwitchState,
   vm: VmState,
@@ -85,7 +90,7 @@ export function takeDrained(
   wantTurn(state, out);
 }
 
-/** Tells the followed host what clients took since the last turn. */
+/** Acknowledges to the followed host what clients' sockets accepted since the last turn. */
 export function sendTaken(state: SwitchState, vm: VmState, out: Out): void {
   const sessions = [...vm.taken];
   vm.taken.clear();
@@ -102,7 +107,10 @@ export function sendTaken(state: SwitchState, vm: VmState, out: Out): void {
   }
 }
 
-/** A session that ended here goes on in the machine: the reset that said so was lost with its connection. */
+/**
+ * Repeats the reset of a session that ended here but is still open in the machine. The first reset
+ * was lost with its connection.
+ */
 function answerUnknown(vm: VmState, { way, frame }: Arrival, out: Out): void {
   out.push({ kind: "mark", mark: "switch-unknown-session" });
   const { followed } = vm;
@@ -124,7 +132,7 @@ function takeReset(
   arrival: Arrival,
   out: Out,
 ): void {
-  // The machine said something else at this position before.
+  // The machine already sent different output at this position.
   if (arrival.frame.position < session.written) {
     noteConflict(vm, session, arrival, out);
     return;
@@ -132,13 +140,13 @@ function takeReset(
   out.push({ kind: "reset-client", session: session.id });
   vm.taken.delete(session.id);
   forgetSession(state, vm, session);
-  // Both hosts keep what was sent until then.
+  // Both hosts retain the output until it is acknowledged.
   const { vmBoot, position } = arrival.frame;
   const taken = { kind: "taken", vm: vm.vm, vmBoot, session: session.id } as const;
   sendHost(arrival.way, { ...taken, position: position + 1 }, out);
 }
 
-/** What comes after `overlap` bytes that the client has already. */
+/** Delivers the rest of the frame after the `overlap` bytes that the client already has. */
 function append(
   state: SwitchState,
   vm: VmState,
@@ -177,7 +185,7 @@ function append(
   }
 }
 
-/** A client that does not read may not fill this process. */
+/** A client that does not read must not exhaust this process's memory. */
 function giveUpIfStuck(state: SwitchState, vm: VmState, session: Session, out: Out): void {
   if (session.written - session.delivered <= UNTAKEN_MAX) return;
   out.push({ kind: "mark", mark: "switch-client-stuck" });
@@ -194,13 +202,13 @@ function remember(session: Session, bytes: Uint8Array): void {
     session.recentBytes -= first.length;
     first = session.recent[session.recentForgotten];
   }
-  // In bulk: a window of short answers holds thousands of them, and to take one off moves all others.
+  // Compact in bulk: the window can hold thousands of short replies, and each shift is O(n).
   if (2 * session.recentForgotten <= session.recent.length) return;
   session.recent = session.recent.slice(session.recentForgotten);
   session.recentForgotten = 0;
 }
 
-/** Compares what the window still holds; what is older counts as equal. */
+/** Compares the bytes still in the window. Older bytes count as equal. */
 function isRepetition(session: Session, frame: DataFrame, overlap: number): boolean {
   const { hostFinAt } = session;
   if (frame.what === "accept") return frame.position === 0;

@@ -1,4 +1,7 @@
-/** Connected is not heard (LAN4): asks every link, counts their silence by own ticks, and takes silent ways out of use. */
+/**
+ * Failure detection (LAN4). An open connection does not prove liveness, so the switch sends
+ * heartbeats on every link, measures silence in its own ticks and stops using silent paths.
+ */
 import {
   LAN_BEAT_US,
   LAN_SILENCE_US,
@@ -10,11 +13,14 @@ import { epochOf, loseWay, regainWay } from "./follow.ts";
 import type { Out, Silence, SwitchState, Trunk, Way } from "./state.ts";
 import { tellTrunk } from "./ways.ts";
 
-/** Also where something came lately: that proves one direction alone, and a host whose VM speaks by itself would hear nothing. */
+/**
+ * Sends heartbeats even on links with recent traffic. That traffic proves only one direction, and a
+ * host whose VM sends unprompted would otherwise receive nothing.
+ */
 export function askAndCount(state: SwitchState, nowUs: number, out: Out): void {
   const gapUs = nowUs - state.tickedAtUs;
   state.tickedAtUs = nowUs;
-  // This process did not run: what came meanwhile is read after this tick.
+  // After a stall of this process, frames that arrived meanwhile are only read after this tick.
   const countedUs = gapUs <= LATE_TICK_US ? gapUs : 0;
   for (const way of state.lan.values()) {
     if (fellSilent(way.silence, countedUs)) loseWay(state, way, "silent", out);
@@ -41,12 +47,15 @@ export function askAndCount(state: SwitchState, nowUs: number, out: Out): void {
   if (isDue(trunk.silence, nowUs, TRUNK_BEAT_US)) tellTrunk(state, { kind: "beat" }, out);
 }
 
-/** Anything that a host sends is a sign of life, and what it sent before counts again from here on. */
+/** Any frame from a host proves liveness, and reinstates its earlier announcements. */
 export function hearLan(state: SwitchState, way: Way, out: Out): void {
   if (endSilence(way.silence)) regainWay(state, way, out);
 }
 
-/** It brings what clients say or are told: behind much of that an answer comes late. A trunk that is silent already is heard again by an answer alone. */
+/**
+ * Counts client traffic as liveness, since it can delay heartbeat replies. A trunk that has already
+ * timed out recovers only with a reply.
+ */
 export function noteBusy({ silence, unansweredUs }: Trunk): void {
   if (silence.us <= LAN_SILENCE_US && unansweredUs <= TRUNK_BUSY_US) silence.us = 0;
 }
@@ -57,14 +66,14 @@ export function hearTrunk(state: SwitchState, trunk: Trunk, out: Out): void {
   for (const way of trunk.ways.values()) regainWay(state, way, out);
 }
 
-/** True in the tick in which it became too long. */
+/** Adds `us` of silence. True only in the tick that crosses the timeout. */
 function fellSilent(silence: Silence, us: number): boolean {
   const wasSilent = silence.us > LAN_SILENCE_US;
   silence.us += us;
   return !wasSilent && silence.us > LAN_SILENCE_US;
 }
 
-/** True when it was too long. */
+/** Resets the silence. True if it had exceeded the timeout. */
 function endSilence(silence: Silence): boolean {
   const wasSilent = silence.us > LAN_SILENCE_US;
   silence.us = 0;
@@ -77,7 +86,7 @@ function isDue(silence: Silence, nowUs: number, periodUs: number): boolean {
   return true;
 }
 
-/** Above any distance. Clients behind such a link are about to time out. */
+/** Above the round trip of any distance. Clients behind such a link are about to time out. */
 const ROUND_TRIP_MAX_MS = 1_000;
 
 /** A host learns of a failing link early, while the switch still uses it, and can move its VM. */

@@ -1,4 +1,4 @@
-/** Everything a switch holds. Mutated in place by the modules of this folder. */
+/** A switch's whole state. The modules of this folder mutate it in place. */
 import type { HostId, VmBoot, VmId } from "../identity.ts";
 import type { Position, SessionId } from "../machine/entry.ts";
 import type { OutputsNote, SwitchConfig, SwitchEffect, WayKind } from "./contract.ts";
@@ -14,61 +14,64 @@ export interface Session {
   received: Position;
   clientFinAt: Position | null;
   isPaused: boolean;
-  /** The client is gone; the followed host was not told yet. */
+  /** The client is gone, and the followed host has not been notified yet. */
   isGone: boolean;
   /** VM → client: everything below was given to the client's socket. */
   written: Position;
-  /** VM → client: everything below was taken by it. */
+  /** VM → client: the socket accepted everything below this position. */
   delivered: Position;
-  /** Last bytes written; they end at `written`, but for the fin. */
+  /** The most recent bytes written. They end at `written`, not counting the FIN. */
   recent: Uint8Array[];
-  /** Of `recent`, so many at its begin are forgotten. */
+  /** Number of leading chunks in `recent` that have left the window. */
   recentForgotten: number;
   recentBytes: number;
   hostFinAt: Position | null;
-  /** VM → client: where the stream stood when the followed host was last asked for the rest, and the tick before that. */
+  /**
+   * VM → client: the position of the last retransmission request, and the time of the tick before
+   * it.
+   */
   askedFor: Position | null;
   askedAtUs: number;
   hasConflict: boolean;
 }
 
-/** Counted by own ticks since the last sign of life. Unit: microseconds. */
+/** Time since the last proof of liveness, measured in the switch's own ticks. */
 export interface Silence {
   us: number;
   /** Round trip of the last answered probe of a host. */
   roundTripMs: number;
-  /** When this side last asked. */
+  /** When this switch last sent a heartbeat. */
   askedAtUs: number;
 }
 
-/** How a host is reached. */
+/** A path to a host. */
 export interface Way {
   readonly host: HostId;
   readonly via: WayKind;
   /** Of the host's own connection, or of the trunk. */
   readonly conn: number;
-  /** By VM: what the host announced over this way and did not withdraw (LAN3). */
+  /** The host's current announcement over this path, by VM (LAN3). */
   readonly heard: Map<VmId, Announcement>;
-  /** All ways over a trunk share the trunk's. */
+  /** All paths over a trunk share the trunk's `Silence`. */
   readonly silence: Silence;
 }
 
 export interface Trunk {
   readonly conn: number;
   readonly silence: Silence;
-  /** Since the last answer, whatever else came. Unit: microseconds, counted by own ticks. */
+  /** Time since the last heartbeat reply, regardless of other traffic. Measured in ticks. */
   unansweredUs: number;
-  /** Hosts that the other switch told of. */
+  /** Hosts that the other switch has reported. */
   readonly ways: Map<HostId, Way>;
 }
 
 export interface Followed {
   readonly announcement: Announcement;
-  /** In use; null: nobody announces the VM. */
+  /** The path in use, or null if no host announces the VM. */
   way: Way | null;
-  /** Kind of the way in use, or of the last one; null: none yet. */
+  /** The kind of the current or last path, or null before the first. */
   via: WayKind | null;
-  /** Of the last `positions` that began anew. */
+  /** The route that the last new `positions` started. */
   route: number;
 }
 
@@ -76,11 +79,11 @@ export interface VmState {
   readonly vm: VmId;
   followed: Followed | null;
   readonly sessions: Map<SessionId, Session>;
-  /** Sessions whose client took bytes in this turn. */
+  /** Sessions whose client socket accepted bytes in this turn. */
   readonly taken: Set<SessionId>;
 }
 
-/** A note under way: reports are copies. */
+/** A running count. Reports are copies of it. */
 export interface Counted extends OutputsNote {
   maxIntakeAtUs: number;
   lastAtUs: number;
@@ -110,13 +113,13 @@ export interface SwitchState {
   tickedAtUs: number;
 }
 
-/** A host's `data` frame, with the way that it came. */
+/** A host's `data` frame and the path that it arrived on. */
 export interface Arrival {
   readonly way: Way;
   readonly frame: Extract<SessionFrame, { readonly kind: "data" }>;
 }
 
-/** Effects of the step under way, in their order. */
+/** The effects of the current step, in order. */
 export type Out = SwitchEffect[];
 
 export function newSession(id: SessionId, vm: VmId): Session {
@@ -156,13 +159,15 @@ export function positionsOf(vm: VmState): readonly SessionPositions[] {
   }));
 }
 
-/** Best effort, by the host's own connection or handed to the other switch. */
+/** Best effort, over the host's direct link or relayed by the other switch. */
 export function sendHost({ via, conn, host }: Way, frame: FromSwitch, out: Out): void {
   if (via === "lan") out.push({ kind: "send-host", conn, frame });
   else out.push({ kind: "send-trunk", conn, frame: { kind: "to", host, frame } });
 }
 
-/** `positions` with this session are about to leave, or have just left: the host says all again from there. */
+/**
+ * Records that `positions` is being sent for this session, so the host will retransmit from there.
+ */
 export function noteAsked({ tickedAtUs }: SwitchState, session: Session): void {
   session.askedFor = session.written;
   session.askedAtUs = tickedAtUs;

@@ -99,7 +99,7 @@ function takeFrame(
   out: Out,
 ): void {
   const way = state.lan.get(conn);
-  // Its connection closed while the frame was under way.
+  // Its connection closed while the frame was in flight.
   if (way === undefined) return;
   hearLan(state, way, out);
   switch (frame.kind) {
@@ -141,7 +141,7 @@ function endTurn(state: SwitchState, out: Out): void {
   state.gaps.clear();
 }
 
-/** Events of a session that was reset or has ended are late, not wrong. */
+/** Ignores late events for a session that was reset or has ended. */
 function withSession(
   state: SwitchState,
   id: SessionId,

@@ -1,7 +1,13 @@
-/** Counts what hosts put out, for an observer: who let something out under which generation, and when its cause was taken in. */
+/**
+ * Counts hosts' output for observers: which host released it in which generation, and when the
+ * input that caused it was accepted.
+ */
 import type { Arrival, Counted, Out, SwitchState } from "./state.ts";
 
-/** What arrived on an own lan link, whosever session it is about: so each output is counted by one switch. */
+/**
+ * Counts output that arrived on a direct link, whatever the session's home, so that exactly one
+ * switch counts it.
+ */
 export function countOutput(state: SwitchState, { way, frame }: Arrival, nowUs: number): void {
   const { vm, vmBoot, gen, bytes, intakeAtUs } = frame;
   const { host } = way;

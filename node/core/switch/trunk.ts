@@ -1,4 +1,7 @@
-/** What two switches do for each other: each tells whom it hears itself, and hands over what is for or from a host that only it hears. */
+/**
+ * The trunk protocol. Each switch reports the hosts on its direct links, and relays frames to and
+ * from them.
+ */
 import { unreachable } from "../invariant.ts";
 import { takeRack } from "./client-stream.ts";
 import { loseWay, takeAnnouncement, takeUnheard } from "./follow.ts";
@@ -9,7 +12,7 @@ import { hearTrunk, noteBusy } from "./silence.ts";
 import type { Out, SwitchState, Way } from "./state.ts";
 import { isUsable, newSilence, tellTrunk, trunkWay, waysOf } from "./ways.ts";
 
-/** Takes the place of an older connection. */
+/** Replaces any older connection. */
 export function openTrunk(state: SwitchState, conn: number, out: Out): void {
   closeTrunk(state, out);
   state.trunk = { conn, silence: newSilence(), unansweredUs: 0, ways: new Map() };
@@ -25,7 +28,7 @@ export function loseTrunk(state: SwitchState, conn: number, out: Out): void {
   if (state.trunk?.conn === conn) closeTrunk(state, out);
 }
 
-/** Frames of an older connection say nothing about now. */
+/** Frames from an older connection are stale and are dropped. */
 export function takeTrunkFrame(
   state: SwitchState,
   conn: number,
@@ -62,7 +65,7 @@ export function takeTrunkFrame(
   }
 }
 
-/** A session's frame that came on an own link: taken in at home, else handed over (LAN5). */
+/** Handles a session frame from a direct link, or relays it to the session's home (LAN5). */
 export function takeOrHandOver(state: SwitchState, way: Way, frame: SessionFrame, out: Out): void {
   if (homeOf(frame.session) === state.config.site) {
     takeHome(state, way, frame, out);
@@ -73,7 +76,10 @@ export function takeOrHandOver(state: SwitchState, way: Way, frame: SessionFrame
   }
 }
 
-/** What came over the trunk and is not for here goes nowhere: else two switches that disagree would send it to and fro. */
+/**
+ * Drops a relayed frame whose home is elsewhere. Two switches that disagree would otherwise forward
+ * it in a loop.
+ */
 function takeHome(state: SwitchState, way: Way, frame: SessionFrame, out: Out): void {
   if (homeOf(frame.session) !== state.config.site) {
     out.push({ kind: "mark", mark: "switch-not-home" });

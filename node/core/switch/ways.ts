@@ -1,4 +1,4 @@
-/** By which ways hosts are reached, and which of them are heard (LAN4). */
+/** The paths to each host, and their liveness (LAN4). */
 import type { HostId } from "../identity.ts";
 import { LAN_SILENCE_US } from "./contract.ts";
 import type { TrunkFrame } from "./frames.ts";
@@ -12,7 +12,7 @@ export function openLan(state: SwitchState, conn: number, host: HostId): void {
   state.lan.set(conn, { host, via: "lan", conn, heard: new Map(), silence: newSilence() });
 }
 
-/** The way by the trunk; made when the host is first heard of. */
+/** The path to a host over the trunk, created on first use. */
 export function trunkWay({ ways, conn, silence }: Trunk, host: HostId): Way {
   const known = ways.get(host);
   if (known !== undefined) return known;
@@ -21,7 +21,7 @@ export function trunkWay({ ways, conn, silence }: Trunk, host: HostId): Way {
   return way;
 }
 
-/** Own links first, oldest first; then the trunk. */
+/** Direct links, oldest first, then the trunk. */
 export function waysOf(state: SwitchState, host: HostId): readonly Way[] {
   const own = [...state.lan.values()].filter((way) => way.host === host);
   const other = state.trunk?.ways.get(host);
