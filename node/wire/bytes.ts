@@ -1,4 +1,7 @@
-/** Fields of binary headers: little-endian integers, ids as 16 bytes, names as ASCII with their length elsewhere. */
+/**
+ * Fields of binary headers: little-endian integers, 16-byte ids, and ASCII names whose length is
+ * stored separately.
+ */
 import type { RandomId } from "../core/identity.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
 import { name as nameCheck } from "./checks.ts";
@@ -61,12 +64,12 @@ export function putCount(frame: Buffer, at: number, value: number): void {
   frame.writeUInt32LE(Math.floor(value / WORD), at + 4);
 }
 
-/** Not a safe integer when the bytes say more than 2^53. */
+/** The result is not a safe integer if the stored value is 2^53 or more. */
 export function countAt(frame: Buffer, at: number): number {
   return frame.readUInt32LE(at) + frame.readUInt32LE(at + 4) * WORD;
 }
 
-/** First of `fields` that is no exact count; null: all are. */
+/** The name of the first field that is not a safe integer, or null. */
 export function firstUnsafe(fields: Readonly<Record<string, number>>): string | null {
   return Object.keys(fields).find((field) => !Number.isSafeInteger(fields[field])) ?? null;
 }
@@ -80,17 +83,17 @@ export function nameAt(frame: Buffer, at: number, length: number): Parsed<string
   return { ok: true, value: text };
 }
 
-/** Word of a code byte; null for a byte that means nothing. */
+/** Decodes a code byte. Returns null for an unknown code. */
 export function wordOf<Word>(words: readonly Word[], code: number): Word | null {
   return words[code] ?? null;
 }
 
-/** A block where it lies in its frame. */
+/** A view of a block inside its frame. */
 export function viewBlock(frame: Buffer, from: number): Uint8Array {
   return new Uint8Array(frame.buffer, frame.byteOffset + from, BLOCK_SIZE);
 }
 
-/** A copy of a block, out of a slab (`Buffer.poolSize`), for one that outlives its frame. */
+/** Copies a block into a slab (`Buffer.poolSize`), for a block that outlives its frame. */
 export function ownBlock(frame: Buffer, from: number): Uint8Array {
   const own = Buffer.allocUnsafe(BLOCK_SIZE);
   frame.copy(own, 0, from, from + BLOCK_SIZE);

@@ -1,14 +1,15 @@
 /**
- * Checks of decoded JSON, built like the types that they check: a field added to a frame's type fails to compile until it is checked.
- * A check returns null, or where the value is wrong (`view.page.gen.id`). Fields that a type does not name are ignored.
+ * Validators for decoded JSON that mirror the types they check, so a field added to a frame's type
+ * fails to compile until it is checked. A check returns null, or the path of the invalid value
+ * (`view.page.gen.id`). Unknown fields are ignored.
  */
 export interface Check<Value> {
   (value: unknown): string | null;
-  /** Never set: it lets the compiler compare what checks stand for. */
+  /** Never set. A phantom field that ties the check to its type. */
   readonly checked?: Value;
 }
 
-/** Longest text for people in a frame. */
+/** Maximum length of human-readable text in a frame. */
 export const TEXT_LENGTH_MAX = 1_024;
 
 /** Name of a host, VM, service or path: at most 64 characters. */
@@ -18,7 +19,7 @@ const HERE = "";
 
 const when = (holds: boolean): string | null => (holds ? null : HERE);
 
-/** 0 or more, whole, exact in a double. */
+/** A non-negative safe integer. */
 export const count: Check<number> = (value) =>
   when(Number.isSafeInteger(value) && Number(value) >= 0);
 export const positive: Check<number> = (value) =>
@@ -45,7 +46,7 @@ export function orNull<Value>(check: Check<Value>): Check<Value | null> {
   return (value) => (value === null ? null : check(value));
 }
 
-/** Of a field that may be absent; every other check refuses that. */
+/** For an optional field. Every other check rejects an absent value. */
 export function orAbsent<Value>(check: Check<Value>): Check<Value | undefined> {
   return (value) => (value === undefined ? null : check(value));
 }
@@ -89,7 +90,7 @@ type Kinds<Union extends { readonly kind: string }> = {
   readonly [Kind in Union["kind"]]: Checks<Omit<Extract<Union, { readonly kind: Kind }>, "kind">>;
 };
 
-/** A union told apart by `kind`. */
+/** A union discriminated by `kind`. */
 export function variants<Union extends { readonly kind: string }>(
   kinds: Kinds<Union>,
 ): Check<Union> {

@@ -1,12 +1,16 @@
 /**
- * The control channel: a WebSocket server in every process of ours, text frames of JSON, one message each. The harness attaches to it
- * directly, so that no fault cuts the observer off. On attaching it receives every event since the process's start, then new ones.
+ * The control channel: a WebSocket server in every Faultline process, with one JSON message per
+ * text frame. The harness connects directly, so that no fault cuts off the observer. It first
+ * receives the events retained since the process started, then new ones.
  */
 
 import type { HardwareFaults } from "../core/faults/hardware.ts";
 import type { OperatorCommand } from "../core/pair/contract/contract.ts";
 
-/** A process's report. `atUs`: the machine's monotonic clock (process.hrtime), microseconds; `seq` counts from 1. */
+/**
+ * An event from a process. `atUs` is on the machine's monotonic clock (process.hrtime). `seq`
+ * counts from 1.
+ */
 export interface ControlEvent {
   readonly kind: "event";
   readonly seq: number;
@@ -21,15 +25,18 @@ interface ForVm {
 }
 
 export type ControlRequest =
-  /** Answered by `done` after everything of this process in flight is on its disk and no new work is taken in: for the audit. */
+  /** Stops accepting work, for the audit. `done` follows once everything in flight is on disk. */
   | { readonly kind: "quiesce"; readonly id: number }
-  /** The way back: new work is taken in again. */
+  /** Undoes `quiesce`. */
   | { readonly kind: "release"; readonly id: number }
-  /** Hosts alone: answered by `done` when the host has it; what comes of it is an event `operator`. */
+  /** Hosts only: `done` confirms receipt. The outcome is reported in an `operator` event. */
   | ({ readonly kind: "operator"; readonly id: number; readonly command: OperatorCommand } & ForVm)
-  /** Hosts alone: a bit of this byte of its machine's memory is flipped (`hasFlipped`), as broken hardware would. */
+  /**
+   * Hosts only: flips a bit in byte `at` of the machine's memory (`hasFlipped`), as faulty hardware
+   * would.
+   */
   | ({ readonly kind: "flip"; readonly id: number; readonly at: number } & ForVm)
-  /** Hosts alone: the thread of its machine stands still behind the run under way; answered (`isPaused`) when it does. */
+  /** Hosts only: pauses the machine's thread after its current run, then replies (`isPaused`). */
   | ({ readonly kind: "pause-machine"; readonly id: number } & ForVm)
   | ({ readonly kind: "resume-machine"; readonly id: number } & ForVm)
   /** Hosts only: the guest traps at its next input (`hasCrashed`). */
@@ -38,9 +45,12 @@ export type ControlRequest =
   | { readonly kind: "hardware"; readonly id: number; readonly faults: HardwareFaults }
   /** Hosts only: erases the disk, which fails until the host reopens it. */
   | { readonly kind: "swap-disk"; readonly id: number }
-  /** Ask for a `done` with `fields` describing the process (right, copy, gen, derived state, positions, memory use, event-loop lag). */
+  /**
+   * Replies with `fields` that describe the process: right, copy, gen, derived state, positions,
+   * memory use and event loop lag.
+   */
   | ({ readonly kind: "status"; readonly id: number } & ForVm)
-  /** End in good order: answered by `done`, then exit status 0. */
+  /** Clean shutdown: replies with `done`, then exits with status 0. */
   | { readonly kind: "stop"; readonly id: number };
 
 export interface ControlDone {
@@ -51,7 +61,7 @@ export interface ControlDone {
 
 export type ControlMessage = ControlEvent | ControlDone;
 
-/** Exit statuses of our processes. Any other status, or a signal nobody sent, is unexplained. */
+/** Exit statuses of Faultline processes. Any other status or unsent signal is unexplained. */
 export const EXIT = {
   asked: 0,
   invariant: 10,

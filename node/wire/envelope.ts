@@ -1,24 +1,28 @@
 /**
- * What all binary frames have in common (docs/protocol/wire.md): a CRC-32 over everything after it, a type byte, then JSON or a header with payload.
- * The checksum is there because bytes vanish on a cut link: what follows them would otherwise be read as something else.
+ * The envelope of every binary frame (docs/protocol/wire.md): a CRC-32 of the rest, a type byte,
+ * then JSON or a header with payload. A cut link loses bytes, and without the checksum the bytes
+ * that follow would be misparsed.
  */
 import { crc32 } from "node:zlib";
 import { invariant } from "../core/invariant.ts";
 import type { Check } from "./checks.ts";
 import { type Parsed, refuse } from "./parsed.ts";
 
-/** Most bytes of a payload, and of a frame's JSON. */
+/** Maximum size of a payload, and of a frame's JSON. */
 export const PAYLOAD_BYTES_MAX = 65_536;
 /** Bytes of checksum and type. */
 export const ENVELOPE_BYTES = 5;
-/** Most bytes of a frame; a longer one ends the connection. */
+/** Maximum frame size. A larger frame closes the connection. */
 export const FRAME_BYTES_MAX = PAYLOAD_BYTES_MAX + 512;
-/** The same between hosts, where a `log` brings up to 576 KiB of clients' bytes, each of which may be a segment with 20 bytes of header. */
+/**
+ * Maximum frame size between hosts. A `log` carries up to 576 KiB of client data, and each byte may
+ * be its own segment with a 20-byte header.
+ */
 export const PEER_FRAME_BYTES_MAX = 12 * 1024 * 1024;
 
 const TYPE_AT = 4;
 
-/** Type bytes of all channels: none means two things, so a frame on the wrong channel is refused. */
+/** Type bytes are unique across channels, so a frame on the wrong channel is rejected. */
 export const FRAME_TYPE = {
   peer: 0x01,
   peerWrite: 0x02,
@@ -45,25 +49,25 @@ function bytesMaxOf(type: number): number {
 }
 
 /**
- * Room for a frame with `size` bytes after the type; `seal` finishes it. Zeros up to `payloadAt`, where the part begins that the caller fills
- * whole; default: everywhere.
+ * Allocates a frame with `size` bytes after the type. `seal` finishes it. Bytes before `payloadAt`
+ * (default: all) are zeroed, and the caller must fill the rest.
  */
 export function openFrame(type: number, size: number, payloadAt = ENVELOPE_BYTES + size): Buffer {
   invariant(size <= bytesMaxOf(type) - ENVELOPE_BYTES, "a frame fits into its limit");
   const frame = Buffer.allocUnsafe(ENVELOPE_BYTES + size);
-  // Buffer's own `fill` validates its arguments for longer than a header takes to clear.
+  // Buffer's own `fill` spends longer validating its arguments than clearing a header.
   Uint8Array.prototype.fill.call(frame, 0, 0, payloadAt);
   frame[TYPE_AT] = type;
   return frame;
 }
 
-/** Writes the checksum: the last thing done to a frame. */
+/** Writes the checksum. Must be the last change to a frame. */
 export function seal(frame: Buffer): Buffer {
   frame.writeUInt32LE(crc32(frame.subarray(TYPE_AT)), 0);
   return frame;
 }
 
-/** The frame's type, once length and checksum hold. */
+/** Verifies length and checksum, and returns the frame's type. */
 export function openEnvelope(
   bytes: Uint8Array,
 ): Parsed<{ readonly type: number; readonly frame: Buffer }> {
@@ -84,13 +88,13 @@ export function encodeJson(type: number, value: object): Buffer {
   return seal(frame);
 }
 
-/** Reads and checks the JSON of a frame whose envelope holds. */
+/** Parses and validates the JSON of a frame whose envelope is valid. */
 export function parseJson<Value>(frame: Buffer, check: Check<Value>): Parsed<Value> {
   let value: unknown;
   try {
     value = JSON.parse(frame.toString("utf8", ENVELOPE_BYTES));
   } catch {
-    // The parser's message quotes the frame.
+    // Omit the parser's message, which quotes the frame.
     return refuse("no JSON");
   }
   const wrong = check(value);

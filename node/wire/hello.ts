@@ -1,16 +1,17 @@
 /**
- * The first message on every connection, in both directions: who speaks, and the proof that it belongs to this run. The dialler speaks first.
- * A peer's identity comes from here and never from its address: behind a proxy everyone dials from the same one.
+ * The handshake: the first message in each direction on every connection. It identifies the sender
+ * and proves that it belongs to this run. The dialler sends first. Identity never comes from the
+ * address, since behind a proxy all peers share one.
  */
 import { timingSafeEqual } from "node:crypto";
 import { type Check, isRecord, name, oneOf, orNull, randomId, shape } from "./checks.ts";
 import { type Parsed, refuse } from "./parsed.ts";
 
-/** Grows when frames change their meaning; both sides must speak the same. */
+/** Incremented when frames change meaning. Both sides must have the same version. */
 export const PROTOCOL_VERSION = 2;
-/** Most bytes that a server reads on a connection before its hello is complete. */
+/** Maximum bytes that a server reads from a connection before its hello is complete. */
 export const HELLO_BYTES_MAX = 4_096;
-/** How long a server waits for the hello, and a dialler for the whole greeting. */
+/** Handshake timeout. A dialler applies it to the upgrade and to the hello separately. */
 export const HELLO_WITHIN_MS = 1_000;
 
 export type HelloRole = "host" | "quorum" | "switch" | "harness";
@@ -45,14 +46,17 @@ export function encodeHello({ cluster, role, name: own, path, secret }: Hello): 
   });
 }
 
-/** Never throws, and never repeats the text in `why`: it may hold a secret. A missing `path` counts as null. */
+/**
+ * Never throws, and never quotes the text in `why`, since it may hold a secret. A missing `path`
+ * counts as null.
+ */
 export function parseHello(text: string): Parsed<Hello> {
   if (Buffer.byteLength(text) > HELLO_BYTES_MAX) return refuse("a hello above its limit");
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch {
-    // The parser's message quotes the text.
+    // Omit the parser's message, which quotes the text.
     return refuse("no JSON");
   }
   if (!isRecord(value)) return refuse("no hello");
@@ -65,7 +69,7 @@ export function parseHello(text: string): Parsed<Hello> {
   return { ok: true, value: { cluster, role, name: peer, path, secret } };
 }
 
-/** Takes the same time wherever the two differ. */
+/** Constant-time comparison. */
 export function isSameSecret(left: string, right: string): boolean {
   const [one, other] = [Buffer.from(left), Buffer.from(right)];
   return one.length === other.length && timingSafeEqual(one, other);

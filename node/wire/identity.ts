@@ -27,7 +27,7 @@ import {
   uint16,
 } from "./checks.ts";
 
-/** Most volumes of one VM: a superblock has room for 37 with the longest names. */
+/** Maximum volumes per VM. A superblock has room for 37 with the longest names. */
 export const VOLUMES_MAX = 32;
 
 export const generation: Check<Generation> = shape<Generation>({

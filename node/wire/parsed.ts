@@ -1,4 +1,4 @@
-/** Outcome of reading what somebody else wrote: it is never an exception. `why` is for people. */
+/** The result of parsing untrusted input, which never throws. `why` is human-readable. */
 export type Parsed<Value> =
   | { readonly ok: true; readonly value: Value }
   | { readonly ok: false; readonly why: string };

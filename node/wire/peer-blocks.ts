@@ -1,6 +1,7 @@
 /**
- * Frames between two hosts that carry blocks: the header of all (peer-head.ts), then the blocks. docs/protocol/wire.md has the offsets. A block that goes to the disk at once is
- * a view of what arrived, for a copy would live no longer.
+ * Peer frames that carry blocks: the common header (peer-head.ts), then the blocks.
+ * docs/protocol/wire.md has the offsets. A block that goes straight to disk is a view of the
+ * received frame, since it is too short-lived to need a copy.
  */
 import { sumOfBlock } from "../core/block-sum.ts";
 import { COPY_MAX, type CopiedBlock, type PeerFrame } from "../core/pair/contract/frames.ts";
@@ -69,7 +70,7 @@ export function parseWrite(frame: Buffer): Parsed<PeerFrame> {
 }
 
 const COPY = { volume: 48, count: 50, flags: 51, vm: 52 } as const;
-/** Of one block before its data: address and sum. */
+/** The header of each block: address and checksum. */
 const ENTRY_BYTES = 8;
 
 export function encodeCopy(frame: PeerFrame, { volume, blocks }: BodyOf<"copy">): Uint8Array {

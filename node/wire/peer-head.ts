@@ -1,4 +1,4 @@
-/** What the binary frames between two hosts begin with; docs/protocol/wire.md has the offsets. */
+/** The common header of binary peer frames. docs/protocol/wire.md has the offsets. */
 import type { RandomId } from "../core/identity.ts";
 import type { PeerBody, PeerFrame } from "../core/pair/contract/frames.ts";
 import { countAt, firstUnsafe, ID_BYTES, idAt, nameAt, putCount, putId, putName } from "./bytes.ts";
@@ -22,7 +22,7 @@ const HAS_FROM = 2;
 
 export type Head = Omit<PeerFrame, "body">;
 
-/** Whatever lies behind the VM's name is for the caller to fill whole. */
+/** The caller must fill every byte after the VM's name. */
 export function openHeaded(
   type: number,
   frame: PeerFrame,
@@ -40,12 +40,12 @@ export function openHeaded(
   return bytes;
 }
 
-/** Of a frame that is long enough for a header. */
+/** The frame must be long enough for a header. */
 export function vmLengthOf(frame: Buffer): number {
   return frame.readUInt8(AT.vmLength);
 }
 
-/** @param nameOffset where the VM's name lies */
+/** @param nameOffset the offset of the VM's name */
 export function headOf(frame: Buffer, nameOffset: number): Parsed<Head> {
   const flags = frame.readUInt8(AT.flags);
   if (flags > (HAS_SESSION | HAS_FROM) || frame.readUInt8(AT.zero) !== 0)

@@ -1,6 +1,6 @@
 /**
- * Frames of lockstep that carry bytes: entries of the log, and parts of a machine's copy. docs/protocol/wire.md has the offsets. Clients' bytes and parts are views
- * of what arrived.
+ * Binary lockstep frames: log entries, and parts of a machine snapshot. docs/protocol/wire.md has
+ * the offsets. Client data and snapshot parts are views of the received frame.
  */
 import { invariant } from "../core/invariant.ts";
 import type { Entry, EntryPayload, Segment } from "../core/machine/entry.ts";
@@ -11,9 +11,9 @@ import { FRAME_TYPE, seal } from "./envelope.ts";
 import { type Parsed, refuse } from "./parsed.ts";
 import { type BodyOf, headOf, openHeaded, vmLengthOf } from "./peer-head.ts";
 
-/** Most entries in one `log`. */
+/** Maximum entries in one `log`. */
 export const LOG_ENTRIES_MAX = 256;
-/** Most bytes in one `machine-part`. */
+/** Maximum payload of one `machine-part`. */
 export const PART_BYTES_MAX = 256 * 1024;
 
 const SEED_BYTES = 32;
@@ -21,7 +21,7 @@ const COUNT_BYTES = 8;
 
 const LOG = { first: 48, count: 56, zero: 58, vm: 60 } as const;
 
-/** Their places are the codes of the entries' kinds. */
+/** A kind's index is its wire code. */
 const KINDS = [
   "boot",
   "input",
@@ -161,13 +161,13 @@ export function parseLog(frame: Buffer): Parsed<PeerFrame> {
   return { ok: true, value: { ...head.value, body: { kind: "log", entries } } };
 }
 
-/** What is left of a frame; whatever is taken from it is null when the frame ends before, or holds something else. */
+/** A read cursor. The `take` functions return null if the frame is truncated or invalid. */
 interface Rest {
   readonly frame: Buffer;
   at: number;
 }
 
-/** Where the next `size` bytes lie. */
+/** Consumes `size` bytes and returns their offset. */
 function take(rest: Rest, size: number): number | null {
   const { at } = rest;
   if (size > rest.frame.length - at) return null;
@@ -186,7 +186,7 @@ function takeUint32(rest: Rest): number | null {
   return at === null ? null : rest.frame.readUInt32LE(at);
 }
 
-/** A copy: a view would keep its whole frame for 32 bytes. */
+/** Copies the seed, since a 32-byte view would keep the whole frame allocated. */
 function takeSeed(rest: Rest): Uint8Array | null {
   const at = take(rest, SEED_BYTES);
   return at === null ? null : ownBytes(rest.frame.subarray(0, at + SEED_BYTES), at);

@@ -1,4 +1,7 @@
-/** Frames between two hosts. What carries blocks (peer-blocks.ts), the log or a machine (peer-log.ts) has a binary header, everything else is JSON. */
+/**
+ * Frames between two hosts. Those that carry blocks (peer-blocks.ts), the log or a machine snapshot
+ * (peer-log.ts) have a binary header. All others are JSON.
+ */
 
 import { HISTORY_MAX } from "../core/disk/page.ts";
 import type { ChainSum, MachineBuild, PageSum } from "../core/machine/entry.ts";
@@ -52,23 +55,29 @@ import {
 } from "./peer-blocks.ts";
 import { encodeLog, encodeMachinePart, parseLog, parseMachinePart } from "./peer-log.ts";
 
-/** Most writes named by one `wrote`: what fits into a frame. */
+/** Maximum writes in one `wrote`, so that it fits in a frame. */
 export const WROTE_SUMS_MAX = 2_000;
-/** Most quorum services named in a frame. */
+/** Maximum quorum services named in a frame. */
 export const SERVICES_MAX = 16;
 
 const seen = listOf(name, SERVICES_MAX);
 
-/** Most extents of a VM's volumes together: 1 GiB. Their digests fit into a hello. */
+/** Maximum extents across a VM's volumes (1 GiB), so that their digests fit in a handshake. */
 export const EXTENTS_MAX = 4_096;
-/** Most sums in one `sums`. */
+/** Maximum checksums in one `sums`. */
 export const SUMS_MAX = 2_048;
-/** Most runs of one volume in a map. */
+/** Maximum runs per volume in a map. */
 const RUNS_MAX = 16_384;
 
-/** Most sums of a machine's runs in one `logged`: of 2 million entries, which may come while the machine is copied. */
+/**
+ * Maximum chain checksums in one `logged`. Covers the 2 million entries that may arrive while the
+ * machine is being copied.
+ */
 export const CHAIN_SUMS_MAX = 32_768;
-/** Most sums of memory pages in one `logged`: 5,000 entries, every other one a `digest` of a twentieth of 1,024 pages. */
+/**
+ * Maximum memory page checksums in one `logged`. Covers 5,000 entries, of which every second one is
+ * a `digest` of a twentieth of 1,024 pages.
+ */
 export const PAGE_SUMS_MAX = 130_000;
 
 const extentLists: Check<readonly ExtentList[]> = listOf(
@@ -210,7 +219,10 @@ export function encodePeerFrame(frame: PeerFrame): Uint8Array {
   return encodeJson(FRAME_TYPE.peer, frame);
 }
 
-/** Never throws. Blocks of a `write` or `copy`, clients' bytes in a `log` and parts of a machine are views of `bytes`. */
+/**
+ * Never throws. The blocks of a `write` or `copy`, client data in a `log` and snapshot parts are
+ * views of `bytes`.
+ */
 export function parsePeerFrame(bytes: Uint8Array): Parsed<PeerFrame> {
   const envelope = openEnvelope(bytes);
   if (!envelope.ok) return envelope;

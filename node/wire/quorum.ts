@@ -49,7 +49,7 @@ const requestFrame = shape<QuorumFrame<QuorumRequest>>({
   request: positive,
   body: request,
 });
-/** An answer that nobody asked for (the record changed) has number 0. */
+/** An unsolicited answer, sent when the record changes, has request number 0. */
 const answerFrame = shape<QuorumFrame<QuorumAnswer>>({
   ...addressed,
   request: count,

@@ -1,4 +1,7 @@
-/** Frames between a host and a switch. Those that carry clients' bytes have a binary header, the others are JSON. */
+/**
+ * Frames between a host and a switch. Those that carry client data have a binary header. All others
+ * are JSON.
+ */
 
 import { HISTORY_MAX } from "../core/disk/page.ts";
 import type { Generation, VmBoot } from "../core/identity.ts";
@@ -126,7 +129,7 @@ const IN = {
   vm: 56,
 } as const;
 
-/** One frame, or several for data above the payload limit: the pieces follow one another in position. */
+/** Returns one frame, or consecutive pieces for data above the payload limit. */
 export function encodeToSwitch(frame: ToSwitch): readonly Uint8Array[] {
   if (frame.kind !== "data") return [encodeJson(FRAME_TYPE.toSwitch, frame)];
   if (frame.bytes.length <= PAYLOAD_BYTES_MAX) return [encodeData(frame)];
@@ -138,7 +141,7 @@ export function encodeToSwitch(frame: ToSwitch): readonly Uint8Array[] {
   return pieces;
 }
 
-/** The switch cuts its data into frames itself. */
+/** Always one frame, since the switch core splits its data itself. */
 export function encodeFromSwitch(frame: FromSwitch): Uint8Array {
   return frame.kind === "client" ? encodeClient(frame) : encodeJson(FRAME_TYPE.fromSwitch, frame);
 }

@@ -1,4 +1,7 @@
-/** Frames between two switches. Those that are handed over for a host are whole frames of the lan channel in an envelope of their own. */
+/**
+ * Frames between two switches. A frame relayed for a host is a complete LAN frame wrapped in a
+ * second envelope.
+ */
 import type { TrunkFrame } from "../core/switch/frames.ts";
 import { nameAt } from "./bytes.ts";
 import { name, variants } from "./checks.ts";
