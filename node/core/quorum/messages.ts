@@ -1,30 +1,36 @@
-/** Messages between a host and a quorum service. A request is repeated with the same id until it is answered or cancelled. */
+/**
+ * Messages between a host and a quorum service. A request is retried with the same id until it is
+ * answered or cancelled.
+ */
 
 import type { Right } from "../disk/page.ts";
 import type { Generation, HostId, RandomId, VmId } from "../identity.ts";
 
-/** A quorum service's word on one VM. `gen` null: nothing was registered yet. */
+/** A quorum service's record for one VM. `gen` is null until the first registration. */
 export interface QuorumRecord {
   readonly cluster: string;
   readonly vm: VmId;
   readonly gen: Generation | null;
   readonly holder: HostId | null;
-  /** Generation that the grant was asked for; null while `holder` is. */
+  /** The generation that the granted claim started from. Null while `holder` is null. */
   readonly from: Generation | null;
   /** Grows with every change; 0 before the first. */
   readonly counter: number;
-  /** Drawn when the service's store was created. */
+  /** A random id, generated when the service's store was created. */
   readonly instance: RandomId;
 }
 
-/** What the host knows of the service's counter: null when it never saw this service. */
+/** The last counter that the host saw from the service. Null if it has never seen this service. */
 export interface SeenCounter {
   readonly instance: RandomId;
   readonly counter: number;
 }
 
 export type QuorumRequest =
-  /** Also the host's confirmation of a service that started anew: it has no claim out on this connection, and states what it may become. */
+  /**
+   * Also confirms a restarted service: the host has no claim outstanding on this connection, and
+   * states the right that it may come to hold.
+   */
   | {
       readonly kind: "watch";
       readonly gen: Generation | null;
@@ -40,7 +46,10 @@ export type QuorumRequest =
       readonly gen: Generation;
       readonly seen: SeenCounter | null;
     }
-  /** An operator booted this host's copy by force as `gen`: nobody else is granted anything any more. Answered by `record`. */
+  /**
+   * An operator force-booted this host's copy as `gen`, so no other host may receive a grant.
+   * Answered by `record`.
+   */
   | { readonly kind: "override"; readonly gen: Generation }
   | { readonly kind: "beat" };
 
@@ -51,8 +60,9 @@ export type QuorumAnswer =
   | { readonly kind: "grant"; readonly record: QuorumRecord }
   | { readonly kind: "refused"; readonly record: QuorumRecord }
   /**
-   * The service grants nothing for this VM now. `forgot`: a host remembers more than it does; until a new registration. `unconfirmed`: it
-   * started anew; until both hosts have watched since, or a new registration.
+   * The service currently grants nothing for this VM. `forgot`: a host has seen newer state than
+   * the service holds; lasts until a new registration. `unconfirmed`: the service restarted; lasts
+   * until both hosts have sent `watch`, or until a new registration.
    */
   | {
       readonly kind: "behind";

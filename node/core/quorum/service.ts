@@ -1,11 +1,13 @@
 /**
- * The quorum service: one record per VM, changed by compare-and-set only (P12, P13), or by an operator's word. Rules that keep it from
- * granting twice:
+ * The quorum service: one record per VM, changed only by compare-and-set (P12, P13) or by an
+ * operator's override. These rules prevent a double grant:
  *
- * - Nothing that depends on a change is answered before the change is durable. One change is on its way to the store at a time;
- *   every request behind it waits, in order, so that no answer shows a record that a crash could take back.
- * - A host that remembers a higher counter proves that the store was set back. The VM gets no grant until the pair registers anew.
- * - With `confirmAfterRestart` a start is taken for such a proof until both hosts, who would know better, have said what they are.
+ * - A change is durable before any reply that depends on it. One change is persisted at a time and
+ *   later requests queue in order, so no reply shows a record that a crash could undo.
+ * - A host that has seen a higher counter proves that the store was rolled back. The VM gets no
+ *   grant until the pair registers again.
+ * - With `confirmAfterRestart`, every start counts as a possible rollback until both hosts have
+ *   reported their state.
  */
 import type { Generation, HostId, RandomId, ServiceId, VmId } from "../identity.ts";
 import { sameGeneration } from "../identity.ts";
@@ -21,19 +23,23 @@ import type {
 export interface QuorumConfig {
   readonly cluster: string;
   readonly service: ServiceId;
-  /** Of the store; every record in it carries the same. */
+  /** The store's id. Every record in the store carries it. */
   readonly instance: RandomId;
   /** What the store holds, one per VM. */
   readonly records: readonly QuorumRecord[];
   /**
-   * Grants nothing for a VM until both hosts confirmed since this start, or the pair registered. Closes the hole of a store that was set
-   * back while no host in reach could tell; the price: when all three restart and one host stays dead, nothing runs.
+   * After a start, grants nothing for a VM until both hosts have confirmed or the pair has
+   * registered. This covers a store rollback that no reachable host could detect. The cost: if all
+   * three restart and one host stays down, the VM does not run.
    */
   readonly confirmAfterRestart: boolean;
 }
 
 export type QuorumEvent =
-  /** `conn` is new for every connection of this process. `vm` when the transport knows it; else the first frame tells. */
+  /**
+   * `conn` is unique within this process. `vm` is set if the transport knows it; otherwise it comes
+   * from the first frame.
+   */
   | {
       readonly kind: "connected";
       readonly conn: number;
@@ -46,13 +52,13 @@ export type QuorumEvent =
       readonly conn: number;
       readonly frame: QuorumFrame<QuorumRequest>;
     }
-  /** The records of the `persist` with this token are durable. A store that fails ends the process instead. */
+  /** The `persist` with this token is durable. A store failure ends the process instead. */
   | { readonly kind: "persisted"; readonly token: number };
 
 export type QuorumEffect =
   /** Best effort: dropped when the connection is gone. */
   | { readonly kind: "send"; readonly conn: number; readonly frame: QuorumFrame<QuorumAnswer> }
-  /** Replaces the whole store, durably; at most one is under way. */
+  /** Durably replaces the whole store. At most one is in progress. */
   | { readonly kind: "persist"; readonly token: number; readonly records: readonly QuorumRecord[] }
   | { readonly kind: "note"; readonly what: QuorumNote; readonly fields: NoteFields };
 
@@ -63,7 +69,10 @@ export interface QuorumService {
   step(event: QuorumEvent): readonly QuorumEffect[];
 }
 
-/** Requests that wait behind a store. A host has a handful out; beyond this the store hangs, and hosts repeat what is dropped. */
+/**
+ * Limit on requests queued behind a store write. A host has only a few outstanding, so a longer
+ * queue means that the store has hung. Hosts retry dropped requests.
+ */
 const QUEUE_MAX = 1_024;
 
 interface Asked {
@@ -81,7 +90,7 @@ interface Change {
 interface State {
   readonly config: QuorumConfig;
   readonly records: Map<VmId, QuorumRecord>;
-  /** VMs whose record was contradicted, with the highest counter that a host remembered. */
+  /** VMs whose record a host contradicted, with the highest counter that a host reported. */
   readonly forgotten: Map<VmId, number>;
   /** By VM: hosts that confirmed since this start. */
   readonly confirmed: Map<VmId, Set<HostId>>;
@@ -121,7 +130,8 @@ function step(state: State, event: QuorumEvent): readonly QuorumEffect[] {
     }
     case "closed":
       state.connections.delete(event.conn);
-      // A claim dies with its connection (P10): its host counts on that once it saw the connection close.
+      // A claim is cancelled when its connection closes (P10). The host relies on that once it has
+      // seen the close.
       state.queue = state.queue.filter(({ conn }) => conn !== event.conn);
       return [];
     case "frame":
@@ -148,7 +158,7 @@ function admit(state: State, asked: Asked): void {
   state.queue = [...state.queue, asked];
 }
 
-/** Answers what waits, up to the next change. */
+/** Answers queued requests until one needs a store write. */
 function drain(state: State): readonly QuorumEffect[] {
   const effects: QuorumEffect[] = [];
   while (state.change === null) {
@@ -183,8 +193,9 @@ function answer(state: State, asked: Asked): readonly QuorumEffect[] {
 }
 
 /**
- * Not every word counts. A host whose disk says nothing knows nothing; one that remembers another store, or more than this one holds, or
- * is alone by a grant that is not on record here, contradicts.
+ * Counts a `watch` as a confirmation, unless the host has no trusted state or contradicts the
+ * record. It contradicts if it has seen another store or a higher counter, or is standalone under a
+ * grant that is not recorded here.
  */
 function noteConfirmation(
   state: State,
@@ -255,7 +266,10 @@ function claim(
   return [send(asked, { kind: "refused", record }), note(state, asked, "refused", record)];
 }
 
-/** The operator's word counts before every record: nothing that the other host could claim from is registered any more. */
+/**
+ * An operator's override wins over any record. It unregisters every generation that the other host
+ * could claim from.
+ */
 function override(state: State, asked: Asked, gen: Generation): readonly QuorumEffect[] {
   const { vm, host } = asked.frame;
   const record = recordOf(state, vm);
@@ -265,12 +279,18 @@ function override(state: State, asked: Asked, gen: Generation): readonly QuorumE
   return [change(state, asked, "record", { ...record, gen, holder: host, from: gen, counter })];
 }
 
-/** Above every counter that a host remembers: else its next watch would contradict the new record too. */
+/**
+ * Must exceed every counter that a host has seen, or its next `watch` would contradict the new
+ * record too.
+ */
 function nextCounter({ forgotten }: State, { vm, counter }: QuorumRecord): number {
   return Math.max(counter, forgotten.get(vm) ?? 0) + 1;
 }
 
-/** Another instance proves nothing here: its counters are not this store's. Only the claim that carries it is turned away. */
+/**
+ * Detects a rollback. Another instance's counters are not comparable and prove nothing, so only the
+ * claim that carries them is rejected.
+ */
 function compareCounters(
   state: State,
   asked: Asked,
@@ -316,7 +336,10 @@ function commit(state: State, token: number): readonly QuorumEffect[] {
   ];
 }
 
-/** To everybody else, also to a newer connection of the host that asked: it may have lost the one that the answer goes to. */
+/**
+ * Pushes the record to all other connections for the VM. That includes the requester's newer ones,
+ * since it may have lost the connection that carries the answer.
+ */
 function pushes(state: State, asked: Asked, record: QuorumRecord): readonly QuorumEffect[] {
   const { cluster } = state.config;
   return [...state.connections].flatMap(([conn, { host, vms }]): readonly QuorumEffect[] => {
