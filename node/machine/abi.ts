@@ -1,9 +1,11 @@
-/** The border between machine and guest, version 1; docs/reference/guest-abi.md is its description for authors of guests. */
+/** The guest ABI, version 1. docs/reference/guest-abi.md describes it for guest authors. */
 import { GuestRefused } from "./guest-refused.ts";
 
 export const ABI_VERSION = 1;
 
-/** All that a guest can reach. Whatever is not here would be an input that is in no entry. */
+/**
+ * Everything that a guest may import. Any other import would be an input that is not in the log.
+ */
 export const IMPORTS = {
   faultline: [
     "block_read",
@@ -42,7 +44,7 @@ export type GuestExports = Readonly<
 >;
 
 /**
- * Compiles a guest and checks what it asks for and what it offers; nothing of it runs yet.
+ * Compiles a guest and checks its imports and exports, without running it.
  *
  * @throws GuestRefused GUEST_NOT_WASM, GUEST_IMPORT, GUEST_EXPORT or GUEST_MEMORY
  */

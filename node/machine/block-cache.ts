@@ -1,4 +1,4 @@
-/** What the machine's volumes hold, as machine state: it starts with the blocks given at boot, and every write goes to it. */
+/** The contents of the volumes, held as machine state: the boot blocks plus every later write. */
 import type { VolumeId } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
 import type { BootBlock, VolumeShape } from "../core/machine/entry.ts";
@@ -17,28 +17,28 @@ export interface BlockCache {
   read(at: BlockAddress, target: Uint8Array): void;
   /** @throws GuestFault when there is no such block */
   write(at: BlockAddress, source: Uint8Array): void;
-  /** Size of a volume; 0 for one that does not exist. Unit: blocks. */
+  /** A volume's size in blocks, or 0 if it does not exist. */
   count(volume: VolumeId): number;
   /**
-   * Begins a copy of all blocks ever written, as they stand now, in order of their places. Each is to be read before the next one is asked for.
-   * Writes go on meanwhile, and save what they would take from the copy. Ends a copy that was begun before.
+   * Starts a copy-on-write snapshot of all written blocks, in address order, and ends any earlier
+   * one. Consume each block before requesting the next.
    */
   copy(): Iterable<BootBlock>;
-  /** All blocks ever written, in the same order; not to be written meanwhile. */
+  /** All written blocks, in the same order. Do not write while iterating. */
   blocks(): Iterable<BootBlock>;
 }
 
 interface Volume {
-  /** Place of its first block among those of all volumes. */
+  /** Index of its first block across all volumes. */
   readonly from: number;
   /** One entry per block; undefined: never written, reads as zeros. */
   readonly blocks: (Uint8Array | undefined)[];
 }
 
 interface CopyInWork {
-  /** Blocks before this place have been read. */
+  /** Blocks below this index have been read. */
   at: number;
-  /** What was written since the copy began, as it stood then, by place. */
+  /** The original contents of blocks overwritten since the snapshot began, by index. */
   readonly old: Map<number, Uint8Array | undefined>;
 }
 
@@ -55,7 +55,7 @@ export function createBlockCache(
     throw new GuestFault(`there is no block ${lba} in volume ${id}`);
   }
 
-  /** True: the bytes belong to the copy from now on. */
+  /** Returns true if the snapshot took ownership of the cached bytes. */
   function isSaved(place: number, cached: Uint8Array | undefined): boolean {
     if (copy === null || place < copy.at || copy.old.has(place)) return false;
     copy.old.set(place, cached);

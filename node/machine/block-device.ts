@@ -1,6 +1,7 @@
 /**
- * The machine's volumes. Reads are answered from a cache that is machine state, and every write goes to it and to the host. So no completion of a disk operation is an input of the guest, and a guest may read like a
- * blocking program in every bed.
+ * The machine's volumes. Reads come from a cache that is machine state, and writes go to both the
+ * cache and the host. Disk completions are therefore never guest input, and a guest can use
+ * blocking reads in every bed.
  */
 import { sumOfBlock } from "../core/block-sum.ts";
 import type { VolumeId } from "../core/identity.ts";
@@ -13,7 +14,7 @@ export interface BlockDevice extends Pick<BlockCache, "peek"> {
   read(at: BlockAddress, target: Uint8Array): void;
   /** @throws GuestFault when there is no such block */
   write(at: BlockAddress, data: Uint8Array, cause: number): void;
-  /** Size of a volume; 0 for one that does not exist. Unit: blocks. */
+  /** A volume's size in blocks, or 0 if it does not exist. */
   count(volume: VolumeId): number;
   flush(): void;
   /** Flushes since the boot. */
@@ -21,14 +22,14 @@ export interface BlockDevice extends Pick<BlockCache, "peek"> {
   /** Writes since the last call of `take`, in order. */
   pending(): number;
   take(): readonly GuestWrite[];
-  /** Takes back writes and flushes that the host has not been given: the entry that made them trapped. */
+  /** Rolls back the writes and flushes of an entry that trapped, before the host receives them. */
   rewind(to: { readonly pending: number; readonly flushes: number }): void;
   registers(): BlockRegisters;
-  /** Adds flushes, and the writes behind the first `pending`. */
+  /** Adds the flush count, and the writes after the first `pending`, to the chain. */
   sumUp(pending: number, into: Chain): void;
   /** As `BlockCache.copy`. */
   copy(): Iterable<BootBlock>;
-  /** Feeds the device's whole state, in an order that depends on nothing but it. */
+  /** Feeds the device's whole state to `update`, in a deterministic order. */
   digest(update: (part: Uint8Array | string) => void): void;
 }
 

@@ -1,12 +1,13 @@
 /**
- * A running sum over what entries made. It loses nothing of a difference that came in: each step maps different states to different
- * states. Two lanes of 32 bits, since a whole number of JavaScript has 53.
+ * A running checksum over the effects of entries. Each step is injective on the state, so equal
+ * input never cancels an earlier difference. It uses two 32-bit lanes, since a JavaScript integer
+ * has only 53 bits.
  */
 import { crc32 } from "node:zlib";
 
-/** A sum is reported after each entry whose number this divides. */
+/** A checksum is reported after each entry whose number is a multiple of this. */
 export const CHAIN_EVERY = 64;
-/** Shorter pieces are mixed in line: the call of `crc32` alone takes longer. */
+/** Input up to this length is mixed inline, which is faster than calling `crc32`. */
 const INLINE_MAX = 64;
 const LOW_SUM_BITS = 2 ** 32;
 const HIGH_SUM_MASK = 0x1f_ffff;

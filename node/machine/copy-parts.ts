@@ -1,6 +1,7 @@
 /**
- * The copy of a machine as one stream of bytes, cut into parts that a host can send one at a time: registers and sessions, what the sessions
- * keep, the blocks of the volumes, the memory. Blocks come before the memory, since the running machine pays for them until they are read.
+ * Serializes a machine snapshot as one byte stream, split into parts that a host sends one at a
+ * time. The order is registers and sessions, unacknowledged output, volume blocks, memory. Blocks
+ * precede memory because the running machine pays for copy-on-write until they are read.
  */
 import type { ClientSession } from "../core/client-session/session.ts";
 import { invariant } from "../core/invariant.ts";
@@ -13,12 +14,11 @@ import { PAGE_BYTES } from "./guest-memory.ts";
 import type { NicCopy } from "./nic.ts";
 import type { WallState } from "./wall-clock.ts";
 
-/** Unit: bytes. */
 const PART_BYTES = 256 * 1024;
-/** Before each block stand its volume and address; this volume ends the blocks. */
+/** Each block is preceded by its volume and address. This volume id marks the end of the blocks. */
 const NO_VOLUME = 0xffff_ffff;
 
-/** What a machine holds beside memory, blocks and sessions. */
+/** Machine state other than memory, blocks and sessions. */
 export interface Registers {
   readonly exec: number;
   readonly time: number;
@@ -33,12 +33,12 @@ export interface Registers {
 export interface MachineCopy {
   readonly registers: Registers;
   readonly nic: NicCopy;
-  /** Each is read before the next one is asked for. */
+  /** Consume each block before requesting the next. */
   readonly blocks: Iterable<BootBlock>;
   readonly memory: Uint8Array;
 }
 
-/** The first piece of the stream: all that is no bytes. */
+/** The stream's JSON header: everything except raw bytes. */
 interface Head {
   readonly registers: Registers;
   readonly sessions: readonly (Omit<ClientSession, "kept"> & {
@@ -96,7 +96,7 @@ export interface CopySource {
   readonly registers: Registers;
   readonly nic: NicCopy;
   readonly blocks: readonly BootBlock[];
-  /** Overwrites all of a memory; to be called once. */
+  /** Overwrites the whole memory. Call it only once. */
   fillMemory(memory: Uint8Array): void;
 }
 
@@ -105,7 +105,7 @@ export function readParts(parts: readonly Uint8Array[]): CopySource {
   const fill = createFiller(parts);
   const word = (): number => new DataView(fill(new Uint8Array(4)).buffer).getUint32(0, true);
   const text = Buffer.from(fill(new Uint8Array(word())));
-  // The other half of this module wrote exactly this.
+  // The cast is safe: `piecesOf` wrote exactly this.
   const { registers, sessions, dropped } = JSON.parse(text.toString()) as Head;
   const nic: NicCopy = {
     sessions: sessions.map((session) => ({
@@ -128,7 +128,7 @@ export function readParts(parts: readonly Uint8Array[]): CopySource {
       const flag = new Uint8Array(1);
       for (const page of pagesOf(memory)) {
         if (fill(flag)[0] === 1) fill(page);
-        // A module's own data may lie where the copied machine had cleared it.
+        // The module's data segments may have filled a page that is zero in the snapshot.
         else if (!isZero(page)) page.fill(0);
       }
     },

@@ -1,6 +1,6 @@
 /**
- * The machine's random bytes: the generator sfc32 (Chris Doty-Humphrey, PractRand). Its state is device state and comes from the
- * entries alone, so equal entries draw equal bytes. Not for secrets.
+ * The machine's random generator, sfc32 (Chris Doty-Humphrey, PractRand). Its state is device state
+ * and derives only from entries, so equal entries give equal bytes. Not for secrets.
  */
 import { invariant } from "../core/invariant.ts";
 

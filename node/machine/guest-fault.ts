@@ -1,4 +1,6 @@
-/** The guest asked for something that cannot be: thrown through it by an import, and its machine is dead. */
+/**
+ * An invalid request from the guest. An import throws it through the guest, killing the machine.
+ */
 export class GuestFault extends Error {
   override readonly name = "GuestFault";
 }

@@ -1,4 +1,4 @@
-/** What the guest can call: each import checks the guest's numbers, then acts on a device. */
+/** The guest's imports. Each validates its arguments, then acts on a device. */
 import type { MachineResult } from "../core/machine/entry.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
 import type { IMPORTS } from "./abi.ts";
@@ -16,19 +16,19 @@ export interface Devices {
   readonly wall: WallClock;
   /** Highest entry executed. */
   exec: number;
-  /** Entry in execution; 0: none. */
+  /** The entry being executed, or 0. */
   cause: number;
-  /** Time of the entry executed last or in execution. Unit: microseconds. */
+  /** Virtual time of the current or last entry, in microseconds. */
   time: number;
-  /** Unit: microseconds. */
+  /** In microseconds of virtual time. */
   timerAt: number | null;
-  /** Set for ever by the entry that the guest trapped in. */
+  /** Set permanently when the guest traps. */
   trap: MachineResult["trap"];
-  /** The guest's last console line; evidence for a trap, no state: nothing reads it back. */
+  /** The guest's last console line, used only in trap messages. It is not machine state. */
   console: string;
 }
 
-/** Longest part of a console line that is kept. Unit: bytes. */
+/** Console lines are truncated to this length. */
 const CONSOLE_BYTES_MAX = 200;
 
 type Names<Module extends keyof typeof IMPORTS> = (typeof IMPORTS)[Module][number];
@@ -39,7 +39,10 @@ export function guestImports(
 ): Readonly<Record<string, Readonly<Record<string, unknown>>>> {
   const { blocks, nic, entropy } = devices;
 
-  /** A module's start function must not act: it runs in no entry, so nothing orders what it does. */
+  /**
+   * A module's start function must have no side effects: it runs outside any entry, so the log
+   * would not order them.
+   */
   function stamp(): { readonly cause: number; readonly barrier: number } {
     if (devices.cause === 0) throw new GuestFault("the guest calls an import outside an entry");
     return { cause: devices.cause, barrier: blocks.flushes() };

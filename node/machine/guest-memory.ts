@@ -1,6 +1,6 @@
 import { GuestFault } from "./guest-fault.ts";
 
-/** A page of WebAssembly. */
+/** The WebAssembly page size. */
 export const PAGE_BYTES = 64 * 1024;
 
 export interface GuestMemory {
@@ -15,7 +15,10 @@ export interface GuestMemory {
   range(pointer: number, length: number): Uint8Array;
 }
 
-/** Memory that cannot grow: its size is part of the machine's specification, not of what the guest does. */
+/**
+ * Creates fixed-size memory. The machine's specification sets the size, and the guest cannot grow
+ * it.
+ */
 export function createGuestMemory(pages: number): GuestMemory {
   const memory = new WebAssembly.Memory({ initial: pages, maximum: pages });
   let view = new Uint8Array(memory.buffer);

@@ -5,7 +5,7 @@ export type GuestRefusedCode =
   | "GUEST_MEMORY"
   | "GUEST_ABI_VERSION";
 
-/** A program that cannot be a guest, found before it ran. */
+/** A module that is not a valid guest, detected before it runs. */
 export class GuestRefused extends Error {
   override readonly name = "GuestRefused";
   readonly code: GuestRefusedCode;

@@ -1,6 +1,7 @@
 /**
- * A virtual machine: a WebAssembly instance whose linear memory is its RAM, and its devices. Nothing reaches the guest but entries
- * and what devices compute from them, so equal boot blocks and equal entries give equal results and equal memory.
+ * A virtual machine: a WebAssembly instance, whose linear memory is its RAM, and its devices. The
+ * guest sees only entries and what devices compute from them, so equal boot blocks and equal
+ * entries give equal results and memory.
  */
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
@@ -42,7 +43,7 @@ export function createMachineFactory(wasm: Uint8Array, spec: MachineSpec): Machi
     restore(bytes) {
       const copy = readParts(bytes);
       const parts = build(module, spec, copy);
-      // Not before: with the instance came the module's own data.
+      // Only after instantiation, which writes the module's data segments.
       copy.fillMemory(parts.memory.all());
       return { machine: machineOf(parts), state: stateOf(parts.devices) };
     },
@@ -66,7 +67,7 @@ const BLANK: DeviceState = {
   blocks: [],
 };
 
-/** Reserved at a time. */
+/** Bytes pre-faulted per call of `reserve`. */
 const RESERVE_BYTES = 256 * 1024;
 
 interface Parts {
@@ -79,7 +80,10 @@ interface Parts {
   readonly isEachSummed: boolean;
 }
 
-/** @throws GuestRefused when the guest's memory does not fit the specification or its ABI version is another */
+/**
+ * @throws GuestRefused when the guest's memory does not fit the specification, or its ABI version
+ *   differs
+ */
 function build(module: WebAssembly.Module, spec: MachineSpec, state: DeviceState): Parts {
   const { exec, time, timerAt, trap, entropy, wall, chain, blocks } = state.registers;
   const memory = createGuestMemory(spec.memoryPages);
@@ -110,7 +114,7 @@ function build(module: WebAssembly.Module, spec: MachineSpec, state: DeviceState
 function machineOf(parts: Parts): Machine {
   const { devices, memory, outbox, chain, isEachSummed } = parts;
   const { blocks, nic, entropy, wall } = devices;
-  /** Kept from copy to copy. */
+  /** Reused between snapshots. */
   let memoryCopy: Uint8Array | null = null;
   let reserved = 0;
   let nextPart = (): Uint8Array | null => null;
@@ -145,7 +149,7 @@ function machineOf(parts: Parts): Machine {
     reserve() {
       const whole = memory.all();
       memoryCopy ??= new Uint8Array(whole.length);
-      // Both sides are touched: the guest may not have used its memory yet.
+      // Touches both source and target, since the guest may not have used its memory yet.
       const slice = whole.subarray(reserved, reserved + RESERVE_BYTES);
       if (slice.length > 0) memoryCopy.set(slice, reserved);
       reserved += slice.length;
@@ -219,7 +223,7 @@ function instantiate(
   });
 }
 
-/** An entry takes effect whole or, when the guest traps in it, not at all as far as the host sees. */
+/** Executes one entry atomically: if the guest traps, the host sees none of its effects. */
 function execute(entry: Entry, parts: Parts): MachineResult["trap"] {
   const { devices, outbox } = parts;
   invariant(entry.i === devices.exec + 1, "entries have no gap");
@@ -246,7 +250,7 @@ function execute(entry: Entry, parts: Parts): MachineResult["trap"] {
   }
 }
 
-/** Everything that an entry changed outside memory, and that another machine must have changed in the same way. */
+/** Adds an entry's effects outside memory to the chain. A replica must produce the same ones. */
 function sumUp(
   before: { readonly outbox: OutboxMark; readonly pending: number },
   { devices, outbox, chain }: Parts,
@@ -292,7 +296,7 @@ function perform(entry: Entry, parts: Parts): void {
       parts.site.serve(entry.request);
       return;
     case "digest":
-      // It is summed when the entry is over.
+      // `run` checksums the pages after the entry completes.
       return;
     case "tick":
       if (devices.timerAt === null || devices.timerAt > entry.t) return;
@@ -306,7 +310,7 @@ function perform(entry: Entry, parts: Parts): void {
   for (const session of nic.takeDropped()) guest.session_reset(session);
 }
 
-/** Gives the guest what is new of a segment, in pieces that fit its buffer. */
+/** Passes a segment's new bytes to the guest, in pieces that fit its buffer. */
 function feed(segment: Segment, { devices, guest, memory }: Parts): void {
   const fresh = devices.nic.receive(segment);
   for (let from = 0; from < fresh.length; ) {
@@ -319,7 +323,7 @@ function feed(segment: Segment, { devices, guest, memory }: Parts): void {
   }
 }
 
-/** A stack overflow is a plain RangeError; what an import throws on the guest's account is a GuestFault. */
+/** A stack overflow is a plain RangeError. An import throws GuestFault for an invalid request. */
 const isGuestFailure = (error: unknown): error is Error =>
   error instanceof WebAssembly.RuntimeError ||
   error instanceof RangeError ||

@@ -13,30 +13,33 @@ import type { MachineOutput, Position, Segment, SessionId } from "../core/machin
 import { joined, type Outbox, type OutputStamp } from "./outbox.ts";
 
 /**
- * Bytes that one session keeps for a client that does not take them. Beyond it the machine resets the session: a client that
- * never reads must not take the host's memory.
+ * Limit on a session's unacknowledged output. Above it the machine resets the session, so that a
+ * client that never reads cannot exhaust the host's memory.
  */
 const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface Nic {
   /** Accepts a session; false when it exists. */
   open(session: SessionId, stamp: OutputStamp): boolean;
-  /** What the guest has not seen of a segment; empty when nothing is new or there is no such session. */
+  /** Returns a segment's new bytes. Empty if there are none or the session does not exist. */
   receive(segment: Segment): Uint8Array;
-  /** The client's fin; false when it was known or there is no such session. */
+  /** Handles the client's FIN. Returns false for a duplicate or an unknown session. */
   receiveFin(session: SessionId): boolean;
   /** The client's reset; false when there is no such session. */
   receiveReset(session: SessionId): boolean;
   sentThrough(session: SessionId, position: Position): void;
-  /** The guest's wishes; each does nothing for a session that is gone, or finished by the guest. `bytes` are copied. */
+  /**
+   * Guest calls. All ignore an unknown session, and `send` and `close` also ignore one that the
+   * guest has closed. `bytes` is copied.
+   */
   send(session: SessionId, bytes: Uint8Array, stamp: OutputStamp): void;
   close(session: SessionId, stamp: OutputStamp): void;
   reset(session: SessionId, stamp: OutputStamp): void;
-  /** Sessions that the machine itself has reset since the last call, for the guest to hear of. */
+  /** Sessions that the machine itself reset since the last call. The guest must be notified. */
   takeDropped(): readonly SessionId[];
-  /** All of the device as it stands; whatever it does later changes nothing of this. */
+  /** A snapshot of the device, unaffected by later changes. */
   copy(): NicCopy;
-  /** Feeds the device's whole state, in an order that depends on nothing but it. */
+  /** Feeds the device's whole state to `update`, in a deterministic order. */
   digest(update: (part: Uint8Array | string) => void): void;
 }
 
@@ -125,7 +128,7 @@ export function createNic(outbox: Outbox, from: NicCopy): Nic {
   };
 }
 
-/** What was sent and is not reported taken, by session in order of position. */
+/** Unacknowledged output, by session in position order. */
 export function untaken(
   sessions: readonly ClientSession[],
   stamp: OutputStamp,

@@ -1,6 +1,6 @@
 /**
- * What a machine gives to its host at the end of a run. A send that follows another one of the same session, entry and barrier
- * extends its output, so a host frames few long outputs instead of many short ones.
+ * Collects a run's output for the host. Consecutive sends with the same session, entry and barrier
+ * are coalesced, so that the host sends fewer, larger frames.
  */
 import type {
   MachineOutput,
@@ -25,12 +25,12 @@ export interface Outbox {
   /** `bytes` are not to be changed afterwards. */
   putData(output: Omit<MachineOutput, "what">): void;
   received(mark: ReceiveMark): void;
-  /** The device knows the session no more. */
+  /** Records that the session was removed from the device. */
   ended(session: SessionId): void;
   mark(): OutboxMark;
-  /** Takes back what came after the mark. */
+  /** Discards outputs and receive marks added after the mark. */
   rewind(to: OutboxMark): void;
-  /** Adds what came after the mark. */
+  /** Adds outputs and receive marks after the mark to the chain. */
   sumUp(from: OutboxMark, into: Chain): void;
   take(): Pick<MachineResult, "outputs" | "receives" | "ended">;
 }
@@ -104,7 +104,7 @@ function finished({ head, parts }: OutputInProgress): MachineOutput {
   return { session, position, what, bytes: joined(parts), cause, barrier };
 }
 
-/** A copy of all parts, one behind the other. */
+/** Concatenates the parts into a new buffer. */
 export function joined(parts: readonly Uint8Array[]): Uint8Array {
   const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;

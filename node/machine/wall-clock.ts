@@ -1,20 +1,24 @@
 /**
- * The machine's wall clock: virtual time, and an offset that hosts tell it. It follows the first one at once, and later ones by changing its pace a little, so that it
- * never steps back, whoever tells it what. Whole numbers alone: two machines agree to the microsecond.
+ * The machine's wall clock: virtual time plus an offset that hosts set. The first offset applies at
+ * once. Later ones are slewed, so the clock never steps back. It uses only integers, so two
+ * machines agree to the microsecond.
  */
 
-/** 500 ppm, the most by which NTP changes the pace of a clock (RFC 5905, MAXFREQ): programs live with that. Unit: microseconds of virtual time for one of correction. */
+/**
+ * Microseconds of virtual time per microsecond of correction. This is 500 ppm, NTP's maximum slew
+ * rate (RFC 5905, MAXFREQ), which programs already tolerate.
+ */
 const PACE = 2_000;
 
 export interface WallClock {
-  /** @param at virtual time; unit: microseconds, as of all numbers here */
+  /** @param at virtual time. All values here are in microseconds. */
   tell(offset: number, at: number): void;
-  /** Microseconds since 1970; 0 before a host has told any. */
+  /** Microseconds since 1970, or 0 until a host has set an offset. */
   read(at: number): number;
   state(): WallState | null;
 }
 
-/** The offset as it was when the last one was told, the one that was told, and the virtual time of that. */
+/** The current slew: its starting offset, its target offset, and the virtual time when it began. */
 export type WallState = readonly [from: number, to: number, at: number];
 
 export function createWallClock(restored: WallState | null): WallClock {

@@ -1,4 +1,7 @@
-/** The part of the WebAssembly interface that the machine uses. The library "dom" would bring it, and a browser's globals too. */
+/**
+ * The part of the WebAssembly API that the machine uses. TypeScript's "dom" library declares it
+ * too, but would add the browser globals.
+ */
 declare namespace WebAssembly {
   interface ImportDescriptor {
     readonly module: string;
@@ -15,7 +18,7 @@ declare namespace WebAssembly {
     static exports(module: Module): ExportDescriptor[];
   }
   class Memory {
-    /** Unit: pages of 64 KiB. */
+    /** Limits are in pages of 64 KiB. */
     constructor(limits: { readonly initial: number; readonly maximum: number });
     readonly buffer: ArrayBuffer;
   }

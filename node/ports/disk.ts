@@ -1,32 +1,34 @@
 import type { DiskFault as InjectedFault } from "../core/faults/hardware.ts";
 
 /**
- * A host's disk below the format: bytes at offsets, behind a volatile write cache. What was written since the last flush that ended is lost
- * when the process is killed, in any subset and order of its 512-byte sectors; a sector is never torn.
+ * A host's raw disk: bytes at offsets, behind a volatile write cache. If the process is killed, any
+ * subset of the 512-byte sectors written since the last completed flush may be lost, regardless of
+ * write order. A sector is never torn.
  */
 export interface RawDisk {
   /**
-   * Bytes from the start to the end of the last byte ever written, the cache included, perhaps rounded up to a sector; 0: nothing was
-   * ever written.
+   * The end offset of the furthest write, including cached ones, possibly rounded up to a sector. 0
+   * if nothing was ever written.
    */
   readonly size: number;
   /**
-   * Sees every write given before, flushed or not. Beyond `size` it reads zeros. The result belongs to the caller.
+   * Reflects every earlier write, flushed or not, and reads zeros beyond `size`. The caller owns
+   * the result.
    *
    * @throws Error with a `code` (`EIO`, …) when the bytes cannot be read
    */
   read(offset: number, length: number): Uint8Array;
   /**
-   * Never fails: what goes wrong is reported by the flushes from then on.
+   * Never throws. Later flushes report any error.
    *
-   * @param isGiven nobody changes `bytes` any more, so the disk may keep them; else it takes a copy
+   * @param isGiven true if `bytes` will not change again, so the disk may keep it without a copy
    */
   write(offset: number, bytes: Uint8Array, isGiven?: boolean): void;
   /**
-   * Makes every write given before it durable. Calls end in the order of their beginning; waiting ones share one flush.
+   * Makes every earlier write durable. Calls complete in order, and queued calls share one flush.
    *
-   * @param done later, never inside this call; null: durable, else a code of the failure (`EIO`, `ENOSPC`, …). After the first
-   *   failure every flush fails until `reopen`: nobody knows what the disk holds of what it was given
+   * @param done called asynchronously with null on success, or an error code (`EIO`, `ENOSPC`, …).
+   *   After one failure every flush fails until `reopen`, since the disk's contents are unknown.
    */
   flush(done: (error: string | null) => void): void;
   /**

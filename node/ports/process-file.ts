@@ -1,5 +1,6 @@
 /**
- * The file that a bed writes for each process: every address and name it needs. A process computes no address. JSON, mode 0600.
+ * The file that a bed writes for each process, with every address and name that it needs. A process
+ * never derives an address itself. JSON, mode 0600.
  */
 
 import type { DrConfig } from "../core/dr/contract/messages.ts";
@@ -37,7 +38,7 @@ export interface VmFile {
   readonly guest: string;
   readonly memoryPages: number;
   readonly preferred: HostId;
-  /** `protect` was asked for on this host; null: on none. */
+  /** The host on which `protect` was requested, or null. */
   readonly protect: HostId | null;
   readonly peerLoss: "preferred" | "continue";
   readonly release: "received" | "compared";
@@ -68,20 +69,26 @@ export interface HostFile extends ProcessFileBase {
   readonly role: "host";
   readonly host: HostId;
   readonly diskFile: string;
-  /** Seeds which sectors of the disk's cache reach the file before a flush, so that a killed process leaves what a power failure would. */
+  /**
+   * Seeds the choice of cached sectors that reach the file before a flush, so that killing the
+   * process has the effect of a power failure.
+   */
   readonly destageSeed: number;
   readonly timing: Timing;
   readonly dr?: WanFile | undefined;
   readonly vms: readonly VmFile[];
   readonly hardware?: Hardware | undefined;
-  /** Paths to the peer, in order; `listen` for those the peer dials, `dial` (a proxy's address) for the others. */
+  /**
+   * Paths to the peer, in order. Those that the peer dials have `listen`. The others have `dial`, a
+   * proxy's address.
+   */
   readonly paths: readonly {
     readonly id: PathId;
     readonly role: "alink" | "mgmt";
     readonly peer: HostId;
     readonly listen: Endpoint | null;
     readonly dial: Endpoint | null;
-    /** Own address to dial from; null: any. */
+    /** Local address to dial from, or null for any. */
     readonly from: string | null;
   }[];
   readonly services: readonly { readonly id: ServiceId; readonly dial: Endpoint }[];
@@ -92,7 +99,7 @@ export interface QuorumFile extends ProcessFileBase {
   readonly role: "quorum";
   readonly service: ServiceId;
   readonly storeFile: string;
-  /** After its start it grants nothing until both hosts confirmed, or the pair registered. */
+  /** After a start, grant nothing until both hosts have confirmed or the pair has registered. */
   readonly confirmAfterRestart: boolean;
   readonly listen: Endpoint;
 }
@@ -107,13 +114,13 @@ export interface TrunkFile {
 export interface SwitchFile extends ProcessFileBase {
   readonly role: "switch";
   readonly switch: SwitchId;
-  /** Differs from every other switch's of the cluster; 1 to 15. */
+  /** From 1 to 15, and unique among the cluster's switches. */
   readonly site: SiteNumber;
   /** To the other site's switch; null: there is one site. */
   readonly trunk: TrunkFile | null;
   /** Where hosts connect. */
   readonly listen: Endpoint;
-  /** The VM's own addresses towards clients at this site. */
+  /** The VMs' client-facing addresses at this site. */
   readonly vms: readonly { readonly vm: VmId; readonly client: Endpoint }[];
 }
 

@@ -1,7 +1,7 @@
 /**
- * The machine's side of one client session: how far it received, how far it sent, and the sent bytes that may be asked for again.
- * It is machine state, changed by entries and by the guest alone, so two machines with equal entries hold equal sessions, and a
- * host that takes over can send from any position that the client's side has not taken.
+ * The machine's side of one client session: receive and send positions, and the bytes retained for
+ * retransmission. Only entries and the guest change this state, so equal entries give equal
+ * sessions. A host that takes over can retransmit from any unacknowledged position.
  */
 import { invariant } from "../invariant.ts";
 import type { Position, Segment, SessionId } from "../machine/entry.ts";
@@ -18,19 +18,19 @@ export interface ClientSession {
   nextReceive: Position;
   /** Everything below was sent; acceptance took position 0. */
   nextSend: Position;
-  /** Everything below was taken by the client's side. */
+  /** The client side has acknowledged everything below this position. */
   sentThrough: Position;
-  /** Sent and not reported taken, in order of position, without gaps. */
+  /** Unacknowledged output, in position order and without gaps. */
   readonly kept: SentBytes[];
-  /** Sum of the lengths in `kept`. Unit: bytes. */
+  /** Total bytes in `kept`. */
   keptBytes: number;
-  /** The client said that it sends no more. */
+  /** The client has sent its FIN. */
   isReceiveFinished: boolean;
-  /** The guest said that it sends no more. */
+  /** The guest has sent its FIN. */
   isSendFinished: boolean;
 }
 
-/** A session right after the client's open and the machine's acceptance, which take position 0 of their directions. */
+/** A newly opened session. The open and the accept each take position 0 of their direction. */
 export const openedSession = (id: SessionId): ClientSession => ({
   id,
   nextReceive: 1,
@@ -43,10 +43,10 @@ export const openedSession = (id: SessionId): ClientSession => ({
 });
 
 /**
- * Takes in what of a segment is new: bytes received before are trimmed, and a segment beyond a gap is ignored whole, since the
- * switch still has all that stands before it and will send both again.
+ * Accepts the new part of a segment. Bytes already received are trimmed. A segment after a gap is
+ * ignored, since the switch retains it and the missing bytes, and will retransmit both.
  *
- * @returns the new bytes, a view into the segment; empty when nothing is new
+ * @returns the new bytes as a view into the segment, or empty if there are none
  */
 export function takeIn(session: ClientSession, segment: Segment): Uint8Array {
   if (session.isReceiveFinished || segment.position > session.nextReceive) return NOTHING;
@@ -57,7 +57,7 @@ export function takeIn(session: ClientSession, segment: Segment): Uint8Array {
   return fresh;
 }
 
-/** The client sends no more; takes one position. False when that was known. */
+/** Records the client's FIN, which takes one position. Returns false for a duplicate. */
 export function finishReceiving(session: ClientSession): boolean {
   if (session.isReceiveFinished) return false;
   session.isReceiveFinished = true;
@@ -66,9 +66,9 @@ export function finishReceiving(session: ClientSession): boolean {
 }
 
 /**
- * Gives bytes their positions and keeps them until they are reported taken.
+ * Assigns positions to bytes and retains them until they are acknowledged.
  *
- * @param bytes not to be changed afterwards
+ * @param bytes must not be modified afterwards
  * @returns the position of the first byte
  */
 export function send(session: ClientSession, bytes: Uint8Array): Position {
@@ -80,7 +80,7 @@ export function send(session: ClientSession, bytes: Uint8Array): Position {
   return position;
 }
 
-/** The guest sends no more; takes one position. */
+/** Records the guest's FIN, which takes one position. */
 export function finishSending(session: ClientSession): Position {
   invariant(!session.isSendFinished, "a session is finished once");
   session.isSendFinished = true;
@@ -89,7 +89,7 @@ export function finishSending(session: ClientSession): Position {
   return position;
 }
 
-/** Forgets what the client's side took. A position that moves back or beyond what was sent changes nothing. */
+/** Frees acknowledged bytes. Ignores a position that moves back or exceeds what was sent. */
 export function forgetSent(session: ClientSession, through: Position): void {
   if (through <= session.sentThrough || through > session.nextSend) return;
   session.sentThrough = through;
@@ -107,7 +107,7 @@ export function forgetSent(session: ClientSession, through: Position): void {
   session.keptBytes -= cut;
 }
 
-/** Nothing can be asked of this session any more: both directions ended and the client's side took all, fin included. */
+/** True once both directions are closed and all output, including the FIN, is acknowledged. */
 export const isOver = (session: ClientSession): boolean =>
   session.isReceiveFinished && session.isSendFinished && session.sentThrough === session.nextSend;
 

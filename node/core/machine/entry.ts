@@ -1,27 +1,36 @@
 /**
- * What goes into a virtual machine and what comes out. Both are plain data, so that a machine in a worker thread, one in line in
- * the simulator, and (at Level 3) one on each host are driven alike: equal entries give equal results.
+ * A virtual machine's inputs and outputs. Both are plain data, so a machine is driven the same way
+ * in a worker thread, inline in the simulator, or on both hosts at Level 3. Equal entries give
+ * equal results.
  */
 
 import type { CopyReply, CopyRequest } from "../dr/contract/messages.ts";
 import type { VmBoot, VolumeId } from "../identity.ts";
 import type { Lba } from "../units.ts";
 
-/** Number of a client session, unique in its cluster's life; given by the switch that accepted the client. */
+/**
+ * A client session's number, assigned by the switch that accepted it. Never reused in a cluster.
+ */
 export type SessionId = number;
 
 /**
- * Positions count a session's stream in one direction: open (or acceptance) takes 0, each byte one, fin one.
- * So the first byte has position 1.
+ * An offset in one direction of a session's stream. The open (or accept) is at 0, and each byte and
+ * the FIN take one position. The first byte is therefore at 1.
  */
 export type Position = number;
 
-/** Of the reset of a session that a copied machine knew no more: what came before it is not said any more. */
+/**
+ * The position of a reset for a session that the machine no longer has, as after a restore. The
+ * switch accepts it despite a gap, since the earlier output is not retransmitted.
+ */
 export const LAST_POSITION: Position = Number.MAX_SAFE_INTEGER - 1;
 
 export interface Segment {
   readonly session: SessionId;
-  /** Position of the first byte. Bytes below what the machine already received are trimmed, bytes beyond a gap are ignored. */
+  /**
+   * Position of the first byte. Bytes already received are trimmed, and bytes after a gap are
+   * ignored.
+   */
   readonly position: Position;
   readonly bytes: Uint8Array;
 }
@@ -29,41 +38,53 @@ export interface Segment {
 export type EntryPayload =
   /** First entry of a boot. `seed` is 32 bytes. */
   | { readonly kind: "boot"; readonly vmBoot: VmBoot; readonly seed: Uint8Array }
-  /** What one turn of the host's loop brought, in order; after the last segment the guest's export `settled` runs once. */
+  /**
+   * The input of one host event loop turn, in order. The guest's `settled` export runs once, after
+   * the last segment.
+   */
   | { readonly kind: "input"; readonly segments: readonly Segment[] }
   | {
       readonly kind: "session";
       readonly session: SessionId;
       readonly what: "open" | "fin" | "reset";
     }
-  /** The client side took everything below `position`: the machine may forget those sent bytes. */
+  /** The client side accepted everything below `position`, so the machine may free those bytes. */
   | { readonly kind: "sent-through"; readonly session: SessionId; readonly position: Position }
   | { readonly kind: "tick" }
   /** Reads or changes the volumes for disaster recovery. The guest does not see it. */
   | { readonly kind: "dr"; readonly request: CopyRequest }
-  /** Seeds the random bytes anew, 32 bytes: neither a copy of the machine nor a host that is gone may predict what comes. */
+  /**
+   * Reseeds the random generator with 32 bytes, so that neither a snapshot nor a departed host can
+   * predict its output.
+   */
   | { readonly kind: "seed"; readonly seed: Uint8Array }
   /**
-   * Wall time at virtual time 0, as the host's clock has it. The first one of a boot counts at once; the machine moves towards a later one so slowly that
-   * its wall time never steps back. 0 or more; unit: microseconds since 1970.
+   * Wall time at virtual time 0 by the host's clock, in microseconds since 1970 (0 or more). A
+   * boot's first offset applies at once. The machine slews towards later ones, so its wall time
+   * never steps back.
    */
   | { readonly kind: "wall"; readonly offset: number }
-  /** Sums `count` pages of memory (64 KiB each) from page `first` on, as they are right after this entry; ends at the last page. */
+  /**
+   * Checksums `count` memory pages (64 KiB each) from page `first`, right after this entry. Stops
+   * at the last page.
+   */
   | { readonly kind: "digest"; readonly first: number; readonly count: number };
 
 export type Entry = EntryPayload & {
   /** Number in the log of this boot; 1 is the first, no gaps. */
   readonly i: number;
-  /** Virtual time; never less than the entry before. Unit: microseconds. */
+  /** Virtual time in microseconds. Never less than the previous entry's. */
   readonly t: number;
 };
 
-/** A block that the guest wrote. Numbered from 1 per boot over all volumes, in the order of writing. */
+/**
+ * A block that the guest wrote. Writes are numbered in order from 1 per boot, across all volumes.
+ */
 export interface GuestWrite {
   readonly number: number;
   /** Flushes the guest had issued before this write, + 1. */
   readonly epoch: number;
-  /** Entry in whose execution it was written. */
+  /** The entry that caused the write. */
   readonly cause: number;
   readonly volume: VolumeId;
   readonly lba: Lba;
@@ -85,7 +106,7 @@ export interface MachineOutput {
   readonly barrier: number;
 }
 
-/** Client bytes below `position` are in the machine: the switch may free them. */
+/** The machine has received all client bytes below `position`, so the switch may free them. */
 export interface ReceiveMark {
   readonly session: SessionId;
   readonly position: Position;
@@ -101,23 +122,23 @@ export interface MachineResult {
   readonly outputs: readonly MachineOutput[];
   /** One per session that received bytes, open or fin in this run. */
   readonly receives: readonly ReceiveMark[];
-  /** Sessions that ended in this run, in whatever way: the machine knows them no more. */
+  /** Sessions that ended in this run for any reason and were removed from the machine. */
   readonly ended: readonly SessionId[];
-  /** Virtual time at which the guest wants a tick; null when no timer is armed. Unit: microseconds. */
+  /** Virtual time in microseconds at which the guest's timer fires, or null if none is armed. */
   readonly timerAt: number | null;
   /** Set when the guest trapped: the machine is dead from the entry after `exec` on. */
   readonly trap: { readonly at: number; readonly why: string } | null;
-  /** After each entry whose number is a multiple of 64, and after the last one of the run; ascending. */
+  /** Checksums after every 64th entry and after the run's last entry, ascending. */
   readonly chains: readonly ChainSum[];
-  /** What `digest` entries of the run asked for. */
+  /** The results of the run's `digest` entries. */
   readonly pages: readonly PageSum[];
   /** One for each `dr` entry of the run. */
   readonly replies?: readonly CopyReply[];
 }
 
 /**
- * What the entries up to `i` made of outputs, writes and devices since the boot, as one number below 2^53. Machines with equal entries have equal
- * sums, however the entries were cut into runs.
+ * A running checksum, below 2^53, of all outputs, writes and device state from the boot through
+ * entry `i`. Equal entries give equal checksums, however they were batched into runs.
  */
 export interface ChainSum {
   readonly i: number;
@@ -131,16 +152,19 @@ export interface PageSum {
   readonly sum: number;
 }
 
-/** A machine that was made from a copy of another one, as it stood after entry `exec`. */
+/** The state of a machine restored from a snapshot that was taken after entry `exec`. */
 export interface RestoredMachine {
   readonly exec: number;
-  /** Virtual time of that entry. Unit: microseconds. */
+  /** Virtual time of that entry, in microseconds. */
   readonly time: number;
   /** Number of the last block write; 0: none. */
   readonly lastWrite: number;
   readonly flushes: number;
   readonly timerAt: number | null;
-  /** What was sent and is not reported taken, by session in order of position; `cause` is `exec`, `barrier` is `flushes`. */
+  /**
+   * Unacknowledged output, by session in position order. `cause` is `exec`, and `barrier` is
+   * `flushes`.
+   */
   readonly outputs: readonly MachineOutput[];
   /** One per session. */
   readonly receives: readonly ReceiveMark[];
@@ -158,15 +182,15 @@ export interface VolumeShape {
   readonly blocks: number;
 }
 
-/** What the machines of two hosts need in common to make the same of the same entries. */
+/** What two hosts' machines must share to compute the same results from the same entries. */
 export interface MachineBuild {
   /** SHA-256 of the guest's `.wasm`, hexadecimal. */
   readonly guest: string;
-  /** Version of the border between machine and guest. */
+  /** Version of the guest ABI. */
   readonly abi: number;
   /** Pages of 64 KiB. */
   readonly memoryPages: number;
-  /** What executes the guest, with its version. */
+  /** The WebAssembly engine and its version. */
   readonly engine: string;
   /** Family of processors, as Node names it: `x64`, `arm64`, … */
   readonly processor: string;
@@ -178,6 +202,9 @@ export interface MachineSpec {
   /** Pages of 64 KiB; maximum = initial. */
   readonly memoryPages: number;
   readonly volumes: readonly VolumeShape[];
-  /** Sums of the chain are told after each entry, not only where `MachineResult` says. Default false. */
+  /**
+   * Reports a chain checksum after every entry, instead of as `MachineResult.chains` describes.
+   * Default: false.
+   */
   readonly isEachSummed?: boolean;
 }
