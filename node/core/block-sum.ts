@@ -1,12 +1,15 @@
-/** The sums by which copies are compared: MurmurHash3 (x86, 32 bits, seed 0) over little-endian words. */
+/**
+ * The checksums used to compare copies: MurmurHash3 (x86, 32 bits, seed 0) over little-endian
+ * words.
+ */
 import { BLOCK_SIZE } from "./units.ts";
 
 const WORD_SIZE = 4;
 const aligned = new Uint8Array(BLOCK_SIZE);
 
 /**
- * Of a block's bytes. No CRC: a page that ends with its own CRC-32, as guests like to write them, leaves the CRC-32 of the whole block as it was, whatever the page holds, and two
- * versions of it would count as equal.
+ * A block's checksum. It is not a CRC, because guests often end a page with its own CRC-32. All
+ * such pages have the same CRC-32 overall, so two different versions would compare equal.
  */
 export function sumOfBlock(block: Uint8Array): number {
   const isAligned = block.byteOffset % WORD_SIZE === 0;
@@ -16,7 +19,7 @@ export function sumOfBlock(block: Uint8Array): number {
   return sumOfWords(new Uint32Array(buffer, byteOffset, count), 0, count);
 }
 
-/** Of the words from `first` to before `end`. */
+/** The checksum of the words from `first` up to but excluding `end`. */
 export function sumOfWords(words: Uint32Array, first: number, end: number): number {
   let hash = 0;
   for (let at = first; at < end; at += 1) {

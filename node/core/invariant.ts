@@ -1,4 +1,4 @@
-/** Thrown when a rule that only a bug of ours can break is broken. Never caught to go on. */
+/** Thrown when an invariant fails, which only a Faultline bug can cause. Never recovered from. */
 export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation";
 }
@@ -13,7 +13,7 @@ export function invariant(condition: boolean, rule: string): asserts condition {
   if (!condition) throw new InvariantViolation(rule);
 }
 
-/** Ends a `switch` over a union: a new variant fails to compile, a forged one crashes. */
+/** Exhaustiveness check for a `switch`: a new variant fails to compile, an invalid value throws. */
 export function unreachable(value: never): never {
   throw new InvariantViolation(`no such variant: ${JSON.stringify(value)}`);
 }

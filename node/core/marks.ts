@@ -1,5 +1,6 @@
 /**
- * Rare branches of the core, by name. A driver counts them: what a campaign of random runs never reached, it has not tested.
+ * The core's coverage points: rare branches, by name. Drivers count them to show what a campaign of
+ * random runs has not tested.
  */
 export const HOST_MARKS = [
   "alone-by-policy",

@@ -3,40 +3,45 @@ import type { Milliseconds } from "./units.ts";
 
 /** The pair's timeouts (docs/protocol/timeouts.md), on each host's own monotonic clock. */
 export interface Timing {
-  /** Period of beats on every path. */
+  /** Heartbeat interval on every path. */
   readonly beat: Milliseconds;
-  /** How long a confirmed beat lets the runner take in input, from the beat's sending. */
+  /** How long the active host may accept input, from sending a heartbeat that was acknowledged. */
   readonly lease: Milliseconds;
   /** Bound of each clock's rate error; 0.01 is one percent. */
   readonly rateBound: number;
-  /** How long a host that confirmed a beat neither boots nor takes in input. */
+  /** How long a host that acknowledged a heartbeat neither boots the VM nor accepts input. */
   readonly claimWait: Milliseconds;
   /** Silence on every path after which the peer is suspected. */
   readonly silence: Milliseconds;
   readonly tick: Milliseconds;
-  /** A tick that comes later than this adds nothing to silence. */
+  /** A longer gap between ticks does not count as silence. */
   readonly lateTick: Milliseconds;
-  /** A protocol step unanswered for so long closes the session. */
+  /** The session closes if a protocol step gets no reply for this long. */
   readonly stepTimeout: Milliseconds;
   readonly quorumBeat: Milliseconds;
-  /** A service not heard for so long is lost. */
+  /** A quorum service that is silent for this long is declared lost. */
   readonly quorumLost: Milliseconds;
   readonly claimRetry: Milliseconds;
   readonly diskStall: Milliseconds;
   readonly redial: Milliseconds;
   readonly rejoin: Milliseconds;
   readonly quorumBack: Milliseconds;
-  /** An intent bit stays set so long after its last write, so that a warm extent costs one flush. */
+  /**
+   * How long an intent bit stays set after its last write, so that a warm extent costs only one
+   * flush.
+   */
   readonly intentWarm: Milliseconds;
 }
 
-/** Round trips that a preset is made for: p99 between the hosts, and to the quorum service. Unit: milliseconds. */
+/**
+ * The p99 round trips that a preset is designed for: between the hosts, and to the quorum service.
+ */
 export interface Distance {
   readonly peer: Milliseconds;
   readonly quorum: Milliseconds;
 }
 
-/** Timeouts that the user chose. One that is missing follows from the other, or from the distance. */
+/** Timeouts set by the user. A missing one is derived from the other, or from the distance. */
 export interface ChosenTimeouts {
   readonly silence?: Milliseconds | undefined;
   readonly lease?: Milliseconds | undefined;
