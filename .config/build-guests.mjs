@@ -1,8 +1,10 @@
 /**
- * Compiles every guest, `<folder>/<name>/index.ts` to `<folder>/<name>.wasm`, and holds its text format to the rules that make a
- * guest deterministic and its memory the whole of its state.
+ * Compiles every guest from `<folder>/<name>/index.ts` to `<folder>/<name>.wasm`. Checks its
+ * WebAssembly text against the rules that make it deterministic and keep all state in memory.
+ *
  * Usage: node .config/build-guests.mjs [--check] [folder]
- * With --check nothing is written: what is committed must be what the sources give, byte for byte.
+ *
+ * --check writes nothing, and verifies that the committed files match the build byte for byte.
  */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,7 +13,7 @@ import { fileURLToPath } from "node:url";
 import { main as compileScript, createMemoryStream } from "assemblyscript/asc";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
-/** No names and no source map: both would put paths of the building machine into the file. */
+/** No name section and no source map: both would embed the build machine's paths. */
 const FLAGS = [
   "--runtime=stub",
   "--importMemory",
@@ -21,7 +23,7 @@ const FLAGS = [
   "--maximumMemory=1024",
   "-O3",
 ];
-/** A guest's own data begins here (layout.ts); constants of the compiler stay below. */
+/** A guest's own data begins here (layout.ts). The compiler's constants must stay below. */
 const CONSTANTS_END = 0x10000;
 
 const RULES = [
@@ -43,9 +45,9 @@ const RULES = [
   },
 ];
 
-/** Sentences that a guest's text format breaks, with the first line that does. */
+/** The rules that a guest's WebAssembly text breaks, each with the first offending line. */
 function broken(text) {
-  // Text of constants may look like anything.
+  // Strip the contents of data segments, which could match any rule.
   const lines = text.split("\n").map((line) => line.replace(/(\(data [^"]*)".*$/, "$1"));
   if (!lines.some((line) => line.includes("(func "))) return ["has functions: none was found"];
   return RULES.flatMap(({ name, breaks }) => {
@@ -54,7 +56,7 @@ function broken(text) {
   });
 }
 
-/** In this process: loading the compiler takes longer than most guests. */
+/** Compiles in this process, since loading the compiler takes longer than compiling most guests. */
 async function compile(source, scratch) {
   const wasm = join(scratch, "guest.wasm");
   const text = join(scratch, "guest.wat");

@@ -1,8 +1,11 @@
 /**
- * Builds the sources into dist/: compiled JavaScript, the processes of a run as one file each, and the files that the program reads at run time.
- * What has no source any more leaves dist/, so a renamed module cannot live on there. Whether the types are right is asked by the
- * gate `types`: here it would take twice as long.
- * Usage: node .config/build.mjs [--declaration], which writes the types for those who install the package too.
+ * Builds dist/: compiled JavaScript, one bundle per process type, and run-time assets. Removes
+ * output whose source is gone, so that a renamed module leaves no stale copy. Type checking is left
+ * to the `types` gate, since it would double the build time.
+ *
+ * Usage: node .config/build.mjs [--declaration]
+ *
+ * --declaration also emits type declarations for users of the package.
  */
 import { spawnSync } from "node:child_process";
 import {
@@ -57,7 +60,10 @@ function copyIfNewer(path) {
   copyFileSync(join(ROOT, path), target);
 }
 
-/** What a run starts again and again, each in one file below `dist/bin/`: loading a hundred modules takes half of a host's start. */
+/**
+ * Programs that a run starts repeatedly. Each is bundled into one file in `dist/bin/`, since
+ * loading a hundred modules takes half of a host's start-up time.
+ */
 const PROGRAMS = {
   host: "node/main.js",
   "machine-worker": "node/io/machine-worker.js",
@@ -68,7 +74,7 @@ const LICENSES = "bin/LICENSES";
 const BUNDLED = new Set([LICENSES, ...Object.keys(PROGRAMS).map((name) => `bin/${name}.js`)]);
 const PACKAGE = /^node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/;
 
-/** The bundles carry parts of these packages, whose terms go with them. */
+/** Writes the licenses of the bundled packages, which must ship with their code. */
 function writeLicenses(inputs) {
   const folders = new Set(inputs.flatMap((path) => PACKAGE.exec(path)?.[0] ?? []));
   const texts = [...folders].sort().map((folder) => {
@@ -108,7 +114,7 @@ async function bundle() {
     platform: "node",
     format: "esm",
     target: "node20",
-    // Some dependencies are CommonJS, and ask for what Node itself has.
+    // Some dependencies are CommonJS and `require` Node's built-in modules.
     banner: {
       js: 'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);',
     },

@@ -1,5 +1,7 @@
 /**
- * Runs every static gate at once and prints one line for each. A gate that looked at nothing has failed, whatever it says.
+ * Runs all static gates in parallel and prints one line for each. A gate that checked no files
+ * fails, whatever its exit status.
+ *
  * Usage: node .config/check.mjs [name of a gate ...]
  */
 import { spawn } from "node:child_process";
@@ -10,7 +12,10 @@ const FOLDERS = ["node", "harness", "chaos", "suites", "reports"].filter((it) =>
 /** Browser code is checked on its own, so that DOM globals stay unknown everywhere else. */
 const PAGE = "reports/console/page";
 
-/** `looked` finds in a gate's output how many files it read; a gate without it fails by itself when there are none. */
+/**
+ * `looked` extracts the file count from a gate's output. Gates without it fail on their own when
+ * there are no files.
+ */
 const GATES = [
   // The native compiler takes a sixth of the time; dependency-cruiser needs the other one.
   { name: "types", tool: "../typescript-native/bin/tsc", flags: ["-p", "."] },

@@ -1,4 +1,4 @@
-/** Writes the tables of docs/ that are made from the program. Needs a build. */
+/** Generates the reference tables in docs/ from the code. Needs a build. */
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { writeReferenceDocs } from "../dist/chaos/cli/reference.js";

@@ -1,6 +1,10 @@
 /**
- * Builds, then runs a program of suites/: `bench` measures what README and docs/ promise, `campaign` runs seeds; both write docs/measurements.md.
- * Usage: node .config/measure.mjs bench|campaign|planted [option ...]. `--help` prints what the program says of itself.
+ * Builds, then runs a program from suites/. `bench` measures the figures in the README and docs/,
+ * and `campaign` runs seeds. Both write docs/measurements.md.
+ *
+ * Usage: node .config/measure.mjs bench|campaign|planted [option ...]
+ *
+ * `--help` prints the program's header comment.
  */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
