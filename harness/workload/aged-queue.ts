@@ -2,7 +2,7 @@
 export interface AgedQueue<Item> {
   size(): number;
   push(item: Item): void;
-  /** Takes the oldest out; undefined when empty. */
+  /** Removes the oldest item; undefined when empty. */
   shift(): Item | undefined;
   /** `index` 0 is the oldest. */
   at(index: number): Item | undefined;
@@ -10,7 +10,7 @@ export interface AgedQueue<Item> {
   items(): readonly Item[];
 }
 
-/** Compacted when so many were taken out, so that a queue used for hours stays small. */
+/** Compact after this many removals, so that a queue used for hours stays small. */
 const COMPACT_FROM = 1_024;
 
 export function createAgedQueue<Item>(): AgedQueue<Item> {

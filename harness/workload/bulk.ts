@@ -1,25 +1,34 @@
-/** Performs many operations as fast as the guest answers: pipelined over several connections, to one site or more. */
+/**
+ * Runs many operations as fast as the guest replies, pipelined over several connections to one or
+ * more sites.
+ */
 import type { Choice } from "./choice.ts";
 import { type Connection, createConnection, type Target } from "./connection.ts";
 import { createSlotPool, type Recorder, type Slot } from "./recorder.ts";
 
 export interface Batch {
-  /** Choices that ended `ok`, in the order of their ends. Resolves when nothing of the batch is left or under way. */
+  /**
+   * The choices that ended `ok`, in completion order. Resolves when none is queued or in flight.
+   */
   readonly served: Promise<readonly Choice[]>;
-  /** Drops what was not invoked yet; nothing is tried again. */
+  /** Drops the queued operations and stops retrying. */
   abandon(): void;
 }
 
 export interface Bulk {
-  /** One batch at a time. @param isRetried each choice that does not end `ok` is invoked again, as a new operation, until abandoned */
+  /**
+   * Only one batch may run at a time.
+   * @param isRetried retry each choice that does not end `ok`, as a new operation, until the batch
+   * is abandoned
+   */
   start(choices: readonly Choice[], isRetried: boolean): Batch;
-  /** What is under way is lost at once. */
+  /** In-flight operations end immediately as lost. */
   close(): void;
 }
 
-/** Commands under way on one connection. */
+/** Maximum in-flight commands per connection. */
 const WINDOW = 64;
-/** Pause before a refused choice is tried again. */
+/** Delay before a retry. */
 const RETRY_MS = 5;
 
 interface Lane {
@@ -28,7 +37,7 @@ interface Lane {
   inFlight: number;
 }
 
-/** @param connections to each place. What one place does not answer is tried again at any */
+/** @param connections per place. An operation that fails at one place may be retried at any. */
 export function createBulk(
   places: readonly { readonly target: Target; readonly recorder: Recorder }[],
   connections: number,
@@ -81,7 +90,7 @@ function createBatch(
     if (unsettled === 0) resolve(served);
   }
 
-  /** Once for all answers of one turn, so that they are followed by one write. */
+  /** Pumps once per event loop turn, so that all replies of a turn lead to one socket write. */
   function pumpSoon(): void {
     if (isPumpSet) return;
     isPumpSet = true;

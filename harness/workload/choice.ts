@@ -1,9 +1,9 @@
-/** What a client decided to do and how it ended, and both in RESP. */
+/** A client's operations and their results, and the mapping of both to RESP. */
 import { unreachable } from "../../node/core/invariant.ts";
 import type { OperationName } from "../record/types.ts";
 import type { Reply } from "./resp.ts";
 
-/** One operation that is to be invoked. Fields as in the history. */
+/** An operation to invoke. The fields match those in the history. */
 export interface Choice {
   readonly f: Exclude<OperationName, "cas">;
   readonly key: string;
@@ -13,22 +13,22 @@ export interface Choice {
 
 export type Ending =
   | { readonly kind: "ok"; readonly value: string | null | readonly string[] }
-  /** Certainly did not happen. */
+  /** Definitely did not happen. */
   | { readonly kind: "fail"; readonly error: string }
-  /** May have happened, may still happen. */
+  /** Indeterminate: may have happened, or may still happen. */
   | { readonly kind: "info"; readonly error: string };
 
-/** Begins the error of a guest that has no room for what is written (harness/check/recovery/recovery.ts). */
+/** Prefix of the guest's out-of-memory error (see harness/check/recovery/recovery.ts). */
 const MEMORY_FULL = "OOM command not allowed";
 
-/** `full`: failed because the guest has no room. */
+/** `full`: failed because the guest is out of memory. */
 export type Outcome = Ending["kind"] | "full";
 
 export function outcomeOf(ending: Ending): Outcome {
   return ending.kind === "fail" && ending.error.startsWith(MEMORY_FULL) ? "full" : ending.kind;
 }
 
-/** Begins the error of a client that was sent what is no answer to its command (harness/check/replies.ts). */
+/** Error prefix for a reply that does not match its command (see harness/check/replies.ts). */
 export const BAD_REPLY = "BAD_REPLY";
 
 export function commandOf(choice: Choice): readonly string[] {
@@ -51,7 +51,7 @@ export function commandOf(choice: Choice): readonly string[] {
   }
 }
 
-/** An error reply is a refusal: the guest answers one only to a command that it did not carry out. */
+/** An error reply is a definite failure: the guest sends one only if it did not run the command. */
 export function endingOf(f: Choice["f"], reply: Reply): Ending {
   if (reply.kind === "error") return { kind: "fail", error: reply.text };
   switch (f) {

@@ -3,11 +3,14 @@ import { createConnection, type Target } from "./connection.ts";
 import type { LoadClient } from "./generator.ts";
 import type { Recorder } from "./recorder.ts";
 
-/** A client with one operation under way and a pause after each. Attempts to connect are no operations. */
+/**
+ * A client with one operation in flight and a pause after each. Connection attempts do not count as
+ * operations.
+ */
 export interface ClosedLoopClient {
-  /** Invokes nothing any more; what is under way ends by itself. */
+  /** Stops invoking operations and lets the one in flight finish. */
   stop(): void;
-  /** What is under way is lost at once. */
+  /** An in-flight operation ends immediately as lost. */
   close(): void;
 }
 

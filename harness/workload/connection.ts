@@ -1,6 +1,7 @@
 /**
- * One TCP connection to the guest that comes back by itself. Commands are pipelined; answers come in order. An unanswered command ends
- * at its deadline, while the connection stays: sessions are quiet during a takeover, and a takeover may be longer than the deadline.
+ * A TCP connection to the guest that reconnects automatically. Commands are pipelined and replies
+ * arrive in order. An unanswered command times out, but the connection stays open: sessions are
+ * idle during a takeover, which may outlast the deadline.
  */
 import { connect, type Socket } from "node:net";
 import { BAD_REPLY } from "./choice.ts";
@@ -14,33 +15,35 @@ export interface Target {
 
 export type Answer =
   | { readonly kind: "reply"; readonly reply: Reply }
-  /** The command may have been carried out, or may still be. */
+  /** The command may have run, or may still run. */
   | { readonly kind: "lost"; readonly error: string };
 
 export interface Connection {
   isOpen(): boolean;
-  /** @param done called once, after the return. A connection that is not open answers `lost` */
+  /** @param done called once, asynchronously; with `lost` if the connection is not open */
   send(words: readonly string[], done: (answer: Answer) => void): void;
-  /** Ends it for good; what is under way is lost at once. */
+  /** Closes permanently. In-flight commands end immediately as lost. */
   close(): void;
 }
 
 export interface ConnectionEvents {
-  /** At each success to connect. */
+  /** Called after each successful connect. */
   opened?(): void;
 }
 
 const DEADLINE_MS = 2_000;
 const RECONNECT_MS = 5;
-/** Silence for so long with commands unanswered: the other side is gone without a word. Twice the deadline. */
+/** With commands pending, this much silence means the peer is gone. Twice the deadline. */
 const SILENCE_MAX_MS = 4_000;
-/** A connection to this machine is there within a millisecond or never. */
+/** A local connection opens within a millisecond or not at all. */
 const CONNECT_MAX_MS = 500;
-/** How often deadlines are looked at. */
+/** Interval between deadline checks. */
 const WATCH_EVERY_MS = 10;
 
 interface Waiting {
-  /** Null after the deadline: the answer still comes first in the stream. */
+  /**
+   * Null after the deadline. The entry stays, because its late reply keeps its place in the stream.
+   */
   done: ((answer: Answer) => void) | null;
   readonly sentAt: number;
 }
@@ -50,10 +53,10 @@ interface Line {
   readonly socket: Socket;
   readonly decoder: ReplyDecoder;
   readonly waiting: Waiting[];
-  /** Of the front of `waiting`, so many are past their deadline. */
+  /** Number of entries at the front of `waiting` that have timed out. */
   expired: number;
   isOpen: boolean;
-  /** Last sign of the other side. Unit: milliseconds. */
+  /** Time of the last activity from the peer, in milliseconds. */
   heardAt: number;
   outgoing: string;
   error: string;
@@ -63,7 +66,10 @@ export function createConnection(target: Target, events: ConnectionEvents = {}):
   let line: Line | null = null;
   let reconnect: NodeJS.Timeout | null = null;
   let isClosed = false;
-  /** Why the connection before was given up, where no command was under way that could end with it: the next one does. */
+  /**
+   * A bad-reply error that closed the previous connection while no command was pending. The next
+   * command reports it.
+   */
   let untold: string | null = null;
 
   function dial(): void {
@@ -191,7 +197,7 @@ function giveUp(line: Line, error: string): void {
   line.socket.destroy();
 }
 
-/** True: a command ended with the line's error. */
+/** Returns whether any command ended with the line's error. */
 function loseAll(line: Line): boolean {
   line.isOpen = false;
   const lost = line.waiting.splice(0).filter(({ done }) => done !== null);

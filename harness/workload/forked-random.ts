@@ -1,7 +1,7 @@
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
 import { invariant } from "../../node/core/invariant.ts";
 
-/** One stream of draws. */
+/** A stream of random numbers. */
 export interface Random {
   /** Uniform integer from 0 to `count` − 1. At most 2³² values. */
   below(count: number): number;
@@ -10,17 +10,20 @@ export interface Random {
 const VALUES = 2 ** 32;
 const SIGN = 0x8000_0000;
 
-/** The stream of one purpose: a draw added to another purpose does not move it. */
+/**
+ * Returns a separate stream per purpose, so that adding a draw to one does not shift the others.
+ */
 export function forkRandom(seed: number, purpose: string): Random {
   const source = xoroshiro128plus(hash(`${seed}/${purpose}`));
   return {
-    // The values of pure-rand's `uniformInt`, which divides floating point numbers for each: a simulated run draws at every step.
+    // Yields the same values as pure-rand's `uniformInt` without its floating-point division per
+    // call. The simulator draws at every step.
     below(count) {
       invariant(count >= 1 && count <= VALUES, "a draw has one to 2³² possible values");
       for (;;) {
         const drawn = (source.next() ^ SIGN) >>> 0;
         if (count === VALUES) return drawn;
-        // Of what lies beyond the last whole multiple some values would come more often than others.
+        // Reject values beyond the last whole multiple of `count`, to avoid modulo bias.
         const isEven = drawn < VALUES - count || drawn < VALUES - (VALUES % count);
         if (isEven) return drawn % (count >>> 0);
       }

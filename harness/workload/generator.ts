@@ -1,11 +1,14 @@
 /**
- * What the clients of the reference workload choose to do. Pure: the same seed and the same outcomes in the same order give the same
- * choices, in the simulator as in the process that drives real hosts.
+ * Generates the operations of the reference workload. It is deterministic: the same seed and the
+ * same sequence of outcomes give the same choices, in the simulator and against real hosts.
  *
- * Half of the operations are reads, half are writes; of the writes a third each goes to shared keys, to keys written once, and to lists.
- * Old once-keys and full lists are read back and then deleted, so that a guest with little memory lives for hours; this is held back
- * inside fault windows, where it would hide what the fault did: there keys only leave a guest that is full, which would take nothing but overwrites, and what became of an
- * overwritten value cannot be judged.
+ * Half of the operations are reads. The writes are split evenly among shared keys, write-once keys
+ * ("once-keys") and lists. Old once-keys and full lists are read back and then deleted, so that a
+ * guest with little memory can run for hours.
+ *
+ * This cleanup is suspended during fault windows, where it would hide the fault's effects, unless
+ * the guest is full. A full guest accepts only overwrites, and an overwritten value cannot be
+ * checked.
  */
 import { invariant, unreachable } from "../../node/core/invariant.ts";
 import { type AgedQueue, createAgedQueue } from "./aged-queue.ts";
@@ -15,11 +18,16 @@ import { forkRandom, type Random } from "./forked-random.ts";
 export interface ReferenceLoadOptions {
   readonly seed: number;
   readonly clients: number;
-  /** Begin of every key and every client's name: loads with different ones share nothing. Default: none. */
+  /**
+   * Prefix of all keys and client names. Loads with different prefixes are disjoint. Default: none.
+   */
   readonly prefix?: string;
   /** Default 128. */
   readonly sharedKeyCount?: number;
-  /** Live once-keys outside fault windows. Inside them half as many more may come, then once-writes go to shared keys. Default 8,000. */
+  /**
+   * Maximum live once-keys outside fault windows. Inside them the count may grow by half; after
+   * that, once-writes go to shared keys. Default 8,000.
+   */
   readonly onceLiveMax?: number;
   /** Elements of a full list. Default 64. */
   readonly listLengthMax?: number;
@@ -31,26 +39,32 @@ export interface ReferenceLoadOptions {
 export interface ReferenceLoad {
   /** `index` counts from 0 to `clients` − 1. */
   client(index: number): LoadClient;
-  /** A read of every key that may be there: shared keys, once-keys, lists. To be asked for when no client has an operation under way. */
+  /**
+   * Reads of every key that may exist: shared keys, once-keys and lists. Call only when no
+   * operation is in flight.
+   */
   finalReads(): readonly Choice[];
-  /** Keys written once that may be there now. */
+  /** Number of once-keys that may currently exist. */
   onceLive(): number;
 }
 
-/** One client: `next`, then `ended` with how that operation ended, and so on. */
+/** One client. Calls alternate: `next`, then `ended` with that operation's outcome. */
 export interface LoadClient {
   /** @param isFaultWindow while true nothing is read back or deleted, unless the guest is full */
   next(isFaultWindow: boolean): Choice;
   ended(outcome: Outcome): void;
 }
 
-/** Size of a value, unless a load says otherwise. */
+/** Default size of a value. */
 export const VALUE_BYTES = 100;
-/** Lists that are appended to at the same time: fewer than the clients, so that they meet. */
+/** Lists open for appends at once. Fewer than the clients, so that appends contend. */
 const OPEN_LISTS = 4;
-/** Full lists that may wait for their end, then appends go to shared keys: they would fill the guest's memory (6.4 KB each). */
+/**
+ * Maximum full lists awaiting deletion. Beyond it, appends become writes to shared keys, because
+ * the lists (6.4 KB each) would fill the guest's memory.
+ */
 const FULL_LISTS_MAX = 96;
-/** Of eight reads: shared keys, then once-keys, the rest lists, whose answers are long. */
+/** Read mix, out of eight. The remainder goes to lists, whose replies are long. */
 const READS = { shared: 4, once: 3, of: 8 } as const;
 
 interface List {
@@ -63,12 +77,12 @@ interface Keys {
   readonly prefix: string;
   readonly shared: readonly string[];
   readonly once: AgedQueue<string>;
-  /** Once-keys that a client is writing or taking away. */
+  /** Once-keys that a client is currently writing or deleting. */
   onceElsewhere: number;
   readonly openLists: (List | null)[];
   readonly fullLists: AgedQueue<List>;
   listCount: number;
-  /** It refused a write for want of memory, and no key was deleted since. */
+  /** The guest refused a write for lack of memory, and no key has been deleted since. */
   isGuestFull: boolean;
   readonly limits: {
     readonly onceLive: number;
@@ -78,7 +92,7 @@ interface Keys {
   };
 }
 
-/** On its way out: read back, then deleted. */
+/** A key being evicted: it is read back, then deleted. */
 interface Leaving {
   readonly key: string;
   readonly f: "read" | "list";
@@ -183,7 +197,7 @@ function takeLeaving(keys: Keys): Leaving | null {
     keys.fullLists.shift();
     return { key: list.key, f: "list", isReadBack: false };
   }
-  // Begins before the limit, because what other clients have under way comes on top.
+  // Start below the limit, to leave room for the other clients' in-flight writes.
   const isNearLimit = onceLive(keys) > keys.limits.onceLive - keys.limits.slack;
   if (!isNearLimit && !keys.isGuestFull) return null;
   const key = keys.once.shift();
@@ -255,7 +269,7 @@ function ended(keys: Keys, client: Client, outcome: Outcome): void {
       underWay.list.underWay -= 1;
       return;
     case "leaving":
-      // What did not end with an answer is tried again: the key may still be there.
+      // Retry unless it succeeded: the key may still exist.
       if (outcome !== "ok") return;
       if (!underWay.isDelete) {
         underWay.leaving.isReadBack = true;
@@ -287,7 +301,7 @@ function onceLive(keys: Keys): number {
   return keys.once.size() + keys.onceElsewhere;
 }
 
-/** Unique in the workload; the repeated name shows damage at any place in it. */
+/** Unique within the workload. The name repeats, so corruption at any offset is detectable. */
 function newValue({ limits }: Keys, client: Client): string {
   client.values += 1;
   const name = `${client.name}.${client.values}|`;

@@ -1,17 +1,19 @@
-/** Measures how late this process is: what it saw as silence of the guest may have been its own. */
+/** Measures this process's own lag, which could otherwise be mistaken for guest downtime. */
 import type { Micros } from "../record/types.ts";
 
 export interface LagMeter {
-  /** Something came so much later than its timetable says. Unit: microseconds. */
+  /** Records that an event ran `lateUs` microseconds behind schedule. */
   observe(lateUs: number): void;
-  /** Reports what is left and stops. */
+  /** Sends a final report and stops. */
   stop(): void;
 }
 
 const PERIOD_MS = 10;
 const REPORT_EVERY_US = 100_000;
 
-/** @param report gets the worst since the last report; called every 100 ms, or after the stall that was longer */
+/**
+ * @param report receives the worst lag since the last report, every 100 ms or after a longer stall
+ */
 export function startLagMeter(now: () => Micros, report: (lagUs: number) => void): LagMeter {
   let tickedAt = now();
   let reportedAt = tickedAt;

@@ -1,12 +1,16 @@
 /**
- * The workload's process. It is one of its own, because starting processes blocks the parent for tens of milliseconds, which would look
- * like an interruption of the guest.
+ * Entry point of the workload process. It is a separate process because spawning blocks the parent
+ * for tens of milliseconds, which would look like guest downtime.
  *
- * stdin takes the bed's commands, a line each: `phase calm`, `phase fault`, `finish <deadline>` (run clock, microseconds); its end means
- * that the bed is gone. stdout says, a JSON document in each line: `{"ready":true}` when the guest has answered at every site, `{"inFlightWrites":n}`,
- * `{"done":true,"operations":{"ok":n,"fail":n,"info":n}}` when the history is complete.
+ * stdin takes one command per line from the bed: `phase calm`, `phase fault` or `finish <deadline>`
+ * (run clock, microseconds). EOF means that the bed is gone.
  *
- * Exit statuses: 0 done, asked to stop, or the bed is gone; 3 a bug; 4 bad usage.
+ * stdout has one JSON document per line:
+ * - `{"ready":true}` once the guest has replied at every site
+ * - `{"inFlightWrites":n}`
+ * - `{"done":true,"operations":{"ok":n,"fail":n,"info":n}}` once the history is complete
+ *
+ * Exit status: 0 if done, asked to stop or the bed is gone; 3 for a bug; 4 for bad usage.
  */
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";

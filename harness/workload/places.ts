@@ -18,11 +18,11 @@ export interface Place<Target> {
   readonly target: Target;
   /** Names the site in the history where there are several. */
   readonly recorder: Recorder;
-  /** Begin of the keys that no other place writes; empty for the first place. */
+  /** Prefix of the keys that only this place writes; empty for the first site of a single VM. */
   readonly prefix: string;
 }
 
-/** Places whose clients use the same keys: these are read back at any of them. */
+/** Places whose clients share keys. The keys can be read back at any of these places. */
 export interface KeySpace<Target> {
   readonly places: readonly Place<Target>[];
   /** Null: no closed-loop clients. */
@@ -33,8 +33,7 @@ export interface KeySpace<Target> {
 const SITE_INDEX = { a: 0, b: 1 } as const satisfies Record<SiteName, number>;
 
 /**
- * Switches whose addresses of the VM the clients use, one a site.
- *
+ * The switches through which clients reach the VM, one per site.
  * @throws HarnessError BAD_SCENARIO for a site that the topology does not have
  */
 export function switchesOf(

@@ -1,4 +1,7 @@
-/** Takes the probe's oldest keys away, so that a guest with little memory lives for hours: reads each back, then deletes it. */
+/**
+ * Reads back and deletes the probe's oldest keys, so that a guest with little memory can run for
+ * hours.
+ */
 import type { AgedQueue } from "./aged-queue.ts";
 import { type Batch, type Bulk, createBulk } from "./bulk.ts";
 import type { Choice } from "./choice.ts";
@@ -6,18 +9,18 @@ import type { Target } from "./connection.ts";
 import type { Recorder } from "./recorder.ts";
 
 export interface ProbeCleaner {
-  /** While something is measured it takes nothing away, unless the guest's memory would be full. */
+  /** During a measurement, keys are deleted only if the guest's memory would otherwise fill up. */
   measuring(isMeasured: boolean): void;
-  /** Invokes nothing any more; resolves when nothing is under way. */
+  /** Stops invoking operations; resolves when none is in flight. */
   end(): Promise<void>;
-  /** What is under way is lost at once. */
+  /** In-flight operations end immediately as lost. */
   close(): void;
 }
 
 export interface ProbeCleanerOptions {
   readonly target: Target;
   readonly recorder: Recorder;
-  /** The probe's keys; what could not be taken away comes back into it. */
+  /** The probe's keys. Keys that could not be deleted are put back. */
   readonly live: AgedQueue<string>;
   /** Default 8,000. */
   readonly liveMax?: number;
@@ -25,12 +28,12 @@ export interface ProbeCleanerOptions {
 
 const CLEAN_EVERY_MS = 20;
 /**
- * Small batches, since a big one would delay what is measured; but a quarter of what is too much, since the probe adds 10 keys in the time
- * between two of them, and many more where the guest answers slowly.
+ * Batches are small, because a large one would delay the measured writes. They grow to a quarter of
+ * the excess, because the probe adds 10 keys between batches, and many more if the guest is slow.
  */
 const BATCH = { min: 32, max: 256, share: 1 / 4 } as const;
 
-/** So many times as many keys may be there while something is measured. */
+/** Factor by which the key limit rises during a measurement. */
 const MEASURED_SHARE = 1.5;
 
 export function startProbeCleaner(options: ProbeCleanerOptions): ProbeCleaner {
@@ -66,7 +69,7 @@ export function startProbeCleaner(options: ProbeCleanerOptions): ProbeCleaner {
 
   const timer = setInterval(() => {
     if (isEnded || underWay !== null || live.size() <= most()) return;
-    // Made when first needed: a connection that is not needed takes part in every storm of reconnects.
+    // Connect lazily: an unused connection would add to every reconnect storm.
     bulk ??= createBulk([options], 1);
     underWay = clean(bulk).finally(() => {
       underWay = null;

@@ -1,6 +1,6 @@
 /**
- * The probe: one SET of a key never used before on each slot of a fixed timetable, whatever happened to the ones before. An open loop,
- * because a closed one goes quiet together with the system that it measures.
+ * The probe sends one SET of a new key in each slot of a fixed schedule, regardless of earlier
+ * results. It is open-loop because a closed loop would stall along with the system it measures.
  */
 import type { Micros } from "../record/types.ts";
 import { type AgedQueue, createAgedQueue } from "./aged-queue.ts";
@@ -8,11 +8,11 @@ import { type Connection, createConnection, type Target } from "./connection.ts"
 import { createSlotPool, type Recorder } from "./recorder.ts";
 
 export interface Probe {
-  /** Keys that may be there, oldest first; those whose write is under way or was refused are not in it. */
+  /** Keys that may exist, oldest first. Excludes keys whose write is in flight or failed. */
   readonly live: AgedQueue<string>;
-  /** No slot comes after this one; what is under way ends by itself. */
+  /** Stops the schedule and lets in-flight writes finish. */
   stop(): void;
-  /** What is under way is lost at once. */
+  /** In-flight writes end immediately as lost. */
   close(): void;
 }
 
@@ -20,19 +20,18 @@ export interface ProbeOptions {
   readonly target: Target;
   readonly recorder: Recorder;
   readonly now: () => Micros;
-  /** Called for each wake-up with how late it was. */
+  /** Called on each wake-up with its lateness. */
   readonly late: (lateUs: number) => void;
-  /** Begin of every key. Default: none. */
+  /** Prefix of every key. Default: none. */
   readonly prefix?: string;
   readonly periodUs?: number;
 }
 
 const CONNECTIONS = 4;
-/** Unit: microseconds. */
 export const PROBE_PERIOD_US = 2_000;
 const VALUE_SIZE = 8;
 
-/** The timetable begins when the first connection is open. */
+/** The schedule starts when the first connection opens. */
 export function startProbe(options: ProbeOptions): Probe {
   const { target, recorder, now, late, prefix = "", periodUs = PROBE_PERIOD_US } = options;
   const live = createAgedQueue<string>();

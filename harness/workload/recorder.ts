@@ -1,15 +1,17 @@
-/** Writes operations into the history and keeps its rule: a process has one operation under way and is not used again after an `info`. */
+/**
+ * Writes operations to the history and enforces its invariant: a process has at most one operation
+ * in flight and is not reused after an `info`.
+ */
 import { invariant } from "../../node/core/invariant.ts";
 import type { HistoryLine, HistoryPhase, Micros } from "../record/types.ts";
 import { type Choice, commandOf, type Ending, endingOf } from "./choice.ts";
 import type { Answer, Connection } from "./connection.ts";
 
-/** A client that has at most one operation under way. */
+/** A client with at most one operation in flight. */
 export interface Slot {
   /**
-   * Invokes an operation. Without a connection it fails at once, since it certainly did not happen.
-   *
-   * @param ended called once, after the end stands in the history
+   * Invokes an operation. Without a connection it fails immediately, since it cannot have happened.
+   * @param ended called once, after the result is written to the history
    */
   start(choice: Choice, connection: Connection | null, ended: (ending: Ending) => void): void;
 }
@@ -27,9 +29,9 @@ export interface Recorder {
   lag(lagUs: number): void;
   /** Writes, appends and deletes invoked and not yet ended. */
   inFlightWrites(): number;
-  /** Resolves when no operation is under way. */
+  /** Resolves when no operation is in flight. */
   idle(): Promise<void>;
-  /** Operations ended so far, by how. */
+  /** Completed operations by result. */
   counts(): { readonly ok: number; readonly fail: number; readonly info: number };
 }
 
@@ -149,7 +151,10 @@ function endLine(
     : { type: ending.kind, ...common, error: ending.error };
 }
 
-/** Lends slots to operations that belong to no particular client; there are as many as were ever under way together. */
+/**
+ * Lends slots to operations that belong to no particular client. The pool grows to the peak number
+ * of concurrent operations.
+ */
 export function createSlotPool(recorder: Recorder): Slot {
   const free: Slot[] = [];
   return {

@@ -1,4 +1,7 @@
-/** RESP2, as much as a client needs. Text is latin1: one character for each byte, so any bytes pass unchanged. */
+/**
+ * The client subset of RESP2. Text is latin1, one character per byte, so arbitrary bytes pass
+ * through unchanged.
+ */
 import type { Parsed } from "../record/parse.ts";
 
 export type Reply =
@@ -10,13 +13,15 @@ export type Reply =
   | { readonly kind: "array"; readonly items: readonly Reply[] | null };
 
 export interface ReplyDecoder {
-  /** Replies that this chunk completes, in order. After a refusal the stream cannot be read any further. */
+  /**
+   * Returns the replies that this chunk completes, in order. After an error the stream is unusable.
+   */
   push(chunk: Uint8Array): Parsed<readonly Reply[]>;
 }
 
-/** Longest bulk text that is accepted. Unit: bytes. */
+/** Maximum bulk string length in bytes. */
 const BULK_MAX = 1 << 20;
-/** Longest line that is accepted: a simple text, an error, a number. Unit: bytes. */
+/** Maximum length in bytes of a line: a simple string, an error or a number. */
 const LINE_MAX = 1 << 16;
 const ITEMS_MAX = 1 << 16;
 const DEPTH_MAX = 4;

@@ -1,4 +1,4 @@
-/** What the bed tells the workload's process: a JSON file. */
+/** The JSON file with which the bed configures the workload process. */
 import { readFileSync } from "node:fs";
 import * as v from "valibot";
 import type { Parsed } from "../record/parse.ts";
@@ -30,7 +30,7 @@ const WorkloadFileSchema = v.object({
     v.minLength(1),
   ),
   historyFile: v.pipe(v.string(), v.minLength(1)),
-  /** Where the run clock reads 0 on the machine's monotonic clock (`process.hrtime`). Unit: microseconds. */
+  /** The run clock's zero on the machine's monotonic clock (`process.hrtime`), in microseconds. */
   runStartUs: count,
   scenario: v.string(),
   /** The scenario's seed, for the history's header; `spec.seed` seeds the clients. */

@@ -1,4 +1,7 @@
-/** The workload of one run: waits for the guest, loads it, and at the end reads every key that may be there. */
+/**
+ * The workload of one run. It waits for the guest, applies load, and finally reads every key that
+ * may exist.
+ */
 import type { Micros } from "../record/types.ts";
 import type { WorkloadSpec } from "../rig/rig.ts";
 import { createBulk } from "./bulk.ts";
@@ -21,7 +24,10 @@ import type { Recorder } from "./recorder.ts";
 export interface RunningWorkload {
   /** Marks the phase; a fault window lasts from `fault` to the next `calm` or the end. */
   phase(name: "calm" | "fault"): void;
-  /** Ends the load, then reads every key until each was read or `deadline` comes. Resolves when the history is complete. */
+  /**
+   * Stops the load, then reads every key, retrying until `deadline`. Resolves when the history is
+   * complete.
+   */
   finish(deadline: Micros): Promise<void>;
 }
 
@@ -31,7 +37,7 @@ export interface WorkloadOptions {
   readonly targets: readonly SiteTarget<Target>[];
   readonly recorder: Recorder;
   readonly now: () => Micros;
-  /** Live keys of the probes, and written once by clients. Default 8,000 each. */
+  /** Limit on live probe keys, and separately on live write-once keys. Default 8,000. */
   readonly liveMax?: number;
 }
 
@@ -39,7 +45,7 @@ const LIVE_MAX = 8_000;
 const READ_CONNECTIONS = 4;
 const PING_EVERY_MS = 5;
 
-/** Resolves when the guest answers. Asks again for as long as it takes. */
+/** Resolves when the guest replies to a PING. Retries indefinitely. */
 export function untilAnswered(target: Target): Promise<void> {
   return new Promise((resolve) => {
     const ping = (): void => {
@@ -56,14 +62,14 @@ export function untilAnswered(target: Target): Promise<void> {
   });
 }
 
-/** A place's open loop. */
+/** The open-loop probe of one place. */
 interface Probing {
   readonly place: Place<Target>;
   readonly probe: Probe;
   readonly cleaner: ProbeCleaner;
 }
 
-/** Begins with the warm-up, now. */
+/** Starts immediately with the warm-up phase. */
 export function startWorkload(options: WorkloadOptions): RunningWorkload {
   const { recorder, now, spec, targets, liveMax = LIVE_MAX } = options;
   recorder.phase("warm-up");
