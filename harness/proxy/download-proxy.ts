@@ -1,4 +1,4 @@
-/** The upstream release of Toxiproxy, where there is no Go: one archive, whose checksum is known. */
+/** Downloads the upstream Toxiproxy release, for machines without Go, and verifies its checksum. */
 
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
@@ -29,9 +29,9 @@ const ARCHIVES: Readonly<Record<string, { readonly name: string; readonly sha256
 
 const RELEASES = "https://github.com/Shopify/toxiproxy/releases/download";
 const SERVER = "toxiproxy-server";
-/** Until the archive begins to arrive. A machine without network is not to wait for one. */
+/** Time until the response starts. It is short so that an offline machine fails fast. */
 const ANSWER_WITHIN_MS = 3_000;
-/** 7.5 MB. */
+/** Time for the whole download (7.5 MB). */
 const ARRIVED_WITHIN_MS = 60_000;
 const UNPACKED_WITHIN_MS = 20_000;
 
@@ -41,7 +41,7 @@ export interface DownloadOptions {
   readonly onProgress: (line: string) => void;
   /** Default: those of the upstream project. */
   readonly releases?: string;
-  /** Default: of this machine, `linux-x64`. */
+  /** For example `linux-x64`. Default: this machine's platform. */
   readonly platform?: string;
   /** Default: the release's. */
   readonly sha256?: string;
@@ -49,9 +49,9 @@ export interface DownloadOptions {
 }
 
 /**
- * Downloads, checks and unpacks the server. The binary appears in one step, so nobody runs half of it.
- *
- * @returns null when it is there; else why not
+ * Downloads, verifies and unpacks the server. The binary is renamed into place atomically, so a
+ * partial file is never run.
+ * @returns null on success, otherwise the reason
  */
 export async function downloadProxy(
   binary: string,
@@ -71,7 +71,7 @@ export async function downloadProxy(
   return unpack(arrived, binary, folder);
 }
 
-/** @returns a string: why not */
+/** @returns the bytes, or the reason for the failure */
 async function fetchBytes(url: string, signal?: AbortSignal): Promise<Buffer | string> {
   const aborter = new AbortController();
   const stop = (): void => aborter.abort();

@@ -7,22 +7,22 @@ import { installProxy, PROXY_VERSION } from "./install-proxy.ts";
 
 /** Where the links' proxy comes from. */
 export type ProxySource =
-  /** A binary to start. `version`: the release it was pinned to; null: it says so itself. */
+  /** A binary to start. `version` is its pinned release; if null, the server is queried for it. */
   | { readonly kind: "binary"; readonly path: string; readonly version: string | null }
-  /** Our own server, which follows that release; `path` of its built program. */
+  /** The embedded server, which emulates that release. `path` is its built entry point. */
   | { readonly kind: "embedded"; readonly path: string }
-  /** A server that somebody else runs. */
+  /** An externally managed server. */
   | { readonly kind: "url"; readonly url: string };
 
 export interface FindProxyOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Default: `$XDG_CACHE_HOME/faultline`, else `$HOME/.cache/faultline`. */
   readonly cacheDir?: string;
-  /** One line for people, without its end. Default: dropped. */
+  /** Receives a human-readable line without a newline. Default: discarded. */
   readonly onProgress?: (line: string) => void;
   /** Where releases are downloaded from. Default: the upstream project's. */
   readonly releases?: string;
-  /** Ends the search: a build, or a download. */
+  /** Aborts a build or download. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -31,10 +31,13 @@ const EMBEDDED = "embedded";
 const SERVER = "toxiproxy-server";
 
 /**
- * Finds a proxy: what `FAULTLINE_TOXIPROXY` names (URL, path, or `embedded`), `toxiproxy-server` on PATH, the project's cache; else the pinned release is
- * built into the cache with Go (about 25 s, once), or downloaded; else it is the embedded server.
- *
- * @throws HarnessError PROXY_NOT_FOUND when `FAULTLINE_TOXIPROXY` names nothing; NOT_BUILT; the signal's reason when it is aborted
+ * Finds a proxy, trying in order:
+ * - `FAULTLINE_TOXIPROXY` (a URL, a path or `embedded`)
+ * - `toxiproxy-server` on PATH, then in the project's cache
+ * - building the pinned release into the cache with Go (about 25 s, once), then downloading it
+ * - the embedded server
+ * @throws HarnessError PROXY_NOT_FOUND if `FAULTLINE_TOXIPROXY` names no program; NOT_BUILT; the
+ * signal's reason if aborted
  */
 export async function findProxy(options: FindProxyOptions): Promise<ProxySource> {
   const { env, signal, onProgress = () => undefined } = options;
@@ -73,10 +76,9 @@ function embedded(): ProxySource {
 }
 
 /**
- * As `findProxy`, but builds and downloads nothing.
- *
- * @returns null when it is nowhere
- * @throws HarnessError PROXY_NOT_FOUND when `FAULTLINE_TOXIPROXY` names nothing
+ * Like `findProxy`, but never builds or downloads.
+ * @returns null if no proxy is found
+ * @throws HarnessError PROXY_NOT_FOUND if `FAULTLINE_TOXIPROXY` names no program
  */
 export function locateProxy(options: FindProxyOptions): ProxySource | null {
   const { env } = options;
@@ -89,7 +91,7 @@ export function locateProxy(options: FindProxyOptions): ProxySource | null {
   return { kind: "binary", path: binary, version: PROXY_VERSION };
 }
 
-/** Null: there is no folder to keep anything in. */
+/** Null if there is no cache folder. */
 function cachePlaces({
   env,
   cacheDir,
@@ -112,7 +114,7 @@ function named(asked: string): ProxySource {
 
 function cacheFolder(env: Readonly<Record<string, string | undefined>>): string | null {
   const xdg = env["XDG_CACHE_HOME"];
-  // The XDG specification has relative values ignored.
+  // The XDG specification requires relative paths to be ignored.
   if (xdg !== undefined && isAbsolute(xdg)) return join(xdg, "faultline");
   const home = env["HOME"];
   return home !== undefined && home !== "" ? join(home, ".cache", "faultline") : null;
@@ -131,7 +133,7 @@ function isExecutable(path: string): boolean {
     accessSync(path, constants.X_OK);
     return true;
   } catch {
-    // Missing, or not ours to run: either way the next place is looked at.
+    // Missing or not executable.
     return false;
   }
 }

@@ -16,16 +16,18 @@ import { messageOf } from "../errors.ts";
 import { pause } from "../process/deadline.ts";
 import { guarded } from "../process/guard.ts";
 
-/** The release that is installed, and that records name: a build by `go install` calls itself `git`. */
+/**
+ * The release to install and to name in records. A `go install` build reports its version as `git`.
+ */
 export const PROXY_VERSION = "2.12.0";
 
 const MODULE = `github.com/Shopify/toxiproxy/v2/cmd/server@v${PROXY_VERSION}`;
 /** Name that the Go tool gives the binary: the last element of the module's path. */
 const BUILT_NAME = "server";
-/** Seven times the 23 s measured on 2 cores, the download among them. */
+/** Seven times the 23 s measured on 2 cores, including the download. */
 const INSTALL_DEADLINE_MS = 170_000;
 const PROGRESS_EVERY_MS = 5_000;
-/** A lock this old belongs to nobody: an install ends before. */
+/** A lock this old is stale, since an install times out sooner. */
 const LOCK_AGE_MAX_MS = INSTALL_DEADLINE_MS + 10_000;
 const LOCK_POLL_MS = 100;
 
@@ -36,16 +38,16 @@ export interface InstallOptions {
   /** Path of `go`. */
   readonly go: string;
   readonly onProgress: (line: string) => void;
-  /** Ends a build that is under way, and a wait for another's. */
+  /** Aborts a running build, or the wait for another process's build. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Builds the pinned server with `go install` into `folder`, once: of several processes that need it at the same time one builds it and the
- * others wait. The binary appears in one step, so nobody runs half of it.
- *
- * @returns null when it is there; else why not
- * @throws the signal's reason when it is aborted
+ * Builds the pinned server into `folder` with `go install`. If several processes need it at once,
+ * one builds and the others wait. The binary is renamed into place atomically, so a partial file is
+ * never run.
+ * @returns null on success, otherwise the reason
+ * @throws the signal's reason if aborted
  */
 export async function installProxy(
   binary: string,
@@ -71,7 +73,7 @@ export async function installProxy(
   }
 }
 
-/** @returns null when it is there; else why not */
+/** @returns null on success, otherwise the reason */
 async function build(binary: string, options: InstallOptions): Promise<string | null> {
   const { env, folder, go, onProgress, signal } = options;
   const draft = mkdtempSync(join(folder, "build-"));
@@ -96,7 +98,7 @@ async function build(binary: string, options: InstallOptions): Promise<string | 
       killSignal: "SIGKILL",
       maxBuffer: 1_000_000,
     });
-    // Its guard ends the compilers that it has started too.
+    // The guard also kills the compilers that `go` has started.
     stop = () => building.stdin.end();
     signal?.addEventListener("abort", stop, { once: true });
     const result = await building;
@@ -117,8 +119,8 @@ async function build(binary: string, options: InstallOptions): Promise<string | 
 }
 
 /**
- * `taken`: this process holds the lock now. The lock of a dead process is taken over; should two processes take it over in the same
- * instant, both build, and the second result replaces the first whole.
+ * `taken`: this process now holds the lock. A dead process's lock is taken over. If two processes
+ * take it over at once, both build, and the second binary atomically replaces the first.
  */
 function takeLock(lock: string): "taken" | "held" | { readonly why: string } {
   try {
@@ -141,12 +143,13 @@ function isAbandoned(lock: string): boolean {
   try {
     if (Date.now() - statSync(lock).mtimeMs > LOCK_AGE_MAX_MS) return true;
     const pid = Number(readFileSync(lock, "utf8"));
-    // Not written yet: its owner is between two calls.
+    // The owner has created the file but not yet written its pid.
     if (!Number.isSafeInteger(pid) || pid <= 0) return false;
     process.kill(pid, 0);
     return false;
   } catch (error: unknown) {
-    // ESRCH: no such process. Anything else (a stranger's process, a lock that has just gone) is no proof.
+    // Only ESRCH proves that the owner is dead. Other errors (another user's process, a lock that
+    // was just removed) do not.
     return error instanceof Error && "code" in error && error.code === "ESRCH";
   }
 }

@@ -2,7 +2,10 @@ import { HttpClient } from "toxiproxy-node-client/dist/HttpClient.js";
 import { HarnessError, messageOf } from "../errors.ts";
 import { fetchText } from "../process/fetch-text.ts";
 
-/** Longest that a call may take. The server answers within milliseconds; a removed toxic may wait up to 5 s for a blocked writer. */
+/**
+ * Timeout of a call. The server replies within milliseconds, but removing a toxic may wait up to 5
+ * s for a blocked writer.
+ */
 const CALL_DEADLINE_MS = 8_000;
 
 interface Answer<Data> {
@@ -10,19 +13,20 @@ interface Answer<Data> {
 }
 
 /**
- * Carries the calls of toxiproxy-node-client. The client's own transport has no deadline, reports a refused connection without its
- * cause, and drops the status and the text of an error; it is exchanged for this one (`Toxiproxy.api`), so no call can escape.
+ * HTTP transport for toxiproxy-node-client. The client's own transport has no timeout, hides the
+ * cause of a refused connection, and drops an error's status and text. This one replaces
+ * `Toxiproxy.api`, so every call goes through it.
  *
- * Every method throws HarnessError PROXY_FAILED: no answer in time, no connection (with its cause), a status of 400 and above (with the
- * server's words), or an answer that is no JSON.
+ * Every method throws HarnessError PROXY_FAILED on a timeout, a connection failure (with its
+ * cause), a status of 400 or above (with the server's message), or invalid JSON.
  */
 export class ProxyHttp extends HttpClient {
   readonly #hint: string;
   readonly #deadlineMs: number;
 
   /**
-   * @param hint of every error: where to look depends on who runs the server
-   * @param deadlineMs longest that a call may take
+   * @param hint attached to every error; depends on whether the harness runs the server
+   * @param deadlineMs timeout of each call
    */
   constructor(hint: string, deadlineMs = CALL_DEADLINE_MS) {
     super();
@@ -66,7 +70,7 @@ export class ProxyHttp extends HttpClient {
   }
 }
 
-/** @throws Error whose message says what the server or the system said */
+/** @throws Error with the message from the server or the operating system */
 async function call(
   { method, url, body }: { readonly method: string; readonly url: string; readonly body: unknown },
   deadlineMs: number,
@@ -81,8 +85,8 @@ async function call(
   return text;
 }
 
-/** The shape of an answer is the client's claim, checked where this project reads it. */
+/** The type is only asserted by the client. This project validates the data where it reads it. */
 function parseAnswer<Data>(text: string): Answer<Data> {
-  // An empty answer (204) has no data; the client's types cannot say so.
+  // An empty response (204) has no data, which the client's types cannot express.
   return { data: (text === "" ? undefined : JSON.parse(text)) as Data };
 }

@@ -12,7 +12,7 @@ type Proxies = Readonly<Record<string, LinkProxy>>;
 export interface ProxyLink {
   /** Unique on the server: lower case letters, digits, `-` (the client does not encode names). */
   readonly name: string;
-  /** Where the proxy listens, for the dialler. */
+  /** The proxy's listen address, used by the connecting side. */
   readonly listen: Endpoint;
   /** The listener's own address. */
   readonly upstream: Endpoint;
@@ -21,25 +21,35 @@ export interface ProxyLink {
 }
 
 /**
- * What can be done to the links of one run. Every call throws HarnessError PROXY_FAILED when the server does not do it in time; it may
- * then be repeated. Calls for one link must not overlap; calls for different links may.
+ * Operations on the links of one run. Every call throws HarnessError PROXY_FAILED if the server
+ * does not complete it in time, and may then be retried. Calls for one link must not overlap; calls
+ * for different links may.
  */
 export interface ProxyLinks {
-  /** Of every proxy on the server, other runs' and strangers' too. */
+  /** Names of all proxies on the server, including those of other runs and users. */
   names(): Promise<readonly string[]>;
-  /** Removes what a dead run left on a server that outlived it: proxies whose names begin so. */
+  /** Removes the proxies with this name prefix, which a dead run left on a long-lived server. */
   sweep(prefix: string): Promise<void>;
-  /** Makes all links in one call; nothing passes a link before its delay is there. */
+  /** Creates all links in one call. A link passes no traffic until its delay is applied. */
   create(links: readonly ProxyLink[]): Promise<void>;
   /**
-   * `refuse` is always for both directions: connections are closed, new ones refused. `blackhole`: bytes vanish, but the end of a stream still
-   * passes, so a process that dies behind it is noticed. `jam`: bytes queue, and an end behind them waits too. Under the last two new
-   * connections are accepted and dead. Idempotent; another kind replaces the first.
+   * Cuts a link. Idempotent; a different kind replaces the current cut.
+   * - `refuse` closes connections and refuses new ones, always in both directions.
+   * - `blackhole` drops bytes but passes the end of a stream, so a process exit is still noticed.
+   * - `jam` queues bytes, and the end of a stream waits behind them.
+   *
+   * Under `blackhole` and `jam`, new connections are accepted but carry no data.
    */
   cut(name: string, kind: CutKind, direction: Direction): Promise<void>;
-  /** After `blackhole` the server closes the link's connections; after `jam` all queued bytes arrive. Idempotent. */
+  /**
+   * After `blackhole` the server closes the link's connections; after `jam` all queued bytes
+   * arrive. Idempotent.
+   */
   mend(name: string): Promise<void>;
-  /** One-way delays and rates in place of what was there. 0: none. Bytes that are under way may overtake a shortened delay's end, never each other. */
+  /**
+   * Replaces the one-way delays and rates; 0 means none. When a delay is shortened, bytes in flight
+   * may arrive early but are never reordered.
+   */
   delay(name: string, forward: LinkDelay, backward: LinkDelay): Promise<void>;
   /**
    * As `create`, on a server that only this cluster uses. Existing links are healed and keep their
@@ -54,7 +64,8 @@ export interface ProxyLinks {
 
 /**
  * @param url of the server's API
- * @param logFile of a server of ours, for the hints of errors. Default: somebody else runs it
+ * @param logFile log of a server that the harness started, for error hints. Omit for an external
+ * one.
  */
 export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
   const server = connect(url, logFile);
@@ -119,10 +130,10 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
   };
 }
 
-/** What the server calls its release; a build by `go install` answers `git`. */
+/** The version that the server reports. A `go install` build reports `git`. */
 export async function readProxyVersion(url: string): Promise<string> {
   const text = await connect(url).getVersion();
-  // The client hands out the answer's text: JSON in this release, the bare version in older ones.
+  // The client returns the raw body: JSON in this release, the bare version in older ones.
   const found = /"version"\s*:\s*"([^"]+)"/.exec(text);
   return (found?.[1] ?? text).trim();
 }

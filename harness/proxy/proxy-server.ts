@@ -14,34 +14,36 @@ const END_DEADLINE_MS = 2_000;
 
 /** A server that may not answer yet. */
 export interface SpawnedProxy {
-  /** Null: somebody else runs it. */
+  /** Null for an external server. */
   readonly process: Child | null;
   readonly links: ProxyLinks;
   /**
-   * Waits until it answers, and returns its name for records: `toxiproxy 2.12.0`, `embedded (API of toxiproxy 2.12.0)`.
-   *
-   * @throws HarnessError PROXY_FAILED when it ends, or does not answer in time
+   * Waits until the server responds, and returns its name for records: `toxiproxy 2.12.0` or
+   * `embedded (API of toxiproxy 2.12.0)`.
+   * @throws HarnessError PROXY_FAILED if it exits or does not respond in time
    */
   ready(): Promise<string>;
-  /** Ends a server of ours; removes our links from another's. Names what it could not end. Idempotent. */
+  /**
+   * Stops a spawned server, or removes this run's links from an external one. Returns what it could
+   * not clean up. Idempotent.
+   */
   stop(): Promise<readonly string[]>;
 }
 
 export interface SpawnProxyOptions {
-  /** Where a server of ours offers its API. */
+  /** API address of a spawned server. */
   readonly api: Endpoint;
   readonly logFile: string;
   /** Folder that a guard removes when the harness is killed; null: none. */
   readonly trash: string | null;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** More for the command line of a Toxiproxy of ours. Default: none. */
+  /** Extra command-line flags for a spawned Toxiproxy. Default: none. */
   readonly flags?: readonly string[];
 }
 
 /**
- * Starts a server that ends with the harness, however that ends; or attaches to one that runs.
- *
- * @throws HarnessError PROCESS_EXITED when it cannot be started at all
+ * Starts a server that exits whenever the harness does, or attaches to a running one.
+ * @throws HarnessError PROCESS_EXITED if it cannot be started
  */
 export async function spawnProxy(
   source: ProxySource,

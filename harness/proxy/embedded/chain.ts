@@ -1,16 +1,21 @@
-/** One direction of one connection: from a socket through the toxics of its stream to the other socket. */
+/**
+ * One direction of a connection: from a socket, through its stream's toxics, to the other socket.
+ */
 import type { Socket } from "node:net";
 import { type Chunk, createStage, passing, type Sink, type Stage } from "./stages.ts";
 import type { Toxic } from "./toxic.ts";
 
-/** Above it nothing more is read: the rest waits in the kernel, then at the sender. With a delay in the chain it is what Toxiproxy holds. Unit: bytes. */
+/**
+ * Buffer limit in bytes. Above it reading pauses, so data backs up in the kernel and then at the
+ * sender. The limit for a chain with a delay matches Toxiproxy's.
+ */
 const HELD_MAX = { plain: 64 * 1_024, delayed: 32 * 1_024 * 1_024 };
 
-/** A toxic's place in the chain; the first place has none, and lets everything pass. */
+/** A toxic's position in the chain. The first position has no toxic and passes everything. */
 class Place implements Sink {
   readonly toxic: Toxic | null;
   next: Sink;
-  /** The end has come to here. */
+  /** The end of the stream has reached this position. */
   isEnded = false;
   stage: Stage;
 
@@ -30,7 +35,7 @@ class Place implements Sink {
     this.stage.finish();
   }
 
-  /** With the toxic's attributes of now, and its dice rolled anew, as Toxiproxy does it. */
+  /** Restarts with the toxic's current attributes and a new toxicity draw, as Toxiproxy does. */
   restart(): void {
     this.stage.flush();
     this.stage = this.#begin();
@@ -55,7 +60,10 @@ export class Chain {
   readonly #writer: Sink;
   readonly #places: Place[];
 
-  /** @param close ends the target once everything written is out: the whole connection, for no half of one outlives the other */
+  /**
+   * @param close closes the target once its writes have drained. It closes both directions, since
+   * half-open connections are not kept.
+   */
   constructor(source: Socket, target: Socket, close: (socket: Socket) => void) {
     this.#source = source;
     this.#target = target;
@@ -63,7 +71,7 @@ export class Chain {
       take: ({ data }) => {
         if (!target.writable) return;
         target.write(data);
-        // Small pieces fill no socket, and so none says that it has drained.
+        // Small chunks never fill the socket, so no `drain` event would follow.
         this.#balance();
       },
       finish() {
@@ -81,7 +89,7 @@ export class Chain {
     target.on("drain", () => this.#balance());
   }
 
-  /** It acts on what comes from now on. */
+  /** The toxic applies to data that arrives from now on. */
   add(toxic: Toxic): void {
     const last = this.#places.at(-1) ?? this.#first;
     const place = new Place(toxic, this.#writer);
@@ -91,7 +99,7 @@ export class Chain {
     this.#balance();
   }
 
-  /** Its attributes are others. */
+  /** Applies the toxic's changed attributes. */
   update(toxic: Toxic): void {
     this.#places.find((place) => place.toxic === toxic)?.restart();
     this.#balance();
@@ -104,7 +112,7 @@ export class Chain {
     place.stage.flush();
     this.#places.splice(at, 1);
     before.next = place.next;
-    // Behind bytes that were dropped nothing makes sense: a removed `timeout` closes.
+    // A stream cannot continue after dropped bytes, so removing a `timeout` closes it.
     if (toxic.type === "timeout" || place.isEnded) place.next.finish();
     else before.restart();
     this.#balance();

@@ -1,4 +1,7 @@
-/** One proxy: it listens, dials its upstream for every connection, and has the toxics of both directions. */
+/**
+ * One proxy. It listens, connects to its upstream for each client, and holds the toxics of both
+ * directions.
+ */
 
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
@@ -17,7 +20,7 @@ export interface ProxySettings {
 const STREAMS = ["upstream", "downstream"] as const;
 
 export class LinkProxy {
-  /** But for `enabled`: that is whether there is a server. */
+  /** `enabled` is ignored here: the proxy is enabled if it has a server. */
   #settings: ProxySettings;
   #server: Server | null = null;
   readonly #toxics: Record<Stream, Toxic[]> = { upstream: [], downstream: [] };
@@ -28,7 +31,7 @@ export class LinkProxy {
     this.#settings = settings;
   }
 
-  /** As the API shows it. */
+  /** The proxy as the API returns it. */
   view(): ProxySettings & { readonly toxics: readonly Toxic[] } {
     return { ...this.#settings, enabled: this.#server !== null, toxics: this.toxics() };
   }
@@ -43,7 +46,10 @@ export class LinkProxy {
     return isSameListen && upstream === this.#settings.upstream;
   }
 
-  /** Connections live on only if neither address changes. @throws ApiError 500 when it cannot listen */
+  /**
+   * Connections survive only if neither address changes.
+   * @throws ApiError 500 when it cannot listen
+   */
   async update(by: ProxySettings): Promise<void> {
     const { listen, upstream } = by;
     if (!this.isAt(by)) {
@@ -58,7 +64,7 @@ export class LinkProxy {
   async start(): Promise<void> {
     if (this.#server !== null) return;
     const { host, port } = endpointOf(this.#settings.listen);
-    // A half that is ended stays open until its chain has passed on the end.
+    // A half-closed socket stays open until its chain has forwarded the end of the stream.
     const options = { allowHalfOpen: true, pauseOnConnect: true, noDelay: true };
     const server = createServer(options, (client) => this.#accept(client));
     try {
@@ -73,7 +79,7 @@ export class LinkProxy {
     this.#server = server;
   }
 
-  /** Ends the listener and every connection. Idempotent. */
+  /** Closes the listener and every connection. Idempotent. */
   async stop(): Promise<void> {
     const server = this.#server;
     if (server === null) return;
@@ -100,7 +106,7 @@ export class LinkProxy {
     return toxic;
   }
 
-  /** What `body` does not name stays as it is. @throws ApiError 404, 400 */
+  /** Fields absent from `body` are unchanged. @throws ApiError 404, 400 */
   changeToxic(name: string, body: unknown): Toxic {
     const toxic = this.toxic(name);
     changeToxic(toxic, body);
@@ -124,7 +130,7 @@ export class LinkProxy {
     });
     for (const socket of [client, upstream]) {
       this.#sockets.add(socket);
-      // It is followed by the close.
+      // A `close` event always follows.
       socket.on("error", () => undefined);
       socket.once("close", () => this.#sockets.delete(socket));
     }
@@ -138,7 +144,8 @@ export class LinkProxy {
   }
 
   #join(client: Socket, upstream: Socket): void {
-    // As in Toxiproxy: for a connection that begins under the toxic, whoever closes it first.
+    // As in Toxiproxy, this applies to connections opened under the toxic, whichever side closes
+    // first.
     const isReset = this.toxics().some(({ type }) => type === "reset_peer");
     const close = (socket: Socket): void => {
       if (isReset) socket.resetAndDestroy();
@@ -156,7 +163,7 @@ export class LinkProxy {
   }
 }
 
-/** @throws ApiError 500 for what is no `host:port` */
+/** @throws ApiError 500 unless the address is `host:port` */
 function endpointOf(address: string): { readonly host: string; readonly port: number } {
   const [, host = "", digits] = /^\[?(.*?)\]?:(\d{1,5})$/.exec(address) ?? [];
   if (digits === undefined) throw new ApiError(500, `address ${address}: expected host:port`);

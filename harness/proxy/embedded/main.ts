@@ -1,6 +1,7 @@
 /**
- * The embedded proxy as a process, started in Toxiproxy's place with its flags: `main.js -host <address> -port <number>`. Ends when it cannot listen, with
- * status 1 and the reason on stderr.
+ * Entry point of the embedded proxy. It replaces Toxiproxy and takes the same flags: `main.js -host
+ * <address> -port <number>`. If it cannot listen, it prints the reason to stderr and exits with
+ * status 1.
  */
 import { parseArgs } from "node:util";
 import { createEmbeddedServer } from "./server.ts";

@@ -6,9 +6,9 @@ import { messageOf } from "../../errors.ts";
 import { LinkProxy, type ProxySettings } from "./link-proxy.ts";
 import { ApiError, parse, readToxic } from "./toxic.ts";
 
-/** Begins with the release whose behaviour it follows. */
+/** Starts with the Toxiproxy release that it emulates. */
 export const EMBEDDED_VERSION = "2.12.0-embedded";
-/** Nothing beyond is kept of a call, which makes it no JSON: a mesh of 500 links takes 80 KiB. */
+/** A longer request body is truncated, and so fails to parse. A mesh of 500 links takes 80 KiB. */
 const BODY_MAX = 4 * 1_024 * 1_024;
 
 interface Answer {
@@ -21,7 +21,7 @@ type Proxies = Map<string, LinkProxy>;
 
 export function createEmbeddedServer(): Server {
   const proxies: Proxies = new Map();
-  // One after the other: a call that listens or closes ends before the next one begins.
+  // Requests are serialized, so that a listen or close completes before the next request starts.
   let last: Promise<void> = Promise.resolve();
   return createServer((request, response) => {
     const answer = async (text: string): Promise<void> => {
@@ -32,7 +32,7 @@ export function createEmbeddedServer(): Server {
     const takeTurn = (text: string): void => {
       last = last.then(() => answer(text));
     };
-    // Whoever goes away in the middle of a call wants no answer.
+    // A client that disconnects mid-request gets no response.
     readText(request).then(takeTurn, () => response.destroy());
   });
 }
@@ -67,10 +67,10 @@ function refusal(error: unknown, more: object = {}): Answer {
 
 const done = (body: unknown): Answer => ({ status: 200, body });
 const GONE: Answer = { status: 204 };
-/** Where another method is the mistake. */
+/** Known paths, where an unsupported method gives 405 instead of 404. */
 const PLACES = ["proxies/{}", "proxies/{}/toxics", "proxies/{}/toxics/{}"];
 
-/** @param body throws ApiError 400 for what is no JSON */
+/** @param body throws ApiError 400 for invalid JSON */
 async function route(
   proxies: Proxies,
   method: string,
@@ -78,7 +78,7 @@ async function route(
   body: () => unknown,
 ): Promise<Answer> {
   const [, name = "", , toxic = ""] = parts;
-  // Every other part of a path is a name.
+  // Every second path segment is a name.
   const path = parts.map((part, index) => (index % 2 === 0 ? part : "{}")).join("/");
   switch (`${method} ${path}`) {
     case "GET version":
@@ -131,7 +131,7 @@ const proxySchema = v.object({
   enabled: v.exactOptional(v.boolean()),
 });
 
-/** @param where in a list, for the message */
+/** @param where the position in a list, for the error message */
 function readProxy(body: unknown, where: string): ProxySettings {
   const unnamed = { name: "", listen: "", upstream: "", enabled: true };
   const given = { ...unnamed, ...parse(proxySchema, body) };
@@ -146,13 +146,13 @@ async function createOne(proxies: Proxies, given: ProxySettings): Promise<Answer
   return { status: 201, body: (await put(proxies, given)).view() };
 }
 
-/** What is not named stays as it is. */
+/** Fields absent from `body` are unchanged. */
 async function changeOne(proxy: LinkProxy, body: unknown): Promise<Answer> {
   await proxy.update({ ...proxy.view(), ...parse(proxySchema, body) });
   return done(proxy.view());
 }
 
-/** In their order, up to the first one that fails. */
+/** Creates the proxies in order, and stops at the first failure. */
 async function populate(proxies: Proxies, list: readonly unknown[]): Promise<Answer> {
   const given = list.map((it, index) => readProxy(it, ` at proxy ${index + 1}`));
   const made: ProxySettings[] = [];
@@ -164,7 +164,7 @@ async function populate(proxies: Proxies, list: readonly unknown[]): Promise<Ans
   }
 }
 
-/** In place of one of the same name; one with equal addresses is left as it is, its toxics too. */
+/** Replaces a proxy of the same name. If the addresses match, keeps that proxy and its toxics. */
 async function put(proxies: Proxies, wanted: ProxySettings): Promise<LinkProxy> {
   const known = proxies.get(wanted.name);
   if (known?.isAt(wanted) === true) return known;

@@ -1,23 +1,26 @@
 /**
- * What each toxic does to the bytes of one direction of one connection, as Toxiproxy 2.12.0 does it (docs/reference/toxiproxy.md says what differs). A stage is given
- * chunks and the end, and gives them on when it likes.
+ * The effect of each toxic on one direction of a connection, following Toxiproxy 2.12.0
+ * (docs/reference/toxiproxy.md lists the differences). A stage receives chunks and the end of the
+ * stream, and decides when to forward them.
  */
 export interface Chunk {
   readonly data: Buffer;
-  /** When it was read, moved on by every delay that it has sat out. Unit: milliseconds of `performance.now()`. */
+  /** The time it was read plus the delays applied so far, in `performance.now()` milliseconds. */
   readonly at: number;
 }
 
 export interface Sink {
   take(chunk: Chunk): void;
-  /** No more data; behind the last stage the connection is closed. */
+  /** End of the stream. After the last stage, the connection is closed. */
   finish(): void;
 }
 
 export interface Stage extends Sink {
-  /** Bytes that wait here. */
+  /** Bytes buffered in this stage. */
   readonly held: number;
-  /** Gives on at once what it holds, the end excepted: another stage takes its place. */
+  /**
+   * Forwards buffered data immediately, but not the end of the stream. Called before replacement.
+   */
   flush(): void;
 }
 
@@ -25,7 +28,7 @@ export interface Stage extends Sink {
 export type Attributes = Readonly<Record<string, number>>;
 
 interface ToxicKind {
-  /** Names of its attributes, as they are shown. */
+  /** Attribute names, as in the API. */
   readonly attributes: readonly string[];
   /** @param values of the attributes, in their order */
   readonly stage: (next: Sink, ...values: number[]) => Stage;
@@ -68,13 +71,16 @@ export function passing(next: Sink): Stage {
   };
 }
 
-/** When the first chunk leaves, how much of it, and its new `at`. Asked when its turn has come, and again for what is left. */
+/**
+ * Returns when the first chunk is sent, how many of its bytes, and its new `at`. Called when a
+ * chunk reaches the head of the queue, and again for any remainder.
+ */
 type Pace = (
   first: Chunk,
   now: number,
 ) => { readonly waitMs: number; readonly bytes: number; readonly at: number };
 
-/** Chunks leave in their order, the end behind the last one. */
+/** Forwards chunks in order, then the end of the stream. */
 function paced(next: Sink, pace: Pace): Stage {
   const waiting: Chunk[] = [];
   let held = 0;
@@ -137,7 +143,10 @@ function latency(latencyMs: number, jitterMs: number): Pace {
   };
 }
 
-/** `rate` in kilobytes a second, that is bytes a millisecond; 0: nothing leaves. A chunk leaves in pieces of 100 ms. */
+/**
+ * `rate` is in kilobytes per second (bytes per millisecond); 0 sends nothing. A chunk is sent in
+ * 100 ms slices.
+ */
 function bandwidth(rate: number): Pace {
   let freeAt = 0;
   return ({ data, at }, now) => {
@@ -148,7 +157,10 @@ function bandwidth(rate: number): Pace {
   };
 }
 
-/** Data vanishes. `quiet` closes when nothing came for `ms` (0: never), or at the end; `first` closes `ms` after the first chunk or the end. */
+/**
+ * Discards data. `quiet` closes after `ms` without data (0: never), or at the end of the stream.
+ * `first` closes `ms` after the first chunk or the end of the stream.
+ */
 function swallowing(next: Sink, since: "quiet" | "first", ms: number): Stage {
   let timer: NodeJS.Timeout | undefined;
   const start = (): void => {

@@ -1,4 +1,4 @@
-/** A toxic, and how it is read from what a caller sends. */
+/** The toxic type, and its parsing from API requests. */
 import * as v from "valibot";
 import { type Attributes, attributesOf, isToxicType, type ToxicType } from "./stages.ts";
 
@@ -22,7 +22,7 @@ export class ApiError extends Error {
   }
 }
 
-/** @throws ApiError 400 with the first thing that is wrong */
+/** @throws ApiError 400 with the first validation issue */
 export function parse<Schema extends v.GenericSchema>(schema: Schema, body: unknown) {
   const parsed = v.safeParse(schema, body);
   if (parsed.success) return parsed.output;
@@ -56,7 +56,7 @@ export function readToxic(body: unknown): Toxic {
   };
 }
 
-/** What is not named stays as it is. @throws ApiError 400; then nothing is changed */
+/** Fields absent from `body` are unchanged. @throws ApiError 400, without changing anything */
 export function changeToxic(toxic: Toxic, body: unknown): void {
   const given = parse(change, body);
   toxic.attributes = readAttributes(toxic.type, given.attributes, toxic.attributes);
