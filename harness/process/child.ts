@@ -6,18 +6,18 @@ import type { ProcessExit } from "../rig/rig.ts";
 import { within } from "./deadline.ts";
 
 export interface ChildOptions {
-  /** As records name it. */
+  /** The process name in records. */
   readonly name: string;
   readonly command: readonly string[];
-  /** The whole environment of the child, but for NODE_OPTIONS. */
+  /** The child's complete environment. NODE_OPTIONS is removed from it. */
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** What it writes to stderr is appended here by the kernel: it outlives the harness. */
+  /** The child appends its stderr directly to this file, so the log survives the harness. */
   readonly stderrFile: string;
   /** `pipe`: read by the harness; `stderr`: to the same file. */
   readonly stdout: "pipe" | "stderr";
 }
 
-/** A process of the run. Its stdin is its guard pipe: the end of file says that the harness is gone. */
+/** A process of the run. Its stdin is the guard pipe: EOF means that the harness is gone. */
 export interface Child {
   readonly name: string;
   readonly pid: number;
@@ -28,31 +28,29 @@ export interface Child {
   readonly ended: Promise<ProcessExit>;
   /** Null while it runs. */
   exit(): ProcessExit | null;
-  /** From now on its end is the harness's doing. */
+  /** Marks the exit as expected, that is, caused by the harness. */
   expectEnd(): void;
-  /** SIGKILL to exactly this process, at once; its end is expected. Idempotent. */
+  /** Sends SIGKILL to the process group immediately, and marks the exit as expected. Idempotent. */
   kill(): void;
-  /** Nothing happens once it has ended. */
+  /** Does nothing after the process has exited. */
   signal(name: "SIGSTOP" | "SIGCONT"): void;
 }
 
-/** In place of the child: drops NODE_OPTIONS, keeps the pid. */
+/** Drops NODE_OPTIONS and execs the child, which keeps the pid. */
 const ENV_TOOL = "/usr/bin/env";
 
 /**
- * Starts one process as leader of its own process group, so that a terminal's Ctrl-C reaches the harness alone.
- *
- * NODE_OPTIONS is dropped by `env -u`: test runners set it again on whatever environment a child is given, and their hooks make every
- * Node process three times slower to start.
- *
- * @throws HarnessError PROCESS_EXITED when it could not be started at all
+ * Starts a process as the leader of its own process group, so that Ctrl-C in a terminal reaches
+ * only the harness. `env -u` drops NODE_OPTIONS: test runners add it to any environment a child is
+ * given, and their hooks triple the start time of a Node process.
+ * @throws HarnessError PROCESS_EXITED if it could not be started
  */
 export async function spawnChild(options: ChildOptions): Promise<Child> {
   const { name, stderrFile } = options;
   const [file = "", ...args] = existsSync(ENV_TOOL)
     ? [ENV_TOOL, "-u", "NODE_OPTIONS", ...options.command]
     : options.command;
-  // An open file goes to the child as it is; execa's `{ file }` would pass every byte through the harness.
+  // Pass the descriptor directly. execa's `{ file }` would pipe every byte through the harness.
   const log = createWriteStream(stderrFile, { fd: openSync(stderrFile, "a", 0o600) });
   const subprocess = execa(file, args, {
     env: { ...options.env },
@@ -81,7 +79,7 @@ export async function spawnChild(options: ChildOptions): Promise<Child> {
       resolve(exit);
     });
   });
-  // A write to a process that has just ended fails; its end is seen by `ended`.
+  // A write to a process that has just exited fails. `ended` reports the exit.
   stdin.on("error", () => undefined);
   const expectEnd = (): void => {
     isExpected = true;
@@ -105,12 +103,15 @@ export async function spawnChild(options: ChildOptions): Promise<Child> {
   };
 }
 
-/** SIGKILL by number, to whatever it has started too; a process that is gone already is fine. */
+/** Sends SIGKILL to a process and its group. Ignores a process that is already gone. */
 export function killPid(pid: number): void {
   signalPid(pid, "SIGKILL");
 }
 
-/** Each child leads a group of its own: a command like `npx tsx host.ts` has the host in it. */
+/**
+ * Signals the child's whole group: under a wrapper like `npx tsx host.ts`, the host is a
+ * descendant.
+ */
 function signalPid(pid: number, name: NodeJS.Signals): void {
   try {
     process.kill(-pid, name);
@@ -125,7 +126,7 @@ export async function waitForEnd(child: Child, withinMs: number): Promise<boolea
     await within(child.ended, withinMs, () => new Error(`${child.name} still runs`));
     return true;
   } catch {
-    // The only error is the deadline's.
+    // The only possible error is the timeout.
     return false;
   }
 }

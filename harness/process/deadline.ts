@@ -1,7 +1,7 @@
 /**
- * Waits for `work`, but no longer than `withinMs`. What was under way goes on; its later failure is dropped.
- *
- * @throws the error of `onLate()` when the deadline came first
+ * Waits at most `withinMs` for `work`. On a timeout the work continues, and a later failure is
+ * ignored.
+ * @throws the error from `onLate()` on a timeout
  */
 export async function within<Value>(
   work: Promise<Value>,
@@ -19,7 +19,7 @@ export async function within<Value>(
   }
 }
 
-/** Resolves after `spanMs`; for polls of things that tell nobody when they change. */
+/** Resolves after `spanMs`. Used to poll state that has no change notification. */
 export function pause(spanMs: number): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, spanMs);

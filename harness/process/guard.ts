@@ -1,12 +1,15 @@
 /**
- * Runs a program that does not notice its starter's death so that it dies with it, however that ends.
+ * Makes a program exit when its parent dies for any reason, even if the program does not notice.
  *
  *     harness ──pipe──► watcher (sh) ─kill─► program (leader of its process group)
  *
- * The shell forks the watcher and then *becomes* the program: the pid that was spawned is the program's, its exit is seen directly. At the
- * pipe's end of file the watcher removes `trash` and kills the group. When the program has ended by itself (Node then closes the pipe)
- * only the watcher goes; it cannot hit a stranger, since no process gets a number that a living group still has. `setpriv --pdeathsig`
- * would do without a watcher, but not where the harness dies between fork and prctl, and only on Linux.
+ * The shell forks the watcher and then execs the program, so the spawned pid is the program's and
+ * its exit is seen directly. At EOF on the pipe, the watcher removes `trash` and kills the group.
+ * If the program exits first, Node closes the pipe and the watcher just exits. It cannot kill an
+ * unrelated process, because a pid is not reused while a live group has that id.
+ *
+ * `setpriv --pdeathsig` needs no watcher, but it is Linux-only and misses a harness that dies
+ * between fork and prctl.
  */
 const SCRIPT = `exec 3<&0
 (while read -r word; do :; done <&3
@@ -16,8 +19,9 @@ kill -s KILL -- "-$$") &
 exec "$@" </dev/null 3<&-`;
 
 /**
- * The command to spawn, with a pipe as stdin and as leader of a process group of its own (`detached`).
- * `trash`: folder to remove when the starter dies; null: none.
+ * Wraps a command in the guard. Spawn the result with a pipe as stdin and as a process group leader
+ * (`detached`).
+ * @param trash folder to remove when the parent dies, or null
  */
 export function guarded(
   command: readonly string[],
@@ -26,7 +30,10 @@ export function guarded(
   return { file: "/bin/sh", args: ["-c", SCRIPT, trash ?? "", ...command] };
 }
 
-/** The command of a watcher alone, with a pipe as stdin: removes the folder when the starter dies. */
+/**
+ * A watcher with no program. Spawned with a pipe as stdin, it removes the folder when the parent
+ * dies.
+ */
 export function trashGuard(trash: string): readonly string[] {
   return ["/bin/sh", "-c", 'while read -r word; do :; done; rm -rf -- "$0"', trash];
 }

@@ -4,10 +4,10 @@ import { readFileSync } from "node:fs";
 export function isStopped(pid: number): boolean {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, "utf8");
-    // The name before it may hold anything, a parenthesis too.
+    // The process name before the state may contain any character, including a parenthesis.
     return text[text.lastIndexOf(")") + 2] === "T";
   } catch {
-    // It ended, or this system has no such file.
+    // The process has exited, or this system has no /proc.
     return false;
   }
 }

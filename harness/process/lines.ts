@@ -1,9 +1,12 @@
 import type { Readable } from "node:stream";
 
-/** Longest line that is taken. */
+/** Maximum accepted line length. */
 export const LINE_BYTES_MAX = 64 * 1024;
 
-/** Calls `onLine` for each whole line, without its end; `onTooLong` once when a line exceeds the limit, and then nothing more. */
+/**
+ * Calls `onLine` for each complete line, without its newline. If a line exceeds the limit, calls
+ * `onTooLong` once and ignores the rest of the stream.
+ */
 export function readLines(
   stream: Readable,
   onLine: (line: string) => void,
@@ -12,7 +15,7 @@ export function readLines(
   let rest = "";
   let isOver = false;
   stream.setEncoding("utf8");
-  // The pipe of a killed process may end with an error; its end is seen elsewhere.
+  // The pipe of a killed process may fail. The exit is reported elsewhere.
   stream.on("error", () => undefined);
   stream.on("data", (chunk: string) => {
     if (isOver) return;

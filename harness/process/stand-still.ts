@@ -1,9 +1,9 @@
 /**
- * Stops a process by SIGSTOP, so that it stands still and its kernel goes on.
+ * Pauses a process with SIGSTOP, while the kernel keeps running.
  *
- * Such a process does not notice the end of its guard pipe. So a watcher is there first: at the end of file of its own pipe, when the harness
- * is gone, it kills the process; told `go` it ends and touches nothing. It is told so as soon as the process has ended, and before anybody
- * else can have its number.
+ * A stopped process cannot see EOF on its guard pipe, so a watcher is started first. At EOF on its
+ * own pipe (the harness is gone), the watcher kills the process. On `go` it exits without killing.
+ * `go` is sent as soon as the process exits, before its pid can be reused.
  */
 
 import { HarnessError } from "../errors.ts";
@@ -13,22 +13,21 @@ import { isStopped } from "./is-stopped.ts";
 
 const SCRIPT = `while read -r word; do [ "$word" = go ] && exit 0; done
 kill -s KILL -- "-$0"`;
-/** A signal is delivered within microseconds; the deadline is for a machine that does not run at all. */
+/** A signal is delivered within microseconds. The deadline covers a completely stalled machine. */
 const STAND_DEADLINE_MS = 1_000;
 const STAND_POLL_MS = 1;
 const WATCHER_DEADLINE_MS = 2_000;
 
-/** A process that stands still. */
+/** A paused process. */
 export interface StandStill {
-  /** Lets it go on, and ends its watcher. Idempotent; a process that has ended stays so. */
+  /** Resumes the process, unless it has exited, and stops its watcher. Idempotent. */
   end(): Promise<void>;
 }
 
 /**
- * Returns once the process stands, or has ended.
- *
+ * Returns once the process has stopped or exited.
  * @param onBegin called immediately before the signal
- * @throws HarnessError PROCESS_NOT_READY when it does not stand in time; it then goes on
+ * @throws HarnessError PROCESS_NOT_READY if it does not stop in time; it is then resumed
  */
 export async function standStill(
   child: Child,

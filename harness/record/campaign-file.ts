@@ -1,4 +1,4 @@
-/** What a campaign of random plans came to so far: a file that it can be gone on with from. */
+/** A campaign's progress so far, stored so that the campaign can be resumed. */
 import { existsSync, readFileSync } from "node:fs";
 import * as v from "valibot";
 
@@ -21,36 +21,36 @@ const stateSchema = v.strictObject({
   commit: v.string(),
   first: v.number(),
   last: v.number(),
-  /** Seeds that are through. */
+  /** Number of completed seeds. */
   done: count,
-  /** Every seed below this one is through. */
+  /** Every seed below this one is complete. */
   next: v.number(),
-  /** Seeds above `next` that are through. */
+  /** Completed seeds above `next`. */
   early: v.array(v.number()),
   failures: v.array(failureSchema),
   marks: v.record(v.string(), count),
-  /** Simulated. Unit: microseconds. */
+  /** Simulated time. */
   simulatedUs: count,
   steps: count,
-  /** Summed over all threads. Unit: milliseconds. */
+  /** Summed over all threads. */
   busyMs: count,
-  /** Over all parts of the campaign. Unit: milliseconds. */
+  /** Summed over all parts of a resumed campaign. */
   tookMs: count,
 });
 
-/** As kept between two parts of a campaign. */
+/** The state saved for resuming a campaign. */
 export type CampaignState = v.InferOutput<typeof stateSchema>;
 /** A seed that did not pass. */
 export type CampaignFailure = v.InferOutput<typeof failureSchema>;
 
-/** Null: there is none, or it is no whole one. */
+/** Null if the file is missing, incomplete or invalid. */
 export function readCampaign(path: string): CampaignState | null {
   if (!existsSync(path)) return null;
   try {
     const read = v.safeParse(stateSchema, JSON.parse(readFileSync(path, "utf8")));
     return read.success ? read.output : null;
   } catch {
-    // Cut short.
+    // Truncated file.
     return null;
   }
 }

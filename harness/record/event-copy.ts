@@ -1,22 +1,21 @@
-/** Events go to their file while a bed runs, so that whatever ends it, what was said can be read. */
+/** Copies events to their file while a bed runs, so that they are readable however the run ends. */
 import type { RunEvent } from "./types.ts";
 import type { LineWriter } from "./writer.ts";
 
-/** How often new ones go to the file. Unit: milliseconds. */
+/** Copy interval in milliseconds. */
 const COPY_EVERY = 50;
 
 export interface EventCopy {
-  /** From here on new events of the source are copied. The source only ever grows. */
+  /** Starts copying new events from this source, which must be append-only. */
   follow(events: () => readonly RunEvent[]): void;
-  /** Adds one that the source does not have. */
+  /** Adds an event that is not in the source. */
   add(event: RunEvent): void;
   /**
-   * Everything copied so far.
-   *
-   * @throws HarnessError RUN_FOLDER when this or an earlier event could not be written; the other calls too
+   * All events copied so far.
+   * @throws HarnessError RUN_FOLDER if this or an earlier write failed, as do the other methods
    */
   events(): readonly RunEvent[];
-  /** Copies what is left. */
+  /** Copies the remaining events. */
   close(): void;
 }
 
@@ -39,7 +38,7 @@ export function copyEvents(writer: LineWriter<RunEvent>): EventCopy {
     try {
       copy();
     } catch {
-      // Nobody awaits the timer. The file has its failure: the next call from outside throws it.
+      // A timer has no caller to throw to. The writer keeps the error, and the next call throws it.
       clearInterval(timer);
     }
   }, COPY_EVERY);

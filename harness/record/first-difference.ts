@@ -1,30 +1,30 @@
-/** Where two files begin to differ, to the byte. */
+/** Finds the first byte at which two files differ. */
 import { readFileSync } from "node:fs";
 
 export interface Difference {
-  /** From 1. */
+  /** One-based. */
   readonly line: number;
-  /** Of the first sign that differs, from 0, in UTF-16 code units. */
+  /** Zero-based offset of the first differing character, in UTF-16 code units. */
   readonly column: number;
-  /** The line without its end; null: the file has ended before. */
+  /** The line without its newline; null if the file ends before it. */
   readonly left: string | null;
   readonly right: string | null;
 }
 
 const LINE_END = 10;
 
-/** Null: the bytes are equal. Throws what reading a file throws. */
+/** Null if the files are equal. Read errors propagate. */
 export function firstDifference(leftPath: string, rightPath: string): Difference | null {
   return differenceOf(readFileSync(leftPath), readFileSync(rightPath));
 }
 
-/** Of two texts in memory; null: they are equal. */
+/** Compares two texts in memory; null if they are equal. */
 export function differenceOf(left: Buffer, right: Buffer): Difference | null {
   if (left.equals(right)) return null;
   const shorter = Math.min(left.length, right.length);
   let at = 0;
   while (at < shorter && left[at] === right[at]) at += 1;
-  // A byte before the difference belongs to both.
+  // The bytes before the difference are the same in both.
   const start = at === 0 ? 0 : left.lastIndexOf(LINE_END, at - 1) + 1;
   let line = 1;
   for (let index = 0; index < start; index += 1) if (left[index] === LINE_END) line += 1;

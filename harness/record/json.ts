@@ -2,8 +2,8 @@ import { unreachable } from "../errors.ts";
 import type { HistoryLine, RunEvent } from "./types.ts";
 
 /**
- * Order in which known keys are written, over all files of a run folder; any other key follows in the order of its text. Equal values so
- * give equal bytes, whatever order their fields were set in.
+ * Order of known keys in all files of a run folder. Other keys follow in lexical order. Equal
+ * values therefore serialize to equal bytes, regardless of the order in which fields were set.
  */
 const KEY_ORDER = [
   "schema",

@@ -3,10 +3,9 @@ import { dirname } from "node:path";
 import { HarnessError, messageOf } from "../errors.ts";
 
 /**
- * Makes a folder and those above it. Node's own `recursive` never comes back from a file system that refuses a folder as if its parent were
- * missing, as `/proc` does.
- *
- * @throws HarnessError RUN_FOLDER when it cannot be made, or something else stands there
+ * Creates a folder and its parents. Node's `recursive` option hangs on a file system that rejects a
+ * folder as if its parent were missing, as `/proc` does.
+ * @throws HarnessError RUN_FOLDER if it cannot be created, or the path is not a folder
  */
 export function makeFolder(path: string): void {
   try {

@@ -25,7 +25,7 @@ export function checkedOutCommit(packageRoot: string): string | null {
         encoding: "utf8",
         stdio: ["ignore", "pipe", "ignore"],
       }).trim();
-    // A package installed into somebody's repository is not of that repository's commit.
+    // A package installed inside another repository must not report that repository's commit.
     if (git("rev-parse", "--show-toplevel") !== realpathSync(packageRoot)) return null;
     const isDirty = git("status", "--porcelain", "--untracked-files=no") !== "";
     return `${git("rev-parse", "HEAD")}${isDirty ? "-dirty" : ""}`;

@@ -1,4 +1,7 @@
-/** What a line of a record may look like: hand-written, because histories have hundreds of thousands of lines. */
+/**
+ * Validates the lines of a record. It uses no schema library, because histories have hundreds of
+ * thousands of lines.
+ */
 import { unreachable } from "../errors.ts";
 import { asRunEvent } from "./events.ts";
 import {

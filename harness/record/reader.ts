@@ -3,11 +3,14 @@ import { HarnessError, messageOf } from "../errors.ts";
 import { isFields, type Parsed, parseEvent, parseHistoryLine } from "./parse.ts";
 import { type HistoryLine, RECORD_SCHEMA, type RunEvent } from "./types.ts";
 
-/** Longest line accepted. Unit: bytes. A list of 64 elements of 100 bytes has 7 KiB. */
+/** Maximum line length in bytes. A list of 64 elements of 100 bytes takes 7 KiB. */
 const LINE_MAX = 16 * 1024 * 1024;
 const CHUNK_BYTES = 64 * 1024;
 
-/** A last line without its line end that does not parse: the writer was killed inside it. Null: the file is whole. */
+/**
+ * An unterminated last line that does not parse, because the writer was killed mid-line. Null if
+ * the file is complete.
+ */
 export interface Truncation {
   readonly line: number;
   readonly text: string;
@@ -112,7 +115,7 @@ interface RawLine {
   readonly text: string;
   /** Counted from 1. */
   readonly line: number;
-  /** Its line end was there. */
+  /** The line ended with a newline. */
   readonly isWhole: boolean;
 }
 

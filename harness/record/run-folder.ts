@@ -14,7 +14,7 @@ export interface RunFolder {
   readonly latest: string;
 }
 
-/** Files of a run folder (docs/reference/record.md). Beside them one `<process>.log` per process. */
+/** Files of a run folder (docs/reference/record.md). Each process also has a `<process>.log`. */
 export const RUN_FILES = {
   plan: "plan.json",
   history: "history.ndjson",
@@ -24,10 +24,9 @@ export const RUN_FILES = {
 } as const;
 
 /**
- * Makes `<root>/runs/<time>-<scenario>-<seed>/` and points `<root>/runs/latest` at it. The link is replaced in one step: whoever follows
- * it finds the older run or this one.
- *
- * @throws HarnessError RUN_FOLDER when it cannot be made
+ * Creates `<root>/runs/<time>-<scenario>-<seed>/` and points `<root>/runs/latest` at it. The link
+ * is replaced atomically, so a reader finds either the previous run or this one.
+ * @throws HarnessError RUN_FOLDER if the folder cannot be created
  */
 export function createRunFolder(options: {
   readonly root: string;

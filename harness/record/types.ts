@@ -1,12 +1,13 @@
 /**
- * What a run leaves behind (docs/reference/record.md). All times are microseconds on the run's own clock, which starts at 0 when the bed begins to come up:
- * the machine's monotonic clock in `local`, the virtual clock in `sim`.
+ * The record of a run (docs/reference/record.md). Timestamps are microseconds on the run clock,
+ * which is 0 when the bed starts. It is the machine's monotonic clock in `local` and the virtual
+ * clock in `sim`.
  */
 import type { DrFigures } from "./dr.ts";
 
 export const RECORD_SCHEMA = 1;
 
-/** Unit: microseconds since the run's start. Integer. */
+/** Whole microseconds since the start of the run. */
 export type Micros = number;
 
 export type OperationName = "read" | "write" | "cas" | "append" | "list" | "delete" | "ping";
@@ -20,8 +21,9 @@ export interface HistoryHeader {
 }
 
 /**
- * One line of a history. `ok`, `fail` (certainly did not happen) and `info` (may have happened, may still happen) end the `invoke` with the same `op`.
- * A `process` has one operation under way; after an `info` it is not used again.
+ * One line of a history. `ok`, `fail` (definitely did not happen) and `info` (may have happened, or
+ * may still happen) complete the `invoke` with the same `op`. A `process` has at most one operation
+ * in flight and is not reused after an `info`.
  */
 export type HistoryEvent = {
   readonly at: Micros;
@@ -35,11 +37,16 @@ export type HistoryEvent = {
       readonly key: string;
       /** Value written or appended; null for reads. */
       readonly value: string | null;
-      /** Of a `cas` alone: the value that it replaces; null: the key must be missing. */
+      /** For `cas` only: the value to replace; null if the key must be absent. */
       readonly expected?: string | null;
-      /** `probe`: on the probe's fixed timetable; `load`: closed loop; `readback`: the workload's own or the final reads. */
+      /**
+       * `probe`: on the probe's fixed schedule. `load`: closed loop. `readback`: the workload's
+       * cleanup or the final reads.
+       */
       readonly role: "probe" | "load" | "readback";
-      /** Switch whose address of the VM the client used: `s1`. Absent where there is only one. */
+      /**
+       * The switch through which the client reached the VM, e.g. `s1`. Absent if there is only one.
+       */
       readonly site?: string;
       /** Absent if the cluster has one VM. */
       readonly vm?: string;
@@ -50,7 +57,7 @@ export type HistoryEvent = {
   | { readonly type: "info"; readonly error: string }
 );
 
-/** Marks of the workload's phases: also lines of the history. */
+/** A history line that marks the start of a workload phase. */
 export interface HistoryPhase {
   readonly type: "phase";
   readonly at: Micros;
@@ -61,7 +68,6 @@ export interface HistoryPhase {
 export interface HistoryLag {
   readonly type: "lag";
   readonly at: Micros;
-  /** Unit: microseconds. */
   readonly lagUs: number;
 }
 
@@ -74,7 +80,7 @@ export type Verdict = "pass" | "fail" | "unknown" | "broken";
 export interface CheckResult {
   readonly name: string;
   readonly verdict: Exclude<Verdict, "broken">;
-  /** One sentence: what was looked at and found, with n. */
+  /** One sentence: what was checked and found, with the sample size. */
   readonly why: string;
 }
 
@@ -85,7 +91,7 @@ export interface Stages {
   readonly serveMs: number | null;
 }
 
-/** Latency of the probe's writes in one period. Unit: milliseconds. */
+/** Latency of the probe's writes in one period, in milliseconds. */
 export interface Latency {
   /** Acknowledged and unanswered writes. */
   readonly n: number;
@@ -139,21 +145,32 @@ export interface Outage {
 export interface Recovery {
   readonly fault: string;
   readonly target: string;
-  /** Whose probe saw it: the site's switch. Absent where there is one probe. */
+  /** The switch of the site whose probe measured it. Absent if there is one probe. */
   readonly site?: string;
   /** Absent if the cluster has one VM. */
   readonly vm?: string;
-  /** Null: unknown (no durable ack after the fault, silence at the end, or too coarse a resolution). */
+  /**
+   * Downtime. Null if unknown: no durable ack after the fault, silence at the end, or too coarse a
+   * resolution.
+   */
   readonly interruptionMs: number | null;
-  /** The same gap even where the resolution makes it unknown: percentiles then count `measuredMs` + `resolutionMs`. Null: no durable ack after the fault. */
+  /**
+   * The same gap, even if the resolution is too coarse; percentiles then use `measuredMs` +
+   * `resolutionMs`. Null if there was no durable ack after the fault.
+   */
   readonly measuredMs: number | null;
   readonly resolutionMs: number | null;
-  /** There where the service, or a session, was silent as the window ended, for more than 5 × the longest gap of the calm phase: for how long. */
+  /**
+   * How long the service or a session had been silent when the window ended. Present only if that
+   * exceeds 5 × the longest baseline gap.
+   */
   readonly silentMs?: number;
   readonly stages: Stages;
-  /** Null: not duplex again (left dead by the plan, or not reached). */
+  /**
+   * Null if the pair did not return to duplex: the plan left a host down, or it did not get there.
+   */
   readonly redundantMs: number | null;
-  /** Other gaps of durable acks above 5 × the longest gap of the calm phase. */
+  /** Other gaps between durable acks that exceed 5 × the longest baseline gap. */
   readonly otherGaps: readonly { readonly atMs: number; readonly gapMs: number }[];
   /** Absent in records of version 0.1.0. */
   readonly writeLatencyMs?: FaultLatency;
@@ -165,17 +182,17 @@ export interface Divergence {
   readonly way: "none" | "one" | "two";
 }
 
-/** Two hosts went on alone at once: since when, and what only one of them has. */
+/** A period in which both hosts were standalone, and the data that only one of them has. */
 export interface SplitBrain {
-  /** When the first of both went on alone. */
+  /** When the first of the two hosts became standalone. */
   readonly fromMs: number;
-  /** One side was given up, or made whole again, before the disks were compared. */
+  /** One side was discarded or resynced before the disks were compared. */
   readonly isResolved: boolean;
   readonly sides: readonly {
     readonly host: string;
-    /** Writes acknowledged by this side alone. */
+    /** Writes acknowledged only by this side. */
     readonly acknowledged: number;
-    /** Of these, still there when they were read back on this side. */
+    /** How many of these were still present when read back on this side. */
     readonly readBack: number;
     /** Blocks that this side changed. Null: not counted. */
     readonly blocks: number | null;
@@ -218,13 +235,16 @@ export interface VerdictDocument {
   readonly divergence: Divergence;
   /** Present for a cluster with a recovery site. `lost` includes its RPO. */
   readonly dr?: DrFigures;
-  /** Of a run whose checks ask for it alone. Null: there was none. */
+  /** Present only if the run's checks ask for it. Null if there was no split brain. */
   readonly splitBrain?: SplitBrain | null;
   /** Share of probe slots served between fault instant and end, 0…1; null without a probe. */
   readonly availability: number | null;
-  /** How long that was: one interruption is a smaller share of a longer watch. Unit: milliseconds. */
+  /** Length of the availability window. The same downtime is a smaller share of a longer window. */
   readonly availabilityOverMs?: number | null;
-  /** What a durable write of a probe took before the first fault: the price of the distance. Absent: not judged. Unit: milliseconds. */
+  /**
+   * Latency of the probe's durable writes before the first fault, which shows the cost of distance.
+   * Absent if not evaluated.
+   */
   readonly calmWriteMs?: {
     readonly n: number;
     readonly p50: number | null;
@@ -243,7 +263,7 @@ export interface VerdictDocument {
   /** Present if the machine was too busy to measure times well: a sentence for users. */
   readonly overload?: string;
   readonly replay: string;
-  /** Set when the verdict is `broken`: code, message and hint of the rig's failure. */
+  /** Set when the verdict is `broken`: the code, message and hint of the harness failure. */
   readonly broken: {
     readonly code: string;
     readonly message: string;

@@ -3,9 +3,9 @@ import { HarnessError, messageOf } from "../errors.ts";
 import { canonicalJson, encodeEvent, encodeHistoryLine } from "./json.ts";
 import type { HistoryLine, RunEvent } from "./types.ts";
 
-/** A line reaches the kernel at most so long after it was written: what a killed process can lose of its record. Unit: milliseconds. */
+/** Flush interval in milliseconds. It bounds how much of its record a killed process can lose. */
 const FLUSH_EVERY = 100;
-/** Text held back at most; more is flushed at once. Unit: UTF-16 units. */
+/** Buffer size, in UTF-16 code units, that triggers an immediate flush. */
 const BUFFER_MAX = 64 * 1024;
 
 /** Appends lines to one file, in order. */
@@ -29,10 +29,10 @@ export function openEvents(path: string): LineWriter<RunEvent> {
 }
 
 /**
- * Writes a whole JSON document (`plan.json`, `verdict.json`, `environment.json`): readers see the old file or the new one, never a part.
- *
- * @param isLasting it survives a power failure of this machine; what can be run again in a moment need not
- * @throws HarnessError RUN_FOLDER when it could not be written
+ * Writes a JSON document (`plan.json`, `verdict.json`, `environment.json`) atomically: readers see
+ * the old file or the new one.
+ * @param isLasting fsync the file against power loss; unnecessary for a run that is quick to repeat
+ * @throws HarnessError RUN_FOLDER if it could not be written
  */
 export function writeDocument(path: string, document: unknown, isLasting = true): void {
   const draft = `${path}.draft`;
@@ -64,7 +64,7 @@ function openLines<Line>(path: string, encode: (line: Line) => string): LineWrit
     try {
       flush();
     } catch (error: unknown) {
-      // Nobody awaits the timer: the next write or the close reports it.
+      // A timer has no caller to throw to, so the next write or the close reports it.
       failure = error instanceof Error ? error : new Error(String(error));
     }
   }, FLUSH_EVERY);
