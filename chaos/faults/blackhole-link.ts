@@ -3,10 +3,12 @@ import type { Fault } from "./fault.ts";
 import { cutLinks } from "./link-cuts.ts";
 import { type LinkTargetSpec, linkTargetEntries, resolveLinks } from "./link-target.ts";
 
-/** Plain data of the fault. */
 export const blackholeLinkEntries = { fault: v.literal("blackhole-link"), ...linkTargetEntries };
 
-/** What is sent over the links vanishes and nobody is told. Healed, their connections close: dropped bytes never return. */
+/**
+ * Silently drops traffic on links. Healing closes their connections, because the dropped bytes
+ * cannot be recovered.
+ */
 export const blackholeLink: Fault<LinkTargetSpec> = {
   summary: "silently drops traffic on links, one way or both",
   effect: {

@@ -4,11 +4,10 @@ import type { ActiveFault, Fault } from "./fault.ts";
 import { killProcesses, returnOf } from "./process-end.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 
-/** Plain data of the fault. */
 export const blankDiskEntries = <Span extends v.GenericSchema>(span: Span) => ({
   fault: v.literal("blank-disk"),
   on: targetSchema,
-  /** How long the host stays dead. Unit: milliseconds. */
+  /** How long the host stays down. */
   forMs: span,
 });
 
@@ -16,7 +15,7 @@ export interface BlankDiskSpec {
   readonly on: string;
 }
 
-/** A disk array is replaced: the host is killed and comes back on a disk without a byte. */
+/** Models a replaced disk array: the host is killed and restarts on an empty disk. */
 export const blankDisk: Fault<BlankDiskSpec, "disks"> = {
   needs: ["disks"],
   summary: "kills a host and erases its disk; healing restarts it",
@@ -28,7 +27,10 @@ export const blankDisk: Fault<BlankDiskSpec, "disks"> = {
   inject: ({ on }, rig) => exchangeDisk(resolveHost(on, rig), null, rig),
 };
 
-/** Kills a host, puts another disk in the place of its own and, healed, starts it. Nothing has bitten when the disk holds what it held before. */
+/**
+ * Kills a host and replaces its disk; healing restarts it. The fault has no effect if the disk's
+ * contents are unchanged.
+ */
 export async function exchangeDisk(
   target: string,
   by: SavedDisk | null,

@@ -7,15 +7,14 @@ import { powerCycle, restartEntry } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 
-/** What goes wrong below the port. */
+/** Failure modes of the device below the disk port. */
 const HOW = ["offline", "read-error", "write-error", "full", "stall", "slow"] as const;
 
-/** Plain data of the fault. */
 export const breakDiskEntries = {
   fault: v.literal("break-disk"),
   on: targetSchema,
   how: v.optional(v.picklist(HOW), "offline"),
-  /** `slow` alone: added to each flush. Unit: milliseconds. */
+  /** For `slow` only: the delay added to each flush. */
   slowMs: v.optional(duration({ min: 1, max: 10_000 }), 50),
   /** Healing puts in a blank disk instead of repairing this one. */
   replace: v.optional(v.boolean()),

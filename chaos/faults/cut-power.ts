@@ -3,14 +3,13 @@ import type { Fault } from "./fault.ts";
 import { killProcesses, returnOf } from "./process-end.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 
-/** Plain data of the fault. */
 export const cutPowerEntries = <Span extends v.GenericSchema>(span: Span) => ({
   fault: v.literal("cut-power"),
-  /** Host that returns first, by what it was when the power failed. */
+  /** The host that restarts first. A role is resolved at the time of the power loss. */
   first: v.optional(targetSchema, "random"),
-  /** From the cut to the first return. Unit: milliseconds. */
+  /** From the power loss to the first restart. */
   forMs: span,
-  /** From the first return to the second. Unit: milliseconds. */
+  /** From the first restart to the second. */
   secondAfterMs: span,
 });
 
@@ -20,7 +19,10 @@ export interface CutPowerSpec {
   readonly secondAfterMs: number;
 }
 
-/** The power of the whole cluster fails: both hosts end at one instant, their disks' caches lost. They come back one after the other. */
+/**
+ * Cluster-wide power loss: both hosts die at once and lose their disk caches. They restart one
+ * after the other.
+ */
 export const cutPower: Fault<CutPowerSpec> = {
   summary: "cuts power to both hosts at once, then restarts them one after the other",
   effect: {

@@ -8,15 +8,14 @@ import { createOverlaps, letGo } from "./overlaps.ts";
 
 const milliseconds = duration({ max: 10_000, fractions: true });
 
-/** Plain data of the fault. */
 export const delayLinkEntries = {
   fault: v.literal("delay-link"),
   ...linkTargetEntries,
-  /** Added to each frame's way. Unit: milliseconds. */
+  /** One-way delay added to each frame. */
   latencyMs: v.optional(milliseconds, 0),
-  /** Each frame takes so much more or less, at most the latency; drawn uniformly. Unit: milliseconds. */
+  /** Uniform random variation (±) of each frame's delay. Must not exceed the latency. */
   jitterMs: v.optional(milliseconds, 0),
-  /** What each connection carries in one direction. Unit: 1,000 bytes a second. 0: no limit. */
+  /** Bandwidth per connection and direction, in 1,000 bytes per second. 0: no limit. */
   rateKBps: v.optional(wholeNumber(), 0),
   /** Share of the messages that stall as if they were retransmitted. */
   lossPercent: v.optional(percentage),
@@ -24,7 +23,10 @@ export const delayLinkEntries = {
 
 export interface DelayLinkSpec extends LinkTargetSpec, LinkDelay {}
 
-/** Links become slow; nothing on them is lost, and bytes keep their order. Of two such faults on one link the newer one counts; when it is healed, the older one does. */
+/**
+ * Slows links without losing or reordering bytes. If two delays overlap on a link, the newer one
+ * applies until it is healed, then the older one.
+ */
 export const delayLink: Fault<DelayLinkSpec> = {
   summary: "adds latency, jitter, packet loss or a bandwidth limit to links, one way or both",
   effect: {

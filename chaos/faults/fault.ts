@@ -1,11 +1,11 @@
 /**
- * What a fault is: plain data, a way to inject it, a way to undo it, and a proof that it bit. A fault speaks to `harness/rig` alone, so
- * it works in every bed that has the thing it breaks.
+ * A fault consists of plain data, an injection, a heal, and a proof that it took effect. Faults
+ * depend only on `harness/rig`, so each works in every bed that has the component it breaks.
  */
 import type { Micros } from "../../harness/record/types.ts";
 import type { Capability, RigWith, SavedDisk } from "../../harness/rig/rig.ts";
 
-/** Every fault there is; names of the record. */
+/** All faults, by the names used in records. */
 export type FaultKind =
   | "kill-host"
   | "restart-host"
@@ -37,45 +37,51 @@ export type FaultKind =
 
 const SILENT: ReadonlySet<string> = new Set(["rot-disk", "lose-flushes", "misdirect-write"]);
 
-/** Nobody can see what it did to a disk, or make it good, before the host reads that anew: its end brings that about. */
+/**
+ * Whether the fault's damage can be neither detected nor repaired until the host rereads its disk,
+ * which healing triggers.
+ */
 export function isSilentOnDisk(fault: string): boolean {
   return SILENT.has(fault);
 }
 
-/** What was seen of a fault's effect. A fault that did not bite makes the run `unknown`. */
+/** Evidence of a fault's effect. A fault that did not take effect makes the run `unknown`. */
 export interface Proof {
   readonly hasBitten: boolean;
-  /** What was looked at and found, with n. */
+  /** What was checked and found, with counts. */
   readonly why: string;
 }
 
 /** An injected fault. */
 export interface ActiveFault {
-  /** Name that the plan's target word stood for; of several, in one text. */
+  /** The resolved name of the plan's target. Several names are joined into one string. */
   readonly target: string;
   /** Run clock immediately before the injecting call: the fault instant. */
   readonly at: Micros;
-  /** What of the heal comes before the whole of it, in order. */
+  /** Partial heals that precede the full heal, in order. */
   readonly parts?: readonly HealPart[];
-  /** From the fault instant to the heal, where the fault knows better than the step's `forMs`. Unit: milliseconds. */
+  /** Time from the fault instant to the heal. Overrides the step's `forMs`. */
   readonly healAfterMs?: number;
-  /** It has come to its end by itself, well or badly. Absent: it has none, or had it at once. */
+  /**
+   * Whether the fault has run its course, with or without effect. Absent if it never does so by
+   * itself, or does so immediately.
+   */
   isSettled?(): boolean;
-  /** Undoes what can be undone. Idempotent, also after parts of it. */
+  /** Undoes what can be undone. Idempotent, and safe after partial heals. */
   heal(): Promise<void>;
-  /** Asked before `heal`, when the effect has had its time. */
+  /** Called before `heal`, once the fault has had time to take effect. */
   proof(): Proof;
 }
 
 export interface HealPart {
-  /** Counted from the fault instant. Unit: milliseconds. */
+  /** Measured from the fault instant. */
   readonly afterMs: number;
   heal(): Promise<void>;
 }
 
-/** What a fault is given beside its own data. */
+/** Inputs to a fault other than its spec. */
 export interface FaultContext {
-  /** Images of the hosts' disks that the plan had taken for this fault; empty: none. */
+  /** Disk snapshots that the plan took for this fault, if any. */
   readonly images: readonly SavedDisk[];
 }
 
@@ -86,11 +92,10 @@ export interface Fault<Spec, Needs extends Capability = never> {
   readonly summary: string;
   /** How it is done in each bed. */
   readonly effect: { readonly local: string; readonly sim: string };
-  /** What must be seen before it counts as a fault that bit. */
+  /** The evidence required to conclude that the fault took effect. */
   readonly proves: string;
   /**
-   * Resolves the target now and breaks it. When it throws, nothing stays broken that can be mended.
-   *
+   * Resolves the target now and injects the fault. If it throws, it first undoes whatever it can.
    * @throws HarnessError BAD_SCENARIO for a target that does not exist
    */
   inject(spec: Spec, rig: RigWith<Needs>, context: FaultContext): Promise<ActiveFault>;

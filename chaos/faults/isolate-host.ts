@@ -5,7 +5,6 @@ import { cutLinks } from "./link-cuts.ts";
 import { resolveLinks } from "./link-target.ts";
 import { resolveAnyHost, targetSchema } from "./target.ts";
 
-/** Plain data of the fault. */
 export const isolateHostEntries = {
   fault: v.literal("isolate-host"),
   on: targetSchema,
@@ -19,8 +18,8 @@ export interface IsolateHostSpec {
 }
 
 /**
- * Cuts a host off from its peer and from the quorum services, both ways, and leaves its LAN up: clients still reach a host that nobody
- * else hears, the case in which two hosts may serve at once.
+ * Cuts a host off from its peer and the quorum services in both directions, but leaves its LAN up.
+ * Clients still reach the isolated host, so two hosts could serve at once.
  */
 export const isolateHost: Fault<IsolateHostSpec> = {
   summary: "cuts a host off from its peer and the quorum services, but not its clients",

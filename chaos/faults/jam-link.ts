@@ -3,10 +3,9 @@ import type { Fault } from "./fault.ts";
 import { cutLinks } from "./link-cuts.ts";
 import { type LinkTargetSpec, linkTargetEntries, resolveLinks } from "./link-target.ts";
 
-/** Plain data of the fault. */
 export const jamLinkEntries = { fault: v.literal("jam-link"), ...linkTargetEntries };
 
-/** What is sent over the links waits. Healed, all of it arrives, late. */
+/** Holds traffic on links. After the heal all of it arrives, late. */
 export const jamLink: Fault<LinkTargetSpec> = {
   summary: "holds traffic on links until healed, one way or both",
   effect: {

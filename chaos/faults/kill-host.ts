@@ -3,14 +3,16 @@ import type { Fault } from "./fault.ts";
 import { killForGood, killProcesses } from "./process-end.ts";
 import { resolveAnyHost, targetSchema } from "./target.ts";
 
-/** Plain data of the fault. */
 export const killHostEntries = { fault: v.literal("kill-host"), on: targetSchema };
 
 export interface KillHostSpec {
   readonly on: string;
 }
 
-/** A power failure of one host: its process ends by SIGKILL and its disk loses what was not flushed. Nothing brings it back. */
+/**
+ * Power loss of one host: its process gets SIGKILL and its disk loses unflushed writes. The host
+ * stays down.
+ */
 export const killHost: Fault<KillHostSpec> = {
   summary: "kills a host, which loses unflushed data and stays down",
   effect: {

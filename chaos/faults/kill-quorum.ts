@@ -3,7 +3,6 @@ import type { Fault } from "./fault.ts";
 import { killProcesses } from "./process-end.ts";
 import { resolveService, targetSchema } from "./target.ts";
 
-/** Plain data of the fault. */
 export const killQuorumEntries = {
   fault: v.literal("kill-quorum"),
   on: v.optional(targetSchema, "quorum"),
@@ -13,7 +12,7 @@ export interface KillQuorumSpec {
   readonly on: string;
 }
 
-/** A quorum service ends by SIGKILL. Healed, it starts again on the store that it left. */
+/** Kills a quorum service with SIGKILL. Healing restarts it on its existing store. */
 export const killQuorum: Fault<KillQuorumSpec> = {
   summary: "kills a quorum service; healing restarts it with its store",
   effect: {

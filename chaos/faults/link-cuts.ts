@@ -16,7 +16,7 @@ export function isCut(link: string, rig: Rig): boolean {
   return cutsOf(link, rig).length > 0;
 }
 
-/** Cuts these links until healed. When it throws, none of them stays cut by it. */
+/** Cuts these links until healed. If it throws, it first removes its own cuts. */
 export async function cutLinks(
   { name, links }: LinkTarget,
   kind: CutKind,
@@ -45,7 +45,7 @@ export async function cutLinks(
   }
 }
 
-/** Run clock immediately before the first of them. */
+/** Returns the run clock immediately before the first cut. */
 async function cutEach(links: LinkTarget["links"], kind: CutKind, rig: Rig): Promise<Micros> {
   let first: Micros | null = null;
   for (const direction of ["both", "forward", "backward"] as const) {
@@ -57,7 +57,7 @@ async function cutEach(links: LinkTarget["links"], kind: CutKind, rig: Rig): Pro
   return first ?? rig.now();
 }
 
-/** Each link must have stopped something: with one of them left, a partition is none. */
+/** Every link must have stopped traffic: one working link would defeat a partition. */
 function proofOf(before: ReadonlyMap<string, number>, rig: Rig): Proof {
   const silent = [...before].filter(([link, count]) => rig.stopped(link) <= count);
   const looked = `${before.size} links cut`;

@@ -1,4 +1,4 @@
-/** Which links a fault of links means, and which way. */
+/** Resolves the links and direction that a link fault targets. */
 import * as v from "valibot";
 import { HarnessError } from "../../harness/errors.ts";
 import type { Direction, LinkName, Topology } from "../../harness/rig/rig.ts";
@@ -18,13 +18,18 @@ const CHANNELS = [
   "wan",
 ] as const;
 
-/** Fields that all faults of links have. */
+/** Fields common to all link faults. */
 export const linkTargetEntries = {
-  /** A link by its id (`a>b/alink0`), all links of a process by its name or a word, `between-sites`, or `all`. */
+  /**
+   * A link id (`a>b/alink0`), a process name or role (all its links), `between-sites`, or `all`.
+   */
   on: targetSchema,
   /** Only these channels; `alink` means every A-link. */
   channels: v.optional(v.pipe(v.array(v.picklist(CHANNELS)), v.minLength(1))),
-  /** `out`: what the target sends, or the dialler of a link named by its id; `in`: what it receives. */
+  /**
+   * `out`: traffic that the target sends; `in`: traffic that it receives. For a link id, the target
+   * is the connecting side.
+   */
   way: v.optional(v.picklist(["both", "out", "in"]), "both"),
 };
 
@@ -45,7 +50,7 @@ export interface LinkTarget {
   }[];
 }
 
-/** @throws HarnessError BAD_SCENARIO when the target does not exist, or no link is meant */
+/** @throws HarnessError BAD_SCENARIO if the target does not exist or matches no link */
 export function resolveLinks({ on, channels, way }: LinkTargetSpec, rig: Places): LinkTarget {
   const { links } = rig.topology;
   const named = links.find(({ id }) => id === on);

@@ -4,14 +4,16 @@ import { powerCycle } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 
-/** Plain data of the fault. */
 export const loseFlushesEntries = { fault: v.literal("lose-flushes"), on: targetSchema };
 
 export interface LoseFlushesSpec {
   readonly on: string;
 }
 
-/** A disk says "durable" and holds everything in its cache. Healed, the host has lost its power: its copy has gone back, in places. */
+/**
+ * The disk acknowledges flushes but keeps the data in its cache. Healing power-cycles the host, so
+ * parts of its copy revert to older data.
+ */
 export const loseFlushes: Fault<LoseFlushesSpec, "disks"> = {
   needs: ["disks"],
   summary:

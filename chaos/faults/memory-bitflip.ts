@@ -6,16 +6,18 @@ import type { Rig } from "../../harness/rig/rig.ts";
 import type { Fault, Proof } from "./fault.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 
-/** Unit: bytes. */
+/** Page size in bytes. */
 const PAGE = 65_536;
-/** Of the reference guest's 64 pages one that it does not use: what it would make of a flipped page that it does use is wrong by right. */
+/**
+ * One of the reference guest's 64 pages that it does not use. A flip in a used page would
+ * legitimately cause wrong results.
+ */
 const UNUSED_PAGE = 60;
 
-/** Plain data of the fault. */
 export const memoryBitflipEntries = {
   fault: v.literal("memory-bitflip"),
   on: targetSchema,
-  /** Of the machine's memory, from 0; 64 KiB each. */
+  /** Zero-based index of a 64 KiB page in the machine's memory. */
   page: v.optional(wholeNumber(0, 65_535), UNUSED_PAGE),
 };
 
@@ -24,7 +26,7 @@ export interface MemoryBitflipSpec {
   readonly page: number;
 }
 
-/** Two machines in lockstep are not the same any more, and nothing but their sums can tell. */
+/** Makes two lockstep machines diverge in a way that only their checksums reveal. */
 export const memoryBitflip: Fault<MemoryBitflipSpec, "machines"> = {
   needs: ["machines"],
   summary: "flips one bit of VM memory on one host",

@@ -5,11 +5,10 @@ import { returnOf } from "./process-end.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 import { lookAt, placeEntry, writtenBlocks } from "./written-blocks.ts";
 
-/** Plain data of the fault. */
 export const misdirectWriteEntries = {
   fault: v.literal("misdirect-write"),
   on: targetSchema,
-  /** Which of the written blocks is hit: it lies behind so many thousandths of them. */
+  /** The block to overwrite, as a position among the written blocks in thousandths. */
   place: placeEntry,
   restart: restartEntry,
 };
@@ -20,7 +19,10 @@ export interface MisdirectWriteSpec {
   readonly restart?: boolean | undefined;
 }
 
-/** A disk puts a block in the place of another one: one has lost its newest content, the other all of its own. Nobody notices before they are read. */
+/**
+ * The disk writes a block to the wrong address. One block misses its update and another is
+ * overwritten. Neither is detected until it is read.
+ */
 export const misdirectWrite: Fault<MisdirectWriteSpec, "disks"> = {
   needs: ["disks"],
   summary: "makes a disk write one block to the wrong address; healing power-cycles the host",

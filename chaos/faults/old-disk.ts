@@ -5,16 +5,18 @@ import { exchangeDisk } from "./blank-disk.ts";
 import type { Fault } from "./fault.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 
-/** Plain data of the fault. */
 export const oldDiskEntries = <Span extends v.GenericSchema>(span: Span) => ({
   fault: v.literal("old-disk"),
   on: targetSchema,
-  /** When the image is taken: at the end of the calm phase, or immediately before the step of this number (from 1), an earlier one. */
+  /**
+   * When the snapshot is taken: at the end of the baseline phase (`calm`), or just before the
+   * earlier step with this one-based number.
+   */
   image: v.optional(
     v.union([v.literal("calm"), wholeNumber(1)], "must be calm or the number of a step"),
     "calm",
   ),
-  /** How long the host stays dead. Unit: milliseconds. */
+  /** How long the host stays down. */
   forMs: span,
 });
 
@@ -23,7 +25,9 @@ export interface OldDiskSpec {
   readonly image: "calm" | number;
 }
 
-/** Somebody restores a backup: the host is killed and comes back on what its disk held some time before. */
+/**
+ * Models a restore from backup: the host is killed and restarts on a stale snapshot of its disk.
+ */
 export const oldDisk: Fault<OldDiskSpec, "disks"> = {
   needs: ["disks"],
   summary: "kills a host and restores an earlier disk snapshot; healing restarts it",

@@ -1,12 +1,12 @@
 /**
- * What faults hold a link or a host, which may overlap: it is as the newest one says, and when that is healed, as those before it said. So healing one fault never mends
- * what another one still holds.
+ * Tracks overlapping faults on a link or host. The newest applies; when it is healed, the earlier
+ * ones apply again. Healing one fault therefore never undoes another.
  */
 
 import type { Rig } from "../../harness/rig/rig.ts";
 import { wholeRig } from "../../harness/rig/vm-view.ts";
 
-/** @returns what holds a link or host of a run, the newest one last; it may be changed */
+/** @returns a lookup of the mutable list of faults on a link or host in a run, newest last */
 export function createOverlaps<Hold>(): (held: string, rig: Rig) => Hold[] {
   const runs = new WeakMap<Rig, Map<string, Hold[]>>();
   return (held, rig) => {
@@ -18,7 +18,7 @@ export function createOverlaps<Hold>(): (held: string, rig: Rig) => Hold[] {
   };
 }
 
-/** False: it was let go already. */
+/** Removes a hold. Returns false if it was already removed. */
 export function letGo<Hold>(holds: Hold[], hold: Hold): boolean {
   const index = holds.indexOf(hold);
   if (index !== -1) holds.splice(index, 1);

@@ -4,7 +4,6 @@ import type { Fault, Proof } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 import { resolveAnyHost, targetSchema } from "./target.ts";
 
-/** Plain data of the fault. */
 export const pauseHostEntries = { fault: v.literal("pause-host"), on: targetSchema };
 
 export interface PauseHostSpec {
@@ -12,8 +11,8 @@ export interface PauseHostSpec {
 }
 
 /**
- * A host hangs: its process stands still while its kernel still takes connections and bytes, and its clock goes on. Healed, everything that
- * happened meanwhile reaches it at once, and its timers are late.
+ * Hangs a host: its process stops, while its kernel still accepts connections and bytes and its
+ * clock keeps running. After the heal, the backlog arrives at once and its timers fire late.
  */
 export const pauseHost: Fault<PauseHostSpec> = {
   summary: "freezes a host with its connections open; healing resumes it",

@@ -8,14 +8,16 @@ import { powerCycle } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 
-/** Plain data of the fault. */
 export const pauseMachineEntries = { fault: v.literal("pause-machine"), on: targetSchema };
 
 export interface PauseMachineSpec {
   readonly on: string;
 }
 
-/** The VM hangs and its host does not: beats, mirror and links go on, and nothing but the machines' progress can tell. */
+/**
+ * Hangs the VM but not its host. Heartbeats, mirroring and links continue, so only the machines'
+ * progress reveals the fault.
+ */
 export const pauseMachine: Fault<PauseMachineSpec, "machines"> = {
   needs: ["machines"],
   summary: "hangs the VM on one host; healing resumes it, or restarts a host that withdrew",
@@ -55,7 +57,7 @@ export const pauseMachine: Fault<PauseMachineSpec, "machines"> = {
 
 const pausesOf = createOverlaps<{ readonly since: Micros }>();
 
-/** It serves nobody until its process is another one. */
+/** Whether the host has withdrawn. It then serves no clients until its process restarts. */
 function hasGivenUp(host: string, since: Micros, rig: Pick<Rig, "events">): boolean {
   return rig.events().some((event) => {
     const isItsAlert = event.source === `host ${host}` && event["code"] === "machine-hangs";

@@ -5,9 +5,8 @@ import type { Rig } from "../../harness/rig/rig.ts";
 export const restartEntry = v.optional(v.boolean());
 
 /**
- * The host loses its power and has it again: what its disk really holds shows then. One that is dead is started.
- *
- * @param comeBack as of `returnOf`
+ * Power-cycles the host, which exposes what its disk really holds. Starts the host if it is down.
+ * @param comeBack the result of `returnOf`
  */
 export async function powerCycle(
   host: string,

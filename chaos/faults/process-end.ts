@@ -1,4 +1,4 @@
-/** Processes that a fault ends by SIGKILL, and the proof that it was the fault that ended them. */
+/** Kills processes with SIGKILL for a fault, and proves that the fault caused their exit. */
 
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
@@ -8,19 +8,24 @@ import type { Proof } from "./fault.ts";
 export interface KilledProcesses {
   /** Run clock immediately before the first kill. */
   readonly at: Micros;
-  /** Each of them ended by SIGKILL, and had not ended before. */
+  /** Checks that each process was running and exited by SIGKILL. */
   readonly proof: () => Proof;
 }
 
 const finalKills = new WeakMap<Rig, Map<string, number>>();
 
-/** A host was killed and is to stay dead, whatever broke before and is healed later. */
+/**
+ * Marks a killed host as permanently down, so that healing an earlier fault does not restart it.
+ */
 export function killForGood(host: string, rig: Rig): void {
   const kills = finalKills.get(wholeRig(rig)) ?? new Map<string, number>();
   finalKills.set(wholeRig(rig), kills.set(host, (kills.get(host) ?? 0) + 1));
 }
 
-/** Asked when a fault begins. @returns its end: the host starts again, unless it was killed for good meanwhile */
+/**
+ * Call when a fault starts.
+ * @returns a heal that restarts the host, unless it has since been killed permanently
+ */
 export function returnOf(host: string, rig: Rig): () => Promise<void> {
   const count = (): number => finalKills.get(wholeRig(rig))?.get(host) ?? 0;
   const before = count();
@@ -29,12 +34,12 @@ export function returnOf(host: string, rig: Rig): () => Promise<void> {
   };
 }
 
-/** Kills them at one instant. */
+/** Kills all targets at the same instant. */
 export async function killProcesses(
   targets: readonly string[],
   rig: Rig,
 ): Promise<KilledProcesses> {
-  // A process may have ended before, in another life.
+  // Skip the exits of earlier incarnations.
   const before = new Map(targets.map((target) => [target, endsOf(target, rig).length]));
   const alive = new Set(targets.filter((target) => rig.alive(target)));
   const at = await rig.kill(...targets);
@@ -42,7 +47,7 @@ export async function killProcesses(
     at,
     proof() {
       const looks = targets.map((target) => {
-        // The next end of one that was dead is another fault's.
+        // If the process was already dead, its next exit belongs to another fault.
         const end = endsOf(target, rig)[before.get(target) ?? 0];
         if (!alive.has(target))
           return { hasBitten: false, why: `${target} was dead before its kill` };

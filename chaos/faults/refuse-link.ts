@@ -4,7 +4,6 @@ import { cutLinks } from "./link-cuts.ts";
 import { linkTargetEntries, resolveLinks } from "./link-target.ts";
 
 const { on, channels } = linkTargetEntries;
-/** Plain data of the fault. */
 export const refuseLinkEntries = { fault: v.literal("refuse-link"), on, channels };
 
 export interface RefuseLinkSpec {
@@ -12,7 +11,10 @@ export interface RefuseLinkSpec {
   readonly channels?: readonly string[] | undefined;
 }
 
-/** Links go down and both ends notice at once: connections close, new ones are refused. Always both ways. */
+/**
+ * Takes links down in both directions. Both ends notice immediately: connections close and new ones
+ * are refused.
+ */
 export const refuseLink: Fault<RefuseLinkSpec> = {
   summary: "takes links down so that both ends notice at once",
   effect: {

@@ -91,9 +91,8 @@ export type FaultSpec<Kind extends FaultKind = FaultKind> = {
 }[Kind];
 
 /**
- * Schema entries by kind: what a step may say of each fault.
- *
- * @param span schema of a time span: a scenario may leave it to the seed, a plan may not
+ * The schema entries of each fault, by kind.
+ * @param span schema of a duration: a scenario may give a random range, a plan may not
  */
 export const faultEntries = <Span extends v.GenericSchema>(span: Span) =>
   ({

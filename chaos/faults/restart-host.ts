@@ -3,11 +3,10 @@ import type { Fault } from "./fault.ts";
 import { killProcesses, returnOf } from "./process-end.ts";
 import { resolveAnyHost, targetSchema } from "./target.ts";
 
-/** Plain data of the fault. */
 export const restartHostEntries = <Span extends v.GenericSchema>(span: Span) => ({
   fault: v.literal("restart-host"),
   on: targetSchema,
-  /** How long it stays dead. Unit: milliseconds. */
+  /** How long the host stays down. */
   forMs: span,
 });
 
@@ -15,7 +14,7 @@ export interface RestartHostSpec {
   readonly on: string;
 }
 
-/** A power failure of one host, which comes back on the disk that it left. */
+/** Power loss of one host, which then restarts on its existing disk. */
 export const restartHost: Fault<RestartHostSpec> = {
   summary: "kills a host, which loses unflushed data; healing restarts it",
   effect: {

@@ -8,13 +8,12 @@ import { lookAt, placeEntry, writtenBlocks } from "./written-blocks.ts";
 
 const BLOCKS_MAX = 64;
 
-/** Plain data of the fault. */
 export const rotDiskEntries = {
   fault: v.literal("rot-disk"),
   on: targetSchema,
-  /** So many written blocks, one behind the other. */
+  /** Number of consecutive written blocks to corrupt. */
   blocks: v.optional(wholeNumber(1, BLOCKS_MAX), 1),
-  /** Which of the written ones: the first lies behind so many thousandths of them. */
+  /** The first block to corrupt, as a position among the written blocks in thousandths. */
   place: placeEntry,
   restart: restartEntry,
 };
@@ -26,7 +25,10 @@ export interface RotDiskSpec {
   readonly restart?: boolean | undefined;
 }
 
-/** Bits of a disk flip, and nobody notices before the blocks are read. Healed, the host starts anew, and reads them. */
+/**
+ * Flips bits on a disk, undetected until the blocks are read. Healing restarts the host, which then
+ * reads them.
+ */
 export const rotDisk: Fault<RotDiskSpec, "disks"> = {
   needs: ["disks"],
   summary: "corrupts written blocks on a disk; healing power-cycles the host",

@@ -4,21 +4,21 @@ import { recoveryHostsOf } from "../../harness/rig/dr-site.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { STORAGE } from "../../node/core/pool/contract.ts";
 
-/** A word of `TargetWord`, or the name of a process; the rig resolves it at the fault instant. */
+/** A `TargetWord` or a process name. The harness resolves it at the fault instant. */
 export const targetSchema = v.pipe(
   v.string(),
   v.minLength(1, "use a host name, active, standby or random"),
 );
 
-/** What knows the processes by their names and words: a rig, or the topology of a run to come. */
+/** Resolves process names and roles: a running `Rig`, or the topology of a planned run. */
 export type Places = Pick<Rig, "topology" | "resolve">;
 
-/** @throws HarnessError BAD_SCENARIO when the word stands for something else than a host */
+/** @throws HarnessError BAD_SCENARIO if the target is not a host */
 export function resolveHost(on: string, rig: Places): string {
   return resolveAmong(rig.topology.hosts, { on, what: "host" }, rig);
 }
 
-/** @throws HarnessError BAD_SCENARIO when the word stands for something else than a quorum service */
+/** @throws HarnessError BAD_SCENARIO if the target is not a quorum service */
 export function resolveService(on: string, rig: Places): string {
   const services = rig.topology.services.filter((name) => name !== STORAGE);
   return resolveAmong(services, { on, what: "quorum service" }, rig);

@@ -1,4 +1,4 @@
-/** Where a host's disk holds data: what a fault below the port can take hold of. */
+/** Locates the written blocks on a host's disk, which the disk faults target. */
 import * as v from "valibot";
 import {
   BLOCK_BYTES,
@@ -13,7 +13,7 @@ import type { DiskSource, RigWith } from "../../harness/rig/rig.ts";
 const SUM_BYTES = 16;
 const PLACES = 1_000;
 
-/** What `read` makes of the host's disk, as a power failure would leave it now. */
+/** Applies `read` to the host's disk as a power loss would leave it now. */
 export function lookAt<T>(
   host: string,
   rig: Pick<RigWith<"disks">, "disks">,
@@ -29,10 +29,13 @@ export function lookAt<T>(
   }
 }
 
-/** Which written block a fault means: it lies behind so many thousandths of them all. */
+/** Selects a written block by its position among all written blocks, in thousandths. */
 export const placeEntry = v.optional(wholeNumber(0, PLACES - 1), 0);
 
-/** Offsets of all blocks that were ever written, ascending within a volume; the first of them is the one at `place`, and the last the one before it. */
+/**
+ * Offsets of all blocks ever written, ascending within each volume, and rotated to start at
+ * `place`.
+ */
 export function writtenBlocks(disk: DiskSource, place: number): readonly number[] {
   const all = volumesOf(disk).flatMap(({ blocks, sums, data }) => {
     const table = readBytes(disk, sums, SUM_BYTES * blocks);

@@ -12,7 +12,7 @@ const ENDING = ".yaml";
 /** Room for the most steps allowed, and small enough to parse in under a second. */
 const FILE_BYTES_MAX = 262_144;
 
-/** Names of the scenarios that come with the program, in order. */
+/** Names of the built-in scenarios, sorted. */
 export function scenarioNames(): readonly string[] {
   return readdirSync(FOLDER, { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(ENDING))
@@ -21,8 +21,8 @@ export function scenarioNames(): readonly string[] {
 }
 
 /**
- * @param nameOrPath name of a scenario that comes with the program, or path of a YAML or JSON file
- * @throws HarnessError BAD_SCENARIO when it does not exist or has mistakes
+ * @param nameOrPath name of a built-in scenario, or path of a YAML or JSON file
+ * @throws HarnessError BAD_SCENARIO if it does not exist or is invalid
  */
 export function loadScenario(nameOrPath: string): Scenario {
   if (scenarioNames().includes(nameOrPath)) {
@@ -49,7 +49,7 @@ function unknownScenario(nameOrPath: string): HarnessError {
   });
 }
 
-/** Scenario files beside the one that is not there. */
+/** Similarly named scenario files in the folder of a missing one. */
 function filesLike(path: string): readonly string[] {
   const folder = dirname(path);
   if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];

@@ -1,4 +1,7 @@
-/** Words of a scenario that a command line offers too: apart from the schemas, for which `--help` would have to wait. */
+/**
+ * Scenario values that the command line also offers. They are separate from the schemas so that
+ * `--help` need not load those.
+ */
 
 export { BEDS, type BedName } from "../../harness/record/beds.ts";
 
@@ -21,9 +24,9 @@ export type WorkloadName = (typeof WORKLOADS)[number];
 export const QUORUMS = ["one", "two", "none"] as const;
 export const SWITCHES = ["one", "two"] as const;
 
-/** The reference volume, 64 MiB. Unit: blocks of 4 KiB. */
+/** The reference volume (64 MiB), in 4 KiB blocks. */
 export const VOLUME_BLOCKS = 16_384;
-/** 1 GiB: a host's hello has a digest for each of 4,096 extents of 64 blocks. */
+/** 1 GiB: a host's handshake has a digest for each of 4,096 extents of 64 blocks. */
 export const VOLUME_BLOCKS_MAX = 262_144;
 
 /** What an output waits for at Level 3, and what follows when the machines differ. */

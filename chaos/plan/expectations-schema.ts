@@ -49,7 +49,7 @@ export const gatesSchema = v.strictObject({
 const ofOneVm = v.strictObject({
   /** Boots of the VM that are announced after the first fault. */
   boots: v.optional(countOrRange),
-  /** Hosts that go on alone (`sole`) after the first fault. */
+  /** Hosts that become standalone (`sole`) after the first fault. */
   alone: v.optional(countOrRange),
   /** Like `maxDowntimeMs`, but a miss within the machine's own noise is `unknown`. */
   interruptionMaxMs: v.optional(perBed(limitMs)),
@@ -63,7 +63,7 @@ const ofOneVm = v.strictObject({
   violations: v.optional(v.array(v.picklist(["linearizability", "durability"]))),
   /** Client sessions that a switch reset. */
   resets: v.optional(countOrRange),
-  /** Operations of the whole run that were refused (`fail`), or that nobody knows the end of (`info`). */
+  /** Operations in the whole run that failed (`fail`) or are indeterminate (`info`). */
   unserved: v.optional(countOrRange),
   /** Times that the two machines of lockstep were found to differ. */
   mismatches: v.optional(countOrRange),
@@ -71,13 +71,13 @@ const ofOneVm = v.strictObject({
   alerts: v.optional(
     v.array(v.pipe(v.string(), v.regex(/^[a-z-]+$/, "must be an alert code such as disk-dead"))),
   ),
-  /** Every resync after the first fault is of this kind, and there is one. */
+  /** At least one resync follows the first fault, and all are of this kind. */
   resync: v.optional(v.picklist(["delta", "full"])),
-  /** Numbers of steps (from 1) whose target runs no VM from the fault instant until the pair is redundant again. */
+  /** One-based steps whose target must run no VM from the fault until redundancy is restored. */
   mustNotBoot: v.optional(steps),
-  /** Numbers of steps (from 1) whose fault instant lies inside a resync. */
+  /** One-based steps whose fault must hit during a resync. */
   inResync: v.optional(steps),
-  /** Numbers of steps (from 1) whose fault instant lies inside the joining of a standby (Level 3). */
+  /** One-based steps whose fault must hit while a standby is joining (Level 3). */
   inJoin: v.optional(steps),
 });
 

@@ -1,15 +1,15 @@
 /** Suggestions for mistyped names. */
 import { distance } from "fastest-levenshtein";
 
-/** More differences than this share of the name, and it is another one. */
+/** Maximum edit distance for a suggestion, as a share of the name's length. */
 const ALIKE_SHARE = 0.4;
 const NAMED_MAX = 3;
 
-/** @returns those that differ from `name` least, the nearest first; empty when none is alike */
+/** @returns the names closest to `name`, nearest first; empty if none is similar */
 export function nearestNames(name: string, names: readonly string[]): readonly string[] {
   return names
     .map((known) => {
-      // Whoever leaves the folder out means the last word.
+      // A name without a folder is compared with the last path segment.
       const compared = name.includes("/") ? known : known.slice(known.lastIndexOf("/") + 1);
       return { known, edits: distance(name, compared) };
     })

@@ -44,7 +44,7 @@ import { workloadFor } from "./workloads.ts";
 
 export const seedSchema = wholeNumber(Number.MIN_SAFE_INTEGER);
 
-/** An injected write is aimed at up to so long after its begin. Unit: microseconds. */
+/** Maximum random offset of a fault into a write. */
 const INTO_WRITE_MAX_US = 3_000;
 
 const planSchema = v.strictObject({
@@ -98,8 +98,8 @@ const planSchema = v.strictObject({
   /** Limits from the command line. */
   gates: v.exactOptional(gatesSchema),
   /**
-   * The steps were drawn at random: one that finds nothing to hit, or would destroy the last good copy, is passed over, and a fault that did not bite says
-   * nothing about the run.
+   * The steps are random. A step that has no target or would destroy the last good copy is skipped,
+   * and a fault without effect does not change the verdict.
    */
   swarm: v.optional(v.boolean(), false),
 });
@@ -109,16 +109,16 @@ export type Plan = v.InferOutput<typeof planSchema>;
 export interface PlanOptions {
   readonly seed: number;
   readonly bed: BedName;
-  /** In place of the scenario's own, not below it. */
+  /** Overrides the scenario's level. Must not be lower. */
   readonly level?: Protection;
-  /** In place of the scenario's own. */
+  /** Overrides the scenario's workload. */
   readonly workload?: WorkloadName;
   /** If above 0, replaces the scenario's boot delay. */
   readonly bootDelayMs?: number;
   readonly gates?: Gates;
 }
 
-/** @throws ValiError for what is no plan: a mistake of the one who drew it */
+/** @throws ValiError for an invalid plan, which is a bug in its generator */
 export function completePlan(drawn: unknown): Plan {
   return v.parse(planSchema, drawn);
 }
@@ -146,7 +146,7 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
   });
 }
 
-/** What Level 2 does by a boot Level 3 does from memory, unless its lockstep was off just then. */
+/** Level 3 takes over from memory where Level 2 boots, unless lockstep was off at that moment. */
 function expectedAt({ expect, level: own }: Scenario, { level = 2 }: PlanOptions): Expectations {
   const { boots } = expect;
   if (level !== 3 || own === 3 || boots === undefined) return expect;
@@ -205,7 +205,10 @@ function planStep(step: Scenario["steps"][number], seed: number, index: number):
 
 type Draw = (purpose: string, below: number) => number;
 
-/** Puts a draw in the place of each `{from, to}`, each from a stream of its own: named by the field and those around it. */
+/**
+ * Replaces each `{from, to}` with a random value. Each has its own stream, named by the field's
+ * path.
+ */
 function drawRanges(fields: object, draw: Draw, around = ""): object {
   const entries = Object.entries(fields).map(([field, value]: [string, unknown]) => {
     if (typeof value !== "object" || value === null || Array.isArray(value)) return [field, value];

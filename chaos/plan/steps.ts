@@ -56,9 +56,9 @@ const stepNumber = wholeNumber(1);
 
 const scenarioWhen = v.strictObject({
   after: v.picklist(AFTER),
-  /** `injected` and `healed` alone; absent: the step before. */
+  /** Only for `injected` and `healed`. Default: the previous step. */
   step: v.optional(stepNumber),
-  /** `resync` alone: so much of it is done. */
+  /** Only for `resync`: the progress to wait for. */
   atPercent: v.optional(drawnPercent),
   plusMs: v.optional(drawnSpan, 0),
 });
@@ -75,7 +75,7 @@ const vm = v.optional(v.string());
 
 const operatorEntries = {
   vm,
-  /** What an operator asks of the host `on`. */
+  /** The operator command sent to the host `on`. */
   operator: v.picklist([
     "resolve",
     "force-boot",
@@ -90,9 +90,9 @@ const operatorEntries = {
     "dr-failback",
   ]),
   on: targetSchema,
-  /** `resolve` alone: the host whose copy stays. */
+  /** Only for `resolve`: the host whose copy is kept. */
   keep: v.optional(targetSchema),
-  /** `resolve` and `force-boot` alone: also a copy that may be torn. */
+  /** Only for `resolve` and `force-boot`: accept a copy that may be torn. */
   damaged: v.optional(v.boolean(), false),
   /** For `level`, and for `protect`, where the default is 2. */
   level: v.optional(levelSchema),
@@ -107,16 +107,16 @@ const scenarioTiming = {
 const scenarioFaultTiming = {
   ...scenarioTiming,
   vm,
-  /** Healed so long after the fault instant. Absent: when the run ends. */
+  /** Time from the fault instant to the heal. Absent: healed when the run ends. */
   forMs: v.optional(drawnSpan),
-  /** From its instant on the fault waits for a write that has begun and not ended. */
+  /** Once due, the fault waits for a write that is in flight. */
   during: v.optional(v.literal("unfinished-write")),
-  /** With `during` alone: it hits the write so long after its begin. Unit: microseconds. Absent: the seed draws it. */
+  /** Only with `during`: the offset of the fault into the write. Absent: random. */
   intoWriteUs: v.optional(duration({ unit: "us", max: INTO_WRITE_LONGEST_US })),
 };
 
 const planTiming = {
-  /** Counted from the end of the calm phase. Unit: milliseconds. */
+  /** Measured from the end of the baseline phase. */
   atMs: v.nullable(countSchema),
   when: v.nullable(planWhen),
 };
@@ -125,7 +125,7 @@ const planFaultTiming = {
   vm,
   /** Null: healed when the run ends. */
   forMs: v.nullable(countSchema),
-  /** The fault waits for an unfinished write, and hits it so long after its begin. Unit: microseconds. Null: it does not wait. */
+  /** Offset of the fault into an in-flight write. Null: the fault does not wait for a write. */
   intoWriteUs: v.nullable(countSchema),
 };
 
@@ -155,12 +155,12 @@ const handTiming = { vm, forMs: v.optional(spanSchema) };
 const byHand = faultEntries(v.optional(spanSchema, 0));
 /** A fault injected into a running cluster. Without `forMs` it lasts until it is healed. */
 export const handFaultSchema = v.variant("fault", withTiming(handTiming, byHand));
-/** A command as a person gives it to a host of a running cluster. */
+/** An operator command sent manually to a host of a running cluster. */
 export const handOperatorSchema = v.strictObject(operatorEntries);
 export type HandFault = v.InferInput<typeof handFaultSchema>;
 export type HandOperator = v.InferInput<typeof handOperatorSchema>;
 
-/** A step as a scenario says it. */
+/** A step of a scenario. */
 export type ScenarioStep =
   | v.InferOutput<typeof scenarioFault>
   | v.InferOutput<typeof scenarioOperator>;
@@ -175,7 +175,7 @@ export function isFaultStep(step: PlanStep): step is PlanFault {
   return "fault" in step;
 }
 
-/** As records name it: the fault, or the operator's command. */
+/** The step's name in records: its fault or operator command. */
 export function nameOfStep(step: PlanStep): string {
   return isFaultStep(step) ? step.fault : step.operator;
 }

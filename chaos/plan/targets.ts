@@ -1,4 +1,7 @@
-/** Looks whether what the steps of a scenario name will be there, by the functions that a run resolves it with: before anything is started. */
+/**
+ * Checks, before anything starts, that the targets of a scenario's steps will exist. It uses the
+ * same resolvers as a run.
+ */
 
 import { HarnessError } from "../../harness/errors.ts";
 import { resolveTarget } from "../../harness/local/targets.ts";
@@ -19,7 +22,7 @@ export interface MissingTarget {
   readonly why: string;
 }
 
-/** The largest cluster: a random plan passes over what its own does not have. */
+/** The largest cluster. A random plan skips steps whose target its own cluster lacks. */
 const WHOLE = { quorum: "two", switches: "two" } as const;
 
 export function missingTargets(scenario: {
@@ -85,13 +88,13 @@ function lookups(step: ScenarioStep): readonly Lookup[] {
   return [{ field: "on", look: (places) => resolve(step.on, places) }];
 }
 
-/** Who is active shows in the run alone; that there is one is enough here. */
+/** The active host is known only at run time, so any host stands in for it here. */
 function placesOf(topology: Topology): Places {
   const { hosts, services, switches } = topology;
   const [active = ""] = hosts;
   const names = [...hosts, ...services, ...switches, ...recoveryHostsOf(topology)];
   const named = (name: string): string => {
-    // They look back at a host that a step has hit.
+    // These refer to the target of an earlier step.
     if (name === "same" || name === "other") return active;
     if (names.includes(name)) return name;
     const known = `use ${names.join(", ")}, or a word like "active"`;

@@ -91,7 +91,9 @@ export function parseClusterSpec(options: object, run: Run): ClusterSpec {
   );
 }
 
-/** Of the topology, only distances apply to an adapter's system. Ignoring the rest would mislead. */
+/**
+ * Of the topology, only distances apply to an adapter's system. Ignoring the rest would mislead.
+ */
 function refuseOwnFields(fields: object, name: string): void {
   const defaults: Record<string, unknown> = { ...v.parse(topologySchema, {}), level: 2 };
   const surplus = Object.entries(fields).filter(([field, value]) => {

@@ -8,38 +8,44 @@ interface Shape {
   readonly kind: "reference" | "probe";
   readonly warmUpMs: number;
   readonly calmMs: number;
-  /** How long the fault phase goes on after the service is back. Unit: milliseconds. */
+  /** How long the fault phase continues after service is restored. */
   readonly afterServiceMs: number;
-  /** In place of the bed's pause between two operations of a client. Unit: milliseconds. */
+  /** Overrides the bed's pause between a client's operations. */
   readonly thinkMs?: number;
   /** Size of every value. */
   readonly valueBytes?: number;
 }
 
-/** For tests that only ask whether the path holds. */
+/** For smoke tests. */
 const SHORT = { kind: "reference", warmUpMs: 300, calmMs: 700, afterServiceMs: 1_000 } as const;
 
 const SHAPES = {
   reference: { kind: "reference", warmUpMs: 1_000, calmMs: 2_000, afterServiceMs: 3_000 },
   probe: { kind: "probe", warmUpMs: 1_000, calmMs: 2_000, afterServiceMs: 3_000 },
   short: SHORT,
-  /** Writes much: the log of the guest moves on, and with it what is in the intent log. */
+  /** Write-heavy: the guest's log advances, and so do the extents in the intent log. */
   bulky: { ...SHORT, thinkMs: 40, valueBytes: 2_000 },
 } satisfies Record<WorkloadName, Shape>;
 
-/** Simulated clients are few and slow: every operation is a dozen steps of the core, and seeds matter more than load. */
+/**
+ * Simulated clients are few and slow: each operation costs a dozen core steps, and more seeds are
+ * worth more than more load.
+ */
 const CLIENTS = {
   local: { clients: 8, thinkMs: 5, probePeriodMs: 2 },
   compose: { clients: 8, thinkMs: 5, probePeriodMs: 2 },
   sim: { clients: 4, thinkMs: 100, probePeriodMs: 10 },
 } as const satisfies Record<BedName, object>;
 
-/** In simulated time a swarm asks what is lost, not for how long nothing was served: with a probe that writes seldom more seeds fit into an hour. Unit: milliseconds. */
+/**
+ * Probe period, in milliseconds, for simulated random plans. They check for data loss rather than
+ * downtime, and a slower probe allows more seeds per hour.
+ */
 const SWARM_PROBE = 50;
 
 /**
- * What the word of a scenario means in this bed. `afterServiceMs`: how long the fault phase goes on after the service is back;
- * `probePeriodMs`: between two writes of the probe.
+ * The parameters of a named workload in this bed. `afterServiceMs` is how long the fault phase
+ * continues after service is restored; `probePeriodMs` is the interval between probe writes.
  */
 export function workloadFor(
   name: WorkloadName,

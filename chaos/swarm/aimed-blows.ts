@@ -1,11 +1,14 @@
-/** Blows that hurt in a moment of milliseconds alone, and only a pair that was whole before: what comes by chance misses it in hundreds of plans. */
+/**
+ * Targeted faults for races that last only milliseconds and need a healthy pair. Randomly timed
+ * faults miss these windows in hundreds of plans.
+ */
 import type { Blow, DrawnStep } from "./blow.ts";
 import type { PlanDraws } from "./draws.ts";
 
 export const aimed = (draws: PlanDraws): Blow =>
   undisturbed(draws, draws.chance(500) ? lateGrant(draws) : killedIdle(draws));
 
-/** A death in front, after which the pair becomes whole; and one behind, which waits until it is so again. */
+/** Wraps the steps in two host restarts. The steps and the last restart each wait for duplex. */
 function undisturbed(draws: PlanDraws, steps: Blow["steps"]): Blow {
   const death = (): DrawnStep => ({
     ...{ fault: "restart-host", on: draws.pick(["active", "standby"]) },
@@ -22,8 +25,9 @@ function undisturbed(draws: PlanDraws, steps: Blow["steps"]): Blow {
 }
 
 /**
- * A host dies, and comes back over a long way while its peer's claim is granted and the answer still under way: until they have greeted each other only
- * the claim's end tells the peer not to take that answer. The lower host alone gives its claim up that early.
+ * A host dies and returns over a slow link while the grant for its peer's claim is still in flight.
+ * Until the handshake completes, only the cancellation of the claim stops the peer from accepting
+ * that grant. Only the lower host cancels its claim that early.
  */
 function lateGrant(draws: PlanDraws): Blow["steps"] {
   const latencyMs = draws.between(20, 60);
@@ -38,8 +42,10 @@ function lateGrant(draws: PlanDraws): Blow["steps"] {
 }
 
 /**
- * Nothing is written for as long as intents are kept (`intentWarm`). Each host forgets them at its own next look, and one dies before its own: what it comes back with its peer
- * has never marked. Nobody writes until it has been told so, or the peer would mark the same extents for itself.
+ * Blocks writes for as long as intents are kept (`intentWarm`). Each host clears them at its own
+ * next check, and one dies just before that, so it returns with intents that its peer never marked.
+ * Writes stay blocked until the peer has learnt of them; otherwise it would mark the same extents
+ * itself.
  */
 function killedIdle(draws: PlanDraws): Blow["steps"] {
   const idle = { fault: "jam-link", on: "all", channels: ["lan"], forMs: 3_500 };

@@ -1,12 +1,12 @@
-/** A step without its instant; the plan's schema completes and checks it. */
+/** A step without its time. The plan's schema completes and validates it. */
 export type DrawnStep = Readonly<Record<string, unknown>>;
 
-/** A burst is several steps, each so many milliseconds after the one before. */
+/** A burst of steps, each `afterMs` after the previous one. */
 export interface Blow {
   readonly steps: readonly {
     readonly afterMs: number;
     readonly step: DrawnStep;
-    /** The moment it waits for, in place of its instant. */
+    /** An event to wait for instead of a fixed time. */
     readonly when?: DrawnStep;
   }[];
 }

@@ -1,6 +1,8 @@
 /**
- * A random plan: seed → plain data. Each seed draws which families of its profile exist in it (a swarm: what is missing lets the rest go further), how
- * they follow each other, and what they hit. Then all is healed, and the pair has to be whole again within a deadline.
+ * Generates a random plan, as plain data, from a seed. The seed selects which of the profile's
+ * fault families are enabled, their order and their targets. This is swarm testing: omitting some
+ * families lets the others reach deeper states. All faults are then healed, and the pair must
+ * recover within a deadline.
  */
 import type { ClusterSpec, SiteName } from "../../harness/rig/rig.ts";
 import { type BedName, VOLUME_BLOCKS } from "../plan/choices.ts";
@@ -14,40 +16,46 @@ import { FAMILIES, type Family, PROFILE_TABLE, PROFILES, type ProfileName } from
 import { desert, drawBlow, type Flips, IMAGE_BEFORE, inLockstep } from "./swarm-steps.ts";
 
 const SWARM = "swarm";
-/** Of 1,000 plans with a quorum service so many lose them all for good. */
+/** Per mille of plans with a quorum service that lose all such services permanently. */
 const DESERTED = 150;
 /**
- * Of 1,000 plans in so many the clients write much to a small volume: extents go cold and are written to for the first time again and again, and few of them
- * may be in the intent log at a time.
+ * Per mille of plans with heavy writes to a small volume. Extents repeatedly go cold and are
+ * written again, and the intent log may hold only a few at a time.
  */
 const BULKY = 250;
 const BULKY_VOLUME = 768;
-/** Of 1,000 plans in so many a boot takes longer than hosts wait for each other. */
+/** Per mille of plans in which a boot takes longer than the hosts wait for each other. */
 const SLOW_BOOT = 100;
-/** Of 1,000 plans at Level 3 in so many an output waits until both machines have made the same. */
+/** Per mille of Level 3 plans that hold each output until both machines have produced it. */
 const COMPARED = 300;
-/** Of 1,000 plans at Level 3 in so many two machines that differ stand still until an operator chooses, and memory flips more often. */
+/**
+ * Per mille of Level 3 plans in which diverged machines stop until an operator chooses one. These
+ * plans also have more memory bit flips.
+ */
 const STOPPED = 150;
-/** Memory of a machine that is copied and compared. Unit: pages of 64 KiB. */
+/** Memory sizes, in 64 KiB pages, of a machine that is copied and compared. */
 const MEMORY_PAGES = [64, 64, 64, 16, 128] as const;
-/** From the end of the faults to a whole pair at most: one that flapped may wait for a minute before it is copied. Unit: milliseconds. */
+/**
+ * Recovery deadline after the last fault, in milliseconds. A pair that flapped may back off for a
+ * minute before it resyncs.
+ */
 const WHOLE_WITHIN = 90_000;
 const WORDS_MAX = 4;
 const BLOWS_MIN = 3;
 const BLOWS_MAX = 24;
-/** Load of a plan in which nothing breaks. Unit: milliseconds. */
+/** Duration of the load in a plan without faults, in milliseconds. */
 const CALM = 20_000;
-/** The fault phase ends here, whatever is left to come. Unit: milliseconds. */
+/** Limit of the fault phase in milliseconds. Any remaining faults are dropped. */
 const FAULTS_MAX = 30_000;
 
 export interface SwarmOptions {
   readonly seed: number;
   readonly bed: BedName;
-  /** Equal seeds of two levels break the same; at 3 the operator has more to ask. Default 2. */
+  /** A seed gives the same faults at both levels; Level 3 adds operator commands. Default 2. */
   readonly level?: Protection;
 }
 
-/** The profile of a name like `swarm/network`; null: it names none. */
+/** The profile for a name like `swarm/network`, or null if there is none. */
 export function profileNamed(name: string): ProfileName | null {
   return PROFILES.find((profile) => name === `${SWARM}/${profile}`) ?? null;
 }
@@ -72,7 +80,7 @@ export function planSwarm(profile: ProfileName, options: SwarmOptions): Plan {
   const drawn = drawSteps(profile, seed, { level, noDisks, isDeserted, flips });
   const awaited = maySplit ? "split-brain" : isStopping ? "stopped" : null;
   const steps = awaited === null ? drawn : withWords(drawn, awaited, planDraws(seed, "words"));
-  // Without a step nobody takes the services away.
+  // A plan without steps never cuts off the quorum services.
   const isArmed = quorum !== "none" && (!isDeserted || steps.length === 0);
   const name = isBulky ? "bulky" : "short";
   const load = workloadFor(name, { bed, seed, clients, swarm: true });
@@ -131,8 +139,9 @@ function drawStopping(seed: number): boolean {
 }
 
 /**
- * Some pairs have to become whole while every quorum service is out of reach and nobody says so: whoever waits for an answer would wait for ever. Nothing may cost a copy
- * there: who takes one away heals everything first.
+ * Some pairs must recover while every quorum service is silently unreachable, so a host that waits
+ * for a reply would wait forever. These plans must not destroy a copy, because such a step heals
+ * all faults first.
  */
 function drawDeserted(profile: ProfileName, seed: number, quorum: string): boolean {
   const { quorum: share = 0, links = 0 } = PROFILE_TABLE[profile].families;
@@ -141,8 +150,9 @@ function drawDeserted(profile: ProfileName, seed: number, quorum: string): boole
 }
 
 /**
- * A service that waits to be confirmed beside a disk that has forgotten everything is a double fault. Without a service no pair is ever so whole that a copy may go: each step would
- * wait for that in vain.
+ * `noDisks` excludes the families that destroy a copy. A blank disk plus a quorum service awaiting
+ * confirmation is a double fault. Without a service, the pair is never redundant enough to lose a
+ * copy, so each such step would wait in vain.
  */
 function familiesOf(profile: ProfileName, seed: number, noDisks: boolean): readonly Family[] {
   const { families } = PROFILE_TABLE[profile];
@@ -186,7 +196,7 @@ function drawSteps(
   return (isDeserted ? deserted(steps, planDraws(seed, "deserted/step")) : steps).map(imageOf);
 }
 
-/** The services go after one of the steps. */
+/** Inserts the loss of the quorum services after a random step. */
 function deserted(steps: readonly unknown[], draws: PlanDraws): readonly unknown[] {
   const parts = desert(draws).steps.map(({ afterMs, step }) => {
     return { ...timing(step), atMs: null, when: { after: "injected", plusMs: afterMs } };
@@ -194,7 +204,10 @@ function deserted(steps: readonly unknown[], draws: PlanDraws): readonly unknown
   return steps.toSpliced(draws.between(1, steps.length), 0, ...parts);
 }
 
-/** Where hosts may both go on alone, or both stand still, an operator says now and then whose copy or machine stays, in the midst of everything. */
+/**
+ * Inserts `resolve` commands at random positions, for plans in which both hosts may become
+ * standalone or both may stop. Each command chooses the copy or machine to keep.
+ */
 function withWords(
   steps: readonly unknown[],
   after: "split-brain" | "stopped",
@@ -208,18 +221,18 @@ function withWords(
   return words.reduce((all, word) => all.toSpliced(draws.between(1, all.length), 0, word), steps);
 }
 
-/** Faults have fields that commands have not. */
+/** Adds the timing fields that only faults have. */
 function timing(step: Readonly<Record<string, unknown>>): object {
   return "operator" in step ? step : { intoWriteUs: null, forMs: null, ...step };
 }
 
-/** Most blows meet what the one before set off; some find the pair at rest. */
+/** Most faults hit during recovery from the previous one; some hit a settled pair. */
 function drawPause(draws: PlanDraws): number {
   const pace = draws.between(0, 9);
   return draws.between(0, pace < 4 ? 60 : pace < 8 ? 900 : 4_000);
 }
 
-/** Some blows wait for the moment in which they hurt. */
+/** Some faults wait for an event at which the pair is vulnerable. */
 function drawWhen(draws: PlanDraws): object | null {
   if (!draws.chance(250)) return null;
   const after = draws.pick(["takeover", "resync", "service", "host-dead", "duplex"]);
@@ -229,7 +242,7 @@ function drawWhen(draws: PlanDraws): object | null {
     : { after, plusMs };
 }
 
-/** An old image is of the calm phase, or of some moment since. */
+/** A stale snapshot dates from the baseline phase or from a later step. */
 function imageOf(step: unknown, index: number): unknown {
   if (typeof step !== "object" || step === null || !("fault" in step)) return step;
   if (step.fault !== "old-disk") return step;

@@ -1,6 +1,6 @@
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 
-/** Draws for one purpose: a draw added to another purpose does not move these. */
+/** Random draws for one purpose. Adding a draw to another purpose does not shift these. */
 export interface PlanDraws {
   /** Uniform whole number; both bounds are possible. */
   between(min: number, max: number): number;

@@ -1,4 +1,7 @@
-/** Ready mixtures of faults for random plans. A seed draws which families of its profile exist in its run at all. */
+/**
+ * Predefined fault mixes for random plans. The seed selects which of a profile's families are
+ * enabled in a run.
+ */
 
 export const PROFILES = [
   "calm",
@@ -12,7 +15,7 @@ export const PROFILES = [
 ] as const;
 export type ProfileName = (typeof PROFILES)[number];
 
-/** What is broken by one kind of steps. */
+/** Fault families: groups of steps that break the same thing. */
 export const FAMILIES = [
   "kill",
   "pause",
@@ -34,9 +37,9 @@ export type Family = (typeof FAMILIES)[number];
 export interface Profile {
   /** One sentence for `sim --help` and the documentation. */
   readonly title: string;
-  /** Of 1,000 seeds so many have this family; a family that is not named is never there. */
+  /** Per mille of seeds that enable each family. Unlisted families are never enabled. */
   readonly families: Readonly<Partial<Record<Family, number>>>;
-  /** Of 1,000 seeds so many have two sites, each with its switch and clients. */
+  /** Per mille of seeds with two sites, each with its own switch and clients. */
   readonly twoSites: number;
 }
 

@@ -1,4 +1,4 @@
-/** Steps of a random plan, family by family. Each step draws from streams of its own. */
+/** Steps of a random plan, by family. Each step uses its own random streams. */
 import { aimed } from "./aimed-blows.ts";
 import type { Blow, DrawnStep } from "./blow.ts";
 import type { PlanDraws } from "./draws.ts";
@@ -14,7 +14,7 @@ const CHANNELS: readonly [Channels, ...Channels[]] = [
   ["mgmt"],
   ["alink", "mgmt"],
 ];
-/** A write that is hit is hit so long after its begin. Unit: microseconds. */
+/** Maximum offset of a fault into a write, in microseconds. */
 const INTO_WRITE_MAX = 3_000;
 
 const one = (step: DrawnStep): Blow => ({ steps: [{ afterMs: 0, step }] });
@@ -22,7 +22,10 @@ const one = (step: DrawnStep): Blow => ({ steps: [{ afterMs: 0, step }] });
 const intoWrite = (draws: PlanDraws): number | null =>
   draws.chance(300) ? draws.between(0, INTO_WRITE_MAX) : null;
 
-/** How long something stays broken. Short spans meet what is going on, long ones its end. Unit: milliseconds. */
+/**
+ * Duration of a fault in milliseconds. Short ones heal during the pair's reaction, long ones after
+ * it.
+ */
 function span(draws: PlanDraws, longest: number): number {
   return draws.chance(500) ? draws.between(10, 400) : draws.between(400, longest);
 }
@@ -54,10 +57,13 @@ function linkStep(draws: PlanDraws, longest: number): DrawnStep {
   }
 }
 
-/** Of 1,000 blows that hold frames back so many hold all of them back, each for the same time. */
+/** Per mille of frame-delaying faults that delay all frames equally. */
 const FAR_APART = 150;
 
-/** The way between the hosts becomes so long that a beat is confirmed when the lease that it is for has nearly ended, for longer than a pair puts up with that. */
+/**
+ * Delays the links between the hosts so that a heartbeat is acknowledged just before its lease
+ * expires, and keeps this up for longer than the pair tolerates.
+ */
 const farApart = (draws: PlanDraws): DrawnStep => ({
   fault: "delay-link",
   on: "a",
@@ -67,7 +73,9 @@ const farApart = (draws: PlanDraws): DrawnStep => ({
   forMs: draws.between(1_500, 4_000),
 });
 
-/** One way of two holds back what was sent until a session goes over the other one. */
+/**
+ * Jams one of the two A-links, so that its frames arrive after a session has moved to the other.
+ */
 const lateFrames = (draws: PlanDraws): DrawnStep => ({
   fault: "jam-link",
   on: "a",
@@ -79,7 +87,7 @@ const lateFrames = (draws: PlanDraws): DrawnStep => ({
 const lateStep = (draws: PlanDraws): DrawnStep =>
   draws.chance(FAR_APART) ? farApart(draws) : lateFrames(draws);
 
-/** The same links go and come back, faster than anybody settles. */
+/** Breaks and heals the same links repeatedly, faster than the pair can settle. */
 function flap(draws: PlanDraws): Blow {
   const times = draws.between(3, 8);
   const step = linkStep(draws, 400);
@@ -91,7 +99,7 @@ function flap(draws: PlanDraws): Blow {
   };
 }
 
-/** What the quorum services hear or say is late, or lost. */
+/** Delays or drops traffic to and from the quorum services. */
 function quorumDoubt(draws: PlanDraws): DrawnStep {
   const latencyMs = draws.between(50, 800);
   const kind = draws.pick(["delay-link", "delay-link", "jam-link", "blackhole-link"]);
@@ -105,10 +113,13 @@ function quorumDoubt(draws: PlanDraws): DrawnStep {
   };
 }
 
-/** Of 1,000 blows of the family so many. */
+/** Per mille of `doubt` faults that use `lateInDoubt`. */
 const LATE_IN_DOUBT = 250;
 
-/** The hosts lose each other while nobody arbitrates in time: when they meet again a claim is on its way, or its answer. */
+/**
+ * The hosts lose contact while no quorum service replies in time. When they reconnect, a claim or
+ * its reply is still in flight.
+ */
 function doubt(draws: PlanDraws): Blow {
   if (draws.chance(LATE_IN_DOUBT)) return lateInDoubt(draws);
   const forMs = span(draws, 2_500);
@@ -129,8 +140,9 @@ function doubt(draws: PlanDraws): Blow {
 }
 
 /**
- * The hosts lose each other for so short a time, and with nobody to arbitrate, that neither goes on alone and no connection is closed: frames of their session come over the slower A-link
- * when the next one is open already.
+ * The hosts lose contact briefly with no quorum service reachable, so neither becomes standalone
+ * and no connection closes. Frames of the old session then arrive over the slower A-link after the
+ * next session has opened.
  */
 function lateInDoubt(draws: PlanDraws): Blow {
   const [late, other] = draws.pick([
@@ -138,20 +150,24 @@ function lateInDoubt(draws: PlanDraws): Blow {
     ["alink1", "alink0"],
   ]);
   const jam = { fault: "jam-link", way: "both" };
-  // Shorter than a `silence` nobody notices it, and so long after the hosts meet again a connection that is silent still is closed.
+  // A gap shorter than `silence` goes unnoticed. A connection that is still silent that long after
+  // the hosts reconnect is closed.
   const apart = draws.between(210, 320);
   const forMs = apart + draws.between(0, 160);
   return {
     steps: [
       { afterMs: 0, step: { ...jam, on: "all", channels: ["quorum"], forMs: 2_000 } },
       { afterMs: 0, step: { ...jam, on: "a", channels: [other, "mgmt"], forMs: apart } },
-      // A little later, or this connection alone would be given up as silent.
+      // Slightly later, or this connection would time out on its own.
       { afterMs: 30, step: { ...jam, on: "a", channels: [late], forMs } },
     ],
   };
 }
 
-/** The host whose disk lies is back before anybody was granted to go on alone, and may be ahead of its peer. */
+/**
+ * The host with the silently faulty disk restarts before any claim is granted, and may be ahead of
+ * its peer.
+ */
 function lieInDoubt(draws: PlanDraws): Blow {
   const parting = { fault: "jam-link", on: "a", channels: ["alink", "mgmt"], way: "both" };
   return {
@@ -163,7 +179,10 @@ function lieInDoubt(draws: PlanDraws): Blow {
   };
 }
 
-/** A host returns over a long way, and before its copy is equal the hosts part again: for longer than the traces of what was under way last. */
+/**
+ * A host rejoins over a slow link, and the hosts lose contact again before the resync completes.
+ * The gap can outlast the tracking of the writes that were in flight.
+ */
 function halfCopied(draws: PlanDraws): Blow {
   const forMs = draws.between(50, 3_000);
   const parting = draws.chance(700)
@@ -187,12 +206,18 @@ function halfCopied(draws: PlanDraws): Blow {
   };
 }
 
-/** Of 1,000 disks that are exchanged so many hold a generation that the pair left while their host lived on. */
+/**
+ * Per mille of disk replacements that restore a generation which the pair left while that disk's
+ * host stayed up.
+ */
 const LEFT_BEHIND = 250;
-/** The image was taken immediately before the step in front; see `imageOf` in draw-plan.ts. */
+/** The snapshot is taken just before the preceding step; see `imageOf` in draw-plan.ts. */
 export const IMAGE_BEFORE = "before";
 
-/** The pair forms anew without one of its hosts having started since: only its generation tells that the image is old. Its peer has no time to go on alone. */
+/**
+ * The pair re-forms while one host stays up, so only the generation shows that this host's snapshot
+ * is stale. Its peer has no time to become standalone.
+ */
 function leftBehind(draws: PlanDraws): Blow {
   const on = draws.pick(["a", "b"]);
   const death = { fault: "restart-host", on, forMs: draws.between(200, 800) };
@@ -279,26 +304,27 @@ const BLOWS: Readonly<Record<Family, (draws: PlanDraws) => Blow>> = {
         }),
 };
 
-/** Of 1,000 moves so many are for a host's maintenance. */
+/** Per mille of operator steps that drain a host for maintenance. */
 const DRAINED = 300;
 
-/** A host is emptied, and let in again; whatever comes between meets a pair that is not whole by order. */
+/** Drains a host and returns it. Any fault in between hits a pair that is deliberately simplex. */
 function maintenance(draws: PlanDraws): Blow {
-  // By name: words would stand for another host by then.
+  // Target by name: a role would refer to the other host by the time of the undrain.
   const on = draws.pick(["a", "b"]);
   return {
     steps: [
       { afterMs: 0, step: { operator: "drain", on } },
       { afterMs: draws.between(20, 1_500), step: { operator: "undrain", on } },
-      // While the right is on its way to the disk he is told to ask again.
+      // Retry: the command is refused while the host's right is still being persisted.
       { afterMs: 100, step: { operator: "undrain", on } },
     ],
   };
 }
 
 /**
- * No quorum service is heard any more until the run ends, and before the pair has drawn its conclusion the hosts lose each other for a while, with every connection
- * open. Whoever then waits for an answer of a service waits for ever.
+ * All quorum services become unreachable for the rest of the run. Before the pair reacts, the hosts
+ * lose contact for a while with every connection still open. A host that then waits for a service's
+ * reply would wait forever.
  */
 export function desert(draws: PlanDraws): Blow {
   const silence = { fault: draws.pick(["blackhole-link", "jam-link"]), on: "all", way: "both" };
@@ -314,7 +340,7 @@ export function desert(draws: PlanDraws): Blow {
   };
 }
 
-/** A disk that does wrong and says nothing; healed, its host starts on what it really holds. */
+/** A silent disk fault. After the heal, the host restarts with the disk's actual contents. */
 function lie(draws: PlanDraws): DrawnStep {
   const fault = draws.pick(["rot-disk", "lose-flushes", "misdirect-write"]);
   const common = {
@@ -338,19 +364,22 @@ export function drawBlow(family: Family, draws: PlanDraws): Blow {
   return BLOWS[family](draws);
 }
 
-/** How often memory flips, in a page that the guest does not come to: never where it has none. */
+/** How often a bit flips in a page that the guest does not use; `never` if it has no such page. */
 export type Flips = "never" | "rarely" | "often";
-/** Of 1,000 blows in lockstep behind so many a bit of a machine's memory flips. */
+/** Per mille of lockstep faults that are followed by a bit flip in a machine's memory. */
 const FLIPPED: Readonly<Record<Flips, number>> = { never: 0, rarely: 60, often: 300 };
-/** Of 1,000 hosts that would stand still so many have a machine alone that does. */
+/** Per mille of host pauses that pause only the machine. */
 const MACHINE_ALONE = 300;
 
-/** Of 1,000 deaths in lockstep so many are of the active host, beside a standby whose machine is behind. */
+/**
+ * Per mille of lockstep host crashes that kill the active host while the standby's machine lags.
+ */
 const BEHIND = 250;
 
 /**
- * In lockstep an operator moves and dials the running VM too, a machine stands still while its host goes on, and memory flips where no output comes from. Everything else is
- * broken as at Level 2.
+ * Adapts steps to Level 3. It adds live migrations, level changes, machine pauses on a running
+ * host, and bit flips in memory that affects no output. All other faults are the same as at Level
+ * 2.
  */
 export function inLockstep(steps: Blow["steps"], draws: PlanDraws, flips: Flips): Blow["steps"] {
   const isDeath = steps.some(({ step }) => step["fault"] === "restart-host");
