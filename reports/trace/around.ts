@@ -5,15 +5,15 @@ import { textIn } from "./recorded.ts";
 import type { Row } from "./rows.ts";
 
 export interface Around {
-  /** Number of a row, an instant, or a word. */
+  /** A row number, a time, or a search word. */
   readonly event: string;
-  /** Rows before it, and as many after it. 0: it alone. */
+  /** Rows to show on each side. 0: only the event. */
   readonly lines: number;
 }
 
 export interface Window {
   readonly rows: readonly Row[];
-  /** Its number; null: an instant was asked for, or the event is not among the rows. */
+  /** The event's row number; null if a time was given or the event is filtered out. */
   readonly id: string | null;
 }
 
@@ -21,8 +21,8 @@ const NUMBER = /^h?\d+$/;
 const INSTANT = /^(\d+(?:\.\d+)?)(ms|s)?$/;
 
 /**
- * @param all every row of the record, among which the event is looked for
- * @param kept those that are shown otherwise
+ * @param all every row of the record, searched for the event
+ * @param kept the rows that pass the filter
  */
 export function windowOf(
   { event, lines }: Around,
@@ -33,7 +33,7 @@ export function windowOf(
   if (!place.ok) return place;
   const { at, row } = place;
   const index = row === null ? -1 : kept.indexOf(row);
-  // Where the event itself is filtered out, its place is where it would stand.
+  // If the event is filtered out, use the position that it would have had.
   const order = new Map(all.map((one, position) => [one, position]));
   const target = row === null ? null : (order.get(row) ?? 0);
   const isBefore = (one: Row): boolean =>

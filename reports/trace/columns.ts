@@ -1,13 +1,16 @@
 /**
- * One narrow column for each process, folded from what was said so far. A host's letter is the state that it says it is in, what the harness
- * saw of its process first: the dead and the paused say nothing. A service's column names who holds its grant, a switch's whom its clients
- * are led to.
+ * One narrow column per process, folded from the events so far. A host's letter is its reported
+ * state, unless the harness saw it die or pause, which it cannot report. A quorum service's column
+ * shows the grant holder; a switch's shows the host that gets its clients.
  */
 import { nameOf } from "../../harness/check/events.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { textIn } from "./recorded.ts";
 
-/** By state, its letter and what it means. In capitals the host also has the VM: it announced it and did not take that back. */
+/**
+ * The letter and meaning of each state. A capital letter means that the host has announced the VM
+ * and not withdrawn it.
+ */
 export const HOST_STATES = {
   unheard: { letter: ".", meaning: "no report yet" },
   starting: { letter: "o", meaning: "starting" },
@@ -43,18 +46,18 @@ export interface HostCell {
 /** A quorum service or a switch. */
 export interface PointerCell {
   readonly isDead: boolean;
-  /** Holder of the grant, or the host that is followed; `null`: nobody; undefined: it has not said. */
+  /** The grant holder or the switch's active host. Null: none. Undefined: not reported yet. */
   readonly host: string | null | undefined;
 }
 
-/** In the order of their names. */
+/** Sorted by name. */
 export interface Processes {
   readonly hosts: readonly string[];
   readonly services: readonly string[];
   readonly switches: readonly string[];
 }
 
-/** As things stand after an event: one entry a process, in its order. */
+/** The state after an event: one entry per process, in the order of `Processes`. */
 export interface Snapshot {
   readonly hosts: readonly HostCell[];
   readonly services: readonly PointerCell[];
@@ -62,16 +65,16 @@ export interface Snapshot {
 }
 
 export interface Columns {
-  /** Events in the order of their instants. */
+  /** Events must arrive in time order. */
   take(event: RunEvent): void;
-  /** As of the events so far; what comes later leaves it as it is. */
+  /** The state so far. Later events do not modify the returned value. */
   snapshot(): Snapshot;
 }
 
-/** Beyond these columns a table would not stay narrow: then hosts alone have one. */
+/** With more services and switches than this, only hosts get a column, to keep the table narrow. */
 const POINTERS_MAX = 4;
 
-/** Everyone who spoke, or was spoken of as a host. */
+/** Every process that emitted an event, and every host that an event names. */
 export function processesIn(events: readonly RunEvent[]): Processes {
   const [hosts, services, switches] = [new Set<string>(), new Set<string>(), new Set<string>()];
   for (const { source, ...event } of events) {
@@ -89,7 +92,7 @@ export function hasPointerColumns({ services, switches }: Processes): boolean {
   return services.length + switches.length <= POINTERS_MAX;
 }
 
-/** @param vm whose states are shown; null: events name none */
+/** @param vm the VM whose states are shown; null if the events name none */
 export function createColumns(processes: Processes, vm: string | null): Columns {
   const hosts = new Map(processes.hosts.map((name) => [name, newHost()]));
   const services = new Map(processes.services.map((name) => [name, newPointer()]));
@@ -145,7 +148,10 @@ function cellOf({ said, hasVm, isDead, isPaused }: Host): HostCell {
   return { state: isPaused ? "paused" : said, hasVm };
 }
 
-/** Only a new life tells its page, its state or that it is up: what else comes after an end was said before it. */
+/**
+ * After an exit, only a new incarnation emits these events. Any other event that arrives then was
+ * emitted before the exit.
+ */
 const SIGNS_OF_LIFE: ReadonlySet<string> = new Set(["started", "page", "state"]);
 
 function takeHost(event: RunEvent, host: Host): void {
@@ -153,7 +159,7 @@ function takeHost(event: RunEvent, host: Host): void {
   if (host.isDead || event.what === "started") Object.assign(host, newHost());
   if (host.said === "unheard") host.said = "starting";
   if (event.what === "state") host.said = stateOf(event["derived"]);
-  // Who passed the VM on stands by, without a word of the VM's own.
+  // A host that handed the VM over becomes the standby without a `vm` event.
   if (event.what === "lockstep" && event["state"] === "passed") host.hasVm = false;
   if (event.what !== "vm") return;
   const state = event["state"];
@@ -161,7 +167,7 @@ function takeHost(event: RunEvent, host: Host): void {
   if (state === "booting" || state === "stopped" || state === "trapped") host.hasVm = false;
 }
 
-/** What the harness alone can see: no host says it of itself. */
+/** States that only the harness can observe. No host reports them. */
 const SEEN: ReadonlySet<HostState> = new Set(["unheard", "paused", "dead"]);
 
 function stateOf(derived: unknown): HostState {
@@ -198,12 +204,12 @@ function takeHarness(
   const follower = all.switches.get(process);
   if (event.what === "exit") {
     if (host !== undefined) Object.assign(host, newHost(), { isDead: true });
-    // A service's store outlives it, what a switch follows does not.
+    // A service's store survives its exit; a switch's choice of host does not.
     if (service !== undefined) service.isDead = true;
     if (follower !== undefined) Object.assign(follower, { isDead: true, host: undefined });
   }
   if (event.what === "started") {
-    // It takes in connections; its own first words may have come before.
+    // The process now accepts connections. Its own first events may have arrived earlier.
     if (host?.isDead === true) Object.assign(host, newHost(), { said: "starting" });
     if (service !== undefined) service.isDead = false;
     if (follower !== undefined) follower.isDead = false;

@@ -1,4 +1,4 @@
-/** A trace for programs: what `trace --json` prints. */
+/** The machine-readable trace that `trace --json` prints. */
 import { canonicalJson } from "../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
 import type { Snapshot } from "./columns.ts";
@@ -6,7 +6,7 @@ import { headOf } from "./head.ts";
 import type { Row } from "./rows.ts";
 import type { Trace } from "./trace.ts";
 
-/** One JSON document, a line a row, ended by `\n`; see docs/reference/trace.md. */
+/** One JSON document with one line per row and a final newline; see docs/reference/trace.md. */
 export function renderTraceJson(trace: Trace): string {
   const { record, options, processes, vm, rows, kept, total, leftOut, okOperations } = trace;
   const { troubles: _troubles, ...head } = headOf(record);

@@ -1,13 +1,13 @@
-/** Which rows concern a process, a link, a VM or a block, as far as a record can know. */
+/** Selects the rows that concern a process, link, VM or block, as far as the record shows. */
 import { nameOf } from "../../harness/check/events.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import type { Processes } from "./columns.ts";
 import { textIn } from "./recorded.ts";
 import type { Row } from "./rows.ts";
 
-/** All that are given must hold; null: not asked for. */
+/** A row must match every field that is not null. */
 export interface TraceFilter {
-  /** A host, also the name of a quorum service or switch. */
+  /** The name of a host, quorum service or switch. */
   readonly host: string | null;
   /** `dialler>listener/channel`. */
   readonly link: string | null;
@@ -16,7 +16,7 @@ export interface TraceFilter {
   readonly block: string | null;
 }
 
-/** What somebody asked for cannot be: why, and what to do. */
+/** An invalid request, with the reason and a hint. */
 export interface Mistake {
   readonly ok: false;
   readonly why: string;
@@ -30,7 +30,7 @@ export interface Known {
 
 type Keeps = (row: Row) => boolean;
 
-/** @returns what keeps a row, or the first mistake */
+/** @returns a row predicate, or the first error in the filter */
 export function keeperOf(
   filter: TraceFilter,
   known: Known,
@@ -68,7 +68,7 @@ function byProcess(name: string, { processes }: Known): Keeps | Mistake {
   };
 }
 
-/** Names of processes that an event is about; empty: it is about no one in particular, so about all. */
+/** Names of the processes that an event concerns. Empty means all of them. */
 function aboutOf(event: RunEvent, all: readonly string[]): readonly string[] {
   const kinds = ["host", "quorum", "switch", "shared"] as const;
   const speaker = kinds.map((kind) => nameOf(event.source, kind)).filter((name) => name !== null);
@@ -84,7 +84,7 @@ interface Target {
   readonly channels: readonly string[] | null;
 }
 
-/** Of a fault, its proof and its heal; `a (alink, mgmt)` means these channels of a. */
+/** The target of a fault, proof or heal event. `a (alink, mgmt)` means those channels of a. */
 function targetOf(event: RunEvent): Target | null {
   const text = textIn(event, "target");
   if (text === null) return null;
@@ -93,7 +93,7 @@ function targetOf(event: RunEvent): Target | null {
   return { name: found[1] ?? "", channels: (found[2] ?? "").split(", ") };
 }
 
-/** `a>b/alink0` and `a and b, a first` name a and b, `between-sites` names nobody. */
+/** `a>b/alink0` and `a and b, a first` name a and b; `between-sites` names no process. */
 function namesWithin(target: string, all: readonly string[]): readonly string[] {
   const words = target.replace(/\/.*$/, "").split(/[^\w-]+/);
   return all.filter((name) => words.includes(name));
@@ -124,7 +124,7 @@ function byLink(id: string, { processes }: Known): Keeps | Mistake {
     (isTargeted(event, link, processes) || isAtEnd(event, link, processes) || isNamed(event, link));
 }
 
-/** A fault, its proof or its heal that has to do with the link, or with a process at one of its ends. */
+/** Whether a fault, proof or heal event targets the link or a process at one of its ends. */
 function isTargeted(event: RunEvent, link: Link, processes: Processes): boolean {
   const target = targetOf(event);
   if (target === null) return false;
@@ -139,7 +139,7 @@ function isTargeted(event: RunEvent, link: Link, processes: Processes): boolean 
   return link.ends.some((end) => namesWithin(name, everyone(processes)).includes(end));
 }
 
-/** The n-th host stands beside the n-th switch, a quorum service at neither site. */
+/** The n-th host shares a site with the n-th switch. A quorum service is at neither site. */
 function isBetweenSites(ends: readonly string[], { hosts, switches }: Processes): boolean {
   const [one = -1, other = -1] = ends.map((end) =>
     Math.max(hosts.indexOf(end), switches.indexOf(end)),
@@ -149,7 +149,7 @@ function isBetweenSites(ends: readonly string[], { hosts, switches }: Processes)
 
 const SWITCHED: ReadonlySet<string> = new Set(["announce", "way", "unfollowed"]);
 
-/** Said at one of the ends of what goes over a link of this kind, or the end itself began or ended. */
+/** Whether an end of the link reports traffic of this channel, or itself started or exited. */
 function isAtEnd(event: RunEvent, { ends, channel }: Link, { hosts }: Processes): boolean {
   const isEnd = (name: string | null): boolean => name !== null && ends.includes(name);
   if (event.what === "exit" || event.what === "started") {
@@ -168,7 +168,7 @@ function isAtEnd(event: RunEvent, { ends, channel }: Link, { hosts }: Processes)
   return isOfPair && (event.what === "session" || event.what === "suspect");
 }
 
-/** By its id, or at one of its ends by its channel: `alink1 closed`. */
+/** Whether the event names the link's id, or an end names its channel: `alink1 closed`. */
 function isNamed(event: RunEvent, { id, ends, channel }: Link): boolean {
   const speaker = speakerOf(event);
   const isEnd = speaker !== null && ends.includes(speaker);
@@ -190,14 +190,16 @@ function byVm(vm: string, { vms }: Known): Keeps | Mistake {
     const hint = vms.length === 0 ? "Omit --vm." : `Name one of ${vms.join(", ")}.`;
     return wrong(`this record has no VM "${vm}"`, hint);
   }
-  // What names no VM is about a process, so about all of its VMs.
+  // An event without a VM concerns a process, and so all of its VMs.
   return ({ event }) =>
     (event === null ? null : textIn(event, "vm")) === null || event?.["vm"] === vm;
 }
 
 const BLOCK = /^(\d+)\/(\d+)$/;
 
-/** Alerts and rules say `0/70`, audits `volume 0 block 70`, of a bad block `block 70` alone. */
+/**
+ * Alerts and invariants write `0/70`, audits `volume 0 block 70`, and bad-block reports `block 70`.
+ */
 function byBlock(block: string): Keeps | Mistake {
   const [, volume = "", lba = ""] = BLOCK.exec(block) ?? [];
   if (lba === "") {
@@ -211,6 +213,6 @@ function byBlock(block: string): Keeps | Mistake {
     textsOf(event).some((text) => [short, long, bare].some((form) => form.test(text)));
 }
 
-/** What is to be known of `--block`, whatever it found. */
+/** The caveat shown with every `--block` result. */
 export const BLOCK_LIMITS =
   "records name only a few blocks, in alerts, violations and audits; faultline audit compares every block";

@@ -1,4 +1,4 @@
-/** What a run was and came to: the first lines of a trace, and how to see the run again. */
+/** The header of a trace: the run's parameters, its verdict and its replay command. */
 import { FAULTLINE, quoted, storedCommand } from "../../harness/command-line.ts";
 import type { Verdict } from "../../harness/record/types.ts";
 import { type Fields, numberIn, type Recorded, textIn, wordOf } from "./recorded.ts";
@@ -11,9 +11,9 @@ export interface Head {
   readonly bed: string | null;
   readonly level: number | null;
   readonly commit: string | null;
-  /** A command that can be pasted; null: nothing says how. */
+  /** A command that can be pasted; null if the record has too little to build one. */
   readonly replay: string | null;
-  /** What broke, what was not proven, what is missing: a label and a sentence each. */
+  /** Failures, inconclusive checks and missing data, each as a label and a sentence. */
   readonly troubles: readonly (readonly [label: string, text: string])[];
 }
 

@@ -1,4 +1,7 @@
-/** What clients saw, as events: operations that failed or that nobody knows the end of, phases, and how long the probe went unanswered. */
+/**
+ * The clients' view as trace entries: failed and indeterminate operations, phases, and gaps in the
+ * probe's acks.
+ */
 
 import { phaseStart } from "../../harness/check/operations.ts";
 import { linesOfVm } from "../../harness/record/by-vm.ts";
@@ -11,13 +14,16 @@ export interface HistoryEntry extends Told {
   /** In `history.ndjson`, from 1. */
   readonly line: number;
   readonly what: "phase" | "lag" | "fail" | "info" | "unfinished" | "interrupted" | "served-again";
-  /** Switch of the client's site; null: there is one, or it is about none. */
+  /** The switch of the client's site; null if there is only one or the entry concerns no site. */
   readonly site: string | null;
 }
 
-/** As in the verdict's other gaps: an interruption is so many times longer than the longest gap of the calm phase. */
+/**
+ * A gap counts as downtime above this multiple of the longest baseline gap, as in the verdict's
+ * `otherGaps`.
+ */
 const GAP_FACTOR = 5;
-/** Where there was no calm phase to measure. Unit: microseconds. */
+/** Gap threshold in microseconds for a run without a baseline phase. */
 const GAP_DEFAULT = 100_000;
 
 type Invoke = Extract<HistoryEvent, { type: "invoke" }>;
@@ -28,9 +34,9 @@ interface Numbered<Line> {
 }
 
 /**
- * In any order.
- *
- * @param until the end of the fault phase: after it clients are kept waiting on purpose. Infinity: the record does not have it
+ * Returns the entries in no particular order.
+ * @param until the end of the fault phase, after which clients are stalled on purpose; Infinity if
+ * the record lacks it
  */
 export function historyEntries(
   lines: readonly HistoryLine[],
@@ -47,7 +53,7 @@ export function historyEntries(
   }));
 }
 
-/** Operations that went well, for which there is no entry. */
+/** Counts the successful operations, which get no entry. */
 export function countOk(lines: readonly HistoryLine[]): number {
   return lines.reduce((count, { type }) => (type === "ok" ? count + 1 : count), 0);
 }
@@ -90,13 +96,13 @@ function nameOfOperation(invoke: Invoke | undefined, { op }: { readonly op: numb
 }
 
 interface Acks {
-  /** Acknowledged writes of the probe, in the order of their ends. */
+  /** Acknowledged probe writes, in completion order. */
   readonly acks: Numbered<{ readonly at: Micros }>[];
-  /** Its last begin of one. */
+  /** When the probe invoked its last write. */
   lastAt: Micros;
 }
 
-/** Of mere acknowledgements; the verdict counts those alone that were read back. */
+/** Uses all acknowledgements, whereas the verdict counts only the writes that were read back. */
 function probeEntries(lines: readonly HistoryLine[], until: Micros): readonly HistoryEntry[] {
   const [calm, fault] = [phaseStart(lines, "calm"), phaseStart(lines, "fault")];
   return [...probesIn(lines)].flatMap(([site, { acks, lastAt }]) => {

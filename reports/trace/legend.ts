@@ -1,7 +1,7 @@
-/** What the signs of the table mean. */
+/** The legend of the trace table. */
 import { HOST_STATES, type HostState, isState } from "./columns.ts";
 
-/** In the order of a host's life; each letter once. */
+/** In lifecycle order, with each letter once. */
 export function hostLegend(states: ReadonlySet<HostState>): readonly string[] {
   const names = Object.keys(HOST_STATES).filter(isState);
   const shown = names.filter((name) => states.has(name));

@@ -1,9 +1,9 @@
-/** Short names for the ids of generations and boots: as few digits as tell all ids of a record apart. */
+/** Short names for generation and boot ids, with just enough digits to be unique in the record. */
 import type { RunEvent } from "../../harness/record/types.ts";
 import { textIn, wordOf } from "./recorded.ts";
 
 export interface Names {
-  /** `gen 4-294e`: the generation's number where the record knows it, and the first digits of its id. */
+  /** `gen 4-294e`: the generation's number, if recorded, and the first digits of its id. */
   gen(id: unknown): string;
   /** `boot 2-17dc`, likewise. */
   boot(id: unknown): string;
@@ -35,7 +35,7 @@ export function namesIn(events: readonly RunEvent[]): Names {
   };
 }
 
-/** The boot or the generation of another event, where one is named. */
+/** A suffix with the event's boot, or empty if it names none. */
 export function bootIn(event: RunEvent, names: Names): string {
   return textIn(event, "boot") === null ? "" : `, ${names.boot(event["boot"])}`;
 }

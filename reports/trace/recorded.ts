@@ -1,4 +1,4 @@
-/** What a run's folder holds, as far as a trace needs it. Read by whoever calls; nothing here touches a file. */
+/** The parts of a run folder that a trace needs. The caller reads them; this module does no I/O. */
 import { canonicalJson } from "../../harness/record/json.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
 
@@ -11,11 +11,11 @@ export interface Recorded {
   readonly plan: Fields | null;
   /** `verdict.json`; null: there is none. */
   readonly verdict: Fields | null;
-  /** `events.ndjson`, none left out: the n-th is line n. */
+  /** All of `events.ndjson`: the n-th event is line n. */
   readonly events: readonly RunEvent[];
-  /** `history.ndjson`, none left out. Null: not asked for, or there is none. */
+  /** All of `history.ndjson`. Null if not requested or missing. */
   readonly history: readonly HistoryLine[] | null;
-  /** What is cut short or missing, a sentence each. */
+  /** One sentence for each truncated or missing file. */
   readonly gaps: readonly string[];
 }
 
@@ -30,13 +30,13 @@ export function numberIn(fields: Fields | null, name: string): number | null {
   return typeof value === "number" && Number.isFinite(value) ? value : null;
 }
 
-/** Any value as a word: a text as it is, `?` for nothing, else JSON. */
+/** Formats any value: a string as is, `?` for undefined, otherwise JSON. */
 export function wordOf(value: unknown): string {
   if (value === undefined) return "?";
   return typeof value === "string" ? value : canonicalJson(value);
 }
 
-/** Microseconds as the milliseconds of a table, to the microsecond. */
+/** Formats microseconds as milliseconds with three decimals. */
 export function ms(us: number): string {
   return (us / 1_000).toFixed(3);
 }

@@ -1,4 +1,4 @@
-/** A trace as a table of fixed columns, one line an event. */
+/** Renders a trace as a fixed-column table with one line per event. */
 import { type Paint, painter, type Screen, wrap } from "../screen.ts";
 import { HOST_STATES, type HostState, hasPointerColumns, type PointerCell } from "./columns.ts";
 import { BLOCK_LIMITS } from "./filter.ts";
@@ -9,7 +9,7 @@ import type { Row } from "./rows.ts";
 import type { Trace } from "./trace.ts";
 
 export interface TraceLook {
-  /** Every text whole, however wide the screen is. Where there is no terminal it always is. */
+  /** Never truncate lines to the screen width. Implied when the output is not a terminal. */
   readonly wide: boolean;
 }
 
@@ -27,7 +27,9 @@ const INDENT = "  ";
 const LABEL_WIDTH = 14;
 const WIDEST = Number.POSITIVE_INFINITY;
 
-/** @returns lines, each ended by `\n`. On a terminal no line of the table is wider than it, unless asked for */
+/**
+ * @returns newline-terminated lines. On a terminal, table rows are cut to its width unless `wide`.
+ */
 export function renderTrace(trace: Trace, { wide }: TraceLook, screen: Screen): string {
   const paint = painter(screen);
   const head = headOf(trace.record);
@@ -51,7 +53,7 @@ interface Line {
   readonly prefix: string;
   readonly text: string;
   readonly style: Style | null;
-  /** It was asked for. */
+  /** This is the row selected with `--around`. */
   readonly isTarget: boolean;
 }
 
@@ -120,7 +122,7 @@ function pointerText({ isDead, host }: PointerCell): string {
 
 const CONTROL = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
-/** A text that breaks the line, or moves the cursor, would break the table. */
+/** Escapes line breaks and control characters, which would break the table. */
 function visible(text: string): string {
   return text.replace(CONTROL, (sign) => {
     if (sign === "\n") return "\\n";

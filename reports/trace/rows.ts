@@ -1,4 +1,4 @@
-/** A record as rows of one table: what was said and seen, in the order of the run's clock, with the states after each of it. */
+/** Turns a record into table rows in run clock order, each with the process states after it. */
 
 import { nameOf } from "../../harness/check/events.ts";
 import { concerns } from "../../harness/record/by-vm.ts";
@@ -12,35 +12,35 @@ import { isCommand, type Mark, noiseOf, tell } from "./words.ts";
 export interface Row {
   /** Line of `events.ndjson`, from 1, or `h` and a line of `history.ndjson`. */
   readonly id: string;
-  /** An injected fault stands at its fault instant, everything else when it was reported. */
+  /** The fault instant for an injection; otherwise the time of the report. */
   readonly at: Micros;
   /** Since the last fault, command or heal. Null: there was none. */
   readonly sinceUs: Micros | null;
   readonly mark: Mark | null;
   /** How many faults are in force. */
   readonly active: number;
-  /** Who says so; empty: the harness, clients, a rule. */
+  /** The reporting process; empty for the harness, clients and invariants. */
   readonly who: string;
   readonly what: string;
-  /** Kind of what is left out unless asked for; null: it never is. */
+  /** The kind of noise, which is hidden by default; null if the row is always shown. */
   readonly noise: string | null;
   readonly text: string;
   readonly after: Snapshot;
   /** Null: it is a line of the history. */
   readonly event: RunEvent | null;
-  /** Of a line of the history: switch of the client's site. */
+  /** For a history line: the switch of the client's site. */
   readonly site: string | null;
 }
 
 interface Item {
   readonly at: Micros;
-  /** Of two of one instant the lower comes first: a fault before what it does, clients last. */
+  /** Breaks ties in time, lowest first: a fault precedes its effects, and clients come last. */
   readonly rank: number;
   readonly line: number;
   readonly of: RunEvent | HistoryEntry;
 }
 
-/** @param shown whose columns, and of which VM */
+/** @param shown the processes that get a column, and the VM whose states they show */
 export function rowsOf(
   { events, history }: Pick<Recorded, "events" | "history">,
   shown: { readonly processes: Processes; readonly vm: string | null },
@@ -82,7 +82,7 @@ export function rowsOf(
   });
 }
 
-/** Until here what clients see is measured. */
+/** The end of the period in which client downtime is measured. */
 function endOfFaults(events: readonly RunEvent[]): Micros {
   const ends = ["converged", "not-converged"];
   const end = events.find(({ source, what }) => source === "harness" && ends.includes(what));

@@ -1,4 +1,4 @@
-/** From a record and what somebody asks of it to the rows that answer. */
+/** Selects the rows of a record that match the trace options. */
 import { type Around, windowOf } from "./around.ts";
 import { type Processes, processesIn } from "./columns.ts";
 import { keeperOf, type Mistake, type TraceFilter } from "./filter.ts";
@@ -10,7 +10,7 @@ export interface TraceOptions {
   readonly filter: TraceFilter;
   /** Null: all rows. */
   readonly around: Around | null;
-  /** Also events that are many and say little one by one. */
+  /** Also show frequent, low-information events. */
   readonly all: boolean;
 }
 
@@ -18,7 +18,7 @@ export interface Trace {
   readonly record: Recorded;
   readonly options: TraceOptions;
   readonly processes: Processes;
-  /** Whose states the columns show; null: events name none. */
+  /** The VM whose states the columns show; null if the events name none. */
   readonly vm: string | null;
   readonly vms: readonly string[];
   readonly rows: readonly Row[];
@@ -28,13 +28,13 @@ export interface Trace {
   readonly total: number;
   /** Noise among what the filter keeps, by kind; empty where it is shown. */
   readonly leftOut: ReadonlyMap<string, number>;
-  /** Operations without a row, because they went well. Null: the history was not looked at. */
+  /** Successful operations, which have no row. Null if the history was not read. */
   readonly okOperations: number | null;
   /** The row that was asked for with `around`; null: none, or it is not shown. */
   readonly target: string | null;
 }
 
-/** @returns the trace; a mistake where something is asked for that the record does not know */
+/** @returns the trace, or an error if the options name something that is not in the record */
 export function traceOf(
   record: Recorded,
   options: TraceOptions,

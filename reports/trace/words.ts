@@ -1,4 +1,4 @@
-/** An event in words: what docs/reference/record.md says of its fields, the weightiest first. */
+/** Describes an event in words, most important fields first (see docs/reference/record.md). */
 import { nameOf } from "../../harness/check/events.ts";
 import { INVARIANT_STATUS } from "../../harness/check/invariants.ts";
 import { RECOVERY_SOURCE } from "../../harness/record/dr.ts";
@@ -6,19 +6,19 @@ import type { RunEvent } from "../../harness/record/types.ts";
 import { bootIn, type Names } from "./names.ts";
 import { ms, numberIn, textIn, wordOf } from "./recorded.ts";
 
-/** What is seen at a glance. `command`: an operator's. */
+/** The highlight of a row. `command` is an operator command. */
 export type Mark = "fault" | "command" | "heal" | "trouble";
 
 export interface Told {
   readonly text: string;
-  /** Null: nothing of all that. */
+  /** Null: no highlight. */
   readonly mark: Mark | null;
 }
 
 type Teller = (event: RunEvent, names: Names) => string | Told;
 type Tellers = ReadonlyMap<string, Teller>;
 
-/** What a plan's steps call the operator's commands. */
+/** The names of operator commands in a plan's steps. */
 const COMMANDS: ReadonlySet<string> = new Set([
   "resolve",
   "force-boot",
@@ -33,7 +33,7 @@ const COMMANDS: ReadonlySet<string> = new Set([
   "dr-failback",
 ]);
 
-/** What is said so often that one more time says little: its kind. Null: it is no such event. */
+/** The kind of a frequent, low-information event; null for any other event. */
 export function noiseOf(event: RunEvent): string | null {
   if (
     event.what === "outputs" ||
@@ -46,12 +46,12 @@ export function noiseOf(event: RunEvent): string | null {
   return isRepeated && event["why"] === "again" ? "repeated announce" : null;
 }
 
-/** A step that is no fault but an operator's command. */
+/** Whether the step is an operator command rather than a fault. */
 export function isCommand(event: RunEvent): boolean {
   return COMMANDS.has(wordOf(event["fault"]));
 }
 
-/** Of a kind that is not known here: all its fields. */
+/** Describes an event. For an unknown kind, lists all its fields. */
 export function tell(event: RunEvent, names: Names): Told {
   const said = tellersOf(event)?.get(event.what)?.(event, names) ?? tellFields(event);
   return typeof said === "string" ? { text: said, mark: null } : said;
@@ -75,13 +75,13 @@ function trouble(text: string): Told {
   return { text, mark: "trouble" };
 }
 
-/** `: why`; nothing where there is no reason. */
+/** `: why`, or empty if the event has no reason. */
 function because(event: RunEvent, none = ""): string {
   const why = textIn(event, "why") ?? "";
   return why === "" || why === none ? "" : `: ${why}`;
 }
 
-/** Of every process that runs as one. */
+/** Events common to all processes. */
 const PROCESS: readonly (readonly [string, Teller])[] = [
   ["started", (it) => `process ${wordOf(it["pid"])} is up, node ${wordOf(it["node"])}`],
   ["mark", (it) => `coverage point ${wordOf(it["mark"])}`],
@@ -178,7 +178,7 @@ const HOST: Tellers = new Map<string, Teller>([
   ["alert", (it) => trouble(`ALERT ${wordOf(it["code"])}: ${wordOf(it["detail"])}`)],
 ]);
 
-/** A service's record as it stands afterwards. */
+/** Describes a quorum service's record after the event. */
 function tellRecord(verb: string): Teller {
   return (it, names) => {
     const after = textIn(it, "from") === null ? "" : ` after ${names.gen(it["from"])}`;
