@@ -1,7 +1,8 @@
 /**
- * The file by which other commands find a cluster that `faultline up` keeps running: `<folder>/clusters/<name>.json`, readable by its owner alone, for it holds
- * the secret of the control port. It is a link into the run's private folder, whose guard removes the secret also when the harness is killed; the dangling link
- * goes with the next command.
+ * The file through which other commands find a cluster that `faultline up` keeps running:
+ * `<folder>/clusters/<name>.json`. Only its owner can read it, because it holds the control port's
+ * secret. It is a symlink into the run's private folder, whose guard removes the secret even if the
+ * harness is killed. The next command removes the dangling link.
  */
 
 import {
@@ -25,7 +26,7 @@ const endpoint = v.object({ address: v.string(), port: v.number() });
 const clusterFile = v.object({
   schema: v.literal(1),
   name: v.string(),
-  /** Of the process that keeps it. */
+  /** The process that runs the cluster. */
   pid: v.pipe(v.number(), v.safeInteger(), v.minValue(1)),
   /** `pid` means nothing outside this PID namespace. */
   pidNamespace: v.optional(v.string()),
@@ -37,7 +38,7 @@ const clusterFile = v.object({
   secret: v.string(),
   /** Where clients reach the VM, by site. */
   clients: v.array(v.object({ site: v.string(), ...endpoint.entries })),
-  /** Logs, disks and events are there. */
+  /** Folder of the logs, disks and events. */
   runDir: v.string(),
   startedAt: v.string(),
 });
@@ -48,12 +49,12 @@ const OWNER_ONLY = 0o600;
 const NAME = /^[a-z0-9][a-z0-9-]{0,30}$/;
 const SUFFIX = ".json";
 
-/** @param out folder of all that commands leave */
+/** @param out the output folder of all commands */
 export function clusterFolder(out: string): string {
   return join(out, "clusters");
 }
 
-/** @throws HarnessError BAD_SCENARIO for a name that cannot be a file's */
+/** @throws HarnessError BAD_SCENARIO unless the name is safe as a file name */
 export function checkName(name: string): void {
   if (NAME.test(name)) return;
   throw new HarnessError("BAD_SCENARIO", `"${name}" cannot be the name of a cluster`, {
@@ -62,8 +63,9 @@ export function checkName(name: string): void {
 }
 
 /**
- * @param privateDir of the run
- * @throws HarnessError CLUSTER_EXISTS when another living process keeps one of this name; RUN_FOLDER
+ * @param privateDir the run's private folder
+ * @throws HarnessError CLUSTER_EXISTS if another live process has a cluster of this name;
+ * RUN_FOLDER
  */
 export function writeClusterFile(folder: string, privateDir: string, file: ClusterFile): void {
   const path = join(folder, `${file.name}${SUFFIX}`);
@@ -102,7 +104,7 @@ export function removeClusterFile(folder: string, name: string): void {
   rmSync(join(folder, `${name}${SUFFIX}`), { force: true });
 }
 
-/** Clusters whose process lives. The files of dead ones are removed. */
+/** Clusters whose process may be alive. Removes the files of dead ones. */
 export function readClusters(folder: string): readonly ClusterFile[] {
   let names: readonly string[];
   try {
@@ -121,10 +123,9 @@ export function readClusters(folder: string): readonly ClusterFile[] {
 }
 
 /**
- * The cluster that a command means.
- *
- * @param name null: the only one that runs
- * @throws HarnessError NO_CLUSTER when there is none, or no such one, or several and no name
+ * Finds the cluster that a command addresses.
+ * @param name null selects the only running cluster
+ * @throws HarnessError NO_CLUSTER if none matches, or if several run and no name is given
  */
 export function findCluster(folder: string, name: string | null): ClusterFile {
   const clusters = readClusters(folder);
@@ -148,7 +149,7 @@ function textOf(path: string): string {
   try {
     return readFileSync(path, "utf8");
   } catch {
-    // It went away meanwhile.
+    // The file has been removed in the meantime.
     return "";
   }
 }

@@ -3,12 +3,12 @@ import { fetchText } from "../process/fetch-text.ts";
 import type { ClusterFile } from "./cluster-file.ts";
 import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./control.ts";
 
-/** An audit of large disks, or a host that is slow to start, takes its time. */
+/** Generous, because auditing large disks or starting a host can be slow. */
 const ANSWER_WITHIN_MS = 30_000;
 
 /**
- * @returns what the cluster answers: its shape belongs to the request
- * @throws HarnessError CLUSTER_LOST when it does not answer; what it refused, with its own code
+ * @returns the cluster's reply, whose shape depends on the request
+ * @throws HarnessError CLUSTER_LOST if there is no reply; the cluster's own code if it refuses
  */
 export async function askCluster(cluster: ClusterFile, asked: ControlRequest): Promise<unknown> {
   const { address, port } = cluster.control;
@@ -20,7 +20,7 @@ export async function askCluster(cluster: ClusterFile, asked: ControlRequest): P
       body: JSON.stringify(asked),
     };
     const { text } = await fetchText(`http://${address}:${port}/`, init, ANSWER_WITHIN_MS);
-    // The other end is this program.
+    // Not validated, because the server is also Faultline.
     answer = JSON.parse(text) as ControlAnswer;
   } catch (cause: unknown) {
     throw new HarnessError(
@@ -33,6 +33,6 @@ export async function askCluster(cluster: ClusterFile, asked: ControlRequest): P
     );
   }
   if (answer.ok) return answer.value;
-  // Its codes are this program's.
+  // The server uses the same error codes.
   throw new HarnessError(answer.code as HarnessErrorCode, answer.message, { hint: answer.hint });
 }

@@ -9,7 +9,7 @@ import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./contro
 const BODY_MAX = 16_384;
 const SOCKETS_MAX = 16;
 const REQUEST_WITHIN_MS = 1_000;
-/** How often slow connections are looked for. */
+/** Interval between checks for slow connections. */
 const CHECK_EVERY_MS = 250;
 
 const request = v.looseObject({ op: v.string() });
@@ -82,7 +82,7 @@ function refuse(response: ServerResponse, status: number): void {
   response.end();
 }
 
-/** Null: too long, or cut off. */
+/** Null if the body is too long or truncated. */
 async function readText(incoming: IncomingMessage): Promise<string | null> {
   const chunks: Buffer[] = [];
   let size = 0;
@@ -94,7 +94,7 @@ async function readText(incoming: IncomingMessage): Promise<string | null> {
     }
     return Buffer.concat(chunks).toString("utf8");
   } catch {
-    // Nobody waits for an answer any more.
+    // The client has disconnected.
     return null;
   }
 }

@@ -1,4 +1,7 @@
-/** What other commands may ask of the process that keeps a cluster, as JSON over HTTP on an address of the cluster's own. */
+/**
+ * The requests that other commands send to a live cluster's process, as JSON over HTTP on the
+ * cluster's own address.
+ */
 import type { Micros } from "../record/types.ts";
 import type { DrStatus } from "../rig/dr-status.ts";
 import type { HostView } from "../rig/rig.ts";
@@ -9,16 +12,16 @@ export interface ControlRequest {
   readonly [argument: string]: unknown;
 }
 
-/** A fault that was injected by hand. */
+/** A manually injected fault. */
 export interface FaultView {
   readonly id: number;
   readonly fault: string;
   readonly target: string;
   readonly at: Micros;
   readonly state: "active" | "healed";
-  /** Null: until it is healed. Unit: milliseconds. */
+  /** Null: lasts until it is healed. */
   readonly forMs: number | null;
-  /** What was seen of its effect; null while it is too early to look. */
+  /** Evidence of its effect; null while it is too early to check. */
   readonly proof: { readonly hasBitten: boolean; readonly why: string } | null;
 }
 
@@ -67,12 +70,12 @@ export interface ClusterStatus {
   /** Only at Level 1. */
   readonly pool?: PoolStatus;
   readonly name: string;
-  /** That the VM was last asked to be protected at. */
+  /** The protection level last requested for the VM. */
   readonly level: number;
   readonly vm: string;
   readonly vms?: readonly VmStatus[];
   readonly proxy: string;
-  /** Since the cluster began to start. Unit: microseconds. */
+  /** Microseconds since the cluster began starting. */
   readonly now: Micros;
   readonly hosts: readonly HostView[];
   /** Processes that are stopped, or whose container is paused. */

@@ -1,12 +1,15 @@
 /**
- * Every address and port of a run, from its cluster number n alone. It owns 127.n.0.0/16, so runs side by side cannot meet:
+ * Derives every address and port of a run from its cluster number n. A run owns 127.n.0.0/16, so
+ * concurrent runs cannot collide:
  *
- *     127.n.0.1        the number's reservation; Toxiproxy's API; the control port of a cluster that is kept running
- *     127.n.j.i        host i on NIC j (alink0 1, alink1 2, mgmt 3, business 4); services from i = 101, switches from i = 201
- *     127.n.(100+j).x  the proxy side of the x-th link on NIC j: what the dialler dials
- *     127.n.(200+s).v  VM v towards the clients of site s
+ *     127.n.0.1        the number's reservation, Toxiproxy's API, a live cluster's control port
+ *     127.n.j.i        host i on NIC j (alink0 1, alink1 2, mgmt 3, business 4);
+ *                      services from i = 101, switches from i = 201
+ *     127.n.(100+j).x  the proxy side of the x-th link on NIC j, which the dialler connects to
+ *     127.n.(200+s).v  VM v, for the clients of site s
  *
- * Ports are the same on every host, as on real machines, and below 32768, outside the range that kernels hand out.
+ * Ports are the same on every host, as on real machines. They are below 32768, outside the
+ * ephemeral range.
  */
 
 import type { Endpoint } from "../../node/ports/process-file.ts";
@@ -73,7 +76,7 @@ export function membersOf({
 }
 
 export interface LinkPlan extends LinkName {
-  /** The proxy side, which the dialler dials. */
+  /** The proxy's address, which the dialler connects to. */
   readonly listen: Endpoint;
   /** The listener's own address. */
   readonly upstream: Endpoint;
@@ -85,7 +88,7 @@ export interface AddressPlan {
   readonly number: number;
   readonly reservation: Endpoint;
   readonly proxyApi: Endpoint;
-  /** For other commands, of a cluster that is kept running. */
+  /** The control port through which other commands reach a live cluster. */
   readonly clusterControl: Endpoint;
   /** By process name; not through a proxy. */
   readonly control: ReadonlyMap<string, Endpoint>;
@@ -193,7 +196,7 @@ export function routesOf({ hosts, services, switches, dr }: Members): readonly R
       ...ALINKS.map((nic) => {
         return { dialler: lower, listener: higher, channel: nic, nic, port: PORT.alink } as const;
       }),
-      // The other way round: either host can find out by dialling that its peer is gone.
+      // The opposite direction, so that each host can detect a dead peer by dialling it.
       { dialler: higher, listener: lower, channel: "mgmt", nic: "mgmt", port: PORT.mgmt },
     ]),
     ...between(services, "quorum"),

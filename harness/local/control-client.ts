@@ -22,7 +22,7 @@ export interface ControlOptions {
   readonly onLost: (why: string) => void;
 }
 
-/** The harness's line to one process; nothing of it goes through a proxy. */
+/** The harness's control channel to one process. It bypasses the proxy. */
 export interface ControlClient {
   /** Sends a request and awaits `done`. Rejects with CONTROL_LOST on close or timeout. */
   ask(request: Asked, withinMs: number): Promise<Readonly<Record<string, unknown>>>;
@@ -31,7 +31,7 @@ export interface ControlClient {
 }
 
 type WithoutId<Request> = Request extends unknown ? Omit<Request, "id"> : never;
-/** A request before it was numbered. */
+/** A request without its id. */
 export type Asked = WithoutId<ControlRequest>;
 
 interface Waiting {
@@ -67,7 +67,8 @@ async function attachOnce(options: ControlOptions): Promise<ControlClient> {
     perMessageDeflate: false,
     maxPayload: FRAME_BYTES_MAX,
     handshakeTimeout: ATTACH_DEADLINE_MS,
-    // Loopback: masking guards proxies of the open web, and costs most of a message's time.
+    // Masking protects proxies on the open web. On loopback it is needless, and dominates a
+    // message's cost.
     generateMask: (mask) => mask.fill(0),
   });
   const waiting = new Map<number, Waiting>();
@@ -157,7 +158,7 @@ async function greet(
   try {
     await within(greeted, ATTACH_DEADLINE_MS, late);
   } catch (cause: unknown) {
-    // Without a listener, an error after this one would end the harness.
+    // Without a listener, a later error would crash the harness.
     socket.on("error", () => undefined);
     socket.terminate();
     const why = messageOf(cause);

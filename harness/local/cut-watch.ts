@@ -2,7 +2,7 @@ import type { Endpoint } from "../../node/ports/process-file.ts";
 import type { CutKind, Direction } from "../rig/rig.ts";
 import { type ProbeResult, probeLink } from "./link-probe.ts";
 
-/** Between two probes of a link that stays cut. */
+/** Interval between probes of a cut link. */
 const PROBE_EVERY_MS = 1_000;
 
 /** The probe results that prove a cut. The link worked before, so a close means a lost reply. */
@@ -11,7 +11,7 @@ function proofs(kind: CutKind, direction: Direction): readonly ProbeResult[] {
   return direction === "backward" ? ["silent", "closed"] : ["silent"];
 }
 
-/** Keeps probing one cut link, from now on. */
+/** Probes one cut link repeatedly. */
 export interface CutWatch {
   /** Probes that the cut has stopped so far. */
   stopped(): number;

@@ -1,12 +1,12 @@
 import type { Endpoint } from "../../node/ports/process-file.ts";
 import { probeLink } from "./link-probe.ts";
 
-/** Between two probes of a link that stays slow. */
+/** Interval between probes of a delayed link. */
 const PROBE_EVERY_MS = 1_000;
 
-/** Keeps probing one slowed link, from now on. */
+/** Probes one delayed link repeatedly. */
 export interface DelayWatch {
-  /** Probes that took as long as the added delay, question and answer together. */
+  /** Probes whose round trip took at least the added delay. */
   held(): number;
   /** Discards the probe in flight. Idempotent. */
   stop(): void;

@@ -1,4 +1,4 @@
-/** Disk files as a whole: sparse ones, so holes stay holes. */
+/** Copies and compares sparse disk files, preserving their holes. */
 import { type FileHandle, open } from "node:fs/promises";
 import { execa } from "execa";
 
@@ -7,7 +7,7 @@ const CHUNK = 256 * BLOCK;
 const LARGE_HOLE = 8 * CHUNK;
 const ZEROS = Buffer.alloc(BLOCK);
 
-/** Writes a new file; blocks of zeros take no room in it. Replaces what is there. */
+/** Copies a file, storing blocks of zeros as holes. Overwrites the target. */
 export async function copySparse(from: string, to: string): Promise<void> {
   const source = await open(from, "r");
   try {
@@ -82,7 +82,7 @@ async function readChunk(file: FileHandle | null, at: number): Promise<Buffer> {
   return chunk.subarray(0, filled);
 }
 
-/** Stretches of blocks that are not all zeros. */
+/** Yields the ranges of blocks that are not all zeros. */
 function* runsOf(chunk: Buffer): Generator<{ readonly start: number; readonly end: number }> {
   let start: number | null = null;
   for (let at = 0; at < chunk.length; at += BLOCK) {

@@ -62,7 +62,7 @@ function withNextFlip(byte: number): number {
   return byte ^ (lowest === 0x80 ? 0x80 : lowest << 1);
 }
 
-/** A disk without a byte. */
+/** An empty disk. */
 export function blankDisk(host: string): DiskSource {
   return {
     host,

@@ -7,7 +7,7 @@ interface Heard {
   right: string | null;
   runs: boolean;
   suspended: boolean;
-  /** Count of announcements of all hosts when this one announced; 0: never. */
+  /** Sequence number, across all hosts, of this host's last announcement; 0 if it made none. */
   announced: number;
 }
 

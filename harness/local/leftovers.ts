@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import type { Child } from "../process/child.ts";
 
-/** Linux's table of TCP sockets; elsewhere ports are not looked at. */
+/** Linux's table of TCP sockets. On other systems, ports are not checked. */
 const SOCKET_TABLE = "/proc/net/tcp";
 const LISTENING = "0A";
 

@@ -6,13 +6,13 @@ export function proxyNameOf({ id, listen }: LinkPlan): string {
   return `${proxyPrefix(Number(number))}${id.replaceAll(/[^a-z0-9]/g, "-")}`;
 }
 
-/** The cluster's number in a proxy's name; null: the proxy is not of our making. */
+/** The cluster number in a proxy's name; null if the harness did not create the proxy. */
 export function clusterOfProxy(name: string): number | null {
   const [, number] = /^fl([1-9]\d{0,2})-/.exec(name) ?? [];
   return number === undefined ? null : Number(number);
 }
 
-/** With it begin the names of all proxies of the cluster of this number. */
+/** The name prefix of all proxies of this cluster. */
 export function proxyPrefix(number: number): string {
   return `fl${number}-`;
 }

@@ -10,7 +10,7 @@ import type { Endpoint } from "../../node/ports/process-file.ts";
 export type ProbeResult = "answered" | "closed" | "refused" | "silent";
 
 export interface ProbeTarget extends Endpoint {
-  /** Replaces the question for a listener that is not ours. */
+  /** Replaces the default request for a third-party listener. */
   readonly ping?: string | Uint8Array | undefined;
 }
 
@@ -18,7 +18,7 @@ export function questionFor({ ping }: ProbeTarget): string | Uint8Array {
   return ping ?? QUESTION;
 }
 
-/** @param silentAfterMs without a byte or an end in this time it counts as silent */
+/** @param silentAfterMs the link counts as silent if no data or close arrives within this time */
 export function probeLink(link: ProbeTarget, silentAfterMs: number): Promise<ProbeResult> {
   return new Promise((resolve) => {
     const socket = connect({ host: link.address, port: link.port });

@@ -26,7 +26,7 @@ import { startAgain } from "./start-process.ts";
 import { resolveTarget } from "./targets.ts";
 import { startWorkloadProcess } from "./workload-process.ts";
 
-/** Longest time between two looks at a condition that no event announces. */
+/** Poll interval for conditions that change without an event. */
 const POLL_MS = 5;
 const KILL_DEADLINE_MS = 2_000;
 const QUIESCE_DEADLINE_MS = 5_000;
@@ -69,7 +69,7 @@ export abstract class LocalBed implements Rig {
       }));
   }
 
-  /** Where a cluster that is kept running takes requests. */
+  /** The control endpoint of a live cluster. */
   get control(): Endpoint {
     return this.run.plan.clusterControl;
   }
@@ -79,7 +79,7 @@ export abstract class LocalBed implements Rig {
     return this.run.runDir;
   }
 
-  /** As an operator names it. */
+  /** The first VM's name, as used in operator commands. */
   get vm(): string {
     const [vm] = this.run.plan.vms;
     invariant(vm !== undefined, "a cluster has a VM");

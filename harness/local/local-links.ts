@@ -159,7 +159,7 @@ export class LocalLinks {
     throw new HarnessError("BAD_SCENARIO", `there is no link "${id}"`, { hint: `Use ${names}.` });
   }
 
-  /** A link that is cut already keeps what was seen before its cut. */
+  /** Probes the link before a fault. A link that is already cut keeps its earlier result. */
   async #probeWhole(state: LinkState): Promise<void> {
     if (state.watch !== null) return;
     const patience = Math.max(WHOLE_WITHIN_MS, this.#silentAfterMs(state));
@@ -167,7 +167,7 @@ export class LocalLinks {
     state.answered = result === "answered";
   }
 
-  /** Connection, question and answer: three one-way trips, and the slack of a loaded machine. */
+  /** Three one-way trips (connect, request, reply), doubled, plus slack for a loaded machine. */
   #silentAfterMs({ ownMs, forward, backward }: LinkState): number {
     const added = Math.max(...[forward, backward].map((by) => by.latencyMs + by.jitterMs));
     return SILENT_AFTER_MS + 6 * (ownMs + added);

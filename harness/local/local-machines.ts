@@ -8,7 +8,7 @@ export interface LocalMachinesOptions {
   readonly now: () => Micros;
 }
 
-/** Faults of the machines in real hosts, by their control channels. */
+/** Injects machine faults into real hosts through their control channels. */
 export class LocalMachines implements MachineFaults {
   readonly #hosts: LocalMachinesOptions;
   readonly #paused = new Set<string>();

@@ -100,7 +100,7 @@ export class LocalRig extends LocalBed implements PairRig {
     const first = this.#diskOf(host);
     const saved: SavedDisk = { host, at: this.now() };
     const images = new Map(this.run.plan.vms.map((vm) => [vm, this.run.newImage(host)]));
-    // Between two writes of the process, as a power failure would find it.
+    // Pause the host, so that the copy falls between two writes, as after a power loss.
     const isRunning = this.alive(host) && !this.isPaused(host);
     for (const [vm, image] of images) {
       if (vm !== this.vm) await this.until(this.now() + BETWEEN_IMAGES_US);

@@ -43,7 +43,7 @@ export interface LocalRunOptions {
   readonly plan: AddressPlan;
   readonly supervisor: Supervisor;
   readonly commandOf: (role: keyof Commands) => readonly string[];
-  /** From a process's spawn to its ready line. Unit: milliseconds. */
+  /** Deadline from a process's spawn to its ready line. */
   readonly readyMs: number;
   /** A live cluster has no verdict, so events that only checkers need are dropped. */
   readonly isKept: boolean;
@@ -57,7 +57,7 @@ export class LocalRun {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: RunClock;
   readonly plan: AddressPlan;
-  /** Goes away with the run, however it ends. */
+  /** Removed when the run ends, for any reason. */
   readonly privateDir: string;
   readonly commandOf: (role: keyof Commands) => readonly string[];
   readonly readyMs: number;
@@ -66,9 +66,9 @@ export class LocalRun {
   readonly views: HostViews;
   readonly hardware = new LocalHardware();
   readonly exits: ProcessExit[] = [];
-  /** As records name it; empty until it answers. */
+  /** The proxy's name in records; empty until it responds. */
   proxyName = "";
-  /** A kept cluster logs only the last of consecutive lag reports, or its log would keep growing. */
+  /** A live cluster logs only the last of consecutive lag reports, to bound its log. */
   unloggedLag: RunEvent | null = null;
   readonly #isKept: boolean;
   /** All incarnations by name, newest last. */
@@ -112,7 +112,7 @@ export class LocalRun {
     this.#files = files;
   }
 
-  /** From here on the proxy belongs to the run; its end without a teardown breaks it. */
+  /** Takes ownership of the proxy. If it exits before the teardown, the run is broken. */
   useProxy(proxy: SpawnedProxy): void {
     this.#proxy = proxy;
     const server = proxy.process;
@@ -124,7 +124,7 @@ export class LocalRun {
     });
   }
 
-  /** From here on the process belongs to the run; its end is reported. */
+  /** Takes ownership of a process and reports its exit. */
   adopt(child: Child): void {
     const lives = this.#children.get(child.name) ?? [];
     this.#children.set(child.name, [...lives, child]);
@@ -142,7 +142,7 @@ export class LocalRun {
     else control.close();
   }
 
-  /** @param greeted settles when the process is ready, or has ended */
+  /** @param greeted settles when the process is ready or has exited */
   noteGreeting(child: Child, greeted: Promise<void>): void {
     this.#greetings.set(child, greeted);
   }
@@ -152,7 +152,7 @@ export class LocalRun {
     await this.#greetings.get(this.child(name));
   }
 
-  /** How often a process of this name was started. */
+  /** Number of times that a process of this name was started. */
   lives(name: string): number {
     return this.#children.get(name)?.length ?? 0;
   }
@@ -192,7 +192,7 @@ export class LocalRun {
     if (!isDeferred) this.log.add(event);
   }
 
-  /** A channel that closes because its process ended is no fault of the rig. */
+  /** A lost control channel breaks the run, unless its process has exited. */
   async takeLoss(child: Child, why: string): Promise<void> {
     if (await waitForEnd(child, EXIT_AFTER_LOSS_MS)) return;
     const { name } = child;
@@ -206,12 +206,12 @@ export class LocalRun {
     this.log.wake();
   }
 
-  /** @throws HarnessError what broke the run, for every caller from then on */
+  /** @throws HarnessError the error that broke the run, on every later call */
   throwIfBroken(): void {
     if (this.#broken !== null) throw this.#broken;
   }
 
-  /** Returns what it has answered; nothing when it has ended instead. */
+  /** Returns the process's reply, or no fields if it exited instead. */
   async ask(name: string, request: Asked, withinMs: number): Promise<ControlDone["fields"]> {
     const child = this.child(name);
     const asked = this.#controls.get(child)?.ask(request, withinMs) ?? NOTHING;
@@ -223,10 +223,10 @@ export class LocalRun {
     }
   }
 
-  /** Returns the run clock immediately before the signal. */
+  /** Pauses a process. Returns the run clock immediately before the signal. */
   async standStill(name: string): Promise<Micros> {
     const child = this.child(name);
-    // One that is stopped while it starts would not be ready in time.
+    // A process paused during startup would miss its ready deadline.
     await this.#greetings.get(child);
     let at = this.clock.now();
     if (this.#standing.has(child)) return at;
@@ -252,14 +252,15 @@ export class LocalRun {
     return path;
   }
 
-  /** Idempotent; every step is taken, whatever the ones before found. */
+  /** Idempotent. Runs every step, even if an earlier one found leftovers. */
   async teardown(): Promise<readonly string[]> {
     const isAgain = this.#ending !== null;
     this.#ending ??= this.#end();
     const left = await this.#ending;
-    // A proxy that was still being started came to the run, or got its links, meanwhile.
+    // A proxy that was still starting may have been adopted, or got its links, since the first
+    // call.
     if (isAgain) await this.#proxy?.stop();
-    // One that was still being started was adopted, and killed, meanwhile.
+    // A process that was still starting may have been adopted and killed in the meantime.
     const late = [...this.#children.values()].flat().filter((child) => child.exit() === null);
     await Promise.all(late.map((child) => waitForEnd(child, END_DEADLINE_MS)));
     return left;
@@ -289,7 +290,7 @@ export class LocalRun {
     return [...failures, ...left, ...inUse];
   }
 
-  /** Last resort, when the harness exits without a teardown: nothing asynchronous runs any more. */
+  /** Last resort when the harness exits without a teardown. Must be synchronous. */
   readonly #killAll = (): void => {
     this.supervisor.detach?.();
     for (const child of [...this.#children.values()].flat()) child.kill();
@@ -306,7 +307,7 @@ export class LocalRun {
   }
 }
 
-/** Instants that a process reports beside the event's own: fields whose names end in `AtUs`. */
+/** Converts the timestamps in an event's fields (names ending in `AtUs`) to the run clock. */
 function onRunClock(
   fields: Readonly<Record<string, unknown>>,
   startUs: number,

@@ -1,8 +1,8 @@
 import type { Micros } from "../record/types.ts";
 
-/** The run's clock: the machine's monotonic one, from the run's start on. */
+/** The run clock: the machine's monotonic clock, counted from the start of the run. */
 export interface RunClock {
-  /** Where this clock reads 0 on the machine's. Unit: microseconds. */
+  /** This clock's zero on the machine's clock. */
   readonly startUs: number;
   now(): Micros;
 }

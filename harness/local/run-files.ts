@@ -38,7 +38,7 @@ export interface RunFilesOptions {
   readonly spec: ClusterSpec;
   readonly members: Members;
   readonly plan: AddressPlan;
-  /** For the secret and the process files; made. */
+  /** Folder for the secret and the process files; created if missing. */
   readonly privateDir: string;
   readonly runDir: string;
   /** Path of the guest's `.wasm`. */

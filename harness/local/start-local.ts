@@ -146,7 +146,7 @@ async function bringUp(run: LocalRun, options: BringUp): Promise<void> {
     all.push(...[...plan.control.keys()].map((name) => startProcess(run, name)));
     await Promise.all(all);
   } catch (error: unknown) {
-    // Whatever is still on its way must belong to the run before it is ended.
+    // Processes that are still starting must be adopted by the run, so that the teardown ends them.
     void run.teardown();
     await Promise.allSettled(all);
     throw error;

@@ -9,11 +9,11 @@ export interface TargetContext {
   readonly active: string | null;
   /** The plan's own stream. */
   readonly random: Random;
-  /** Name of a process, checked. */
+  /** Validates a process name and returns it. */
   readonly named: (name: string) => string;
 }
 
-/** @throws HarnessError BAD_SCENARIO for what does not exist, or not now */
+/** @throws HarnessError BAD_SCENARIO if the target does not currently exist */
 export function resolveTarget(target: TargetWord, context: TargetContext): string {
   const { topology, active, random, named } = context;
   const { hosts, services } = topology;
