@@ -4,9 +4,9 @@
  */
 
 import { HarnessError } from "../../harness/errors.ts";
-import { resolveTarget } from "../../harness/local/targets.ts";
 import { recoveryHostsOf } from "../../harness/rig/dr-site.ts";
 import type { ClusterSpec, Topology } from "../../harness/rig/rig.ts";
+import { resolveTarget } from "../../harness/rig/targets.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { resolveLinks } from "../faults/link-target.ts";
 import { requireRecoverySite, resolvePromoted } from "../faults/lose-site.ts";

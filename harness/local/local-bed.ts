@@ -18,12 +18,12 @@ import type {
   Workload,
   WorkloadSpec,
 } from "../rig/rig.ts";
+import { resolveTarget } from "../rig/targets.ts";
 import { forkRandom, type Random } from "../workload/forked-random.ts";
 import { switchesOf } from "../workload/places.ts";
 import { LocalLinks } from "./local-links.ts";
 import type { LocalRun } from "./local-run.ts";
 import { startAgain } from "./start-process.ts";
-import { resolveTarget } from "./targets.ts";
 import { startWorkloadProcess } from "./workload-process.ts";
 
 /** Poll interval for conditions that change without an event. */

@@ -1,7 +1,8 @@
 /** The events, history and host views of a simulated run. */
-import { createHostViews, type HostViews } from "../local/host-views.ts";
+
 import { asRunEvent } from "../record/events.ts";
 import type { EventName, HistoryLine, RunEvent } from "../record/types.ts";
+import { createHostViews, type HostViews } from "../rig/host-views.ts";
 import type { SimClock } from "./clock.ts";
 
 export interface RunLog {

@@ -1,7 +1,6 @@
 import { join } from "node:path";
 import { invariant } from "../../node/core/invariant.ts";
 import { HarnessError } from "../errors.ts";
-import { resolveTarget } from "../local/targets.ts";
 import { RUN_FILES } from "../record/run-folder.ts";
 import type { EventName, HistoryLine, Micros, RunEvent } from "../record/types.ts";
 import { RECORD_SCHEMA } from "../record/types.ts";
@@ -18,6 +17,7 @@ import type {
   Workload,
   WorkloadSpec,
 } from "../rig/rig.ts";
+import { resolveTarget } from "../rig/targets.ts";
 import { switchesOf } from "../workload/places.ts";
 import type { Draws } from "./draws.ts";
 import type { AnyLink } from "./link.ts";

@@ -1,14 +1,13 @@
 /** Resolves a plan's symbolic targets, in every bed. */
 import { HarnessError } from "../errors.ts";
-import type { TargetWord, Topology } from "../rig/rig.ts";
-import type { Random } from "../workload/forked-random.ts";
+import type { TargetWord, Topology } from "./rig.ts";
 
 export interface TargetContext {
   readonly topology: Topology;
   /** Host that runs the VM now; null: none. */
   readonly active: string | null;
   /** The plan's own stream. */
-  readonly random: Random;
+  readonly random: { below(limit: number): number };
   /** Validates a process name and returns it. */
   readonly named: (name: string) => string;
 }

@@ -1,6 +1,6 @@
 import { concerns } from "../record/by-vm.ts";
 import type { RunEvent } from "../record/types.ts";
-import type { HostView } from "../rig/rig.ts";
+import type { HostView } from "./rig.ts";
 
 interface Heard {
   derived: string | null;
