@@ -23,6 +23,7 @@ import { overloadIn } from "../../harness/check/recovery/overload.ts";
 import { checkRecovery, type RecoveryFigures } from "../../harness/check/recovery/recovery.ts";
 import { checkReplies } from "../../harness/check/replies.ts";
 import { composeVerdict, type Guarded, guardChecker } from "../../harness/check/verdict.ts";
+import { unreachable } from "../../harness/errors.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { CheckResult, Micros, RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { type ProcessExit, WORKLOAD_PROCESS } from "../../harness/rig/rig.ts";
@@ -375,8 +376,4 @@ function checkProcesses(
   });
   if (said.length > 0) return { name, verdict: "fail", why: `unexpected exit: ${said.join("; ")}` };
   return { name, verdict: "pass", why: `${exits.length} exited, all as expected` };
-}
-
-function unreachable(value: never): never {
-  throw new TypeError(`no such check: ${JSON.stringify(value)}`);
 }

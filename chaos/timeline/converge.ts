@@ -1,6 +1,7 @@
 /** Decides convergence from the hosts' reports. The checkers verify those reports later. */
 
 import { ASKED } from "../../harness/check/pair/choices.ts";
+import { unreachable } from "../../harness/errors.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import { hasRecoverySite } from "../../harness/rig/dr-site.ts";
 import { drStatusOf } from "../../harness/rig/dr-status.ts";
@@ -136,8 +137,4 @@ async function waitToLast(
     if (!(await rig.waitFor(condition, deadline))) return null;
     if (!(await rig.waitFor(() => !condition(), rig.now() + spanUs))) return rig.now();
   }
-}
-
-function unreachable(value: never): never {
-  throw new TypeError(`no such convergence: ${JSON.stringify(value)}`);
 }

@@ -1,4 +1,5 @@
 /** The triggers that a step can wait for, evaluated on the hosts' events. */
+import { unreachable } from "../../harness/errors.ts";
 import type { EventStates } from "../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
 import { isPreElected } from "../../harness/rig/pair-state.ts";
@@ -118,8 +119,4 @@ function isCopying(event: RunEvent, leastPercent: number): boolean {
   const { state, percent } = event;
   if (state !== "started" && state !== "progress") return false;
   return typeof percent === "number" && percent >= leastPercent;
-}
-
-function unreachable(value: never): never {
-  throw new TypeError(`no such event: ${JSON.stringify(value)}`);
 }
