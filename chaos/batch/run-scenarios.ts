@@ -1,11 +1,9 @@
 /** Runs the scenarios of a request and compares them with its baseline. */
 import { randomInt } from "node:crypto";
-import type { Rig } from "../../harness/rig/rig.ts";
 import { summarizeResults } from "../../reports/ci/cases.ts";
 import type { Comparison, RunEntry, RunSummary } from "../../reports/ci/summary.ts";
 import { describeRun } from "../../reports/ci/text.ts";
-import type { Plan } from "../plan/plan.ts";
-import type { LeftBehind } from "../run/run.ts";
+import type { RunOptions } from "../run/run.ts";
 import { compareWithBaseline } from "./baseline.ts";
 import { planBatch } from "./plan-batch.ts";
 import { prepareReports, type ReportFile } from "./reporters.ts";
@@ -22,7 +20,7 @@ const RANDOM_SEED_BELOW = 1_000_000;
 export interface RunContext extends Place {
   readonly progress: (line: string) => void;
   /** Takes over the cluster of a run that did not pass, for `--keep`. */
-  readonly keep: (rig: Rig, left: LeftBehind, plan: Plan) => Promise<void>;
+  readonly keep: NonNullable<RunOptions["keep"]>;
 }
 
 export interface RunResults {
@@ -52,9 +50,12 @@ async function runOne(
       : readPlan(options.plan, scenario, options, context);
   const files = prepareReports(options, context);
   context.progress(`${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}`);
-  const keep = (rig: Rig, left: LeftBehind): Promise<void> => context.keep(rig, left, plan);
   const began = performance.now();
-  const outcome = await scenario.run(plan, context.progress, options.keep ? keep : undefined);
+  const outcome = await scenario.run(
+    plan,
+    context.progress,
+    options.keep ? context.keep : undefined,
+  );
   const only = entryOf(scenario.title, plan, outcome, began);
   const scenarios = [{ ...scenario, planFor: () => plan }];
   const baseline = await compare([only], { ...request, scenarios }, context);

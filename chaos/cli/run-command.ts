@@ -1,6 +1,5 @@
 /** `faultline run`: prints the results of scenarios. */
 import { join, resolve } from "node:path";
-import { clusterFolder } from "../../harness/cluster/cluster-file.ts";
 import { shortPath } from "../../harness/command-line.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
@@ -10,7 +9,6 @@ import { renderComparison } from "../../reports/ci/text.ts";
 import { renderReason, renderVerdict } from "../../reports/text/line.ts";
 import { type RunFlags, readRequest } from "../batch/run-request.ts";
 import { type RunResults, runScenarios } from "../batch/run-scenarios.ts";
-import type { Plan } from "../plan/plan.ts";
 import type { LeftBehind } from "../run/run.ts";
 import { renderCluster, statusPrinter } from "./cluster-text.ts";
 import { progressTo } from "./progress.ts";
@@ -38,7 +36,7 @@ export async function runCommand(
   const results = await runScenarios(request, {
     ...shell,
     progress: progressTo(shell, { isQuiet: json }),
-    keep: (rig, left, plan) => keepFailed(rig, left, { plan, out, shell }),
+    keep: (rig, left) => keepFailed(rig, left, out, shell),
   });
   const { summary, files } = results;
   const text = request.isSingle
@@ -75,28 +73,14 @@ function singleOutput(own: OwnOutput, summary: RunSummary, json: boolean, shell:
 }
 
 /** Until Ctrl-C, or `faultline down`. */
-async function keepFailed(
-  rig: Rig,
-  { verdict, faults: open }: LeftBehind,
-  by: { readonly plan: Plan; readonly out: string; readonly shell: Shell },
-): Promise<void> {
-  const { plan, out, shell } = by;
-  const { LocalBed } = await import("../../harness/local/local-bed.ts");
-  if (!(rig instanceof LocalBed)) return;
-  const { ClusterService } = await import("../live/service.ts");
-  const name = `kept-${plan.seed}`;
-  const folder = clusterFolder(resolve(shell.cwd, out));
-  const { runDir } = rig;
-  const { level } = verdict;
-  const onError = (message: string): void => shell.err(`${message}\n`);
-  await rig.release();
-  const kept = await ClusterService.open(rig, { name, folder, level, open, onError });
-  try {
-    shell.err(`${renderReason(verdict, shell.errScreen)}\n`);
-    const place = { runDir: shortPath(runDir, shell.cwd), out };
-    shell.err(renderCluster(kept.status(), place, shell.errScreen));
-    await kept.run(shell.signal, statusPrinter(shell.err, shell.errScreen));
-  } finally {
-    kept.close();
-  }
+async function keepFailed(rig: Rig, left: LeftBehind, out: string, shell: Shell): Promise<void> {
+  const { cwd, err, errScreen } = shell;
+  const { keepCluster } = await import("../live/keep.ts");
+  const onError = (message: string): void => err(`${message}\n`);
+  await keepCluster(rig, left, { out: resolve(cwd, out), onError }, (kept) => {
+    const status = kept.status();
+    err(`${renderReason(left.verdict, errScreen)}\n`);
+    err(renderCluster(status, { runDir: shortPath(status.runDir, cwd), out }, errScreen));
+    return kept.run(shell.signal, statusPrinter(err, errScreen));
+  });
 }

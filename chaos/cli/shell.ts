@@ -21,5 +21,5 @@ export interface Shell {
   readonly exitOnSignal?: () => void;
 }
 
-/** Exit status of a command; those of a verdict stand in `EXIT_STATUS`. */
+/** Exit statuses of commands. `EXIT_STATUS` has those of verdicts. */
 export const STATUS = { done: 0, crashed: 3, usage: 4, interrupted: 130 } as const;

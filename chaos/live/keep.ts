@@ -1,0 +1,24 @@
+/** Turns the cluster of a run that did not pass into a live one, for `run --keep`. */
+import { clusterFolder } from "../../harness/cluster/cluster-file.ts";
+import { LocalBed } from "../../harness/local/local-bed.ts";
+import type { Rig } from "../../harness/rig/rig.ts";
+import type { LeftBehind } from "../run/run.ts";
+import { ClusterService } from "./service.ts";
+
+/** Does nothing for a bed without child processes. The service closes when `use` ends. */
+export async function keepCluster(
+  rig: Rig,
+  { verdict: { level, seed }, faults: open }: LeftBehind,
+  { out, onError }: { readonly out: string; readonly onError: (message: string) => void },
+  use: (kept: ClusterService) => Promise<unknown>,
+): Promise<void> {
+  if (!(rig instanceof LocalBed)) return;
+  await rig.release();
+  const place = { name: `kept-${seed}`, folder: clusterFolder(out) };
+  const kept = await ClusterService.open(rig, { ...place, level, open, onError });
+  try {
+    await use(kept);
+  } finally {
+    kept.close();
+  }
+}
