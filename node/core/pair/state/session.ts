@@ -104,7 +104,7 @@ export interface OpenSession {
    * A `cede` that came while a page was in flight, or that was refused for the VM that ran here.
    */
   heldCede: { readonly gen: Generation; readonly from: RandomId | null } | null;
-  /** A `pair` that came while the page `inconsistent` was in flight: nothing was to be copied. */
+  /** A `pair` that arrived before the page `inconsistent` was durable, as no block differed. */
   heldPair: { readonly body: PeerBody & { kind: "pair" }; readonly from: RandomId | null } | null;
   /** The host that boots the VM: the preferred one, or the receiver of a handover. */
   turn: HostId;

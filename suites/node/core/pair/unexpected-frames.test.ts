@@ -1,7 +1,6 @@
 /**
- * Goal: what no random plan brings about (harness/sim/marks.ts) does no harm either.
- * Method: schedules told to the small world of world.ts. In most of them a frame of the ordered stream carries another body than its sender meant. The host must
- * say that it came there by its mark, and the pair must serve on with equal copies.
+ * Unexpected or missing frames, which random plans do not produce, do no harm. The host must report
+ * the coverage point, and the pair must keep serving with equal copies.
  */
 import t from "tap";
 import type { HostMark } from "../../../../node/core/marks.ts";
