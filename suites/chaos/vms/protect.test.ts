@@ -1,9 +1,11 @@
 /** `protect` and `unprotect` in the simulator, with all checkers and invariants on. */
+
 import t from "tap";
 import { parse } from "valibot";
 import { inject } from "../../../chaos/faults/registry.ts";
 import { handFaultSchema } from "../../../chaos/plan/steps.ts";
 import { isServed } from "../../../chaos/timeline/converge.ts";
+import type { Rig } from "../../../harness/rig/rig.ts";
 import { passes } from "../passes.ts";
 import { command, planOf, reach, settle, startPair, statesOf } from "./support.ts";
 
@@ -124,6 +126,27 @@ await t.test("unprotect cancels a copy", async (t) => {
   await rig.until(rig.now() + 3_000_000);
   t.same(statesOf(rig), BOTH_UNPROTECTED);
   t.match(await command(rig, "protect", { level: 3 }), "redundant at Level 3");
+});
+
+/** Returns at the reply, before the hosts have opened their next session. */
+async function unprotectNow(rig: Rig, host: string): Promise<void> {
+  await rig.operator(host, { op: "unprotect" });
+  await reach(rig, () => rig.events().some((it) => it.what === "operator" && it.state === "done"));
+}
+
+await t.test("protect straight after unprotect waits for the hosts to reconnect", async (t) => {
+  for (const on of ["a", "b"] as const) {
+    const rig = await startPair({ preferred: on, linkDelayMs: 5 });
+    await unprotectNow(rig, on);
+    t.match(await command(rig, "protect", { on, level: 3 }), "redundant at Level 3", on);
+  }
+});
+
+await t.test("protect gives up on a peer that is connected but hangs", async (t) => {
+  const rig = await startPair({ linkDelayMs: 5 });
+  await unprotectNow(rig, "a");
+  await inject(parse(handFaultSchema, { fault: "pause-host", on: "b" }), rig, { images: [] });
+  t.match(await command(rig, "protect"), "host b is not connected");
 });
 
 await t.test("commands that do not fit the VM's state say why", async (t) => {

@@ -2,10 +2,12 @@
  * `protect` and `unprotect`. An unprotected VM is standalone on its host, which holds back the
  * resync. Protecting it releases that resync, so the usual crash rules cover the copy.
  */
+
 import { UNPROTECTED } from "../../disk/page.ts";
 import type { OperatorCommand } from "../contract/contract.ts";
 import type { Level } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
+import { isUpAlink } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { seenServices } from "../session/services.ts";
 import { persistTwice } from "../state/commits.ts";
@@ -50,7 +52,12 @@ export function refusalByProtection(host: HostState, op: OperatorCommand["op"]):
 /** Asks the peer for room. The command is accepted once the peer has agreed and that is durable. */
 export function beginProtect(host: HostState, level: Level): string | null {
   const { session, config, now } = host;
-  if (session.kind !== "open") return `host ${config.peer} is not connected`;
+  if (session.kind !== "open") {
+    // The handshake follows an `unprotect` only after a moment, and may need one retry.
+    const deadline = now + config.timing.silence / 2 + config.timing.stepTimeout;
+    host.protection.advance({ op: "protect", phase: "connecting", level, deadline });
+    return null;
+  }
   if (session.verdict.kind === "refuse") return session.verdict.why;
   if (session.verdict.kind !== "resync") return "the hosts are in a split brain: run resolve first";
   if (level === 3 && session.unlike !== null) return session.unlike;
@@ -96,9 +103,19 @@ export function changeProtectionIfDue(host: HostState): void {
     const why = `the VM is redundant at Level ${host.protection.level}`;
     if (isRedundant(host)) finish(host, "done", why);
   } else if (!host.disk.isGood) finish(host, "refused", "the disk failed");
+  else if (change.phase === "connecting") awaitSession(host, change);
   else if (change.phase === "reserving") giveUpIfUnanswered(host, change);
   else if (change.phase === "parting") part(host, change.deadline);
   else if (host.pages.length === 0) persisted(host, change.op);
+}
+
+function awaitSession(host: HostState, change: ProtectionChange & { phase: "connecting" }): void {
+  if (host.session.kind === "open") {
+    const why = beginProtect(host, change.level);
+    if (why !== null) finish(host, "refused", why);
+  } else if (host.now >= change.deadline || !host.paths.some(isUpAlink)) {
+    finish(host, "refused", `host ${host.config.peer} is not connected`);
+  }
 }
 
 function giveUpIfUnanswered(

@@ -14,6 +14,7 @@ export const JOIN_WAIT_MAX = 60_000;
 
 /** A `protect` or `unprotect` in progress (host/protect.ts). */
 export type ProtectionChange = { readonly op: "protect" | "unprotect" } & (
+  | { readonly phase: "connecting"; readonly level: Level; readonly deadline: Instant }
   | {
       readonly phase: "reserving";
       readonly level: Level;
