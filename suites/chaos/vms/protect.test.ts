@@ -142,6 +142,18 @@ await t.test("protect straight after unprotect waits for the hosts to reconnect"
   }
 });
 
+await t.test("leaving Level 3 by request does not delay a later protect", async (t) => {
+  const rig = await startPair({});
+  for (let round = 0; round < 6; round += 1) {
+    await command(rig, "level", { level: 3 });
+    await command(rig, "level", { level: 2 });
+  }
+  await command(rig, "unprotect");
+  const began = rig.now();
+  t.match(await command(rig, "protect", { level: 3 }), "redundant at Level 3");
+  t.ok(rig.now() - began < 2_000_000, `took ${rig.now() - began} µs`);
+});
+
 await t.test("protect gives up on a peer that is connected but hangs", async (t) => {
   const rig = await startPair({ linkDelayMs: 5 });
   await unprotectNow(rig, "a");

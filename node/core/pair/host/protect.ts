@@ -85,6 +85,7 @@ export function takeReserved(host: HostState, session: OpenSession, shortage: st
     return;
   }
   host.protection.follow(change.level);
+  host.protection.joinBy(host.now);
   persist(host, "protect", change.level);
 }
 

@@ -1,7 +1,7 @@
 /** Ends lockstep and moves, by request or with their session. */
 
 import { acknowledge } from "../../vm/output.ts";
-import { emit, note } from "../state/context.ts";
+import { emit, isLockstepWanted, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { isLockstepOn } from "../state/lockstep.ts";
 import { JOIN_WAIT_MAX } from "../state/protection.ts";
@@ -25,7 +25,8 @@ export function leaveLockstep(host: HostState, why: string): void {
   if (vm.kind !== "running" || vm.lock === null || vm.lock.phase === "leaving") return;
   const { lock } = vm;
   if (lock.phase === "on" && host.now - lock.since >= JOIN_WAIT_MAX) host.protection.provedStable();
-  host.protection.joinFailed(host.now);
+  // Leaving by request, or after a migration at Level 2, is no failure.
+  if (lock.phase !== "on" || isLockstepWanted(host)) host.protection.joinFailed(host.now);
   if (session.kind === "open" && lock.phase !== "freezing")
     sendStream(host, session, { kind: "leave-lockstep", level: host.protection.level, why });
   // Nothing depends on the standby during a join.
