@@ -135,5 +135,5 @@ await t.test("plain tap runs a TypeScript test of this repository", async (t) =>
     cwd: process.cwd(),
     env: { PATH: env["PATH"], HOME: env["HOME"] },
   });
-  t.match(stdout, /^ok 1 - suites\/wire\/hello/m);
+  t.match(stdout, /^ok 1 - suites\/node\/wire\/hello/m);
 });
