@@ -4,7 +4,7 @@ import type { RandomId } from "../../identity.ts";
 import { drawId, mark } from "../../vm/host.ts";
 import { cancelClaim } from "../authority/claims.ts";
 import type { HelloView, PathId, PeerBody, PeerFrame } from "../contract/frames.ts";
-import { isStalledTooLong } from "../health/failed-disk.ts";
+import { isStalledTooLong, peerDiskDead } from "../health/failed-disk.ts";
 import { compareSettings, settingsOf } from "../health/settings.ts";
 import { unlikeness } from "../lockstep/compatibility.ts";
 import { isCopyDoubted, isCopySuspect } from "../lockstep/mismatch.ts";
@@ -145,6 +145,8 @@ export function takeHello(
   if (path.conn === null || path.config.role !== "alink") return;
   if (body.answers === null) {
     if (isLower(host)) return;
+    // On the other A-link a hello can overtake `disk-dead`. Answering it would stop the peer's VM.
+    if (!body.view.diskGood && syncedSession(host)?.verdict.kind === "par") peerDiskDead(host);
     if (host.suspicion.exclusion !== null) {
       // Ignore an excluded peer, so that the pending claim stays valid.
       mark(host, "hello-of-a-barred-peer");
