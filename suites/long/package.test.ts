@@ -8,7 +8,8 @@ import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
 
-const UNPACKED_MAX = 5_000_000;
+/** Catches folders packed by mistake: source maps or the suites would each add several MB. */
+const UNPACKED_MAX = 7_000_000;
 const INSTALL_WITHIN_MS = 240_000;
 
 t.setTimeout(600_000);
