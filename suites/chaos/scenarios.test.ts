@@ -94,6 +94,8 @@ await t.test("the folder holds the scenarios that are promised", async (t) => {
 const ONCE_FAILED: Readonly<Record<string, readonly Omit<PlanOptions, "bed">[]>> = {
   // The hello of the host with the failed disk overtook its `disk-dead`, which cost a reboot.
   "level2/disk-error-active": [{ seed: 2 }],
+  // Hellos of the host that receives nothing kept cancelling the standby's claim.
+  "level2/one-way-active": [17, 24].map((seed) => ({ seed, workload: "short" })),
   // A host that took over before the first write since it had joined counted every flush of the copied machine as open.
   "level3/kill-while-joining": [{ seed: 3 }],
   // The rule on epochs took the newest write with a block's content for the one that is there; in a split brain both sides wrote the same bytes.

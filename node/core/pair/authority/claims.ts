@@ -87,8 +87,10 @@ export function isPeerForced({ services, page, config }: HostState): boolean {
 }
 
 export function goStandaloneIfDue(host: HostState): void {
-  if (!mayGoStandalone(host) || isLeadOfPeer(host) || isPeerForced(host) || !isDiskAnswering(host))
-    return;
+  if (!mayGoStandalone(host) || isLeadOfPeer(host) || isPeerForced(host)) return;
+  // This precedes the disk check, or a hello would slip out during each probe of the disk.
+  if (isClaimHeldBack(host)) staySilent(host);
+  if (!isDiskAnswering(host)) return;
   const right = rightOf(host);
   if (right === "elected" || isElectedInPassing(host)) {
     becomeStandalone(
@@ -129,10 +131,7 @@ function claimIfDue(host: HostState): void {
     repeatClaim(host, service);
     return;
   }
-  if (isClaimDeferred(host, service)) {
-    staySilent(host);
-    return;
-  }
+  if (isClaimDeferred(host, service)) return;
   const next = nextGeneration(host, "alone", drawId(host));
   const request = ask(host, service, {
     kind: "claim",
@@ -151,6 +150,14 @@ function claimIfDue(host: HostState): void {
   });
   host.claim.schedule(host.now + host.config.timing.claimRetry);
   note(host, { what: "claim", state: "sent", from: gen.id, gen: next.id });
+}
+
+/** A new claim is due, but the pre-vote defers it. */
+function isClaimHeldBack(host: HostState): boolean {
+  const { page, claim, now } = host;
+  if (rightOf(host) !== "open" || claim.pending !== null || now < claim.dueAt) return false;
+  const service = page.arbiter === null ? undefined : serviceOf(host, page.arbiter.service);
+  return service !== undefined && service.conn !== null && isClaimDeferred(host, service);
 }
 
 /** A hello would keep the peer from suspecting this host, and so from taking over. */
