@@ -72,6 +72,18 @@ await t.test("the VM leaves a client network that is too slow", async (t) => {
   await passes(t, plan(PAIRS[0], { steps, expect }), "it moves");
 });
 
+await t.test("a VM on its peer's disk reboots there when it loses its clients too", async (t) => {
+  for (const preferred of ["a", "b"]) {
+    const steps = [
+      { atMs: 0, fault: "break-disk", on: preferred, forMs: 3_000 },
+      { ...CUT, atMs: 500, on: preferred, channels: ["lan"], forMs: 2_500 },
+    ];
+    const expect = { alerts: ["lan-lost"], boots: 1, maxDowntimeMs: 1_000 };
+    const fields = { topology: { preferred }, steps, expect, converge: "duplex" };
+    await passes(t, plan(fields), preferred);
+  }
+});
+
 await t.test("the resync rate limits a rebuild", async (t) => {
   const rebuildMs = async (resyncKBps: number): Promise<number> => {
     const fields = { workload: "bulky", topology: { policy: { resyncKBps } }, converge: "duplex" };

@@ -2,8 +2,10 @@
 
 import { announceTo, takeSwitchFrame, withdraw } from "../../vm/sessions.ts";
 import type { HostEvent } from "../contract/contract.ts";
+import { closeSession } from "../session/close.ts";
 import { isLanLost } from "../session/paths.ts";
-import { isHalted, note, rightOf, syncedSession } from "../state/context.ts";
+import { stopVm } from "../session/stop-vm.ts";
+import { isHalted, isOverPeer, note, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 
@@ -20,9 +22,13 @@ export function leaveSilentLanIfDue(host: HostState): void {
     if (handover?.op === null) host.move.endHandover();
     return;
   }
+  if (isOverPeer(host)) {
+    giveUpRedirectIfDue(host);
+    return;
+  }
   const session = syncedSession(host);
   if (handover !== null || host.move.isDraining || session === null || session.isLeaving) return;
-  if (session.peerLanSilentFor === null || session.peerLanSilentFor >= HEARD) return;
+  if (!hasPeerClients(session)) return;
   if (session.verdict.kind === "par" && session.verdict.equalise !== null) return;
   note(host, {
     what: "alert",
@@ -30,6 +36,20 @@ export function leaveSilentLanIfDue(host: HostState): void {
     detail: "no switch is reachable: moving the VM to the peer, which can reach one",
   });
   host.move.begin({ op: null, isLive: session.unlike === null, since: host.now });
+}
+
+/** A redirected VM cannot migrate while its disk is dead, so the peer reboots it. */
+function giveUpRedirectIfDue(host: HostState): void {
+  if (host.session.kind !== "open" || !hasPeerClients(host.session)) return;
+  const why = "no switch is reachable";
+  const detail = `${why}: the peer, whose disk the VM uses, will reboot it`;
+  note(host, { what: "alert", code: "lan-lost", detail });
+  stopVm(host, why);
+  closeSession(host, why);
+}
+
+function hasPeerClients({ peerLanSilentFor }: OpenSession): boolean {
+  return peerLanSilentFor !== null && peerLanSilentFor < HEARD;
 }
 
 export function isPeerUnreached(host: HostState, { peerLanSilentFor }: OpenSession): boolean {
