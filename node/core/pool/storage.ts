@@ -15,7 +15,7 @@ export class Storage implements PoolCore {
   readonly #disks = new Map<VmId, SharedDisk>();
   readonly #effects: PoolEffect[] = [];
 
-  constructor({ timeout }: PoolConfig) {
+  constructor({ timeout }: Pick<PoolConfig, "timeout">) {
     this.#timing = poolTiming(timeout);
   }
 

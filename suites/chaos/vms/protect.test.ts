@@ -5,7 +5,7 @@ import { parse } from "valibot";
 import { inject } from "../../../chaos/faults/registry.ts";
 import { handFaultSchema } from "../../../chaos/plan/steps.ts";
 import { isServed } from "../../../chaos/timeline/converge.ts";
-import type { Rig } from "../../../harness/rig/rig.ts";
+import type { PairRig } from "../../../harness/rig/rig.ts";
 import { passes } from "../passes.ts";
 import { command, planOf, reach, settle, startPair, statesOf } from "./support.ts";
 
@@ -129,7 +129,7 @@ await t.test("unprotect cancels a copy", async (t) => {
 });
 
 /** Returns at the reply, before the hosts have opened their next session. */
-async function unprotectNow(rig: Rig, host: string): Promise<void> {
+async function unprotectNow(rig: PairRig, host: string): Promise<void> {
   await rig.operator(host, { op: "unprotect" });
   await reach(rig, () => rig.events().some((it) => it.what === "operator" && it.state === "done"));
 }

@@ -39,5 +39,9 @@ export const POOL_MUTATIONS: readonly Mutation[] = [
     name: "a pool host that cannot hear the storage counts as live",
     rule: "HA6",
     edits: [{ file: "node/core/pool/storage.ts", find: "if (hasLease)", replace: "if (true)" }],
+    beyondPlans: {
+      why: "A partition must coincide with one-way loss on a storage link",
+      suite: "suites/node/core/pool/fencing.test.ts",
+    },
   },
 ];

@@ -8,11 +8,13 @@ export const QUORUM_MUTATIONS: readonly Mutation[] = [
   {
     name: "a host that receives nothing claims",
     rule: "P28",
+    only: "swarm/grey",
     edits: [{ file: PRE_VOTE, find: "!isReceiving(host, service) || ", replace: "" }],
   },
   {
     name: "a host without clients claims first",
     rule: "P29",
+    only: "swarm/grey",
     edits: [{ file: PRE_VOTE, find: "!lan.isDoubtful || ", replace: "lan.silentFor >= 0 || " }],
   },
   {

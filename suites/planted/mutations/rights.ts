@@ -6,6 +6,11 @@ const CLAIMS = "node/core/pair/authority/claims.ts";
 const LEASE = "node/core/pair/session/heartbeats.ts";
 const STEPS = "node/core/pair/authority/steps.ts";
 
+const HUNG_SERVICE = {
+  why: "The quorum service must answer the pre-vote, but not the claim",
+  suite: "suites/node/core/pair/unanswered-claim.test.ts",
+};
+
 export const RIGHTS_MUTATIONS: readonly Mutation[] = [
   {
     name: "an open host becomes standalone without a grant",
@@ -152,6 +157,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
   {
     name: "an unanswered claim never times out",
     rule: "P11",
+    beyondPlans: HUNG_SERVICE,
     edits: [
       {
         file: CLAIMS,
@@ -163,6 +169,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
   {
     name: "a timed-out claim is retried at once",
     rule: "P11",
+    beyondPlans: HUNG_SERVICE,
     edits: [
       {
         file: CLAIMS,

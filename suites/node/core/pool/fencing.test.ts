@@ -1,4 +1,5 @@
 /** Leases, fencing tokens and the survival rule, driven message by message. */
+
 import t from "tap";
 import { blankPage, type Page } from "../../../../node/core/disk/page.ts";
 import type { PoolEffect } from "../../../../node/core/pool/contract.ts";
@@ -7,6 +8,7 @@ import type { Claim, PoolState, Read, Write } from "../../../../node/core/pool/m
 import { survivors } from "../../../../node/core/pool/partition.ts";
 import { RemoteDisk } from "../../../../node/core/pool/remote-disk.ts";
 import { SharedDisk } from "../../../../node/core/pool/shared-disk.ts";
+import { Storage } from "../../../../node/core/pool/storage.ts";
 import { poolTiming } from "../../../../node/core/pool/timing.ts";
 import { encodePoolMessage, parsePoolMessage } from "../../../../node/wire/pool.ts";
 
@@ -54,6 +56,24 @@ await t.test("the largest partition survives", async (t) => {
   t.same(survivors(stateOf("a:bc b:c c:b")), ["b", "c"], "a one-way link does not connect");
   t.same(survivors(stateOf("a:b b:ac c:b")), ["a", "b", "c"], "one dead link fences no host");
   t.same(survivors(stateOf("a:de b:c c:b")), ["b", "c"], "hosts without storage do not count");
+});
+
+await t.test("the storage does not count a host that misses its replies", async (t) => {
+  const storage = new Storage({ timeout: 600 });
+  const heartbeat = (peer: string, hasLease: boolean) => {
+    const message = {
+      kind: "storage-heartbeat",
+      sentAt: 0,
+      hasLease,
+      peers: [],
+      claims: [],
+    } as const;
+    return storage.step({ kind: "message", peer, message }, { now: 0, wallMs: 0 });
+  };
+  heartbeat("a", true);
+  t.match(heartbeat("b", true), [{ message: { slots: { length: 2 } } }]);
+  heartbeat("a", false);
+  t.match(heartbeat("b", true), [{ message: { slots: { length: 1, 0: { host: "b" } } } }]);
 });
 
 await t.test("a host fences itself without a lease or outside the partition", async (t) => {
