@@ -14,7 +14,10 @@ export const QUORUM_MUTATIONS: readonly Mutation[] = [
   {
     name: "a host without clients claims first",
     rule: "P29",
-    only: "swarm/grey",
+    beyondPlans: {
+      why: "The active host must lose its peer and its clients, but not the quorum service",
+      suite: "suites/chaos/grey-links.test.ts",
+    },
     edits: [{ file: PRE_VOTE, find: "!lan.isDoubtful || ", replace: "lan.silentFor >= 0 || " }],
   },
   {
