@@ -29,18 +29,32 @@ interface Holder {
 interface Folded extends Omit<DrStatus, "active" | "sites">, Record<DrSiteName, Holder | null> {
   /** The replica has every write up to this time. */
   readonly confirmedAt: Micros | null;
+  /** The host of the pair on which the VM last started, while it runs there. */
+  readonly newestHost: string | null;
 }
 
 const SITES = ["primary", "recovery"] as const;
 const NEW_EPOCH = { link: "disconnected", lagMs: null, confirmedAt: null } as const;
 
 const fold = eventFold<Folded>(
-  () => ({ ...NEW_EPOCH, epoch: 0, primary: null, recovery: null, saved: [] }),
+  () => ({ ...NEW_EPOCH, epoch: 0, primary: null, recovery: null, saved: [], newestHost: null }),
   take,
 );
 
+const isEnd = ({ what, state }: RunEvent): boolean =>
+  what === "exit" || (what === "vm" && state === "stopped");
+
+/** A host that wakes from a pause after a failover reports a stale role until it stops its VM. */
 function take(state: Folded, event: RunEvent): Folded {
   const host = String(event.what === "exit" ? event["process"] : event.source.split(" ")[1]);
+  if (host === RECOVERY_HOST) return takeFrom(host, state, event);
+  if (event.what === "vm" && event.state === "ready") return { ...state, newestHost: host };
+  if (event.what === "dr-role" && host !== (state.newestHost ?? host)) return state;
+  const hasEnded = host === state.newestHost && isEnd(event);
+  return takeFrom(host, hasEnded ? { ...state, newestHost: null } : state, event);
+}
+
+function takeFrom(host: string, state: Folded, event: RunEvent): Folded {
   const site = host === RECOVERY_HOST ? "recovery" : "primary";
   if (event.what === "dr-role") {
     const epoch = Number(event["epoch"]);
@@ -50,8 +64,7 @@ function take(state: Folded, event: RunEvent): Folded {
   if (event.what === "dr-saved")
     return { ...state, saved: [...state.saved, String(event["file"])] };
   if (state[site]?.host !== host) return state;
-  if (event.what === "exit" || (event.what === "vm" && event.state === "stopped"))
-    return { ...state, [site]: null, link: "disconnected" };
+  if (isEnd(event)) return { ...state, [site]: null, link: "disconnected" };
   if (event.what === "dr-synced") return { ...state, link: "streaming" };
   if (event.what !== "dr-lag" || event["epoch"] !== state.epoch) return state;
   // A host that has just taken over cannot know how far behind the replica already was.

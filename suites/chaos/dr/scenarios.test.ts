@@ -3,6 +3,7 @@ import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario, type Scenario } from "../../../chaos/plan/scenario.ts";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
+import { planSwarm, profileNamed } from "../../../chaos/swarm/draw-plan.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { verdictOf } from "../passes.ts";
 
@@ -62,4 +63,11 @@ await t.test("what DR cannot do is refused before anything starts", async (t) =>
   t.throws(() => custom([{ atMs: 0, ...FORCE }], {}), /no recovery site/);
   t.throws(() => custom([{ atMs: 0, ...FORCE, on: "a" }]), /use dr/);
   t.throws(() => custom([{ atMs: 0, ...FORCE, operator: "migrate" }]), /`force` needs/);
+});
+
+await t.test("a host that wakes after a failback does not report for its site", async (t) => {
+  const profile = profileNamed("swarm/dr");
+  if (profile === null) throw new Error("the profile dr is missing");
+  const plan = planSwarm(profile, { seed: 70_001, bed: "sim", level: 2 });
+  t.equal((await verdictOf(plan)).verdict, "pass");
 });
