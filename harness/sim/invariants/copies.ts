@@ -4,7 +4,7 @@
  * contents that no guest wrote is torn, and must have its intent bit set.
  */
 
-import { BLOCKS_PER_EXTENT } from "../../../node/core/units.ts";
+import { BLOCKS_PER_EXTENT, ZERO_BLOCK_SUM } from "../../../node/core/units.ts";
 import { type BlockKey, type Landing, nameOfKey } from "./disk-image.ts";
 import type { BootLedger, GuestVersion, Ledger } from "./ledger.ts";
 import { UNKNOWN_VERSION } from "./ledger.ts";
@@ -13,7 +13,8 @@ import { type Finding, type HostLook, isSomebodySole, rightIn } from "./look.ts"
 /** The block's version on this disk. A torn block counts as the newest at the time it tore. */
 export function versionAt({ image }: HostLook, ledger: Ledger, key: BlockKey): number {
   const sum = image.sum(key);
-  const version = ledger.versionOf(key, sum);
+  // An unwritten block reads as zeros, so a resync skips it if the guest last wrote zeros there.
+  const version = ledger.versionOf(key, sum ?? ZERO_BLOCK_SUM);
   if (version !== UNKNOWN_VERSION) return version;
   return image.hasIntent(key) ? Number.MAX_SAFE_INTEGER : ledger.tornAs(key, sum);
 }

@@ -65,9 +65,13 @@ await t.test("what DR cannot do is refused before anything starts", async (t) =>
   t.throws(() => custom([{ atMs: 0, ...FORCE, operator: "migrate" }]), /`force` needs/);
 });
 
-await t.test("a host that wakes after a failback does not report for its site", async (t) => {
-  const profile = profileNamed("swarm/dr");
-  if (profile === null) throw new Error("the profile dr is missing");
-  const plan = planSwarm(profile, { seed: 70_001, bed: "sim", level: 2 });
-  t.equal((await verdictOf(plan)).verdict, "pass");
-});
+for (const [seed, title] of [
+  [70_001, "a host that wakes after a failback does not report for its site"],
+  [175, "a resync may skip an unwritten block that the catch-up zeroed"],
+] as const) {
+  await t.test(title, async (t) => {
+    const profile = profileNamed("swarm/dr");
+    if (profile === null) throw new Error("the profile dr is missing");
+    t.equal((await verdictOf(planSwarm(profile, { seed, bed: "sim", level: 2 }))).verdict, "pass");
+  });
+}
