@@ -12,8 +12,9 @@ import { workloadFor } from "../plan/workloads.ts";
 import { planDr } from "./dr-plan.ts";
 import { type PlanDraws, planDraws } from "./draws.ts";
 import { greySteps } from "./grey-steps.ts";
+import { type Flips, inLockstep } from "./lockstep-steps.ts";
 import { FAMILIES, type Family, PROFILE_TABLE, PROFILES, type ProfileName } from "./profiles.ts";
-import { desert, drawBlow, type Flips, IMAGE_BEFORE, inLockstep } from "./swarm-steps.ts";
+import { desert, drawBlow, IMAGE_BEFORE } from "./swarm-steps.ts";
 
 const SWARM = "swarm";
 /** Per mille of plans with a quorum service that lose all such services permanently. */
