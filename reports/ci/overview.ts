@@ -67,10 +67,7 @@ export function baselineNotes({ baseline }: RunSummary): readonly string[] {
   const { commit, compared, unmatched, regressions } = baseline;
   return [
     `Baseline ${commit.replace(/^([0-9a-f]{7})[0-9a-f]+/, "$1")}: ${compared.length} compared, ${regressions.length} slower.`,
-    ...listNote(
-      "Not compared, for lack of two passing runs with the same seed, bed and level",
-      unmatched,
-    ),
+    ...listNote("Not compared (both runs must pass, with the same seed, bed and level)", unmatched),
   ];
 }
 
