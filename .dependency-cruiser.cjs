@@ -29,7 +29,7 @@ module.exports = {
     only(
       "reports-read-records",
       "^reports/",
-      "^(reports/|harness/(record/|check/|errors|command-line|input/escape))",
+      "^(reports/|harness/(record/|check/|support/(errors|command-line|input/escape)))",
     ),
     only("cli-is-the-root", "^chaos/cli/", "^(node|harness|chaos|reports)/"),
     {
@@ -93,6 +93,6 @@ module.exports = {
       conditionNames: ["import", "node", "default", "types"],
     },
     doNotFollow: { path: "node_modules" },
-    exclude: { path: "^(node/guests|chaos/init/templates|dist)/" },
+    exclude: { path: "^(node/guests|chaos/cli/start/init/templates|dist)/" },
   },
 };

@@ -2,7 +2,7 @@
  * Builds, then runs a program from suites/. `bench` measures the figures in the README and docs/,
  * and `campaign` runs seeds. Both write docs/measurements.md.
  *
- * Usage: node .config/measure.mjs bench|campaign|planted [option ...]
+ * Usage: node .config/measure.mjs bench|campaign|mutants [option ...]
  *
  * `--help` prints the program's header comment.
  */

@@ -4,12 +4,12 @@ import { readdirSync } from "node:fs";
 /** Paths below suites/ that start clusters, servers or a browser, or simulate many runs. */
 const SLOW = [
   /^e2e\/(?!cli\/local\.)/,
-  /^chaos\/(compare|dr|limits|shrink|swarm|vms)\//,
+  /^chaos\/(compare|dr|limits|shrink|random|vms)\//,
   /^chaos\/cli\/(baseline-guards|cli|sim)\./,
-  /^chaos\/(batch\/commands|grey-links|scenarios|faults\/hardware-faults|judge\/gates)\./,
+  /^chaos\/(batch\/commands|grey-links|scenarios|faults\/hardware-faults|verdict\/gates)\./,
   /^harness\/(adapter|systems)\//,
   /^reports\/(browser|limits\/page)\./,
-  /^(gates\/gates|node\/machine\/build-gate|planted\/few)\./,
+  /^(gates\/gates|node\/machine\/build-gate|mutants\/few)\./,
 ];
 
 export function testFiles({ slow, long }) {

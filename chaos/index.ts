@@ -1,8 +1,8 @@
 /** What the package gives to somebody's own suites: docs/guides/suites.md. */
 
 import { loadSystem } from "../harness/systems/registry.ts";
-import { type Cluster, openCluster } from "./suite/cluster.ts";
-import type { ClusterOptions } from "./suite/options.ts";
+import { type Cluster, openCluster } from "./run/suite/cluster.ts";
+import type { ClusterOptions } from "./run/suite/options.ts";
 
 export type {
   Adapter,
@@ -11,18 +11,18 @@ export type {
   Driver,
   NodeClient,
   Role,
-} from "../harness/adapter/adapter.ts";
+} from "../harness/systems/adapter/adapter.ts";
 
 import { usesContainers } from "../harness/record/beds.ts";
 
-export { HarnessError, type HarnessErrorCode } from "../harness/errors.ts";
 export type { CheckResult, Gates, Recovery, RunEvent } from "../harness/record/types.ts";
 export type { HostView } from "../harness/rig/rig.ts";
+export { HarnessError, type HarnessErrorCode } from "../harness/support/errors.ts";
 export type { Proof } from "./faults/fault.ts";
 export type { HandFault, HandOperator } from "./plan/steps.ts";
-export { assertGates } from "./suite/assert-gates.ts";
-export type { Cluster, Injected, Verdict } from "./suite/cluster.ts";
-export type { ClusterOptions } from "./suite/options.ts";
+export { assertGates } from "./run/suite/assert-gates.ts";
+export type { Cluster, Injected, Verdict } from "./run/suite/cluster.ts";
+export type { ClusterOptions } from "./run/suite/options.ts";
 
 /**
  * Starts a cluster and resolves once it is redundant and serving.
@@ -35,6 +35,6 @@ export async function startCluster(given: ClusterOptions = {}): Promise<Cluster>
       ? { ...given, system: await loadSystem(system, process.cwd()) }
       : given;
   if (!usesContainers(options.bed)) return openCluster(options, process.env);
-  const { openRemoteCluster } = await import("./compose/remote-cluster.ts");
+  const { openRemoteCluster } = await import("./experiments/compose/remote-cluster.ts");
   return openRemoteCluster(options, process.env);
 }

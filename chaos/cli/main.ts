@@ -1,12 +1,12 @@
 /** The entry point, and the only reader of arguments, environment, terminal and signals. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { packageRoot } from "../../harness/package-paths.ts";
-import { watchLauncher } from "../../harness/process/launcher.ts";
+import { watchLauncher } from "../../harness/bed/process/launcher.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 import type { Screen } from "../../reports/screen.ts";
-import { reportFailure } from "./failure.ts";
 import { runProgram } from "./program.ts";
-import { type Shell, STATUS } from "./shell.ts";
+import { reportFailure } from "./shared/failure.ts";
+import { type Shell, STATUS } from "./shared/shell.ts";
 
 const WIDTH = { narrowest: 60, widest: 100, unknown: 80 } as const;
 /** How long open handles may keep the process alive after its command has ended. */

@@ -1,20 +1,20 @@
 /** Declares commands and options. Implementations load on demand to keep `--help` fast. */
 import { Argument, Command, CommanderError } from "@commander-js/extra-typings";
-import { escapeLines } from "../../harness/input/escape.ts";
-import { addClusterCommands } from "./cluster-program.ts";
-import { addCompare } from "./compare-program.ts";
-import { type End, EXIT_HELP } from "./exit-status.ts";
-import { reportFailure } from "./failure.ts";
-import { groupCommands } from "./help-groups.ts";
-import { addInitCommands } from "./init-program.ts";
-import { addAudit, addCheck, addTrace } from "./inspect-program.ts";
-import { addLimits } from "./limits-program.ts";
-import { addPlanCommands } from "./plan-program.ts";
-import { addReport } from "./report-program.ts";
-import { addMerge, addRun, addSim, addSuite } from "./run-program.ts";
-import { type Shell, STATUS } from "./shell.ts";
-import { OUT_FOLDER } from "./values.ts";
-import { addWorker } from "./worker-program.ts";
+import { escapeLines } from "../../harness/support/input/escape.ts";
+import { addClusterCommands } from "./cluster/cluster-program.ts";
+import { addAudit, addCheck, addTrace } from "./inspect/inspect-program.ts";
+import { addPlanCommands } from "./inspect/plan-program.ts";
+import { addReport } from "./inspect/report-program.ts";
+import { addCompare } from "./measure/compare-program.ts";
+import { addLimits } from "./measure/limits-program.ts";
+import { addMerge, addRun, addSim, addSuite } from "./run/run-program.ts";
+import { addWorker } from "./run/worker-program.ts";
+import { type End, EXIT_HELP } from "./shared/exit-status.ts";
+import { reportFailure } from "./shared/failure.ts";
+import { groupCommands } from "./shared/help-groups.ts";
+import { type Shell, STATUS } from "./shared/shell.ts";
+import { OUT_FOLDER } from "./shared/values.ts";
+import { addInitCommands } from "./start/init-program.ts";
 
 /** Runs one command line, without the program's own name. Returns the exit status. */
 export async function runProgram(
@@ -83,7 +83,7 @@ function addCompletion(program: Command, shell: Shell): void {
     .addArgument(new Argument("<shell>", "target shell").choices(["bash", "zsh"] as const))
     .addHelpText("after", '\nExample, in ~/.bashrc:\n  eval "$(faultline completion bash)"')
     .action(async (name) => {
-      const { completionFor } = await import("./completion.ts");
+      const { completionFor } = await import("./start/completion.ts");
       const { scenarioNames } = await import("../plan/catalogue.ts");
       const { describeFaults } = await import("../faults/registry.ts");
       const faults = ["list", ...describeFaults().map(({ fault }) => fault)];
@@ -98,7 +98,7 @@ function addList(program: Command, shell: Shell, end: End): void {
     .description("List scenarios, faults and systems.")
     .option("--json", "print one JSON document on stdout and nothing else", false)
     .action(async (options) => {
-      const { listCommand } = await import("./list-command.ts");
+      const { listCommand } = await import("./start/list-command.ts");
       end(listCommand(options, shell));
     });
 }
@@ -111,7 +111,7 @@ function addDoctor(program: Command, shell: Shell, end: End): void {
     .option("--json", "print one JSON document on stdout and nothing else", false)
     .addHelpText("after", "\nExit status:\n  0 ready   3 a prerequisite is missing")
     .action(async (options) => {
-      const { doctorCommand } = await import("./doctor-command.ts");
+      const { doctorCommand } = await import("./start/doctor-command.ts");
       end(await doctorCommand(options, shell));
     });
 }

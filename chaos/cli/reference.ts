@@ -1,10 +1,10 @@
 /** Writes the tables of docs/ that are made from the program: `npm run docs`. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { HARNESS_ERRORS } from "../../harness/errors.ts";
+import { HARNESS_ERRORS } from "../../harness/support/errors.ts";
 import { errorTable, faultTable, withTable } from "../../reports/reference.ts";
 import { describeFaults } from "../faults/registry.ts";
-import { faultFields } from "../timeline/by-hand.ts";
+import { faultFields } from "../run/timeline/by-hand.ts";
 
 /** Documents as they should be, by path. */
 export function referenceDocs(root: string): ReadonlyMap<string, string> {

@@ -1,7 +1,7 @@
 import * as v from "valibot";
-import { unreachable } from "../../harness/errors.ts";
-import { duration } from "../../harness/input/quantities.ts";
 import type { DiskFault } from "../../harness/rig/rig.ts";
+import { unreachable } from "../../harness/support/errors.ts";
+import { duration } from "../../harness/support/input/quantities.ts";
 import type { Fault, Proof } from "./fault.ts";
 import { powerCycle, restartEntry } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";

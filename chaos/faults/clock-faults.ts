@@ -1,8 +1,8 @@
 /** Faults of one host's clocks. They overlap: jumps add up, and the newest rate applies. */
 import * as v from "valibot";
-import { DURATION_PATTERN, readDuration } from "../../harness/input/duration.ts";
-import { quantity } from "../../harness/input/quantities.ts";
 import type { RigWith } from "../../harness/rig/rig.ts";
+import { DURATION_PATTERN, readDuration } from "../../harness/support/input/duration.ts";
+import { quantity } from "../../harness/support/input/quantities.ts";
 import type { ClockError, ClockFault } from "../../node/core/faults/hardware.ts";
 import type { ActiveFault, Fault } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";

@@ -1,6 +1,6 @@
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import type { Fault } from "./fault.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 

@@ -1,7 +1,7 @@
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
-import { duration, percentage, wholeNumber } from "../../harness/input/quantities.ts";
 import type { Direction, LinkDelay, Rig } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { duration, percentage, wholeNumber } from "../../harness/support/input/quantities.ts";
 import type { Fault, Proof } from "./fault.ts";
 import { type LinkTargetSpec, linkTargetEntries, resolveLinks } from "./link-target.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";

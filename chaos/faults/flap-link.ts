@@ -1,7 +1,7 @@
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
-import { duration } from "../../harness/input/quantities.ts";
 import type { CutKind } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { duration } from "../../harness/support/input/quantities.ts";
 import type { Fault, HealPart } from "./fault.ts";
 import { cutLinks } from "./link-cuts.ts";
 import { type LinkTargetSpec, linkTargetEntries, resolveLinks } from "./link-target.ts";

@@ -1,8 +1,8 @@
 /** Resolves the links and direction that a link fault targets. */
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
 import type { Direction, LinkName, Topology } from "../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../harness/rig/sites.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import { type Places, targetSchema } from "./target.ts";
 
 const CHANNELS = [

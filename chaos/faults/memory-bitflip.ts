@@ -1,8 +1,8 @@
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
-import { wholeNumber } from "../../harness/input/quantities.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import type { Fault, Proof } from "./fault.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 

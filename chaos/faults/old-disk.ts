@@ -1,6 +1,6 @@
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
-import { wholeNumber } from "../../harness/input/quantities.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import { exchangeDisk } from "./blank-disk.ts";
 import type { Fault } from "./fault.ts";
 import { resolveHost, targetSchema } from "./target.ts";

@@ -1,5 +1,4 @@
 import type * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
 import {
   CAPABILITIES,
   type Capability,
@@ -8,6 +7,7 @@ import {
   type Rig,
 } from "../../harness/rig/rig.ts";
 import { onVm } from "../../harness/rig/vm-view.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import { blackholeLink, blackholeLinkEntries } from "./blackhole-link.ts";
 import { type BlankDiskSpec, blankDisk, blankDiskEntries } from "./blank-disk.ts";
 import { type BreakDiskSpec, breakDisk, breakDiskEntries } from "./break-disk.ts";

@@ -1,5 +1,5 @@
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import type { Fault } from "./fault.ts";
 import { type OldDiskSpec, oldDiskEntries } from "./old-disk.ts";
 import { killProcesses } from "./process-end.ts";

@@ -1,5 +1,5 @@
 import * as v from "valibot";
-import { wholeNumber } from "../../harness/input/quantities.ts";
+import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import type { Fault } from "./fault.ts";
 import { powerCycle, restartEntry } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";

@@ -1,8 +1,8 @@
 /** Faults of a whole site: its host, its switch, and any quorum service placed there. */
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
 import type { CutKind } from "../../harness/rig/rig.ts";
 import { siteOf } from "../../harness/rig/sites.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import type { Fault } from "./fault.ts";
 import { isolateHostEntries } from "./isolate-host.ts";
 import { cutLinks } from "./link-cuts.ts";

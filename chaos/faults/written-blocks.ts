@@ -6,9 +6,9 @@ import {
   readDisk,
   type VolumeImage,
 } from "../../harness/check/disk/disk-image.ts";
-import { HarnessError } from "../../harness/errors.ts";
-import { wholeNumber } from "../../harness/input/quantities.ts";
 import type { DiskSource, RigWith } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { wholeNumber } from "../../harness/support/input/quantities.ts";
 
 const SUM_BYTES = 16;
 const PLACES = 1_000;

@@ -2,6 +2,7 @@
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
+import { pause } from "../../harness/bed/process/deadline.ts";
 import {
   type ClusterFile,
   clusterFolder,
@@ -9,9 +10,8 @@ import {
   readClusters,
 } from "../../harness/cluster/cluster-file.ts";
 import { askCluster } from "../../harness/cluster/control-client.ts";
-import { HarnessError } from "../../harness/errors.ts";
-import { pause } from "../../harness/process/deadline.ts";
-import { UsageError } from "../../harness/usage-error.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { UsageError } from "../../harness/support/usage-error.ts";
 import type { AnswerOf, ArgsOf, Op } from "./requests.ts";
 
 /** Generous, because a heavily loaded machine needs several seconds. */

@@ -1,7 +1,7 @@
 /** What request handlers and status fields know about a live cluster. */
-import type { LocalBed } from "../../harness/local/local-bed.ts";
+import type { LocalBed } from "../../harness/bed/local/local-bed.ts";
 import type { Level } from "../plan/system.ts";
-import type { HandFaults } from "../timeline/by-hand.ts";
+import type { HandFaults } from "../run/timeline/by-hand.ts";
 
 export interface LiveContext {
   readonly name: string;

@@ -1,8 +1,8 @@
 /** Moves the sites of a running cluster. Link delays follow; the hosts keep their timeouts. */
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
 import { rttOfMiles } from "../../harness/record/fibre.ts";
 import { assumedDistance } from "../../harness/rig/sites.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import type { Distance } from "../../reports/console/view.ts";
 import { refusalOf } from "../plan/sites.ts";
 import type { LiveContext } from "./context.ts";

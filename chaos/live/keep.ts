@@ -1,6 +1,7 @@
 /** Turns the cluster of a run that did not pass into a live one, for `run --keep`. */
+
+import { LocalBed } from "../../harness/bed/local/local-bed.ts";
 import { clusterFolder } from "../../harness/cluster/cluster-file.ts";
-import { LocalBed } from "../../harness/local/local-bed.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import type { LeftBehind } from "../run/run.ts";
 import { ClusterService } from "./service.ts";

@@ -1,6 +1,6 @@
 /** Sends an operator command, such as `migrate`, to a host and waits for the outcome. */
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import type { LiveContext } from "./context.ts";
 import { defineRequest, STEP_FIELDS } from "./request.ts";
 

@@ -1,5 +1,5 @@
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import type { LiveContext } from "./context.ts";
 
 /** One kind of request to a live cluster. Its arguments and its answer travel as JSON. */

@@ -1,8 +1,8 @@
 /** Every request that a live cluster serves, by name. The CLI and the web console both use them. */
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
 import { usesContainers } from "../../harness/record/beds.ts";
 import type { CheckResult } from "../../harness/record/types.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import { checkDisks } from "../run/compare-disks.ts";
 import type { LiveContext } from "./context.ts";
 import { distance } from "./distance.ts";

@@ -1,6 +1,6 @@
 /** Moves the VM between a pool (Level 1) and a pair, by restarting the cluster on its data. */
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import { clusterLevelSchema } from "../plan/system.ts";
 import type { LiveContext } from "./context.ts";
 import { defineRequest } from "./request.ts";

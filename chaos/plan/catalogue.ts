@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { HarnessError } from "../../harness/errors.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import { readDataFile } from "./data-file.ts";
 import { nearestNames } from "./nearest.ts";
 import { parseScenario, type Scenario } from "./scenario.ts";

@@ -10,10 +10,10 @@ import {
   LineCounter,
   parseDocument,
 } from "yaml";
-import { HarnessError, messageOf } from "../../harness/errors.ts";
-import { escapeControls } from "../../harness/input/escape.ts";
-import { MIB, readTextSync } from "../../harness/input/text-file.ts";
-import { UsageError } from "../../harness/usage-error.ts";
+import { HarnessError, messageOf } from "../../harness/support/errors.ts";
+import { escapeControls } from "../../harness/support/input/escape.ts";
+import { MIB, readTextSync } from "../../harness/support/input/text-file.ts";
+import { UsageError } from "../../harness/support/usage-error.ts";
 import { problemsOf } from "./problems.ts";
 
 /** Enough for an alias in every step, too few for exponential expansion. */

@@ -1,8 +1,8 @@
 /** The topology field `dr`, and the settings that it cannot be combined with. */
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
-import { duration } from "../../harness/input/quantities.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { duration } from "../../harness/support/input/quantities.ts";
 
 /** A connection's handshake takes two round trips and must end within a second. */
 export const DR_RTT_MAX_MS = 400;

@@ -1,13 +1,13 @@
 /** The `expect` section of a scenario, and the gates that flags add to a plan. */
 import * as v from "valibot";
-import { DURATION_PATTERN, readDuration } from "../../harness/input/duration.ts";
+import { isSimulated } from "../../harness/record/beds.ts";
+import { DURATION_PATTERN, readDuration } from "../../harness/support/input/duration.ts";
 import {
   type Quantity,
   quantity,
   valueOrMapping,
   wholeNumber,
-} from "../../harness/input/quantities.ts";
-import { isSimulated } from "../../harness/record/beds.ts";
+} from "../../harness/support/input/quantities.ts";
 import type { BedName } from "./choices.ts";
 
 const count = wholeNumber();

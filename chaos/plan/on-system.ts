@@ -1,5 +1,5 @@
 /** Applies `--system` and `--option` to a scenario. */
-import { HarnessError } from "../../harness/errors.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import { bedsOf, systemOf } from "../../harness/systems/registry.ts";
 import { refusalsOf, type Scenario } from "./scenario.ts";
 import { defaultChecks, type SystemChoice } from "./system.ts";

@@ -5,9 +5,9 @@
  */
 
 import * as v from "valibot";
-import { wholeNumber } from "../../harness/input/quantities.ts";
 import { type Gates, RECORD_SCHEMA } from "../../harness/record/types.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";

@@ -1,6 +1,6 @@
 /** The topology field `policy` (docs/reference/health.md). */
 import * as v from "valibot";
-import { duration, wholeNumber } from "../../harness/input/quantities.ts";
+import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { DEFAULT_POLICY } from "../../node/core/pair/contract/policy.ts";
 
 export const policySchema = v.strictObject({

@@ -1,7 +1,7 @@
 /** Turns validation issues into plain sentences, the same for files, flags and API calls. */
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
-import { escapeControls } from "../../harness/input/escape.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { escapeControls } from "../../harness/support/input/escape.ts";
 import { didYouMean } from "./nearest.ts";
 
 type Issue = v.BaseIssue<unknown>;

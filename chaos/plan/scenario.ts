@@ -2,9 +2,9 @@
 
 import { parse } from "node:path";
 import * as v from "valibot";
-import { duration, wholeNumber } from "../../harness/input/quantities.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { indexOfVm } from "../../harness/rig/vm-view.ts";
+import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import { isSilentOnDisk } from "../faults/fault.ts";
 import { BEDS, CHECKS, WORKLOADS } from "./choices.ts";

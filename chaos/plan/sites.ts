@@ -1,9 +1,9 @@
 /** Distance and timeout fields, shared by scenarios, `up`, `limits` and `startCluster`. */
 import * as v from "valibot";
-import { duration, type Quantity, quantity } from "../../harness/input/quantities.ts";
 import { parseMiles, ROUTE_FACTOR, rttOfMiles } from "../../harness/record/fibre.ts";
 import type { ClusterSpec, Geography } from "../../harness/rig/rig.ts";
 import { assumedDistance, timingOf } from "../../harness/rig/sites.ts";
+import { duration, type Quantity, quantity } from "../../harness/support/input/quantities.ts";
 import { shortestLease, shortestSilence } from "../../node/core/timing.ts";
 import { QUORUMS, RTT_MAX_MS, SWITCHES } from "./choices.ts";
 import { parseOptions } from "./problems.ts";

@@ -5,7 +5,7 @@ import {
   type Quantity,
   valueOrMapping,
   wholeNumber,
-} from "../../harness/input/quantities.ts";
+} from "../../harness/support/input/quantities.ts";
 import { faultEntries } from "../faults/registry.ts";
 import { targetSchema } from "../faults/target.ts";
 

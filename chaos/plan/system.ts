@@ -1,8 +1,8 @@
 /** The `system` and `options` fields, and what each part of a scenario needs of its system. */
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import { requireLoaded, SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
 import { needsOfFault } from "../faults/registry.ts";
 import { CHECKS, type CheckName } from "./choices.ts";

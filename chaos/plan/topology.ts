@@ -2,9 +2,9 @@
 
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
-import { HarnessError } from "../../harness/errors.ts";
-import { duration, wholeNumber } from "../../harness/input/quantities.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { isForeign, systemOf } from "../../harness/systems/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from "./choices.ts";

@@ -3,23 +3,23 @@
  * verdict. After any error, the bed is still torn down and a verdict is written.
  */
 import { existsSync, statfsSync } from "node:fs";
-import { HarnessError } from "../../harness/errors.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import type { HistoryLine, Micros, VerdictDocument } from "../../harness/record/types.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
 import { has } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import { isSilentOnDisk } from "../faults/fault.ts";
-import { evidenceOf, HANDED_OVER } from "../judge/evidence.ts";
-import { isSplitExpected, judge, judgeUnfinished, NOTHING_JUDGED } from "../judge/judge.ts";
-import { identityOf } from "../judge/system.ts";
 import type { Plan } from "../plan/plan.ts";
-import { describeHosts, waitForConvergence } from "../timeline/converge.ts";
-import { finalReadsUs, patienceUs, redundantWithinMs } from "../timeline/spans.ts";
-import { createTimeline, type OpenFault, type Timeline } from "../timeline/timeline.ts";
 import { recordAudit } from "./compare-disks.ts";
 import { Interrupted, interruptibleRig } from "./interruptible-rig.ts";
 import { openRunRecord, type RunRecord, unwrittenRecord } from "./run-record.ts";
+import { describeHosts, waitForConvergence } from "./timeline/converge.ts";
+import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
+import { createTimeline, type OpenFault, type Timeline } from "./timeline/timeline.ts";
+import { evidenceOf, HANDED_OVER } from "./verdict/evidence.ts";
+import { isSplitExpected, judge, judgeUnfinished, NOTHING_JUDGED } from "./verdict/judge.ts";
+import { identityOf } from "./verdict/system.ts";
 
 /** Less than this left in a run's file system may have failed any write of the run. Unit: bytes. */
 const SPACE_LEFT_MIN = 256 * 1024;

@@ -1,6 +1,7 @@
 /** Reads fields of events; what a field means stands in docs/reference/record.md. */
-import { HarnessError } from "../errors.ts";
+
 import type { Micros, RunEvent } from "../record/types.ts";
+import { HarnessError } from "../support/errors.ts";
 
 /** @throws HarnessError BAD_RECORD when the field is no text */
 export function textField(event: RunEvent, field: string): string {

@@ -1,5 +1,5 @@
-import { HarnessError, unreachable } from "../errors.ts";
 import type { HistoryEvent, HistoryLine, Micros, OperationName } from "../record/types.ts";
+import { HarnessError, unreachable } from "../support/errors.ts";
 
 export type OperationEnd =
   | { readonly kind: "ok"; readonly at: Micros; readonly value: string | null | readonly string[] }

@@ -1,5 +1,5 @@
-import { messageOf } from "../errors.ts";
 import type { CheckResult, Verdict } from "../record/types.ts";
+import { messageOf } from "../support/errors.ts";
 
 /** Exit status of a run, by its verdict. */
 export const EXIT_STATUS = {

@@ -18,8 +18,8 @@ import {
 } from "node:fs";
 import { join, relative } from "node:path";
 import * as v from "valibot";
-import { HarnessError, messageOf } from "../errors.ts";
 import { makeFolder } from "../record/make-folder.ts";
+import { HarnessError, messageOf } from "../support/errors.ts";
 
 const endpoint = v.object({ address: v.string(), port: v.number() });
 

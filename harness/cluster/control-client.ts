@@ -1,5 +1,5 @@
-import { HarnessError, type HarnessErrorCode, messageOf } from "../errors.ts";
-import { fetchText } from "../process/fetch-text.ts";
+import { fetchText } from "../bed/process/fetch-text.ts";
+import { HarnessError, type HarnessErrorCode, messageOf } from "../support/errors.ts";
 import type { ClusterFile } from "./cluster-file.ts";
 import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./control.ts";
 

@@ -2,7 +2,7 @@ import { timingSafeEqual } from "node:crypto";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import * as v from "valibot";
 import type { Endpoint } from "../../node/ports/process-file.ts";
-import { HarnessError, messageOf } from "../errors.ts";
+import { HarnessError, messageOf } from "../support/errors.ts";
 import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./control.ts";
 
 /** A request is a few hundred bytes. */

@@ -1,4 +1,4 @@
-import { unreachable } from "../errors.ts";
+import { unreachable } from "../support/errors.ts";
 import type { HistoryLine, RunEvent } from "./types.ts";
 
 /**

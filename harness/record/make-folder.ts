@@ -1,6 +1,6 @@
 import { mkdirSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { HarnessError, messageOf } from "../errors.ts";
+import { HarnessError, messageOf } from "../support/errors.ts";
 
 /**
  * Creates a folder and its parents. Node's `recursive` option hangs on a file system that rejects a

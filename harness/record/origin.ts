@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { cpus, loadavg, release } from "node:os";
 import { join } from "node:path";
-import { availableResources } from "../resources.ts";
+import { availableResources } from "../support/resources.ts";
 
 /** Written when the package is built for installation. */
 export const COMMIT_FILE = "dist/COMMIT";

@@ -2,7 +2,7 @@
  * Validates the lines of a record. It uses no schema library, because histories have hundreds of
  * thousands of lines.
  */
-import { unreachable } from "../errors.ts";
+import { unreachable } from "../support/errors.ts";
 import { asRunEvent } from "./events.ts";
 import {
   type HistoryEvent,

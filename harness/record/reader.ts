@@ -1,5 +1,5 @@
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
-import { HarnessError, messageOf } from "../errors.ts";
+import { HarnessError, messageOf } from "../support/errors.ts";
 import { isFields, type Parsed, parseEvent, parseHistoryLine } from "./parse.ts";
 import { type HistoryLine, RECORD_SCHEMA, type RunEvent } from "./types.ts";
 

@@ -1,7 +1,7 @@
 import { mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { threadId } from "node:worker_threads";
-import { HarnessError, messageOf } from "../errors.ts";
+import { HarnessError, messageOf } from "../support/errors.ts";
 import { makeFolder } from "./make-folder.ts";
 
 /** Runs of one scenario and seed that may begin in the same millisecond. */

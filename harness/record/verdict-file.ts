@@ -1,6 +1,6 @@
 /** Reads and validates a stored `verdict.json`. */
 import * as v from "valibot";
-import { HarnessError } from "../errors.ts";
+import { HarnessError } from "../support/errors.ts";
 import { readDocument } from "./reader.ts";
 import { GATE_NAMES, type VerdictDocument } from "./types.ts";
 

@@ -1,5 +1,5 @@
 import { closeSync, fsyncSync, openSync, renameSync, writeSync } from "node:fs";
-import { HarnessError, messageOf } from "../errors.ts";
+import { HarnessError, messageOf } from "../support/errors.ts";
 import { canonicalJson, encodeEvent, encodeHistoryLine } from "./json.ts";
 import type { HistoryLine, RunEvent } from "./types.ts";
 

@@ -1,5 +1,5 @@
 /** Resolves a plan's symbolic targets, in every bed. */
-import { HarnessError } from "../errors.ts";
+import { HarnessError } from "../support/errors.ts";
 import type { TargetWord, Topology } from "./rig.ts";
 
 export interface TargetContext {

@@ -1,6 +1,7 @@
 /** A rig narrowed to one VM, so that faults, commands and waits need not know about the others. */
-import { HarnessError } from "../errors.ts";
+
 import { followVm, vmName } from "../record/by-vm.ts";
+import { HarnessError } from "../support/errors.ts";
 import type { PairRig, Rig, Topology } from "./rig.ts";
 
 const viewsByRig = new WeakMap<Rig, readonly Rig[]>();

@@ -1,7 +1,7 @@
 /** etcd with three members. Every member serves clients. */
 import type { Etcd3, IOptions } from "etcd3";
-import type { Adapter, AdapterCluster, AdapterNode, NodeClient } from "../adapter/adapter.ts";
-import { missingLibrary } from "../adapter/programs.ts";
+import type { Adapter, AdapterCluster, AdapterNode, NodeClient } from "./adapter/adapter.ts";
+import { missingLibrary } from "./adapter/programs.ts";
 
 const CLIENT_PORT = 7_479;
 const PEER_PORT = 7_480;

@@ -2,8 +2,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Redis } from "ioredis";
-import type { Adapter, AdapterCluster, AdapterNode, Role } from "../adapter/adapter.ts";
-import { missingLibrary } from "../adapter/programs.ts";
+import type { Adapter, AdapterCluster, AdapterNode, Role } from "./adapter/adapter.ts";
+import { missingLibrary } from "./adapter/programs.ts";
 
 const PORT = 7_481;
 const SERVERS = ["a", "b"];

@@ -1,12 +1,12 @@
 /** The systems that Faultline can test. */
 
 import { resolve } from "node:path";
-import { defineSystem, recordedSystem } from "../adapter/definition.ts";
-import { importAdapter } from "../adapter/load.ts";
-import { HarnessError } from "../errors.ts";
 import { BEDS, type BedName } from "../record/beds.ts";
 import type { StartContext, StartSystem, SystemDefinition } from "../rig/definition.ts";
 import type { ClusterSpec, Rig } from "../rig/rig.ts";
+import { HarnessError } from "../support/errors.ts";
+import { defineSystem, recordedSystem } from "./adapter/definition.ts";
+import { importAdapter } from "./adapter/load.ts";
 import { etcd } from "./etcd.ts";
 import { pair } from "./pair/definition.ts";
 import { pool } from "./pool/definition.ts";

@@ -1,7 +1,7 @@
 /** Where the clients of a workload are, and which of them use the same keys. */
 import { invariant } from "../../node/core/invariant.ts";
-import { HarnessError } from "../errors.ts";
 import type { SiteName, Topology, WorkloadSpec } from "../rig/rig.ts";
+import { HarnessError } from "../support/errors.ts";
 import { createReferenceLoad, type LoadClient, type ReferenceLoad } from "./generator.ts";
 import type { Recorder } from "./recorder.ts";
 

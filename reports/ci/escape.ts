@@ -1,5 +1,5 @@
 /** Keeps users' text from being read as markup, formulas or terminal commands. */
-import { escapeControls } from "../../harness/input/escape.ts";
+import { escapeControls } from "../../harness/support/input/escape.ts";
 
 /** One line without control characters or the two noncharacters that XML forbids. */
 export function plainText(text: string): string {

@@ -1,7 +1,7 @@
 /** The page of one run. */
 
-import { FAULTLINE, quoted } from "../../harness/command-line.ts";
 import type { Stages } from "../../harness/record/types.ts";
+import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
 import { hasRecord, type ReportedRun, readDetails } from "../model/details.ts";
 import { type Fact, factText, unknown } from "../model/fact.ts";
 import { clipped, seconds, whole } from "../model/format.ts";

@@ -3,11 +3,11 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { EXPECTED_VIOLATION } from "../../harness/check/verdict.ts";
-import { HarnessError } from "../../harness/errors.ts";
 import { concerns, linesOfVm } from "../../harness/record/by-vm.ts";
 import { eventLines, historyLines, type Truncation } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import { type Audit, auditsOf } from "./audits.ts";
 import { type ConflictView, conflictsOf } from "./conflicts.ts";
 import { type Timeline, timelineOf } from "./timeline.ts";

@@ -1,9 +1,9 @@
 /** Finds run folders on disk and reads their verdicts. */
 import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { HarnessError } from "../../harness/errors.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import { readVerdict } from "../../harness/record/verdict-file.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import type { ReportedRun } from "./details.ts";
 
 /** Deep enough for downloaded CI artifacts: `<shard>/.faultline/runs/<run>`. */

@@ -1,8 +1,8 @@
 /** A verdict in words. The terminal and the HTML report both render this, so they agree. */
 
 import { EXPECTED_VIOLATION } from "../../harness/check/verdict.ts";
-import { storedCommand } from "../../harness/command-line.ts";
 import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
+import { storedCommand } from "../../harness/support/command-line.ts";
 import { longestOf } from "../batch.ts";
 import { drFacts } from "./dr.ts";
 import { type Fact, optional, unknown } from "./fact.ts";

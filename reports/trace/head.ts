@@ -1,6 +1,7 @@
 /** The header of a trace: the run's parameters, its verdict and its replay command. */
-import { FAULTLINE, quoted, storedCommand } from "../../harness/command-line.ts";
+
 import type { Verdict } from "../../harness/record/types.ts";
+import { FAULTLINE, quoted, storedCommand } from "../../harness/support/command-line.ts";
 import { type Fields, numberIn, type Recorded, textIn, wordOf } from "./recorded.ts";
 
 export interface Head {

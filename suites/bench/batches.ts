@@ -1,8 +1,8 @@
 /** The time of the whole catalogue in `sim`, and the error rates of `--baseline`. */
 import { join } from "node:path";
 import { execa } from "execa";
-import { readSummary } from "../../chaos/batch/summary-file.ts";
-import { packageRoot } from "../../harness/package-paths.ts";
+import { readSummary } from "../../chaos/experiments/batch/summary-file.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 import type { RunSummary } from "../../reports/ci/summary.ts";
 import type { Bench } from "./bench.ts";
 import { fact, type Row } from "./row.ts";

@@ -2,8 +2,9 @@
  * A simulated pair under the reference workload to which nothing happens: `calm-sim.js <seed> <seconds> <level>` prints a line for everything that must not
  * happen then. Exit status 3 when the pair does not come up.
  */
+
+import { startSim } from "../../harness/bed/sim/start-sim.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
-import { startSim } from "../../harness/sim/start-sim.ts";
 import { alarmLine } from "./false-failovers.ts";
 import { REFERENCE, referenceLoad, untilRedundant } from "./pair.ts";
 

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { startCluster } from "../../chaos/index.ts";
-import { packageRoot } from "../../harness/package-paths.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 import type { Bench } from "./bench.ts";
 import { figure, type Row } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";

@@ -2,10 +2,10 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Page } from "playwright-core";
-import { startConsole } from "../../chaos/console/console.ts";
+import { startConsole } from "../../chaos/live/console/console.ts";
 import type { ClusterService } from "../../chaos/live/service.ts";
 import { type UpOptions, withCluster } from "../../chaos/live/up.ts";
-import { pause } from "../../harness/process/deadline.ts";
+import { pause } from "../../harness/bed/process/deadline.ts";
 import { CHART_SECONDS } from "../../reports/console/view.ts";
 import { launchBrowser } from "../support/browser.ts";
 import { becomes, shows } from "../support/console.ts";

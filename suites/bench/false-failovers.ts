@@ -8,7 +8,7 @@ import { cpus, tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { startLocal } from "../../harness/local/start-local.ts";
+import { startLocal } from "../../harness/bed/local/start-local.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import type { Bench } from "./bench.ts";
 import { memoryRow, pidOf, residentMib } from "./memory.ts";

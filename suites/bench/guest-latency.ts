@@ -5,9 +5,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { startLocal } from "../../harness/bed/local/start-local.ts";
 import { operationsOf } from "../../harness/check/operations.ts";
 import { percentile } from "../../harness/check/stats.ts";
-import { startLocal } from "../../harness/local/start-local.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { PairRig } from "../../harness/rig/rig.ts";

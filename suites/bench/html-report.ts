@@ -2,9 +2,9 @@
 import { execFileSync } from "node:child_process";
 import { appendFileSync, cpSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { packageRoot } from "../../harness/package-paths.ts";
 import { readEvents, readHistory } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 import { ndjson } from "../reports/sample-runs.ts";
 import { launchBrowser, openFile } from "../support/browser.ts";
 import type { Bench } from "./bench.ts";

@@ -5,7 +5,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { cpus, tmpdir } from "node:os";
 import { join } from "node:path";
-import { isServed } from "../../chaos/timeline/converge.ts";
+import { isServed } from "../../chaos/run/timeline/converge.ts";
+import { startLocal } from "../../harness/bed/local/start-local.ts";
 import { auditDisks } from "../../harness/check/disk/divergence.ts";
 import { durabilityOf } from "../../harness/check/durability/durability.ts";
 import { judgeWrites } from "../../harness/check/durability/read-back.ts";
@@ -14,7 +15,6 @@ import { judgeLinearizability } from "../../harness/check/linearizability/linear
 import { type Operation, operationsOf } from "../../harness/check/operations.ts";
 import { checkOneRunner } from "../../harness/check/pair/one-runner.ts";
 import { checkRecovery } from "../../harness/check/recovery/recovery.ts";
-import { startLocal } from "../../harness/local/start-local.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { CheckResult, Divergence, Recovery, RunEvent } from "../../harness/record/types.ts";

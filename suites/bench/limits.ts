@@ -2,10 +2,10 @@
 import { join } from "node:path";
 import { execa } from "execa";
 import { median } from "simple-statistics";
-import { loadSweep } from "../../chaos/limits/folder.ts";
-import { objectivesOf } from "../../chaos/limits/settings.ts";
-import { startLocal } from "../../harness/local/start-local.ts";
-import { packageRoot } from "../../harness/package-paths.ts";
+import { loadSweep } from "../../chaos/experiments/limits/folder.ts";
+import { objectivesOf } from "../../chaos/experiments/limits/settings.ts";
+import { startLocal } from "../../harness/bed/local/start-local.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 import { type Curve, findingsOf, type Point } from "../../reports/limits/curves.ts";
 import type { Bench } from "./bench.ts";
 import { REFERENCE, untilRedundant } from "./pair.ts";

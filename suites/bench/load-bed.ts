@@ -1,11 +1,11 @@
 /** A cluster whose hosts write blocks on demand: the product's hosts, or the bare loop's, behind the same proxy. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { isServed } from "../../chaos/timeline/converge.ts";
-import { packageRoot } from "../../harness/package-paths.ts";
+import { isServed } from "../../chaos/run/timeline/converge.ts";
 import type { PairRig } from "../../harness/rig/rig.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 import { askLoad, loadSocketOf, type Usage } from "./load-port.ts";
 import { REFERENCE } from "./pair.ts";
 
@@ -30,8 +30,10 @@ export async function startLoadBed(
   program: LoadProgram,
   root: string = packageRoot(),
 ): Promise<LoadBed> {
-  type Local = typeof import("../../harness/local/start-local.ts");
-  const local = pathToFileURL(join(root, "dist/harness/local/start-local.js"));
+  type Local = typeof import("../../harness/bed/local/start-local.ts");
+  // Released builds have the beds directly below `harness`.
+  const beds = existsSync(join(root, "dist/harness/bed")) ? "dist/harness/bed" : "dist/harness";
+  const local = pathToFileURL(join(root, beds, "local/start-local.js"));
   const { startLocal } = (await import(local.href)) as Local;
   const runDir = mkdtempSync(join(tmpdir(), `faultline-${program}-`));
   const main = join(root, `dist/suites/bench/${program}.js`);

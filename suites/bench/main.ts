@@ -6,7 +6,7 @@
 import { execFileSync } from "node:child_process";
 import { cpus, loadavg, totalmem } from "node:os";
 import { parseArgs } from "node:util";
-import { locateProxy } from "../../harness/proxy/find-proxy.ts";
+import { locateProxy } from "../../harness/bed/proxy/find-proxy.ts";
 import { bareKills } from "./bare-kill.ts";
 import { batches, localBaseline } from "./batches.ts";
 import type { Bench } from "./bench.ts";

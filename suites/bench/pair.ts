@@ -2,7 +2,7 @@
 
 import { VOLUME_BLOCKS } from "../../chaos/plan/choices.ts";
 import { workloadFor } from "../../chaos/plan/workloads.ts";
-import { isRedundant } from "../../chaos/timeline/converge.ts";
+import { isRedundant } from "../../chaos/run/timeline/converge.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import type { ClusterSpec, PairRig, WorkloadSpec } from "../../harness/rig/rig.ts";
 import { BASE_SPEC } from "../support/spec.ts";

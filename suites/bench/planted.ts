@@ -1,6 +1,6 @@
 /** What the hunt for planted mistakes says of each: a simulator that finds none of them shows nothing by finding nothing. */
 import { spawnSync } from "node:child_process";
-import { rowsOf } from "../planted/table.ts";
+import { rowsOf } from "../mutants/table.ts";
 import type { Bench } from "./bench.ts";
 import { fact, type Row } from "./row.ts";
 
@@ -8,7 +8,7 @@ const SEEDS_MAX = 500;
 
 export async function planted(bench: Bench): Promise<readonly Row[]> {
   bench.say("mutation testing");
-  const run = spawnSync(process.execPath, ["dist/suites/planted/main.js"], {
+  const run = spawnSync(process.execPath, ["dist/suites/mutants/main.js"], {
     encoding: "utf8",
     stdio: ["ignore", "pipe", "inherit"],
   });

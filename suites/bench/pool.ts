@@ -2,7 +2,7 @@
 import { startCluster } from "../../chaos/index.ts";
 import { restartBoundMs } from "../../harness/systems/pool/definition.ts";
 import { verdictOf } from "../chaos/passes.ts";
-import { planOf } from "../planted/one-plan.ts";
+import { planOf } from "../mutants/one-plan.ts";
 import type { Bench } from "./bench.ts";
 import { fact, figure, type Row } from "./row.ts";
 import { passesRow } from "./runs.ts";

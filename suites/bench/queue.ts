@@ -1,5 +1,5 @@
 /** What a campaign costs on a queue, against the same seeds on local threads. */
-import { defaultJobs } from "../../harness/resources.ts";
+import { defaultJobs } from "../../harness/support/resources.ts";
 import { faultline } from "../support/command.ts";
 import { startRedis } from "../support/redis.ts";
 import type { Bench } from "./bench.ts";

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { execa } from "execa";
-import { packageRoot } from "../../harness/package-paths.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 
 export const RELEASED = "c8fc6af";
 

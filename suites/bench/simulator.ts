@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as v from "valibot";
-import { packageRoot } from "../../harness/package-paths.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 import type { Bench } from "./bench.ts";
 import { fact, type Row } from "./row.ts";
 
@@ -36,8 +36,8 @@ const ROOMS = [
   ["node/core/", "host cores, switches, services"],
   ["node/machine/", "machines"],
   ["wasm:", "the guest"],
-  ["harness/sim/invariants/", "rules"],
-  ["harness/sim/", "clock, links, disks"],
+  ["harness/bed/sim/invariants/", "rules"],
+  ["harness/bed/sim/", "clock, links, disks"],
   ["harness/check/", "checkers"],
   ["harness/workload/", "clients"],
 ] as const;

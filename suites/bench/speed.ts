@@ -1,6 +1,6 @@
 /** This build against the released one. They run in turns, so that other load affects both. */
 import { median } from "simple-statistics";
-import { packageRoot } from "../../harness/package-paths.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 import type { Bench } from "./bench.ts";
 import { RELEASED, releasedRoot } from "./released-build.ts";
 import { fact, type Row, unmeasured } from "./row.ts";

@@ -1,8 +1,8 @@
 /** Real servers under Faultline. Needs etcd, redis-server and PostgreSQL. */
 import { join } from "node:path";
 import { execa } from "execa";
-import { packageRoot } from "../../harness/package-paths.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 import { type SystemComparison, settingsOf, tableOf } from "../../reports/compare/comparison.ts";
 import type { Curve } from "../../reports/limits/curves.ts";
 import type { Bench } from "./bench.ts";

@@ -1,8 +1,8 @@
 /** Ten VMs against one, and protected against unprotected throughput, on real processes. */
 import { join } from "node:path";
-import { Load } from "../../chaos/limits/load.ts";
-import { startTestbed, type Testbed } from "../../chaos/limits/testbed.ts";
-import { openCluster } from "../../chaos/suite/cluster.ts";
+import { Load } from "../../chaos/experiments/limits/load.ts";
+import { startTestbed, type Testbed } from "../../chaos/experiments/limits/testbed.ts";
+import { openCluster } from "../../chaos/run/suite/cluster.ts";
 import { percentile } from "../../harness/check/stats.ts";
 import { createConnection } from "../../harness/workload/connection.ts";
 import { spanOf } from "../../reports/batch.ts";

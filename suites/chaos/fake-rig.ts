@@ -2,7 +2,7 @@
  * A bed in memory with a clock of its own: a pair that takes over 200 ms after its active host was killed or hangs, whose host is redundant
  * again 300 ms after it came back, and clients that write a new key every 2 ms. It does exactly what it is told to do wrong.
  */
-import { HarnessError } from "../../harness/errors.ts";
+
 import { asRunEvent } from "../../harness/record/events.ts";
 import type { EventName, Micros, RunEvent } from "../../harness/record/types.ts";
 import { isRedundant } from "../../harness/rig/pair-state.ts";
@@ -22,6 +22,7 @@ import type {
   Workload,
   WorkloadSpec,
 } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
 import { type FakeLoad, startFakeLoad } from "./fake-load.ts";
 import { disksOf, HOSTS, LINKS, NO_HARDWARE, type Wrongs } from "./fake-parts.ts";
 

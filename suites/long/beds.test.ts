@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
-import { allScenarios } from "../../chaos/batch/select.ts";
+import { allScenarios } from "../../chaos/experiments/batch/select.ts";
 import { loadScenario } from "../../chaos/plan/catalogue.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");

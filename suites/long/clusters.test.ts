@@ -3,7 +3,7 @@
  * Method: as suites/e2e/cli/cluster.test.ts.
  */
 import t from "tap";
-import { listeningIn } from "../../harness/local/leftovers.ts";
+import { listeningIn } from "../../harness/bed/local/leftovers.ts";
 import { BOTH_DUPLEX, isGone, json, start, until, up } from "../e2e/cli/by-hand.ts";
 import { eventually, openClient } from "../e2e/local/echo.ts";
 

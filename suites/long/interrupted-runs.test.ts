@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { execa } from "execa";
 import t from "tap";
-import { listeningIn } from "../../harness/local/leftovers.ts";
+import { listeningIn } from "../../harness/bed/local/leftovers.ts";
 import { readEvents } from "../../harness/record/reader.ts";
 import { eventually } from "../e2e/local/echo.ts";
 

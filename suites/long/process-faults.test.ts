@@ -6,9 +6,9 @@
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { listeningIn } from "../../harness/local/leftovers.ts";
-import { startLocal } from "../../harness/local/start-local.ts";
-import { findProxy } from "../../harness/proxy/find-proxy.ts";
+import { listeningIn } from "../../harness/bed/local/leftovers.ts";
+import { startLocal } from "../../harness/bed/local/start-local.ts";
+import { findProxy } from "../../harness/bed/proxy/find-proxy.ts";
 import type { PairRig } from "../../harness/rig/rig.ts";
 import {
   clusterOf,

@@ -3,10 +3,10 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Queue, Worker } from "bullmq";
 import t from "tap";
-import { QueueServer } from "../../chaos/queue/server.ts";
+import { QueueServer } from "../../chaos/experiments/queue/server.ts";
 import { setUp } from "../e2e/queue/setup.ts";
-import { MUTATIONS } from "../planted/mutations.ts";
-import { plant } from "../planted/plant.ts";
+import { MUTATIONS } from "../mutants/mutations.ts";
+import { plant } from "../mutants/plant.ts";
 import { waitFor } from "../support/command.ts";
 import { NEEDS_REDIS, startRedis } from "../support/redis.ts";
 

@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
-import { listeningIn } from "../../harness/local/leftovers.ts";
+import { listeningIn } from "../../harness/bed/local/leftovers.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
 const out = realpathSync(mkdtempSync(join(tmpdir(), "faultline-surroundings-")));

@@ -4,9 +4,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
-import { loadSweep } from "../../chaos/limits/folder.ts";
-import { treeOf, unlessGone } from "../../harness/adapter/process-tree.ts";
-import { pause } from "../../harness/process/deadline.ts";
+import { loadSweep } from "../../chaos/experiments/limits/folder.ts";
+import { pause } from "../../harness/bed/process/deadline.ts";
+import { treeOf, unlessGone } from "../../harness/systems/adapter/process-tree.ts";
 import { BIN, needs, nodeIn, problemsOf, runIn, userProject } from "../support/servers.ts";
 
 t.setTimeout(900_000);

@@ -11,8 +11,8 @@ import { join } from "node:path";
 import t from "tap";
 import { WebSocket } from "ws";
 import { startCluster } from "../../chaos/index.ts";
+import { listeningIn } from "../../harness/bed/local/leftovers.ts";
 import { operationsOf } from "../../harness/check/operations.ts";
-import { listeningIn } from "../../harness/local/leftovers.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 
 const FRAMES = 10_000;

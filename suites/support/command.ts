@@ -1,8 +1,8 @@
 /** Runs the CLI in the background, for tests and benchmarks that react to its output. */
 import { join } from "node:path";
 import { execa } from "execa";
-import { packageRoot } from "../../harness/package-paths.ts";
-import { pause } from "../../harness/process/deadline.ts";
+import { pause } from "../../harness/bed/process/deadline.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 
 export interface Running {
   readonly ended: Promise<{ exitCode?: number; stdout: string; stderr: string }>;

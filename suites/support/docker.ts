@@ -1,6 +1,6 @@
 /** Docker for tests, which skip where there is no engine unless FAULTLINE_REQUIRE_TOOLS is set. */
 import { execa } from "execa";
-import { findCompose, Project } from "../../harness/compose/project.ts";
+import { findCompose, Project } from "../../harness/bed/compose/project.ts";
 
 export const skipWithoutDocker = await findCompose(process.env).then(
   () => false,

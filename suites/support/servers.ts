@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import type { Test } from "tap";
-import { findServers } from "../../harness/doctor/servers.ts";
-import { packageRoot } from "../../harness/package-paths.ts";
+import { findServers } from "../../chaos/cli/start/doctor/servers.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 
 export const BIN = join(packageRoot(), "harness/cli/bin.js");
 const servers = await findServers(process.env);

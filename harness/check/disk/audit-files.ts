@@ -4,8 +4,8 @@
  */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { HarnessError } from "../../errors.ts";
 import type { Verdict } from "../../record/types.ts";
+import { HarnessError } from "../../support/errors.ts";
 import { isNeverWritten } from "./block-compare.ts";
 import { type DiskFile, type DiskImage, NO_BYTES, openDiskFile, readDisk } from "./disk-image.ts";
 import { auditImages, type DivergenceFigures, type ReadDisk } from "./divergence.ts";

@@ -6,7 +6,7 @@
 
 import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
 import { crc32 } from "node:zlib";
-import { HarnessError, messageOf } from "../../errors.ts";
+import { HarnessError, messageOf } from "../../support/errors.ts";
 import {
   type DiskPage,
   type DiskVm,

@@ -1,4 +1,4 @@
-import { HarnessError } from "../../errors.ts";
+import { HarnessError } from "../../support/errors.ts";
 
 export function badHistory(name: string, line: number | null, why: string): HarnessError {
   return new HarnessError("BAD_RECORD", `${line === null ? name : `${name}:${line}`}: ${why}`, {

@@ -1,5 +1,5 @@
 /** Recognises the format of a history by its content, and parses it. */
-import { HarnessError } from "../../errors.ts";
+
 import { parseHistoryLine } from "../../record/parse.ts";
 import {
   parseHistoryText,
@@ -8,6 +8,7 @@ import {
   type Truncation,
 } from "../../record/reader.ts";
 import type { HistoryLine } from "../../record/types.ts";
+import { HarnessError } from "../../support/errors.ts";
 import { type Operation, operationsOf } from "../operations.ts";
 import { badHistory } from "./bad-history.ts";
 import { jepsenOperations } from "./jepsen.ts";

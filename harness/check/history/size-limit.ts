@@ -1,7 +1,7 @@
 import { statSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
-import { MIB } from "../../input/text-file.ts";
-import { UsageError } from "../../usage-error.ts";
+import { MIB } from "../../support/input/text-file.ts";
+import { UsageError } from "../../support/usage-error.ts";
 
 const MAX_MIB = 256;
 /** Heap to allow for each byte of a history, and for each operation. */

@@ -4,8 +4,9 @@
  * invocation, or never; a `fail` never does. Keys are independent, so a history is linearizable
  * exactly when each key is.
  */
-import { unreachable } from "../../errors.ts";
+
 import type { CheckResult, HistoryLine } from "../../record/types.ts";
+import { unreachable } from "../../support/errors.ts";
 import { type Operation, operationsOf } from "../operations.ts";
 import { counted } from "../wording.ts";
 import { listModel, registerModel } from "./models.ts";

@@ -1,6 +1,6 @@
 /** A fast path for keys without concurrent operations, which have only one possible order. */
 
-import { unreachable } from "../../errors.ts";
+import { unreachable } from "../../support/errors.ts";
 import type { Operation } from "../operations.ts";
 import { listValue, registerValue } from "./models.ts";
 

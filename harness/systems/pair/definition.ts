@@ -1,8 +1,8 @@
 /** The protected pair: Levels 2 and 3. */
-import { membersOf, planAddresses } from "../../local/address-plan.ts";
-import { builtFile } from "../../package-paths.ts";
+import { membersOf, planAddresses } from "../../bed/local/address-plan.ts";
 import type { SystemDefinition } from "../../rig/definition.ts";
 import { timingOf } from "../../rig/sites.ts";
+import { builtFile } from "../../support/package-paths.ts";
 
 export const pair: SystemDefinition = {
   name: "pair",
@@ -12,13 +12,14 @@ export const pair: SystemDefinition = {
   topology: (spec) => planAddresses(1, membersOf(spec)).topology,
   start: {
     async local(spec, { hostCommand: host, ...context }) {
-      const { GUEST, startLocal } = await import("../../local/start-local.ts");
+      const { GUEST, startLocal } = await import("../../bed/local/start-local.ts");
       const commands = host === undefined ? {} : { commands: { host }, guest: builtFile(GUEST) };
       return startLocal(spec, { ...context, ...commands });
     },
-    sim: async (spec, context) => (await import("../../sim/start-sim.ts")).startSim(spec, context),
+    sim: async (spec, context) =>
+      (await import("../../bed/sim/start-sim.ts")).startSim(spec, context),
     compose: async (spec, context) =>
-      (await import("../../compose/start-compose.ts")).startCompose(spec, context),
+      (await import("../../bed/compose/start-compose.ts")).startCompose(spec, context),
   },
   contenders: {
     level2: (step) => ({ level: 2, steps: [step] }),

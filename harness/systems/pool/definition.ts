@@ -1,8 +1,8 @@
 /** The pool: Level 1. */
 import { POOL_TICK, poolTiming } from "../../../node/core/pool/timing.ts";
+import { planAddresses } from "../../bed/local/address-plan.ts";
 import { checkFencing, checkOneInstance } from "../../check/pool/exclusion.ts";
 import { checkRestartBound } from "../../check/pool/restart-bound.ts";
-import { planAddresses } from "../../local/address-plan.ts";
 import type { SystemDefinition, SystemFindings, SystemRecord } from "../../rig/definition.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 import { poolConfigOf, poolMembersOf, poolOptions, validatePool } from "./options.ts";

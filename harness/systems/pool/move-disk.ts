@@ -20,11 +20,11 @@ import { createStore } from "../../../node/core/disk/store.ts";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { BootBlock } from "../../../node/core/machine/entry.ts";
 import { STORAGE } from "../../../node/core/pool/contract.ts";
-import { HarnessError } from "../../errors.ts";
-import { openFileDisk } from "../../local/file-disk.ts";
-import { storedClusterId, storedFilesIn } from "../../local/stored-data.ts";
+import { openFileDisk } from "../../bed/local/file-disk.ts";
+import { storedClusterId, storedFilesIn } from "../../bed/local/stored-data.ts";
 import { vmName } from "../../record/by-vm.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
+import { HarnessError } from "../../support/errors.ts";
 
 interface Copy {
   readonly generation: number;

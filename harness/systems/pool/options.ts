@@ -8,13 +8,13 @@ import {
   PRIORITIES,
 } from "../../../node/core/pool/planner.ts";
 import { defaultPoolTimeout } from "../../../node/core/pool/timing.ts";
-import { HarnessError } from "../../errors.ts";
-import { wholeNumber } from "../../input/quantities.ts";
-import { type Members, membersOf, type Route, routesOf } from "../../local/address-plan.ts";
+import { type Members, membersOf, type Route, routesOf } from "../../bed/local/address-plan.ts";
 import { vmName } from "../../record/by-vm.ts";
 import type { ClusterSpec, SiteName } from "../../rig/rig.ts";
 import { assumedDistance } from "../../rig/sites.ts";
 import { vmNamesOf } from "../../rig/vms.ts";
+import { HarnessError } from "../../support/errors.ts";
+import { wholeNumber } from "../../support/input/quantities.ts";
 
 export const PAGES_PER_MIB = 16;
 const PAIR_ONLY = /^(lease|quorumSite|quorumRtt|hardware|policy|dr)$/;

@@ -4,7 +4,7 @@
  * them would not do, because that makes unreplicated commits visible.
  */
 import type { Pool } from "pg";
-import type { NodeClient } from "../../adapter/adapter.ts";
+import type { NodeClient } from "../adapter/adapter.ts";
 
 /** Half of `max_connections`. */
 const ABANDONED_MAX = 100;

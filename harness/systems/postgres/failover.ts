@@ -4,8 +4,8 @@
  * cannot commit without its standby, and an asynchronous one loses what it commits alone.
  */
 import type { Pool } from "pg";
-import type { AdapterCluster, AdapterNode } from "../../adapter/adapter.ts";
-import { within } from "../../process/deadline.ts";
+import { within } from "../../bed/process/deadline.ts";
+import type { AdapterCluster, AdapterNode } from "../adapter/adapter.ts";
 
 const QUERY_MAX_MS = 3_000;
 

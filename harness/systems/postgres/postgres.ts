@@ -4,8 +4,8 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Pool } from "pg";
-import type { Adapter, AdapterNode, NodeClient } from "../../adapter/adapter.ts";
-import { missingLibrary } from "../../adapter/programs.ts";
+import type { Adapter, AdapterNode, NodeClient } from "../adapter/adapter.ts";
+import { missingLibrary } from "../adapter/programs.ts";
 import { Backlog, NotSent } from "./backlog.ts";
 import { Failover } from "./failover.ts";
 

@@ -1,5 +1,5 @@
 import t from "tap";
-import { compareWithBaseline, type Rerun } from "../../../chaos/batch/baseline.ts";
+import { compareWithBaseline, type Rerun } from "../../../chaos/experiments/batch/baseline.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
 import { entry } from "./entries.ts";

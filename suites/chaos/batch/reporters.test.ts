@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import t from "tap";
-import { casesFromTap } from "../../../chaos/batch/tap-results.ts";
+import { casesFromTap } from "../../../chaos/experiments/batch/tap-results.ts";
 import { renderBatch, summarizeBatch } from "../../../reports/batch.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import { renderCsv } from "../../../reports/ci/csv.ts";

@@ -19,8 +19,8 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import t from "tap";
-import { progressTo } from "../../../chaos/cli/progress.ts";
-import { type Finding, judgeCores } from "../../../harness/doctor/diagnose.ts";
+import { progressTo } from "../../../chaos/cli/shared/progress.ts";
+import { type Finding, judgeCores } from "../../../chaos/cli/start/doctor/diagnose.ts";
 import { commandHere, inShell } from "./here.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");

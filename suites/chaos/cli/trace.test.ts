@@ -17,8 +17,11 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
-import { reportFailure } from "../../../chaos/cli/failure.ts";
-import { type TraceCommandOptions, traceCommand } from "../../../chaos/cli/trace-command.ts";
+import {
+  type TraceCommandOptions,
+  traceCommand,
+} from "../../../chaos/cli/inspect/trace-command.ts";
+import { reportFailure } from "../../../chaos/cli/shared/failure.ts";
 import { encodeEvent, encodeHistoryLine } from "../../../harness/record/json.ts";
 import { EVENTS, HISTORY, PLAN, VERDICT } from "../../reports/traced-record.ts";
 import { commandHere, type Ended } from "./here.ts";

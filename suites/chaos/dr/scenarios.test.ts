@@ -3,7 +3,7 @@ import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario, type Scenario } from "../../../chaos/plan/scenario.ts";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
-import { planSwarm, profileNamed } from "../../../chaos/swarm/draw-plan.ts";
+import { planSwarm, profileNamed } from "../../../chaos/random/draw-plan.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { verdictOf } from "../passes.ts";
 

@@ -3,11 +3,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
-import { Load } from "../../../chaos/limits/load.ts";
-import { measurePoint } from "../../../chaos/limits/point.ts";
-import { settingsOf } from "../../../chaos/limits/settings.ts";
-import { simulatedTestbed } from "../../../chaos/limits/testbed.ts";
-import { planOf } from "../../../chaos/suite/options.ts";
+import { Load } from "../../../chaos/experiments/limits/load.ts";
+import { measurePoint } from "../../../chaos/experiments/limits/point.ts";
+import { settingsOf } from "../../../chaos/experiments/limits/settings.ts";
+import { simulatedTestbed } from "../../../chaos/experiments/limits/testbed.ts";
+import { planOf } from "../../../chaos/run/suite/options.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
 import { commandHere, inShell } from "../cli/here.ts";
 

@@ -8,7 +8,7 @@ import { loadScenario, scenarioNames } from "../../../chaos/plan/catalogue.ts";
 import { parsePlan, planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../chaos/plan/scenario.ts";
 import { isFaultStep, type PlanStep } from "../../../chaos/plan/steps.ts";
-import { HarnessError } from "../../../harness/errors.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
 
 const GOOD = readFileSync("chaos/scenarios/level2/kill-active.yaml", "utf8");
 const KILL = loadScenario("level2/kill-active");

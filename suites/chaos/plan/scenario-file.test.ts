@@ -8,7 +8,7 @@ import { loadScenario, scenarioNames } from "../../../chaos/plan/catalogue.ts";
 import { scenarioJsonSchema } from "../../../chaos/plan/json-schema.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario, type Scenario } from "../../../chaos/plan/scenario.ts";
-import { type ClusterOptions, planOf } from "../../../chaos/suite/options.ts";
+import { type ClusterOptions, planOf } from "../../../chaos/run/suite/options.ts";
 import { commandHere } from "../cli/here.ts";
 
 const STEP = "{atMs: 100, fault: kill-host, on: active}";

@@ -1,7 +1,12 @@
 import fc from "fast-check";
 import t from "tap";
 import * as v from "valibot";
-import { jobSchema, rangesOf, resultsSchema, seedsIn } from "../../../chaos/queue/messages.ts";
+import {
+  jobSchema,
+  rangesOf,
+  resultsSchema,
+  seedsIn,
+} from "../../../chaos/experiments/queue/messages.ts";
 
 await t.test("ranges cover every seed once and end with a single seed", async (t) => {
   const covers = fc.property(fc.nat(1e9), fc.nat(3_000), (first, more) => {

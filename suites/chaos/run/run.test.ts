@@ -7,8 +7,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import { inject } from "../../../chaos/faults/registry.ts";
-import { evidenceOf } from "../../../chaos/judge/evidence.ts";
-import { judge, judgeUnfinished } from "../../../chaos/judge/judge.ts";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { parsePlan, planRun } from "../../../chaos/plan/plan.ts";
 import {
@@ -17,10 +15,12 @@ import {
   runScenario,
   type StartBed,
 } from "../../../chaos/run/run.ts";
-import { HandFaults } from "../../../chaos/timeline/by-hand.ts";
-import { HarnessError } from "../../../harness/errors.ts";
+import { HandFaults } from "../../../chaos/run/timeline/by-hand.ts";
+import { evidenceOf } from "../../../chaos/run/verdict/evidence.ts";
+import { judge, judgeUnfinished } from "../../../chaos/run/verdict/judge.ts";
 import { readDocument, readEvents, readHistory } from "../../../harness/record/reader.ts";
 import type { RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
 import type { Wrongs } from "../fake-parts.ts";
 import { createFakeRig, type FakeRig } from "../fake-rig.ts";
 

@@ -4,18 +4,22 @@
  */
 import fc from "fast-check";
 import t from "tap";
+import { isSameReason, reasonOf } from "../../../chaos/experiments/replay/reason.ts";
+import { ddmin } from "../../../chaos/experiments/shrink/ddmin.ts";
+import { planText, scenarioText } from "../../../chaos/experiments/shrink/scenario-text.ts";
+import {
+  type ShrinkState,
+  type Shrunk,
+  shrinkPlan,
+} from "../../../chaos/experiments/shrink/shrink-plan.ts";
+import { keepSteps } from "../../../chaos/experiments/shrink/simpler.ts";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { readDataFile } from "../../../chaos/plan/data-file.ts";
 import { completePlan, type Plan, parsePlan, planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../chaos/plan/scenario.ts";
 import { nameOfStep } from "../../../chaos/plan/steps.ts";
-import { isSameReason, reasonOf } from "../../../chaos/replay/reason.ts";
-import { ddmin } from "../../../chaos/shrink/ddmin.ts";
-import { planText, scenarioText } from "../../../chaos/shrink/scenario-text.ts";
-import { type ShrinkState, type Shrunk, shrinkPlan } from "../../../chaos/shrink/shrink-plan.ts";
-import { keepSteps } from "../../../chaos/shrink/simpler.ts";
-import { planSwarm } from "../../../chaos/swarm/draw-plan.ts";
-import { PROFILES } from "../../../chaos/swarm/profiles.ts";
+import { planSwarm } from "../../../chaos/random/draw-plan.ts";
+import { PROFILES } from "../../../chaos/random/profiles.ts";
 
 /** Drawn once and kept, with two quorum services, two sites and a long way between them. */
 const FORTY = parsePlan(readDataFile("suites/chaos/stored/forty-faults.json"), "forty-faults.json");

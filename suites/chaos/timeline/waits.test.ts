@@ -1,8 +1,8 @@
 /** Goal: a step that waits for what hosts say goes on when all that live say it. Method: a bed in memory whose hosts say what they are told to. */
 import { tmpdir } from "node:os";
 import t from "tap";
-import { planOf } from "../../../chaos/suite/options.ts";
-import { createCondition } from "../../../chaos/timeline/waits.ts";
+import { planOf } from "../../../chaos/run/suite/options.ts";
+import { createCondition } from "../../../chaos/run/timeline/waits.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
 import { createFakeRig } from "../fake-rig.ts";
 

@@ -1,13 +1,13 @@
 /** Several VMs on a simulated pair: isolation, commands, checks and input errors. */
 
 import t from "tap";
-import { evidenceOf } from "../../../chaos/judge/evidence.ts";
-import { judge } from "../../../chaos/judge/judge.ts";
-import { recheckRun } from "../../../chaos/judge/recheck.ts";
 import { vmFieldsOf } from "../../../chaos/live/vm-flags.ts";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
 import { bedStarter } from "../../../chaos/run/beds.ts";
 import { runScenario } from "../../../chaos/run/run.ts";
+import { evidenceOf } from "../../../chaos/run/verdict/evidence.ts";
+import { judge } from "../../../chaos/run/verdict/judge.ts";
+import { recheckRun } from "../../../chaos/run/verdict/recheck.ts";
 import { linesOfVm } from "../../../harness/record/by-vm.ts";
 import { readEvents, readHistory } from "../../../harness/record/reader.ts";
 import type { HistoryLine } from "../../../harness/record/types.ts";

@@ -4,6 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
+import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
+import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import {
   type ClusterFile,
   clusterFolder,
@@ -11,8 +13,6 @@ import {
   readClusters,
 } from "../../../harness/cluster/cluster-file.ts";
 import { askCluster } from "../../../harness/cluster/control-client.ts";
-import { listeningIn } from "../../../harness/local/leftovers.ts";
-import { findProxy } from "../../../harness/proxy/find-proxy.ts";
 import { eventually } from "../local/echo.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");

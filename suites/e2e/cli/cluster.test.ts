@@ -5,10 +5,10 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { drawAgain, renderCluster, statusLines } from "../../../chaos/cli/cluster-text.ts";
+import { drawAgain, renderCluster, statusLines } from "../../../chaos/cli/cluster/cluster-text.ts";
+import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
 import type { ClusterFile } from "../../../harness/cluster/cluster-file.ts";
 import { type ClusterStatus, SECRET_HEADER } from "../../../harness/cluster/control.ts";
-import { listeningIn } from "../../../harness/local/leftovers.ts";
 import { eventually, openClient } from "../local/echo.ts";
 import { BOTH_DUPLEX, FOLDER, isGone, isThere, json, start, until, up } from "./by-hand.ts";
 

@@ -16,7 +16,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import t from "tap";
-import { listeningIn } from "../../../harness/local/leftovers.ts";
+import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
 import { readDocument, readEvents } from "../../../harness/record/reader.ts";
 import { eventually } from "../local/echo.ts";
 

@@ -15,13 +15,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
-import { reportFailure } from "../../../chaos/cli/failure.ts";
-import { type ReplayCommandOptions, replayCommand } from "../../../chaos/cli/replay-command.ts";
-import { shrinkCommand } from "../../../chaos/cli/shrink-command.ts";
+import {
+  type ReplayCommandOptions,
+  replayCommand,
+} from "../../../chaos/cli/inspect/replay-command.ts";
+import { shrinkCommand } from "../../../chaos/cli/inspect/shrink-command.ts";
+import { reportFailure } from "../../../chaos/cli/shared/failure.ts";
 import { startCluster } from "../../../chaos/index.ts";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
-import { planSwarm } from "../../../chaos/swarm/draw-plan.ts";
+import { planSwarm } from "../../../chaos/random/draw-plan.ts";
 import { differenceOf } from "../../../harness/record/first-difference.ts";
 
 const ROOT = process.cwd();

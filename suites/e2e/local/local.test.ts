@@ -6,11 +6,11 @@
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { listeningIn } from "../../../harness/local/leftovers.ts";
-import { startLocal } from "../../../harness/local/start-local.ts";
-import { type Child, spawnChild } from "../../../harness/process/child.ts";
-import { readLines } from "../../../harness/process/lines.ts";
-import { findProxy } from "../../../harness/proxy/find-proxy.ts";
+import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
+import { startLocal } from "../../../harness/bed/local/start-local.ts";
+import { type Child, spawnChild } from "../../../harness/bed/process/child.ts";
+import { readLines } from "../../../harness/bed/process/lines.ts";
+import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import type { Rig, WorkloadSpec } from "../../../harness/rig/rig.ts";
 import { eventually } from "./echo.ts";
 import {

@@ -4,11 +4,11 @@
  * Method: one run with load at both sites, through the real proxy; history and events are judged by the checkers.
  */
 import t from "tap";
+import { startLocal } from "../../../harness/bed/local/start-local.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
-import { startLocal } from "../../../harness/local/start-local.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";

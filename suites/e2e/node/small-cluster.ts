@@ -5,7 +5,7 @@ import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import type { Test } from "tap";
 import { WebSocket } from "ws";
-import { builtFile } from "../../../harness/package-paths.ts";
+import { builtFile } from "../../../harness/support/package-paths.ts";
 import { encodeCommand } from "../../../harness/workload/resp.ts";
 import { timingFor } from "../../../node/core/timing.ts";
 import type {

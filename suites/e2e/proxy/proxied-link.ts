@@ -1,11 +1,14 @@
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { type ClusterNumber, reserveClusterNumber } from "../../../harness/local/cluster-number.ts";
-import { listeningIn } from "../../../harness/local/leftovers.ts";
-import { proxyNameOf } from "../../../harness/local/link-names.ts";
-import { findProxy, type ProxySource } from "../../../harness/proxy/find-proxy.ts";
-import type { ProxyLinks } from "../../../harness/proxy/proxy-links.ts";
-import { type SpawnedProxy, spawnProxy } from "../../../harness/proxy/proxy-server.ts";
+import {
+  type ClusterNumber,
+  reserveClusterNumber,
+} from "../../../harness/bed/local/cluster-number.ts";
+import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
+import { proxyNameOf } from "../../../harness/bed/local/link-names.ts";
+import { findProxy, type ProxySource } from "../../../harness/bed/proxy/find-proxy.ts";
+import type { ProxyLinks } from "../../../harness/bed/proxy/proxy-links.ts";
+import { type SpawnedProxy, spawnProxy } from "../../../harness/bed/proxy/proxy-server.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { type Client, type EchoServer, eventually, openClient, startEcho } from "../local/echo.ts";
 

@@ -5,12 +5,12 @@
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { type Proxy as ApiProxy, Toxiproxy } from "toxiproxy-node-client";
-import { reserveClusterNumber } from "../../../harness/local/cluster-number.ts";
-import { listeningIn } from "../../../harness/local/leftovers.ts";
-import { proxyPrefix } from "../../../harness/local/link-names.ts";
-import { findProxy, type ProxySource } from "../../../harness/proxy/find-proxy.ts";
-import { createProxyLinks } from "../../../harness/proxy/proxy-links.ts";
-import { spawnProxy } from "../../../harness/proxy/proxy-server.ts";
+import { reserveClusterNumber } from "../../../harness/bed/local/cluster-number.ts";
+import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
+import { proxyPrefix } from "../../../harness/bed/local/link-names.ts";
+import { findProxy, type ProxySource } from "../../../harness/bed/proxy/find-proxy.ts";
+import { createProxyLinks } from "../../../harness/bed/proxy/proxy-links.ts";
+import { spawnProxy } from "../../../harness/bed/proxy/proxy-server.ts";
 import { type Client, type EchoServer, eventually, openClient, startEcho } from "../local/echo.ts";
 
 // The first run ever builds the server.

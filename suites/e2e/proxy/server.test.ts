@@ -2,8 +2,8 @@
 import { chmodSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { findProxy } from "../../../harness/proxy/find-proxy.ts";
-import { createProxyLinks } from "../../../harness/proxy/proxy-links.ts";
+import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
+import { createProxyLinks } from "../../../harness/bed/proxy/proxy-links.ts";
 import { eventually } from "../local/echo.ts";
 import { echoes, REAL, setUp } from "./proxied-link.ts";
 

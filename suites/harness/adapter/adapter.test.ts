@@ -1,11 +1,11 @@
 import { setImmediate } from "node:timers/promises";
 import t from "tap";
-import type { AdapterNode, NodeClient } from "../../../harness/adapter/adapter.ts";
-import { membersOfAdapter } from "../../../harness/adapter/members.ts";
-import { Roles } from "../../../harness/adapter/roles.ts";
-import { Session } from "../../../harness/adapter/session.ts";
+import { findServers } from "../../../chaos/cli/start/doctor/servers.ts";
 import { checkProxied } from "../../../harness/check/proxied.ts";
-import { findServers } from "../../../harness/doctor/servers.ts";
+import type { AdapterNode, NodeClient } from "../../../harness/systems/adapter/adapter.ts";
+import { membersOfAdapter } from "../../../harness/systems/adapter/members.ts";
+import { Roles } from "../../../harness/systems/adapter/roles.ts";
+import { Session } from "../../../harness/systems/adapter/session.ts";
 import { redisSentinel } from "../../../harness/systems/redis-sentinel.ts";
 import type { Answer } from "../../../harness/workload/connection.ts";
 

@@ -1,6 +1,6 @@
 import t from "tap";
-import { RegisterLoad } from "../../../harness/adapter/workload.ts";
-import { pause } from "../../../harness/process/deadline.ts";
+import { pause } from "../../../harness/bed/process/deadline.ts";
+import { RegisterLoad } from "../../../harness/systems/adapter/workload.ts";
 import type { Answer } from "../../../harness/workload/connection.ts";
 
 /** Writes 101 keys, then returns how many are read with a 5 s deadline and 0.1 s a read. */

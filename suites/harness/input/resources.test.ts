@@ -1,5 +1,5 @@
 import t from "tap";
-import { cgroupLimits, defaultJobs } from "../../../harness/resources.ts";
+import { cgroupLimits, defaultJobs } from "../../../harness/support/resources.ts";
 
 await t.test("cgroup v2: a parent's limit applies", (t) => {
   const job = { "cpu.max": "max 100000\n", "memory.max": "536870912\n" };

@@ -3,9 +3,9 @@ import { closeSync, openSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import t from "tap";
-import { readDuration } from "../../../harness/input/duration.ts";
-import { escapeControls } from "../../../harness/input/escape.ts";
-import { MIB, readText, readTextSync } from "../../../harness/input/text-file.ts";
+import { readDuration } from "../../../harness/support/input/duration.ts";
+import { escapeControls } from "../../../harness/support/input/escape.ts";
+import { MIB, readText, readTextSync } from "../../../harness/support/input/text-file.ts";
 
 const LIMIT = { maxBytes: MIB };
 const TEXT = "title: Zürich 🌍\n";

@@ -1,5 +1,5 @@
 import t from "tap";
-import { boundEndpoints, planAddresses } from "../../../harness/local/address-plan.ts";
+import { boundEndpoints, planAddresses } from "../../../harness/bed/local/address-plan.ts";
 
 const MEMBERS = { hosts: ["a", "b"], services: ["q1"], switches: ["s1"], vms: ["vm1"] };
 

@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { pathToFileURL } from "node:url";
 import t from "tap";
-import { builtFile } from "../../../harness/package-paths.ts";
+import { builtFile } from "../../../harness/support/package-paths.ts";
 
 const SCRIPT = `
 import { createServer } from "node:net";
@@ -14,7 +14,7 @@ await new ProxyHttp("", 500)
   .catch(({ code }) => console.log(code));`;
 
 await t.test("a proxy that dies on connect is an error, not a silent exit", async (t) => {
-  const { href } = pathToFileURL(builtFile("harness/proxy/proxy-http.js"));
+  const { href } = pathToFileURL(builtFile("harness/bed/proxy/proxy-http.js"));
   const args = ["--input-type=module", "-e", SCRIPT, href];
   const { status, stdout } = spawnSync(process.execPath, args, { encoding: "utf8" });
   t.same({ status, stdout }, { status: 0, stdout: "PROXY_FAILED\n" });

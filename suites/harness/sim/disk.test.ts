@@ -3,9 +3,9 @@
  * durable image is compared over many seeds.
  */
 import t from "tap";
-import { createClock, type SimClock } from "../../../harness/sim/clock.ts";
-import { createDisk, type SimDisk } from "../../../harness/sim/disk.ts";
-import { forkDraws } from "../../../harness/sim/draws.ts";
+import { createClock, type SimClock } from "../../../harness/bed/sim/clock.ts";
+import { createDisk, type SimDisk } from "../../../harness/bed/sim/disk.ts";
+import { forkDraws } from "../../../harness/bed/sim/draws.ts";
 
 const SEEDS = Array.from({ length: 60 }, (_, index) => index + 1);
 const BLOCK = 4_096;

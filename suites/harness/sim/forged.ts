@@ -4,11 +4,11 @@ import {
   type BlockKey,
   type DiskImage,
   keyOf,
-} from "../../../harness/sim/invariants/disk-image.ts";
-import { createLedger, type Ledger } from "../../../harness/sim/invariants/ledger.ts";
-import type { HostLook, PairLook } from "../../../harness/sim/invariants/look.ts";
-import { createRuleWatch } from "../../../harness/sim/invariants/rule-watch.ts";
-import type { Watch } from "../../../harness/sim/invariants/watch.ts";
+} from "../../../harness/bed/sim/invariants/disk-image.ts";
+import { createLedger, type Ledger } from "../../../harness/bed/sim/invariants/ledger.ts";
+import type { HostLook, PairLook } from "../../../harness/bed/sim/invariants/look.ts";
+import { createRuleWatch } from "../../../harness/bed/sim/invariants/rule-watch.ts";
+import type { Watch } from "../../../harness/bed/sim/invariants/watch.ts";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
 import {
   type Arbiter,

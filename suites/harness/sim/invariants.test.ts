@@ -6,7 +6,7 @@ import t from "tap";
 import {
   bootHoldsAcknowledged,
   newestBootRuns,
-} from "../../../harness/sim/invariants/acknowledged.ts";
+} from "../../../harness/bed/sim/invariants/acknowledged.ts";
 import {
   dirtyBeforeAck,
   epochGiven,
@@ -15,12 +15,12 @@ import {
   learnTorn,
   noSilentDivergence,
   peerCurrent,
-} from "../../../harness/sim/invariants/copies.ts";
-import type { BlockKey } from "../../../harness/sim/invariants/disk-image.ts";
-import { intakeHasRight, promiseCoversLease } from "../../../harness/sim/invariants/intake.ts";
-import { oneGrant, oneRight, oneRunner } from "../../../harness/sim/invariants/rights.ts";
-import { RULES } from "../../../harness/sim/invariants/rules.ts";
-import { sessionTruth } from "../../../harness/sim/invariants/session-truth.ts";
+} from "../../../harness/bed/sim/invariants/copies.ts";
+import type { BlockKey } from "../../../harness/bed/sim/invariants/disk-image.ts";
+import { intakeHasRight, promiseCoversLease } from "../../../harness/bed/sim/invariants/intake.ts";
+import { oneGrant, oneRight, oneRunner } from "../../../harness/bed/sim/invariants/rights.ts";
+import { RULES } from "../../../harness/bed/sim/invariants/rules.ts";
+import { sessionTruth } from "../../../harness/bed/sim/invariants/session-truth.ts";
 import type { Right } from "../../../node/core/disk/page.ts";
 import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
 import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";

@@ -3,9 +3,9 @@
  * the test; every claim over many seeds.
  */
 import t from "tap";
-import { createClock, type SimClock } from "../../../harness/sim/clock.ts";
-import { forkDraws } from "../../../harness/sim/draws.ts";
-import { createLink, type LinkEnd, type SimLink } from "../../../harness/sim/link.ts";
+import { createClock, type SimClock } from "../../../harness/bed/sim/clock.ts";
+import { forkDraws } from "../../../harness/bed/sim/draws.ts";
+import { createLink, type LinkEnd, type SimLink } from "../../../harness/bed/sim/link.ts";
 
 const SEEDS = Array.from({ length: 40 }, (_, index) => index + 1);
 const REDIAL_US = 20_000;

@@ -4,8 +4,8 @@
  */
 
 import t from "tap";
-import { createSimConnection } from "../../../harness/sim/sim-connection.ts";
-import { type SimParts, startParts } from "../../../harness/sim/start-sim.ts";
+import { createSimConnection } from "../../../harness/bed/sim/sim-connection.ts";
+import { type SimParts, startParts } from "../../../harness/bed/sim/start-sim.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
 const MS = 1_000;

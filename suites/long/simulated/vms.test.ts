@@ -2,8 +2,8 @@
 import t from "tap";
 import { completePlan, type Plan } from "../../../chaos/plan/plan.ts";
 import { nameOfStep } from "../../../chaos/plan/steps.ts";
-import { costsCopy } from "../../../chaos/swarm/atlas.ts";
-import { planSwarm } from "../../../chaos/swarm/draw-plan.ts";
+import { costsCopy } from "../../../chaos/random/atlas.ts";
+import { planSwarm } from "../../../chaos/random/draw-plan.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { passes } from "../../chaos/passes.ts";
 

@@ -1,8 +1,8 @@
 /** The limit of sweeps whose right answer is known. */
 import fc from "fast-check";
 import t from "tap";
-import { overloadOf } from "../../../chaos/limits/overload.ts";
-import { objectivesOf } from "../../../chaos/limits/settings.ts";
+import { overloadOf } from "../../../chaos/experiments/limits/overload.ts";
+import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
 import { answerOf, warningsOf } from "../../../reports/limits/answer.ts";
 import { findingsOf } from "../../../reports/limits/curves.ts";
 import type { Measurement, Sweep } from "../../../reports/limits/sweep.ts";

@@ -1,6 +1,6 @@
 /**
  * The host core's events and effects. A driver starts the effects of a step in order and awaits
- * none; completions return as events. The drivers are node/io and harness/sim.
+ * none; completions return as events. The drivers are node/io and harness/bed/sim.
  */
 
 import type { Reservations } from "../../admission/reservations.ts";

@@ -10,7 +10,7 @@
  * - services that store each change before they answer, and can be cut off from both hosts; the second one is out of reach until a schedule mends it.
  *
  * It leaves out codecs, sectors and torn writes, clocks that differ, late ticks, redials (a way comes back when the schedule says so), switches
- * and clients beyond a byte now and then. harness/sim has those, with chance.
+ * and clients beyond a byte now and then. harness/bed/sim has those, with chance.
  */
 import type { RandomId } from "../../../../node/core/identity.ts";
 import {

@@ -1,0 +1,78 @@
+/** `status`, `console`, `logs`, `audit` and `down` on a live cluster. */
+import { resolve } from "node:path";
+import { pause } from "../../../harness/bed/process/deadline.ts";
+import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
+import { canonicalJson } from "../../../harness/record/json.ts";
+import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
+import { ClusterClient } from "../../live/client.ts";
+import { UsageError } from "../shared/failure.ts";
+import { type Shell, STATUS } from "../shared/shell.ts";
+import { statusLines, statusPrinter } from "./cluster-text.ts";
+
+export interface ClusterOptions {
+  /** Undefined: the only one that runs. */
+  readonly cluster?: string | undefined;
+  readonly out: string;
+  readonly json: boolean;
+}
+
+const WATCH_EVERY_MS = 500;
+
+export function connect({ cluster, out }: ClusterOptions, { cwd }: Shell): ClusterClient {
+  return new ClusterClient(resolve(cwd, out), cluster);
+}
+
+export async function downCommand(options: ClusterOptions, shell: Shell): Promise<number> {
+  const cluster = connect(options, shell);
+  await cluster.down();
+  if (!options.json) shell.out(`cluster ${cluster.file.name} has ended\n`);
+  return STATUS.done;
+}
+
+export async function statusCommand(
+  options: ClusterOptions & { readonly watch: boolean },
+  shell: Shell,
+): Promise<number> {
+  const cluster = connect(options, shell);
+  const { out, outScreen, signal } = shell;
+  const { watch, json } = options;
+  const print = statusPrinter(out, outScreen);
+  for (;;) {
+    const status = await cluster.ask("status", {});
+    if (json) out(`${canonicalJson({ ...status, schema: RECORD_SCHEMA }, watch ? 0 : 2)}\n`);
+    else if (watch) print(status);
+    else out(`${statusLines(status, outScreen).join("\n")}\n`);
+    if (!watch) return STATUS.done;
+    await pause(WATCH_EVERY_MS);
+    if (signal.aborted) return STATUS.interrupted;
+  }
+}
+
+export async function consoleCommand(options: ClusterOptions, shell: Shell): Promise<number> {
+  const cluster = connect(options, shell);
+  const url = await cluster.ask("console", {});
+  if (url === null) {
+    const hint = "Start it with faultline up --console.";
+    throw new UsageError(`cluster ${cluster.file.name} has no web console`, hint);
+  }
+  shell.out(`${options.json ? canonicalJson({ url }, 2) : url}\n`);
+  return STATUS.done;
+}
+
+export async function clusterAudit(options: ClusterOptions, shell: Shell): Promise<number> {
+  const check = await connect(options, shell).ask("audit", {});
+  if (options.json) shell.out(`${canonicalJson(check, 2)}\n`);
+  else shell.out(`${check.verdict.toUpperCase()}  ${check.why}\n`);
+  return EXIT_STATUS[check.verdict];
+}
+
+/** @throws UsageError for a process that the cluster does not have */
+export async function logsCommand(
+  name: string,
+  options: ClusterOptions & { readonly follow: boolean },
+  shell: Shell,
+): Promise<number> {
+  const followUntil = options.follow ? shell.signal : undefined;
+  for await (const text of connect(options, shell).log(name, followUntil)) shell.out(text);
+  return options.follow ? STATUS.interrupted : STATUS.done;
+}

@@ -1,0 +1,75 @@
+/** The commands for a live cluster. */
+import type { Command } from "@commander-js/extra-typings";
+import type { End } from "../shared/exit-status.ts";
+import type { Shell } from "../shared/shell.ts";
+import { CLUSTER, JSON_ONLY, OUT } from "./cluster-options.ts";
+import { addDr } from "./dr-program.ts";
+import { addFault, addHeal } from "./fault-program.ts";
+import { addOperatorCommands } from "./operator-program.ts";
+import { addUp } from "./up-program.ts";
+
+export function addClusterCommands(program: Command, shell: Shell, end: End): void {
+  addUp(program, shell, end);
+  addStatus(program, shell, end);
+  addConsole(program, shell, end);
+  addFault(program, shell, end);
+  addHeal(program, shell, end);
+  addLogs(program, shell, end);
+  addOperatorCommands(program, shell, end);
+  addDr(program, shell, end);
+  addDown(program, shell, end);
+}
+
+function addStatus(program: Command, shell: Shell, end: End): void {
+  program
+    .command("status")
+    .description("Show the cluster's state.")
+    .option("--watch", "refresh until Ctrl-C", false)
+    .option(...CLUSTER)
+    .option(...OUT)
+    .option(...JSON_ONLY)
+    .action(async (options) => {
+      const { statusCommand } = await import("./cluster-commands.ts");
+      end(await statusCommand(options, shell));
+    });
+}
+
+function addConsole(program: Command, shell: Shell, end: End): void {
+  program
+    .command("console")
+    .description("Print the link to the cluster's web console.")
+    .option(...CLUSTER)
+    .option(...OUT)
+    .option(...JSON_ONLY)
+    .action(async (options) => {
+      const { consoleCommand } = await import("./cluster-commands.ts");
+      end(await consoleCommand(options, shell));
+    });
+}
+
+function addLogs(program: Command, shell: Shell, end: End): void {
+  program
+    .command("logs")
+    .description("Print a process's log.")
+    .argument("<process>", "a, b, q1, s1, toxiproxy")
+    .option("-f, --follow", "follow the log until Ctrl-C", false)
+    .option(...CLUSTER)
+    .option(...OUT)
+    .action(async (name, options) => {
+      const { logsCommand } = await import("./cluster-commands.ts");
+      end(await logsCommand(name, { ...options, json: false }, shell));
+    });
+}
+
+function addDown(program: Command, shell: Shell, end: End): void {
+  program
+    .command("down")
+    .description("Stop the cluster.")
+    .option(...CLUSTER)
+    .option(...OUT)
+    .option(...JSON_ONLY)
+    .action(async (options) => {
+      const { downCommand } = await import("./cluster-commands.ts");
+      end(await downCommand(options, shell));
+    });
+}

@@ -1,0 +1,184 @@
+/** Renders a live cluster's status and usage hints. */
+
+import type { ClusterStatus, FaultView } from "../../../harness/cluster/control.ts";
+import { FAULTLINE, quoted } from "../../../harness/support/command-line.ts";
+import { painter, type Screen, wrap } from "../../../reports/screen.ts";
+import { OUT_FOLDER } from "../shared/values.ts";
+import { drLines } from "./dr-text.ts";
+import { healthLines } from "./health-text.ts";
+import { poolLines, poolSummary } from "./pool-text.ts";
+import { vmSummary, vmTable } from "./vm-text.ts";
+
+const LABEL_WIDTH = 12;
+
+/** A command line for the cluster that was started with this `--out`. */
+export function commandFor(words: string, out: string): string {
+  return `${FAULTLINE} ${words}${out === OUT_FOLDER ? "" : ` --out ${quoted(out)}`}`;
+}
+
+/** The banner that is printed when the cluster is up. */
+export function renderCluster(
+  status: ClusterStatus,
+  {
+    runDir,
+    out,
+    data,
+    consoleUrl = null,
+  }: {
+    readonly consoleUrl?: string | null;
+    readonly runDir: string;
+    readonly out: string;
+    readonly data?: string | undefined;
+  },
+  screen: Screen,
+): string {
+  const { name, clients, hosts, others, proxy, level } = status;
+  const members = [...hosts.map(({ host }) => host), ...others.map((other) => other.name)].join(
+    " ",
+  );
+  const [first] = clients;
+  const { vms = [status] } = status;
+  const addresses = vms.map(({ vm, clients: own }, index) => {
+    const sites = own.map(({ site, address, port }) => `${address}:${port} (site ${site})`);
+    const label = vms.length === 1 ? "the VM" : "the VMs";
+    return [index === 0 ? label : "", `${vm} at ${sites.join(", ")}`] as const;
+  });
+  const vmRows = [
+    ...addresses,
+    ["use it", `redis-cli -h ${first?.address ?? ""} -p ${first?.port ?? ""}`],
+    [
+      "data",
+      data === undefined ? "temporary; start with --data <dir> to keep it" : `kept in ${data}`,
+    ],
+  ] as const;
+  const command = (words: string): string => commandFor(words, out);
+  const rows: readonly (readonly [string, string])[] = [
+    ...(consoleUrl === null ? [] : [["console", consoleUrl] as const]),
+    ...(level === 0
+      ? clients.map((it) => [`node ${it.site}`, `${it.address}:${it.port}`] as const)
+      : vmRows),
+    ["break it", command("fault kill-host --on active")],
+    ["", command("fault list")],
+    ...(level < 2 ? [] : [["move it", command(`migrate ${status.vm}`)] as const]),
+    ["heal it", command("heal")],
+    ["watch", command("status --watch")],
+    ["stop", `Ctrl-C, or: ${command("down")}`],
+    ["files", runDir],
+  ];
+  const paint = painter(screen);
+  const head = `cluster ${name} is up: ${members}, ${level === 0 ? status.vm : `level ${level}`}, through ${proxy}`;
+  const lines = rows.map(([label, text]) => `  ${paint("dim", label.padEnd(LABEL_WIDTH))}${text}`);
+  return `${wrap(head, screen.width).join("\n")}\n\n${lines.join("\n")}\n\n`;
+}
+
+/** Redraws a table on a terminal. Elsewhere it prints one line for each change. */
+export function statusPrinter(
+  out: (text: string) => void,
+  screen: Screen,
+): (status: ClusterStatus) => void {
+  let shown = "";
+  let height = 0;
+  return (status) => {
+    if (screen.isTty) {
+      const lines = statusLines(status, screen);
+      out(drawAgain(lines, height));
+      height = lines.length;
+    } else if (renderHosts(status) !== shown) {
+      shown = renderHosts(status);
+      out(`${(status.now / 1_000_000).toFixed(1).padStart(7)} s  ${shown}\n`);
+    }
+  };
+}
+
+/** One line: `a duplex, right open; b duplex, right open, runs the VM`. */
+export function renderHosts(status: ClusterStatus): string {
+  const { hosts, others, faults, vms = [] } = status;
+  const dead = others.filter(({ alive }) => !alive).map(({ name }) => `${name} dead`);
+  const active = faults.filter(({ state }) => state === "active");
+  const broken = active.map(({ fault, target }) => `${fault} of ${target}`);
+  const states =
+    vms.length > 1
+      ? [...vmSummary(vms), ...hosts.filter(({ alive }) => !alive).map(hostText)]
+      : hosts.map(hostText);
+  return [
+    ...(status.pool === undefined ? states : poolSummary(status, status.pool)),
+    ...dead,
+    ...broken,
+  ].join("; ");
+}
+
+/**
+ * Overwrites the previous `height` lines. The terminal clips long lines, because wrapping would
+ * break the next redraw.
+ */
+export function drawAgain(lines: readonly string[], height: number): string {
+  const back = height > 0 ? `\u001b[${height}A\u001b[J` : "";
+  return `${back}\u001b[?7l${lines.join("\n")}\u001b[?7h\n`;
+}
+
+/** The status table for a terminal. */
+export function statusLines(status: ClusterStatus, screen: Screen): readonly string[] {
+  const paint = painter(screen);
+  const clip = (text: string): string =>
+    text.length > screen.width ? `${text.slice(0, screen.width - 1)}…` : text;
+  const { vms = [] } = status;
+  const hosts = status.hosts.map(({ host, alive, derived, right, runs }) => {
+    if (status.paused?.includes(host) === true)
+      return `  host ${host}      ${paint("red", "paused")}`;
+    if (alive && vms.length > 1 && status.pool === undefined)
+      return `  host ${host}      ${paint("green", "alive")}`;
+    const state = alive ? (derived ?? "starting") : "dead";
+    const style = ["duplex", "member", "primary", "standby"].includes(state)
+      ? "green"
+      : alive
+        ? "yellow"
+        : "red";
+    if (status.pool !== undefined || status.level === 0)
+      return `  host ${host}      ${paint(style, state)}`;
+    const text = `${paint(style, state.padEnd(15))}${(right ?? "").padEnd(9)}${runs ? "runs the VM" : ""}`;
+    return `  host ${host}      ${text}`.trimEnd();
+  });
+  const others = status.others.map(({ name, alive }) => {
+    if (status.paused?.includes(name) === true)
+      return `  ${name.padEnd(12)}${paint("red", "paused")}`;
+    const state = alive ? paint("green", "alive") : paint("red", "dead");
+    return `  ${name.padEnd(12)}${state}`;
+  });
+  const time = `${(status.now / 1_000_000).toFixed(0)} s`;
+  const head = clip(
+    `cluster ${status.name}, ${status.level === 0 ? status.vm : whatRuns(status)}, up for ${time}, ${status.proxy}`,
+  );
+  const hasTable = vms.length > 1 || vms.some(({ resyncPercent }) => resyncPercent !== null);
+  const table = hasTable ? vmTable(vms, paint) : [];
+  return [
+    head,
+    ...hosts,
+    ...others,
+    ...drLines(status.dr),
+    ...(status.pool === undefined ? table : poolLines(status, status.pool, paint)),
+    ...healthLines(status.vms ?? [], screen),
+    ...status.faults.slice(-8).map((it) => clip(faultLine(it))),
+  ];
+}
+
+/** `  #2  jam-link of b: active, heals after 3000 ms; 5 links cut, each stopped something`. */
+export function faultLine({ id, fault, target, state, forMs, proof }: FaultView): string {
+  const until = state === "active" && forMs !== null && forMs > 0 ? `, for ${forMs} ms` : "";
+  const bitten = proof === null ? "" : `; ${proof.why}`;
+  return `  #${id}  ${fault} of ${target}: ${state}${until}${bitten}`;
+}
+
+function whatRuns({ vm, level, vms = [] }: ClusterStatus): string {
+  if (vms.length > 1) return `${vms.length} VMs`;
+  return vms[0]?.level === null ? `${vm} unprotected` : `${vm} at level ${level}`;
+}
+
+function hostText({ host, alive, derived, right, runs }: ClusterStatus["hosts"][number]): string {
+  if (!alive) return `${host} dead`;
+  const of = [
+    derived ?? "starting",
+    ...(right === null ? [] : [`right ${right}`]),
+    ...(runs && derived !== "primary" ? ["runs the VM"] : []),
+  ];
+  return `${host} ${of.join(", ")}`;
+}

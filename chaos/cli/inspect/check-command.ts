@@ -1,0 +1,117 @@
+/** `faultline check`: prints the verdict of each history or stored run. */
+
+import type { HistoryResult } from "../../../harness/check/history/check-history.ts";
+import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
+import { counted, grouped } from "../../../harness/check/wording.ts";
+import { canonicalJson } from "../../../harness/record/json.ts";
+import { RECORD_SCHEMA, type Verdict } from "../../../harness/record/types.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import type { Screen } from "../../../reports/screen.ts";
+import { renderVerdict } from "../../../reports/text/line.ts";
+import { checkPath, nameOf } from "../../experiments/replay/check-path.ts";
+import type { Recheck } from "../../run/verdict/recheck.ts";
+import { headline, type Row, renderRows } from "../shared/findings.ts";
+import type { Shell } from "../shared/shell.ts";
+
+export interface CheckCommandOptions {
+  /** Search time for each history. */
+  readonly budgetMs: number;
+  readonly json: boolean;
+}
+
+type Summary = Pick<Recheck, "verdict" | "checks"> & Partial<Pick<Recheck, "broken">>;
+
+const WORST_FIRST: readonly Verdict[] = ["fail", "broken", "unknown", "pass"];
+
+/**
+ * @returns the exit status of the worst verdict
+ * @throws UsageError or HarnessError BAD_RECORD if the only path cannot be checked
+ */
+export async function checkCommand(
+  paths: readonly string[],
+  options: CheckCommandOptions,
+  shell: Shell,
+): Promise<number> {
+  const [only] = paths;
+  if (only === undefined || paths.length > 1) return checkSeveral(paths, options, shell);
+  const result = await checkPath(only, options.budgetMs, shell);
+  if (options.json) shell.out(`${canonicalJson({ schema: RECORD_SCHEMA, ...result }, 2)}\n`);
+  else if ("format" in result) shell.out(renderHistory(only, result, shell.outScreen));
+  else shell.out(renderRun(result, shell.outScreen));
+  return EXIT_STATUS[result.verdict];
+}
+
+async function checkSeveral(
+  paths: readonly string[],
+  options: CheckCommandOptions,
+  shell: Shell,
+): Promise<number> {
+  if (paths.indexOf("-") !== paths.lastIndexOf("-")) {
+    throw new UsageError("standard input can be read only once", "Name - once.");
+  }
+  const counts = { pass: 0, fail: 0, unknown: 0, broken: 0 };
+  for (const path of paths) {
+    const result = await checkPath(path, options.budgetMs, shell).catch(asBroken);
+    counts[result.verdict] += 1;
+    if (options.json) shell.out(`${canonicalJson({ schema: RECORD_SCHEMA, path, ...result })}\n`);
+    else shell.out(renderSummary(path, result, shell.outScreen));
+  }
+  const { pass, fail, unknown, broken } = counts;
+  const totals = `${pass} passed, ${fail} failed, ${unknown} unknown, ${broken} broken`;
+  if (!options.json) shell.out(`\n${paths.length} checked: ${totals}\n`);
+  return EXIT_STATUS[WORST_FIRST.find((verdict) => counts[verdict] > 0) ?? "unknown"];
+}
+
+function asBroken(error: unknown): Summary {
+  if (!(error instanceof HarnessError || error instanceof UsageError)) throw error;
+  const code = error instanceof HarnessError ? error.code : "USAGE";
+  return {
+    verdict: "broken",
+    checks: [],
+    broken: { code, message: error.message, hint: error.hint },
+  };
+}
+
+function checkRows(checks: Summary["checks"]): Row[] {
+  return checks.map(({ verdict, name, why }) => [verdict, `${name}: ${why}`]);
+}
+
+function renderSummary(
+  path: string,
+  { verdict, checks, broken = null }: Summary,
+  screen: Screen,
+): string {
+  const rows = checkRows(checks.filter((check) => check.verdict !== "pass"));
+  if (broken !== null) rows.push([broken.code, broken.message], ["hint", broken.hint]);
+  return (
+    headline(verdict, nameOf(path), screen) + (rows.length > 0 ? renderRows(rows, screen) : "")
+  );
+}
+
+function renderHistory(path: string, result: HistoryResult, screen: Screen): string {
+  const { ok, fail, info } = result.operations;
+  const rows: readonly Row[] = [
+    ...checkRows(result.checks),
+    ...result.notJudged.map(
+      (name): Row => ["not checked", `${name}: no read has the role "readback"`],
+    ),
+    ["operations", `${grouped(ok)} ok, ${grouped(fail)} failed, ${grouped(info)} indeterminate`],
+  ];
+  return `${headline(result.verdict, nameOf(path), screen)}\n${renderRows(rows, screen)}`;
+}
+
+function renderRun(run: Recheck, screen: Screen): string {
+  const rows: readonly Row[] = [
+    ["rechecked", describeComparison(run.stored)],
+    ...(run.stored?.differences ?? []).map((difference): Row => ["differs", difference]),
+  ];
+  return `${renderVerdict(run, screen)}\n${renderRows(rows, screen)}`;
+}
+
+function describeComparison(stored: Recheck["stored"]): string {
+  if (stored === null) return "the run left no verdict to compare with";
+  return stored.isSame
+    ? "the same verdict and figures as stored"
+    : `${counted(stored.differences.length, "difference")} from the stored verdict`;
+}

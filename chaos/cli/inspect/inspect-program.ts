@@ -1,0 +1,109 @@
+/** Options and help of the commands that read stored files: `check`, `audit` and `trace`. */
+import type { Command } from "@commander-js/extra-typings";
+import { TRACE_LEGEND } from "../../../reports/trace/legend.ts";
+import type { End } from "../shared/exit-status.ts";
+import { UsageError } from "../shared/failure.ts";
+import type { Shell } from "../shared/shell.ts";
+import { OUT_FOLDER, parseLines, parseSpan } from "../shared/values.ts";
+
+const CHECK_HELP = `
+Reads NDJSON, JSON arrays, Jepsen EDN and Jepsen logs of up to 256 MiB, plain or
+gzipped (docs/reference/check.md). A truncated history never passes. A run
+folder is checked again and compared with its stored verdict.
+
+Examples:
+  faultline check history.ndjson
+  faultline check store/*/latest/history.edn --json
+  faultline check .faultline/runs/latest
+
+Exit status (for several paths, that of the worst result):
+  0 pass   1 fail   2 unknown   3 invalid file or broken run   4 wrong usage`;
+
+const AUDIT_HELP = `
+Finds corrupt blocks, split brain, and blocks that differ although neither host
+has marked them for resync. Never writes to a disk (docs/reference/audit.md).
+
+Example:
+  faultline audit .faultline/runs/latest/disks/{a,b}.disk
+
+Exit status:
+  0 pass   1 fail   2 unknown (a disk is missing, blank or damaged)
+  3 the disks do not belong together   4 wrong usage`;
+
+const TRACE_HELP = `
+${TRACE_LEGEND}
+
+Filters combine. --around takes a line number, a time such as 1500ms, or a word
+such as fault, heal, violation or alert. The exit status does not depend on the
+run's verdict. See docs/reference/trace.md.
+
+Examples:
+  faultline trace .faultline/runs/latest
+  faultline trace .faultline/runs/latest --around violation --lines 20
+  faultline trace .faultline/runs/latest --host b --history | less -S
+  faultline trace .faultline/runs/latest --link 'a>b/alink0' --json
+
+Exit status:
+  0 done   3 the record is damaged   4 wrong usage`;
+
+export function addCheck(program: Command, shell: Shell, end: End): void {
+  program
+    .command("check")
+    .description("Check recorded histories or stored runs.")
+    .argument("<paths...>", "history files, run folders, or - for standard input")
+    .option("--budget-ms <ms>", "search time for each history file", parseSpan, 30_000)
+    .option("--json", "print JSON; for several paths, one line each", false)
+    .addHelpText("after", CHECK_HELP)
+    .action(async (paths, options) => {
+      shell.exitOnSignal?.();
+      const { checkCommand } = await import("./check-command.ts");
+      end(await checkCommand(paths, options, shell));
+    });
+}
+
+export function addAudit(program: Command, shell: Shell, end: End): void {
+  program
+    .command("audit")
+    .description("Compare the disks of two hosts block by block.")
+    .argument("[disk]", "disk file of one host (default: those of the running cluster)")
+    .argument("[disk]", "disk file of the other host")
+    .option("--cluster <name>", "cluster to audit (default: the only running one)")
+    .option("--out <dir>", "folder of clusters and run folders", OUT_FOLDER)
+    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .addHelpText("after", AUDIT_HELP)
+    .action(async (left, right, options) => {
+      if (left === undefined) {
+        const { clusterAudit } = await import("../cluster/cluster-commands.ts");
+        end(await clusterAudit(options, shell));
+        return;
+      }
+      if (right === undefined) {
+        throw new UsageError("audit needs two disks", "Name the disk of the other host too.");
+      }
+      shell.exitOnSignal?.();
+      const { auditCommand } = await import("./audit-command.ts");
+      end(auditCommand([left, right], options, shell));
+    });
+}
+
+export function addTrace(program: Command, shell: Shell, end: End): void {
+  program
+    .command("trace")
+    .description("Show a run's events in time order.")
+    .argument("<run>", "run folder; the run may be incomplete")
+    .option("--host <name>", "filter by host, quorum service or switch")
+    .option("--link <id>", "filter by link, such as a>b/alink0")
+    .option("--vm <name>", "filter by VM and show its states")
+    .option("--block <volume/lba>", "filter by block, such as 0/70")
+    .option("--around <event>", "show rows around a line number, time or word")
+    .option("--lines <n>", "rows before and after --around", parseLines, 10)
+    .option("--history", "include failed client operations and downtime", false)
+    .option("--all", "include high-volume events", false)
+    .option("--wide", "do not truncate lines", false)
+    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .addHelpText("after", TRACE_HELP)
+    .action(async (run, options) => {
+      const { traceCommand } = await import("./trace-command.ts");
+      end(traceCommand(run, options, shell));
+    });
+}

@@ -1,0 +1,76 @@
+/** The commands that take the plan of a recorded run, and their options. */
+import type { Command } from "@commander-js/extra-typings";
+import type { Shell } from "../shared/shell.ts";
+import { OUT_FOLDER, parseLines, parseSeconds, parseTimes } from "../shared/values.ts";
+
+type End = (status: number) => void;
+
+const REPLAY_HELP = `
+A simulated run is repeated and compared with its record, byte for byte. With
+--until it stops early and prints the hosts' state instead of writing a record.
+A real run is repeated --times times, comparing verdicts and failing checks.
+
+Examples:
+  faultline replay .faultline/runs/latest
+  faultline replay .faultline/runs/latest --until 120 --lines 30
+  faultline replay .faultline/runs/latest --until 1500ms
+  faultline replay ./runs/20261125T080301_743Z-level2-kill-active-7 --times 20
+
+Exit status:
+  0 same result   1 different   2 different, but recorded by another commit
+  3 broken   4 wrong usage   130 interrupted
+  For a plan without a record, the status is that of faultline run.`;
+
+const SHRINK_HELP = `
+Removes and simplifies steps, topology and load while the same checks still
+fail. Needs a failed simulated run and the build that produced it. Writes
+plan.json, plan.yaml and scenario.yaml to <run>/shrunk/.
+
+Examples:
+  faultline shrink .faultline/runs/latest
+  faultline shrink .faultline/runs/latest --seconds 300 --json
+
+Exit status:
+  0 done   3 the record is damaged   4 wrong usage, or the run no longer fails
+  130 interrupted: the smallest plan so far is saved`;
+
+const OUT = ["--out <dir>", "folder for run folders, which go to <dir>/runs/", OUT_FOLDER] as const;
+const JSON_ONLY = ["--json", "print one JSON document on stdout and nothing else", false] as const;
+
+export function addPlanCommands(program: Command, shell: Shell, end: End): void {
+  addReplay(program, shell, end);
+  addShrink(program, shell, end);
+}
+
+function addReplay(program: Command, shell: Shell, end: End): void {
+  program
+    .command("replay")
+    .description("Repeat a recorded run and compare the results.")
+    .argument("<run>", "run folder or plan file")
+    .option("--until <event>", "stop at this event number or time (sim)")
+    .option("--lines <n>", "trace rows to show before --until", parseLines, 20)
+    .option("--times <n>", "number of runs (local; default: 5)", parseTimes)
+    .option("--system <file>", "the adapter file of the run, if it had one")
+    .option("--host-command <command>", "run this instead of the built-in host (local)")
+    .option(...OUT)
+    .option(...JSON_ONLY)
+    .addHelpText("after", REPLAY_HELP)
+    .action(async (run, options) => {
+      const { replayCommand } = await import("./replay-command.ts");
+      end(await replayCommand(run, options, shell));
+    });
+}
+
+function addShrink(program: Command, shell: Shell, end: End): void {
+  program
+    .command("shrink")
+    .description("Reduce a failed run to the steps that cause the failure.")
+    .argument("<run>", "folder of a simulated run that failed")
+    .option("--seconds <n>", "time limit", parseSeconds, 60)
+    .option(...JSON_ONLY)
+    .addHelpText("after", SHRINK_HELP)
+    .action(async (run, options) => {
+      const { shrinkCommand } = await import("./shrink-command.ts");
+      end(await shrinkCommand(run, options, shell));
+    });
+}

@@ -1,0 +1,221 @@
+/** `faultline replay`: prints how a repeated run compares with its record. */
+
+import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
+import { isSimulated } from "../../../harness/record/beds.ts";
+import type { Difference } from "../../../harness/record/first-difference.ts";
+import { canonicalJson } from "../../../harness/record/json.ts";
+import { commitOf } from "../../../harness/record/origin.ts";
+import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
+import { shortPath } from "../../../harness/support/command-line.ts";
+import { loadSystem, requireLoaded } from "../../../harness/systems/registry.ts";
+import { painter } from "../../../reports/screen.ts";
+import { renderVerdict } from "../../../reports/text/line.ts";
+import { planRunner } from "../../experiments/batch/plan-runs.ts";
+import {
+  type ExactReplay,
+  type FileDifference,
+  type Replayer,
+  repeatRun,
+  replayExactly,
+} from "../../experiments/replay/replay.ts";
+import { openStoredRun, type StoredRun } from "../../experiments/replay/stored-run.ts";
+import type { Plan } from "../../plan/plan.ts";
+import { SUITE_REPLAY } from "../../run/suite/options.ts";
+import { UsageError } from "../shared/failure.ts";
+import { progressTo } from "../shared/progress.ts";
+import { row } from "../shared/rows.ts";
+import { type Shell, STATUS } from "../shared/shell.ts";
+import { stopAt } from "./replay-until.ts";
+
+export interface ReplayCommandOptions {
+  /** Number of an event, or an instant: the run stops there. Bed `sim`. */
+  readonly until?: string | undefined;
+  /** Rows of the trace before it. */
+  readonly lines: number;
+  /** Bed `local`: repetitions. */
+  readonly times?: number | undefined;
+  readonly system?: string | undefined;
+  readonly hostCommand?: string | undefined;
+  readonly out: string;
+  readonly json: boolean;
+}
+
+/** Default repetitions in real time, where one run proves little. */
+const TIMES = 5;
+/** Characters shown before the first one that differs. */
+const SHOWN_BEFORE = 16;
+
+/**
+ * @returns the exit status
+ * @throws UsageError if the run does not exist or an option does not fit its bed
+ */
+export async function replayCommand(
+  given: string,
+  options: ReplayCommandOptions,
+  shell: Shell,
+): Promise<number> {
+  const stored = openStoredRun(given, shell.cwd);
+  const { plan } = stored;
+  refuseOtherBed(plan, options);
+  if (options.system !== undefined) await loadSystem(options.system, shell.cwd);
+  requireLoaded(plan.topology);
+  if (stored.verdict?.document["replay"] === SUITE_REPLAY) {
+    throw new UsageError(
+      "a suite's record cannot be replayed from its plan",
+      "Run the suite again.",
+    );
+  }
+  const commit = commitOf(shell.packageRoot);
+  if (options.until !== undefined) {
+    const { until, lines, json } = options;
+    return stopAt(until, { stored, given, lines, json, commit, shell });
+  }
+  const hostCommand = options.hostCommand?.split(" ").filter((word) => word !== "");
+  const runPlan = planRunner({ out: options.out, commit, hostCommand }, shell);
+  const progress = progressTo(shell, { isQuiet: options.json });
+  const by = { runPlan, commit, progress, cwd: shell.cwd, options, shell };
+  return isSimulated(plan.bed) ? replaySim(stored, by) : replayLocal(stored, by);
+}
+
+function refuseOtherBed({ bed }: Plan, { until, times, hostCommand }: ReplayCommandOptions): void {
+  if (isSimulated(bed) && (times !== undefined || hostCommand !== undefined)) {
+    throw new UsageError(
+      "--times and --host-command need real processes, but this run was simulated",
+      "Omit them: a simulated run repeats exactly.",
+    );
+  }
+  if (!isSimulated(bed) && until !== undefined) {
+    throw new UsageError(
+      `--until needs a simulated run, but this one used bed ${bed}`,
+      "Use faultline trace --around to see the recorded events.",
+    );
+  }
+}
+
+interface By extends Replayer {
+  readonly options: ReplayCommandOptions;
+  readonly shell: Shell;
+}
+
+async function replaySim(stored: StoredRun, by: By): Promise<number> {
+  const { options, shell, commit } = by;
+  const replay = await replayExactly(stored, by);
+  if (replay === null) return STATUS.interrupted;
+  const { outcome, difference, compared } = replay;
+  const { verdict } = outcome;
+  const folder = shortPath(outcome.folder, shell.cwd);
+  const status = EXIT_STATUS[replay.result];
+  if (options.json) {
+    const commits = { stored: stored.verdict?.commit ?? null, now: commit };
+    const found = difference === null ? null : inJson(difference);
+    const result = {
+      isIdentical: compared.length > 0 && found === null,
+      compared,
+      difference: found,
+    };
+    const document = { schema: RECORD_SCHEMA, bed: "sim", ...result, commits, folder, verdict };
+    shell.out(`${canonicalJson(document, 2)}\n`);
+    return status;
+  }
+  const text = renderSim(replay, stored, by);
+  shell.out(`${text}\n\n${folder}\n`);
+  return status;
+}
+
+function renderSim(
+  { outcome: { verdict }, difference, compared }: ExactReplay,
+  stored: StoredRun,
+  { commit, shell }: By,
+): string {
+  const { outScreen } = shell;
+  const paint = painter(outScreen);
+  const head = (word: string, colour: "green" | "red" | "yellow", text: string): string =>
+    `${paint(colour, paint("bold", word))}  ${text}`;
+  if (compared.length === 0) {
+    const why = head("NOT COMPARED", "yellow", "the plan has no record to compare with");
+    return `${renderVerdict(verdict, outScreen)}\n${why}`;
+  }
+  if (difference === null) {
+    return [
+      head("identical", "green", `${compared.join(" and ")}, byte for byte`),
+      ...row("verdict", verdict.verdict, outScreen),
+      ...row("commit", commit, outScreen),
+    ].join("\n");
+  }
+  const storedCommit = stored.verdict?.commit ?? "unknown";
+  const { file, line } = difference;
+  const colour = storedCommit === commit ? "red" : "yellow";
+  const verdicts = `${stored.verdict?.word ?? "none"} stored, ${verdict.verdict} now`;
+  return [
+    head("DIFFERENT", colour, `first at ${file}, line ${line}`),
+    ...differenceRows(difference, outScreen.width),
+    ...row("verdict", verdicts, outScreen),
+    ...commitRows(storedCommit, commit, shell),
+  ].join("\n");
+}
+
+function inJson({ file, line, left, right }: FileDifference): object {
+  return { file, line, stored: left, again: right };
+}
+
+/** Both lines, starting just before the difference and cut to the screen width. */
+function differenceRows({ column, left, right }: Difference, width: number): string[] {
+  const begin = Math.max(0, column - SHOWN_BEFORE);
+  const room = width - 16;
+  const shown = (text: string | null): string => {
+    if (text === null) return "(end of file)";
+    const rest = `${begin > 0 ? "…" : ""}${text.slice(begin)}`;
+    return rest.length <= room ? rest : `${rest.slice(0, room - 1)}…`;
+  };
+  return [`  ${"stored".padEnd(14)}${shown(left)}`, `  ${"again".padEnd(14)}${shown(right)}`];
+}
+
+function commitRows(stored: string, now: string, { outScreen }: Shell): readonly string[] {
+  if (stored !== now) {
+    return [
+      ...row("stored commit", stored, outScreen),
+      ...row("this commit", now, outScreen),
+      ...row("", "The commits differ, so the records may differ too.", outScreen),
+    ];
+  }
+  const isLoose = now === "unknown" || now.endsWith("-dirty");
+  const why = "The source has uncommitted changes and may differ from the recorded run.";
+  return [...row("commit", now, outScreen), ...(isLoose ? row("", why, outScreen) : [])];
+}
+
+async function replayLocal(stored: StoredRun, by: By): Promise<number> {
+  const { options, shell } = by;
+  const { plan } = stored;
+  const times = options.times ?? TIMES;
+  const wanted = stored.verdict;
+  if (wanted === null) {
+    throw new UsageError(
+      "the plan has no stored verdict to compare with",
+      `Run it with: faultline run ${plan.scenario} --plan <file>`,
+    );
+  }
+  const runs = await repeatRun(plan, wanted, times, by);
+  const same = runs.filter(({ isSame }) => isSame).length;
+  if (options.json) {
+    const aim = { verdict: wanted.word, reason: wanted.reason };
+    const document = { schema: RECORD_SCHEMA, bed: plan.bed, stored: aim, same, of: runs.length };
+    shell.out(`${canonicalJson({ ...document, runs }, 2)}\n`);
+  } else {
+    const aim = describe(wanted.word, wanted.reason);
+    const lines = [
+      ...runs.flatMap(({ verdict, reason, isSame, folder }) => [
+        `  ${(isSame ? "the same" : "otherwise").padEnd(14)}${describe(verdict, reason)}`,
+        `  ${" ".repeat(14)}${folder}`,
+      ]),
+      "",
+      `${same} of ${runs.length} runs matched the stored verdict (${aim})`,
+    ];
+    shell.out(`${lines.join("\n")}\n`);
+  }
+  if (runs.length < times) return STATUS.interrupted;
+  return same === runs.length ? STATUS.done : EXIT_STATUS.fail;
+}
+
+function describe(verdict: string, reason: readonly string[]): string {
+  return reason.length === 0 ? verdict : `${verdict}: ${reason.join(", ")}`;
+}

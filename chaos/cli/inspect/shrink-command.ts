@@ -1,0 +1,74 @@
+/** `faultline shrink`: prints the smaller plan and how to run it. */
+
+import { counted } from "../../../harness/check/wording.ts";
+import { canonicalJson } from "../../../harness/record/json.ts";
+import { commitOf } from "../../../harness/record/origin.ts";
+import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
+import { painter } from "../../../reports/screen.ts";
+import { type ShrunkRun, shrinkRun } from "../../experiments/shrink/shrink-run.ts";
+import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
+import { progressTo } from "../shared/progress.ts";
+import { row } from "../shared/rows.ts";
+import { type Shell, STATUS } from "../shared/shell.ts";
+
+export interface ShrinkCommandOptions {
+  /** No run starts after this time. */
+  readonly seconds: number;
+  readonly json: boolean;
+}
+
+/** @returns the exit status */
+export async function shrinkCommand(
+  given: string,
+  { seconds, json }: ShrinkCommandOptions,
+  shell: Shell,
+): Promise<number> {
+  const commit = commitOf(shell.packageRoot);
+  const progress = progressTo(shell, { isQuiet: json });
+  const shrunk = await shrinkRun(given, { commit, seconds, progress }, shell);
+  if (shrunk === null) return STATUS.interrupted;
+  shell.out(json ? renderJson(shrunk) : render(shrunk, shell));
+  return shell.signal.aborted ? STATUS.interrupted : STATUS.done;
+}
+
+function renderJson({ steps, tries, seconds, reason, isDone, written }: ShrunkRun): string {
+  const { unsaid: _unsaid, ...files } = written;
+  const document = { schema: RECORD_SCHEMA, steps, tries, seconds, reason, isDone, ...files };
+  return `${canonicalJson(document, 2)}\n`;
+}
+
+function render(shrunk: ShrunkRun, { outScreen }: Shell): string {
+  const { plan, isDone, steps, tries, seconds, reason, written } = shrunk;
+  const paint = painter(outScreen);
+  const head = `${plan.scenario}, seed ${plan.seed}: ${counted(steps.before, "step")} to ${steps.after} in ${counted(tries, "try", "tries")}, ${seconds} s`;
+  const { scenario, unsaid } = written;
+  const lines = [
+    `${paint("bold", "SHRUNK")}  ${head}`,
+    "",
+    ...row("fails", reason.join(", "), outScreen),
+    ...plan.steps.flatMap((step, index) => row(`step ${index + 1}`, describeStep(step), outScreen)),
+    ...(isDone
+      ? []
+      : row("incomplete", "time limit reached; raise --seconds to shrink further", outScreen)),
+    ...unsaid.flatMap((field) => row("omitted", `from the scenario: ${field}`, outScreen)),
+    ...(scenario === null
+      ? row("scenario", "does not reproduce the failure; replay the plan instead", outScreen)
+      : row("scenario", scenario, outScreen)),
+    ...row("plan", written.plan, outScreen),
+    // On one line, so that it can be copied.
+    `  ${"replay".padEnd(14)}${written.replay}`,
+  ];
+  return `${lines.join("\n")}\n`;
+}
+
+function describeStep(step: PlanStep): string {
+  const { atMs, when, ...rest } = step;
+  const name = nameOfStep(step);
+  const instant = when === null ? `at ${atMs ?? 0} ms` : `after ${when.after} + ${when.plusMs} ms`;
+  const isSet = ([field, value]: readonly [string, unknown]): boolean =>
+    value !== null && value !== undefined && field !== (isFaultStep(step) ? "fault" : "operator");
+  const fields = Object.entries(rest)
+    .filter(isSet)
+    .map(([field, value]) => `${field} ${Array.isArray(value) ? value.join("+") : String(value)}`);
+  return [`${name} ${instant}`, ...fields].join(", ");
+}

@@ -1,0 +1,104 @@
+/** `faultline limits`: measures a sweep or loads a stored one, and prints the answer. */
+import { join, resolve } from "node:path";
+import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
+import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
+import { createRunFolder } from "../../../harness/record/run-folder.ts";
+import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { loadSystem, starterOf } from "../../../harness/systems/registry.ts";
+import { findingsOf } from "../../../reports/limits/curves.ts";
+import type { Sweep } from "../../../reports/limits/sweep.ts";
+import { renderLimits } from "../../../reports/limits/text.ts";
+import { runSweep } from "../../experiments/batch/run-sweep.ts";
+import {
+  documentOf,
+  loadSweep,
+  SWEEP_FILES,
+  saveSweep,
+  writeReports,
+} from "../../experiments/limits/folder.ts";
+import {
+  flagOf,
+  objectivesOf,
+  type SweepFlags,
+  settingsOf,
+} from "../../experiments/limits/settings.ts";
+import type { BedName } from "../../plan/choices.ts";
+import { reportFailure } from "../shared/failure.ts";
+import { progressTo } from "../shared/progress.ts";
+import { type Shell, STATUS } from "../shared/shell.ts";
+
+export interface LimitsOptions extends SweepFlags {
+  readonly bed?: BedName;
+  readonly seed?: number;
+  readonly from?: string;
+  readonly out: string;
+  readonly json: boolean;
+}
+
+interface Obtained {
+  readonly sweep: Sweep;
+  readonly folder: string;
+  readonly failure: unknown;
+}
+
+export async function limitsCommand(options: LimitsOptions, shell: Shell): Promise<number> {
+  const { from } = options;
+  const { sweep, folder, failure } =
+    from === undefined ? await measure(options, shell) : load({ ...options, from }, shell);
+  if (failure !== null && sweep.measurements.length === 0) return reportFailure(failure, shell);
+  const findings = findingsOf(sweep, objectivesOf(sweep.objectives));
+  // Drawing takes a second or more, which an interrupted command does not have.
+  const isDrawn = !shell.signal.aborted;
+  if (isDrawn) await writeReports(folder, findings);
+  else saveSweep(folder, sweep);
+  const redraw = `To draw it: ${FAULTLINE} limits --from ${quoted(shortPath(folder, shell.cwd))}\n`;
+  const paths = (["chart", "csv", "page"] as const).map(
+    (name) => `${name.padEnd(6)} ${shortPath(join(folder, SWEEP_FILES[name]), shell.cwd)}\n`,
+  );
+  shell.out(
+    options.json
+      ? `${JSON.stringify(documentOf(findings, folder), null, 2)}\n`
+      : `${renderLimits(findings, shell.outScreen)}\n${isDrawn ? paths.join("") : redraw}`,
+  );
+  if (failure !== null) return reportFailure(failure, shell);
+  if (shell.signal.aborted) return STATUS.interrupted;
+  if ([...sweep.measurements, ...findings.dr].some(({ violations }) => violations.length > 0))
+    return EXIT_STATUS.fail;
+  const isAnswered = findings.curves.every(({ outcome }) => outcome !== "unknown");
+  return isAnswered ? STATUS.done : EXIT_STATUS.unknown;
+}
+
+async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> {
+  const system =
+    options.system === undefined ? undefined : await loadSystem(options.system, shell.cwd);
+  const settings = settingsOf({ ...options, system });
+  const { bed = "local", seed = 1 } = options;
+  starterOf({ system }, bed);
+  const origin = { bed, seed, commit: commitOf(shell.packageRoot), environment: factsOfMachine() };
+  const folder = newFolder(origin, resolve(shell.cwd, options.out));
+  const onProgress = progressTo(shell, { isQuiet: options.json });
+  const { env, signal } = shell;
+  return { folder, ...(await runSweep({ settings, origin, folder, env, signal, onProgress })) };
+}
+
+/** The reports go to a new folder, so the stored ones stay as they are. */
+function load(options: LimitsOptions & { readonly from: string }, shell: Shell): Obtained {
+  const { from, objective, out, json: _json, ...rest } = options;
+  const [surplus] = Object.keys(rest);
+  if (surplus !== undefined) {
+    throw new UsageError(
+      `${flagOf(surplus)} cannot be combined with --from, which measures nothing`,
+      'Example: faultline limits --from .faultline/limits/latest --objective "read p50 < 2ms"',
+    );
+  }
+  const stored = loadSweep(resolve(shell.cwd, from));
+  const objectives = objectivesOf(objective ?? stored.objectives).map(({ text }) => text);
+  const folder = newFolder(stored, resolve(shell.cwd, out));
+  return { sweep: { ...stored, objectives }, folder, failure: null };
+}
+
+function newFolder({ bed, seed }: Pick<Sweep, "bed" | "seed">, root: string): string {
+  return createRunFolder({ root, group: "limits", startedAt: new Date(), scenario: bed, seed })
+    .path;
+}

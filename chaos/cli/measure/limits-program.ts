@@ -1,0 +1,61 @@
+/** Options and help of `faultline limits`. */
+import { type Command, Option } from "@commander-js/extra-typings";
+import { BEDS } from "../../plan/choices.ts";
+import type { End } from "../shared/exit-status.ts";
+import type { Shell } from "../shared/shell.ts";
+import { SITE_FLAGS } from "../shared/site-options.ts";
+import { OPTION, SYSTEM } from "../shared/system-options.ts";
+import { OUT_FOLDER, parseSeed } from "../shared/values.ts";
+
+const HELP = `
+Objectives:
+  "write p99 < 15ms"   "throughput > 2000/s"    (32 writes in flight)
+  "read p50 < 2ms"     "throughput@1 > 150/s"   "downtime < 500ms"
+
+Examples:
+  faultline limits --miles 0..600 --level 2,3 --objective "write p99 < 15ms"
+  faultline limits --km 0,100,250 --loss 0.1% --bed sim
+  faultline limits --system postgres --rtt 0..20ms
+  faultline limits --from .faultline/limits/latest --objective "read p50 < 2ms"
+
+Exit status:
+  0 answered   1 a safety check failed   2 no answer   3 the harness failed
+  4 wrong usage   130 interrupted (the points so far are kept)`;
+
+export function addLimits(program: Command, shell: Shell, end: End): void {
+  program
+    .command("limits")
+    .description("Find how far apart two sites can be and still meet your objectives.")
+    .option("--miles <range>", "distances, as a range or list (default: 0..600)")
+    .option("--km <range>", "the same in kilometres")
+    .option("--rtt <range>", "the same as round trips: 0..20ms")
+    .option("--points <n>", "distances in a range (default: 5)")
+    .option(...SITE_FLAGS.routeFactor)
+    .option(...SYSTEM)
+    .option(...OPTION)
+    .option("--level <list>", "protection levels (default: 2,3)")
+    .option(
+      "--objective <text>",
+      'repeatable (default: "write p99 < 15ms")',
+      (text, earlier: string[] | undefined) => [...(earlier ?? []), text],
+    )
+    .addOption(new Option("--bed <bed>", "where to run (default: local)").choices(BEDS))
+    .option("--dr", "also measure an asynchronous copy at each distance")
+    .option("--jitter <time>", "variation of each one-way delay: 1ms")
+    .option("--loss <percent>", "packet loss, modelled as stalls: 0.1%")
+    .option("--bandwidth <rate>", "per connection and direction: 100Mbit, 10MB/s")
+    .option(...SITE_FLAGS.quorumRtt)
+    .option(...SITE_FLAGS.failureTimeout)
+    .option(...SITE_FLAGS.lease)
+    .option(...SITE_FLAGS.assumedRtt)
+    .option("--samples <n>", "timed writes and reads per point (default: 500)")
+    .option("--seed <n>", "seed of the simulated hardware (default: 1)", parseSeed)
+    .option("--from <folder>", "report on a stored sweep instead of measuring")
+    .option("--out <dir>", "results go to <dir>/limits/", OUT_FOLDER)
+    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .addHelpText("after", HELP)
+    .action(async (options) => {
+      const { limitsCommand } = await import("./limits-command.ts");
+      end(await limitsCommand(options, shell));
+    });
+}

@@ -1,0 +1,29 @@
+import { resolve } from "node:path";
+import { summarizeResults } from "../../../reports/ci/cases.ts";
+import { compareWithBaseline } from "../../experiments/batch/baseline.ts";
+import { mergeShards } from "../../experiments/batch/merge.ts";
+import { prepareReports, type ReportOptions } from "../../experiments/batch/reporters.ts";
+import { readIntactSummary } from "../../experiments/batch/summary-file.ts";
+import { publish } from "../shared/publish.ts";
+import type { Shell } from "../shared/shell.ts";
+
+interface MergeOptions extends ReportOptions {
+  readonly baseline?: string | undefined;
+  readonly json: boolean;
+}
+
+/** @returns the exit status */
+export async function mergeCommand(
+  paths: readonly string[],
+  options: MergeOptions,
+  shell: Shell,
+): Promise<number> {
+  const merged = mergeShards(paths, shell.cwd);
+  let { baseline } = merged;
+  if (options.baseline !== undefined) {
+    const summary = readIntactSummary(resolve(shell.cwd, options.baseline));
+    baseline = await compareWithBaseline(merged.runs, summary);
+  }
+  const files = prepareReports(options, shell);
+  return publish(summarizeResults({ ...merged, baseline }), { files, json: options.json }, shell);
+}

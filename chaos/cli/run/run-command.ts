@@ -1,0 +1,86 @@
+/** `faultline run`: prints the results of scenarios. */
+import { join, resolve } from "node:path";
+import { canonicalJson } from "../../../harness/record/json.ts";
+import type { Rig } from "../../../harness/rig/rig.ts";
+import { shortPath } from "../../../harness/support/command-line.ts";
+import { renderBatch, summarizeBatch } from "../../../reports/batch.ts";
+import type { RunSummary } from "../../../reports/ci/summary.ts";
+import { renderComparison } from "../../../reports/ci/text.ts";
+import { renderReason, renderVerdict } from "../../../reports/text/line.ts";
+import { type RunFlags, readRequest } from "../../experiments/batch/run-request.ts";
+import { type RunResults, runScenarios } from "../../experiments/batch/run-scenarios.ts";
+import type { LeftBehind } from "../../run/run.ts";
+import { renderCluster, statusPrinter } from "../cluster/cluster-text.ts";
+import { progressTo } from "../shared/progress.ts";
+import { publish } from "../shared/publish.ts";
+import type { Shell } from "../shared/shell.ts";
+
+/** What one named scenario prints in place of the summary table. */
+interface OwnOutput {
+  readonly document: unknown;
+  readonly text: string;
+  readonly folder: string;
+}
+
+/**
+ * @returns the exit status
+ * @throws UsageError, HarnessError BAD_SCENARIO before anything is started; HarnessError RUN_FOLDER
+ */
+export async function runCommand(
+  patterns: readonly string[],
+  options: RunFlags & { readonly json: boolean },
+  shell: Shell,
+): Promise<number> {
+  const { json, out } = options;
+  const request = await readRequest(patterns, options, shell);
+  const results = await runScenarios(request, {
+    ...shell,
+    progress: progressTo(shell, { isQuiet: json }),
+    keep: (rig, left) => keepFailed(rig, left, out, shell),
+  });
+  const { summary, files } = results;
+  const text = request.isSingle
+    ? singleOutput(ownOutput(results, out, shell), summary, json, shell)
+    : undefined;
+  return publish(summary, { files, json, text }, shell);
+}
+
+function ownOutput(
+  { only, summary }: RunResults,
+  out: string,
+  { cwd, outScreen }: Shell,
+): OwnOutput {
+  if (only !== null) {
+    const { verdict, record } = only;
+    return { document: verdict, text: renderVerdict(verdict, outScreen), folder: record };
+  }
+  const document = summarizeBatch(summary.runs);
+  const folder = join(resolve(cwd, out), "runs");
+  return { document, text: renderBatch(document, outScreen), folder };
+}
+
+/** A single scenario's JSON has no field for the baseline, so the comparison goes to stderr. */
+function singleOutput(own: OwnOutput, summary: RunSummary, json: boolean, shell: Shell): string {
+  if (json) {
+    shell.err(renderComparison(summary, shell.errScreen));
+    return `${canonicalJson(own.document, 2)}\n`;
+  }
+  const comparison = renderComparison(summary, shell.outScreen);
+  // A regression comes first, or the output would open with the PASS of the run itself.
+  const hasRegressed = (summary.baseline?.regressions.length ?? 0) > 0;
+  const parts = hasRegressed ? [comparison, `${own.text}\n`] : [`${own.text}\n`, comparison];
+  return `${parts.join("")}${shortPath(own.folder, shell.cwd)}\n`;
+}
+
+/** Until Ctrl-C, or `faultline down`. */
+async function keepFailed(rig: Rig, left: LeftBehind, out: string, shell: Shell): Promise<void> {
+  const { cwd, err, errScreen } = shell;
+  const { keepCluster } = await import("../../live/keep.ts");
+  const onError = (message: string): void => err(`${message}\n`);
+  await keepCluster(rig, left, { out: resolve(cwd, out), onError }, (kept) => {
+    const status = kept.status();
+    err(`${renderReason(left.verdict, errScreen)}\n`);
+    err(renderCluster(status, { runDir: shortPath(status.runDir, cwd), out }, errScreen));
+    return kept.run(shell.signal, statusPrinter(err, errScreen));
+  });
+}

@@ -1,0 +1,26 @@
+import { HarnessError, type HarnessErrorCode } from "../../../harness/support/errors.ts";
+import { escapeLines } from "../../../harness/support/input/escape.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { type Shell, STATUS } from "./shell.ts";
+
+export { UsageError };
+
+/** Mistakes in a file that was named on the command line, found before anything is started. */
+const USAGE_CODES: ReadonlySet<HarnessErrorCode> = new Set(["BAD_SCENARIO"]);
+
+/** Prints an error with its code and hint. Returns the exit status. */
+export function reportFailure(error: unknown, shell: Pick<Shell, "err">): number {
+  const print = (code: string, message: string, hint: string): void =>
+    shell.err(escapeLines(`error [${code}]: ${message}\nhint: ${hint}\n`));
+  if (error instanceof UsageError) {
+    print("USAGE", error.message, error.hint);
+    return STATUS.usage;
+  }
+  if (error instanceof HarnessError) {
+    print(error.code, error.message, error.hint);
+    return USAGE_CODES.has(error.code) ? STATUS.usage : STATUS.crashed;
+  }
+  const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  print("INTERNAL", text, "This is a bug in Faultline. Please report it.");
+  return STATUS.crashed;
+}

@@ -1,0 +1,27 @@
+/** The last step of `run`, `sim`, `suite` and `merge`: output, report files and exit status. */
+
+import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
+import { shortPath } from "../../../harness/support/command-line.ts";
+import type { RunSummary } from "../../../reports/ci/summary.ts";
+import { renderSummary } from "../../../reports/ci/text.ts";
+import { type ReportFile, writeReports } from "../../experiments/batch/reporters.ts";
+import { encodeSummary } from "../../experiments/batch/summary-file.ts";
+import { type Shell, STATUS } from "./shell.ts";
+
+export interface Output {
+  readonly files: readonly ReportFile[];
+  readonly json: boolean;
+  /** Printed instead of the summary table or its JSON. */
+  readonly text?: string | undefined;
+}
+
+/** @returns the exit status */
+export async function publish(summary: RunSummary, output: Output, shell: Shell): Promise<number> {
+  const { files, json, text } = output;
+  shell.out(text ?? (json ? encodeSummary(summary) : renderSummary(summary, shell.outScreen)));
+  await writeReports(summary, files);
+  // Without --reporter, the last line of a single scenario is its run folder; scripts rely on it.
+  const listed = text === undefined ? files : files.slice(1);
+  if (!json) for (const { path } of listed) shell.out(`${shortPath(path, shell.cwd)}\n`);
+  return shell.signal.aborted ? STATUS.interrupted : EXIT_STATUS[summary.verdict];
+}

@@ -1,0 +1,25 @@
+/** The process context that `main.ts` passes to commands. */
+import type { Screen } from "../../../reports/screen.ts";
+
+export interface Shell {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly cwd: string;
+  /** Root of the installed package: where `package.json` is. */
+  readonly packageRoot: string;
+  /** For results. Text ends with `\n`. */
+  readonly out: (text: string) => void;
+  /** For progress and errors. Text ends with `\n`. */
+  readonly err: (text: string) => void;
+  readonly outScreen: Screen;
+  readonly errScreen: Screen;
+  /** Aborted by Ctrl-C, but not by the end of stdin. */
+  readonly signal: AbortSignal;
+  /**
+   * Restores the default action of signals, which ends the process even during a long computation.
+   * For commands that have nothing to clean up.
+   */
+  readonly exitOnSignal?: () => void;
+}
+
+/** Exit statuses of commands. `EXIT_STATUS` has those of verdicts. */
+export const STATUS = { done: 0, crashed: 3, usage: 4, interrupted: 130 } as const;

@@ -1,0 +1,103 @@
+/** Values of options, from text. */
+import { InvalidArgumentError } from "@commander-js/extra-typings";
+import * as v from "valibot";
+import {
+  duration,
+  percentage,
+  type Quantity,
+  wholeNumber,
+} from "../../../harness/support/input/quantities.ts";
+import type { Level } from "../../plan/system.ts";
+
+/** The default of `--out`. */
+export const OUT_FOLDER = ".faultline";
+
+const SEED_MAX = 2_147_483_647;
+const SEEDS_MAX = 1_000_000;
+const JOBS_MAX = 256;
+const LINES_MAX = 1_000_000;
+const RATE_MAX = 100_000_000;
+
+/** Seeds from the first to the last, both included. */
+export interface SeedRange {
+  readonly first: number;
+  readonly last: number;
+}
+
+export function parseSeed(text: string): number {
+  return parseWhole(text, 0, SEED_MAX);
+}
+
+export function parseSeeds(text: string): SeedRange {
+  const found = /^(\d+)\.\.(\d+)$/.exec(text);
+  if (found === null) throw new InvalidArgumentError("Write a range of seeds as 1..200.");
+  const first = parseWhole(found[1] ?? "", 0, SEED_MAX);
+  const last = parseWhole(found[2] ?? "", 0, SEED_MAX);
+  if (last < first) throw new InvalidArgumentError("The first seed must not be above the last.");
+  if (last - first >= SEEDS_MAX) {
+    throw new InvalidArgumentError(`At most ${SEEDS_MAX} seeds in one go.`);
+  }
+  return { first, last };
+}
+
+export function parseLevel(text: string): Level {
+  if (/^[123]$/.test(text)) return Number(text) as Level;
+  throw new InvalidArgumentError("Write 1, 2 or 3.");
+}
+
+export function parseJobs(text: string): number {
+  return parseWhole(text, 1, JOBS_MAX);
+}
+
+/** Runs of one plan. */
+export function parseTimes(text: string): number {
+  return parseWhole(text, 1, 10_000);
+}
+
+export function parseSeconds(text: string): number {
+  return parseFlag(duration({ unit: "s", min: 1, max: 86_400 }), text);
+}
+
+export function parseMinutes(text: string): number {
+  return parseFlag(duration({ unit: "m", min: 1 / 60, max: 10_000, fractions: true }), text);
+}
+
+/** Rows before and after one. */
+export function parseLines(text: string): number {
+  return parseWhole(text, 0, LINES_MAX);
+}
+
+/** Unit: milliseconds. */
+export function parseSpan(text: string): number {
+  return parseFlag(duration(), text);
+}
+
+/** Unit: 1,000 bytes a second. 0: no limit. */
+export function parseRate(text: string): number {
+  return parseWhole(text, 0, RATE_MAX);
+}
+
+/** `500ms`, `3s`, `2m`; a bare number is milliseconds. Unit of the result: milliseconds. */
+export function parseDuration(text: string): number {
+  return parseSpan(text);
+}
+
+/** Milliseconds, which may be fractional. */
+export function parseDelay(text: string): number {
+  return parseFlag(duration({ fractions: true }), text);
+}
+
+export function parsePercent(text: string): number {
+  return parseFlag(percentage, text);
+}
+
+function parseWhole(text: string, min: number, max: number): number {
+  return parseFlag(wholeNumber(min, max), text);
+}
+
+function parseFlag(schema: Quantity, text: string): number {
+  const parsed = v.safeParse(schema, text);
+  if (parsed.success) return parsed.output;
+  // Commander has already quoted the value.
+  throw new InvalidArgumentError(`It ${parsed.issues[0].message.replace(/, got .*/s, "")}.`);
+}

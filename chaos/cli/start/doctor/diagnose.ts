@@ -1,0 +1,194 @@
+/** Checks prerequisites and timing noise. Installs nothing and removes the files it writes. */
+
+import { accessSync, constants, existsSync } from "node:fs";
+import { createServer } from "node:net";
+import { cpus, loadavg } from "node:os";
+import { dirname } from "node:path";
+import { findOnPath, locateProxy } from "../../../../harness/bed/proxy/find-proxy.ts";
+import { HarnessError, messageOf } from "../../../../harness/support/errors.ts";
+import { availableResources } from "../../../../harness/support/resources.ts";
+import { measureFlush, measureLoop, measureProxy, type Times } from "./measure.ts";
+import { findServers } from "./servers.ts";
+
+type Env = Readonly<Record<string, string | undefined>>;
+
+const NODE_MIN = [20, 20] as const;
+const CORES_MIN = 2;
+const MEMORY_MIN_MIB = 1_024;
+/** A run's addresses are of this kind: 127.n.j.i. Port 0: any free one. */
+const ALIAS = "127.250.101.201";
+
+export interface Finding {
+  readonly name: string;
+  /** `warn`: runs work, but their timings may be unreliable. */
+  readonly state: "ok" | "warn" | "missing";
+  readonly found: string;
+  /** What to do; null: nothing. */
+  readonly hint: string | null;
+}
+
+/** @param folder where runs will be written */
+export async function diagnose(folder: string, env: Env): Promise<readonly Finding[]> {
+  const [load = 0] = loadavg();
+  const { cores, memoryMiB } = availableResources();
+  const checks = [
+    checkNode(),
+    checkProxy(env),
+    await checkAliases(),
+    judgeCores(cores, load, Math.max(cores, cpus().length)),
+    checkMemory(memoryMiB),
+    checkFolder(folder),
+  ];
+  return [...checks, ...(await measured(checks, folder, env)), ...(await findServers(env))];
+}
+
+function checkNode(): Finding {
+  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
+  const [wantedMajor, wantedMinor] = NODE_MIN;
+  const isEnough = major > wantedMajor || (major === wantedMajor && minor >= wantedMinor);
+  const hint = isEnough ? null : `Install Node ${NODE_MIN.join(".")} or newer.`;
+  return { name: "node", state: isEnough ? "ok" : "missing", found: process.version, hint };
+}
+
+function checkProxy(env: Env): Finding {
+  const name = "toxiproxy";
+  try {
+    const source = locateProxy({ env });
+    if (source?.kind === "embedded") {
+      const hint = "Its timings are not comparable with Toxiproxy's.";
+      return { name, state: "warn", found: "the embedded proxy", hint };
+    }
+    if (source !== null) {
+      const found = source.kind === "url" ? `server at ${source.url}` : source.path;
+      return { name, state: "ok", found, hint: null };
+    }
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    return { name, state: "missing", found: error.message, hint: error.hint };
+  }
+  if (findOnPath("go", env["PATH"]) !== null) {
+    const hint = "The first run in bed local builds it.";
+    return { name, state: "warn", found: "not installed; Go is available", hint };
+  }
+  const hint =
+    "The first run in bed local downloads it or falls back to the embedded proxy. To use your own, put toxiproxy-server on PATH or set FAULTLINE_TOXIPROXY.";
+  return { name, state: "warn", found: "not installed; no Go to build it", hint };
+}
+
+async function checkAliases(): Promise<Finding> {
+  const name = "loopback";
+  const why = await new Promise<string | null>((resolveWith) => {
+    const server = createServer();
+    server.once("error", (error) => resolveWith(error.message));
+    server.listen({ host: ALIAS, port: 0, exclusive: true }, () => {
+      server.close(() => resolveWith(null));
+    });
+  });
+  if (why === null)
+    return { name, state: "ok", found: "all of 127.0.0.0/8 can be bound", hint: null };
+  const hint =
+    "Bed local needs all of 127.0.0.0/8 on loopback (Linux). Use --bed compose or --bed sim.";
+  return { name, state: "missing", found: why, hint };
+}
+
+/**
+ * @param cores available to this process
+ * @param load one-minute load average, which covers the whole machine even in a container
+ */
+export function judgeCores(cores: number, load: number, machineCores: number = cores): Finding {
+  const limit = cores < machineCores ? ` (limited; the machine has ${machineCores})` : "";
+  const found = `${cores}${limit}, load ${load.toFixed(1)}`;
+  if (cores < CORES_MIN) {
+    return judged("cores", found, `Real-time measurements need ${CORES_MIN} cores. Use --bed sim.`);
+  }
+  const hint = "The machine is busy, so real-time measurements are unreliable.";
+  return judged("cores", found, load > machineCores ? hint : null);
+}
+
+function checkMemory(memoryMiB: number): Finding {
+  const hint = `Allow ${MEMORY_MIN_MIB} MiB for a cluster of real processes, or use --bed sim.`;
+  return judged("memory", `${memoryMiB} MiB`, memoryMiB < MEMORY_MIN_MIB ? hint : null);
+}
+
+/** The folder, or its nearest ancestor that exists. */
+function nearestOf(folder: string): string {
+  let nearest = folder;
+  while (!existsSync(nearest)) nearest = dirname(nearest);
+  return nearest;
+}
+
+function checkFolder(folder: string): Finding {
+  const nearest = nearestOf(folder);
+  try {
+    accessSync(nearest, constants.W_OK | constants.X_OK);
+    return { name: "run folder", state: "ok", found: folder, hint: null };
+  } catch {
+    const hint = "Choose a writable folder with --out.";
+    return { name: "run folder", state: "missing", found: `${nearest} is not writable`, hint };
+  }
+}
+
+/** Above these times (ms), bed `local` measures the machine rather than the pair. */
+const LIMITS = { flushP95: 10, loopMax: 50, proxyP50: 1 } as const;
+
+/** Skips measurements whose prerequisites are missing. */
+async function measured(
+  checks: readonly Finding[],
+  folder: string,
+  env: Env,
+): Promise<readonly Finding[]> {
+  const isThere = (...names: readonly string[]): boolean =>
+    checks.every(({ name, state }) => state !== "missing" || !names.includes(name));
+  const flush = isThere("run folder") ? await flushFinding(folder) : null;
+  const loop = await loopFinding();
+  const proxy = isThere("toxiproxy", "loopback") ? await proxyFinding(env) : null;
+  return [flush, loop, proxy].filter((finding) => finding !== null);
+}
+
+function failed(name: string, error: unknown, hint: string): Finding {
+  const found = messageOf(error);
+  return { name, state: "missing", found, hint };
+}
+
+async function flushFinding(folder: string): Promise<Finding> {
+  const name = "fdatasync";
+  try {
+    const times = await measureFlush(nearestOf(folder));
+    const isSlow = times.p95 > LIMITS.flushP95;
+    const hint = "This disk inflates write latency. Choose a faster one with --out.";
+    return judged(name, `4 KiB: ${textOf(times)}`, isSlow ? hint : null);
+  } catch (error: unknown) {
+    return failed(name, error, "Choose a folder on another disk with --out.");
+  }
+}
+
+async function loopFinding(): Promise<Finding> {
+  const times = await measureLoop();
+  const isLate = times.max > LIMITS.loopMax;
+  const hint = isLate ? "Late timers inflate downtime and can cause false failovers." : null;
+  return judged("timers", `late by ${textOf(times)}`, hint);
+}
+
+async function proxyFinding(env: Env): Promise<Finding | null> {
+  const source = locateProxy({ env });
+  if (source === null) return null;
+  try {
+    const { name, straight, through } = await measureProxy(source, env);
+    const isSlow = through.p50 > LIMITS.proxyP50;
+    const hint = isSlow ? "This overhead adds to the latency of every write." : null;
+    const found = `round trip through ${name}: ${textOf(through)}; direct p50 ${straight.p50.toFixed(2)} ms`;
+    return judged("proxy", found, hint);
+  } catch (error: unknown) {
+    // Not the error's own hint: it names a log that went with the measurement.
+    const hint = "Set FAULTLINE_TOXIPROXY to a working Toxiproxy, or to embedded.";
+    return failed("proxy", error, hint);
+  }
+}
+
+function judged(name: string, found: string, hint: string | null): Finding {
+  return { name, state: hint === null ? "ok" : "warn", found, hint };
+}
+
+function textOf({ p50, p95, max, n }: Times): string {
+  return `p50 ${p50.toFixed(2)}, p95 ${p95.toFixed(2)}, max ${max.toFixed(2)} ms (n = ${n})`;
+}

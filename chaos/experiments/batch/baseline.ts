@@ -1,0 +1,115 @@
+/** Finds the scenarios that became slower than a baseline by more than run-to-run noise. */
+import { median, medianAbsoluteDeviation } from "simple-statistics";
+import { isSimulated } from "../../../harness/record/beds.ts";
+import {
+  downtimeMs,
+  faultWriteMs,
+  formatMs,
+  groupBy,
+  redundancyMs,
+  writeMs,
+} from "../../../reports/ci/figures.ts";
+import type { Comparison, Regression, Results, RunEntry } from "../../../reports/ci/summary.ts";
+
+export type Baseline = Pick<Results, "commit" | "runs">;
+
+/** One run gives no estimate of noise, so an increase must also exceed a floor and a share. */
+const METRICS = [
+  { name: "downtime", read: downtimeMs, floorMs: 100, share: 0.15 },
+  { name: "time to redundancy", read: redundancyMs, floorMs: 1_500, share: 0.5 },
+  { name: "write latency", read: writeMs, floorMs: 5, share: 1 },
+  { name: "write latency during the fault", read: faultWriteMs, floorMs: 300, share: 1 },
+] as const;
+type Metric = (typeof METRICS)[number];
+
+const STANDARD_ERRORS = 3;
+/** Converts a median absolute deviation to a standard deviation, assuming normal noise. */
+const MAD_TO_SIGMA = 1.4826;
+/** How often a regression in real time must repeat before it is reported. */
+const CONFIRMATIONS = 2;
+
+/** The passing runs of the baseline, by `conditionsOf`. */
+type Earlier = ReadonlyMap<string, RunEntry>;
+
+/** Runs the same plans again. */
+export type Rerun = (runs: readonly RunEntry[]) => Promise<readonly RunEntry[]>;
+
+/** Compares passing runs only: the others already decide the verdict, and their times mislead. */
+export async function compareWithBaseline(
+  runs: readonly RunEntry[],
+  baseline: Baseline,
+  rerun?: Rerun,
+): Promise<Comparison> {
+  const earlier = new Map(baseline.runs.filter(hasPassed).map((run) => [conditionsOf(run), run]));
+  const compared: string[] = [];
+  const unmatched: string[] = [];
+  const regressions: Regression[] = [];
+  for (const [scenario, all] of groupBy(runs, ({ verdict }) => verdict.scenario)) {
+    const passed = all.filter((run) => hasPassed(run) && earlier.has(conditionsOf(run)));
+    (passed.length > 0 ? compared : unmatched).push(scenario);
+    const reasons = await confirmedIncreases(earlier, passed, rerun);
+    if (reasons.length === 0) continue;
+    // The median is unaffected while fewer than half of the runs are overloaded.
+    const overloaded = passed.filter(({ verdict }) => verdict.overload !== undefined);
+    const isCertain = overloaded.length < passed.length / 2;
+    const why = [...reasons, ...(isCertain ? [] : ["the machine was overloaded"])].join("; ");
+    regressions.push({ scenario, why, verdict: isCertain ? "fail" : "unknown" });
+  }
+  return { commit: baseline.commit, compared, unmatched, regressions };
+}
+
+function hasPassed({ verdict }: RunEntry): boolean {
+  return verdict.verdict === "pass";
+}
+
+/** The seed picks the active site and the length of each fault, so only equal seeds compare. */
+function conditionsOf({ verdict }: RunEntry): string {
+  return [verdict.scenario, verdict.bed, verdict.level, verdict.seed].join(" ");
+}
+
+async function confirmedIncreases(
+  before: Earlier,
+  now: readonly RunEntry[],
+  rerun: Rerun | undefined,
+): Promise<readonly string[]> {
+  let suspects = METRICS.filter((metric) => increase(metric, before, now) !== null);
+  const reasons = (): string[] => suspects.flatMap((metric) => increase(metric, before, now) ?? []);
+  if (rerun === undefined || isSimulated(now[0]?.verdict.bed)) return reasons();
+  for (let round = 0; round < CONFIRMATIONS && suspects.length > 0; round += 1) {
+    const again = await rerun(now);
+    const failed = again.find((run) => !hasPassed(run));
+    if (failed !== undefined) return [...reasons(), `a repeat did not pass: ${failed.record}`];
+    if (again.length < now.length) break;
+    suspects = suspects.filter((metric) => increase(metric, before, again) !== null);
+  }
+  return reasons();
+}
+
+/** Describes the median increase over pairs of runs; null if it is within the noise. */
+function increase(
+  { name, read, floorMs, share }: Metric,
+  before: Earlier,
+  now: readonly RunEntry[],
+): string | null {
+  const pairs = now.flatMap((run) => {
+    const old = before.get(conditionsOf(run));
+    const from = old === undefined ? null : read(old.verdict);
+    return from !== null && Number.isFinite(from) ? { from, to: read(run.verdict) } : [];
+  });
+  if (pairs.length === 0) return null;
+  const base = median(pairs.map(({ from }) => from));
+  const rises = pairs.flatMap(({ from, to }) =>
+    to !== null && Number.isFinite(to) ? to - from : [],
+  );
+  if (rises.length <= pairs.length / 2) {
+    return `${name} was ${formatMs(base)} and now has no measured end`;
+  }
+  const error = (MAD_TO_SIGMA * medianAbsoluteDeviation(rises)) / Math.sqrt(rises.length);
+  const allowed = Math.max(floorMs, share * base);
+  const rise = median(rises);
+  // Scatter is no excuse when every single run is too slow.
+  const isClear = rise > STANDARD_ERRORS * error || rises.every((each) => each > allowed);
+  if (rise <= allowed || !isClear) return null;
+  const change = `from ${formatMs(base)} to ${formatMs(base + rise)}`;
+  return `${name} rose ${change} (limit ${formatMs(base + allowed)})`;
+}

@@ -1,0 +1,151 @@
+/** A campaign's progress, saved in a file so that it can be resumed. */
+import { dirname } from "node:path";
+import { listedMarks } from "../../../harness/bed/sim/marks.ts";
+import {
+  type CampaignFailure,
+  type CampaignState,
+  readCampaign,
+} from "../../../harness/record/campaign-file.ts";
+import { makeFolder } from "../../../harness/record/make-folder.ts";
+import type { CheckResult } from "../../../harness/record/types.ts";
+import { writeDocument } from "../../../harness/record/writer.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import type { Level } from "../../plan/system.ts";
+import type { RunOutcome } from "../../run/run.ts";
+import type { SeedRange } from "./types.ts";
+
+/** What a campaign needs of a run's outcome. */
+interface SeedOutcome extends Pick<RunOutcome, "folder" | "covered"> {
+  readonly verdict: Pick<RunOutcome["verdict"], "verdict" | "broken" | "replay"> & {
+    readonly checks: readonly Pick<CheckResult, "name" | "verdict" | "why">[];
+  };
+}
+
+export class Campaign {
+  readonly file: string;
+  readonly #began = performance.now();
+  readonly #tookBefore: number;
+  #state: CampaignState;
+  #nextToTake: number;
+
+  private constructor(file: string, state: CampaignState) {
+    this.file = file;
+    this.#state = state;
+    this.#tookBefore = state.tookMs;
+    this.#nextToTake = state.next;
+  }
+
+  /** @throws UsageError if there is no campaign of this commit and these seeds to resume */
+  static open(of: {
+    readonly file: string;
+    readonly profile: string;
+    readonly level: Level;
+    readonly seeds: SeedRange;
+    readonly commit: string;
+    readonly isResumed: boolean;
+  }): Campaign {
+    const { file, profile, level, seeds, commit } = of;
+    const { first, last } = seeds;
+    if (of.isResumed) return new Campaign(file, readState(file, commit));
+    makeFolder(dirname(file));
+    return new Campaign(file, {
+      ...{ schema: 1, profile, level, commit, first, last },
+      ...{ done: 0, next: first, early: [], failures: [] },
+      ...{ marks: {}, simulatedUs: 0, steps: 0, busyMs: 0, tookMs: 0 },
+    });
+  }
+
+  /** Seeds that are not through. */
+  left(): number {
+    const { first, last, done } = this.#state;
+    return Math.max(1, last - first + 1 - done);
+  }
+
+  /** True if the seed's result has been added. */
+  has(seed: number): boolean {
+    return seed < this.#state.next || this.#state.early.includes(seed);
+  }
+
+  /** Reserves the next seed; null if none is left. */
+  take(): number | null {
+    const { last, early } = this.#state;
+    while (early.includes(this.#nextToTake)) this.#nextToTake += 1;
+    if (this.#nextToTake > last) return null;
+    const seed = this.#nextToTake;
+    this.#nextToTake += 1;
+    return seed;
+  }
+
+  /** @returns the failure to report, or null if the seed passed */
+  add(
+    seed: number,
+    { verdict, folder, covered }: SeedOutcome,
+    busyMs: number,
+  ): CampaignFailure | null {
+    const state = this.#state;
+    const marks = { ...state.marks };
+    for (const [mark, times] of Object.entries(covered.marks)) {
+      marks[mark] = (marks[mark] ?? 0) + times;
+    }
+    const failure = failureOf(seed, verdict, folder);
+    const failures = [...state.failures, ...(failure === null ? [] : [failure])].sort(
+      (left, right) => left.seed - right.seed,
+    );
+    this.#state = {
+      ...state,
+      ...{ marks, failures, done: state.done + 1 },
+      ...advance(state, seed),
+      simulatedUs: state.simulatedUs + covered.us,
+      steps: state.steps + covered.steps,
+      busyMs: state.busyMs + busyMs,
+    };
+    return failure;
+  }
+
+  state(): CampaignState {
+    return { ...this.#state, tookMs: this.#tookBefore + performance.now() - this.#began };
+  }
+
+  /** @throws HarnessError RUN_FOLDER */
+  save(): void {
+    writeDocument(this.file, this.state(), false);
+  }
+
+  /** One line: seeds, speed, simulated time, coverage, failures. */
+  progress(): string {
+    const { level, done, first, last, simulatedUs, marks, failures, tookMs } = this.state();
+    const listed = listedMarks(level);
+    const reached = listed.filter((mark) => (marks[mark] ?? 0) > 0).length;
+    const hours = (simulatedUs / 3_600e6).toFixed(1);
+    const pace = (done / Math.max(0.001, tookMs / 1_000)).toFixed(1);
+    const failed = failures.filter(({ verdict }) => verdict === "fail").length;
+    return `${done} of ${last - first + 1} seeds, ${pace}/s, ${hours} simulated h, ${reached} of ${listed.length} marks, ${failed} failed`;
+  }
+}
+
+function advance(state: CampaignState, seed: number): Pick<CampaignState, "next" | "early"> {
+  const early = new Set([...state.early, seed]);
+  let { next } = state;
+  while (early.delete(next)) next += 1;
+  return { next, early: [...early] };
+}
+
+function failureOf(
+  seed: number,
+  { verdict, checks, broken, replay }: SeedOutcome["verdict"],
+  record: string,
+): CampaignFailure | null {
+  if (verdict === "pass") return null;
+  const bad = checks.filter((check) => check.verdict !== "pass");
+  const why = bad.map((check) => `${check.name}: ${check.why}`);
+  if (broken !== null) why.unshift(`${broken.code}: ${broken.message}`);
+  return { seed, verdict, checks: bad.map(({ name }) => name), why, replay, record };
+}
+
+function readState(file: string, commit: string): CampaignState {
+  const state = readCampaign(file);
+  const hint = "Leave --resume out to start again.";
+  if (state === null) throw new UsageError(`there is no campaign to resume in ${file}`, hint);
+  if (state.commit === commit) return state;
+  throw new UsageError(`the campaign in ${file} is of commit ${state.commit}`, hint);
+}

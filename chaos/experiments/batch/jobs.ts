@@ -1,0 +1,90 @@
+/** Worker threads for simulated runs, each of which keeps one core busy. */
+import { MessageChannel, type MessagePort } from "node:worker_threads";
+import { Piscina } from "piscina";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import { builtFile } from "../../../harness/support/package-paths.ts";
+import type { RunOutcome } from "../../run/run.ts";
+import type { RunsAsked } from "./scenario-runs.ts";
+import type { Place } from "./types.ts";
+
+export interface JobSetting {
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+export interface JobRequest {
+  readonly asked: RunsAsked;
+  readonly seed: number;
+  /** A message on it interrupts the run. Piscina's own abort would leave no verdict. */
+  readonly stop: MessagePort;
+}
+
+/** A thrown HarnessError would lose its code and hint between threads. */
+export type JobAnswer = RunOutcome | Pick<HarnessError, "code" | "message" | "hint">;
+
+type RunSeed = (asked: RunsAsked, seed: number) => Promise<RunOutcome>;
+
+export interface Jobs {
+  readonly runners: readonly RunSeed[];
+  /** Ends the threads. */
+  close(): Promise<void>;
+}
+
+/** @throws HarnessError NOT_BUILT */
+export function openJobs(count: number, { cwd, env, signal }: Place): Jobs {
+  const pool = new Piscina<JobRequest, JobAnswer>({
+    filename: builtFile("chaos/experiments/batch/worker.js"),
+    name: "runSeed",
+    // Waiting in Atomics would keep an idle thread from closing its ports.
+    atomics: "disabled",
+    minThreads: count,
+    maxThreads: count,
+    workerData: { cwd, env: { ...env } } satisfies JobSetting,
+  });
+  // A thread that dies during a run rejects that run. An idle one is replaced.
+  pool.on("error", () => undefined);
+  const running = new Set<MessagePort>();
+  const interrupt = (): void => {
+    for (const port of running) port.postMessage(null);
+  };
+  signal.addEventListener("abort", interrupt);
+  const run: RunSeed = async (asked, seed) => {
+    const { port1, port2: stop } = new MessageChannel();
+    running.add(port1);
+    if (signal.aborted) interrupt();
+    const answer = await pool.run({ asked, seed, stop }, { transferList: [stop] }).finally(() => {
+      running.delete(port1);
+      port1.close();
+    });
+    if ("verdict" in answer) return answer;
+    throw new HarnessError(answer.code, answer.message, answer);
+  };
+  return {
+    runners: Array.from({ length: count }, () => run),
+    close() {
+      signal.removeEventListener("abort", interrupt);
+      return pool.destroy();
+    },
+  };
+}
+
+/**
+ * Repeats `step` on all runners at once until any step returns false or throws. Steps in progress
+ * are awaited in both cases, so that no run is left without a verdict.
+ */
+export async function drain<Runner>(
+  runners: readonly Runner[],
+  step: (runner: Runner) => Promise<boolean>,
+): Promise<void> {
+  let isOver = false;
+  const loop = async (runner: Runner): Promise<void> => {
+    try {
+      while (!isOver) if (!(await step(runner))) return;
+    } finally {
+      isOver = true;
+    }
+  };
+  const ends = await Promise.allSettled(runners.map(loop));
+  const failed = ends.find((end) => end.status === "rejected");
+  if (failed !== undefined) throw failed.reason;
+}

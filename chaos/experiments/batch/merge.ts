@@ -1,0 +1,123 @@
+/** Joins the summaries of shards, and names each shard that is missing, repeated or damaged. */
+import { existsSync, readdirSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { shortPath } from "../../../harness/support/command-line.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { groupBy } from "../../../reports/ci/figures.ts";
+import type { Comparison, Results, RunEntry } from "../../../reports/ci/summary.ts";
+import { coverageProblems } from "./coverage.ts";
+import { inRunOrder } from "./run-batch.ts";
+import { kindOf } from "./select.ts";
+import { readSummary, SHARD_FILE } from "./summary-file.ts";
+
+interface Part extends Results {
+  readonly file: string;
+  readonly shard: NonNullable<Results["shard"]>;
+}
+
+/**
+ * Merges every usable shard, so that one lost job does not hide the failures of the others.
+ *
+ * @throws UsageError if no shard is usable
+ */
+export function mergeShards(paths: readonly string[], cwd: string): Results {
+  const read = paths
+    .flatMap((path) => shardFiles(resolve(cwd, path)))
+    .map((file) => readPart(file, cwd));
+  const unreadable = read.filter((part) => typeof part === "string");
+  const { parts, problems } = oneOfEach(read.filter((part) => typeof part !== "string"));
+  const [first] = parts;
+  if (first === undefined) {
+    throw new UsageError(
+      ["found no shard to merge", ...unreadable].join("\n  "),
+      "Name the --out folders of runs with --shard, or their summary-I-of-N.json files.",
+    );
+  }
+  const states = parts.flatMap((part) => part.campaign?.parts ?? []);
+  const campaign = first.campaign === null ? null : { ...first.campaign, parts: states };
+  const inherited = parts.flatMap((part) => part.problems.map((why) => `${part.file}: ${why}`));
+  if (parts.some(({ baseline }) => baseline !== null)) {
+    const uncompared = parts.filter(({ baseline }) => baseline === null);
+    inherited.push(...uncompared.map(({ file }) => `${file} ran without the others' --baseline`));
+  }
+  return {
+    command: first.command,
+    commit: first.commit,
+    runs: inRunOrder(parts.flatMap(({ runs }) => runs)),
+    tests: [],
+    campaign,
+    skipped: first.skipped,
+    problems: [...unreadable, ...problems, ...inherited, ...coverageProblems(campaign)],
+    baseline: joinComparisons(parts.flatMap(({ baseline }) => baseline ?? [])),
+    shard: null,
+  };
+}
+
+function shardFiles(path: string): readonly string[] {
+  if (kindOf(path) !== "folder") return [path];
+  return readdirSync(path, { withFileTypes: true })
+    .filter((entry) =>
+      entry.isDirectory() ? entry.name !== "node_modules" : SHARD_FILE.test(entry.name),
+    )
+    .flatMap(({ name }) => shardFiles(join(path, name)));
+}
+
+/** @returns the shard, or the reason why it cannot be used */
+function readPart(path: string, cwd: string): Part | string {
+  const file = shortPath(path, cwd);
+  try {
+    const { summary, isIntact } = readSummary(path);
+    if (!isIntact) return `${file} is damaged: its checksum does not match`;
+    if (summary.shard === null) return `${file} is not from a run with --shard`;
+    const runs = summary.runs.map((run) => relocated(run, dirname(path)));
+    return { ...summary, shard: summary.shard, runs, file };
+  } catch (error: unknown) {
+    if (error instanceof UsageError) return error.message;
+    throw error;
+  }
+}
+
+/** Run folders travel with their summary when a CI job's artifact is downloaded. */
+function relocated(run: RunEntry, folder: string): RunEntry {
+  const record = join(folder, "runs", basename(run.record));
+  return existsSync(record) ? { ...run, record } : run;
+}
+
+/** Picks the batch that most files belong to, and the first file for each of its shards. */
+function oneOfEach(all: readonly Part[]): { parts: readonly Part[]; problems: readonly string[] } {
+  const batches = groupBy(all, ({ commit, shard }) => `${commit} ${shard.batch} ${shard.count}`);
+  const [own = [], ...foreign] = [...batches.values()].sort((a, b) => b.length - a.length);
+  const problems = foreign
+    .flat()
+    .map(({ file }) => `${file} is left out: its commit, scenarios, seeds or options differ`);
+  const parts: Part[] = [];
+  const count = own[0]?.shard.count ?? 0;
+  for (let index = 1; index <= count; index += 1) {
+    const found = own.filter(({ shard }) => shard.index === index);
+    const files = found.map(({ file }) => file).join(", ");
+    if (found.length === 0) problems.push(`shard ${index}/${count} is missing`);
+    if (found.length > 1) problems.push(`shard ${index}/${count} is repeated: ${files}`);
+    parts.push(...found.slice(0, 1));
+  }
+  return { parts, problems };
+}
+
+function joinComparisons(all: readonly Comparison[]): Comparison | null {
+  const [first] = all;
+  if (first === undefined) return null;
+  const compared = new Set(all.flatMap((part) => part.compared));
+  const unmatched = new Set(all.flatMap((part) => part.unmatched));
+  const regressions = groupBy(
+    all.flatMap((part) => part.regressions),
+    ({ scenario }) => scenario,
+  );
+  return {
+    commit: first.commit,
+    compared: [...compared].sort(),
+    unmatched: [...unmatched].filter((name) => !compared.has(name)).sort(),
+    regressions: [...regressions].map(([scenario, notes]) => {
+      const verdict = notes.some((note) => note.verdict === "fail") ? "fail" : "unknown";
+      return { scenario, verdict, why: notes.map(({ why }) => why).join("; ") };
+    }),
+  };
+}

@@ -1,0 +1,42 @@
+/** Runs of a plan that is there already, whatever drew it. */
+import { resolve } from "node:path";
+import { usesContainers } from "../../../harness/record/beds.ts";
+import { factsOfMachine } from "../../../harness/record/origin.ts";
+import type { Plan } from "../../plan/plan.ts";
+import { bedStarter } from "../../run/beds.ts";
+import { type RunOptions, type RunOutcome, runScenario } from "../../run/run.ts";
+import type { Place } from "./types.ts";
+
+export interface PlanRunsAsked {
+  /** Folder for run folders. */
+  readonly out: string;
+  /** Faultline's commit, for the record. */
+  readonly commit: string;
+  /** Program in place of the built host; absent: none. */
+  readonly hostCommand?: readonly string[] | undefined;
+}
+
+export type RunPlan = (
+  plan: Plan,
+  how: Pick<RunOptions, "replayOf" | "onProgress" | "keep" | "isRecorded"> &
+    Partial<Pick<RunOptions, "startBed">>,
+) => Promise<RunOutcome>;
+
+/** The run rejects with HarnessError RUN_FOLDER; anything else becomes a verdict. */
+export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
+  const environment = factsOfMachine();
+  return async (plan, how) => {
+    const options: RunOptions = {
+      startBed: bedStarter(plan.bed, { env: place.env, hostCommand: asked.hostCommand }),
+      runRoot: resolve(place.cwd, asked.out),
+      startedAt: new Date(),
+      commit: asked.commit,
+      environment,
+      signal: place.signal,
+      ...how,
+    };
+    if (!usesContainers(plan.bed)) return runScenario(plan, options);
+    const { runInCompose } = await import("../compose/remote-run.ts");
+    return runInCompose(plan, options, place.env);
+  };
+}

@@ -1,0 +1,162 @@
+/** Validates the arguments of `run` and loads what they name, before anything starts. */
+import { resolve } from "node:path";
+import { isSimulated, usesChildProcesses } from "../../../harness/record/beds.ts";
+import { commitOf } from "../../../harness/record/origin.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { loadSystem, requireLoaded, systemOf } from "../../../harness/systems/registry.ts";
+import type { BedName, WorkloadName } from "../../plan/choices.ts";
+import { readDataFile } from "../../plan/data-file.ts";
+import { type Plan, parsePlan } from "../../plan/plan.ts";
+import type { Level } from "../../plan/system.ts";
+import type { Baseline } from "./baseline.ts";
+import { type GateOptions, gatesFrom, withGates } from "./gate-flags.ts";
+import { loadSelection, type Selection } from "./plan-batch.ts";
+import type { ReportOptions } from "./reporters.ts";
+import { prepareRuns, type ScenarioRuns } from "./scenario-runs.ts";
+import { allScenarios, expandPattern } from "./select.ts";
+import { readIntactSummary } from "./summary-file.ts";
+import type { Place, SeedRange } from "./types.ts";
+
+export interface RunFlags extends ReportOptions, GateOptions {
+  readonly system?: string | undefined;
+  readonly option?: Readonly<Record<string, string>> | undefined;
+  readonly all?: boolean;
+  readonly baseline?: string | undefined;
+  readonly seed?: number | undefined;
+  readonly seeds?: SeedRange | undefined;
+  /** Threads of a simulated batch; undefined: one for each core. */
+  readonly jobs?: number | undefined;
+  readonly bed?: BedName | undefined;
+  readonly level?: Level | undefined;
+  readonly workload?: WorkloadName | undefined;
+  readonly bootMs: number;
+  readonly plan?: string | undefined;
+  readonly hostCommand?: string | undefined;
+  readonly keep: boolean;
+}
+
+export interface RunRequest extends Selection {
+  /** One scenario was named, so the output is that scenario's and not the summary table. */
+  readonly isSingle: boolean;
+  readonly commit: string;
+  readonly baseline: Baseline | null;
+  readonly options: RunFlags;
+}
+
+/** @throws UsageError, HarnessError BAD_SCENARIO */
+export async function readRequest(
+  patterns: readonly string[],
+  flags: RunFlags,
+  place: Place & { readonly packageRoot: string },
+): Promise<RunRequest> {
+  const system = flags.system === undefined ? undefined : await loadSystem(flags.system, place.cwd);
+  const options = { ...flags, system };
+  const names = patterns.flatMap((pattern) => expandPattern(pattern, place.cwd));
+  if (options.all === true) names.push(...allScenarios(options.system));
+  const [name] = names;
+  if (name === undefined) {
+    throw new UsageError(
+      "name a scenario, or use --all",
+      options.system === undefined
+        ? "Example: faultline run level2/kill-active"
+        : "Example: faultline run any/kill-primary --system etcd",
+    );
+  }
+  const isSingle = names.length === 1 && name === patterns[0] && options.shard === undefined;
+  refuseConflicts(options, isSingle);
+  const { bed, level, workload, bootMs, out } = options;
+  const hostCommand = options.hostCommand?.split(" ").filter((word) => word !== "");
+  const commit = commitOf(place.packageRoot);
+  const settings = {
+    system: options.system,
+    options: options.option,
+    bed,
+    level,
+    workload,
+    bootMs,
+    out,
+    commit,
+    hostCommand,
+    gates: gatesFrom(options),
+  };
+  const selection = isSingle
+    ? { scenarios: [prepareRuns({ ...settings, name }, place)], skipped: [] }
+    : loadSelection(names, settings, place);
+  for (const scenario of selection.scenarios) {
+    if (isSingle) refuseJobs(scenario, options);
+    refuseOutsideLocal(scenario, options);
+  }
+  const file = options.baseline;
+  const baseline = file === undefined ? null : readIntactSummary(resolve(place.cwd, file));
+  return { ...selection, isSingle, commit, baseline, options };
+}
+
+function refuseConflicts(options: RunFlags, isSingle: boolean): void {
+  const { seed, seeds, plan, level, workload, bootMs } = options;
+  if (!isSingle && (plan !== undefined || options.keep)) {
+    throw new UsageError("--plan and --keep need a single scenario", "Name one, without --shard.");
+  }
+  if (seeds !== undefined && (seed !== undefined || plan !== undefined)) {
+    throw new UsageError("--seeds cannot be combined with --seed or --plan", "Give one of them.");
+  }
+  if (plan !== undefined && (level !== undefined || workload !== undefined || bootMs !== 0)) {
+    throw new UsageError(
+      "--plan holds the level, the workload and the boot delay already",
+      "Leave --level, --workload and --boot-ms out, or change the plan file.",
+    );
+  }
+}
+
+function refuseOutsideLocal({ bed }: ScenarioRuns, { hostCommand, keep, seeds }: RunFlags): void {
+  if (!usesChildProcesses(bed) && (hostCommand !== undefined || keep)) {
+    throw new UsageError(
+      "--host-command and --keep are for real processes",
+      "Add --bed local, or leave them out.",
+    );
+  }
+  if (keep && seeds !== undefined) {
+    throw new UsageError("--keep cannot be combined with --seeds", "Give one of them.");
+  }
+}
+
+function refuseJobs({ bed }: ScenarioRuns, { jobs, seeds }: RunFlags): void {
+  if (jobs === undefined || (seeds !== undefined && isSimulated(bed))) return;
+  throw new UsageError(
+    "--jobs is for many seeds in bed sim",
+    "Leave it out: parallel real-time runs would distort the timings.",
+  );
+}
+
+/** Reads the file of `--plan` and checks it against the other flags. */
+export function readPlan(
+  given: string,
+  { name }: ScenarioRuns,
+  options: RunFlags,
+  place: Place,
+): Plan {
+  const path = resolve(place.cwd, given);
+  const plan = parsePlan(readDataFile(path), given);
+  const { seed, bed } = options;
+  if (plan.scenario !== name) {
+    throw new UsageError(
+      `${given} is a plan of ${plan.scenario}, not of ${name}`,
+      `Run it as: faultline run ${plan.scenario} --plan ${given}`,
+    );
+  }
+  if ((seed ?? plan.seed) !== plan.seed || (bed ?? plan.bed) !== plan.bed) {
+    throw new UsageError(
+      `${given} has seed ${plan.seed} and bed ${plan.bed}`,
+      "Leave --seed and --bed out, or leave --plan out.",
+    );
+  }
+  requireLoaded(plan.topology);
+  const isOtherSystem =
+    options.system !== undefined && systemOf(options) !== systemOf(plan.topology);
+  if (isOtherSystem || options.option !== undefined) {
+    throw new UsageError(
+      `${given} holds its system and options already`,
+      "Leave --system and --option out, or leave --plan out.",
+    );
+  }
+  return withGates(plan, gatesFrom(options));
+}

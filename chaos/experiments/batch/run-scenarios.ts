@@ -1,0 +1,97 @@
+/** Runs the scenarios of a request and compares them with its baseline. */
+import { randomInt } from "node:crypto";
+import { summarizeResults } from "../../../reports/ci/cases.ts";
+import type { Comparison, RunEntry, RunSummary } from "../../../reports/ci/summary.ts";
+import { describeRun } from "../../../reports/ci/text.ts";
+import type { RunOptions } from "../../run/run.ts";
+import { compareWithBaseline } from "./baseline.ts";
+import { planBatch } from "./plan-batch.ts";
+import { prepareReports, type ReportFile } from "./reporters.ts";
+import { entryOf, runBatch } from "./run-batch.ts";
+import { type RunRequest, readPlan } from "./run-request.ts";
+import type { ScenarioRuns } from "./scenario-runs.ts";
+import type { Place } from "./types.ts";
+
+/** Fixed, so that shards and baselines run the same plans. */
+const BATCH_SEED = 1;
+/** A random seed stays short enough to type. */
+const RANDOM_SEED_BELOW = 1_000_000;
+
+export interface RunContext extends Place {
+  readonly progress: (line: string) => void;
+  /** Takes over the cluster of a run that did not pass, for `--keep`. */
+  readonly keep: NonNullable<RunOptions["keep"]>;
+}
+
+export interface RunResults {
+  readonly summary: RunSummary;
+  /** The reports to write. Their paths were checked before the first run. */
+  readonly files: readonly ReportFile[];
+  /** Null for a batch or a range of seeds. */
+  readonly only: RunEntry | null;
+}
+
+export function runScenarios(request: RunRequest, context: RunContext): Promise<RunResults> {
+  const [first] = request.scenarios;
+  const isOneRun = request.isSingle && request.options.seeds === undefined && first !== undefined;
+  return isOneRun ? runOne(first, request, context) : runMany(request, context);
+}
+
+async function runOne(
+  scenario: ScenarioRuns,
+  request: RunRequest,
+  context: RunContext,
+): Promise<RunResults> {
+  const { options, commit } = request;
+  const earlier = request.baseline?.runs.find(({ verdict }) => verdict.scenario === scenario.name);
+  const plan =
+    options.plan === undefined
+      ? scenario.planFor(options.seed ?? earlier?.verdict.seed ?? randomInt(RANDOM_SEED_BELOW))
+      : readPlan(options.plan, scenario, options, context);
+  const files = prepareReports(options, context);
+  context.progress(`${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}`);
+  const began = performance.now();
+  const outcome = await scenario.run(
+    plan,
+    context.progress,
+    options.keep ? context.keep : undefined,
+  );
+  const only = entryOf(scenario.title, plan, outcome, began);
+  const scenarios = [{ ...scenario, planFor: () => plan }];
+  const baseline = await compare([only], { ...request, scenarios }, context);
+  const summary = summarizeResults({ command: "run", commit, runs: [only], baseline });
+  return { summary, files, only };
+}
+
+async function runMany(request: RunRequest, context: RunContext): Promise<RunResults> {
+  const { options, commit, skipped } = request;
+  const { seed = BATCH_SEED, seeds = { first: seed, last: seed }, jobs } = options;
+  const { tasks, shard } = planBatch(request.scenarios, seeds, options.shard);
+  const files = prepareReports(options, context);
+  context.progress(`starting ${tasks.length} ${tasks.length === 1 ? "run" : "runs"}`);
+  const onResult = (run: RunEntry, done: number): void =>
+    context.progress(`[${done}/${tasks.length}] ${describeRun(run)}`);
+  const runs = await runBatch(tasks, { jobs, onResult }, context);
+  const problems = tasks.length === 0 ? ["every scenario was skipped"] : [];
+  if (context.signal.aborted)
+    problems.push(`interrupted after ${runs.length} of ${tasks.length} runs`);
+  const baseline = await compare(runs, request, context);
+  const results = { commit, runs, skipped, problems, baseline, shard };
+  return { summary: summarizeResults({ command: "run", ...results }), files, only: null };
+}
+
+async function compare(
+  runs: readonly RunEntry[],
+  { baseline, scenarios }: RunRequest,
+  context: RunContext,
+): Promise<Comparison | null> {
+  if (baseline === null || context.signal.aborted) return null;
+  const onResult = (run: RunEntry): void => context.progress(`[repeat] ${describeRun(run)}`);
+  return compareWithBaseline(runs, baseline, (suspects) => {
+    const tasks = suspects.flatMap(({ verdict }) => {
+      const scenario = scenarios.find(({ name }) => name === verdict.scenario);
+      return scenario === undefined ? [] : { scenario, seed: verdict.seed };
+    });
+    return runBatch(tasks, { onResult }, context);
+  });
+}

@@ -1,0 +1,215 @@
+/** Plans and runs one scenario with the options of a command line. */
+import { resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { isSimulated, usesChildProcesses, usesContainers } from "../../../harness/record/beds.ts";
+import type { Gates } from "../../../harness/record/types.ts";
+import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
+import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
+import type { BedName, WorkloadName } from "../../plan/choices.ts";
+import { onSystem } from "../../plan/on-system.ts";
+import { type Plan, planRun } from "../../plan/plan.ts";
+import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
+import { type Level, parseSystem, type SystemChoice } from "../../plan/system.ts";
+import { planSwarm, profileNamed } from "../../random/draw-plan.ts";
+import type { RunOptions, RunOutcome } from "../../run/run.ts";
+import { gateArguments, withGates } from "./gate-flags.ts";
+import { planRunner } from "./plan-runs.ts";
+import type { Place } from "./types.ts";
+
+/** The requested options, as plain data that can be sent to a worker thread. */
+export interface RunsAsked extends SystemChoice {
+  /** A built-in scenario, a random profile or a file path. */
+  readonly name: string;
+  readonly bed?: BedName | undefined;
+  /** Undefined: the scenario's own; of a profile: 2. */
+  readonly level?: Level | undefined;
+  readonly workload?: WorkloadName | undefined;
+  /** Unit: milliseconds. */
+  readonly bootMs: number;
+  readonly gates?: Gates;
+  /** Folder for run folders. */
+  readonly out: string;
+  /** Program in place of the built host; absent: none. */
+  readonly hostCommand?: readonly string[] | undefined;
+  /** Faultline's commit, for the record. */
+  readonly commit: string;
+  /** Records only runs that do not pass, by running them again. For bed `sim` only. */
+  readonly isLean?: boolean;
+}
+
+export interface ScenarioRuns {
+  /** Name of the scenario, or of the profile that draws the plans. */
+  readonly name: string;
+  readonly title: string;
+  readonly asked: RunsAsked;
+  readonly bed: BedName;
+  planFor(seed: number): Plan;
+  /** Rejects with HarnessError RUN_FOLDER; anything else becomes a verdict. */
+  run(
+    plan: Plan,
+    onProgress: (line: string) => void,
+    keep?: RunOptions["keep"],
+  ): Promise<RunOutcome>;
+}
+
+/** The scenario is valid, but not for the chosen bed or level. A batch skips it. */
+export class NotRunnable extends UsageError {
+  readonly scenario: string;
+
+  constructor(scenario: string, message: string, hint: string) {
+    super(message, hint);
+    this.scenario = scenario;
+  }
+}
+
+/** @throws UsageError, HarnessError BAD_SCENARIO */
+export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
+  const { cwd } = place;
+  const plans = plansOf(asked, cwd);
+  const runPlan = planRunner(asked, place);
+  return {
+    asked,
+    ...plans,
+    planFor: (seed) => withGates(plans.planFor(seed), asked.gates),
+    run: (plan, onProgress, keep) => {
+      const run = (isRecorded: boolean): Promise<RunOutcome> =>
+        runPlan(plan, {
+          ...(keep === undefined ? {} : { keep }),
+          isRecorded,
+          replayOf: (folder) => replayCommand(asked, plan, shortPath(folder, cwd)),
+          onProgress,
+        });
+      return asked.isLean === true ? runLean(run) : run(true);
+    },
+  };
+}
+
+/** A simulated seed repeats exactly. If the two runs differ, neither result can be trusted. */
+async function runLean(run: (isRecorded: boolean) => Promise<RunOutcome>): Promise<RunOutcome> {
+  const first = await run(false);
+  if (first.verdict.verdict === "pass" || first.isInterrupted) return first;
+  const second = await run(true);
+  if (second.isInterrupted || isDeepStrictEqual(first.verdict.checks, second.verdict.checks)) {
+    return second;
+  }
+  const message = "the same seed came to two verdicts in one process";
+  const broken = { code: "INTERNAL", message, hint: "Please report it, with the seed and commit." };
+  return { ...second, verdict: { ...second.verdict, verdict: "broken", broken } };
+}
+
+/** A scenario's plans, or those that a profile draws. */
+function plansOf(
+  { name, bed: asked, level, workload, bootMs, ...rest }: RunsAsked,
+  cwd: string,
+): Pick<ScenarioRuns, "name" | "title" | "bed" | "planFor"> {
+  const profile = profileNamed(name);
+  const system = SYSTEMS.find((it) => name === `swarm/${it.name}` && "randomScenario" in it);
+  if (profile !== null || system !== undefined) {
+    if ((rest.system ?? rest.options) !== undefined) {
+      throw new UsageError(
+        "a profile chooses its system itself",
+        "Leave --system and --option out.",
+      );
+    }
+    if (workload !== undefined || bootMs !== 0) {
+      throw new UsageError(
+        "a profile draws the workload and the boot delay itself",
+        "Leave --workload and --boot-ms out.",
+      );
+    }
+    refuseLevel({ name, level: 2, system: system?.name }, level);
+    const bed = asked ?? "sim";
+    return {
+      name,
+      title: "Random faults",
+      bed,
+      planFor(seed) {
+        if (profile !== null) return planSwarm(profile, { seed, bed, level: level === 3 ? 3 : 2 });
+        const fields = {
+          system: system?.name,
+          level,
+          swarm: true,
+          ...system?.randomScenario?.(seed),
+        };
+        return planRun(scenarioFrom(name, fields), { seed, bed });
+      },
+    };
+  }
+  const scenario = scenarioFor(name, rest, cwd);
+  const bed = bedOf(scenario, asked);
+  refuseLevel(scenario, level);
+  const options = {
+    ...(level === undefined || level === 1 ? {} : { level }),
+    ...(workload === undefined ? {} : { workload }),
+  };
+  return {
+    name: scenario.name,
+    title: scenario.title,
+    bed,
+    planFor: (seed) => planRun(scenario, { seed, bed, bootDelayMs: bootMs, ...options }),
+  };
+}
+
+function scenarioFor(name: string, { system, options }: SystemChoice, cwd: string): Scenario {
+  const scenario = loadScenario(/\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name);
+  if ((system ?? options) === undefined) return scenario;
+  parseSystem({ system: system ?? scenario.system, options });
+  try {
+    return onSystem(scenario, { system, options }, scenarioNames().includes(name));
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    throw new NotRunnable(scenario.name, `${scenario.name}: ${error.message}`, error.hint);
+  }
+}
+
+function bedOf({ name, beds, system }: Scenario, bed: BedName | undefined): BedName {
+  const chosen = bed ?? beds[0];
+  // A scenario that is written for child processes runs in containers too.
+  const isListed = beds.some(
+    (it) => it === chosen || (usesContainers(chosen) && usesChildProcesses(it)),
+  );
+  if (chosen !== undefined && isListed && chosen in systemOf({ system }).start) return chosen;
+  throw new NotRunnable(
+    name,
+    `${name} does not run in bed ${String(chosen)}`,
+    `Use --bed ${beds.join(" or --bed ")}.`,
+  );
+}
+
+/** A scenario's expectations hold at its own level; those of Level 2 also at Level 3. */
+function refuseLevel(
+  scenario: Pick<Scenario, "name" | "level" | "system">,
+  level: Level | undefined,
+): void {
+  const { name } = scenario;
+  const own = systemOf(scenario).level === 1 ? 1 : scenario.level;
+  if (level === undefined || level === own || (own === 2 && level === 3)) return;
+  throw new NotRunnable(
+    name,
+    `${name} needs Level ${own} and does not run at Level ${level}`,
+    "Leave --level out.",
+  );
+}
+
+/** A simulated run repeats from its seed; a real-time run repeats from its stored plan. */
+function replayCommand(asked: RunsAsked, { seed, bed, gates }: Plan, folder: string): string {
+  const words = ["run", asked.name, "--seed", String(seed), "--bed", bed];
+  if (asked.system !== undefined) words.push("--system", asked.system);
+  if (!isSimulated(bed)) {
+    words.push("--plan", `${folder}/plan.json`);
+    if (asked.hostCommand !== undefined) words.push("--host-command", asked.hostCommand.join(" "));
+  } else {
+    const isOwn =
+      asked.level === undefined || (profileNamed(asked.name) !== null && asked.level === 2);
+    if (!isOwn) words.push("--level", String(asked.level));
+    if (asked.workload !== undefined) words.push("--workload", asked.workload);
+    if (asked.bootMs !== 0) words.push("--boot-ms", String(asked.bootMs));
+    for (const option of Object.entries(asked.options ?? {}))
+      words.push("--option", option.join("="));
+    words.push(...gateArguments(gates));
+  }
+  return [FAULTLINE, ...words.map(quoted)].join(" ");
+}

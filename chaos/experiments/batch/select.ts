@@ -1,0 +1,74 @@
+/** Expands names, globs and folders into scenario names and files. */
+import { readdirSync, statSync } from "node:fs";
+import { join, normalize, resolve } from "node:path";
+import { minimatch } from "minimatch";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { isForeign, SYSTEMS } from "../../../harness/systems/registry.ts";
+import { scenarioNames } from "../../plan/catalogue.ts";
+
+const GLOB = /[*?[{]/;
+const SCENARIO_FILE = /\.(ya?ml|json)$/;
+
+/**
+ * A plain name or file is returned as it is; loading it reports whether it exists.
+ *
+ * @throws UsageError if a glob or folder holds no scenario
+ */
+export function expandPattern(pattern: string, cwd: string): readonly string[] {
+  const found = matches(pattern, cwd);
+  if (found.length > 0) return found;
+  throw new UsageError(
+    `no scenario matches ${JSON.stringify(pattern)}`,
+    "`faultline list` shows the names. Example: faultline run 'level2/*' ./scenarios",
+  );
+}
+
+/** The scenarios of `--all`. Those that need an external server run only with its `--system`. */
+export function allScenarios(system: string | undefined): readonly string[] {
+  const others = SYSTEMS.filter(({ name }) => name !== system && isForeign({ system: name }));
+  return scenarioNames().filter((it) => !others.some(({ name }) => it.startsWith(`${name}/`)));
+}
+
+function matches(pattern: string, cwd: string): readonly string[] {
+  if (pattern === "") return [];
+  const names = scenarioNames();
+  const kind = kindOf(resolve(cwd, pattern));
+  if (kind === "file" || names.includes(pattern)) return [pattern];
+  if (kind === "folder") return filesBelow(pattern, cwd, () => true);
+  if (!GLOB.test(pattern)) {
+    const group = names.filter((name) => name.startsWith(pattern.replace(/\/?$/, "/")));
+    return group.length > 0 ? group : [pattern];
+  }
+  const glob = normalize(pattern);
+  const root = glob.slice(0, glob.lastIndexOf("/", glob.search(GLOB)) + 1);
+  const builtIn = minimatch.match([...names], pattern, { matchBase: true });
+  // A pattern such as `*` means the built-in names, not every JSON file of the project.
+  if (builtIn.length > 0 && root === "") return builtIn;
+  const files = filesBelow(root, cwd, (path, partial) => minimatch(path, glob, { partial }));
+  return [...builtIn, ...files];
+}
+
+function filesBelow(
+  folder: string,
+  cwd: string,
+  accepts: (path: string, isFolder: boolean) => boolean,
+): readonly string[] {
+  if (kindOf(resolve(cwd, folder)) !== "folder") return [];
+  return readdirSync(resolve(cwd, folder), { withFileTypes: true })
+    .filter(({ name }) => !name.startsWith(".") && name !== "node_modules")
+    .flatMap((entry) => {
+      const path = join(folder, entry.name);
+      if (!accepts(path, entry.isDirectory())) return [];
+      if (entry.isDirectory()) return filesBelow(path, cwd, accepts);
+      return SCENARIO_FILE.test(path) ? [path] : [];
+    });
+}
+
+/** Null if the path does not exist or is not a valid path. */
+export function kindOf(path: string): "file" | "folder" | null {
+  try {
+    return statSync(path).isDirectory() ? "folder" : "file";
+  } catch {
+    return null;
+  }
+}

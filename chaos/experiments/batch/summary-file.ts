@@ -1,0 +1,102 @@
+/** Encodes and validates `summary.json`. */
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import * as v from "valibot";
+import { canonicalJson } from "../../../harness/record/json.ts";
+import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
+import { MIB, readTextSync } from "../../../harness/support/input/text-file.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { plainText } from "../../../reports/ci/escape.ts";
+import type { Regression, RunSummary, Shard } from "../../../reports/ci/summary.ts";
+
+export const SHARD_FILE = /^summary-\d+-of-\d+\.json$/;
+
+const SUMMARY_BYTES_MAX = 500 * MIB;
+
+const figure = v.nullable(v.number());
+const verdictSchema = v.object({
+  verdict: v.picklist(["pass", "fail", "unknown", "broken"]),
+  scenario: v.string(),
+  seed: v.number(),
+  bed: v.string(),
+  level: v.number(),
+  recovery: v.array(
+    v.object({
+      interruptionMs: figure,
+      measuredMs: figure,
+      resolutionMs: figure,
+      redundantMs: figure,
+    }),
+  ),
+  calmWriteMs: v.optional(v.object({ p50: figure })),
+});
+/** The fields that a comparison reads. A merge verifies the checksum and reads all fields. */
+const summarySchema = v.object({
+  schema: v.literal(RECORD_SCHEMA),
+  command: v.picklist(["run", "sim", "suite"]),
+  commit: v.string(),
+  runs: v.array(v.object({ verdict: verdictSchema })),
+});
+
+export function summaryFileName(shard: Shard | null | undefined): string {
+  return shard ? `summary-${shard.index}-of-${shard.count}.json` : "summary.json";
+}
+
+/** Independent of key order and white space. */
+export function hashOf(value: unknown): string {
+  return createHash("sha256").update(canonicalJson(value)).digest("hex");
+}
+
+export function encodeSummary(summary: RunSummary): string {
+  return `${canonicalJson({ ...summary, checksum: hashOf(summary) }, 2)}\n`;
+}
+
+/** @throws UsageError if the file cannot be read or is not a summary */
+export function readSummary(path: string): { summary: RunSummary; isIntact: boolean } {
+  const content = readJson(path);
+  const [issue] = v.safeParse(summarySchema, content, { abortEarly: true }).issues ?? [];
+  if (issue !== undefined) {
+    const field = v.getDotPath(issue) ?? "schema";
+    throw badSummary(path, `is not a run summary: "${field}" is missing or invalid`);
+  }
+  const { checksum, ...summary } = content as RunSummary & { checksum?: unknown };
+  return { summary, isIntact: checksum === hashOf(summary) };
+}
+
+/** @throws UsageError also for a damaged summary, which could hide a regression */
+export function readIntactSummary(path: string): RunSummary {
+  const { summary, isIntact } = readSummary(path);
+  if (isIntact) return summary;
+  throw badSummary(path, "is damaged: its checksum does not match");
+}
+
+/** What the summary in an `--out` folder holds against its batch, which no run folder shows. */
+export function batchFindings(folder: string): readonly Omit<Regression, "scenario">[] {
+  const path = join(folder, summaryFileName(null));
+  if (!existsSync(path)) return [];
+  const { baseline, problems } = readIntactSummary(path);
+  return [
+    ...(baseline?.regressions ?? []).map(({ scenario, why, verdict }) => ({
+      verdict,
+      why: `${scenario}: ${why}`,
+    })),
+    ...problems.map((why) => ({ verdict: "unknown", why }) as const),
+  ];
+}
+
+function readJson(path: string): unknown {
+  const text = readTextSync(path, { maxBytes: SUMMARY_BYTES_MAX });
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw badSummary(path, "is damaged: it is not valid JSON");
+  }
+}
+
+function badSummary(path: string, why: string): UsageError {
+  return new UsageError(
+    plainText(`${path} ${why}`),
+    "Name the summary of an earlier run: --out last writes last/summary.json.",
+  );
+}

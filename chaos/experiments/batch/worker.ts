@@ -1,0 +1,25 @@
+/** Entry point of a worker thread that runs one seed at a time. */
+import { isDeepStrictEqual } from "node:util";
+import { workerData } from "piscina";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import type { JobAnswer, JobRequest, JobSetting } from "./jobs.ts";
+import { prepareRuns, type ScenarioRuns } from "./scenario-runs.ts";
+
+const { cwd, env } = workerData as JobSetting;
+const interruption = new AbortController();
+/** The last scenario loaded. */
+let runs: ScenarioRuns | undefined;
+
+export async function runSeed({ asked, seed, stop }: JobRequest): Promise<JobAnswer> {
+  stop.once("message", () => interruption.abort());
+  try {
+    if (runs === undefined || !isDeepStrictEqual(runs.asked, asked)) {
+      runs = prepareRuns(asked, { cwd, env, signal: interruption.signal });
+    }
+    return await runs.run(runs.planFor(seed), () => undefined);
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    const { code, message, hint } = error;
+    return { code, message, hint };
+  }
+}

@@ -1,0 +1,140 @@
+/** Runs the same fault against several systems, and writes the comparison. */
+import { writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { factsOfMachine } from "../../../harness/record/origin.ts";
+import { createRunFolder } from "../../../harness/record/run-folder.ts";
+import { writeDocument } from "../../../harness/record/writer.ts";
+import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
+import {
+  type ComparedSystem,
+  type SystemComparison,
+  sampleOf,
+} from "../../../reports/compare/comparison.ts";
+import { renderCompareMarkdown } from "../../../reports/compare/text.ts";
+import { planRun } from "../../plan/plan.ts";
+import { parseSites } from "../../plan/sites.ts";
+import type { RunOutcome } from "../../run/run.ts";
+import { planRunner } from "../batch/plan-runs.ts";
+import type { Place } from "../batch/types.ts";
+import { type Conditions, type Entrant, entrantsOf } from "./contenders.ts";
+
+export const COMPARE_FILES = {
+  json: "compare.json",
+  table: "compare.md",
+  chart: "compare.svg",
+  page: "report.html",
+} as const;
+
+export interface CompareRequest extends Conditions {
+  readonly runs: number;
+  readonly seed: number;
+  readonly out: string;
+  readonly commit: string;
+  readonly onProgress: (line: string) => void;
+}
+
+/** The systems take turns, so that a change in the machine's speed affects all alike. */
+export async function runComparison(
+  names: readonly string[],
+  request: CompareRequest,
+  place: Place,
+): Promise<{ readonly comparison: SystemComparison; readonly folder: string }> {
+  const { fault, on, bed, runs, seed, commit, onProgress } = request;
+  const entrants = await entrantsOf(names, request, place);
+  const root = resolve(place.cwd, request.out);
+  const folder = createRunFolder({
+    root,
+    group: "compare",
+    startedAt: new Date(),
+    scenario: fault,
+    seed,
+  }).path;
+  const rows = entrants.map((entrant) => ({ entrant, outcomes: [] as RunOutcome[] }));
+  const turns = Array.from({ length: runs }, () => rows).flat();
+  const periods = entrants.map(
+    ({ scenario }) => planRun(scenario, { seed, bed }).workload.probePeriodMs,
+  );
+  // Latency and lost writes depend on the rate, so all systems get the slowest one's.
+  const probePeriodMs = Math.max(...periods);
+  const runPlan = planRunner(request, place);
+  for (const [index, { entrant, outcomes }] of turns.entries()) {
+    // A simulated run may never yield to the event loop, which delivers Ctrl-C.
+    await setImmediate();
+    if (place.signal.aborted) break;
+    const own = planRun(entrant.scenario, { seed: seed + outcomes.length, bed });
+    const plan = { ...own, workload: { ...own.workload, probePeriodMs } };
+    onProgress(`run ${index + 1} of ${turns.length}: ${entrant.name}, seed ${plan.seed}`);
+    const adapter = entrant.file === undefined ? "" : ` --system ${quoted(entrant.file)}`;
+    const outcome = await runPlan(plan, {
+      replayOf: (record) => `${FAULTLINE} replay ${quoted(shortPath(record, place.cwd))}${adapter}`,
+      onProgress: () => undefined,
+    });
+    if (!outcome.isInterrupted) outcomes.push(outcome);
+  }
+  const comparison: SystemComparison = {
+    schema: 1,
+    ...{ fault, on, bed, commit },
+    ...(request.for === undefined ? {} : { forMs: request.for }),
+    rttMs: 2 * parseSites(request).linkDelayMs,
+    writesPerSecond: 1_000 / probePeriodMs,
+    environment: factsOfMachine(),
+    systems: rows.map(({ entrant, outcomes }) => resultOf(entrant, outcomes, request)),
+  };
+  await writeReports(comparison, folder, !place.signal.aborted);
+  return { comparison, folder };
+}
+
+function resultOf(
+  { name, scenario }: Entrant,
+  outcomes: readonly RunOutcome[],
+  { seed, bed, commit, fault }: CompareRequest,
+): ComparedSystem {
+  const { topology } = planRun(scenario, { seed, bed });
+  const system = systemOf(topology);
+  const facts = outcomes.find(({ verdict }) => verdict.broken === null)?.verdict.system;
+  const isOwn = system.capabilities.includes("vm");
+  return {
+    name,
+    hasOwnFault: !scenario.steps.some((step) => "fault" in step && step.fault === fault),
+    version: isOwn
+      ? `Faultline ${commit.replace(/(?<=^\w{7})\w{33}/, "")}`
+      : (facts?.version ?? "version unknown"),
+    options: topology.options ?? {},
+    timeoutsMs: system.timeouts?.(topology) ?? {},
+    notes: [
+      ...(scenario.title === scenario.name ? [] : [`${scenario.title}.`]),
+      ...(isOwn ? [] : (facts?.notes ?? [])),
+    ],
+    samples: outcomes.map(({ verdict, folder }) => sampleOf(verdict, folder)),
+  };
+}
+
+/** Drawing takes a second or more, which an interrupted command does not have. */
+async function writeReports(
+  comparison: SystemComparison,
+  folder: string,
+  isDrawn: boolean,
+): Promise<void> {
+  const write = (name: string, text: string): void => {
+    try {
+      writeFileSync(join(folder, name), text);
+    } catch (cause: unknown) {
+      const hint = `The figures are in ${join(folder, COMPARE_FILES.json)}.`;
+      throw new HarnessError("RUN_FOLDER", `cannot write ${name}: ${String(cause)}`, {
+        hint,
+        cause,
+      });
+    }
+  };
+  writeDocument(join(folder, COMPARE_FILES.json), comparison);
+  write(COMPARE_FILES.table, renderCompareMarkdown(comparison));
+  if (!isDrawn) return;
+  const { renderCompareChart, renderComparePage } = await import(
+    "../../../reports/compare/page.ts"
+  );
+  write(COMPARE_FILES.chart, renderCompareChart(comparison));
+  write(COMPARE_FILES.page, renderComparePage(comparison));
+}

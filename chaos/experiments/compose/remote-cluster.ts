@@ -1,0 +1,123 @@
+/** `startCluster` in bed `compose`: a proxy for the cluster that the worker holds. */
+import { join, resolve } from "node:path";
+import type { ProjectContext } from "../../../harness/bed/compose/project.ts";
+import { commitOf } from "../../../harness/record/origin.ts";
+import { createRunFolder, RUN_FILES } from "../../../harness/record/run-folder.ts";
+import type { RunEvent } from "../../../harness/record/types.ts";
+import { writeDocument } from "../../../harness/record/writer.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import { packageRoot } from "../../../harness/support/package-paths.ts";
+import type { Cluster } from "../../run/suite/cluster.ts";
+import { type ClusterOptions, OUT_VARIABLE, planOf } from "../../run/suite/options.ts";
+import type { PlainMethod, Update } from "./protocol.ts";
+import { type Session, startSession } from "./session.ts";
+
+/** The worker's state as last sent, and the condition that `waitFor` is waiting on. */
+class Mirror {
+  readonly events: RunEvent[] = [];
+  latest: Update = { now: 0, hosts: [], vms: [], newEvents: [], proofs: [] };
+  condition: (() => boolean) | null = null;
+
+  readonly update = (update: Update): boolean => {
+    this.latest = update;
+    for (const event of update.newEvents) this.events.push(event);
+    return this.condition?.() ?? false;
+  };
+}
+
+export async function openRemoteCluster(
+  options: ClusterOptions,
+  env: ProjectContext["env"],
+): Promise<Cluster> {
+  const { scenario, seed, topology } = planOf(options);
+  const { onProgress = () => undefined, out = env[OUT_VARIABLE] ?? ".faultline" } = options;
+  if (options.hostCommand !== undefined) {
+    throw new HarnessError("BAD_SCENARIO", "hostCommand cannot run in a container", {
+      hint: 'Use bed "local".',
+    });
+  }
+  const folder = createRunFolder({
+    root: resolve(out),
+    startedAt: new Date(),
+    scenario,
+    seed,
+  }).path;
+  const mirror = new Mirror();
+  const session = await startSession(topology, { env, onProgress, update: mirror.update });
+  try {
+    const inside = await session.worker.open({ ...options, seed });
+    const clients = await Promise.all(
+      inside.map(({ site }) => session.project.clientAddress(site)),
+    );
+    // Only the first VM's port is published.
+    const vms: Cluster["vms"] = () =>
+      mirror.latest.vms.map((vm, index) => ({ ...vm, clients: index === 0 ? clients : [] }));
+    return { clients, vms, ...proxyOf(session, mirror, folder) };
+  } catch (error: unknown) {
+    await session.end(folder);
+    throw error;
+  }
+}
+
+function proxyOf(
+  session: Session,
+  mirror: Mirror,
+  folder: string,
+): Omit<Cluster, "clients" | "vms"> {
+  const { worker } = session;
+  // JSON would turn an omitted argument into null, which gets no default.
+  const remote = <Name extends PlainMethod>(name: Name): Cluster[Name] =>
+    ((...args: unknown[]) =>
+      worker.call(
+        name,
+        args.filter((arg) => arg !== undefined),
+      )) as Cluster[Name];
+  const end = async (): Promise<void> => {
+    try {
+      await remote("close")();
+    } finally {
+      await session.end(folder);
+    }
+  };
+  let ending: Promise<void> | null = null;
+  const close = (): Promise<void> => {
+    ending ??= end();
+    return ending;
+  };
+  return {
+    folder,
+    hosts: () => mirror.latest.hosts,
+    events: () => mirror.events,
+    now: () => mirror.latest.now,
+    load: remote("load"),
+    run: remote("run"),
+    operate: remote("operate"),
+    audit: remote("audit"),
+    async waitFor(what, withinMs) {
+      if (typeof what !== "function") return worker.waitFor(what, withinMs ?? null);
+      mirror.condition = what;
+      await worker.waitFor("caller", withinMs ?? null).finally(() => {
+        mirror.condition = null;
+      });
+    },
+    async inject(fault) {
+      const { id, target, at } = await worker.inject(fault);
+      const unseen = { hasBitten: false, why: "the controller has not reported it" };
+      return {
+        target,
+        at,
+        proof: () => mirror.latest.proofs[id] ?? unseen,
+        heal: () => worker.heal(id),
+      };
+    },
+    async finish(converge) {
+      const { folder: _inside, ...judged } = await remote("finish")(converge);
+      await close();
+      // The image holds no repository, so the worker does not know the commit.
+      const verdict = { ...judged, commit: commitOf(packageRoot()) };
+      writeDocument(join(folder, RUN_FILES.verdict), verdict);
+      return { ...verdict, folder };
+    },
+    close,
+  };
+}

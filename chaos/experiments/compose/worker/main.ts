@@ -1,0 +1,96 @@
+/** The worker of ../protocol.ts. It takes calls on stdin and ends when stdin closes. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { STATE, volumeOf } from "../../../../harness/bed/compose/layout.ts";
+import { packFiles } from "../../../../harness/bed/compose/packed-files.ts";
+import { connectRpc } from "../../../../harness/bed/compose/rpc.ts";
+import { pause } from "../../../../harness/bed/process/deadline.ts";
+import { factsOfMachine } from "../../../../harness/record/origin.ts";
+import { invariant } from "../../../../node/core/invariant.ts";
+import { bedStarter } from "../../../run/beds.ts";
+import { runScenario } from "../../../run/run.ts";
+import { type Cluster, type Injected, openCluster } from "../../../run/suite/cluster.ts";
+import { runPoint } from "../../limits/run-point.ts";
+import type { CallerCalls, WorkerCalls } from "../protocol.ts";
+
+const RUN_FOLDER = join(STATE, "runs", "latest");
+const UPDATE_EVERY_MS = 20;
+
+const { env } = process;
+const interruption = new AbortController();
+const { signal } = interruption;
+const onProgress = (line: string): void => void caller.progress(line);
+const faults: Injected[] = [];
+let cluster: Cluster | null = null;
+let eventsSent = 0;
+let wait = { isOver: false };
+
+async function update(of: Cluster): Promise<void> {
+  const asked = wait;
+  const newEvents = of.events().slice(eventsSent);
+  eventsSent += newEvents.length;
+  const proofs = faults.map((fault) => fault.proof());
+  const holds = await caller.update({
+    now: of.now(),
+    hosts: of.hosts(),
+    vms: of.vms(),
+    newEvents,
+    proofs,
+  });
+  asked.isOver ||= holds;
+}
+
+/** The caller sees the state after a call before it sees the result. */
+async function withCluster<Result>(act: (open: Cluster) => Promise<Result>): Promise<Result> {
+  const open = cluster;
+  invariant(open !== null, "a cluster is opened before it is used");
+  try {
+    return await act(open);
+  } finally {
+    await update(open);
+  }
+}
+
+const calls: WorkerCalls = {
+  run: (plan, { commit, replay }) =>
+    runScenario(plan, {
+      startBed: bedStarter("compose", { env }),
+      runRoot: STATE,
+      startedAt: new Date(),
+      commit,
+      environment: factsOfMachine(),
+      replayOf: () => replay,
+      onProgress,
+      signal,
+    }),
+  measure: (job) => runPoint(job, RUN_FOLDER, { env, signal, onProgress }),
+  async open(options) {
+    const open = await openCluster({ ...options, out: STATE, onProgress }, env);
+    cluster = open;
+    void (async () => {
+      for (; ; await pause(UPDATE_EVERY_MS)) await update(open);
+    })();
+    return open.clients;
+  },
+  call: (method, args) =>
+    withCluster((open) => Reflect.apply(open[method], open, args) as Promise<unknown>),
+  waitFor(what, withinMs) {
+    wait = { isOver: false };
+    const condition = what === "caller" ? () => wait.isOver : what;
+    return withCluster((open) => open.waitFor(condition, withinMs ?? undefined));
+  },
+  inject: (fault) =>
+    withCluster(async (open) => {
+      const injected = await open.inject(fault);
+      return { id: faults.push(injected) - 1, target: injected.target, at: injected.at };
+    }),
+  heal: (id) => withCluster(async () => faults[id]?.heal()),
+  interrupt: () => interruption.abort(),
+  record: () => [
+    ...(existsSync(RUN_FOLDER) ? packFiles(RUN_FOLDER, "") : []),
+    ...["a", "b", "q1", "q2"].flatMap((name) => packFiles(volumeOf(name), "disks/")),
+  ],
+};
+
+const caller = connectRpc<CallerCalls, WorkerCalls>(calls, process.stdin, process.stdout);
+process.stdin.on("end", () => process.exit(0));

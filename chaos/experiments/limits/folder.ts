@@ -1,0 +1,79 @@
+/** The folder of a sweep: its raw samples, and the reports made from them. */
+import { statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import * as v from "valibot";
+import { writeDocument } from "../../../harness/record/writer.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import { MIB } from "../../../harness/support/input/text-file.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { answerOf, warningsOf } from "../../../reports/limits/answer.ts";
+import { renderLimitsCsv } from "../../../reports/limits/csv.ts";
+import type { Findings } from "../../../reports/limits/curves.ts";
+import { type Sweep, sweepSchema } from "../../../reports/limits/sweep.ts";
+import { readDataFile } from "../../plan/data-file.ts";
+
+export const SWEEP_FILES = {
+  samples: "sweep.json",
+  json: "limits.json",
+  csv: "limits.csv",
+  chart: "limits.svg",
+  page: "report.html",
+} as const;
+
+export function saveSweep(folder: string, sweep: Sweep): void {
+  writeDocument(join(folder, SWEEP_FILES.samples), sweep);
+}
+
+/**
+ * @param path a sweep's folder, or its `sweep.json`
+ * @throws UsageError
+ */
+export function loadSweep(path: string): Sweep {
+  try {
+    const file = statSync(path).isDirectory() ? join(path, SWEEP_FILES.samples) : path;
+    const parsed = v.safeParse(sweepSchema, JSON.parse(readDataFile(file, 256 * MIB)));
+    if (parsed.success) return parsed.output;
+    throw new Error(`${v.getDotPath(parsed.issues[0]) ?? "its content"} is missing or invalid`);
+  } catch (error: unknown) {
+    throw new UsageError(
+      `${path} is not a stored sweep: ${error instanceof Error ? error.message : String(error)}`,
+      "Example: faultline limits --from .faultline/limits/latest",
+    );
+  }
+}
+
+/** What `--json` prints and `limits.json` holds. */
+export function documentOf(findings: Findings, folder: string): object {
+  const { measurements: _measurements, drMeasurements, ...settings } = findings.sweep;
+  const { curves } = findings;
+  return {
+    ...settings,
+    answer: answerOf(findings),
+    warnings: warningsOf(findings),
+    curves,
+    ...(drMeasurements === undefined ? {} : { dr: findings.dr }),
+    folder,
+  };
+}
+
+/** @throws HarnessError RUN_FOLDER */
+export async function writeReports(folder: string, findings: Findings): Promise<void> {
+  saveSweep(folder, findings.sweep);
+  writeDocument(join(folder, SWEEP_FILES.json), documentOf(findings, folder));
+  // The chart library is large: it is loaded only after the measurements.
+  const { renderChart } = await import("../../../reports/limits/chart.ts");
+  const { renderLimitsPage } = await import("../../../reports/limits/page.ts");
+  const reports = {
+    [SWEEP_FILES.csv]: renderLimitsCsv(findings),
+    [SWEEP_FILES.chart]: renderChart(findings),
+    [SWEEP_FILES.page]: renderLimitsPage(findings),
+  };
+  try {
+    for (const [name, text] of Object.entries(reports)) writeFileSync(join(folder, name), text);
+  } catch (cause: unknown) {
+    throw new HarnessError("RUN_FOLDER", `cannot write the reports: ${String(cause)}`, {
+      hint: "The samples are stored. Make space, then redraw them with --from.",
+      cause,
+    });
+  }
+}

@@ -1,0 +1,219 @@
+/** The flags of `faultline limits`, checked before anything starts. */
+
+import { KM_PER_MILE, ROUTE_FACTOR, rttOfMiles } from "../../../harness/record/fibre.ts";
+import type { LinkDelay } from "../../../harness/rig/rig.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { isForeign, systemOf } from "../../../harness/systems/registry.ts";
+import {
+  type Objective,
+  parseObjective,
+  samplesNeeded,
+} from "../../../reports/limits/objective.ts";
+import { DR_RTT_MAX_MS } from "../../plan/dr.ts";
+import { parseSites, type Sites } from "../../plan/sites.ts";
+import { parseSystem, type SystemChoice } from "../../plan/system.ts";
+
+const AXES = ["miles", "km", "rtt"] as const;
+const SITE_FLAGS = ["quorumRtt", "failureTimeout", "lease", "assumedRtt"] as const;
+const LINK_FLAGS = ["jitter", "loss", "bandwidth"] as const;
+
+type Units = Readonly<Record<string, number>>;
+const MS: Units = { "": 1, ms: 1, s: 1_000, us: 0.001 };
+/** In kilobytes per second. A bare number is refused: it could mean bits or bytes. */
+const RATES: Units = {
+  kbit: 0.125,
+  mbit: 125,
+  gbit: 125_000,
+  kbps: 0.125,
+  mbps: 125,
+  gbps: 125_000,
+  "kbit/s": 0.125,
+  "mbit/s": 125,
+  "gbit/s": 125_000,
+  "kB/s": 1,
+  "KB/s": 1,
+  "MB/s": 1_000,
+  "GB/s": 1_000_000,
+  kBps: 1,
+  KBps: 1,
+  MBps: 1_000,
+  "kb/s": 0.125,
+  "Mb/s": 125,
+  "Gb/s": 125_000,
+  GBps: 1_000_000,
+};
+const POINTS_MAX = 40;
+
+interface Quantity {
+  readonly example: string;
+  readonly min?: number;
+  readonly max: number;
+  /** The unit of `min` and `max`. */
+  readonly unit?: string;
+  /** Absent: a whole number. */
+  readonly units?: Units;
+}
+
+const QUANTITIES = {
+  miles: { example: "0..600", max: 20_000, units: { "": 1, mi: 1, miles: 1 } },
+  km: { example: "0,100,250", max: 32_000, units: { "": 1, km: 1 } },
+  rtt: { example: "0..20ms", max: 500, unit: "ms", units: MS },
+  points: { example: "7", min: 2, max: POINTS_MAX },
+  routeFactor: { example: "2.1", ...ROUTE_FACTOR, units: { "": 1 } },
+  level: { example: "2,3", min: 2, max: 3 },
+  samples: { example: "2000", min: 20, max: 10_000 },
+  jitter: { example: "1ms", max: 1_000, unit: "ms", units: MS },
+  loss: { example: "0.1%", max: 50, unit: "%", units: { "": 1, "%": 1 } },
+  bandwidth: { example: "100Mbit", min: 1, max: 100_000_000, unit: " kB/s", units: RATES },
+} as const satisfies Record<string, Quantity>;
+
+type Flag = keyof typeof QUANTITIES;
+
+/** As typed. */
+export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]?: string } & {
+  readonly system?: string | undefined;
+  readonly option?: Readonly<Record<string, string>> | undefined;
+  readonly dr?: boolean;
+  readonly objective?: readonly string[] | undefined;
+};
+
+export interface Settings {
+  readonly system: SystemChoice;
+  /** One per point, nearest first. */
+  readonly sites: readonly Sites[];
+  readonly levels: (2 | 3)[];
+  readonly objectives: readonly Objective[];
+  readonly hasDr: boolean;
+  readonly routeFactor: number;
+  readonly unit: "miles" | "km";
+  readonly samples: number;
+  readonly impairment: LinkDelay | null;
+  readonly conditions: string[];
+}
+
+/** @throws UsageError with a correct example as its hint */
+export function settingsOf(flags: SweepFlags): Settings {
+  const objectives = objectivesOf(flags.objective ?? ["write p99 < 15ms"]);
+  const routeFactor = read("routeFactor", flags.routeFactor ?? String(ROUTE_FACTOR.default));
+  const needed = Math.max(...objectives.map(({ metric }) => samplesNeeded(metric)));
+  const samples = read("samples", flags.samples ?? String(5 * Math.max(100, needed)));
+  if (samples < needed) {
+    throw badFlag(`the objectives need at least ${needed} samples`, `--samples ${5 * needed}`);
+  }
+  const levels = (flags.level ?? "2,3").split(",").map((level) => read("level", level));
+  return {
+    system: systemFrom(flags),
+    sites: roundTripsOf(flags, routeFactor).map((rtt) => sitesAt(rtt, flags)),
+    levels: ([2, 3] as const).filter((level) => levels.includes(level)),
+    objectives,
+    hasDr: flags.dr === true,
+    routeFactor,
+    samples,
+    impairment: impairmentOf(flags),
+    unit: flags.km === undefined ? "miles" : "km",
+    conditions: [...LINK_FLAGS, ...SITE_FLAGS].flatMap((name) =>
+      flags[name] === undefined ? [] : `${flagOf(name)} ${flags[name]}`,
+    ),
+  };
+}
+
+/** @throws UsageError */
+export function objectivesOf(texts: readonly string[]): readonly Objective[] {
+  return texts.map((text) => {
+    const objective = parseObjective(text);
+    if (objective !== null) return objective;
+    throw badFlag(
+      `cannot read the objective ${JSON.stringify(text)}.\nLatency (write or read, p1 to p99.9) and downtime take < and a time with a unit.\nThroughput takes > and a number without commas.`,
+      '--objective "write p99 < 15ms"',
+    );
+  });
+}
+
+function systemFrom(flags: SweepFlags): SystemChoice {
+  const choice = parseSystem({ system: flags.system, options: flags.option });
+  const { name, capabilities } = systemOf(choice);
+  if (capabilities.includes("pair")) return choice;
+  const example = "--system postgres --option promoteAfterMs=500";
+  if (!isForeign(choice)) throw badFlag(`${name} has one site, so no distance to sweep`, example);
+  const surplus = (["level", ...SITE_FLAGS] as const).find(
+    (it) => it !== "quorumRtt" && flags[it] !== undefined,
+  );
+  if (surplus === undefined) return choice;
+  throw badFlag(`${name} does not support ${flagOf(surplus)}`, example);
+}
+
+function sitesAt(rtt: number, flags: SweepFlags): Sites {
+  if (flags.dr === true && (rtt > DR_RTT_MAX_MS || (flags.system ?? "pair") !== "pair")) {
+    throw badFlag(
+      `--dr needs the pair and round trips of at most ${DR_RTT_MAX_MS}ms`,
+      "--rtt 0..80ms --dr",
+    );
+  }
+  try {
+    return parseSites({ ...flags, rtt });
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    const why = error.message.replace(/\b[a-z]+[A-Z]\w+/g, flagOf);
+    throw badFlag(`at ${rtt}ms round trip: ${why}`, "--rtt 0..20ms --failure-timeout 500ms");
+  }
+}
+
+function roundTripsOf(flags: SweepFlags, routeFactor: number): readonly number[] {
+  const [axis = "miles", second] = AXES.filter((name) => flags[name] !== undefined);
+  const example = `--${axis} ${QUANTITIES[axis].example}`;
+  if (second !== undefined) throw badFlag("give only one of --miles, --km and --rtt", example);
+  const text = flags[axis] ?? QUANTITIES.miles.example;
+  if (/\d,0\d\d/.test(text)) {
+    throw badFlag(`--${axis}: commas separate points; write 1000, not 1,000`, example);
+  }
+  const points = read("points", flags.points ?? "5");
+  const values = text.split(",").flatMap((item) => {
+    const [from = 0, to, extra] = item.split("..").map((end) => read(axis, end));
+    if (to === undefined) return from;
+    if (to <= from || extra !== undefined) {
+      throw badFlag(`--${axis} ${item}: a range is <nearest>..<farthest>`, example);
+    }
+    return Array.from(
+      { length: points },
+      (_, index) => from + ((to - from) * index) / (points - 1),
+    );
+  });
+  const perMile = rttOfMiles(1, routeFactor);
+  const factor = { miles: perMile, km: perMile / KM_PER_MILE, rtt: 1 }[axis];
+  const rtts = new Set(values.map((value) => Number((value * factor).toFixed(3))));
+  if (rtts.size <= POINTS_MAX) return [...rtts].sort((left, right) => left - right);
+  throw badFlag(`a sweep takes at most ${POINTS_MAX} distances, got ${rtts.size}`, example);
+}
+
+function impairmentOf(flags: SweepFlags): LinkDelay | null {
+  const [jitterMs = 0, lossPercent = 0, rate = 0] = LINK_FLAGS.map((name) =>
+    flags[name] === undefined ? 0 : read(name, flags[name]),
+  );
+  if (jitterMs + lossPercent + rate === 0) return null;
+  return { latencyMs: 0, jitterMs, lossPercent, rateKBps: Math.round(rate) };
+}
+
+function read(name: Flag, text: string): number {
+  const { example, min = 0, max, unit = "", units }: Quantity = QUANTITIES[name];
+  const refuse = (why: string): UsageError =>
+    badFlag(`${flagOf(name)} ${why}, got ${JSON.stringify(text)}`, `${flagOf(name)} ${example}`);
+  const [, amount, typed = ""] = /^(\d*\.?\d+)\s*([a-z%/]*)$/i.exec(text.trim()) ?? [];
+  const factors = new Map(Object.entries(units ?? { "": 1 }));
+  const factor = factors.get(typed) ?? factors.get(typed.toLowerCase());
+  if (factor === undefined) throw refuse(typed === "" ? "needs a unit" : "has an unknown unit");
+  const value = Number(amount) * factor;
+  if (value >= min && value <= max && (units !== undefined || Number.isInteger(value)))
+    return value;
+  throw refuse(
+    `must be a ${units === undefined ? "whole " : ""}number from ${min} to ${max}${unit}`,
+  );
+}
+
+export function flagOf(name: string): string {
+  return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}
+
+function badFlag(message: string, example: string): UsageError {
+  return new UsageError(message, `Example: faultline limits ${example}`);
+}

@@ -1,0 +1,119 @@
+/** A connection to the queue's Redis or Valkey server, and the list of who else is using it. */
+
+import { hostname } from "node:os";
+import { Redis } from "ioredis";
+import * as v from "valibot";
+import { within } from "../../../harness/bed/process/deadline.ts";
+import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { buildId } from "./build.ts";
+
+export const HEARTBEAT_MS = 1_000;
+const PREFIX = "faultline";
+/** A sorted set of members, scored by the server's time of their last heartbeat. */
+const MEMBERS = `${PREFIX}:members`;
+const MEMBER_EXPIRES_S = 10;
+const REPLY_WITHIN_MS = 15_000;
+
+const printable = v.pipe(v.string(), v.regex(/^\P{Cc}*$/u));
+const memberSchema = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({
+    role: v.picklist(["campaign", "worker"]),
+    name: printable,
+    build: printable,
+    threads: v.number(),
+  }),
+);
+export type Member = v.InferOutput<typeof memberSchema>;
+
+export class QueueServer {
+  /** Also the queue's name, so that a worker of another build can never receive a job. */
+  readonly build = buildId();
+  /** Host and port, without the password. */
+  readonly address: string;
+  readonly redis: Redis;
+  readonly #self: string;
+
+  /** @throws UsageError for a malformed URL; HarnessError NO_QUEUE */
+  static async connect(url: string, self: Pick<Member, "role" | "threads">): Promise<QueueServer> {
+    const server = new QueueServer(url, self);
+    // The error event has the cause. `connect` itself only reports a closed connection.
+    const connected = new Promise((resolve, reject) => {
+      server.redis.on("error", reject).connect().then(resolve, reject);
+    });
+    await server.reply(connected).catch((error: unknown) => {
+      server.redis.disconnect();
+      throw error;
+    });
+    return server;
+  }
+
+  private constructor(url: string, self: Pick<Member, "role" | "threads">) {
+    this.address = addressOf(url);
+    this.redis = new Redis(url, {
+      lazyConnect: true,
+      maxRetriesPerRequest: null,
+      disconnectTimeout: 0,
+    });
+    this.#self = JSON.stringify({
+      ...self,
+      name: `${hostname()}/${process.pid}`,
+      build: this.build,
+    });
+  }
+
+  /** For BullMQ's constructors. */
+  get options(): { connection: Redis; prefix: string } {
+    return { connection: this.redis, prefix: PREFIX };
+  }
+
+  /** Waits out a short outage. A longer one, or an error reply, becomes NO_QUEUE. */
+  reply<Value>(request: Promise<Value>): Promise<Value> {
+    const late = (): Error => new Error(`no reply in ${REPLY_WITHIN_MS / 1_000} s`);
+    return within(request, REPLY_WITHIN_MS, late).catch((cause: unknown) => {
+      const error: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
+      throw new HarnessError(
+        "NO_QUEUE",
+        `cannot use the queue at ${this.address}: ${messageOf(error)}`,
+        {
+          hint: "Check the server and its password. sim --resume continues a campaign.",
+          cause,
+        },
+      );
+    });
+  }
+
+  /** Announces this process and returns all current members. */
+  async heartbeat(): Promise<readonly Member[]> {
+    const now = Number((await this.redis.time())[0]);
+    const [, , members] = await Promise.all([
+      this.redis.zadd(MEMBERS, now, this.#self),
+      this.redis.zremrangebyscore(MEMBERS, 0, now - MEMBER_EXPIRES_S),
+      this.redis.zrangebyscore(MEMBERS, 0, "+inf"),
+    ]);
+    return members
+      .map((text) => v.safeParse(memberSchema, text))
+      .flatMap((parsed) => (parsed.success ? parsed.output : []));
+  }
+
+  async close(): Promise<void> {
+    // If the server is gone, the entry expires by itself.
+    await within(this.redis.zrem(MEMBERS, this.#self), HEARTBEAT_MS, Error).catch(() => undefined);
+    this.redis.disconnect();
+  }
+}
+
+function addressOf(text: string): string {
+  const isBadEscape = /%(?![0-9a-f]{2})/i.test(text);
+  if (/^rediss?:\/\/[^/?#]+(\/\d*)?$/.test(text) && URL.canParse(text) && !isBadEscape) {
+    const { hostname: host, port } = new URL(text);
+    return `${host}:${port || 6379}`;
+  }
+  // The text is not repeated, because it may hold a password.
+  throw new UsageError(
+    "--queue is not a Redis URL",
+    "Write redis://[:password@]host[:port][/db], with the password URL-encoded.",
+  );
+}

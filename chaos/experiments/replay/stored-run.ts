@@ -1,0 +1,66 @@
+/** Opens a recorded run from its folder or from a plan file. */
+import { existsSync, realpathSync, statSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { readDocument } from "../../../harness/record/reader.ts";
+import { RUN_FILES } from "../../../harness/record/run-folder.ts";
+import type { CheckResult } from "../../../harness/record/types.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { readDataFile } from "../../plan/data-file.ts";
+import { type Plan, parsePlan } from "../../plan/plan.ts";
+import { planIn } from "../../run/verdict/recheck.ts";
+import { reasonOf } from "./reason.ts";
+
+export interface StoredRun {
+  /** Symlinks are resolved, since `latest` moves. Null for a plan file without a record. */
+  readonly folder: string | null;
+  readonly plan: Plan;
+  /** Null: the run left no verdict. */
+  readonly verdict: StoredVerdict | null;
+}
+
+export interface StoredVerdict {
+  readonly document: Readonly<Record<string, unknown>>;
+  /** `pass`, `fail`, `unknown`, `broken`, or any other stored value. */
+  readonly word: string;
+  readonly commit: string;
+  /** Why it failed; empty: it did not. */
+  readonly reason: readonly string[];
+}
+
+/** @throws UsageError if the path does not exist; HarnessError BAD_RECORD or BAD_SCENARIO */
+export function openStoredRun(given: string, cwd: string): StoredRun {
+  const path = resolve(cwd, given);
+  const stat = statSync(path, { throwIfNoEntry: false });
+  const hint = "Pass a run folder, such as .faultline/runs/latest, or a plan file.";
+  if (stat === undefined) throw new UsageError(`${given} does not exist`, hint);
+  if (!stat.isDirectory()) {
+    const plan = parsePlan(readDataFile(path), given);
+    const beside = dirname(realpathSync(path));
+    const isOfRun = path.endsWith(RUN_FILES.plan) && existsSync(join(beside, RUN_FILES.events));
+    return isOfRun ? { ...recordIn(beside), plan } : { folder: null, plan, verdict: null };
+  }
+  if (!existsSync(join(path, RUN_FILES.plan))) {
+    throw new UsageError(`${given} is a folder without ${RUN_FILES.plan}`, hint);
+  }
+  const folder = realpathSync(path);
+  return { ...recordIn(folder), plan: planIn(join(folder, RUN_FILES.plan), given) };
+}
+
+function recordIn(folder: string): Pick<StoredRun, "folder" | "verdict"> {
+  const path = join(folder, RUN_FILES.verdict);
+  if (!existsSync(path)) return { folder, verdict: null };
+  const document = readDocument(path);
+  const { verdict, commit, checks } = document;
+  const list: readonly unknown[] = Array.isArray(checks) ? checks : [];
+  const reason = reasonOf(list.filter(isCheck));
+  return {
+    folder,
+    verdict: { document, word: String(verdict), commit: String(commit), reason },
+  };
+}
+
+function isCheck(value: unknown): value is CheckResult {
+  if (typeof value !== "object" || value === null) return false;
+  const fields: Readonly<Record<string, unknown>> = { ...value };
+  return ["name", "verdict", "why"].every((name) => typeof fields[name] === "string");
+}

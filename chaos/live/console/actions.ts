@@ -1,0 +1,111 @@
+/** The console's buttons, as requests to the live cluster. */
+import type { FaultView } from "../../../harness/cluster/control.ts";
+import type { Action, Request } from "../../../reports/console/view.ts";
+
+interface FaultButton {
+  readonly fault: string;
+  readonly label: string;
+  /** The label while the fault is active. */
+  readonly undo: string;
+  readonly warning: string;
+  readonly forMs?: number;
+}
+
+export const FAULT_BUTTONS = {
+  host: [
+    {
+      fault: "kill-host",
+      label: "Kill",
+      undo: "Start",
+      warning: "The host loses its unflushed data and stays down until you start it.",
+    },
+    {
+      fault: "restart-host",
+      label: "Restart",
+      undo: "Start",
+      warning: "The host is killed, loses its unflushed data and starts again after a second.",
+      forMs: 1_000,
+    },
+    {
+      fault: "pause-host",
+      label: "Freeze",
+      undo: "Resume",
+      warning: "The host hangs with its connections open until you resume it.",
+    },
+  ],
+  disk: [
+    {
+      fault: "break-disk",
+      label: "Fail disk",
+      undo: "Repair disk",
+      warning: "Every read and write of the host's disk fails until you repair it.",
+    },
+  ],
+  quorum: [
+    {
+      fault: "kill-quorum",
+      label: "Kill",
+      undo: "Start",
+      warning: "Without a quorum service, the loss of a host can stop its VMs.",
+    },
+  ],
+  storage: [
+    {
+      fault: "kill-storage",
+      label: "Kill",
+      undo: "Start",
+      warning: "Every VM in the pool stops serving until you start the storage.",
+    },
+  ],
+  site: [
+    {
+      fault: "isolate-site",
+      label: "Isolate",
+      undo: "Reconnect",
+      warning: "Every link that leaves the site silently drops its traffic.",
+    },
+    {
+      fault: "cut-site-power",
+      label: "Power off",
+      undo: "Power on",
+      warning: "The site goes silent and loses its unflushed data. Its clients are cut off too.",
+    },
+  ],
+  link: [
+    {
+      fault: "blackhole-link",
+      label: "Cut",
+      undo: "Heal",
+      warning: "The link silently drops all traffic until you heal it.",
+    },
+  ],
+} as const satisfies Record<string, readonly FaultButton[]>;
+
+/** Each button injects its fault, or heals it if it is active on this target. */
+export function faultActions(
+  buttons: readonly FaultButton[],
+  { on, name, isUp }: { readonly on: string; readonly name: string; readonly isUp: boolean },
+  faults: readonly FaultView[],
+): readonly Action[] {
+  const titled = (label: string): Pick<Action, "label" | "title"> => {
+    return { label, title: `${label} ${label.endsWith("disk") ? "of " : ""}${name}` };
+  };
+  return buttons.map(({ fault, label, undo, warning, forMs = null }) => {
+    const id = faults.find((it) => isActive(it) && it.fault === fault && it.target === on)?.id;
+    if (id !== undefined) return { ...titled(undo), request: { op: "heal", id } };
+    const request = { op: "fault", fields: { fault, on }, forMs };
+    return { ...titled(label), warning, request: isUp ? request : null };
+  });
+}
+
+/** Null if there is no host to send the command to. */
+export function command(
+  host: string | null,
+  fields: Readonly<Record<string, unknown>>,
+): Request | null {
+  return host === null ? null : { op: "operator", host, fields };
+}
+
+export function isActive({ state }: FaultView): boolean {
+  return state === "active";
+}

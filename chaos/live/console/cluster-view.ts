@@ -1,0 +1,103 @@
+/** Turns a live cluster's status into what the console shows. */
+
+import { percentile } from "../../../harness/check/stats.ts";
+import type { ClusterStatus, FaultView } from "../../../harness/cluster/control.ts";
+import { isBetweenSites } from "../../../harness/rig/sites.ts";
+import type { ClusterView, LinkItem, State } from "../../../reports/console/view.ts";
+import type { Fact } from "../../../reports/model/fact.ts";
+import { counted, ms } from "../../../reports/model/format.ts";
+import type { LiveContext } from "../context.ts";
+import { distanceNow } from "../distance.ts";
+import { statusOf } from "../status.ts";
+import { FAULT_BUTTONS, faultActions, isActive } from "./actions.ts";
+import { logOf } from "./activity.ts";
+import { alertsOf } from "./alerts.ts";
+import { drAlerts, drFacts, recoverySites } from "./dr-view.ts";
+import type { LinkReading } from "./link-meter.ts";
+import { sitesOf } from "./site-view.ts";
+import { bad, degraded, good, neutral } from "./states.ts";
+import { hasDiverged, vmItems } from "./vm-view.ts";
+
+export function clusterView(context: LiveContext, readings: readonly LinkReading[]): ClusterView {
+  const status = statusOf(context);
+  const { name, faults } = status;
+  const alerts = [...alertsOf(status), ...drAlerts(status)];
+  const links = readings.map((link) => linkItem(link, faults));
+  const request = faults.some(isActive) ? { op: "heal", id: null } : null;
+  return {
+    name,
+    state: overallState(status, alerts.length > 0 || links.some(({ isDown }) => isDown)),
+    facts: [
+      roundTripFact(context.rig, readings),
+      ...poolFacts(status),
+      ...drFacts(status),
+      redundancyFact(status),
+    ],
+    sites: [...sitesOf(status, context.rig), ...recoverySites(status)],
+    vms: vmItems(status, context.planRestart !== undefined && status.dr === undefined),
+    links,
+    alerts,
+    healAll: { label: "Heal all", title: "Heal all faults", request },
+    distance: distanceNow(context),
+    log: logOf(context.rig),
+  };
+}
+
+function overallState({ vms = [] }: ClusterStatus, hasProblem: boolean): State {
+  if (vms.some(hasDiverged)) return bad("diverged");
+  if (vms.some(({ active }) => active === null)) return bad("outage");
+  const isExposed = vms.some(({ level, redundant }) => level !== null && !redundant);
+  return isExposed || hasProblem ? degraded("degraded") : good("healthy");
+}
+
+function redundancyFact({ vms = [] }: ClusterStatus): Fact {
+  const count = vms.filter(({ redundant }) => redundant).length;
+  return {
+    label: "redundant VMs",
+    value: `${count} of ${vms.length}`,
+    detail: "VMs that another host is ready to take over",
+    tone: count === vms.length ? "pass" : "unknown",
+  };
+}
+
+function poolFacts({ pool }: ClusterStatus): readonly Fact[] {
+  if (pool === undefined) return [];
+  const { tolerates, required } = pool;
+  const detail = tolerates < 0 ? "the pool cannot run all VMs" : `${required} required`;
+  const tone = tolerates >= required ? "pass" : "fail";
+  return [
+    { label: "failures tolerated", value: counted(Math.max(0, tolerates), "host"), detail, tone },
+  ];
+}
+
+function roundTripFact(
+  { topology, proxy }: LiveContext["rig"],
+  links: readonly LinkReading[],
+): Fact {
+  const hasSites = topology.switches.length > 1;
+  const times = links
+    .filter((link) =>
+      hasSites ? isBetweenSites(link, topology) : topology.hosts.includes(link.listener),
+    )
+    .flatMap(({ rttMs }) => rttMs ?? []);
+  const median = percentile(times, 0.5);
+  return {
+    label: "round trip",
+    value: median === null ? "no reply" : ms(median),
+    detail: `between the ${hasSites ? "sites" : "hosts"}, measured through ${proxy}`,
+  };
+}
+
+function linkItem(link: LinkReading, faults: readonly FaultView[]): LinkItem {
+  const { id, dialler, listener, state, rttMs } = link;
+  const isDown = state !== "up" && state !== "measuring";
+  const target = { on: id, name: `link ${id}`, isUp: state !== "cut" };
+  return {
+    name: id,
+    ends: [dialler, listener],
+    state: isDown ? bad(state) : state === "up" ? good(state) : neutral(state),
+    detail: rttMs === null ? "" : ms(rttMs),
+    isDown,
+    actions: faultActions(FAULT_BUTTONS.link, target, faults),
+  };
+}

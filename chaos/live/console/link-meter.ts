@@ -1,0 +1,66 @@
+/** The state of each link, with a round trip that is measured through its proxy. */
+import type { LinkName } from "../../../harness/rig/rig.ts";
+import { isCut } from "../../faults/link-cuts.ts";
+import type { LiveContext } from "../context.ts";
+
+export interface LinkReading extends LinkName {
+  readonly state: "up" | "measuring" | "cut" | "end down" | "no reply";
+  readonly rttMs: number | null;
+}
+
+interface Measurement {
+  startedAt: number;
+  isRunning: boolean;
+  /** Undefined before the first result, null if there was no reply. */
+  rttMs?: number | null;
+}
+
+const EVERY_US = 2_000_000;
+const PINGS = 3;
+
+export class LinkMeter {
+  readonly #rig: LiveContext["rig"];
+  readonly #measurements = new Map<string, Measurement>();
+
+  constructor(rig: LiveContext["rig"]) {
+    this.#rig = rig;
+  }
+
+  /** Returns the latest results, and starts the next measurement that is due. */
+  read(): readonly LinkReading[] {
+    const rig = this.#rig;
+    const { links } = rig.topology;
+    const ends = new Set(links.flatMap(({ dialler, listener }) => [dialler, listener]));
+    const down = [...ends].filter((name) => !rig.alive(name) || rig.isPaused(name));
+    const readings = links.map((link): LinkReading => {
+      const isEndDown = down.includes(link.dialler) || down.includes(link.listener);
+      if (!isEndDown && !isCut(link.id, rig)) return { ...link, ...this.#latest(link.id) };
+      this.#measurements.delete(link.id);
+      return { ...link, state: isCut(link.id, rig) ? "cut" : "end down", rttMs: null };
+    });
+    // One at a time: a burst of connections would show in the clients' latency.
+    const [due] = [...this.#measurements]
+      .filter(([, { isRunning, startedAt }]) => !isRunning && rig.now() - startedAt > EVERY_US)
+      .sort(([, one], [, other]) => one.startedAt - other.startedAt);
+    if (due !== undefined) void this.#measure(...due);
+    return readings;
+  }
+
+  #latest(id: string): Pick<LinkReading, "state" | "rttMs"> {
+    const measurement = this.#measurements.get(id) ?? { startedAt: -EVERY_US, isRunning: false };
+    this.#measurements.set(id, measurement);
+    const { isRunning, startedAt, rttMs } = measurement;
+    const isOverdue = isRunning && this.#rig.now() - startedAt > EVERY_US;
+    if (isOverdue || rttMs === null) return { state: "no reply", rttMs: null };
+    return rttMs === undefined ? { state: "measuring", rttMs: null } : { state: "up", rttMs };
+  }
+
+  /** Keeps the fastest ping, which has the least scheduling noise in it. */
+  async #measure(id: string, measurement: Measurement): Promise<void> {
+    measurement.startedAt = this.#rig.now();
+    measurement.isRunning = true;
+    const samples = await this.#rig.roundTrips(id, PINGS).catch(() => null);
+    measurement.rttMs = samples === null ? null : Math.min(...samples);
+    measurement.isRunning = false;
+  }
+}

@@ -1,0 +1,124 @@
+/** Keeps the open pages up to date and performs their requests. With no page open, nothing runs. */
+import * as v from "valibot";
+import type { WebSocket } from "ws";
+import type { ControlRequest, FaultView } from "../../../harness/cluster/control.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import type { ServerMessage } from "../../../reports/console/view.ts";
+import { seconds } from "../../../reports/model/format.ts";
+import type { ClusterService } from "../service.ts";
+import { faultSpansOf } from "./activity.ts";
+import { clusterView } from "./cluster-view.ts";
+import { type LatencyProbe, probesFor } from "./latency-probe.ts";
+import { LinkMeter } from "./link-meter.ts";
+
+const REFRESH_MS = 50;
+const REFRESHES_PER_POINT = 5;
+const POLICY_VIOLATION = 1008;
+
+const messageSchema = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.union([
+    v.strictObject({ watch: v.string() }),
+    v.strictObject({
+      title: v.string(),
+      request: v.looseObject({
+        op: v.picklist(["fault", "heal", "operator", "distance", "restart-at-level"]),
+      }),
+    }),
+  ]),
+);
+
+interface Page {
+  readonly socket: WebSocket;
+  probe: LatencyProbe | undefined;
+  /** The cluster message that was last sent. */
+  shown: string;
+}
+
+export class Pages {
+  readonly #service: ClusterService;
+  readonly #links: LinkMeter;
+  readonly #probes: readonly LatencyProbe[];
+  readonly #pages = new Set<Page>();
+  #timer: NodeJS.Timeout | undefined;
+  #refreshes = 0;
+
+  constructor(service: ClusterService) {
+    this.#service = service;
+    this.#links = new LinkMeter(service.rig);
+    this.#probes = probesFor(service.status(), service.rig);
+  }
+
+  add(socket: WebSocket): void {
+    const page: Page = { socket, probe: this.#probes[0], shown: "" };
+    this.#pages.add(page);
+    this.#timer ??= setInterval(() => this.#refresh(), REFRESH_MS);
+    socket.on("message", (data: Buffer) => void this.#receive(page, data.toString()));
+    socket.on("close", () => {
+      this.#pages.delete(page);
+      if (this.#pages.size === 0) this.close();
+    });
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+    for (const probe of this.#probes) probe.stop();
+  }
+
+  #refresh(): void {
+    // Every message is complete, so a page that reads slowly skips some and nothing piles up.
+    const ready = [...this.#pages].filter(({ socket }) => socket.bufferedAmount === 0);
+    const text = encode({ cluster: clusterView(this.#service, this.#links.read()) });
+    for (const page of ready) {
+      if (page.shown !== text) page.socket.send(text);
+      page.shown = text;
+    }
+    if (this.#refreshes % REFRESHES_PER_POINT === 0) this.#sendCharts(ready);
+    this.#refreshes += 1;
+  }
+
+  #sendCharts(ready: readonly Page[]): void {
+    const now = seconds(this.#service.rig.now());
+    const faults = faultSpansOf(this.#service.rig, now);
+    const targets = this.#probes.map(({ name }) => name);
+    for (const probe of this.#probes) {
+      if (![...this.#pages].some((page) => page.probe === probe)) {
+        probe.stop();
+        continue;
+      }
+      probe.start();
+      const measured = probe.series.advance(now, faults);
+      const text = encode({ chart: { target: probe.name, targets, now, faults, ...measured } });
+      for (const page of ready) if (page.probe === probe) page.socket.send(text);
+    }
+  }
+
+  async #receive(page: Page, text: string): Promise<void> {
+    const { success, output: message } = v.safeParse(messageSchema, text);
+    if (!success) page.socket.close(POLICY_VIOLATION, "unknown message");
+    else if ("watch" in message) {
+      page.probe = this.#probes.find(({ name }) => name === message.watch) ?? page.probe;
+    } else {
+      const error = await this.#perform(message.request);
+      page.socket.send(encode({ outcome: { title: message.title, error } }));
+    }
+  }
+
+  /** Returns why the request failed, or null. */
+  async #perform(request: ControlRequest): Promise<string | null> {
+    try {
+      const answer = await this.#service.handle(request);
+      if (request.op !== "operator") return null;
+      const { proof } = answer as FaultView;
+      return proof?.hasBitten === true ? null : (proof?.why ?? "no answer");
+    } catch (error: unknown) {
+      return error instanceof HarnessError ? `${error.message}. ${error.hint}` : String(error);
+    }
+  }
+}
+
+function encode(message: ServerMessage): string {
+  return JSON.stringify(message);
+}

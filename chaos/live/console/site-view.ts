@@ -1,0 +1,110 @@
+/** Sites, with the hosts, switches and services in them. */
+import type { ClusterStatus, VmStatus } from "../../../harness/cluster/control.ts";
+import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
+import type { HostView } from "../../../harness/rig/rig.ts";
+import { siteOf } from "../../../harness/rig/sites.ts";
+import type { NodeItem, Site, State } from "../../../reports/console/view.ts";
+import { STATE_GROUPS } from "../../../reports/model/host-states.ts";
+import type { LiveContext } from "../context.ts";
+import { FAULT_BUTTONS, faultActions } from "./actions.ts";
+import { bad, degraded, good, neutral } from "./states.ts";
+import { isStandalone } from "./vm-view.ts";
+
+type Rig = LiveContext["rig"];
+
+export function sitesOf(status: ClusterStatus, rig: Rig): readonly Site[] {
+  const nodes = [
+    ...status.hosts.map((host) => hostNode(host, status)),
+    ...status.others
+      .filter(({ name }) => name !== RECOVERY_HOST)
+      .map((other) => otherNode(other, status, rig)),
+  ];
+  const at = (site: string | null): NodeItem[] =>
+    nodes.filter(({ id }) => siteOf(id, rig.topology) === site);
+  const sites = ["a", "b"].flatMap((site) => {
+    const [host] = at(site);
+    if (host === undefined) return [];
+    const target = { on: host.id, name: `site ${site}`, isUp: true };
+    const actions = faultActions(FAULT_BUTTONS.site, target, status.faults);
+    return { name: `Site ${site}`, nodes: at(site), actions };
+  });
+  const rest = { name: sites.length === 0 ? "Site" : "Third site", nodes: at(null), actions: [] };
+  return [...sites, rest].filter((site) => site.nodes.length > 0);
+}
+
+function hostNode({ host, alive }: HostView, status: ClusterStatus): NodeItem {
+  const { vms = [], faults, pool } = status;
+  const name = `host ${host}`;
+  const running = vms
+    .filter(
+      ({ active, hosts }) =>
+        active === host || hosts.some((it) => it.host === host && isStandalone(it)),
+    )
+    .map(({ vm }) => vm);
+  const views = vms.flatMap(({ hosts }) => hosts.filter((view) => view.host === host));
+  const buttons = [...FAULT_BUTTONS.host, ...(pool === undefined ? FAULT_BUTTONS.disk : [])];
+  return {
+    id: host,
+    name,
+    state: outageOf(host, alive, status) ?? hostState(views),
+    detail: "",
+    vms: running,
+    components: componentsOf(host, vms),
+    actions: faultActions(buttons, { on: host, name, isUp: alive }, faults),
+  };
+}
+
+/** A host has a state for each VM. One that needs attention is shown first. */
+function hostState(views: readonly HostView[]): State {
+  const states = views.map(({ derived }) => derived ?? "starting");
+  const settled = ["duplex", "unprotected"];
+  const label =
+    states.find((it) => !settled.includes(it)) ?? settled.find((it) => states.includes(it));
+  if (label === undefined) return good("up");
+  const groups: Readonly<Partial<Record<string, State>>> = STATE_GROUPS;
+  return { ...(groups[label] ?? neutral(label)), label };
+}
+
+/** Each component in the worst state that any VM reports for it. Colour is never the only sign. */
+function componentsOf(host: string, vms: readonly VmStatus[]): readonly State[] {
+  const reports = vms.flatMap(
+    ({ health = [] }) => health.find((it) => it.host === host)?.components ?? [],
+  );
+  return [...new Set(reports.map(({ name }) => name))].map((name) => {
+    const states = reports.filter((it) => it.name === name).map(({ state }) => state);
+    if (states.includes("failed")) return bad(`${name} failed`);
+    return states.includes("degraded") ? degraded(`${name} degraded`) : good(name);
+  });
+}
+
+function otherNode(
+  { name: id, alive }: ClusterStatus["others"][number],
+  status: ClusterStatus,
+  rig: Rig,
+): NodeItem {
+  const node = { id, state: outageOf(id, alive, status) ?? good("up"), vms: [], components: [] };
+  if (rig.topology.switches.includes(id)) {
+    return {
+      ...node,
+      name: `switch ${id}`,
+      detail: "Forwards clients to the active host",
+      actions: [],
+    };
+  }
+  if (status.pool !== undefined) {
+    const actions = faultActions(
+      FAULT_BUTTONS.storage,
+      { on: id, name: id, isUp: alive },
+      status.faults,
+    );
+    return { ...node, name: id, detail: "Holds the disks of all VMs", actions };
+  }
+  const name = `quorum service ${id}`;
+  const actions = faultActions(FAULT_BUTTONS.quorum, { on: id, name, isUp: alive }, status.faults);
+  return { ...node, name, detail: "Decides which host may continue alone", actions };
+}
+
+function outageOf(name: string, alive: boolean, { paused = [] }: ClusterStatus): State | null {
+  if (!alive) return bad("down");
+  return paused.includes(name) ? bad("paused") : null;
+}

@@ -1,0 +1,103 @@
+/** A VM's row in the console. */
+import type { ClusterStatus, VmStatus } from "../../../harness/cluster/control.ts";
+import type { Action, State, VmItem } from "../../../reports/console/view.ts";
+import { command } from "./actions.ts";
+import { bad, busy, degraded, good, neutral } from "./states.ts";
+
+const LEVELS: Readonly<Record<number, string>> = {
+  1: "restart",
+  2: "mirrored disk",
+  3: "lockstep",
+};
+
+/** @param canRestart the cluster can turn from a pair into a pool and back */
+export function vmItems(
+  { vms = [], pool, dr }: ClusterStatus,
+  canRestart: boolean,
+): readonly VmItem[] {
+  return vms.map((status) => {
+    const { vm, level, active, resyncPercent, clients } = status;
+    const priority = pool?.vms.find((it) => it.vm === vm)?.priority;
+    const detail = [
+      level === null ? "One copy" : `Level ${level} (${LEVELS[level]})`,
+      ...(priority === undefined ? [] : [`${priority} priority`]),
+      ...(active === null ? [] : [`on host ${active}`]),
+    ];
+    return {
+      name: vm,
+      state: stateOf(status),
+      detail: detail.join(", "),
+      // A container's service name means nothing where the browser runs.
+      addresses: clients
+        .filter(({ address }) => address.startsWith("127."))
+        .map(({ address, port }) => `${address}:${port}`),
+      resyncPercent,
+      actions: [
+        ...(canRestart && vms.length === 1 && level !== null ? [restartAction(status)] : []),
+        ...(pool === undefined && dr?.active?.site !== "recovery" ? pairActions(status) : []),
+      ],
+    };
+  });
+}
+
+/** The copies or the machines differ, and an operator must choose one. */
+export function needsResolve({ hosts }: VmStatus): boolean {
+  return hosts.some(({ derived }) => derived === "split-brain" || derived === "stopped");
+}
+
+/** Also true during a partition, when two standalone hosts do not yet know of each other. */
+export function hasDiverged(status: VmStatus): boolean {
+  return needsResolve(status) || status.hosts.filter(isStandalone).length > 1;
+}
+
+export function isStandalone({ derived, runs }: VmStatus["hosts"][number]): boolean {
+  return runs && (derived === "simplex" || derived === "split-brain");
+}
+
+function stateOf(status: VmStatus): State {
+  const { active, level, redundant, resyncPercent } = status;
+  if (hasDiverged(status)) return bad("diverged");
+  if (active === null) return bad("not serving");
+  if (resyncPercent !== null) return busy(`resync ${resyncPercent} %`);
+  if (level === null) return neutral("unprotected");
+  return redundant ? good("redundant") : degraded("not redundant");
+}
+
+function pairActions({ vm, level, active, redundant }: VmStatus): readonly Action[] {
+  if (level === null) {
+    return [2, 3].map((wanted) => ({
+      label: `Protect at Level ${wanted}`,
+      title: `Protect ${vm} at Level ${wanted}`,
+      request: command(active, { operator: "protect", vm, level: wanted }),
+    }));
+  }
+  const other = level === 2 ? 3 : 2;
+  return [
+    {
+      label: `Set Level ${other}`,
+      title: `Set Level ${other} for ${vm}`,
+      request: command(active, { operator: "level", vm, level: other }),
+    },
+    {
+      label: "Migrate",
+      title: `Migrate ${vm}`,
+      request: command(redundant ? active : null, { operator: "migrate", vm }),
+    },
+    {
+      label: "Unprotect",
+      title: `Unprotect ${vm}`,
+      warning: "The VM keeps running on one copy, and stops if its host fails.",
+      request: command(active, { operator: "unprotect", vm }),
+    },
+  ];
+}
+
+function restartAction({ vm, level: current, redundant }: VmStatus): Action {
+  const level = current === 1 ? 2 : 1;
+  return {
+    label: `Set Level ${level}`,
+    title: `Set Level ${level} for ${vm}`,
+    warning: "The whole cluster restarts. The VM keeps its data and is down for a few seconds.",
+    request: redundant ? { op: "restart-at-level", level } : null,
+  };
+}

@@ -1,0 +1,120 @@
+/** Options of `startCluster`, validated and turned into a plan without steps. */
+import { randomInt } from "node:crypto";
+import * as v from "valibot";
+import type { ClusterSpec } from "../../../harness/rig/rig.ts";
+import { escapeControls } from "../../../harness/support/input/escape.ts";
+import { starterOf, systemOf } from "../../../harness/systems/registry.ts";
+import { BEDS, type BedName, SWITCHES, type WorkloadName } from "../../plan/choices.ts";
+import { didYouMean } from "../../plan/nearest.ts";
+import { type Plan, seedSchema, sharedByVms } from "../../plan/plan.ts";
+import { parseOptions } from "../../plan/problems.ts";
+import { DEADLINE_MS, nameSchema } from "../../plan/scenario.ts";
+import {
+  clusterLevelSchema,
+  defaultChecks,
+  type Level,
+  selectSystem,
+  systemEntries,
+} from "../../plan/system.ts";
+import { parseClusterSpec, type TopologyOptions, topologyEntries } from "../../plan/topology.ts";
+import { workloadFor } from "../../plan/workloads.ts";
+
+export interface ClusterOptions extends TopologyOptions {
+  /** Names the run record: words of a-z, 0-9 and -, separated by /. Default `suite`. */
+  readonly name?: string;
+  /** A built-in system, or the path of an adapter file. Default `pair`. */
+  readonly system?: string;
+  /** The system's own options. */
+  readonly options?: Readonly<Record<string, unknown>>;
+  /** The test bed. Default `local`. */
+  readonly bed?: BedName;
+  /** Seeds the clients and `random` targets. Default: random, and stored in the record. */
+  readonly seed?: number;
+  /** Protection level. Default 2. */
+  readonly level?: Level | `${Level}`;
+  /** Topology fields, nested as in a scenario file. Top-level fields override them. */
+  readonly topology?: TopologyOptions;
+  /** Another name for `switches`. */
+  readonly sites?: ClusterSpec["switches"];
+  /** Replaces the host program in bed `local`. `--file <path>` is appended. */
+  readonly hostCommand?: readonly string[];
+  /** Run folders go to `<out>/runs/`. Default: `faultline suite --out`, else `.faultline`. */
+  readonly out?: string;
+  /** Receives progress messages, one line each. */
+  readonly onProgress?: (line: string) => void;
+}
+
+/** `faultline suite` passes its output folder to the tests in this variable. */
+export const OUT_VARIABLE = "FAULTLINE_OUT";
+
+/** Replaces the replay command in a suite's verdict, since a plan cannot express its code. */
+export const SUITE_REPLAY = "run the suite again";
+
+const SEEDS = 1_000_000;
+
+const optionsSchema = v.object({
+  name: v.nullish(nameSchema, "suite"),
+  ...systemEntries,
+  bed: v.optional(v.picklist(BEDS), "local"),
+  seed: v.optional(seedSchema, () => randomInt(SEEDS)),
+  level: v.optional(clusterLevelSchema, 2),
+  topology: v.nullish(v.looseObject({}), {}),
+  sites: v.nullish(v.picklist(SWITCHES)),
+  hostCommand: v.optional(v.pipe(v.array(v.string()), v.minLength(1))),
+  out: v.nullish(v.string()),
+  onProgress: v.nullish(v.function()),
+} satisfies Record<Exclude<keyof ClusterOptions, keyof TopologyOptions>, v.GenericSchema>);
+
+/**
+ * The options in `known` that have a value. Unknown ones raise a warning rather than an error,
+ * because version 0.1.0 accepted them.
+ */
+function knownOptions(options: object, known: object): object {
+  const names = Object.keys(known);
+  for (const name of Object.keys(options).filter((key) => !names.includes(key))) {
+    const message = `startCluster ignores the unknown option "${name}"${didYouMean(name, names)}`;
+    process.emitWarning(escapeControls(message), { code: "FAULTLINE_UNKNOWN_OPTION" });
+  }
+  return Object.fromEntries(
+    Object.entries(options).filter(
+      ([name, value]) => names.includes(name) && value !== undefined && value !== null,
+    ),
+  );
+}
+
+/** @throws HarnessError BAD_SCENARIO for an invalid option */
+export function planOf(options: ClusterOptions): Plan {
+  const parsed = selectSystem(parseOptions(optionsSchema, options, "See docs/guides/suites.md."));
+  const { name, bed, seed, level } = parsed;
+  const fields = {
+    ...knownOptions(parsed.topology, topologyEntries),
+    ...knownOptions(options, { ...optionsSchema.entries, ...topologyEntries }),
+  };
+  const topology = parseClusterSpec(fields, parsed);
+  starterOf(topology, bed);
+  return {
+    schema: 1,
+    scenario: name,
+    level,
+    seed,
+    bed,
+    topology,
+    workload: sharedByVms(loadOf("short", { system: topology.system, bed, seed }), topology),
+    steps: [],
+    converge: "duplex",
+    budget: "inside",
+    deadlineMs: DEADLINE_MS,
+    checks: defaultChecks(systemOf(topology)),
+    expect: {},
+    swarm: false,
+  };
+}
+
+export function loadOf(
+  name: WorkloadName,
+  by: { readonly bed: BedName; readonly seed: number; readonly system?: string | undefined },
+): Plan["workload"] {
+  const clients = { sites: ["a"], keys: "shared" } as const;
+  const { spec, ...times } = workloadFor(name, { ...by, clients, swarm: false });
+  return { name, ...times, spec: { ...spec, sites: [...spec.sites] } };
+}

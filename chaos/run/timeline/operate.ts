@@ -1,0 +1,172 @@
+/** A step in which an operator asks something of a host. */
+
+import { ASKED } from "../../../harness/check/pair/choices.ts";
+import type { Micros, RunEvent } from "../../../harness/record/types.ts";
+import type { OperatorCommand, Rig, RigWith } from "../../../harness/rig/rig.ts";
+import { has } from "../../../harness/rig/rig.ts";
+import { eachVm, onVm, vmOfView } from "../../../harness/rig/vm-view.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import type { ActiveFault, Proof } from "../../faults/fault.ts";
+import { resolveHost } from "../../faults/target.ts";
+import { checkVmTarget } from "../../faults/vm-target.ts";
+import type { OperatorStep } from "../../plan/steps.ts";
+import { promote } from "./promote.ts";
+
+/**
+ * Sends a command to host `on`. It took effect if the host completes it or a host exits meanwhile.
+ * @throws HarnessError BAD_SCENARIO for an unknown target or a dead host
+ */
+export async function commandHost(step: OperatorStep, rig: Rig): Promise<ActiveFault> {
+  const own = (await rig.command?.(step)) ?? null;
+  if (own !== null) return { ...own, heal: () => Promise.resolve() };
+  if (!has(rig, "pair")) return unsupported(step.operator);
+  checkVmTarget(step.operator, step.vm, rig.topology);
+  if (step.operator === "dr-failover" || step.operator === "dr-failback")
+    return promote({ op: step.operator, force: step.force ?? false }, step.on, rig);
+  const named = onVm(rig, step.vm);
+  const target = resolveHost(step.on, named);
+  return eachVm(named).length > 1
+    ? commandEachVm(step, target, named)
+    : commandVm(step, target, named);
+}
+
+/** A command such as `drain` that names no VM goes to every VM that uses the host. */
+async function commandEachVm(
+  step: OperatorStep,
+  target: string,
+  rig: RigWith<"pair">,
+): Promise<ActiveFault> {
+  const at = rig.now();
+  const given: { readonly vm: string | undefined; readonly command: ActiveFault }[] = [];
+  for (const view of eachVm(rig)) {
+    const own = view.hosts().find(({ host }) => host === target);
+    // An unprotected VM is never drained, but it must keep its own host from being emptied.
+    if (own?.derived === "unprotected" && (!own.runs || step.operator === "undrain")) continue;
+    given.push({ vm: vmOfView(view), command: await commandVm(step, target, view) });
+  }
+  return {
+    target,
+    at,
+    isSettled: () => given.every(({ command }) => command.isSettled?.()),
+    heal: () => Promise.resolve(),
+    proof() {
+      const open = given.filter(({ command }) => !command.proof().hasBitten);
+      const done = `${step.operator} of ${target} is done for ${given.length - open.length} of ${given.length} VMs`;
+      const reasons = open.map(({ vm, command }) => `${vm}: ${command.proof().why}`);
+      return { hasBitten: open.length === 0, why: [done, ...reasons].join("; ") };
+    },
+  };
+}
+
+async function commandVm(
+  step: OperatorStep,
+  target: string,
+  rig: RigWith<"pair">,
+): Promise<ActiveFault> {
+  const command = commandOf(step, rig);
+  if (command.op === "resolve")
+    rig.report(ASKED, { op: command.op, on: target, keep: command.keep });
+  const at = await rig.operator(target, command);
+  const answer = (): RunEvent | undefined => lastAnswer(step.operator, { target, at }, rig);
+  return {
+    target,
+    at,
+    isSettled: () => isAnswer(answer()) || isCutShort({ target, at }, answer(), rig),
+    heal: () => Promise.resolve(),
+    proof: () => {
+      const last = answer();
+      const said = proofOf(step.operator, target, last);
+      if (said.hasBitten || !isCutShort({ target, at }, last, rig)) return said;
+      return { hasBitten: true, why: `a host exited during ${step.operator}; ${said.why}` };
+    },
+  };
+}
+
+function unsupported(operator: string): never {
+  throw new HarnessError("BAD_SCENARIO", `this system does not support ${operator}`, {
+    hint: "Compare the step with docs/reference/scenarios.md.",
+  });
+}
+
+/** Narrows a long command, such as `protect`, to its start: it has succeeded once accepted. */
+export function untilAccepted(given: ActiveFault, step: OperatorStep, rig: Rig): ActiveFault {
+  const answer = (): RunEvent | undefined => lastAnswer(step.operator, given, onVm(rig, step.vm));
+  const isAccepted = (): boolean => answer()?.["state"] === "accepted";
+  return {
+    ...given,
+    isSettled: () => isAccepted() || (given.isSettled?.() ?? true),
+    proof: () => (isAccepted() ? { ...given.proof(), hasBitten: true } : given.proof()),
+  };
+}
+
+function isAnswer(last: RunEvent | undefined): boolean {
+  return last?.["state"] === "done" || last?.["state"] === "refused";
+}
+
+/** A host exited after the command was accepted, so it cannot complete. */
+function isCutShort(
+  { target, at }: { readonly target: string; readonly at: Micros },
+  last: RunEvent | undefined,
+  rig: Rig,
+): boolean {
+  const until = isAnswer(last) ? (last?.at ?? 0) : Number.POSITIVE_INFINITY;
+  const events = rig.events().filter((event) => event.at >= at);
+  const isTaken = events.some((event) => {
+    return event.source === `host ${target}` && event["state"] === "accepted" && event.at <= until;
+  });
+  const ends = events.filter(({ source, what }) => source === "harness" && what === "exit");
+  return isTaken && ends.some((end) => begunAt(end, events) <= until);
+}
+
+/** Uses the time of the kill, since the peer may react before the harness sees the exit. */
+function begunAt(end: RunEvent, events: readonly RunEvent[]): Micros {
+  const deeds = events
+    .filter(({ what, target }) => what === "fault" && target === end["process"])
+    .map(({ atInjectUs }) => Number(atInjectUs))
+    .filter((deed) => deed <= end.at);
+  return deeds.length === 0 ? end.at : Math.max(...deeds);
+}
+
+function commandOf({ operator, keep, damaged, level }: OperatorStep, rig: Rig): OperatorCommand {
+  switch (operator) {
+    case "resolve":
+      return { op: "resolve", keep: resolveHost(keep ?? "", rig), damaged };
+    case "force-boot":
+      return { op: "force-boot", damaged };
+    case "level":
+      return { op: "level", level: level ?? 3 };
+    case "protect":
+      return { op: "protect", level: level ?? 2 };
+    case "unprotect":
+    case "switch-over":
+    case "migrate":
+    case "drain":
+    case "undrain":
+      return { op: operator };
+    case "dr-failover":
+    case "dr-failback":
+      return unsupported(operator);
+  }
+}
+
+function lastAnswer(
+  op: string,
+  { target, at }: { readonly target: string; readonly at: Micros },
+  rig: Rig,
+): RunEvent | undefined {
+  return rig
+    .events()
+    .findLast(
+      (event) =>
+        event.at >= at &&
+        event.source === `host ${target}` &&
+        event.what === "operator" &&
+        event["op"] === op,
+    );
+}
+
+function proofOf(op: string, target: string, last: RunEvent | undefined): Proof {
+  if (last === undefined) return { hasBitten: false, why: `${target} did not reply to ${op}` };
+  const why = `${target} replied to ${op}: ${String(last["state"])} (${String(last["why"])})`;
+  return { hasBitten: last["state"] === "done", why };
+}

@@ -1,0 +1,48 @@
+/** The deadlines of a run, scaled by distance and boot time. */
+import type { Micros } from "../../../harness/record/types.ts";
+import type { Geography } from "../../../harness/rig/rig.ts";
+import { timingOf } from "../../../harness/rig/sites.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
+import type { Plan } from "../../plan/plan.ts";
+
+type Topology = Geography & Pick<Plan["topology"], "bootDelayMs">;
+
+/** From the bed's start to a redundant pair, the guest's own boot aside. Unit: milliseconds. */
+const REDUNDANT_WITHIN_MS = 10_000;
+/** Allowance for handshake, registration, first resync and lockstep join. */
+const START_ROUND_TRIPS = 100;
+/** Time to stop the clients and read every key, without link delay. */
+const FINAL_READS_MS = 10_000;
+/** Extra time for each millisecond of one-way delay, since each batch takes a round trip. */
+const FINAL_READS_PER_DELAY_MS = 1_000;
+
+/** From the bed's start to a redundant pair. Unit: milliseconds. */
+export function redundantWithinMs(topology: Topology): number {
+  const { bootDelayMs, linkDelayMs, quorumRtt = 0 } = topology;
+  const roundTripMs = Math.ceil(Math.max(2 * linkDelayMs, quorumRtt));
+  const { claimWait } = timingOf(topology);
+  return (
+    Math.max(REDUNDANT_WITHIN_MS, 3 * claimWait) + bootDelayMs + START_ROUND_TRIPS * roundTripMs
+  );
+}
+
+/** For clients to end and every key to be read. */
+export function finalReadsUs({ linkDelayMs }: Topology): Micros {
+  return 1_000 * (FINAL_READS_MS + FINAL_READS_PER_DELAY_MS * Math.ceil(linkDelayMs));
+}
+
+/** How long what a plan waits for may take. */
+export function patienceUs({
+  deadlineMs,
+  topology,
+}: Pick<Plan, "deadlineMs" | "topology">): Micros {
+  return 1_000 * (deadlineMs + topology.bootDelayMs);
+}
+
+/** How long a fault can go undetected at this distance. A healthy state must outlast it. */
+export function unnoticedUs(topology: Plan["topology"]): Micros {
+  const ownMs = systemOf(topology).unnoticedMs?.(topology);
+  if (ownMs !== undefined) return Math.ceil(1_000 * ownMs);
+  const { silence, lateTick } = timingOf(topology);
+  return Math.ceil(1_000 * (silence + topology.linkDelayMs + 2 * lateTick));
+}

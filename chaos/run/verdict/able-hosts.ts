@@ -1,0 +1,189 @@
+/**
+ * Divides a run into periods and finds, for each, the hosts that were able to serve. A host is able
+ * if it runs, has a working disk and a current copy, reaches clients and has the right to continue.
+ * This follows from the injected faults and from what was persisted, not from whether a host
+ * considers itself blocked: a pair that is merely stuck must not excuse itself.
+ */
+import { nameOf } from "../../../harness/check/events.ts";
+import type { Operation } from "../../../harness/check/operations.ts";
+import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
+import type { Micros, RunEvent } from "../../../harness/record/types.ts";
+import { timingOf } from "../../../harness/rig/sites.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
+import type { Plan } from "../../plan/plan.ts";
+import type { Evidence } from "./evidence.ts";
+import { type Impairment, impairmentsOf } from "./impairments.ts";
+
+export interface Period {
+  readonly from: Micros;
+  readonly to: Micros;
+  /** When a step was last injected or healed. */
+  readonly changedAt: Micros;
+  readonly faults: readonly Impairment[];
+  /** By host: why it could not serve, or null if it could. */
+  readonly obstacles: ReadonlyMap<string, string | null>;
+}
+
+export const DOWN = "was down";
+export const HALTED = "was halted after a mismatch";
+const STALE = "had a stale disk";
+
+const PEERS = [
+  ["a", "b"],
+  ["b", "a"],
+] as const;
+const SWITCH_AT = { a: "s1", b: "s2" } as const;
+const RECORD_CHANGES = ["registered", "granted", "overridden"];
+const CHANGES = ["state", "page", "vm", "exit", "started", "fault", "dr-role", ...RECORD_CHANGES];
+
+interface Cluster {
+  readonly plan: Plan;
+  readonly states: Map<string, unknown>;
+  readonly pages: Map<string, RunEvent>;
+  /** The last change of each quorum service's record. */
+  readonly records: Map<string, RunEvent>;
+  /** The service that registered each generation. */
+  readonly arbiters: Map<unknown, string>;
+  readonly down: Set<unknown>;
+  /** Hosts that back off after their guest failed. */
+  readonly crashed: Set<string>;
+  faults: readonly Impairment[];
+  changedAt: Micros;
+  /** A host that took the grant under the current faults and then served nothing. */
+  blocker: unknown;
+  /** With a recovery site: the record of the site that was promoted last. */
+  promoted?: RunEvent;
+}
+
+export function periodsOf(evidence: Evidence, operations: readonly Operation[]): readonly Period[] {
+  const { plan, events, watchedTo } = evidence;
+  if (watchedTo === null || !systemOf(plan.topology).capabilities.includes("pair")) return [];
+  const changes = events
+    .filter(({ what, at }) => CHANGES.includes(what) && at <= watchedTo)
+    .sort((left, right) => left.at - right.at);
+  const impairments = impairmentsOf(evidence);
+  const cluster: Cluster = {
+    ...{ plan, states: new Map(), pages: new Map(), records: new Map(), arbiters: new Map() },
+    ...{ down: new Set(), crashed: new Set(), faults: [], changedAt: 0, blocker: null },
+  };
+  // A host cannot know of a fault that came just before its claim.
+  const noticeUs = 1_000 * (timingOf(plan.topology).silence * 0.75);
+  return changes.map((event, index) => {
+    const { at } = event;
+    apply(event, cluster);
+    if (event.what === "granted" && at - cluster.changedAt >= noticeUs) {
+      const next = changes.find((later) => later.what === "fault" && later.at > at);
+      if (!wasServed(operations, at, next?.at ?? watchedTo)) cluster.blocker = event["holder"];
+    }
+    const faults = impairments.filter(({ from, to }) => from <= at && at < to);
+    cluster.faults = faults;
+    const obstacles = new Map(PEERS.map(([host, peer]) => [host, obstacleOf(host, peer, cluster)]));
+    applySiteRoles(obstacles, cluster);
+    const to = changes[index + 1]?.at ?? watchedTo;
+    return { from: at, to, changedAt: cluster.changedAt, faults, obstacles };
+  });
+}
+
+export function wasServed(operations: readonly Operation[], from: Micros, to: Micros): boolean {
+  return operations.some(
+    ({ invokedAt, end }) => invokedAt > from && end.kind === "ok" && end.at < to,
+  );
+}
+
+function apply(event: RunEvent, cluster: Cluster): void {
+  const { what, source } = event;
+  const [host, service] = [nameOf(source, "host"), nameOf(source, "quorum")];
+  if (what === "fault") {
+    cluster.changedAt = event.at;
+    cluster.blocker = null;
+  }
+  const isOwner = what === "dr-role" && event["role"] !== "replica";
+  if (isOwner && Number(event["epoch"]) >= Number(cluster.promoted?.["epoch"] ?? 0))
+    cluster.promoted = event;
+  if (what === "started") cluster.down.delete(event["process"]);
+  if (what === "exit") {
+    cluster.down.add(event["process"]);
+    if (cluster.plan.topology.confirmAfterRestart) cluster.records.delete(String(event["process"]));
+  }
+  if (service !== null && RECORD_CHANGES.includes(what)) cluster.records.set(service, event);
+  if (service !== null && what === "registered") cluster.arbiters.set(event["gen"], service);
+  if (host !== null) applyToHost(host, event, cluster);
+}
+
+function applyToHost(host: string, event: RunEvent, { states, pages, crashed }: Cluster): void {
+  if (event.what === "state") states.set(host, event["derived"]);
+  if (event.what === "page") pages.set(host, event);
+  if (event.what === "vm" && event.state === "trapped") crashed.add(host);
+  if (event["derived"] === "duplex" || event["state"] === "ready") crashed.delete(host);
+}
+
+/** Only the promoted site has to serve. The other one waits for an operator. */
+function applySiteRoles(obstacles: Map<string, string | null>, cluster: Cluster): void {
+  const { promoted, plan } = cluster;
+  const isReleased = promoted?.["role"] === "released";
+  if (!isReleased && promoted?.["site"] !== "recovery") return;
+  for (const [host] of PEERS) obstacles.set(host, "was not at an active site");
+  if (isReleased) return;
+  const lans = plan.workload.spec.sites.map((site) => `${RECOVERY_HOST}>${SWITCH_AT[site]}/lan`);
+  const isAble = works(RECOVERY_HOST, cluster) && lans.some((lan) => works(lan, cluster));
+  obstacles.set(RECOVERY_HOST, isAble ? null : "was down or unreachable");
+}
+
+function faultOn(part: string, { faults }: Cluster): string | undefined {
+  return faults.find(({ parts }) => parts.includes(part))?.fault;
+}
+
+function works(part: string, cluster: Cluster): boolean {
+  return !cluster.down.has(part) && faultOn(part, cluster) === undefined;
+}
+
+function obstacleOf(host: string, peer: string, cluster: Cluster): string | null {
+  const { sites } = cluster.plan.workload.spec;
+  const hasClients = sites.some((site) => works(`${host}>${SWITCH_AT[site]}/lan`, cluster));
+  return (
+    defectOf(host, cluster) ??
+    missingRightOf(host, peer, cluster) ??
+    (hasClients ? null : "could not reach its clients")
+  );
+}
+
+function defectOf(host: string, cluster: Cluster): string | null {
+  const fault = faultOn(host, cluster);
+  const state = cluster.states.get(host);
+  const copy = cluster.pages.get(host)?.["copy"];
+  if (cluster.down.has(host) || fault === "cut-site-power") return DOWN;
+  if (state === "stopped") return HALTED;
+  if (state === "split-brain") return "was in a split brain";
+  if (fault !== undefined) return `was impaired by ${fault}`;
+  if (cluster.crashed.has(host)) return "was backing off after a guest crash";
+  return copy === "in-sync" || copy === "ahead" ? null : STALE;
+}
+
+function missingRightOf(host: string, peer: string, cluster: Cluster): string | null {
+  const { pages, blocker, plan } = cluster;
+  const right = pages.get(host)?.["right"];
+  if (pages.get(peer)?.["right"] === "sole" && blocker !== peer) {
+    return right === "sole" ? "was in a split brain" : STALE;
+  }
+  if (right === "sole" || right === "elected") return null;
+  // Two healthy hosts that reach each other need no quorum service.
+  const isLinked = works("a>b/alink0", cluster) || works("a>b/alink1", cluster);
+  if (isLinked && defectOf(peer, cluster) === null) return null;
+  if (right === "open" && plan.topology.quorum !== "none") return missingGrantOf(host, cluster);
+  const mayContinue = right === "open" && plan.topology.peerLoss === "continue";
+  return mayContinue ? null : "was not the pre-elected survivor";
+}
+
+function missingGrantOf(host: string, cluster: Cluster): string | null {
+  const gen = cluster.pages.get(host)?.["gen"];
+  const service = cluster.arbiters.get(gen);
+  if (service === undefined) return "was not the pre-elected survivor";
+  if (!works(service, cluster) || !works(`${host}>${service}/quorum`, cluster)) {
+    return "could not reach a quorum service";
+  }
+  const record = cluster.records.get(service);
+  if (record === undefined) return "was waiting for a restarted quorum service to be confirmed";
+  const { holder } = record;
+  if (holder === null) return record["gen"] === gen ? null : STALE;
+  return holder === host || holder === cluster.blocker ? null : "had lost the quorum grant";
+}

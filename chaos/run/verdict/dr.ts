@@ -1,0 +1,66 @@
+/** What disaster recovery changes in a verdict. */
+import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
+import { isUpdate } from "../../../harness/check/dr/cut.ts";
+import { lagsBetween } from "../../../harness/check/dr/epochs.ts";
+import {
+  type AcknowledgedWrite,
+  judgeWrites,
+} from "../../../harness/check/durability/read-back.ts";
+import { type Operation, phaseStart } from "../../../harness/check/operations.ts";
+import { summarize } from "../../../harness/check/stats.ts";
+import { guardChecker } from "../../../harness/check/verdict.ts";
+import { isSimulated } from "../../../harness/record/beds.ts";
+import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
+import type { Evidence } from "./evidence.ts";
+
+export interface DrFindings {
+  readonly checks: readonly CheckResult[];
+  /** The history without the writes that a forced promotion gave up. Nothing else may be lost. */
+  readonly surviving: readonly Operation[];
+  /** For measuring downtime. Given-up writes count as served: they belong to the RPO. */
+  readonly served?: readonly AcknowledgedWrite[];
+  /** Adds the RPO to what the durability checker found. */
+  figures(lost: VerdictDocument["lost"]): Pick<VerdictDocument, "lost" | "dr">;
+}
+
+export function judgeDr(evidence: Evidence, operations: readonly Operation[]): DrFindings {
+  const { plan, lines, events, watchedTo } = evidence;
+  const none: DrFindings = { checks: [], surviving: operations, figures: (lost) => ({ lost }) };
+  if (plan.topology.dr === undefined) return none;
+  const budget = isSimulated(plan.bed) ? { budgetMs: Number.POSITIVE_INFINITY } : {};
+  const { check, figures } = guardChecker("consistent-prefix", () => {
+    const from = phaseStart(lines, "calm") ?? 0;
+    const { n, p50, p95 } = summarize(lagsBetween(events, from, phaseStart(lines, "fault") ?? 0));
+    // After a disaster the lag of the reverse direction only says how long the run went on.
+    const firstEpoch = events.filter((event) => event["epoch"] === 1);
+    const { max } = summarize(lagsBetween(firstEpoch, from, watchedTo ?? from));
+    return { ...checkConsistentPrefix(operations, events, budget), lagMs: { n, p50, p95, max } };
+  });
+  if (figures === null) return { ...none, checks: [check] };
+  const { surviving, promotions, lagMs } = figures;
+  const rpoMs = Math.max(0, ...promotions.map((promotion) => promotion.rpoMs));
+  return {
+    checks: [check],
+    surviving,
+    served: servedWrites(operations, surviving),
+    figures: ({ acknowledged, oldestMs }) => ({
+      dr: { promotions, lagMs },
+      lost: {
+        acknowledged: acknowledged + figures.lost,
+        oldestMs: figures.lost === 0 ? oldestMs : Math.max(oldestMs ?? 0, rpoMs),
+      },
+    }),
+  };
+}
+
+function servedWrites(
+  operations: readonly Operation[],
+  surviving: readonly Operation[],
+): readonly AcknowledgedWrite[] {
+  const judged = new Map(judgeWrites(surviving).map((write) => [write.operation, write]));
+  return operations.flatMap((operation): readonly AcknowledgedWrite[] => {
+    const { end, f } = operation;
+    if (end.kind !== "ok" || !isUpdate(operation) || f === "delete") return [];
+    return [judged.get(operation) ?? { operation, ackedAt: end.at, judgement: { kind: "kept" } }];
+  });
+}

@@ -1,0 +1,211 @@
+/** Checks a scenario's `expect` section against the record. */
+import { redundantAfter } from "../../../harness/check/recovery/stages.ts";
+import type {
+  CheckResult,
+  Micros,
+  Recovery,
+  RunEvent,
+  VerdictDocument,
+} from "../../../harness/record/types.ts";
+import { GATE_NAMES } from "../../../harness/record/types.ts";
+import type { BedName } from "../../plan/choices.ts";
+import { type Expectations, limitFor } from "../../plan/expectations-schema.ts";
+import { compareTime } from "./gates.ts";
+
+/** A fault of the run, in the order of the steps. */
+export interface SeenFault {
+  readonly target: string;
+  readonly at: Micros;
+}
+
+export interface ExpectationInput {
+  readonly bed: BedName;
+  readonly expect: Expectations;
+  readonly events: readonly RunEvent[];
+  readonly faults: readonly SeenFault[];
+  readonly recovery: readonly Recovery[];
+  /** The longest gap before the first fault, which measures machine noise. 0 in `sim`. */
+  readonly calmGapMs: number;
+  /** Client operations by outcome. */
+  readonly operations: VerdictDocument["operations"];
+}
+
+/** Fields of `expect` that other checks cover. */
+const GATE_FIELDS: readonly string[] = [...GATE_NAMES, "intendedOutage", "violations"];
+
+type Found = Pick<CheckResult, "verdict" | "why">;
+
+/** Empty: the scenario expects nothing. */
+export function checkExpectations(input: ExpectationInput): readonly CheckResult[] {
+  const { expect, faults } = input;
+  if (Object.keys(expect).every((field) => GATE_FIELDS.includes(field))) return [];
+  const name = "expectations";
+  const [first] = faults;
+  if (first === undefined) return [{ name, verdict: "unknown", why: "no fault was injected" }];
+  const events = beforeTeardown(input.events);
+  const later = events.filter(({ at }) => at >= first.at);
+  const { boots, alone, resync, resets, unserved } = expect;
+  const limitMs = limitFor(expect.interruptionMaxMs, input.bed);
+  const { fail, info } = input.operations;
+  const { mustNotBoot = [], inResync = [], inJoin = [], mismatches } = expect;
+  const instants = [
+    ...inResync.map((step) => judgeInstant(faults[step - 1], step, { events, ...RESYNC })),
+    ...inJoin.map((step) => judgeInstant(faults[step - 1], step, { events, ...JOIN })),
+  ];
+  const idle = mustNotBoot.map((step) => judgeIdle(faults[step - 1], step, events));
+  const missed = instants.find(isDoubtful);
+  // A copy that must not boot must not, whenever the fault came.
+  if (missed !== undefined) return [{ name, ...(idle.find(isFailed) ?? missed) }];
+  const found: readonly Found[] = [
+    ...(boots === undefined ? [] : [count("boots", bootsIn(events, first.at), boots)]),
+    ...(alone === undefined ? [] : [count("standalone hosts", aloneIn(later), alone)]),
+    ...(limitMs === undefined ? [] : [judgeInterruption(input, limitMs)]),
+    ...(resets === undefined ? [] : [count("sessions reset", resetsIn(later), resets)]),
+    ...(unserved === undefined
+      ? []
+      : [count("failed or indeterminate operations", fail + info, unserved)]),
+    ...(mismatches === undefined
+      ? []
+      : [count("lockstep mismatches", mismatchesIn(later), mismatches)]),
+    ...(resync === undefined ? [] : [judgeResync(later, resync)]),
+    ...(expect.alerts ?? []).map((code) => checkAlert(later, code)),
+    ...idle,
+    ...instants,
+  ];
+  const worst = found.find(isFailed) ?? found.find(isDoubtful);
+  if (worst !== undefined) return [{ name, ...worst }];
+  return [{ name, verdict: "pass", why: found.map(({ why }) => why).join("; ") }];
+}
+
+/** Excludes the teardown, in which the host that is killed last may go standalone. */
+function beforeTeardown(events: readonly RunEvent[]): readonly RunEvent[] {
+  const end = events.find(({ source, what }) => source === "harness" && what === "teardown");
+  return end === undefined ? events : events.filter(({ at }) => at < end.at);
+}
+
+function isFailed({ verdict }: Found): boolean {
+  return verdict === "fail";
+}
+
+function isDoubtful({ verdict }: Found): boolean {
+  return verdict !== "pass";
+}
+
+function count(
+  what: string,
+  found: number,
+  expected: number | { readonly min: number; readonly max: number },
+): Found {
+  const { min, max } = typeof expected === "number" ? { min: expected, max: expected } : expected;
+  const wanted = min === max ? `${min}` : `${min} to ${max}`;
+  const why = `${found} ${what}, expected ${wanted}`;
+  return { verdict: found >= min && found <= max ? "pass" : "fail", why };
+}
+
+/** Boots first announced after the first fault. */
+function bootsIn(events: readonly RunEvent[], since: Micros): number {
+  const boots = (isMeant: (at: Micros) => boolean): ReadonlySet<unknown> =>
+    new Set(events.filter((it) => isAnnouncement(it) && isMeant(it.at)).map(({ boot }) => boot));
+  const before = boots((at) => at < since);
+  return [...boots((at) => at >= since)].filter((boot) => !before.has(boot)).length;
+}
+
+function isAnnouncement({ source, what, state }: RunEvent): boolean {
+  return source.startsWith("host ") && what === "vm" && state === "announced";
+}
+
+function aloneIn(events: readonly RunEvent[]): number {
+  const alone = events.filter((event) => event.what === "page" && event["right"] === "sole");
+  return new Set(alone.map(({ source }) => source)).size;
+}
+
+/** Reported by the switch, which outlives the hosts. */
+function resetsIn(events: readonly RunEvent[]): number {
+  const counts = events.flatMap(({ source, what, count: sessions }) => {
+    const isReset = source.startsWith("switch ") && what === "sessions-reset";
+    return isReset && typeof sessions === "number" ? sessions : [];
+  });
+  return counts.reduce((sum, sessions) => sum + sessions, 0);
+}
+
+function checkAlert(events: readonly RunEvent[], code: string): Found {
+  const isRaised = events.some((event) => event.what === "alert" && event["code"] === code);
+  return isRaised
+    ? { verdict: "pass", why: `alert ${code} was raised` }
+    : { verdict: "fail", why: `no alert ${code} was raised` };
+}
+
+function mismatchesIn(events: readonly RunEvent[]): number {
+  return events.filter(({ what, code }) => what === "alert" && code === "machines-differ").length;
+}
+
+/** On a busy machine each stage of a failover may be as late as a reply was in the baseline. */
+function judgeInterruption({ recovery, calmGapMs }: ExpectationInput, limitMs: number): Found {
+  const { verdict, value, why } = compareTime("maxDowntimeMs", recovery, limitMs);
+  if (verdict !== "fail" || (value ?? 0) > limitMs + STAGES * calmGapMs) return { verdict, why };
+  const noise = `replies stalled for ${calmGapMs.toFixed(1)} ms before any fault`;
+  return { verdict: "unknown", why: `${why}; the machine is too busy to tell: ${noise}` };
+}
+
+/** Detect, arbitrate, boot, serve. */
+const STAGES = 4;
+
+function judgeResync(events: readonly RunEvent[], kind: "delta" | "full"): Found {
+  const done = events.filter((event) => event.what === "resync" && event["state"] === "done");
+  if (done.length === 0) return { verdict: "fail", why: `no ${kind} resync completed` };
+  const others = done.filter((event) => isFullAtFirst(event, events) !== (kind === "full"));
+  const why = `${done.length} resyncs completed, ${done.length - others.length} of them ${kind}`;
+  return { verdict: others.length === 0 ? "pass" : "fail", why };
+}
+
+/** An interrupted full resync continues as a delta. */
+function isFullAtFirst(end: RunEvent, events: readonly RunEvent[]): boolean {
+  if (end["isFull"] === true) return true;
+  const before = events.filter((it) => it.what === "resync" && it.source === end.source);
+  const earlier = before.slice(0, before.indexOf(end)).toReversed();
+  const last = earlier.find(({ state }) => state === "done" || state === "interrupted");
+  return last?.["state"] === "interrupted" && isFullAtFirst(last, events);
+}
+
+/** The target of a step runs no VM from the fault instant until the pair is redundant again. */
+function judgeIdle(fault: SeenFault | undefined, step: number, events: readonly RunEvent[]): Found {
+  if (fault === undefined) return { verdict: "unknown", why: `step ${step} did not run` };
+  const { target, at } = fault;
+  const spanMs = redundantAfter({ fault: "", target, at }, events);
+  const until = spanMs === null ? Number.POSITIVE_INFINITY : at + spanMs * 1_000;
+  const boot = events.find((event) => {
+    const isInside = event.at >= at && event.at <= until && event.source === `host ${target}`;
+    return isInside && event.what === "vm" && BOOTING.includes(String(event["state"]));
+  });
+  if (boot === undefined)
+    return { verdict: "pass", why: `${target} did not boot the VM after step ${step}` };
+  const when = (boot.at / 1_000).toFixed(3);
+  const why = `${target} started the VM at ${when} ms, which is forbidden after step ${step}`;
+  return { verdict: "fail", why };
+}
+
+const RESYNC = { what: "resync", inside: ["started", "progress"] } as const;
+const JOIN = { what: "lockstep", inside: ["joining"] } as const;
+
+/** A fault that missed its resync or join proves nothing, so its effects are not a failure. */
+function judgeInstant(
+  fault: SeenFault | undefined,
+  step: number,
+  {
+    events,
+    what,
+    inside,
+  }: { readonly events: readonly RunEvent[] } & (typeof RESYNC | typeof JOIN),
+): Found {
+  if (fault === undefined) return { verdict: "unknown", why: `step ${step} did not run` };
+  const words = events.filter((event) => event.what === what && event.at <= fault.at);
+  const last = words.toSorted((left, right) => left.at - right.at).at(-1);
+  const state = last === undefined ? "not started" : String(last["state"]);
+  const isInside = inside.some((word) => word === state);
+  return {
+    verdict: isInside ? "pass" : "unknown",
+    why: `the ${what} was ${state} at step ${step}`,
+  };
+}
+
+const BOOTING = ["booting", "ready", "announced"];

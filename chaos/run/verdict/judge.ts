@@ -1,0 +1,394 @@
+/** Computes a run's verdict from the plan's checkers and the checks that apply to every run. */
+
+import {
+  type DurabilityFigures,
+  durabilityOf,
+} from "../../../harness/check/durability/durability.ts";
+import { judgeWrites } from "../../../harness/check/durability/read-back.ts";
+import {
+  checkInvariants,
+  DISK_FAILED_STATUS,
+  INVARIANT_STATUS,
+} from "../../../harness/check/invariants.ts";
+import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
+import {
+  countOperations,
+  type Operation,
+  operationsOf,
+} from "../../../harness/check/operations.ts";
+import { checkChoices } from "../../../harness/check/pair/choices.ts";
+import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
+import { findSplit, solePeriods } from "../../../harness/check/pair/sole-periods.ts";
+import {
+  checkSplitBrain,
+  type SplitBrainFigures,
+} from "../../../harness/check/pair/split-brain.ts";
+import {
+  durabilityBySide,
+  linearizabilityBySide,
+  writesBySide,
+} from "../../../harness/check/pair/split-judge.ts";
+import { splitSides } from "../../../harness/check/pair/split-sides.ts";
+import { overloadIn } from "../../../harness/check/recovery/overload.ts";
+import { checkRecovery, type RecoveryFigures } from "../../../harness/check/recovery/recovery.ts";
+import { checkReplies } from "../../../harness/check/replies.ts";
+import { composeVerdict, type Guarded, guardChecker } from "../../../harness/check/verdict.ts";
+import { isSimulated } from "../../../harness/record/beds.ts";
+import type {
+  CheckResult,
+  Micros,
+  RunEvent,
+  VerdictDocument,
+} from "../../../harness/record/types.ts";
+import { type ProcessExit, WORKLOAD_PROCESS } from "../../../harness/rig/rig.ts";
+import { unreachable } from "../../../harness/support/errors.ts";
+import type { CheckName } from "../../plan/choices.ts";
+import type { Plan } from "../../plan/plan.ts";
+import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
+import type { InjectedFault, MissedStep } from "../timeline/timeline.ts";
+import { isOwed } from "../timeline/waits.ts";
+import { type Period, periodsOf } from "./able-hosts.ts";
+import { type Judged, judgeByVm } from "./by-vm.ts";
+import { type DrFindings, judgeDr } from "./dr.ts";
+import { type Evidence, exitsOf } from "./evidence.ts";
+import { checkExpectations } from "./expectations.ts";
+import { checkGates, gatesOfRun } from "./gates.ts";
+import { checkLiveness } from "./liveness.ts";
+import { outagesByDesign } from "./outages.ts";
+import { withSystemChecks } from "./system.ts";
+import { expectingViolation } from "./violations.ts";
+
+/** Judges a run that went to its end. */
+export function judge(evidence: Evidence): Judged {
+  return judgeByVm(evidence, judgeOneVm);
+}
+
+function judgeOneVm(evidence: Evidence): Judged {
+  const { plan, lines, events, audit } = evidence;
+  const read = guardChecker("history", () => {
+    const operations = operationsOf(lines);
+    const why = `${operations.length} operations`;
+    return { operations, check: { name: "history", verdict: "pass", why } as const };
+  });
+  const operations = read.figures?.operations ?? [];
+  const dr = judgeDr(evidence, operations);
+  const run = runCheckers(evidence, operations, dr);
+  const recovery = run.recovery.figures?.recovery ?? [];
+  const builtIn = plan.checks.map((name) =>
+    expectingViolation(checkOf(name, evidence, run), plan.expect.violations),
+  );
+  const own = withSystemChecks(builtIn, evidence, operations);
+  const counts = countOperations(operations);
+  const expected = checkExpectations({
+    bed: plan.bed,
+    expect: plan.expect,
+    events,
+    faults: evidence.injected,
+    recovery,
+    calmGapMs: isSimulated(plan.bed) ? 0 : (run.recovery.figures?.calmGapMs ?? 0),
+    operations: counts,
+  });
+  const availability = run.recovery.figures?.availability ?? null;
+  const gates = gatesOfRun(plan, { recovery, availability });
+  const periods = periodsOf(evidence, operations);
+  const premises = [
+    ...(evidence.auditAtEnd === null || !plan.checks.includes("divergence")
+      ? []
+      : [evidence.auditAtEnd.check]),
+    ...expected,
+    ...checkGates(gates),
+    ...(read.figures === null ? [read.check] : []),
+    checkReplies(lines),
+    ...checkChoices(events),
+    checkFaults(evidence),
+    ...checkUnfinishedWrites(evidence, operations),
+    ...checkLiveness(plan, periods, operations),
+    checkConvergence(evidence),
+    checkProcesses(
+      evidence.exits.filter((exit) => !isOfBrokenDisk(exit, evidence)),
+      {
+        areRulesChecked: plan.checks.includes("invariants"),
+      },
+    ),
+  ];
+  const checks = [...own.checks, ...dr.checks, ...premises];
+  return {
+    ...own,
+    verdict: composeVerdict(checks),
+    checks,
+    recovery,
+    operations: counts,
+    ...dr.figures(run.durability.figures?.lost ?? NOTHING_LOST),
+    divergence: audit?.found?.divergence ?? NO_DIVERGENCE,
+    ...(isSplitExpected(plan) ? { splitBrain: run.split.figures?.splitBrain ?? null } : {}),
+    availability,
+    ...(gates.length === 0 ? {} : { gates }),
+    ...circumstancesOf(evidence, recovery, operations, periods),
+    ...spansOf(run.recovery.figures),
+  };
+}
+
+/** What a reader must know to interpret the figures. */
+function circumstancesOf(
+  evidence: Evidence,
+  recovery: Judged["recovery"],
+  operations: readonly Operation[],
+  periods: readonly Period[],
+): Pick<Judged, "intendedOutage" | "overload" | "unavailableByDesign"> {
+  const { intendedOutage } = evidence.plan.expect;
+  const outages = outagesByDesign(periods, operations);
+  const overload = overloadIn(evidence.lines, recovery, evidence.watchedTo);
+  return {
+    ...(intendedOutage === undefined ? {} : { intendedOutage }),
+    ...(outages.length === 0 ? {} : { unavailableByDesign: outages }),
+    ...(overload === null ? {} : { overload }),
+  };
+}
+
+function spansOf(
+  figures: RecoveryFigures | null,
+): Pick<Judged, "availabilityOverMs" | "calmWriteMs"> {
+  if (figures === null) return {};
+  const { availabilityOverMs, calmWriteMs } = figures;
+  return { availabilityOverMs, calmWriteMs };
+}
+
+/** Requesting this check declares a split brain. The other checks then run on each side. */
+export function isSplitExpected({
+  checks,
+  swarm,
+  topology,
+}: Pick<Plan, "checks" | "swarm" | "topology">): boolean {
+  return checks.includes("split-brain") || (swarm && topology.peerLoss === "continue");
+}
+
+/** The input shared by all checks. */
+interface Checked {
+  readonly operations: readonly Operation[];
+  readonly split: Guarded<SplitBrainFigures & { readonly sides: Sides | null }>;
+  readonly durability: Guarded<DurabilityFigures>;
+  readonly recovery: Guarded<RecoveryFigures>;
+}
+
+type Sides = ReturnType<typeof splitSides>;
+
+function runCheckers(
+  evidence: Evidence,
+  operations: readonly Operation[],
+  dr: DrFindings,
+): Checked {
+  const { plan, lines, events, audit } = evidence;
+  const split = guardChecker("split-brain", () => {
+    const found = isSplitExpected(plan) ? findSplit(solePeriods(events)) : null;
+    const sides = found === null ? null : splitSides(operations, events, found);
+    const seen = { split: found, sides: sides ?? [], events, audit: audit?.found ?? null };
+    return { ...checkSplitBrain(seen), sides };
+  });
+  const sides = split.figures?.sides ?? null;
+  const writes = sides === null ? judgeWrites(dr.surviving) : writesBySide(sides);
+  const durability = guardChecker("durability", () =>
+    sides === null ? durabilityOf(writes, events) : durabilityBySide(sides, events),
+  );
+  const recovery = guardChecker("recovery", () =>
+    checkRecovery(
+      { lines, operations, events, writes: dr.served ?? writes },
+      {
+        convergedAt: evidence.watchedTo,
+        probePeriodUs: plan.workload.probePeriodMs * 1_000,
+        isServiceOwed: plan.budget === "inside",
+      },
+    ),
+  );
+  return { operations: dr.surviving, split, durability, recovery };
+}
+
+/**
+ * Checks a run that the harness could not finish. Only violations reported by the system count,
+ * since they may be the cause. Null if there are none.
+ */
+export function judgeUnfinished(events: readonly RunEvent[]): Judged | null {
+  const checks = [
+    ...events
+      .filter(({ source, what }) => source === "harness" && what === "never-served")
+      .map(({ why }) => ({ name: "start", verdict: "fail", why: String(why) }) as const),
+    guardChecker("invariants", () => ({ check: checkInvariants(events) })).check,
+    // The clients are the rig's own.
+    checkProcesses(
+      exitsOf(events).filter(({ process }) => process !== WORKLOAD_PROCESS),
+      { areRulesChecked: true },
+    ),
+  ].filter(({ verdict }) => verdict === "fail");
+  return checks.length === 0 ? null : { ...NOTHING_JUDGED, verdict: "fail", checks };
+}
+
+const NOTHING_LOST: VerdictDocument["lost"] = { acknowledged: 0, oldestMs: null };
+const NO_DIVERGENCE: VerdictDocument["divergence"] = {
+  knownBlocks: 0,
+  silentBlocks: 0,
+  way: "none",
+};
+
+/** Empty figures for an unchecked run. The caller sets `verdict`. */
+export const NOTHING_JUDGED: Omit<Judged, "verdict"> = {
+  checks: [],
+  recovery: [],
+  operations: { ok: 0, fail: 0, info: 0 },
+  lost: NOTHING_LOST,
+  divergence: NO_DIVERGENCE,
+  availability: null,
+};
+
+const NOT_INJECTED = "no fault was injected";
+
+function checkOf(name: CheckName, evidence: Evidence, run: Checked): CheckResult {
+  const { plan, events, audit, injected } = evidence;
+  switch (name) {
+    case "linearizability": {
+      const sides = run.split.figures?.sides ?? null;
+      // A seed's verdict must not depend on the speed of this machine.
+      const budget = isSimulated(plan.bed) ? { budgetMs: Number.POSITIVE_INFINITY } : {};
+      return guardChecker(name, () =>
+        sides === null
+          ? judgeLinearizability(run.operations, budget)
+          : linearizabilityBySide(sides, budget),
+      ).check;
+    }
+    case "durability":
+      return run.durability.check;
+    case "divergence":
+      return audit?.check ?? { name, verdict: "unknown", why: "the disks were not audited" };
+    case "one-runner": {
+      const options = { isSplitExpected: isSplitExpected(plan) };
+      return guardChecker(name, () => checkOneRunner(events, options)).check;
+    }
+    case "invariants":
+      return guardChecker(name, () => ({ check: checkInvariants(events) })).check;
+    case "recovery":
+      return run.recovery.check;
+    case "split-brain":
+      // No split is expected without a fault.
+      return injected.length === 0 && run.split.figures?.splitBrain === null
+        ? { name, verdict: "unknown", why: NOT_INJECTED }
+        : run.split.check;
+    default:
+      return unreachable(name);
+  }
+}
+
+/** A fault that was not injected, or had no effect, tests nothing. */
+function checkFaults({ plan, injected, missed, events, vm }: Evidence): CheckResult {
+  const name = "faults";
+  const early = events.find(({ source, what }) => source === "harness" && what === "not-redundant");
+  if (early !== undefined) {
+    const why = `none injected: the pair lost redundancy before the first fault (${String(early["hosts"])})`;
+    return { name, verdict: "unknown", why };
+  }
+  if (plan.swarm) {
+    const bitten = injected.filter(({ proof }) => proof?.hasBitten === true).length;
+    const why = `${injected.length} of ${plan.steps.length} random steps ran, ${bitten} took effect`;
+    return { name, verdict: "pass", why };
+  }
+  const isUnmoved = (one: InjectedFault): boolean =>
+    (vm === undefined || vm === one.step.vm) && !hasMoved(one, events);
+  const toothless = injected.filter((one) => one.proof?.hasBitten !== true || isUnmoved(one));
+  const said = injected.map((one) => {
+    const { step, target, proof } = one;
+    const doubt = isUnmoved(one) ? ", but no other host took over the VM" : "";
+    return `${nameOfStep(step)} of ${target}: ${proof?.why ?? "its effect was not checked"}${doubt}`;
+  });
+  const waited = missed === null ? "" : `, step ${describeMissed(missed)}`;
+  const why = `${injected.length} of ${plan.steps.length} steps ran${waited}; ${said.join("; ")}`;
+  const hasAll = injected.length === plan.steps.length && toothless.length === 0;
+  return { name, verdict: hasAll ? "pass" : "unknown", why };
+}
+
+/** A move counts only if another host resumed the VM, or a host exited before it could. */
+function hasMoved({ step, target, at }: InjectedFault, events: readonly RunEvent[]): boolean {
+  if (isFaultStep(step) || (step.operator !== "migrate" && step.operator !== "switch-over"))
+    return true;
+  const end = events.find(({ source, what }) => source === "harness" && what === "teardown");
+  const until = end?.at ?? Number.POSITIVE_INFINITY;
+  return events.some((event) => {
+    if (event.at < at || event.at >= until) return false;
+    if (event.what === "exit") return true;
+    const isRun = event.what === "vm" && event["state"] === "announced";
+    return isRun && event.source !== `host ${target}`;
+  });
+}
+
+/**
+ * Counts from the client history, which is exact in every bed. A real-time fault cannot be aimed
+ * within a round trip, so there a miss is only reported.
+ */
+function checkUnfinishedWrites(
+  { plan, injected }: Evidence,
+  operations: readonly Operation[],
+): readonly CheckResult[] {
+  if (plan.swarm) return [];
+  const aimed = injected.filter(({ step }) => isFaultStep(step) && step.intoWriteUs !== null);
+  return aimed.map(({ step, target, at }) => {
+    const count = operations.filter((operation) => isWriteUnderWay(operation, at)).length;
+    const isMissed = count === 0 && isSimulated(plan.bed);
+    const why = `${count} writes were in flight at ${nameOfStep(step)} of ${target}`;
+    return { name: "unfinished-write", verdict: isMissed ? "unknown" : "pass", why };
+  });
+}
+
+function isWriteUnderWay({ f, invokedAt, end }: Operation, at: Micros): boolean {
+  if (f !== "write" && f !== "append" && f !== "delete") return false;
+  return invokedAt <= at && (end.kind === "info" || end.at > at);
+}
+
+function checkConvergence({ plan, injected, missed, convergedAt }: Evidence): CheckResult {
+  const name = "convergence";
+  const { converge, deadlineMs, budget } = plan;
+  const when = missed?.step.when ?? null;
+  if (missed !== null && when !== null && isOwed(when) && budget === "inside") {
+    return { name, verdict: "fail", why: `step ${describeMissed(missed)}` };
+  }
+  if (injected.length === 0 && !plan.swarm) {
+    return { name, verdict: "unknown", why: NOT_INJECTED };
+  }
+  if (converge === "safety-only") {
+    return { name, verdict: "pass", why: "outside the fault budget: convergence is not required" };
+  }
+  const last = Math.max(0, ...injected.map(({ at }) => at));
+  if (convergedAt === null) {
+    const why = `no ${converge} within ${deadlineMs} ms of the last fault`;
+    return { name, verdict: "fail", why };
+  }
+  const span = ((convergedAt - last) / 1_000).toFixed(0);
+  return { name, verdict: "pass", why: `${converge} ${span} ms after the last fault` };
+}
+
+function describeMissed({ number, step }: MissedStep): string {
+  const { when } = step;
+  return `${number} (${nameOfStep(step)}) timed out waiting for "${when?.after ?? "its start time"}"`;
+}
+
+/** A host that starts on a disk which a fault has broken can only end. */
+function isOfBrokenDisk({ status, process }: ProcessExit, { injected }: Evidence): boolean {
+  return (
+    status === DISK_FAILED_STATUS &&
+    injected.some(({ step, target }) => nameOfStep(step) === "break-disk" && target === process)
+  );
+}
+
+/**
+ * Fails on any unrequested exit, even a clean one.
+ * @param by with `areRulesChecked`, exits on a violation are left to the `invariants` check
+ */
+function checkProcesses(
+  exits: readonly ProcessExit[],
+  by: { readonly areRulesChecked: boolean },
+): CheckResult {
+  const name = "processes";
+  const surprising = exits.filter(
+    ({ expected, status }) => !expected && !(by.areRulesChecked && status === INVARIANT_STATUS),
+  );
+  const said = surprising.map(({ process, status, signal }) => {
+    return `${process} ended with ${signal ?? `status ${status}`}`;
+  });
+  if (said.length > 0) return { name, verdict: "fail", why: `unexpected exit: ${said.join("; ")}` };
+  return { name, verdict: "pass", why: `${exits.length} exited, all as expected` };
+}

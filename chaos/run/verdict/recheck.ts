@@ -1,0 +1,158 @@
+/** Checks a stored run again from its record, and compares the result with its stored verdict. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { truncationCheck } from "../../../harness/check/history/check-history.ts";
+import { checkFileSize } from "../../../harness/check/history/size-limit.ts";
+import { canonicalJson } from "../../../harness/record/json.ts";
+import { isFields } from "../../../harness/record/parse.ts";
+import { readDocument, readEvents, readHistory } from "../../../harness/record/reader.ts";
+import { RUN_FILES } from "../../../harness/record/run-folder.ts";
+import type { VerdictDocument } from "../../../harness/record/types.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import { readDataFile } from "../../plan/data-file.ts";
+import { type Plan, parsePlan } from "../../plan/plan.ts";
+import { evidenceOf } from "./evidence.ts";
+import { judge, judgeUnfinished, NOTHING_JUDGED } from "./judge.ts";
+
+export interface Recheck extends VerdictDocument {
+  /** Null if the run has no stored verdict. */
+  readonly stored: { readonly isSame: boolean; readonly differences: readonly string[] } | null;
+  readonly truncated: string | null;
+}
+
+/** @param given the folder as the user wrote it */
+export function recheckRun(path: string, given: string): Recheck {
+  for (const file of [RUN_FILES.history, RUN_FILES.events]) checkFileSize(join(path, file));
+  const plan = planIn(join(path, RUN_FILES.plan), given);
+  const stored = storedIn(join(path, RUN_FILES.verdict));
+  const historyPath = join(path, RUN_FILES.history);
+  const history = existsSync(historyPath) ? readHistory(historyPath) : NO_HISTORY;
+  const events = readEvents(join(path, RUN_FILES.events));
+  const evidence = evidenceOf(plan, history.lines, events.lines);
+  const isWhole = evidence.audit !== null && stored.broken === null;
+  const judged = isWhole ? judge(evidence) : judgeRest(stored, evidence.events);
+  const cut =
+    truncationCheck(RUN_FILES.history, history.truncated) ??
+    truncationCheck(RUN_FILES.events, events.truncated);
+  const document = {
+    ...headOf(plan, stored.document),
+    ...judged,
+    verdict: judged.verdict === "pass" ? (cut?.verdict ?? "pass") : judged.verdict,
+    checks: cut === null ? judged.checks : [...judged.checks, cut],
+    broken: stored.broken,
+  };
+  const differences = stored.document === null ? null : differencesOf(stored.document, document);
+  return {
+    ...document,
+    stored: differences === null ? null : { isSame: differences.length === 0, differences },
+    truncated: cut?.why ?? null,
+  };
+}
+
+const NO_HISTORY = { lines: [], truncated: null } as const;
+
+type Judged = ReturnType<typeof judge>;
+
+/** A run that ended before its audit fails if it recorded a violation. It cannot pass. */
+function judgeRest(
+  { broken }: Stored,
+  events: Parameters<typeof judgeUnfinished>[0],
+): Omit<Judged, "verdict"> & { readonly verdict: VerdictDocument["verdict"] } {
+  if (broken !== null) return { ...NOTHING_JUDGED, verdict: "broken" };
+  const failed = judgeUnfinished(events);
+  if (failed !== null) return failed;
+  const check = { name: "run", verdict: "unknown", why: "the run was interrupted" } as const;
+  return { ...NOTHING_JUDGED, verdict: "unknown", checks: [check] };
+}
+
+interface Stored {
+  /** Null: the run left no verdict. */
+  readonly document: Readonly<Record<string, unknown>> | null;
+  readonly broken: VerdictDocument["broken"];
+}
+
+function storedIn(path: string): Stored {
+  if (!existsSync(path)) return { document: null, broken: null };
+  const document = readDocument(path);
+  const broken = document["broken"];
+  if (typeof broken !== "object" || broken === null) return { document, broken: null };
+  const fields: Readonly<Record<string, unknown>> = { ...broken };
+  const [code, message, hint] = [fields["code"], fields["message"], fields["hint"]].map(textOf);
+  return { document, broken: { code: code ?? "", message: message ?? "", hint: hint ?? "" } };
+}
+
+/** An unreadable plan is a damaged record here, not a usage error. */
+export function planIn(path: string, given: string): Plan {
+  try {
+    return parsePlan(readDataFile(path), join(given, RUN_FILES.plan));
+  } catch (cause: unknown) {
+    if (!(cause instanceof HarnessError)) throw cause;
+    throw new HarnessError("BAD_RECORD", cause.message, {
+      hint: "Use the version of Faultline that recorded the run.",
+      cause,
+    });
+  }
+}
+
+function headOf(
+  { scenario, seed, bed, level, schema }: Plan,
+  stored: Stored["document"],
+): Pick<
+  VerdictDocument,
+  "schema" | "scenario" | "seed" | "bed" | "level" | "proxy" | "commit" | "replay"
+> {
+  const [proxy, commit, replay] = ["proxy", "commit", "replay"].map((name) =>
+    textOf(stored?.[name] ?? "unknown"),
+  );
+  const head = { schema, scenario, seed, bed, level };
+  return { ...head, proxy: proxy ?? "", commit: commit ?? "", replay: replay ?? "" };
+}
+
+/** Ignores fields added since the run was stored, and the wording of checks. */
+function differencesOf(stored: unknown, fresh: unknown, path = ""): readonly string[] {
+  if (path === "checks") return differentChecks(stored, fresh);
+  if (Array.isArray(stored) && Array.isArray(fresh) && stored.length === fresh.length) {
+    return stored.flatMap((item, index) => differencesOf(item, fresh[index], `${path}[${index}]`));
+  }
+  if (isFields(stored) && isFields(fresh)) {
+    return Object.keys(stored).flatMap((name) =>
+      differencesOf(stored[name], fresh[name], path === "" ? name : `${path}.${name}`),
+    );
+  }
+  const [before, after] = [canonicalJson(stored ?? null), canonicalJson(fresh ?? null)];
+  return before === after ? [] : [`${path}: stored ${shortened(before)}, now ${shortened(after)}`];
+}
+
+function differentChecks(stored: unknown, judged: unknown): readonly string[] {
+  const [before, after] = [checksByName(stored), checksByName(judged)];
+  const names = [...new Set([...before.keys(), ...after.keys()])];
+  return names.flatMap((name) => {
+    const [old, fresh] = [before.get(name) ?? "nothing", after.get(name) ?? "nothing"];
+    // Version 0.1.0 did not have this check.
+    if (name === "liveness" && old === "nothing" && fresh === "pass") return [];
+    return old === fresh ? [] : [`check ${name}: stored ${old}, now ${fresh}`];
+  });
+}
+
+/** The verdicts under each name. A check that runs for every step has several. */
+function checksByName(checks: unknown): ReadonlyMap<string, string> {
+  const found = new Map<string, string>();
+  const list: readonly unknown[] = Array.isArray(checks) ? checks : [];
+  for (const check of list) {
+    const fields: Readonly<Record<string, unknown>> =
+      typeof check === "object" && check !== null ? { ...check } : {};
+    const name = textOf(fields["name"]);
+    const text = textOf(fields["verdict"]);
+    const known = found.get(name);
+    found.set(name, known === undefined ? text : `${known}; ${text}`);
+  }
+  return found;
+}
+
+function textOf(value: unknown): string {
+  return typeof value === "string" ? value : canonicalJson(value ?? null);
+}
+
+function shortened(text: string): string {
+  return text.length <= 120 ? text : `${text.slice(0, 119)}…`;
+}

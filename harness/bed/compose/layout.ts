@@ -1,0 +1,66 @@
+/** Names, paths and addresses that docker-compose.yml and the Dockerfile provide. */
+import type { Endpoint } from "../../../node/ports/process-file.ts";
+import { HarnessError } from "../../support/errors.ts";
+import { type AddressPlan, type Members, planAddresses } from "../local/address-plan.ts";
+
+/** A volume that all our containers mount: secret, process files and agent sockets. */
+export const STATE = "/state";
+/** Exists while a container is healthy. */
+export const HEALTH_FILE = "/tmp/healthy";
+export const PROXY_API: Endpoint = { address: "toxiproxy", port: 8474 };
+
+const FIRST_PROXY_PORT = 7_100;
+/** A container has one address, so the second mirror link needs a port of its own. */
+const SECOND_ALINK_PORT = 7_012;
+const SERVICES: Readonly<Record<string, string>> = {
+  a: "host-a",
+  b: "host-b",
+  dr: "host-dr",
+  c: "host-c",
+  d: "host-d",
+  q1: "quorum",
+  q2: "quorum-2",
+  s1: "switch-a",
+  s2: "switch-b",
+};
+
+export const serviceOf = (process: string): string => SERVICES[process] ?? process;
+export const agentSocketOf = (process: string): string => `${STATE}/${process}.sock`;
+export const volumeOf = (process: string): string => `/data/${process}`;
+
+/** @throws HarnessError BAD_SCENARIO for more hosts than docker-compose.yml has */
+export function requireContainers(hosts: readonly string[]): void {
+  if (hosts.every((host) => host in SERVICES)) return;
+  throw new HarnessError("BAD_SCENARIO", `bed compose has at most 4 hosts, not ${hosts.length}`, {
+    hint: "Use fewer hosts, or bed local or sim.",
+  });
+}
+
+/** The links of the local bed, with service names in place of loopback addresses. */
+export function planServices(members: Members): AddressPlan {
+  const plan = planAddresses(0, members);
+  const renamed = (endpoints: ReadonlyMap<string, Endpoint>): ReadonlyMap<string, Endpoint> =>
+    new Map(
+      [...endpoints].map(([key, { port }]) => {
+        const [process = "", vm] = key.split("/");
+        // A switch has one address, so its VMs take consecutive ports.
+        const offset = vm === undefined ? 0 : members.vms.indexOf(vm);
+        return [key, { address: serviceOf(process), port: port + offset }];
+      }),
+    );
+  return {
+    ...plan,
+    proxyApi: PROXY_API,
+    control: renamed(plan.control),
+    clients: renamed(plan.clients),
+    links: plan.links.map((link, index) => ({
+      ...link,
+      listen: { address: PROXY_API.address, port: FIRST_PROXY_PORT + index },
+      upstream: {
+        address: serviceOf(link.listener),
+        port: link.channel === "alink1" ? SECOND_ALINK_PORT : link.upstream.port,
+      },
+      from: null,
+    })),
+  };
+}

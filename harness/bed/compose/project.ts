@@ -1,0 +1,133 @@
+/** A throwaway Compose project of the shipped docker-compose.yml, seen from outside Docker. */
+import { spawn } from "node:child_process";
+import { createHash, randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { join } from "node:path";
+import { stripVTControlCharacters } from "node:util";
+import { execa } from "execa";
+import type { ClientAddress } from "../../rig/rig.ts";
+import { HarnessError } from "../../support/errors.ts";
+import { packageRoot } from "../../support/package-paths.ts";
+import { serviceOf } from "./layout.ts";
+
+type Env = Readonly<Record<string, string | undefined>>;
+type CommandLine = readonly [string, ...string[]];
+
+export interface ProjectContext {
+  readonly env: Env;
+  readonly onProgress: (line: string) => void;
+  readonly signal?: AbortSignal | undefined;
+}
+
+const PROBE_WITHIN_MS = 20_000;
+/** Runs its arguments when stdin closes, so that a killed harness leaves no containers either. */
+const GUARD = `process.stdin.resume().on("close", () => {
+  const [file, ...args] = process.argv.slice(1);
+  process.exit(require("node:child_process").spawnSync(file, args).status ?? 1);
+});`;
+
+/** The image is built once per process; Docker's cache makes later builds quick. */
+let isBuilt = false;
+
+/** @throws HarnessError NO_DOCKER */
+export async function findCompose(env: Env): Promise<CommandLine> {
+  const works = async (...[file, ...args]: CommandLine): Promise<boolean> => {
+    const options = { env, extendEnv: false, reject: false, timeout: PROBE_WITHIN_MS };
+    return !(await execa(file, args, options)).failed;
+  };
+  if (!(await works("docker", "version"))) {
+    throw new HarnessError("NO_DOCKER", "no Docker engine answers", {
+      hint: "Start Docker and check it with `docker version`, or use --bed local or --bed sim.",
+    });
+  }
+  if (await works("docker", "compose", "version")) return ["docker", "compose"];
+  if (await works("docker-compose", "version")) return ["docker-compose"];
+  throw new HarnessError("NO_DOCKER", "Docker Compose is not installed", {
+    hint: "Install Compose 2 or newer, or use --bed local or --bed sim.",
+  });
+}
+
+export class Project {
+  readonly name = `faultline-${randomBytes(5).toString("hex")}`;
+  readonly command: CommandLine;
+  readonly env: Env;
+  readonly #context: ProjectContext;
+  readonly #remove: () => Promise<unknown[]>;
+
+  /** The caller must `remove` it. */
+  constructor(compose: CommandLine, context: ProjectContext) {
+    const root = packageRoot();
+    const tag = createHash("sha256").update(root).digest("hex").slice(0, 12);
+    this.command = [...compose, "-p", this.name, "-f", join(root, "docker-compose.yml")];
+    this.#context = context;
+    // Port 0 lets Docker choose, so that parallel projects do not collide.
+    this.env = {
+      ...context.env,
+      NODE_OPTIONS: undefined,
+      FAULTLINE_PORT: "0",
+      FAULTLINE_PORT_B: "0",
+      FAULTLINE_CONSOLE_PORT: "0",
+      FAULTLINE_IMAGE: `localhost/faultline:${tag}`,
+    };
+    const down = [...this.command, "--profile=*", "down", "-v", "--remove-orphans", "-t", "0"];
+    const guard = spawn(process.execPath, ["-e", GUARD, ...down], {
+      env: this.env,
+      stdio: ["pipe", "ignore", "ignore"],
+      detached: true,
+      windowsHide: true,
+    });
+    const removed = once(guard, "exit");
+    this.#remove = () => {
+      guard.stdin.end();
+      return removed;
+    };
+  }
+
+  /**
+   * Runs a Compose command and returns its output.
+   *
+   * @throws HarnessError COMPOSE_FAILED
+   */
+  async compose(...words: readonly string[]): Promise<string> {
+    const [file, ...args] = this.command;
+    const { signal } = this.#context;
+    const { failed, stdout, all } = await execa(file, [...args, ...words], {
+      env: this.env,
+      extendEnv: false,
+      stdin: "ignore",
+      all: true,
+      reject: false,
+      ...(signal === undefined ? {} : { cancelSignal: signal }),
+    });
+    if (!failed) return stdout;
+    const why = stripVTControlCharacters(all).trim().split("\n").slice(-4).join("\n");
+    throw new HarnessError("COMPOSE_FAILED", `docker compose ${words[0]} failed:\n${why}`, {
+      hint: `Run docker compose up in ${packageRoot()} to see its whole output.`,
+    });
+  }
+
+  async build(): Promise<void> {
+    if (isBuilt) return;
+    this.#context.onProgress("building the image (a minute or two the first time)");
+    await this.compose("build", "controller");
+    isBuilt = true;
+  }
+
+  /** Where a switch's client port is published. */
+  async clientAddress(site: string): Promise<ClientAddress> {
+    const [address = "", port] = (await this.compose("port", serviceOf(site), "6379")).split(":");
+    return { site, address, port: Number(port) };
+  }
+
+  /**
+   * Removes containers, networks and volumes. Idempotent.
+   *
+   * @throws HarnessError LEFTOVERS
+   */
+  async remove(): Promise<void> {
+    if ((await this.#remove())[0] === 0) return;
+    throw new HarnessError("LEFTOVERS", `Compose project ${this.name} could not be removed`, {
+      hint: `Run docker compose -p ${this.name} down -v.`,
+    });
+  }
+}

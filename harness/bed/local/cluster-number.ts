@@ -1,0 +1,131 @@
+import { createServer, type Server } from "node:net";
+import type { Endpoint } from "../../../node/ports/process-file.ts";
+import { HarnessError } from "../../support/errors.ts";
+import {
+  type AddressPlan,
+  boundEndpoints,
+  CLUSTER_NUMBER_MAX,
+  type Members,
+  planAddresses,
+  reservationOf,
+} from "./address-plan.ts";
+
+/** After this many numbers with a busy port, the cause is assumed to be a wildcard listener. */
+const PORT_CLASHES_MAX = 8;
+const LOCALHOST = "127.0.0.1";
+/** Used where a Redis listens on port 6379 of all addresses. */
+const SPARE_CLIENT_PORT = 7_379;
+
+export interface ClusterNumber {
+  readonly plan: AddressPlan;
+  /** Idempotent. */
+  release(): Promise<void>;
+}
+
+/**
+ * Reserves a cluster number by binding a port, which the kernel frees when this process ends. All
+ * other ports of the plan are tested too.
+ * @param first the number to try first, 1 to 250, so that concurrent runs rarely collide
+ * @param isProxyShared skips the port of an external proxy. Default false
+ * @throws HarnessError NO_CLUSTER_NUMBER if all are taken or loopback has no aliases; PORT_TAKEN if
+ * a port is busy for each number tried
+ */
+export async function reserveClusterNumber(
+  members: Members,
+  first: number,
+  {
+    isProxyShared = false,
+    port,
+  }: { readonly isProxyShared?: boolean; readonly port?: number | undefined } = {},
+): Promise<ClusterNumber> {
+  let clashes = 0;
+  for (let step = 0; step < CLUSTER_NUMBER_MAX; step += 1) {
+    const number = ((first - 1 + step) % CLUSTER_NUMBER_MAX) + 1;
+    const reservation = await bind(reservationOf(number));
+    if (reservation === null) continue;
+    const plan = await withClientPorts(planAddresses(number, members), port);
+    const endpoints = boundEndpoints(plan);
+    const taken = await firstTaken(
+      isProxyShared ? endpoints.filter((it) => it !== plan.proxyApi) : endpoints,
+    );
+    if (taken === null) return { plan, release: () => close(reservation) };
+    await close(reservation);
+    if (taken.address === LOCALHOST) {
+      throw new HarnessError("PORT_TAKEN", `port ${taken.port} of ${LOCALHOST} is in use`, {
+        hint: "Choose another --port. A second site uses the next port too.",
+      });
+    }
+    clashes += 1;
+    if (clashes === PORT_CLASHES_MAX) throw portTaken(taken);
+  }
+  throw new HarnessError(
+    "NO_CLUSTER_NUMBER",
+    `all ${CLUSTER_NUMBER_MAX} cluster numbers are taken`,
+    { hint: "End other runs: each holds one address in 127.0.0.0/8 while it runs." },
+  );
+}
+
+async function withClientPorts(plan: AddressPlan, port: number | undefined): Promise<AddressPlan> {
+  if (port === undefined && (await firstTaken([...plan.clients.values()])) === null) return plan;
+  const clients = [...plan.clients].map(([key, { address }], site): [string, Endpoint] => [
+    key,
+    port === undefined
+      ? { address, port: SPARE_CLIENT_PORT }
+      : { address: LOCALHOST, port: port + site },
+  ]);
+  return { ...plan, clients: new Map(clients) };
+}
+
+/** Runs the action while holding the number. Does nothing if a run holds it. */
+export async function unlessTaken(number: number, act: () => Promise<void>): Promise<void> {
+  const reservation = await bind(reservationOf(number));
+  if (reservation === null) return;
+  try {
+    await act();
+  } finally {
+    await close(reservation);
+  }
+}
+
+async function firstTaken(endpoints: readonly Endpoint[]): Promise<Endpoint | null> {
+  const bound = await Promise.all(endpoints.map(bind));
+  await Promise.all(bound.filter((server) => server !== null).map(close));
+  const index = bound.indexOf(null);
+  return endpoints[index] ?? null;
+}
+
+/** Returns null if the address is in use. */
+function bind({ address, port }: Endpoint): Promise<Server | null> {
+  return new Promise((resolve, reject) => {
+    const server = createServer((socket) => socket.destroy());
+    server.once("error", (cause: NodeJS.ErrnoException) => {
+      if (cause.code === "EADDRINUSE") resolve(null);
+      else reject(noLoopback(address, cause));
+    });
+    server.listen({ host: address, port, exclusive: true }, () => resolve(server));
+  });
+}
+
+function close(server: Server): Promise<void> {
+  return new Promise((resolve) => {
+    // The only error is that it is closed already.
+    server.close(() => resolve());
+  });
+}
+
+function noLoopback(address: string, cause: NodeJS.ErrnoException): HarnessError {
+  return new HarnessError("NO_CLUSTER_NUMBER", `cannot bind ${address}: ${cause.message}`, {
+    hint: "This bed needs every address of 127.0.0.0/8 on the loopback interface, as Linux has it. Otherwise use --bed compose or --bed sim.",
+    cause,
+  });
+}
+
+function portTaken({ address, port }: Endpoint): HarnessError {
+  return new HarnessError(
+    "PORT_TAKEN",
+    `port ${port} is taken in every cluster, as at ${address}`,
+    {
+      hint: `End the program that listens on port ${port} of all addresses.`,
+    },
+  );
+}

@@ -1,0 +1,50 @@
+/**
+ * Tests whether a link is cut by connecting through its proxy. The probe requests a WebSocket
+ * upgrade with an `Origin` header, which every listener rejects at once, so an open link replies.
+ * `refuse` refuses the connection. `blackhole` and `jam` leave it silent, in either direction. A
+ * close without data means that the listener is dead or that `blackhole` dropped its reply.
+ */
+import { connect } from "node:net";
+import type { Endpoint } from "../../../node/ports/process-file.ts";
+
+export type ProbeResult = "answered" | "closed" | "refused" | "silent";
+
+export interface ProbeTarget extends Endpoint {
+  /** Replaces the default request for a third-party listener. */
+  readonly ping?: string | Uint8Array | undefined;
+}
+
+export function questionFor({ ping }: ProbeTarget): string | Uint8Array {
+  return ping ?? QUESTION;
+}
+
+/** @param silentAfterMs the link counts as silent if no data or close arrives within this time */
+export function probeLink(link: ProbeTarget, silentAfterMs: number): Promise<ProbeResult> {
+  return new Promise((resolve) => {
+    const socket = connect({ host: link.address, port: link.port });
+    const end = (result: ProbeResult): void => {
+      clearTimeout(timer);
+      socket.destroy();
+      resolve(result);
+    };
+    const timer = setTimeout(() => end("silent"), silentAfterMs);
+    socket.on("connect", () => socket.write(questionFor(link)));
+    socket.on("data", () => end("answered"));
+    socket.on("end", () => end("closed"));
+    socket.on("error", (error: NodeJS.ErrnoException) => {
+      end(error.code === "ECONNREFUSED" ? "refused" : "closed");
+    });
+  });
+}
+
+const QUESTION = [
+  "GET / HTTP/1.1",
+  "Host: probe.invalid",
+  "Origin: http://probe.invalid",
+  "Connection: Upgrade",
+  "Upgrade: websocket",
+  "Sec-WebSocket-Version: 13",
+  "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==",
+  "",
+  "",
+].join("\r\n");

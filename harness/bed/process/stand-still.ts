@@ -1,0 +1,69 @@
+/**
+ * Pauses a process with SIGSTOP, while the kernel keeps running.
+ *
+ * A stopped process cannot see EOF on its guard pipe, so a watcher is started first. At EOF on its
+ * own pipe (the harness is gone), the watcher kills the process. On `go` it exits without killing.
+ * `go` is sent as soon as the process exits, before its pid can be reused.
+ */
+
+import { HarnessError } from "../../support/errors.ts";
+import { type Child, spawnChild, waitForEnd } from "./child.ts";
+import { pause } from "./deadline.ts";
+import { isStopped } from "./is-stopped.ts";
+
+const SCRIPT = `while read -r word; do [ "$word" = go ] && exit 0; done
+kill -s KILL -- "-$0"`;
+/** A signal is delivered within microseconds. The deadline covers a completely stalled machine. */
+const STAND_DEADLINE_MS = 1_000;
+const STAND_POLL_MS = 1;
+const WATCHER_DEADLINE_MS = 2_000;
+
+/** A paused process. */
+export interface StandStill {
+  /** Resumes the process, unless it has exited, and stops its watcher. Idempotent. */
+  end(): Promise<void>;
+}
+
+/**
+ * Returns once the process has stopped or exited.
+ * @param onBegin called immediately before the signal
+ * @throws HarnessError PROCESS_NOT_READY if it does not stop in time; it is then resumed
+ */
+export async function standStill(
+  child: Child,
+  options: {
+    readonly env: Readonly<Record<string, string | undefined>>;
+    readonly onBegin: () => void;
+  },
+): Promise<StandStill> {
+  const watcher = await spawnChild({
+    name: `watcher of ${child.name}`,
+    command: ["/bin/sh", "-c", SCRIPT, String(child.pid)],
+    env: options.env,
+    stderrFile: child.stderrFile,
+    stdout: "stderr",
+  });
+  const release = (): void => {
+    watcher.stdin.write("go\n");
+  };
+  void child.ended.then(release);
+  options.onBegin();
+  child.signal("SIGSTOP");
+  const end = async (): Promise<void> => {
+    child.signal("SIGCONT");
+    release();
+    if (!(await waitForEnd(watcher, WATCHER_DEADLINE_MS))) watcher.kill();
+  };
+  const deadline = performance.now() + STAND_DEADLINE_MS;
+  while (child.exit() === null && !isStopped(child.pid)) {
+    if (performance.now() > deadline) {
+      await end();
+      const message = `${child.name} (${child.pid}) runs ${STAND_DEADLINE_MS} ms after SIGSTOP`;
+      throw new HarnessError("PROCESS_NOT_READY", message, {
+        hint: "Faults that stop a process need Linux's /proc to see that it stands.",
+      });
+    }
+    await pause(STAND_POLL_MS);
+  }
+  return { end };
+}

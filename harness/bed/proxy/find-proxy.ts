@@ -1,0 +1,139 @@
+import { accessSync, constants } from "node:fs";
+import { delimiter, isAbsolute, join, resolve } from "node:path";
+import { HarnessError } from "../../support/errors.ts";
+import { builtFile } from "../../support/package-paths.ts";
+import { downloadProxy } from "./download-proxy.ts";
+import { installProxy, PROXY_VERSION } from "./install-proxy.ts";
+
+/** Where the links' proxy comes from. */
+export type ProxySource =
+  /** A binary to start. `version` is its pinned release; if null, the server is queried for it. */
+  | { readonly kind: "binary"; readonly path: string; readonly version: string | null }
+  /** The embedded server, which emulates that release. `path` is its built entry point. */
+  | { readonly kind: "embedded"; readonly path: string }
+  /** An externally managed server. */
+  | { readonly kind: "url"; readonly url: string };
+
+export interface FindProxyOptions {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Default: `$XDG_CACHE_HOME/faultline`, else `$HOME/.cache/faultline`. */
+  readonly cacheDir?: string;
+  /** Receives a human-readable line without a newline. Default: discarded. */
+  readonly onProgress?: (line: string) => void;
+  /** Where releases are downloaded from. Default: the upstream project's. */
+  readonly releases?: string;
+  /** Aborts a build or download. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Value of `FAULTLINE_TOXIPROXY` that asks for our own server. */
+const EMBEDDED = "embedded";
+const SERVER = "toxiproxy-server";
+
+/**
+ * Finds a proxy, trying in order:
+ * - `FAULTLINE_TOXIPROXY` (a URL, a path or `embedded`)
+ * - `toxiproxy-server` on PATH, then in the project's cache
+ * - building the pinned release into the cache with Go (about 25 s, once), then downloading it
+ * - the embedded server
+ * @throws HarnessError PROXY_NOT_FOUND if `FAULTLINE_TOXIPROXY` names no program; NOT_BUILT; the
+ * signal's reason if aborted
+ */
+export async function findProxy(options: FindProxyOptions): Promise<ProxySource> {
+  const { env, signal, onProgress = () => undefined } = options;
+  const found = locateProxy(options);
+  if (found !== null) return found;
+  const places = cachePlaces(options);
+  const go = findOnPath("go", env["PATH"]);
+  const tries = [
+    ...(places === null || go === null
+      ? []
+      : [
+          () => installProxy(places.binary, { env, go, folder: places.folder, onProgress, signal }),
+        ]),
+    ...(places === null
+      ? []
+      : [() => downloadProxy(places.binary, { ...places, onProgress, signal, ...pick(options) })]),
+  ];
+  for (const attempt of tries) {
+    const why = await attempt();
+    signal?.throwIfAborted();
+    if (why === null && places !== null) {
+      return { kind: "binary", path: places.binary, version: PROXY_VERSION };
+    }
+    onProgress(`no Toxiproxy: ${why}`);
+  }
+  onProgress("links run through the embedded proxy");
+  return embedded();
+}
+
+function pick({ releases }: FindProxyOptions): { readonly releases?: string } {
+  return releases === undefined ? {} : { releases };
+}
+
+function embedded(): ProxySource {
+  return { kind: "embedded", path: builtFile("harness/bed/proxy/embedded/main.js") };
+}
+
+/**
+ * Like `findProxy`, but never builds or downloads.
+ * @returns null if no proxy is found
+ * @throws HarnessError PROXY_NOT_FOUND if `FAULTLINE_TOXIPROXY` names no program
+ */
+export function locateProxy(options: FindProxyOptions): ProxySource | null {
+  const { env } = options;
+  const asked = env["FAULTLINE_TOXIPROXY"];
+  if (asked !== undefined && asked !== "") return named(asked);
+  const onPath = findOnPath(SERVER, env["PATH"]);
+  if (onPath !== null) return { kind: "binary", path: onPath, version: null };
+  const binary = cachePlaces(options)?.binary;
+  if (binary === undefined || !isExecutable(binary)) return null;
+  return { kind: "binary", path: binary, version: PROXY_VERSION };
+}
+
+/** Null if there is no cache folder. */
+function cachePlaces({
+  env,
+  cacheDir,
+}: FindProxyOptions): { readonly folder: string; readonly binary: string } | null {
+  const cache = cacheDir ?? cacheFolder(env);
+  if (cache === null) return null;
+  const folder = join(cache, `toxiproxy-${PROXY_VERSION}`);
+  return { folder, binary: join(folder, SERVER) };
+}
+
+function named(asked: string): ProxySource {
+  if (asked === EMBEDDED) return embedded();
+  if (/^https?:\/\//.test(asked)) return { kind: "url", url: asked.replace(/\/+$/, "") };
+  const path = resolve(asked);
+  if (isExecutable(path)) return { kind: "binary", path, version: null };
+  throw new HarnessError("PROXY_NOT_FOUND", `FAULTLINE_TOXIPROXY names no program: ${asked}`, {
+    hint: 'Give it the path of toxiproxy-server, the URL of a running one (http://…), or "embedded".',
+  });
+}
+
+function cacheFolder(env: Readonly<Record<string, string | undefined>>): string | null {
+  const xdg = env["XDG_CACHE_HOME"];
+  // The XDG specification requires relative paths to be ignored.
+  if (xdg !== undefined && isAbsolute(xdg)) return join(xdg, "faultline");
+  const home = env["HOME"];
+  return home !== undefined && home !== "" ? join(home, ".cache", "faultline") : null;
+}
+
+/** First executable of this name on PATH; null: none. */
+export function findOnPath(name: string, path: string | undefined): string | null {
+  for (const folder of (path ?? "").split(delimiter)) {
+    if (isAbsolute(folder) && isExecutable(join(folder, name))) return join(folder, name);
+  }
+  return null;
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return true;
+  } catch {
+    // Missing or not executable.
+    return false;
+  }
+}

@@ -1,0 +1,157 @@
+import { type Proxy as LinkProxy, Toxiproxy } from "toxiproxy-node-client";
+import { invariant } from "../../../node/core/invariant.ts";
+import type { Endpoint } from "../../../node/ports/process-file.ts";
+import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
+import { ProxyHttp } from "./proxy-http.ts";
+import { ToxicChain } from "./toxic-chain.ts";
+import { cutToxics, delayToxics } from "./toxics.ts";
+
+type Proxies = Readonly<Record<string, LinkProxy>>;
+
+/** One proxied channel. */
+export interface ProxyLink {
+  /** Unique on the server: lower case letters, digits, `-` (the client does not encode names). */
+  readonly name: string;
+  /** The proxy's listen address, used by the connecting side. */
+  readonly listen: Endpoint;
+  /** The listener's own address. */
+  readonly upstream: Endpoint;
+  /** Each way, from the first byte on. 0: none. */
+  readonly delayMs: number;
+}
+
+/**
+ * Operations on the links of one run. Every call throws HarnessError PROXY_FAILED if the server
+ * does not complete it in time, and may then be retried. Calls for one link must not overlap; calls
+ * for different links may.
+ */
+export interface ProxyLinks {
+  /** Names of all proxies on the server, including those of other runs and users. */
+  names(): Promise<readonly string[]>;
+  /** Removes the proxies with this name prefix, which a dead run left on a long-lived server. */
+  sweep(prefix: string): Promise<void>;
+  /** Creates all links in one call. A link passes no traffic until its delay is applied. */
+  create(links: readonly ProxyLink[]): Promise<void>;
+  /**
+   * Cuts a link. Idempotent; a different kind replaces the current cut.
+   * - `refuse` closes connections and refuses new ones, always in both directions.
+   * - `blackhole` drops bytes but passes the end of a stream, so a process exit is still noticed.
+   * - `jam` queues bytes, and the end of a stream waits behind them.
+   *
+   * Under `blackhole` and `jam`, new connections are accepted but carry no data.
+   */
+  cut(name: string, kind: CutKind, direction: Direction): Promise<void>;
+  /**
+   * After `blackhole` the server closes the link's connections; after `jam` all queued bytes
+   * arrive. Idempotent.
+   */
+  mend(name: string): Promise<void>;
+  /**
+   * Replaces the one-way delays and rates; 0 means none. When a delay is shortened, bytes in flight
+   * may arrive early but are never reordered.
+   */
+  delay(name: string, forward: LinkDelay, backward: LinkDelay): Promise<void>;
+  /**
+   * As `create`, on a server that only this cluster uses. Existing links are healed and keep their
+   * connections; removing one would also hang while it dials a container that is down.
+   */
+  takeOver(links: readonly ProxyLink[]): Promise<void>;
+  /** Recreates the links that a restarted server has lost, with their cuts and delays. */
+  restore(): Promise<void>;
+  /** Removes all links of this run, and nothing else. */
+  remove(): Promise<void>;
+}
+
+/**
+ * @param url of the server's API
+ * @param logFile log of a server that the harness started, for error hints. Omit for an external
+ * one.
+ */
+export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
+  const server = connect(url, logFile);
+  const chains = new Map<string, ToxicChain>();
+  const chainOf = (name: string): ToxicChain => {
+    const chain = chains.get(name);
+    invariant(chain !== undefined, "a link is created before it is used");
+    return chain;
+  };
+  const populate = (links: readonly ProxyLink[]): Promise<Proxies> =>
+    server.populate(links.map((link) => bodyOf(link, link.delayMs === 0)));
+  const manage = (
+    links: readonly ProxyLink[],
+    proxies: Proxies,
+    areOld = false,
+  ): Promise<unknown> =>
+    Promise.all(
+      links.map(async ({ name, delayMs }) => {
+        const proxy = proxies[name];
+        invariant(proxy !== undefined, "a populated proxy is in the answer");
+        chains.set(name, new ToxicChain(server, proxy));
+        if (areOld) await chainOf(name).load();
+        const by = { latencyMs: delayMs, jitterMs: 0, rateKBps: 0 };
+        return chainOf(name).change({ isEnabled: true, delays: delayToxics(by, by) });
+      }),
+    );
+  return {
+    names: async () => Object.keys(await server.getAll()),
+    async sweep(prefix) {
+      const known = Object.values(await server.getAll());
+      const left = known.filter(({ name }) => name.startsWith(prefix));
+      await Promise.all(left.map((proxy) => proxy.remove()));
+    },
+    create: async (links) => void (await manage(links, await populate(links))),
+    async takeOver(links) {
+      const kept: Record<string, LinkProxy> = {};
+      for (const proxy of Object.values(await server.getAll())) {
+        const link = links.find(({ name }) => name === proxy.name);
+        if (proxy.listen.endsWith(`:${link?.listen.port}`)) kept[proxy.name] = proxy;
+        else await proxy.remove();
+      }
+      const missing = links.filter(({ name }) => !(name in kept));
+      const made = missing.length === 0 ? {} : await populate(missing);
+      await manage(links, { ...kept, ...made }, true);
+    },
+    cut: (name, kind, direction) =>
+      chainOf(name).change({
+        isEnabled: kind !== "refuse",
+        cuts: kind === "refuse" ? [] : cutToxics(kind, direction),
+      }),
+    mend: (name) => chainOf(name).change({ isEnabled: true, cuts: [] }),
+    delay: (name, forward, backward) =>
+      chainOf(name).change({ delays: delayToxics(forward, backward) }),
+    async restore() {
+      const names = Object.keys(await server.getAll());
+      await Promise.all([...chains.values()].map((chain) => chain.restore(names)));
+    },
+    async remove() {
+      await Promise.all([...chains.values()].map((chain) => chain.remove()));
+      chains.clear();
+    },
+  };
+}
+
+/** The version that the server reports. A `go install` build reports `git`. */
+export async function readProxyVersion(url: string): Promise<string> {
+  const text = await connect(url).getVersion();
+  // The client returns the raw body: JSON in this release, the bare version in older ones.
+  const found = /"version"\s*:\s*"([^"]+)"/.exec(text);
+  return (found?.[1] ?? text).trim();
+}
+
+function connect(url: string, logFile?: string): Toxiproxy {
+  const server = new Toxiproxy(url);
+  const hint =
+    logFile === undefined ? `See that a Toxiproxy answers at ${url}.` : `Read ${logFile}.`;
+  server.api = new ProxyHttp(hint);
+  return server;
+}
+
+function bodyOf(link: ProxyLink, enabled: boolean) {
+  const { name, listen, upstream } = link;
+  invariant(/^[a-z0-9-]+$/.test(name), "a proxy's name needs no encoding in a URL");
+  return { name, listen: textOf(listen), upstream: textOf(upstream), enabled };
+}
+
+function textOf({ address, port }: Endpoint): string {
+  return `${address}:${port}`;
+}

@@ -1,0 +1,132 @@
+import type { Endpoint } from "../../../node/ports/process-file.ts";
+import { HarnessError, messageOf } from "../../support/errors.ts";
+import { type Child, lastLines, spawnChild, waitForEnd } from "../process/child.ts";
+import { pause } from "../process/deadline.ts";
+import { guarded, trashGuard } from "../process/guard.ts";
+import type { ProxySource } from "./find-proxy.ts";
+import { PROXY_VERSION } from "./install-proxy.ts";
+import { createProxyLinks, type ProxyLinks, readProxyVersion } from "./proxy-links.ts";
+
+/** A start takes 15 ms (2 cores, idle). */
+const READY_DEADLINE_MS = 5_000;
+const READY_POLL_MS = 5;
+const END_DEADLINE_MS = 2_000;
+
+/** A server that may not answer yet. */
+export interface SpawnedProxy {
+  /** Null for an external server. */
+  readonly process: Child | null;
+  readonly links: ProxyLinks;
+  /**
+   * Waits until the server responds, and returns its name for records: `toxiproxy 2.12.0` or
+   * `embedded (API of toxiproxy 2.12.0)`.
+   * @throws HarnessError PROXY_FAILED if it exits or does not respond in time
+   */
+  ready(): Promise<string>;
+  /**
+   * Stops a spawned server, or removes this run's links from an external one. Returns what it could
+   * not clean up. Idempotent.
+   */
+  stop(): Promise<readonly string[]>;
+}
+
+export interface SpawnProxyOptions {
+  /** API address of a spawned server. */
+  readonly api: Endpoint;
+  readonly logFile: string;
+  /** Folder that a guard removes when the harness is killed; null: none. */
+  readonly trash: string | null;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Extra command-line flags for a spawned Toxiproxy. Default: none. */
+  readonly flags?: readonly string[];
+}
+
+/**
+ * Starts a server that exits whenever the harness does, or attaches to a running one.
+ * @throws HarnessError PROCESS_EXITED if it cannot be started
+ */
+export async function spawnProxy(
+  source: ProxySource,
+  options: SpawnProxyOptions,
+): Promise<SpawnedProxy> {
+  if (source.kind === "url") return attachProxy(source.url, options);
+  const { address, port } = options.api;
+  const url = `http://${address}:${port}`;
+  const program = source.kind === "embedded" ? [process.execPath, source.path] : [source.path];
+  const { file, args } = guarded(
+    [...program, "-host", address, "-port", String(port), ...(options.flags ?? [])],
+    options.trash,
+  );
+  const child = await spawnChild({
+    name: "toxiproxy",
+    command: [file, ...args],
+    env: options.env,
+    stderrFile: options.logFile,
+    stdout: "stderr",
+  });
+  return {
+    process: child,
+    links: createProxyLinks(url, options.logFile),
+    async ready() {
+      const version = await untilAnswers(child, url);
+      if (source.kind === "embedded") return `embedded (API of toxiproxy ${PROXY_VERSION})`;
+      return `toxiproxy ${source.version ?? version}`;
+    },
+    stop: () => stopServer(child),
+  };
+}
+
+async function attachProxy(url: string, { trash, env }: SpawnProxyOptions): Promise<SpawnedProxy> {
+  const links = createProxyLinks(url);
+  const guard =
+    trash === null
+      ? null
+      : await spawnChild({
+          name: "guard",
+          command: trashGuard(trash),
+          env,
+          stderrFile: "/dev/null",
+          stdout: "stderr",
+        });
+  return {
+    process: null,
+    links,
+    ready: async () => `toxiproxy ${await readProxyVersion(url)}`,
+    async stop() {
+      const left = guard === null ? [] : await stopServer(guard);
+      try {
+        await links.remove();
+        return left;
+      } catch (error: unknown) {
+        return [...left, `links of the shared proxy (${messageOf(error)})`];
+      }
+    },
+  };
+}
+
+async function untilAnswers(child: Child, url: string): Promise<string> {
+  const deadline = performance.now() + READY_DEADLINE_MS;
+  for (;;) {
+    try {
+      return await readProxyVersion(url);
+    } catch (cause: unknown) {
+      const isOver = child.exit() !== null || performance.now() > deadline;
+      if (!isOver) {
+        await pause(READY_POLL_MS);
+        continue;
+      }
+      const why = child.exit() === null ? `no answer within ${READY_DEADLINE_MS} ms` : "it ended";
+      const message = `toxiproxy at ${url}: ${why}: ${lastLines(child.stderrFile, 2)}`;
+      throw new HarnessError("PROXY_FAILED", message, {
+        hint: `Read ${child.stderrFile}.`,
+        cause,
+      });
+    }
+  }
+}
+
+async function stopServer(child: Child): Promise<readonly string[]> {
+  child.kill();
+  const isGone = await waitForEnd(child, END_DEADLINE_MS);
+  return isGone ? [] : [`process ${child.name} (${child.pid})`];
+}

@@ -1,0 +1,43 @@
+/**
+ * no-lost-ack: the active host has every acknowledged write. A running machine has all its own
+ * writes, so it suffices to check the blocks at each boot, and that no older boot accepts input
+ * after a newer one has replied.
+ */
+import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
+import type { BootBlock } from "../../../../node/core/machine/entry.ts";
+import { nameOfKey } from "./disk-image.ts";
+import { type Ledger, sumsOf, UNKNOWN_VERSION } from "./ledger.ts";
+import { type Finding, type PairLook, takesIn } from "./look.ts";
+
+export function bootHoldsAcknowledged(
+  name: string,
+  ledger: Ledger,
+  blocks: readonly BootBlock[],
+): Finding {
+  const sums = sumsOf(blocks);
+  for (const key of ledger.promised()) {
+    const wanted = ledger.required(key);
+    const found = ledger.versionOf(key, sums.get(key) ?? null);
+    // A power failure tore a newer write of this block. The guest must tolerate that.
+    if (found === UNKNOWN_VERSION && ledger.version(key, wanted + 1) !== undefined) continue;
+    if (found >= wanted) continue;
+    return `${name} boots with version ${found} of ${nameOfKey(key)}, version ${wanted} was acknowledged`;
+  }
+  return null;
+}
+
+/** @param idOf the ledger's id of a boot, as that host runs it */
+export function newestBootRuns(
+  { now, hosts }: PairLook,
+  ledger: Ledger,
+  idOf: (host: string, boot: RandomId) => RandomId = (_, boot) => boot,
+): Finding {
+  for (const host of hosts) {
+    const boot: VmBoot | null = host.peek?.vmBoot ?? null;
+    if (boot === null) continue;
+    const order = ledger.boot(idOf(host.name, boot.id))?.order ?? Number.MAX_SAFE_INTEGER;
+    if (order >= ledger.lastHeard() || !takesIn(host, now)) continue;
+    return `${host.name} accepts input for an old boot after a newer boot has served clients`;
+  }
+  return null;
+}

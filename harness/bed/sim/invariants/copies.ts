@@ -1,0 +1,307 @@
+/**
+ * The invariants on durable disk contents: peer-current, no-silent-divergence, intent-first,
+ * cleared-when-equal, maps-joined, dirty-before-ack, epoch-order and applied-true. A block with
+ * contents that no guest wrote is torn, and must have its intent bit set.
+ */
+
+import { BLOCKS_PER_EXTENT, ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
+import { type BlockKey, type Landing, nameOfKey } from "./disk-image.ts";
+import type { BootLedger, GuestVersion, Ledger } from "./ledger.ts";
+import { UNKNOWN_VERSION } from "./ledger.ts";
+import { type Finding, type HostLook, isSomebodySole, rightIn } from "./look.ts";
+
+/** The block's version on this disk. A torn block counts as the newest at the time it tore. */
+export function versionAt({ image }: HostLook, ledger: Ledger, key: BlockKey): number {
+  const sum = image.sum(key);
+  // An unwritten block reads as zeros, so a resync skips it if the guest last wrote zeros there.
+  const version = ledger.versionOf(key, sum ?? ZERO_BLOCK_SUM);
+  if (version !== UNKNOWN_VERSION) return version;
+  return image.hasIntent(key) ? Number.MAX_SAFE_INTEGER : ledger.tornAs(key, sum);
+}
+
+/**
+ * Records torn blocks when a host dies. Their contents can outlive the intent bit if both disks
+ * tore alike or a resync copies them.
+ */
+export function learnTorn(
+  { image, isForeign }: HostLook,
+  ledger: Ledger,
+  keys: Iterable<BlockKey>,
+): void {
+  if (isForeign) return;
+  for (const key of keys) {
+    const sum = image.sum(key);
+    if (sum === null || !image.hasIntent(key)) continue;
+    if (ledger.versionOf(key, sum) === UNKNOWN_VERSION) ledger.tear(key, sum);
+  }
+}
+
+/** Unless a host is standalone, both disks have every completed write or a later one. */
+export function peerCurrent(
+  hosts: readonly HostLook[],
+  ledger: Ledger,
+  completed: ReadonlyMap<BlockKey, number>,
+  keys: Iterable<BlockKey>,
+): Finding {
+  if (isSomebodySole(hosts)) return null;
+  for (const key of keys) {
+    const wanted = completed.get(key) ?? 0;
+    for (const host of hosts) {
+      if (host.isForeign) continue;
+      const found = versionAt(host, ledger, key);
+      if (found >= wanted) continue;
+      return `${host.name} holds version ${found} of ${nameOfKey(key)}, version ${wanted} is complete`;
+    }
+  }
+  return null;
+}
+
+/** Every differing block is covered by an intent or by the standalone host's dirty map. */
+export function noSilentDivergence(hosts: readonly HostLook[], keys: Iterable<BlockKey>): Finding {
+  const [low, high] = hosts;
+  if (low === undefined || high === undefined) return null;
+  if (rightIn(low) === "sole" && rightIn(high) === "sole") return null;
+  if (low.isForeign || high.isForeign) return null;
+  for (const key of keys) {
+    if (low.image.hasIntent(key) || high.image.hasIntent(key)) continue;
+    const isMarked = hosts.some((host) => rightIn(host) === "sole" && host.image.hasDirty(key));
+    if (isMarked || isReadAlike(hosts, key)) continue;
+    return `${nameOfKey(key)} differs but is not marked for resync`;
+  }
+  return null;
+}
+
+/** A torn first write is never read, so it is not a difference. */
+function isReadAlike(hosts: readonly HostLook[], key: BlockKey): boolean {
+  const [sum, ...others] = hosts.map(({ image }) => image.sumRead(key));
+  return others.every((other) => other === sum);
+}
+
+/** A block is written only after its intent bit, or its resync source's dirty bit, is durable. */
+export function intentFirst(
+  host: HostLook,
+  hosts: readonly HostLook[],
+  keys: readonly BlockKey[],
+): Finding {
+  const { name, image, isForeign } = host;
+  const page = image.page();
+  const source =
+    page?.copy === "inconsistent"
+      ? hosts.find((other) => other !== host && rightIn(other) === "sole")
+      : undefined;
+  // A snapshot from an earlier resync, or a disk that lost both pages, is copied in full. Its
+  // startup seals torn blocks.
+  const isOfThePast = source !== undefined && page?.resyncFrom?.id !== source.image.page()?.gen?.id;
+  if (isForeign && (page === null || isOfThePast)) return null;
+  const cold = keys.find((key) => !image.hasIntent(key) && source?.image.hasDirty(key) !== true);
+  return cold === undefined
+    ? null
+    : `${name} writes ${nameOfKey(cold)} before its intent is durable`;
+}
+
+/**
+ * An intent bit is cleared only when both disks match in its extent (P16). Newer writes that only
+ * the peer has are covered by the peer's bits.
+ */
+export function clearedWhenEqual(
+  host: HostLook,
+  hosts: readonly HostLook[],
+  ledger: Ledger,
+  cleared: { readonly cold: readonly BlockKey[]; readonly differing: ReadonlySet<BlockKey> },
+): Finding {
+  if (isSomebodySole(hosts) || hosts.some(({ isForeign }) => isForeign)) return null;
+  const isCold = (key: BlockKey): boolean =>
+    cleared.cold.some((first) => key >= first && key < first + BLOCKS_PER_EXTENT);
+  const isNewerThere = (key: BlockKey): boolean =>
+    hosts.some(
+      (other) =>
+        other.image.hasIntent(key) && versionAt(other, ledger, key) > versionAt(host, ledger, key),
+    );
+  for (const key of cleared.differing) {
+    if (isCold(key) && !isNewerThere(key) && !isReadAlike(hosts, key))
+      return `${host.name} clears its intent for ${nameOfKey(key)}, which differs`;
+  }
+  return null;
+}
+
+/** When a copy becomes a resync target, the source's dirty map covers its intents (P20). */
+export function mapsJoined(
+  host: HostLook,
+  hosts: readonly HostLook[],
+  cold: readonly BlockKey[],
+): Finding {
+  const source = hosts.find((other) => other !== host && rightIn(other) === "sole");
+  const lost = cold.find((key) => source?.image.hasDirty(key) !== true);
+  return lost === undefined
+    ? null
+    : `${host.name} clears its intent for the extent of ${nameOfKey(lost)}, which its source has not marked`;
+}
+
+/**
+ * A standalone host completes a write once it is durable, and marked dirty or on the peer's disk.
+ */
+export function dirtyBeforeAck(
+  host: HostLook,
+  peer: HostLook,
+  ledger: Ledger,
+  write: GuestVersion,
+): Finding {
+  const { key, index } = write;
+  if (versionAt(host, ledger, key) < index) {
+    return `${host.name} completes a write of ${nameOfKey(key)} that its disk lacks`;
+  }
+  // A copy that was spoilt or exchanged is known by its digests.
+  if (peer.isForeign || host.image.hasDirty(key) || versionAt(peer, ledger, key) >= index)
+    return null;
+  return `${host.name} is standalone and completes a write of ${nameOfKey(key)} without marking it dirty`;
+}
+
+/** How far each boot's writes are on one disk without a gap. */
+export type Reach = Map<string, number>;
+
+/**
+ * A bootable disk with a write of one epoch has all writes of earlier epochs, or later versions.
+ */
+export function epochOrder(
+  host: HostLook,
+  ledger: Ledger,
+  reach: Reach,
+  landed: Iterable<BlockKey>,
+): Finding {
+  if (!isBootable(host)) return null;
+  for (const key of landed) {
+    const missing = missingBefore(host, ledger, reach, { key, sum: host.image.sum(key) });
+    if (missing === null) continue;
+    return `${host.name} holds epoch ${missing.epoch} and lacks ${describe(missing.write)}`;
+  }
+  return null;
+}
+
+/** A block is written only after all earlier epochs are durable on that disk. */
+export function epochGiven(
+  host: HostLook,
+  ledger: Ledger,
+  reach: Reach,
+  blocks: readonly { readonly key: BlockKey; readonly sum: number }[],
+): Finding {
+  if (!isBootable(host)) return null;
+  for (const block of blocks) {
+    const missing = missingBefore(host, ledger, reach, block);
+    if (missing === null) continue;
+    return `${host.name} submits a write of epoch ${missing.epoch} before ${describe(missing.write)} is durable`;
+  }
+  return null;
+}
+
+/**
+ * If a block reverts to an older version, the disk has nothing from epochs after the lost write.
+ */
+export function epochKept(
+  host: HostLook,
+  ledger: Ledger,
+  { blocks, before }: Pick<Landing, "blocks" | "before">,
+): Finding {
+  if (!isBootable(host)) return null;
+  for (const [at, key] of blocks.entries()) {
+    const version = versionAt(host, ledger, key);
+    if (version < 0 || ledger.versionOf(key, before[at] ?? null) <= version) continue;
+    const lost = ledger.version(key, version + 1);
+    const later = lost === undefined ? null : laterThan(lost, host, ledger);
+    if (lost === undefined || later === null) continue;
+    return `${host.name} holds epoch ${later.epoch} and lacks ${describe(lost)} again`;
+  }
+  return null;
+}
+
+/** A write of the same boot and a later epoch that is what its block holds. */
+function laterThan(lost: GuestVersion, host: HostLook, ledger: Ledger): GuestVersion | null {
+  const boot = ledger.boot(lost.boot);
+  for (let number = boot?.count ?? 0; number > lost.number; number -= 1) {
+    const write = boot?.write(number);
+    if (write === undefined || write.epoch <= lost.epoch) return null;
+    if (versionAt(host, ledger, write.key) === write.index) return write;
+  }
+  return null;
+}
+
+/**
+ * The disk has every write that its applied record counts, because only later ones are resent
+ * (P17).
+ * @param landed blocks that may have reverted; with `isApplied`, the record itself is new
+ */
+export function appliedTrue(
+  host: HostLook,
+  ledger: Ledger,
+  reach: Reach,
+  { isApplied, blocks }: Pick<Landing, "isApplied" | "blocks">,
+): Finding {
+  const applied = host.image.applied();
+  if (applied === null || !isBootable(host)) return null;
+  const boot = ledger.boot(applied.boot);
+  if (boot === null || host.image.page()?.vmBoot?.id !== applied.boot) return null;
+  const reached = isApplied ? advance(host, boot, ledger, reach) : applied.number;
+  const write = reached < applied.number ? boot.write(reached + 1) : undefined;
+  const lost =
+    write?.key ??
+    blocks.find(
+      (key) =>
+        versionAt(host, ledger, key) < ledger.versionAmong(key, applied.boot, applied.number),
+    );
+  if (lost === undefined) return null;
+  return `${host.name} records ${applied.number} writes as applied but holds an older ${nameOfKey(lost)}`;
+}
+
+/** A resync target receives blocks in any order and is never booted. */
+export function isBootable({ image, isForeign }: HostLook): boolean {
+  if (isForeign) return false;
+  const copy = image.page()?.copy;
+  return copy === "in-sync" || copy === "ahead";
+}
+
+function describe({ key, epoch }: GuestVersion): string {
+  return `${nameOfKey(key)} of epoch ${epoch}`;
+}
+
+interface Missing {
+  readonly epoch: number;
+  readonly write: GuestVersion;
+}
+
+/** Finds a missing write of an earlier epoch, for every version that matches the block. */
+function missingBefore(
+  host: HostLook,
+  ledger: Ledger,
+  reach: Reach,
+  { key, sum }: { readonly key: BlockKey; readonly sum: number | null },
+): Missing | null {
+  const newest = ledger.version(key, ledger.versionOf(key, sum));
+  const missing = missingOf(host, ledger, reach, newest);
+  if (missing === null) return null;
+  const others = ledger.versionsWith(key, sum).slice(1);
+  return others.some((one) => missingOf(host, ledger, reach, one) === null) ? null : missing;
+}
+
+/** The first write of an earlier epoch of the same boot that is not on the disk. */
+function missingOf(
+  host: HostLook,
+  ledger: Ledger,
+  reach: Reach,
+  version: GuestVersion | undefined,
+): Missing | null {
+  const boot = version === undefined ? null : ledger.boot(version.boot);
+  if (version === undefined || boot === null) return null;
+  const reached = advance(host, boot, ledger, reach);
+  const write = reached < boot.epochEnd(version.epoch - 1) ? boot.write(reached + 1) : undefined;
+  return write === undefined ? null : { epoch: version.epoch, write };
+}
+
+function advance(host: HostLook, boot: BootLedger, ledger: Ledger, reach: Reach): number {
+  let reached = Math.max(reach.get(boot.id) ?? 0, boot.forgotten);
+  for (;;) {
+    const next = boot.write(reached + 1);
+    if (next === undefined || versionAt(host, ledger, next.key) < next.index) break;
+    reached += 1;
+  }
+  reach.set(boot.id, reached);
+  return reached;
+}

@@ -1,0 +1,392 @@
+/**
+ * Records every guest write in execution order, across boots, and which were acknowledged. A
+ * released output acknowledges all epochs flushed before it. Contents are identified by checksum.
+ * Entries that no invariant needs are dropped to bound memory.
+ */
+import { sumOfBlock } from "../../../../node/core/block-sum.ts";
+import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
+import type { BootBlock, MachineResult } from "../../../../node/core/machine/entry.ts";
+import { BLOCK_SIZE } from "../../../../node/core/units.ts";
+import { type BlockKey, keyOf } from "./disk-image.ts";
+
+export interface GuestVersion {
+  readonly key: BlockKey;
+  /** Place among all versions of its block; the block as it was before any write is version 0. */
+  readonly index: number;
+  /** Entry that wrote it. */
+  readonly cause: number;
+  readonly epoch: number;
+  readonly sum: number;
+  readonly boot: RandomId;
+  /** Place among the writes of its boot, from 1. */
+  readonly number: number;
+}
+
+/** The writes of one boot. */
+export interface BootLedger {
+  readonly id: RandomId;
+  /** Place among all boots, from 0. */
+  readonly order: number;
+  /** Writes so far. */
+  readonly count: number;
+  /** How many of the oldest were dropped. */
+  readonly forgotten: number;
+  /** Write `number`, from 1; undefined: there is none yet, or it is forgotten. */
+  write(number: number): GuestVersion | undefined;
+  /** Number of the last write of an epoch, of the ones so far while it has not ended. */
+  epochEnd(epoch: number): number;
+  /** Highest entry that caused an output which left. */
+  readonly toldCause: number;
+}
+
+/** The history that must be kept. */
+export interface Keep {
+  /** Writes of this boot above this number may still be asked for. */
+  writesAbove(boot: RandomId): number;
+  /** Content that the block has on some disk. */
+  isHeld(key: BlockKey, sum: number): boolean;
+}
+
+export interface GoneOn {
+  readonly boot: RandomId;
+  /** The last entry executed by the machine that takes over. */
+  readonly exec: number;
+}
+
+export interface ReleasedOutput {
+  readonly barrier: number;
+  /** Entry that produced it. */
+  readonly cause: number;
+}
+
+export interface Ledger {
+  boot(id: RandomId): BootLedger | null;
+  begin(boot: VmBoot): void;
+  execute(boot: Pick<VmBoot, "id">, result: MachineResult): void;
+  /**
+   * Forks the boot under a new id when the standby takes over. It keeps the first `from.exec`
+   * entries and `ahead`, the results that only the standby may have.
+   */
+  goOn(as: RandomId, from: GoneOn, ahead: readonly MachineResult[]): void;
+  /** Records a released output. Null if it is a repeat or was never produced. */
+  release(
+    boot: Pick<VmBoot, "id">,
+    at: { readonly session: number; readonly position: number },
+  ): ReleasedOutput | null;
+  /** The newest version with this checksum (null for an empty block); −1 if no guest wrote it. */
+  versionOf(key: BlockKey, sum: number | null): number;
+  /**
+   * Registers torn contents as the block's newest version, even after its intent bit is cleared.
+   */
+  tear(key: BlockKey, sum: number): void;
+  /** Version as which torn content counts; −1: it is not known as torn. */
+  tornAs(key: BlockKey, sum: number | null): number;
+  /**
+   * All known writes with these contents, newest first. Both sides of a split may write the same.
+   */
+  versionsWith(key: BlockKey, sum: number | null): readonly GuestVersion[];
+  /** The write that made a version; undefined for version 0 and those that no guest wrote. */
+  version(key: BlockKey, index: number): GuestVersion | undefined;
+  /** The block's newest version in a boot's first `count` writes; 0 if none is known. */
+  versionAmong(key: BlockKey, boot: RandomId, count: number): number;
+  /** The version that readers were promised at least. */
+  required(key: BlockKey): number;
+  /** Blocks for which something was promised. */
+  promised(): Iterable<BlockKey>;
+  /** Nothing promised so far counts any more. */
+  forgive(): void;
+  /** Newest boot of which anything was released; −1: none. */
+  lastHeard(): number;
+  /** Versions and writes remembered. */
+  size(): number;
+  forget(keep: Keep): void;
+}
+
+const ZEROS = sumOfBlock(new Uint8Array(BLOCK_SIZE));
+export const UNKNOWN_VERSION = -1;
+/** Versions of each block that are always kept, so that a late write is still recognized. */
+const VERSIONS_KEPT = 64;
+
+export function createLedger(): Ledger {
+  return new Book();
+}
+
+/** A boot's writes and the ends of its epochs, without those that are forgotten. */
+class Boot implements BootLedger {
+  readonly id: RandomId;
+  readonly order: number;
+  /** The last acknowledged epoch. */
+  acknowledged = 0;
+  toldCause = 0;
+  readonly outputs = new Map<number, SessionOutputs>();
+  #writes: GuestVersion[] = [];
+  #forgottenWrites = 0;
+  /**
+   * The last write of epoch e, at index e − `#forgottenEpochs`. An empty epoch repeats the
+   * previous.
+   */
+  #epochEnds: number[] = [0];
+  #forgottenEpochs = 0;
+
+  constructor(id: RandomId, order: number) {
+    this.id = id;
+    this.order = order;
+  }
+
+  get count(): number {
+    return this.#forgottenWrites + this.#writes.length;
+  }
+
+  get forgotten(): number {
+    return this.#forgottenWrites;
+  }
+
+  get size(): number {
+    return this.#writes.length + this.#epochEnds.length;
+  }
+
+  write(number: number): GuestVersion | undefined {
+    return this.#writes[number - 1 - this.#forgottenWrites];
+  }
+
+  epochEnd(epoch: number): number {
+    if (epoch < this.#forgottenEpochs) return this.#forgottenWrites;
+    return this.#epochEnds[epoch - this.#forgottenEpochs] ?? this.count;
+  }
+
+  add(version: GuestVersion): void {
+    this.endEpochs(version.epoch - 1);
+    this.#writes.push(version);
+  }
+
+  /** Epochs up to `epoch` have ended. */
+  endEpochs(epoch: number): void {
+    while (this.#forgottenEpochs + this.#epochEnds.length <= epoch) {
+      this.#epochEnds.push(this.count);
+    }
+  }
+
+  /** Copies the state as of entry `exec`. */
+  copyAs(id: RandomId, order: number, exec: number): Boot {
+    const copy = new Boot(id, order);
+    copy.acknowledged = this.acknowledged;
+    copy.toldCause = this.toldCause;
+    copy.#forgottenWrites = this.#forgottenWrites;
+    copy.#forgottenEpochs = this.#forgottenEpochs;
+    copy.#writes = this.#writes.filter(({ cause }) => cause <= exec);
+    copy.#epochEnds = this.#epochEnds.filter((end) => end < copy.count);
+    if (copy.#epochEnds.length === 0) copy.#epochEnds = this.#epochEnds.slice(0, 1);
+    for (const [session, { waiting, told }] of this.outputs) {
+      const kept = waiting.filter(({ cause }) => cause <= exec);
+      copy.outputs.set(session, { waiting: kept, told });
+    }
+    return copy;
+  }
+
+  /** Writes up to `number`, and the epochs that end below, are never asked for again. */
+  forget(number: number): void {
+    const count = Math.min(number, this.epochEnd(this.acknowledged)) - this.#forgottenWrites;
+    if (count <= 0) return;
+    this.#writes = this.#writes.slice(count);
+    this.#forgottenWrites += count;
+    const kept = this.#epochEnds.findIndex((end) => end >= this.#forgottenWrites);
+    const epochs = Math.min(kept, this.acknowledged - this.#forgottenEpochs);
+    if (epochs <= 0) return;
+    this.#epochEnds = this.#epochEnds.slice(epochs);
+    this.#forgottenEpochs += epochs;
+  }
+}
+
+/** Made by another host that went on with the same boot. */
+function isOfLine({ boot }: GuestVersion, id: RandomId): boolean {
+  const [one] = boot.split("+");
+  const [other] = id.split("+");
+  return boot !== id && one === other;
+}
+
+/** Outputs of one session that have not left their host. */
+interface SessionOutputs {
+  waiting: { readonly end: number; readonly barrier: number; readonly cause: number }[];
+  /** All output below this position was released. */
+  told: number;
+}
+
+class Book implements Ledger {
+  readonly #boots = new Map<RandomId, Boot>();
+  /** Ascending. */
+  readonly #versions = new Map<BlockKey, GuestVersion[]>();
+  readonly #required = new Map<BlockKey, number>();
+  /** Block by block, content and version. */
+  readonly #torn = new Map<BlockKey, Map<number, number>>();
+  #lastHeard = -1;
+
+  boot(id: RandomId): BootLedger | null {
+    return this.#boots.get(id) ?? null;
+  }
+
+  begin({ id }: VmBoot): void {
+    if (!this.#boots.has(id)) this.#boots.set(id, new Boot(id, this.#boots.size));
+  }
+
+  goOn(as: RandomId, { boot: id, exec }: GoneOn, ahead: readonly MachineResult[]): void {
+    const boot = this.#boots.get(id);
+    if (boot === undefined) return;
+    const last = boot.write(boot.count)?.cause ?? 0;
+    this.#boots.set(as, boot.copyAs(as, this.#boots.size, exec));
+    for (const result of ahead) {
+      const isNew = ({ cause }: { readonly cause: number }): boolean => cause > last;
+      const writes = result.writes.filter(isNew);
+      const known = boot.outputs;
+      const outputs = result.outputs.filter(({ session, position }) => {
+        const end = known.get(session)?.waiting.at(-1)?.end ?? known.get(session)?.told ?? 0;
+        return position >= end;
+      });
+      this.execute({ id: as }, { ...result, writes, outputs });
+    }
+  }
+
+  execute({ id }: Pick<VmBoot, "id">, result: MachineResult): void {
+    const boot = this.#boots.get(id);
+    if (boot === undefined) return;
+    for (const { volume, lba, epoch, sum, cause } of result.writes) {
+      const key = keyOf(volume, lba);
+      const known = this.#versions.get(key);
+      const index = (known?.at(-1)?.index ?? 0) + 1;
+      const number = boot.count + 1;
+      // In lockstep both machines make each write, and the former active host may be much later.
+      const twin = known?.findLast(
+        (it) => it.sum === sum && it.cause === cause && isOfLine(it, id),
+      );
+      const version: GuestVersion = { key, index, epoch, sum, boot: id, cause, number };
+      // If this fork has since written the block, equal bytes are a new write, such as a retry.
+      const own = known?.findLast(({ boot: line }) => line === id)?.index ?? 0;
+      if (twin !== undefined && twin.number === number && twin.index > own) {
+        boot.add({ ...version, index: twin.index });
+        continue;
+      }
+      if (known === undefined) this.#versions.set(key, [version]);
+      else known.push(version);
+      boot.add(version);
+    }
+    boot.endEpochs(result.flushes);
+    for (const { session, position, what, bytes, barrier, cause } of result.outputs) {
+      const end = position + (what === "data" ? bytes.length : 1);
+      const outputs = boot.outputs.get(session);
+      if (outputs === undefined)
+        boot.outputs.set(session, { waiting: [{ end, barrier, cause }], told: position });
+      else outputs.waiting.push({ end, barrier, cause });
+    }
+  }
+
+  release({ id }: Pick<VmBoot, "id">, at: { readonly session: number; readonly position: number }) {
+    const boot = this.#boots.get(id);
+    const outputs = boot?.outputs.get(at.session);
+    if (boot === undefined || outputs === undefined || at.position < outputs.told) return null;
+    const { waiting } = outputs;
+    const place = waiting.findIndex(({ end }) => end > at.position);
+    const output = waiting[place];
+    if (output === undefined) return null;
+    waiting.splice(0, place + 1);
+    outputs.told = output.end;
+    this.#lastHeard = Math.max(this.#lastHeard, boot.order);
+    this.#promise(boot, output.barrier);
+    const { barrier, cause } = output;
+    boot.toldCause = Math.max(boot.toldCause, cause);
+    return { barrier, cause };
+  }
+
+  versionOf(key: BlockKey, sum: number | null): number {
+    const known = this.#versions.get(key);
+    if (known !== undefined) {
+      for (let at = known.length - 1; at >= 0; at -= 1) {
+        const version = known[at];
+        if (version?.sum === sum) return version.index;
+      }
+    }
+    return sum === null || sum === ZEROS ? 0 : UNKNOWN_VERSION;
+  }
+
+  tear(key: BlockKey, sum: number): void {
+    const torn = this.#torn.get(key) ?? new Map<number, number>();
+    if (!torn.has(sum)) torn.set(sum, this.#versions.get(key)?.at(-1)?.index ?? 0);
+    this.#torn.set(key, torn);
+  }
+
+  tornAs(key: BlockKey, sum: number | null): number {
+    return (sum === null ? undefined : this.#torn.get(key)?.get(sum)) ?? UNKNOWN_VERSION;
+  }
+
+  versionsWith(key: BlockKey, sum: number | null): readonly GuestVersion[] {
+    return (this.#versions.get(key) ?? []).filter((version) => version.sum === sum).reverse();
+  }
+
+  version(key: BlockKey, index: number): GuestVersion | undefined {
+    return index < 1
+      ? undefined
+      : this.#versions.get(key)?.findLast((version) => version.index === index);
+  }
+
+  versionAmong(key: BlockKey, boot: RandomId, count: number): number {
+    const isAmong = (version: GuestVersion): boolean =>
+      version.boot === boot && version.number <= count;
+    return this.#versions.get(key)?.findLast(isAmong)?.index ?? 0;
+  }
+
+  required(key: BlockKey): number {
+    return this.#required.get(key) ?? 0;
+  }
+
+  promised(): Iterable<BlockKey> {
+    return this.#required.keys();
+  }
+
+  forgive(): void {
+    this.#required.clear();
+    this.#lastHeard = -1;
+  }
+
+  lastHeard(): number {
+    return this.#lastHeard;
+  }
+
+  size(): number {
+    let size = 0;
+    for (const versions of this.#versions.values()) size += versions.length;
+    for (const torn of this.#torn.values()) size += torn.size;
+    for (const boot of this.#boots.values()) {
+      size += boot.size;
+      for (const { waiting } of boot.outputs.values()) size += 1 + waiting.length;
+    }
+    return size;
+  }
+
+  forget(keep: Keep): void {
+    for (const boot of this.#boots.values()) boot.forget(keep.writesAbove(boot.id));
+    for (const [key, torn] of this.#torn) {
+      for (const sum of torn.keys()) if (!keep.isHeld(key, sum)) torn.delete(sum);
+      if (torn.size === 0) this.#torn.delete(key);
+    }
+    for (const [key, versions] of this.#versions) {
+      if (versions.length < 2 * VERSIONS_KEPT) continue;
+      const old = versions.length - VERSIONS_KEPT;
+      const kept = versions.filter(({ sum }, at) => at >= old || keep.isHeld(key, sum));
+      this.#versions.set(key, kept);
+    }
+  }
+
+  #promise(boot: Boot, epoch: number): void {
+    if (epoch <= boot.acknowledged) return;
+    const end = boot.epochEnd(epoch);
+    for (let number = boot.epochEnd(boot.acknowledged) + 1; number <= end; number += 1) {
+      const write = boot.write(number);
+      if (write === undefined) continue;
+      this.#required.set(write.key, Math.max(this.required(write.key), write.index));
+    }
+    boot.acknowledged = epoch;
+  }
+}
+
+/** Sums of the blocks that a machine is started on. */
+export function sumsOf(blocks: readonly BootBlock[]): ReadonlyMap<BlockKey, number> {
+  return new Map(blocks.map(({ volume, lba, data }) => [keyOf(volume, lba), sumOfBlock(data)]));
+}

@@ -1,0 +1,95 @@
+/**
+ * one-runner, no-orphan-vm, one-right and one-grant. They use the durable pages, the quorum records
+ * and the hosts' state. A dead host's page counts, since it may restart.
+ */
+import type { Micros } from "../../../record/types.ts";
+import { type Finding, type HostLook, type PairLook, takesIn } from "./look.ts";
+
+/** Two hosts never accept input at once. Between steps, leases can only expire. */
+export function oneRunner({ now, hosts }: PairLook): Finding {
+  if (!hosts.every(isRunning)) return null;
+  let first: HostLook | null = null;
+  for (const host of hosts) {
+    if (!takesIn(host, now)) continue;
+    if (first !== null) return `${say(first)} and ${say(host)} both accept input`;
+    first = host;
+  }
+  return null;
+}
+
+/** Two VMs, one of them suspended, are one too many when their hosts have met: it has to end. */
+export class OrphanWatch {
+  #session: string | null = null;
+  #since: Micros = 0;
+
+  /** @param graceUs the longest that a step of the protocol may take */
+  judge({ now, hosts }: PairLook, graceUs: Micros): Finding {
+    const [low, high] = hosts;
+    const session = low?.peek?.session?.id ?? null;
+    const isMet = session !== null && session === high?.peek?.session?.id;
+    if (!isMet || !hosts.every(isRunning)) {
+      this.#session = null;
+      return null;
+    }
+    if (this.#session !== session) {
+      this.#session = session;
+      this.#since = now;
+    }
+    const span = now - this.#since;
+    return span > graceUs
+      ? `both hosts run the VM, ${span / 1_000} ms after they reconnected`
+      : null;
+  }
+}
+
+function isRunning({ peek }: HostLook): boolean {
+  return peek?.running === true;
+}
+
+function say({ name, peek }: HostLook): string {
+  return `${name} (${peek?.right ?? "?"})`;
+}
+
+const FORBIDDEN = [
+  ["sole", "sole"],
+  ["elected", "elected"],
+  ["elected", "sole"],
+  ["elected", "open"],
+  ["ceded", "ceded"],
+] as const;
+
+/** No sequence of durable steps leads to a pair of rights that deadlocks or splits. */
+export function oneRight({ hosts }: PairLook): Finding {
+  if (hosts.some(({ isForeign }) => isForeign)) return null;
+  const [low, high] = hosts.map(({ image }) => image.page());
+  if (low === null || low === undefined || high === null || high === undefined) return null;
+  const isForbidden = FORBIDDEN.some(
+    ([one, other]) =>
+      (low.right === one && high.right === other) || (low.right === other && high.right === one),
+  );
+  return isForbidden ? `the persisted rights conflict: ${low.right} and ${high.right}` : null;
+}
+
+/** If one host may go standalone, the other has no grant and cannot get one. */
+export function oneGrant({ hosts, record }: PairLook): Finding {
+  if (hosts.some(({ isForeign }) => isForeign)) return null;
+  for (const alone of hosts) {
+    const right = alone.image.page()?.right;
+    if (right !== "sole" && right !== "elected") continue;
+    for (const armed of hosts) {
+      const page = armed.image.page();
+      if (armed === alone || page?.right !== "open" || page.copy !== "in-sync") continue;
+      const service = page.arbiter?.service;
+      const word = service === undefined ? null : record(service);
+      if (word === null || page.gen === null) continue;
+      const name = `${alone.name} is ${right}`;
+      if (word.holder === null && word.gen?.id === page.gen.id) {
+        return `${name} while ${service} would still grant the generation of ${armed.name}`;
+      }
+      if (word.holder === armed.name && word.from?.id === page.gen.id) {
+        return `${name} while ${service} has granted the same generation to ${armed.name}`;
+      }
+    }
+  }
+  return null;
+}

@@ -1,0 +1,57 @@
+/**
+ * session-truth: within a session, a host's view of its peer's right and generation is wrong for no
+ * longer than the step timeout. A host also never receives more frames than its peer sent.
+ */
+
+import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
+import type { Micros } from "../../../record/types.ts";
+import { type Finding, type PairLook, peerIn } from "./look.ts";
+
+/** Since when each host's belief is wrong, and in which session. */
+export type Doubts = Map<string, { readonly session: string; readonly since: Micros }>;
+
+type Session = NonNullable<HostPeek["session"]>;
+
+/** @param graceUs the longest that a step may take, but for a page that the peer's disk holds up */
+export function sessionTruth(look: PairLook, doubts: Doubts, graceUs: Micros): Finding {
+  for (const host of look.hosts) {
+    const { name } = host;
+    const peer = peerIn(look, name);
+    const mine = host.peek?.session ?? null;
+    const other = peer?.peek ?? null;
+    const theirs = other?.session ?? null;
+    // If only one end has the session open, there is nothing to compare yet.
+    const isShared = mine !== null && other !== null && theirs !== null && mine.id === theirs.id;
+    if (isShared && mine.received > theirs.sent) {
+      return `${name} received ${mine.received} frames of a session in which its peer sent ${theirs.sent}`;
+    }
+    const session = isShared && !agrees(mine, other) ? mine : null;
+    if (session === null) {
+      if (doubts.size > 0) doubts.delete(name);
+      continue;
+    }
+    const doubt = doubts.get(name);
+    if (doubt?.session !== session.id) {
+      doubts.set(name, { session: session.id, since: look.now });
+      continue;
+    }
+    if (look.now - doubt.since <= graceUs) continue;
+    const span = ((look.now - doubt.since) / 1_000).toFixed(0);
+    const said = peer?.peek?.page.right ?? "nothing";
+    return `${name} believes for ${span} ms that its peer is ${session.peerRight}; its page says ${said}`;
+  }
+  return null;
+}
+
+function agrees(session: Session, peer: HostPeek): boolean {
+  const { page, pageNext, right } = peer;
+  const isSaid = session.peerRight === page.right || session.peerRight === right;
+  if (isSaid && session.peerGen === (page.gen?.id ?? null)) return true;
+  // The peer may wait for a stalled disk if no other host could serve.
+  const isUnderWay = peer.commitsUnderWay > 0 && pageNext !== page;
+  return (
+    isUnderWay &&
+    session.peerRight === pageNext.right &&
+    session.peerGen === (pageNext.gen?.id ?? null)
+  );
+}

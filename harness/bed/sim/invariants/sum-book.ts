@@ -1,0 +1,89 @@
+/**
+ * Checks from the machines' own checksums that equal logs give equal results, and that with
+ * `release: compared` (LS6) both machines produced each released output.
+ */
+import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
+import type { MachineResult } from "../../../../node/core/machine/entry.ts";
+import type { ReleasedOutput } from "./ledger.ts";
+import { type Finding, type HostLook, type PairLook, peerIn } from "./look.ts";
+
+interface Told {
+  readonly boot: RandomId;
+  /** By entry, in their order. */
+  readonly sums: Map<number, number>;
+  /** Memory checksums by entry and page. */
+  readonly pages: Map<number, number>;
+  /** Last entry of which there is a sum. */
+  last: number;
+}
+
+/** Entries of which a machine's sums are kept: outputs that are older were sent before. */
+const KEPT_MAX = 8_192;
+/** Above the pages of any machine. */
+const PAGES = 2_048;
+
+export class SumBook {
+  readonly #told = new Map<string, Told>();
+
+  note(name: string, { id }: VmBoot, { chains, pages }: MachineResult): void {
+    const known = this.#told.get(name);
+    const told: Told =
+      known?.boot === id ? known : { boot: id, sums: new Map(), pages: new Map(), last: 0 };
+    this.#told.set(name, told);
+    for (const { i, sum } of chains) {
+      told.sums.set(i, sum);
+      told.last = i;
+    }
+    for (const { i, page, sum } of pages) told.pages.set(i * PAGES + page, sum);
+    for (const kept of [told.sums, told.pages]) {
+      for (const key of kept.keys()) {
+        if (kept.size <= KEPT_MAX) break;
+        kept.delete(key);
+      }
+    }
+  }
+
+  /** Compares this result with the other machine's for the same entries. */
+  equalRule(look: PairLook, name: string, { chains, pages }: MachineResult): Finding {
+    const other = peerIn(look, name);
+    const [own, theirs] = [this.#told.get(name), this.#told.get(other?.name ?? "")];
+    if (own === undefined || theirs?.boot !== own.boot || !isInLockstep(look)) return null;
+    const differs = chains.find(({ i, sum }) => (theirs.sums.get(i) ?? sum) !== sum);
+    if (differs !== undefined) return `after entry ${differs.i} the machines differ`;
+    const page = pages.find(
+      ({ i, page, sum }) => (theirs.pages.get(i * PAGES + page) ?? sum) !== sum,
+    );
+    return page === undefined
+      ? null
+      : `after entry ${page.i} the machines differ in page ${page.page} of memory`;
+  }
+
+  /** The host has a new machine, whose earlier state was copied. */
+  forget(name: string): void {
+    this.#told.delete(name);
+  }
+
+  releaseRule(look: PairLook, { name, peek }: HostLook, output: ReleasedOutput | null): Finding {
+    const lockstep = peek?.lockstep;
+    if (output === null || lockstep?.role !== "runner" || !lockstep.isOn) return null;
+    const standby = peerIn(look, name);
+    const own = this.#told.get(name);
+    const other = this.#told.get(standby?.name ?? "");
+    if (standby?.peek?.lockstep?.role !== "standby" || other?.boot !== own?.boot) return null;
+    const { cause } = output;
+    const [mine, theirs] = [own?.sums.get(cause), other?.sums.get(cause)];
+    if (mine === undefined || other === undefined) return null;
+    if (other.last < cause)
+      return `${name} releases output of entry ${cause}; its standby has executed ${other.last}`;
+    if (theirs === undefined || mine === theirs) return null;
+    return `${name} releases output of entry ${cause}, for which its standby got a different result`;
+  }
+}
+
+/** Both follow one log, and each writes its own copy. */
+function isInLockstep({ hosts }: PairLook): boolean {
+  const roles = hosts.map(({ peek }) => peek?.lockstep ?? null);
+  const runner = roles.find((lockstep) => lockstep?.role === "runner");
+  const standby = roles.find((lockstep) => lockstep?.role === "standby");
+  return runner?.isOn === true && standby?.boot.id === runner.boot.id;
+}

@@ -1,0 +1,43 @@
+/** An observer of the simulation. It sees each change before any process can react. */
+
+import type { VmBoot } from "../../../../node/core/identity.ts";
+import type { MachineResult } from "../../../../node/core/machine/entry.ts";
+import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
+
+export interface Watch {
+  /** Before the effect is performed. */
+  effect(host: string, effect: HostEffect): void;
+  /** After all effects of a host's step. */
+  stepped(host: string): void;
+  /** Before the host receives the result. */
+  result(host: string, vmBoot: VmBoot, result: MachineResult): void;
+  /** Bytes are given to a host's disk, into its cache. */
+  given(host: string, offset: number, length: number): void;
+  /** A flush or a power failure made these ranges durable, in this order. */
+  landed(host: string, ranges: readonly LandedRange[]): void;
+  /** A host's process ended. */
+  died(host: string): void;
+  /** The disk was replaced, corrupted or lost flushed writes. `ranges` is its whole contents. */
+  replaced(host: string, ranges: readonly LandedRange[]): void;
+  /** The durable record of a quorum service changed. */
+  recorded(service: string): void;
+}
+
+export interface LandedRange {
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
+
+const ignore = (): void => undefined;
+
+/** For a host outside the pair, to which the pair's invariants do not apply. */
+export const UNWATCHED: Watch = {
+  effect: ignore,
+  stepped: ignore,
+  result: ignore,
+  given: ignore,
+  landed: ignore,
+  died: ignore,
+  replaced: ignore,
+  recorded: ignore,
+};

@@ -1,0 +1,92 @@
+/** The state that the invariants keep for each host. */
+
+import type { DiskOp } from "../../../../node/core/disk/ops.ts";
+import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
+import type { Micros } from "../../../record/types.ts";
+import type { DiskSource } from "../../../rig/rig.ts";
+import type { Reach } from "./copies.ts";
+import { type BlockKey, createDiskImage, keyOf } from "./disk-image.ts";
+import type { HostLook, PairLook } from "./look.ts";
+
+export interface ObservedHost extends Pick<HostLook, "name" | "clock"> {
+  /** Null while no process runs. */
+  core(): { peek(): HostPeek } | null;
+  disk(): DiskSource;
+}
+
+export interface Watched extends HostLook {
+  isForeign: boolean;
+  readonly host: ObservedHost;
+  peek: HostLook["peek"];
+  image: HostLook["image"];
+  readonly reach: Reach;
+  /** Blocks about to be repaired. See `noteRepairs`. */
+  readonly repairs: Set<BlockKey>;
+  /** Highest completed write seen, of `boot`. */
+  completed: number;
+  boot: string | null;
+}
+
+export function watch(host: ObservedHost): Watched {
+  const { name, clock } = host;
+  const image = createDiskImage(host.disk());
+  const reach: Reach = new Map();
+  const nothing = { peek: null, reach, completed: 0, boot: null, isForeign: false };
+  return { host, name, clock, image, repairs: new Set(), ...nothing };
+}
+
+export function lookAt(
+  hosts: readonly Watched[],
+  now: () => Micros,
+  record: PairLook["record"],
+): PairLook {
+  return new Look(now, hosts, record);
+}
+
+/** A class: an object literal with an accessor of its own is slow from the second one on. */
+class Look implements PairLook {
+  readonly hosts: PairLook["hosts"];
+  readonly record: PairLook["record"];
+  readonly #now: () => Micros;
+
+  constructor(now: () => Micros, hosts: PairLook["hosts"], record: PairLook["record"]) {
+    this.#now = now;
+    this.hosts = hosts;
+    this.record = record;
+  }
+
+  get now(): Micros {
+    return this.#now();
+  }
+}
+
+interface Written {
+  readonly key: BlockKey;
+  readonly sum: number;
+}
+
+export function blocksOf(ops: readonly DiskOp[]): readonly Written[] {
+  const blocks: Written[] = [];
+  for (const op of ops)
+    if (op.op === "block") blocks.push({ key: keyOf(op.volume, op.lba), sum: op.sum });
+  return blocks;
+}
+
+/**
+ * A repair writes the peer's durable data to a damaged, in-sync copy. It cannot make the copies
+ * differ, so it needs no intent bit.
+ */
+export function noteRepairs(
+  host: Watched,
+  hosts: readonly Watched[],
+  blocks: readonly Written[],
+): void {
+  if (!host.isForeign || host.image.page()?.copy !== "in-sync") return;
+  const peer = hosts.find((other) => other !== host);
+  for (const { key, sum } of blocks) if (peer?.image.sum(key) === sum) host.repairs.add(key);
+}
+
+export function wasForced({ image }: HostLook): boolean {
+  const kind = image.page()?.gen?.kind;
+  return kind === "forced" || kind === "damaged";
+}

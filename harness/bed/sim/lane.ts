@@ -1,0 +1,134 @@
+/** One direction of one connection: first in, first out, whatever the delays. */
+import type { Micros } from "../../record/types.ts";
+import type { SimClock } from "./clock.ts";
+import type { Draws } from "./draws.ts";
+
+/** A frame in flight. */
+export interface Parcel<Frame> {
+  /** Where it arrives. Null: its bytes are no frame. */
+  readonly open: () => Frame | null;
+  /** On the wire. Unit: bytes. */
+  readonly size: () => number;
+}
+
+export type Item<Frame> =
+  /** The transport handshake. An end is up once it receives the other's. */
+  | { readonly kind: "greeting" }
+  | { readonly kind: "frame"; readonly parcel: Parcel<Frame> }
+  | { readonly kind: "close" };
+
+/** What a cut does to a lane. */
+export type Flow = "pass" | "drop" | "hold";
+
+export interface Lane<Frame> {
+  send(item: Item<Frame>): void;
+  /** Applies mid-link: a random number of the oldest items in flight has already passed. */
+  setFlow(flow: Flow): void;
+  /** The sender died. Drops a random number of the newest items, then closes. */
+  cutShort(closeAfter: Micros): void;
+  /** The receiver is gone: nothing arrives any more. */
+  clear(): void;
+  /** A rate limit was lifted: its backlog is sent at the new speed. */
+  reschedule(): void;
+}
+
+export interface LaneOptions<Frame> {
+  readonly clock: SimClock;
+  readonly draws: Draws;
+  /** Delay of the next item. */
+  readonly delay: () => Micros;
+  /** How long the item keeps the next one from being sent. */
+  readonly sending: (item: Item<Frame>) => Micros;
+  readonly arrive: (item: Item<Frame>) => void;
+  /** An item was dropped or held. */
+  readonly stopped: () => void;
+}
+
+interface Queued<Frame> {
+  readonly item: Item<Frame>;
+  readonly at: Micros;
+}
+
+export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
+  const { clock, draws, delay, sending, arrive, stopped } = options;
+  let queue: Queued<Frame>[] = [];
+  let held: Item<Frame>[] = [];
+  let flow: Flow = "pass";
+  let lastAt: Micros = 0;
+  /** When the last item finishes sending. */
+  let sentAt: Micros = 0;
+
+  function pass(item: Item<Frame>): void {
+    const now = clock.now();
+    const span = sending(item);
+    sentAt = span === 0 ? now : Math.max(now, sentAt) + span;
+    put(item, sentAt - now + delay());
+  }
+
+  function put(item: Item<Frame>, after: Micros): void {
+    lastAt = Math.max(lastAt, clock.now() + after);
+    queue.push({ item, at: lastAt });
+    clock.at(lastAt, arriveNext);
+  }
+
+  function arriveNext(): void {
+    // Its own item may have been taken out; then the head is not due yet.
+    const head = queue[0];
+    if (head === undefined || head.at > clock.now()) return;
+    queue.shift();
+    arrive(head.item);
+  }
+
+  /** Removes and returns a random number of the newest items. */
+  function takeYoungest(): readonly Item<Frame>[] {
+    const kept = queue.length === 0 ? 0 : draws.below(queue.length + 1);
+    const taken = queue.slice(kept).map(({ item }) => item);
+    queue = queue.slice(0, kept);
+    return taken;
+  }
+
+  function stop(items: readonly Item<Frame>[]): void {
+    for (const item of items) {
+      stopped();
+      if (flow === "hold") held.push(item);
+    }
+  }
+
+  return {
+    send(item) {
+      if (flow === "pass") pass(item);
+      else stop([item]);
+    },
+    setFlow(next) {
+      if (next === flow) return;
+      const wasPassing = flow === "pass";
+      flow = next;
+      if (next === "pass") {
+        const released = held;
+        held = [];
+        for (const item of released) pass(item);
+        return;
+      }
+      if (next === "drop") held = [];
+      if (wasPassing) stop(takeYoungest());
+    },
+    cutShort(closeAfter) {
+      if (flow !== "pass") {
+        stop([{ kind: "close" }]);
+        return;
+      }
+      takeYoungest();
+      put({ kind: "close" }, closeAfter);
+    },
+    reschedule() {
+      if (sentAt <= clock.now()) return;
+      const waiting = queue;
+      [queue, lastAt, sentAt] = [[], 0, 0];
+      for (const { item } of waiting) pass(item);
+    },
+    clear() {
+      queue = [];
+      held = [];
+    },
+  };
+}

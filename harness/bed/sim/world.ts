@@ -1,0 +1,81 @@
+/** The context shared by all simulated components. */
+import type { Micros } from "../../record/types.ts";
+import type { SimClock } from "./clock.ts";
+import { type Draws, forkDraws } from "./draws.ts";
+import type { Parcel } from "./lane.ts";
+import type { RunLog } from "./run-log.ts";
+
+export interface World {
+  readonly seed: number;
+  readonly clock: SimClock;
+  readonly log: RunLog;
+  readonly cluster: string;
+  readonly vm: string;
+  /** Frames pass through their codecs; else as the objects that they are. */
+  readonly isEncoded: boolean;
+  /** If `act` throws, the process exits with the status of an invariant violation. */
+  guarded(process: string, act: () => void): void;
+}
+
+/** Whatever can be killed. */
+export interface SimProcess {
+  readonly name: string;
+  readonly source: string;
+  isAlive(): boolean;
+  start(): void;
+  kill(): void;
+  /** Stops accepting work. `isQuiet` becomes true when the work in progress is done. */
+  quiesce(): void;
+  isQuiet(): boolean;
+  /** Undoes `quiesce`. */
+  release?(): void;
+  /** SIGSTOP and SIGCONT, for a process that can hang. */
+  pause?(): void;
+  resume?(): void;
+  isPaused?(): boolean;
+}
+
+/** Logs that a restarted process accepts connections. */
+export function reportStart({ log }: World, process: string, deaths: number): void {
+  log.report("harness", "started", { process, life: deaths + 1 });
+}
+
+export function drawsOf(world: World, purpose: string): Draws {
+  return forkDraws(world.seed, purpose);
+}
+
+/** A frame as it travels: through the codec, as between real processes, or as it is. */
+export function parcelOf<Frame extends object>(
+  world: World,
+  frame: Frame,
+  codec: {
+    readonly encode: (frame: Frame) => Uint8Array;
+    readonly parse: (bytes: Uint8Array) => { ok: true; value: Frame } | { ok: false; why: string };
+  },
+): Parcel<Frame> {
+  return world.isEncoded
+    ? parcelOfBytes(codec.encode(frame), codec.parse)
+    : { open: () => frame, size: () => codec.encode(frame).length };
+}
+
+export function parcelOfBytes<Frame>(
+  bytes: Uint8Array,
+  parse: (bytes: Uint8Array) => { ok: true; value: Frame } | { ok: false; why: string },
+): Parcel<Frame> {
+  return {
+    open() {
+      const parsed = parse(bytes);
+      return parsed.ok ? parsed.value : null;
+    },
+    size: () => bytes.length,
+  };
+}
+
+/** The total bytes of a frame that is sent in parts. */
+export function sizeOfAll(frames: Iterable<Uint8Array>): number {
+  let size = 0;
+  for (const { length } of frames) size += length;
+  return size;
+}
+
+export const millis = (ms: number): Micros => Math.round(ms * 1_000);

@@ -1,0 +1,91 @@
+/** Makes a system definition of an adapter. */
+import { parse } from "node:path";
+import * as v from "valibot";
+import { planAddresses } from "../../bed/local/address-plan.ts";
+import { checkProxied } from "../../check/proxied.ts";
+import type {
+  Contender,
+  SystemDefinition,
+  SystemFindings,
+  SystemRecord,
+} from "../../rig/definition.ts";
+import { duration, quantity } from "../../support/input/quantities.ts";
+import type { Adapter, AdapterOptions } from "./adapter.ts";
+import { membersOfAdapter } from "./members.ts";
+import { installedVersion } from "./programs.ts";
+
+/** Slower than the pair's probe: many clients need one connection for each write in flight. */
+const PROBE_PERIOD_MS = 10;
+
+const SIGKILL_NOTE =
+  "SIGKILL is not a power loss for this system: data that it wrote but did not sync survives in the page cache.";
+const TMPFS_NOTE =
+  "Its data was on tmpfs, where syncing costs nothing. Set TMPDIR to a folder on a disk.";
+
+export function defineSystem(adapter: Adapter): SystemDefinition {
+  const { name, summary = name, options = {}, variants = {} } = adapter;
+  const contenders = Object.entries({ [name]: {}, ...variants }).map(
+    ([variant, given]): [string, Contender] => [
+      variant,
+      (step) => ({ options: given, steps: [step] }),
+    ],
+  );
+  const timeouts: NonNullable<SystemDefinition["timeouts"]> = (spec) =>
+    adapter.timeouts?.(spec.options as AdapterOptions) ?? {};
+  return {
+    ...recordedSystem(name),
+    summary,
+    options: Object.fromEntries(
+      Object.entries(options).map(([key, it]) => [key, schemaOf(key, it)]),
+    ),
+    topology: (spec) => planAddresses(1, membersOfAdapter(adapter, spec)).topology,
+    start: {
+      local: async (spec, context) =>
+        (await import("./start.ts")).startAdapter(adapter, spec, {
+          probePeriodMs: PROBE_PERIOD_MS,
+          ...context,
+        }),
+    },
+    contenders: Object.fromEntries(contenders),
+    timeouts,
+    // Election timeouts are commonly drawn from up to twice their setting.
+    unnoticedMs: (spec) => 2 * Math.max(1_000, ...Object.values(timeouts(spec))),
+    installed: (env) => installedVersion(adapter, env),
+  };
+}
+
+/** Enough to check the record of an adapter's run without executing the adapter. */
+export function recordedSystem(path: string): SystemDefinition {
+  return {
+    name: parse(path).name,
+    summary: path,
+    level: 0,
+    capabilities: [],
+    options: {},
+    probePeriodMs: PROBE_PERIOD_MS,
+    topology: () => ({ hosts: [], services: [], switches: [], links: [] }),
+    start: {},
+    check,
+  };
+}
+
+function check({ events }: SystemRecord): SystemFindings {
+  const system = events.find(({ what }) => what === "system");
+  const [name, version] = [system?.["name"], system?.["version"]];
+  return {
+    checks: [checkProxied(events)],
+    notes: [SIGKILL_NOTE, ...(system?.["isOnTmpfs"] === true ? [TMPFS_NOTE] : [])],
+    ...(typeof name === "string" ? { name } : {}),
+    ...(typeof version === "string" ? { version } : {}),
+  };
+}
+
+function schemaOf(name: string, fallback: string | number | readonly string[]): v.GenericSchema {
+  if (typeof fallback === "string") return v.optional(v.string(), fallback);
+  if (typeof fallback === "object") return v.optional(v.picklist(fallback), fallback[0]);
+  const max = Number.MAX_SAFE_INTEGER;
+  const number = name.endsWith("Ms")
+    ? duration({ min: Math.min(1, fallback) })
+    : quantity({ read: Number, min: -max, max, expected: "a number" });
+  return v.optional(number, fallback);
+}

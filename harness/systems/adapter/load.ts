@@ -1,0 +1,85 @@
+/** Imports and validates a user's adapter file. */
+import { existsSync } from "node:fs";
+import { pathToFileURL } from "node:url";
+import * as v from "valibot";
+import { HarnessError } from "../../support/errors.ts";
+import type { Adapter } from "./adapter.ts";
+
+/** Every link needs an address of its own in one /24. */
+const NODES_MAX = 9;
+const PORTS_MAX = 3;
+const RESERVED = ["active", "standby", "quorum", "random", "all", "same", "other", "workload"];
+
+const node = v.pipe(
+  v.string(),
+  v.regex(/^[a-z][a-z0-9]{0,15}$/, "must be up to 16 lower-case letters and digits"),
+  v.notValues(RESERVED, "is a reserved word"),
+);
+const port = v.pipe(v.number(), v.integer(), v.minValue(1_024), v.maxValue(65_535));
+const value = v.union([v.string(), v.number()]);
+const words = v.pipe(v.array(v.string()), v.nonEmpty());
+const isUnique = (list: readonly unknown[]): boolean =>
+  new Set(list.map(String)).size === list.length;
+
+const adapterSchema = v.pipe(
+  v.strictObject({
+    name: v.pipe(v.string(), v.regex(/^[a-z][a-z0-9-]{0,39}$/, "must be a word of a-z, 0-9 and -")),
+    summary: v.optional(v.string()),
+    nodes: v.pipe(v.array(node), v.minLength(2, "must name at least two nodes")),
+    witnesses: v.optional(v.array(node), []),
+    ports: v.pipe(v.array(port), v.nonEmpty(), v.maxLength(PORTS_MAX)),
+    clientPort: v.optional(port),
+    links: v.optional(v.pipe(v.array(v.strictTuple([node, node])), v.nonEmpty())),
+    ping: v.optional(v.union([v.string(), v.instance(Uint8Array)])),
+    servedBy: v.optional(v.picklist(["primary", "any"])),
+    options: v.optional(v.record(v.string(), v.union([value, words]))),
+    variants: v.optional(v.record(v.string(), v.record(v.string(), value))),
+    requires: v.optional(
+      v.strictObject({ programs: words, folders: v.optional(v.function()), install: v.string() }),
+    ),
+    unprivileged: v.optional(v.boolean()),
+    timeouts: v.optional(v.function()),
+    open: v.function(),
+  } satisfies Record<keyof Adapter, v.GenericSchema>),
+  v.check(
+    ({ nodes, witnesses }) => nodes.length + witnesses.length <= NODES_MAX,
+    `has more than ${NODES_MAX} nodes and witnesses`,
+  ),
+  v.check(
+    ({ nodes, witnesses, ports, links = [] }) =>
+      [[...nodes, ...witnesses], ports, links].every(isUnique),
+    "lists a node, port or link twice",
+  ),
+  v.check(
+    ({ nodes, witnesses, links = [] }) =>
+      links.every(
+        (ends) => isUnique(ends) && ends.every((end) => [...nodes, ...witnesses].includes(end)),
+      ),
+    "has a link that does not join two of its nodes",
+  ),
+);
+
+/** @throws HarnessError BAD_SCENARIO naming the file and each problem */
+export async function importAdapter(path: string): Promise<Adapter> {
+  const refuse = (why: string, cause?: unknown): HarnessError =>
+    new HarnessError("BAD_SCENARIO", `${path}: ${why}`, {
+      hint: "See docs/guides/adapters.md.",
+      cause,
+    });
+  if (!existsSync(path)) throw refuse("there is no such adapter file");
+  const { default: adapter } = (await import(pathToFileURL(path).href).catch((cause: unknown) => {
+    throw refuse(`cannot be imported: ${String(cause)}`, cause);
+  })) as { readonly default?: unknown };
+  if (adapter === undefined) throw refuse("has no default export");
+  const { issues } = v.safeParse(adapterSchema, adapter);
+  if (issues === undefined) return adapter as Adapter;
+  throw refuse(issues.map(describe).join("; "));
+}
+
+function describe(issue: v.BaseIssue<unknown>): string {
+  const { expected, input, message } = issue;
+  const field = v.getDotPath(issue) ?? "the adapter";
+  if (expected === "never") return `${field} is an unknown field`;
+  if (input === undefined) return `${field} is missing`;
+  return `${field}${message.startsWith("Invalid") ? ":" : ""} ${message}`;
+}

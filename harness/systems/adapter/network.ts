@@ -1,0 +1,128 @@
+/**
+ * Keeps traffic between nodes on their proxies. Systems such as etcd advertise one address per node
+ * to all peers, but a partition needs one proxy per pair. A relay on the advertised address looks up
+ * which node owns each incoming connection and forwards it to that node's proxy. The lookup is
+ * immediate for a node that connects from its own address; otherwise it asks the kernel.
+ */
+import { once } from "node:events";
+import { connect, createServer, type Server, type Socket } from "node:net";
+import type { Endpoint } from "../../../node/ports/process-file.ts";
+import type { LocalRun } from "../../bed/local/local-run.ts";
+import { HarnessError } from "../../support/errors.ts";
+import type { AdapterNode } from "./adapter.ts";
+import { type NodeSocket, socketsOf } from "./sockets.ts";
+
+/** The kernel's table can skip a row that moves while it is being read. */
+const LOOKUPS_MAX = 3;
+
+export class NodeNetwork {
+  readonly #run: LocalRun;
+  readonly #nodes: readonly AdapterNode[];
+  readonly #servers: Server[] = [];
+  readonly #relayed = new Set<Socket>();
+  readonly #seen = { samples: 0, proxied: new Set<string>(), direct: new Set<string>() };
+  #running: Promise<unknown> = Promise.resolve();
+  #next: Promise<readonly NodeSocket[]> | null = null;
+
+  constructor(run: LocalRun, nodes: readonly AdapterNode[]) {
+    this.#run = run;
+    this.#nodes = nodes;
+  }
+
+  /** @throws HarnessError PORT_TAKEN, also if another program would answer the clients */
+  async listen(ports: readonly number[]): Promise<void> {
+    for (const node of this.#nodes) {
+      for (const port of new Set(ports)) {
+        const server = createServer({ noDelay: true }, (socket) => {
+          this.#relay(socket, node, port).catch((error: unknown) => this.#run.breakBy(error));
+        });
+        this.#servers.push(server.listen(port, node.advertised));
+        await once(server, "listening").catch((cause: unknown) => {
+          const hint = `Stop the program that listens on port ${port} of all addresses.`;
+          throw new HarnessError("PORT_TAKEN", `port ${port} is in use`, { hint, cause });
+        });
+      }
+    }
+  }
+
+  /** Reads the nodes' connections. Callers that arrive during a read share the next one. */
+  sample(): Promise<readonly NodeSocket[]> {
+    this.#next ??= this.#running.then(async () => {
+      this.#next = null;
+      const started = this.#nodes.filter(({ name }) => this.#run.lives(name) > 0);
+      const sockets = await socketsOf(started.map(({ name }) => this.#run.child(name)));
+      this.#classify(sockets);
+      return sockets;
+    });
+    this.#running = this.#next.catch(() => undefined);
+    return this.#next;
+  }
+
+  /** Records what all samples so far have shown, for the check `proxied`. */
+  async report(): Promise<void> {
+    await this.sample();
+    const { samples, proxied, direct } = this.#seen;
+    this.#run.report("connections", { samples, proxied: proxied.size, direct: [...direct] });
+  }
+
+  close(): void {
+    for (const server of this.#servers) server.close();
+    for (const socket of this.#relayed) socket.destroy();
+  }
+
+  #classify(sockets: readonly NodeSocket[]): void {
+    const { proxied, direct } = this.#seen;
+    this.#seen.samples += 1;
+    const owners = new Map(sockets.map(({ node, local, remote }) => [`${local} ${remote}`, node]));
+    for (const { node, local, remote } of sockets) {
+      const peer = owners.get(`${remote} ${local}`) ?? node;
+      if (node < peer) direct.add(`${node} with ${peer}`);
+      const link = this.#run.plan.links.find(({ listen }) => remote === textOf(listen));
+      if (link?.dialler === node) proxied.add(`${local} ${remote}`);
+      else if (link !== undefined) direct.add(`${node} on the link ${link.id}`);
+    }
+  }
+
+  async #relay(socket: Socket, node: AdapterNode, port: number): Promise<void> {
+    this.#track(socket);
+    const target = await this.#route(socket, node, port);
+    if (target === undefined || socket.destroyed) return void socket.destroy();
+    const onward = connect({ host: target.address, port, noDelay: true });
+    this.#track(onward);
+    socket.pipe(onward).pipe(socket);
+    socket.on("close", () => onward.destroySoon());
+    onward.on("close", () => socket.destroySoon());
+  }
+
+  async #route(socket: Socket, node: AdapterNode, port: number): Promise<Endpoint | undefined> {
+    // Peers redial a dead node many times a second, and a lookup is not cheap.
+    if (this.#run.lives(node.name) === 0 || this.#run.child(node.name).exit() !== null)
+      return undefined;
+    const [from, to] = [
+      `${socket.remoteAddress}:${socket.remotePort}`,
+      `${node.advertised}:${port}`,
+    ];
+    let owner = this.#nodes.find(({ address }) => address === socket.remoteAddress)?.name;
+    for (let count = 0; owner === undefined && count < LOOKUPS_MAX; count += 1) {
+      owner = (await this.sample()).find(
+        ({ local, remote }) => local === from && remote === to,
+      )?.node;
+    }
+    if (owner === node.name) return { address: node.address, port };
+    const link = this.#run.plan.links.find(
+      ({ dialler, listener, listen }) =>
+        dialler === owner && listener === node.name && listen.port === port,
+    );
+    if (link !== undefined) this.#seen.proxied.add(`${from} ${to}`);
+    return link?.listen;
+  }
+
+  #track(socket: Socket): void {
+    this.#relayed.add(socket);
+    socket.on("error", () => socket.destroy()).on("close", () => this.#relayed.delete(socket));
+  }
+}
+
+function textOf({ address, port }: Endpoint): string {
+  return `${address}:${port}`;
+}

@@ -1,0 +1,51 @@
+/** The addresses, folders and command lines of an adapter's nodes. */
+import { chmodSync, lchownSync, mkdirSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import type { AddressPlan } from "../../bed/local/address-plan.ts";
+import { HarnessError } from "../../support/errors.ts";
+import type { Adapter, AdapterNode } from "./adapter.ts";
+
+const NOBODY = 65_534;
+/** Third byte of a node's own address, which is the plan's business network, and of its relay's. */
+const SUBNET = { own: 4, advertised: 5 } as const;
+
+export function adapterError(adapter: Adapter, cause: unknown): HarnessError {
+  if (cause instanceof HarnessError) return cause;
+  const hint = "Compare the adapter with docs/guides/adapters.md.";
+  return new HarnessError("ADAPTER_FAILED", `${adapter.name}: ${String(cause)}`, { hint, cause });
+}
+
+export function createNodes(plan: AddressPlan, dataDir: string): readonly AdapterNode[] {
+  // An unprivileged node must be able to reach its own folder.
+  chmodSync(dataDir, 0o711);
+  return [...plan.control].map(([name, control]) => {
+    const dir = join(dataDir, name);
+    mkdirSync(dir, { mode: 0o700 });
+    const on = (subnet: number): string =>
+      control.address.split(".").with(2, `${subnet}`).join(".");
+    const linkTo = (peer: string, port?: number): string => {
+      const link = plan.links.find(
+        ({ dialler, listener, listen }) =>
+          dialler === name && listener === peer && listen.port === (port ?? listen.port),
+      );
+      if (link === undefined) throw new Error(`there is no link from ${name} to ${peer}`);
+      return link.listen.address;
+    };
+    return { name, dir, address: on(SUBNET.own), advertised: on(SUBNET.advertised), linkTo };
+  });
+}
+
+/** Makes `command` run in the node's folder, and hands that folder to `nobody` if need be. */
+export function inFolder(
+  command: unknown,
+  { dir }: AdapterNode,
+  adapter: Adapter,
+): readonly string[] {
+  if (!Array.isArray(command) || command.length === 0) {
+    throw new Error("command() must return a list: the program and its arguments");
+  }
+  const words = ["/bin/sh", "-c", 'cd "$0" && exec "$@"', dir, ...command.map(String)];
+  if (adapter.unprivileged !== true || process.getuid?.() !== 0) return words;
+  for (const entry of ["", ...readdirSync(dir)]) lchownSync(join(dir, entry), NOBODY, NOBODY);
+  return ["setpriv", `--reuid=${NOBODY}`, `--regid=${NOBODY}`, "--clear-groups", ...words];
+}

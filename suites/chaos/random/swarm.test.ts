@@ -1,0 +1,90 @@
+/**
+ * Goal: a seed of a profile is a plan that can be written down, read and run, always the same one; what it draws for one step moves no other; and it
+ * passes. Method: plans of many seeds compared as data; the first ones run in simulated time, in this process.
+ */
+import t from "tap";
+import { parsePlan } from "../../../chaos/plan/plan.ts";
+import { isFaultStep } from "../../../chaos/plan/steps.ts";
+import { costsCopy } from "../../../chaos/random/atlas.ts";
+import { planSwarm, profileNamed } from "../../../chaos/random/draw-plan.ts";
+import { PROFILES, type ProfileName } from "../../../chaos/random/profiles.ts";
+import { passes } from "../passes.ts";
+
+const SEEDS = Array.from({ length: 300 }, (_, index) => index + 1);
+
+const plan = (profile: ProfileName, seed: number) => planSwarm(profile, { seed, bed: "sim" });
+
+const kindOf = (step: ReturnType<typeof plan>["steps"][number]): string =>
+  isFaultStep(step) ? step.fault : step.operator;
+
+await t.test("a drawn plan is plain data, the same every time", (t) => {
+  for (const profile of PROFILES) {
+    for (const seed of SEEDS.slice(0, 50)) {
+      const drawn = plan(profile, seed);
+      t.same(plan(profile, seed), drawn);
+      t.same(
+        parsePlan(JSON.stringify(drawn), "plan.json"),
+        drawn,
+        `${profile} ${seed} is read back`,
+      );
+    }
+  }
+  t.equal(profileNamed("swarm/power"), "power");
+  t.equal(profileNamed("swarm/none"), null);
+  t.end();
+});
+
+await t.test("each profile draws its own families, and everything draws all", (t) => {
+  const kindsOf = (profile: ProfileName): ReadonlySet<string> =>
+    new Set(SEEDS.flatMap((seed) => plan(profile, seed).steps.map(kindOf)));
+  t.equal(kindsOf("calm").size, 0);
+  t.notOk(kindsOf("network").has("restart-host"));
+  t.notOk(kindsOf("power").has("blackhole-link"));
+  for (const kind of ["blank-disk", "old-disk"]) t.ok(kindsOf("disk").has(kind));
+  const all = kindsOf("everything");
+  for (const kind of [
+    ...["restart-host", "pause-host", "cut-power", "kill-quorum", "isolate-host", "switch-over"],
+    ...["refuse-link", "blackhole-link", "jam-link", "delay-link", "blank-disk", "old-disk"],
+    ...["break-disk", "rot-disk", "lose-flushes", "misdirect-write"],
+  ]) {
+    t.ok(all.has(kind), kind);
+  }
+  const sizes = SEEDS.map((seed) => new Set(plan("everything", seed).steps.map(kindOf)).size);
+  t.ok(Math.min(...sizes) < 4 && Math.max(...sizes) > 6, "seeds differ in what exists at all");
+  t.end();
+});
+
+await t.test("a pair without a quorum service keeps its disks", (t) => {
+  // It is never so whole that a copy may go: each such step waited for that in vain, and a run of a dozen of them had overwritten most of what it was to read back.
+  const plans = SEEDS.map((seed) => plan("disk", seed));
+  const bare = plans.filter(({ topology }) => topology.quorum === "none");
+  t.ok(bare.length > 30, `${bare.length} plans have none`);
+  for (const { seed, steps } of bare) t.notOk(steps.some(costsCopy), `seed ${seed}`);
+  t.ok(plans.some(({ steps }) => steps.some(costsCopy)));
+  t.end();
+});
+
+await t.test("what a seed comes to does not depend on how fast this machine is", async (t) => {
+  // A campaign that was suspended for minutes found the checker's time spent: the seed was `unknown`, and passed when it was repeated.
+  const drawn = planSwarm("everything", { seed: 6_695, bed: "sim" });
+  // The real one is the prototype's.
+  t.teardown(() => Reflect.deleteProperty(performance, "now"));
+  let hours = 0;
+  performance.now = () => {
+    hours += 1;
+    return hours * 3_600_000;
+  };
+  await passes(t, drawn, "an hour passes whenever somebody asks");
+  t.ok(hours > 0, "somebody asked");
+});
+
+for (const [level, seeds] of [
+  [2, 16],
+  [3, 8],
+] as const) {
+  await t.test(`the first ${seeds} seeds of everything at Level ${level}`, async (t) => {
+    for (const seed of SEEDS.slice(0, seeds)) {
+      await passes(t, planSwarm("everything", { seed, bed: "sim", level }), `seed ${seed}`);
+    }
+  });
+}

@@ -1,0 +1,157 @@
+/**
+ * Goal: figures and gates reflect what clients saw, and an unmeasured value never passes.
+ * Method: short simulated runs through the command line, and edited copies of one result.
+ */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { assertGates } from "../../../chaos/index.ts";
+import { checkGates, evaluateGates, gatesOfRun } from "../../../chaos/run/verdict/gates.ts";
+import { overloadIn } from "../../../harness/check/recovery/overload.ts";
+import type { Gates, Recovery, VerdictDocument } from "../../../harness/record/types.ts";
+import { commandHere } from "../cli/here.ts";
+
+const folder = t.testdir();
+const KILL = { atMs: 0, fault: "kill-host", on: "active" };
+const SLOW = { atMs: 0, fault: "break-disk", on: "standby", how: "slow" };
+
+/** Keeps a slow disk in service, so that clients feel it. */
+const policy = { slowDiskMs: 1_000 };
+
+async function run(fields: object): Promise<VerdictDocument> {
+  const scenario = {
+    ...{ name: "test/gates", title: "Gates", level: 2, beds: ["sim"], workload: "short" },
+    ...{
+      topology: { quorum: "one", preferred: "a", policy },
+      converge: "duplex",
+      budget: "inside",
+    },
+    checks: ["durability", "divergence", "recovery"],
+  };
+  writeFileSync(join(folder, "s.yaml"), JSON.stringify({ ...scenario, ...fields }));
+  const { out } = await commandHere(folder, "run", "s.yaml", "--bed=sim", "--seed=1", "--json");
+  return JSON.parse(out) as VerdictDocument;
+}
+
+function notPassed({ checks }: VerdictDocument): readonly string[] {
+  return checks.filter(({ verdict }) => verdict !== "pass").map(({ name }) => name);
+}
+
+const killed = await run({ steps: [KILL], converge: "service" });
+
+function edited(fields: Partial<Recovery>): VerdictDocument {
+  return { ...killed, recovery: killed.recovery.map((entry) => ({ ...entry, ...fields })) };
+}
+
+await t.test("limits may be one number, a duration, a percentage or one per bed", async (t) => {
+  const expect = {
+    interruptionMaxMs: 5,
+    maxDowntimeMs: { sim: "2s", local: 1 },
+    minAvailability: "99.9%",
+  };
+  const result = await run({ steps: [KILL], converge: "service", expect });
+  t.same(notPassed(result), ["expectations", "gates"]);
+  t.match(result.gates, [
+    { limit: 2_000, verdict: "pass" },
+    { limit: 0.999, verdict: "fail" },
+  ]);
+});
+
+await t.test("an unmeasured value never passes", async (t) => {
+  const gates = {
+    maxDowntimeMs: 1e9,
+    maxRedundancyMs: 1e9,
+    minAvailability: 0,
+    maxWriteLatencyMs: 1e9,
+  };
+  const results = evaluateGates({ recovery: [], availability: null }, gates);
+  t.same(
+    results.map(({ verdict }) => verdict),
+    Array(4).fill("unknown"),
+  );
+  t.throws(() => assertGates(killed, gates), /redundancy was not restored/);
+});
+
+await t.test("assertGates bounds a coarse downtime and rejects invalid gates", async (t) => {
+  const gates = { maxDowntimeMs: 1_000 };
+  const coarse = (measuredMs: number | null) =>
+    edited({ interruptionMs: null, measuredMs, resolutionMs: 60 });
+  t.doesNotThrow(() => assertGates(coarse(900), gates));
+  for (const ms of [990, 3_500, null]) t.throws(() => assertGates(coarse(ms), gates), /downtime/);
+  t.throws(() => assertGates({ ...killed, verdict: "broken" }, gates), /broken/);
+  t.throws(() => assertGates(killed, { maxDowntime: 1 } as Gates), /unknown gate/);
+  t.throws(() => assertGates(killed, { minAvailability: 99 }), /from 0 to 1/);
+});
+
+await t.test("an intended outage is exempt from flags, not from its own limits", async (t) => {
+  const plan = {
+    bed: "sim",
+    converge: "service",
+    gates: { maxDowntimeMs: 1, maxRedundancyMs: 1 },
+  } as const;
+  const verdicts = (expect: object): string => {
+    const results = gatesOfRun({ ...plan, expect }, killed);
+    return `${results.map(({ verdict }) => verdict).join()}: ${checkGates(results)[0]?.verdict}`;
+  };
+  t.equal(verdicts({}), "fail,exempt: fail");
+  t.equal(verdicts({ intendedOutage: "why" }), "exempt,exempt: pass");
+  t.equal(verdicts({ intendedOutage: "why", maxDowntimeMs: 1 }), "fail,exempt,exempt: fail");
+});
+
+await t.test("slow writes fail the latency gate although downtime is short", async (t) => {
+  const steps = [{ ...SLOW, slowMs: 100, forMs: 6_000 }];
+  const result = await run({ steps, expect: { maxDowntimeMs: 400, maxWriteLatencyMs: 400 } });
+  t.match(result.gates, [{ verdict: "pass" }, { verdict: "fail" }]);
+  const { before, during, after } = result.recovery[0]?.writeLatencyMs ?? {};
+  t.ok((before?.p50 ?? Number.NaN) < 5);
+  t.ok((during?.p50 ?? Number.NaN) > 400);
+  t.ok((after?.p50 ?? Number.NaN) < 100);
+});
+
+await t.test("queued writes are not divergence; timed-out writes pass no gate", async (t) => {
+  const result = await run({
+    steps: [{ ...SLOW, slowMs: 400 }],
+    workload: "reference",
+    converge: "service",
+    expect: { maxWriteLatencyMs: "10s" },
+  });
+  t.equal(result.checks.find(({ name }) => name === "divergence")?.verdict, "pass");
+  t.match(result.gates, [{ verdict: "unknown", why: /or more/ }]);
+});
+
+await t.test("a pair that serves but never resyncs fails convergence only", async (t) => {
+  const cut = { atMs: 0, fault: "blackhole-link", on: "a", channels: ["alink", "mgmt"] };
+  const result = await run({ steps: [cut], deadlineMs: 1_000 });
+  t.same(notPassed(result), ["convergence"]);
+  t.equal(result.recovery[0]?.silentMs, undefined, "the audit's pause is not an outage");
+});
+
+await t.test("a stop for lack of quorum is explained, and still gated", async (t) => {
+  const span = { atMs: 0, forMs: 1_000 };
+  const restart = { ...span, fault: "restart-host", on: "a" };
+  for (const loss of [{ fault: "kill-quorum" }, { fault: "refuse-link", on: "q1" }]) {
+    const result = await run({
+      steps: [{ ...span, ...loss }, restart],
+      expect: { maxDowntimeMs: 500 },
+    });
+    t.match(result.unavailableByDesign, [
+      { why: /a was down and host b could not reach a quorum/ },
+    ]);
+    t.equal(result.gates?.[0]?.verdict, "fail");
+  }
+  const dark = await run({
+    topology: { quorum: "one", preferred: "a", quorumSite: ["a"] },
+    steps: [{ ...span, fault: "cut-site-power", on: "a" }],
+  });
+  t.match(dark.unavailableByDesign, [{ why: /b could not reach a quorum/ }]);
+  const failover = await run({ steps: [{ ...span, fault: "isolate-host", on: "a" }] });
+  t.equal(failover.unavailableByDesign, undefined);
+});
+
+await t.test("late client timers mark a run as overloaded", async (t) => {
+  const lags = (...ms: number[]) =>
+    ms.map((lag, at) => ({ type: "lag", at, lagUs: lag * 1_000 }) as const);
+  t.equal(killed.overload, undefined);
+  t.match(overloadIn(lags(2, 40, 30), [], null), /overloaded.*40 ms late/);
+  t.equal(overloadIn(lags(2, 3, 90), [], 1), null, "lag after the measurement does not count");
+});

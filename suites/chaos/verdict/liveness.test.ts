@@ -1,0 +1,91 @@
+/**
+ * Goal: an outage fails `liveness` exactly when a host was able to serve.
+ * Method: written records of a duplex pair whose faults begin at 1 s and are healed at 7 s.
+ */
+import t from "tap";
+import { planRun } from "../../../chaos/plan/plan.ts";
+import { parseScenario } from "../../../chaos/plan/scenario.ts";
+import { periodsOf } from "../../../chaos/run/verdict/able-hosts.ts";
+import { evidenceOf } from "../../../chaos/run/verdict/evidence.ts";
+import { checkLiveness } from "../../../chaos/run/verdict/liveness.ts";
+import { outagesByDesign } from "../../../chaos/run/verdict/outages.ts";
+import type { Operation } from "../../../harness/check/operations.ts";
+import type { RunEvent } from "../../../harness/record/types.ts";
+
+const SECOND = 1_000_000;
+const DEAF = { fault: "blackhole-link", on: "a", way: "in" };
+const ARMED = { at: 0, what: "page", right: "open", copy: "in-sync", gen: "g1" } as const;
+
+const grant = (at: number): RunEvent => ({ at, source: "quorum q1", what: "granted", holder: "a" });
+
+/** Writes are acknowledged every 100 ms, except from the faults until `resumedAt`. */
+function check(
+  faults: readonly { readonly fault: string; readonly on: string }[],
+  { more = [], resumedAt = 7 * SECOND }: { more?: readonly RunEvent[]; resumedAt?: number } = {},
+): { verdict: string; why: string; byDesign: readonly string[] } {
+  const steps = faults.map((fault) => ({ ...fault, atMs: 0 }));
+  const scenario = parseScenario(JSON.stringify({ steps }), "liveness.yaml");
+  const plan = planRun(scenario, { seed: 1, bed: "sim" });
+  const events: readonly RunEvent[] = [
+    { at: 0, source: "quorum q1", what: "registered", gen: "g1", holder: null },
+    { ...ARMED, source: "host a" },
+    { ...ARMED, source: "host b" },
+    ...faults.flatMap(({ fault, on }, index): readonly RunEvent[] => {
+      const named = { source: "harness", fault, target: on, step: index + 1, atInjectUs: SECOND };
+      return [
+        { ...named, what: "fault", at: SECOND, state: "injected" },
+        { ...named, what: "fault", at: 7 * SECOND, state: "healed" },
+      ];
+    }),
+    ...more,
+    { at: 8 * SECOND, source: "harness", what: "converged", convergedAtUs: 8 * SECOND },
+  ];
+  const operations = Array.from({ length: 80 }, (_, op): Operation => {
+    const invokedAt = op * 100_000;
+    const isServed = invokedAt < SECOND || invokedAt >= resumedAt;
+    return {
+      ...{ op, process: op, key: `p${op}`, value: "v", expected: null, site: null, invokedAt },
+      f: "write",
+      role: "probe",
+      end: isServed ? { kind: "ok", at: invokedAt + 1_000, value: null } : { kind: "info" },
+    };
+  });
+  const periods = periodsOf(evidenceOf(plan, [], events), operations);
+  const [result = { verdict: "absent", why: "" }] = checkLiveness(plan, periods, operations);
+  return { ...result, byDesign: outagesByDesign(periods, operations).map(({ why }) => why) };
+}
+
+await t.test("an outage that only the repair ends fails", async (t) => {
+  const result = check([DEAF]);
+  t.match(result, { verdict: "fail", why: /6000 ms from 1000 ms .* host b was able/ });
+  t.same(result.byDesign, []);
+  t.match(check([{ fault: "break-disk", on: "b" }]), { verdict: "fail", why: /host a was able/ });
+  t.equal(check([{ fault: "kill-quorum", on: "q1" }]).verdict, "fail", "a pair needs no grant");
+});
+
+await t.test("the bound is two step timeouts", async (t) => {
+  t.equal(check([DEAF], { resumedAt: 4.9 * SECOND }).verdict, "pass");
+  t.equal(check([DEAF], { resumedAt: 5.1 * SECOND }).verdict, "fail");
+});
+
+await t.test("a wasted grant is an excuse only if the claim raced with the fault", async (t) => {
+  t.equal(check([DEAF], { more: [grant(1.2 * SECOND)] }).verdict, "fail");
+  t.match(check([DEAF], { more: [grant(SECOND + 500)] }), {
+    verdict: "pass",
+    byDesign: [/b had lost the quorum grant/],
+  });
+});
+
+await t.test("with no able host the outage is by design", async (t) => {
+  const lan = { fault: "refuse-link", on: "b", channels: ["lan"] };
+  const page = { ...ARMED, at: 1, source: "host b" };
+  for (const [result, why] of [
+    [check([DEAF, { fault: "kill-quorum", on: "q1" }]), /b could not reach a quorum service/],
+    [check([DEAF, { fault: "break-disk", on: "b" }]), /b was impaired by break-disk/],
+    [check([DEAF, lan]), /b could not reach its clients/],
+    [check([DEAF], { more: [{ ...page, copy: "behind" }] }), /b had a stale disk/],
+    [check([DEAF], { more: [{ ...page, right: "ceded" }] }), /b was not the pre-elected/],
+  ] as const) {
+    t.match(result, { verdict: "pass", byDesign: [why] });
+  }
+});
