@@ -1,8 +1,8 @@
 /** The loss of a whole site in a cluster with disaster recovery. */
 import * as v from "valibot";
 import { RECOVERY_HOST } from "../../harness/record/dr.ts";
-import { hasRecoverySite } from "../../harness/rig/dr-site.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { hasRecoverySite } from "../../harness/systems/pair/dr/dr-site.ts";
 import type { Fault } from "./fault.ts";
 import { cutLinks } from "./link-cuts.ts";
 import { resolveLinks } from "./link-target.ts";

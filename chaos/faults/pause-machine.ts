@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
-import { vmOfView } from "../../harness/rig/vm-view.ts";
+import { vmOfView } from "../../harness/systems/vm/vm-view.ts";
 import type { Fault } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 import { powerCycle } from "./power-cycle.ts";

@@ -2,7 +2,7 @@
 
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
-import { wholeRig } from "../../harness/rig/vm-view.ts";
+import { wholeRig } from "../../harness/systems/vm/vm-view.ts";
 import type { Proof } from "./fault.ts";
 
 export interface KilledProcesses {

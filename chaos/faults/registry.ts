@@ -6,8 +6,8 @@ import {
   type PairRig,
   type Rig,
 } from "../../harness/rig/rig.ts";
-import { onVm } from "../../harness/rig/vm-view.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { onVm } from "../../harness/systems/vm/vm-view.ts";
 import { blackholeLink, blackholeLinkEntries } from "./blackhole-link.ts";
 import { type BlankDiskSpec, blankDisk, blankDiskEntries } from "./blank-disk.ts";
 import { type BreakDiskSpec, breakDisk, breakDiskEntries } from "./break-disk.ts";

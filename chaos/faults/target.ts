@@ -1,7 +1,7 @@
 import * as v from "valibot";
-import { recoveryHostsOf } from "../../harness/rig/dr-site.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { recoveryHostsOf } from "../../harness/systems/pair/dr/dr-site.ts";
 import { STORAGE } from "../../node/core/pool/contract.ts";
 
 /** A `TargetWord` or a process name. The harness resolves it at the fault instant. */

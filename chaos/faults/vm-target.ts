@@ -1,8 +1,8 @@
 /** Which VM a fault or command means. */
 
 import type { Topology } from "../../harness/rig/rig.ts";
-import { indexOfVm } from "../../harness/rig/vm-view.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
 
 /** These act on exactly one VM. Others hit a host or link, and `vm` only says whose `active`. */
 export const FOR_ONE_VM: ReadonlySet<string> = new Set([

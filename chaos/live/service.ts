@@ -1,13 +1,13 @@
 /** Serves requests to a running cluster: one from `faultline up`, or one kept after a failed run. */
 
 import { randomBytes } from "node:crypto";
-import { LocalRig } from "../../harness/bed/local/local-rig.ts";
 import { removeClusterFile, writeClusterFile } from "../../harness/cluster/cluster-file.ts";
 import type { ClusterStatus, ControlRequest } from "../../harness/cluster/control.ts";
 import { type ControlServer, startControlServer } from "../../harness/cluster/control-server.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { type SavedDisk, saveDisks } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
+import { LocalRig } from "../../harness/systems/pair/real/local-rig.ts";
 import { HandFaults } from "../run/timeline/by-hand.ts";
 import type { OpenFault } from "../run/timeline/timeline.ts";
 import type { LiveContext } from "./context.ts";

@@ -1,9 +1,9 @@
 import type { ClusterStatus } from "../../harness/cluster/control.ts";
-import { hasRecoverySite, recoveryHostsOf } from "../../harness/rig/dr-site.ts";
-import { drStatusOf } from "../../harness/rig/dr-status.ts";
 import { has } from "../../harness/rig/rig.ts";
-import { onVm, vmsInTopology } from "../../harness/rig/vm-view.ts";
+import { hasRecoverySite, recoveryHostsOf } from "../../harness/systems/pair/dr/dr-site.ts";
+import { drStatusOf } from "../../harness/systems/pair/dr/dr-status.ts";
 import { RealPool } from "../../harness/systems/pool/real-pool.ts";
+import { onVm, vmsInTopology } from "../../harness/systems/vm/vm-view.ts";
 import type { LiveContext } from "./context.ts";
 import { runningLevelOf, vmStatusOf } from "./vm-status.ts";
 

@@ -1,8 +1,8 @@
 /** Turns the VM flags of `up` into topology fields, which the topology schema then validates. */
 import * as v from "valibot";
-import { indexOfVm } from "../../harness/rig/vm-view.ts";
-import { vmNamesOf } from "../../harness/rig/vms.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
+import { vmNamesOf } from "../../harness/systems/vm/vms.ts";
 import { parseOptions } from "../plan/problems.ts";
 import { vmEntries } from "../plan/vms.ts";
 

@@ -3,9 +3,9 @@
 import { parse } from "node:path";
 import * as v from "valibot";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
-import { indexOfVm } from "../../harness/rig/vm-view.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { requireLoaded, systemOf } from "../../harness/systems/registry.ts";
+import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
 import { isSilentOnDisk } from "../faults/fault.ts";
 import { BEDS, CHECKS, WORKLOADS } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";

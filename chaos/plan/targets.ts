@@ -3,10 +3,10 @@
  * same resolvers as a run.
  */
 
-import { recoveryHostsOf } from "../../harness/rig/dr-site.ts";
 import type { ClusterSpec, Topology } from "../../harness/rig/rig.ts";
 import { resolveTarget } from "../../harness/rig/targets.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { recoveryHostsOf } from "../../harness/systems/pair/dr/dr-site.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { resolveLinks } from "../faults/link-target.ts";
 import { requireRecoverySite, resolvePromoted } from "../faults/lose-site.ts";

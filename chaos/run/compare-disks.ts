@@ -5,11 +5,11 @@ import { auditDisks, type DivergenceFigures } from "../../harness/check/disk/div
 import { mergeVmChecks } from "../../harness/check/merge-vms.ts";
 import { type Guarded, guardChecker } from "../../harness/check/verdict.ts";
 import type { CheckResult } from "../../harness/record/types.ts";
-import { isUnprotected } from "../../harness/rig/pair-state.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { has } from "../../harness/rig/rig.ts";
-import { eachVm, vmOfView } from "../../harness/rig/vm-view.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { isUnprotected } from "../../harness/systems/pair/pair-state.ts";
+import { eachVm, vmOfView } from "../../harness/systems/vm/vm-view.ts";
 
 /** Whatever it finds or cannot read becomes its verdict. */
 export function compareDisks(

@@ -3,8 +3,8 @@
  * cluster's own address.
  */
 import type { Micros } from "../record/types.ts";
-import type { DrStatus } from "../rig/dr-status.ts";
 import type { HostView } from "../rig/rig.ts";
+import type { DrStatus } from "../systems/pair/dr/dr-status.ts";
 
 /** A request's name and its arguments. `chaos/live/requests.ts` defines them. */
 export interface ControlRequest {

@@ -3,8 +3,8 @@
  * happen then. Exit status 3 when the pair does not come up.
  */
 
-import { startSim } from "../../harness/bed/sim/start-sim.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import { startSim } from "../../harness/systems/pair/sim/start-sim.ts";
 import { alarmLine } from "./false-failovers.ts";
 import { REFERENCE, referenceLoad, untilRedundant } from "./pair.ts";
 

@@ -5,12 +5,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startLocal } from "../../harness/bed/local/start-local.ts";
 import { operationsOf } from "../../harness/check/operations.ts";
 import { percentile } from "../../harness/check/stats.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { PairRig } from "../../harness/rig/rig.ts";
+import { startLocal } from "../../harness/systems/pair/real/start-local.ts";
 import type { Bench } from "./bench.ts";
 import { REFERENCE, referenceLoad, resyncSince, untilRedundant } from "./pair.ts";
 import { figure, type Row } from "./row.ts";

@@ -36,7 +36,7 @@ const ROOMS = [
   ["node/core/", "host cores, switches, services"],
   ["node/machine/", "machines"],
   ["wasm:", "the guest"],
-  ["harness/bed/sim/invariants/", "rules"],
+  ["harness/systems/pair/invariants/", "rules"],
   ["harness/bed/sim/", "clock, links, disks"],
   ["harness/check/", "checkers"],
   ["harness/workload/", "clients"],

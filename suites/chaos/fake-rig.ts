@@ -5,7 +5,6 @@
 
 import { asRunEvent } from "../../harness/record/events.ts";
 import type { EventName, Micros, RunEvent } from "../../harness/record/types.ts";
-import { isRedundant } from "../../harness/rig/pair-state.ts";
 import type {
   BrokenDisks,
   CutKind,
@@ -23,6 +22,7 @@ import type {
   WorkloadSpec,
 } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { isRedundant } from "../../harness/systems/pair/pair-state.ts";
 import { type FakeLoad, startFakeLoad } from "./fake-load.ts";
 import { disksOf, HOSTS, LINKS, NO_HARDWARE, type Wrongs } from "./fake-parts.ts";
 

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import t from "tap";
 import { referenceDocs } from "../../chaos/cli/reference.ts";
-import { RULES } from "../../harness/bed/sim/invariants/rules.ts";
+import { RULES } from "../../harness/systems/pair/invariants/rules.ts";
 import { timingFor } from "../../node/core/timing.ts";
 
 const read = (path: string): string => readFileSync(path, "utf8");

@@ -5,9 +5,9 @@
 import { join } from "node:path";
 import t from "tap";
 import { inject } from "../../chaos/faults/registry.ts";
-import { startLocal } from "../../harness/bed/local/start-local.ts";
 import { isStopped } from "../../harness/bed/process/is-stopped.ts";
 import { findProxy } from "../../harness/bed/proxy/find-proxy.ts";
+import { startLocal } from "../../harness/systems/pair/real/start-local.ts";
 import { eventually } from "../e2e/local/echo.ts";
 import {
   isOver,

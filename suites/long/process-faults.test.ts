@@ -7,9 +7,9 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "
 import { join } from "node:path";
 import t from "tap";
 import { listeningIn } from "../../harness/bed/local/leftovers.ts";
-import { startLocal } from "../../harness/bed/local/start-local.ts";
 import { findProxy } from "../../harness/bed/proxy/find-proxy.ts";
 import type { PairRig } from "../../harness/rig/rig.ts";
+import { startLocal } from "../../harness/systems/pair/real/start-local.ts";
 import {
   clusterOf,
   isOver,

@@ -1,9 +1,9 @@
 /** `faultline sim`: random plans in simulated time. */
 
-import { listedMarks } from "../../../harness/bed/sim/marks.ts";
 import type { CampaignFailure } from "../../../harness/record/campaign-file.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
+import { listedMarks } from "../../../harness/systems/pair/sim/marks.ts";
 import { renderCampaign, summarizeCampaign } from "../../../reports/campaign.ts";
 import {
   type CampaignRequest,

@@ -1,6 +1,5 @@
 /** A campaign's progress, saved in a file so that it can be resumed. */
 import { dirname } from "node:path";
-import { listedMarks } from "../../../harness/bed/sim/marks.ts";
 import {
   type CampaignFailure,
   type CampaignState,
@@ -10,6 +9,7 @@ import { makeFolder } from "../../../harness/record/make-folder.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { listedMarks } from "../../../harness/systems/pair/sim/marks.ts";
 import type { Level } from "../../plan/system.ts";
 import type { RunOutcome } from "../../run/run.ts";
 import type { SeedRange } from "./types.ts";

@@ -1,5 +1,5 @@
 /** Checks the coverage of a `sim` campaign over all its shards. */
-import { listedMarks } from "../../../harness/bed/sim/marks.ts";
+import { listedMarks } from "../../../harness/systems/pair/sim/marks.ts";
 import { needsFullCoverage } from "../../../reports/campaign.ts";
 import type { Results } from "../../../reports/ci/summary.ts";
 

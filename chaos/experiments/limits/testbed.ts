@@ -1,11 +1,11 @@
 /** A cluster whose clients run in the harness process, so that one load serves every bed. */
 
-import { createSimConnection } from "../../../harness/bed/sim/sim-connection.ts";
-import { startParts } from "../../../harness/bed/sim/start-sim.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { ClusterSpec, Rig, SiteName } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
 import { AdapterRig } from "../../../harness/systems/adapter/adapter-rig.ts";
+import { startParts } from "../../../harness/systems/pair/sim/start-sim.ts";
+import { createSimConnection } from "../../../harness/systems/vm/sim/sim-connection.ts";
 import {
   type Connection,
   type ConnectionEvents,

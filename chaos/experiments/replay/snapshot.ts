@@ -2,12 +2,12 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { SimBed } from "../../../harness/bed/sim/sim-bed.ts";
-import { SimRig } from "../../../harness/bed/sim/sim-rig.ts";
 import { differenceOf } from "../../../harness/record/first-difference.ts";
 import { encodeEvent } from "../../../harness/record/json.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { SimRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunPlan } from "../batch/plan-runs.ts";
 import { simulate } from "./simulate.ts";

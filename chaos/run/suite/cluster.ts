@@ -20,10 +20,10 @@ import type {
   Workload,
 } from "../../../harness/rig/rig.ts";
 import { has, saveDisks } from "../../../harness/rig/rig.ts";
-import { vmsInTopology } from "../../../harness/rig/vm-view.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { duration } from "../../../harness/support/input/quantities.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
+import { vmsInTopology } from "../../../harness/systems/vm/vm-view.ts";
 import { type ActiveFault, isSilentOnDisk, type Proof } from "../../faults/fault.ts";
 import { inject } from "../../faults/registry.ts";
 import type { WorkloadName } from "../../plan/choices.ts";

@@ -2,17 +2,17 @@
 
 import { ASKED } from "../../../harness/check/pair/choices.ts";
 import type { Micros } from "../../../harness/record/types.ts";
-import { hasRecoverySite } from "../../../harness/rig/dr-site.ts";
-import { drStatusOf } from "../../../harness/rig/dr-status.ts";
-import { isPreElected, isUnprotected } from "../../../harness/rig/pair-state.ts";
 import type { HostView, Rig, RigWith } from "../../../harness/rig/rig.ts";
 import { has } from "../../../harness/rig/rig.ts";
-import { eachVm, vmOfView } from "../../../harness/rig/vm-view.ts";
 import { unreachable } from "../../../harness/support/errors.ts";
+import { hasRecoverySite } from "../../../harness/systems/pair/dr/dr-site.ts";
+import { drStatusOf } from "../../../harness/systems/pair/dr/dr-status.ts";
+import { isPreElected, isUnprotected } from "../../../harness/systems/pair/pair-state.ts";
+import { eachVm, vmOfView } from "../../../harness/systems/vm/vm-view.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { unnoticedUs } from "./spans.ts";
 
-export { isRedundant } from "../../../harness/rig/pair-state.ts";
+export { isRedundant } from "../../../harness/systems/pair/pair-state.ts";
 
 /** Wait after the last heal if no convergence is required: enough to claim, boot and announce. */
 const SETTLE_US = 2_000_000;

@@ -1,9 +1,9 @@
 /** The operator steps `dr-failover` and `dr-failback`. */
 
 import type { RunEvent } from "../../../harness/record/types.ts";
-import { drStatusOf } from "../../../harness/rig/dr-status.ts";
 import type { RigWith } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import { drStatusOf } from "../../../harness/systems/pair/dr/dr-status.ts";
 import type { DrCommand } from "../../../node/core/dr/contract/messages.ts";
 import type { ActiveFault } from "../../faults/fault.ts";
 import { resolvePromoted } from "../../faults/lose-site.ts";

@@ -3,8 +3,8 @@
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig, SavedDisk, Workload } from "../../../harness/rig/rig.ts";
 import { has, saveStores } from "../../../harness/rig/rig.ts";
-import { onVm } from "../../../harness/rig/vm-view.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import { onVm } from "../../../harness/systems/vm/vm-view.ts";
 import type { ActiveFault, Proof } from "../../faults/fault.ts";
 import { inject } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";

@@ -2,9 +2,9 @@
 
 import type { EventStates } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
-import { isPreElected } from "../../../harness/rig/pair-state.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { unreachable } from "../../../harness/support/errors.ts";
+import { isPreElected } from "../../../harness/systems/pair/pair-state.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { PlanStep } from "../../plan/steps.ts";
 import { isServed } from "./converge.ts";

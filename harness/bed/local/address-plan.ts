@@ -14,9 +14,9 @@
 
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { RECOVERY_HOST } from "../../record/dr.ts";
-import { drLinksOf, recoveryHostsOf } from "../../rig/dr-site.ts";
 import type { ClusterSpec, LinkName, Topology } from "../../rig/rig.ts";
-import { vmNamesOf } from "../../rig/vms.ts";
+import { drLinksOf, recoveryHostsOf } from "../../systems/pair/dr/dr-site.ts";
+import { vmNamesOf } from "../../systems/vm/vms.ts";
 
 const NIC = { alink0: 1, alink1: 2, mgmt: 3, business: 4 } as const;
 type Nic = keyof typeof NIC;

@@ -2,7 +2,6 @@ import { invariant } from "../../../node/core/invariant.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { concerns } from "../../record/by-vm.ts";
 import type { EventName, Micros, RunEvent } from "../../record/types.ts";
-import { recoveryHostsOf } from "../../rig/dr-site.ts";
 import type {
   ClientAddress,
   CutKind,
@@ -18,13 +17,14 @@ import type {
 } from "../../rig/rig.ts";
 import { resolveTarget } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
+import { recoveryHostsOf } from "../../systems/pair/dr/dr-site.ts";
+import { startAgain } from "../../systems/vm/real/start-process.ts";
+import { startWorkloadProcess } from "../../systems/vm/real/workload-process.ts";
 import { forkRandom, type Random } from "../../workload/forked-random.ts";
 import { switchesOf } from "../../workload/places.ts";
 import { waitForEnd } from "../process/child.ts";
 import { LocalLinks } from "./local-links.ts";
 import type { LocalRun } from "./local-run.ts";
-import { startAgain } from "./start-process.ts";
-import { startWorkloadProcess } from "./workload-process.ts";
 
 /** Poll interval for conditions that change without an event. */
 const POLL_MS = 5;

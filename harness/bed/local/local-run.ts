@@ -4,21 +4,21 @@ import { invariant } from "../../../node/core/invariant.ts";
 import type { ControlDone, ControlEvent } from "../../../node/wire/control.ts";
 import { asRunEvent } from "../../record/events.ts";
 import type { EventName, Micros, RunEvent } from "../../record/types.ts";
-import { createHostViews, type HostViews } from "../../rig/host-views.ts";
 import { type ClusterSpec, type ProcessExit, WORKLOAD_PROCESS } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
+import { LocalHardware } from "../../systems/pair/real/local-hardware.ts";
+import { createHostViews, type HostViews } from "../../systems/vm/host-views.ts";
+import type { Asked, ControlClient } from "../../systems/vm/real/control-client.ts";
+import { nameOfExit } from "../../systems/vm/real/ready.ts";
+import type { RunFiles } from "../../systems/vm/real/run-files.ts";
 import { type Child, lastLines, waitForEnd } from "../process/child.ts";
 import type { StandStill } from "../process/stand-still.ts";
 import type { Supervisor } from "../process/supervisor.ts";
 import type { SpawnedProxy } from "../proxy/proxy-server.ts";
 import type { AddressPlan } from "./address-plan.ts";
-import type { Asked, ControlClient } from "./control-client.ts";
 import { createEventLog, type EventLog } from "./event-log.ts";
 import { findLeftovers } from "./leftovers.ts";
-import { LocalHardware } from "./local-hardware.ts";
-import { nameOfExit } from "./ready.ts";
 import type { RunClock } from "./run-clock.ts";
-import type { RunFiles } from "./run-files.ts";
 
 const END_DEADLINE_MS = 2_000;
 /** Time for the workload to close its history. */

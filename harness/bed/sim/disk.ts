@@ -9,9 +9,9 @@ import { BLOCK_SIZE, SECTOR_SIZE } from "../../../node/core/units.ts";
 import type { RawDisk } from "../../../node/ports/disk.ts";
 import type { Micros } from "../../record/types.ts";
 import type { DiskSource } from "../../rig/rig.ts";
+import type { LandedRange } from "../../systems/pair/invariants/watch.ts";
 import type { SimClock } from "./clock.ts";
 import type { Draws } from "./draws.ts";
-import type { LandedRange } from "./invariants/watch.ts";
 import { createBytes, type SparseBytes } from "./sparse-bytes.ts";
 
 export interface SimDisk extends RawDisk {

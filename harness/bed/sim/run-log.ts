@@ -2,7 +2,7 @@
 
 import { asRunEvent } from "../../record/events.ts";
 import type { EventName, HistoryLine, RunEvent } from "../../record/types.ts";
-import { createHostViews, type HostViews } from "../../rig/host-views.ts";
+import { createHostViews, type HostViews } from "../../systems/vm/host-views.ts";
 import type { SimClock } from "./clock.ts";
 
 export interface RunLog {

@@ -18,11 +18,11 @@ import type {
 } from "../../rig/rig.ts";
 import { resolveTarget } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
+import type { SimSwitch } from "../../systems/vm/sim/sim-switch.ts";
+import { startSimWorkload } from "../../systems/vm/sim/sim-workload.ts";
 import { switchesOf } from "../../workload/places.ts";
 import type { Draws } from "./draws.ts";
 import type { AnyLink } from "./link.ts";
-import type { SimSwitch } from "./sim-switch.ts";
-import { startSimWorkload } from "./sim-workload.ts";
 import { drawsOf, millis, type SimProcess, type World } from "./world.ts";
 
 export interface SimNodes {

@@ -12,14 +12,13 @@ export const pair: SystemDefinition = {
   topology: (spec) => planAddresses(1, membersOf(spec)).topology,
   start: {
     async local(spec, { hostCommand: host, ...context }) {
-      const { GUEST, startLocal } = await import("../../bed/local/start-local.ts");
+      const { GUEST, startLocal } = await import("./real/start-local.ts");
       const commands = host === undefined ? {} : { commands: { host }, guest: builtFile(GUEST) };
       return startLocal(spec, { ...context, ...commands });
     },
-    sim: async (spec, context) =>
-      (await import("../../bed/sim/start-sim.ts")).startSim(spec, context),
+    sim: async (spec, context) => (await import("./sim/start-sim.ts")).startSim(spec, context),
     compose: async (spec, context) =>
-      (await import("../../bed/compose/start-compose.ts")).startCompose(spec, context),
+      (await import("./real/start-compose.ts")).startCompose(spec, context),
   },
   contenders: {
     level2: (step) => ({ level: 2, steps: [step] }),

@@ -12,9 +12,9 @@ import { type Members, membersOf, type Route, routesOf } from "../../bed/local/a
 import { vmName } from "../../record/by-vm.ts";
 import type { ClusterSpec, SiteName } from "../../rig/rig.ts";
 import { assumedDistance } from "../../rig/sites.ts";
-import { vmNamesOf } from "../../rig/vms.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { wholeNumber } from "../../support/input/quantities.ts";
+import { vmNamesOf } from "../vm/vms.ts";
 
 export const PAGES_PER_MIB = 16;
 const PAIR_ONLY = /^(lease|quorumSite|quorumRtt|hardware|policy|dr)$/;

@@ -2,7 +2,7 @@
 import { STORAGE } from "../../../node/core/pool/contract.ts";
 import type { RunEvent } from "../../record/types.ts";
 import type { Rig } from "../../rig/rig.ts";
-import { vmsInTopology } from "../../rig/vm-view.ts";
+import { vmsInTopology } from "../vm/vm-view.ts";
 
 export class PoolView {
   readonly #rig: Rig;

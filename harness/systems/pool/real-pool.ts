@@ -3,20 +3,20 @@ import { join } from "node:path";
 import { STORAGE } from "../../../node/core/pool/contract.ts";
 import type { PoolFile, PoolLink } from "../../../node/ports/process-file.ts";
 import { requireContainers } from "../../bed/compose/layout.ts";
-import { startComposeRun } from "../../bed/compose/start-compose.ts";
 import { LocalBed } from "../../bed/local/local-bed.ts";
-import {
-  diskFileOf,
-  type FileBase,
-  type RunFilesOptions,
-  writeRunFiles,
-} from "../../bed/local/run-files.ts";
-import { type Deployment, startLocalRun } from "../../bed/local/start-local.ts";
 import type { PoolStatus } from "../../cluster/control.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
+import { startComposeRun } from "../pair/real/start-compose.ts";
+import { type Deployment, startLocalRun } from "../pair/real/start-local.ts";
+import {
+  diskFileOf,
+  type FileBase,
+  type RunFilesOptions,
+  writeRunFiles,
+} from "../vm/real/run-files.ts";
 import { optionsOf, PAGES_PER_MIB, poolConfigOf, poolMembersOf } from "./options.ts";
 import { PoolView } from "./pool-view.ts";
 

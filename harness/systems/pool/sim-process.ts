@@ -15,17 +15,17 @@ import type { PoolMessage } from "../../../node/core/pool/messages.ts";
 import { Storage } from "../../../node/core/pool/storage.ts";
 import { POOL_TICK, RATE_BOUND } from "../../../node/core/pool/timing.ts";
 import type { FromSwitch, ToSwitch } from "../../../node/core/switch/frames.ts";
-import { type CommitQueue, createCommitQueue } from "../../bed/sim/commit-queue.ts";
 import { createDisk, type SimDisk } from "../../bed/sim/disk.ts";
 import type { Draws } from "../../bed/sim/draws.ts";
 import { createStandstill, type Standstill } from "../../bed/sim/gate.ts";
 import { drawHostClock, type HostClock, onRunClock } from "../../bed/sim/host-clock.ts";
 import type { LinkEnd } from "../../bed/sim/link.ts";
-import { createMachineRoom, type MachineRoom } from "../../bed/sim/machine-room.ts";
-import type { Outlet } from "../../bed/sim/sim-host.ts";
-import { builtFactory } from "../../bed/sim/start-sim.ts";
 import { drawsOf, millis, reportStart, type SimProcess, type World } from "../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
+import type { Outlet } from "../pair/sim/sim-host.ts";
+import { builtFactory } from "../pair/sim/start-sim.ts";
+import { type CommitQueue, createCommitQueue } from "../vm/sim/commit-queue.ts";
+import { createMachineRoom, type MachineRoom } from "../vm/sim/machine-room.ts";
 
 interface Options {
   readonly name: string;

@@ -3,9 +3,9 @@ import { parseScenario } from "../../../chaos/plan/scenario.ts";
 import type { OperatorStep } from "../../../chaos/plan/steps.ts";
 import { parseClusterSpec, type TopologyOptions } from "../../../chaos/plan/topology.ts";
 import { commandHost } from "../../../chaos/run/timeline/operate.ts";
-import type { SimRigMore } from "../../../harness/bed/sim/sim-rig.ts";
-import { startSim } from "../../../harness/bed/sim/start-sim.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
+import type { SimRigMore } from "../../../harness/systems/pair/sim/sim-rig.ts";
+import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 
 const PATIENCE_US = 20_000_000;
 

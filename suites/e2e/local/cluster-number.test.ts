@@ -10,11 +10,11 @@ import { execa } from "execa";
 import t, { type Test } from "tap";
 import { reserveClusterNumber } from "../../../harness/bed/local/cluster-number.ts";
 import { clusterOfProxy } from "../../../harness/bed/local/link-names.ts";
-import { startLocal } from "../../../harness/bed/local/start-local.ts";
 import { spawnChild } from "../../../harness/bed/process/child.ts";
 import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import { createProxyLinks } from "../../../harness/bed/proxy/proxy-links.ts";
 import { spawnProxy } from "../../../harness/bed/proxy/proxy-server.ts";
+import { startLocal } from "../../../harness/systems/pair/real/start-local.ts";
 import { eventually } from "./echo.ts";
 import { clusterOf, FIXTURES, isOver, optionsOf, SPEC } from "./fake-bed.ts";
 

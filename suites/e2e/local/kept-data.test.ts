@@ -7,11 +7,11 @@ import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import { membersOf } from "../../../harness/bed/local/address-plan.ts";
 import { reserveClusterNumber } from "../../../harness/bed/local/cluster-number.ts";
-import { requireLinux } from "../../../harness/bed/local/start-local.ts";
 import { type ClusterFile, readClusters } from "../../../harness/cluster/cluster-file.ts";
 import { askCluster } from "../../../harness/cluster/control-client.ts";
 import { startControlServer } from "../../../harness/cluster/control-server.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
+import { requireLinux } from "../../../harness/systems/pair/real/start-local.ts";
 import { inShell } from "../../chaos/cli/here.ts";
 import { askGuest } from "../../support/guest.ts";
 

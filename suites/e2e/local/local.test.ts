@@ -7,11 +7,11 @@ import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
-import { startLocal } from "../../../harness/bed/local/start-local.ts";
 import { type Child, spawnChild } from "../../../harness/bed/process/child.ts";
 import { readLines } from "../../../harness/bed/process/lines.ts";
 import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import type { Rig, WorkloadSpec } from "../../../harness/rig/rig.ts";
+import { startLocal } from "../../../harness/systems/pair/real/start-local.ts";
 import { eventually } from "./echo.ts";
 import {
   clusterOf,

@@ -4,7 +4,6 @@
  * Method: one run with load at both sites, through the real proxy; history and events are judged by the checkers.
  */
 import t from "tap";
-import { startLocal } from "../../../harness/bed/local/start-local.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
@@ -12,6 +11,7 @@ import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
+import { startLocal } from "../../../harness/systems/pair/real/start-local.ts";
 
 const MS = 1_000;
 const { NODE_OPTIONS: _hooks, ...env } = process.env;

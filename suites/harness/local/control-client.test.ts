@@ -4,7 +4,10 @@
  */
 import { connect, createServer } from "node:net";
 import t, { type Test } from "tap";
-import { attachControl, type ControlClient } from "../../../harness/bed/local/control-client.ts";
+import {
+  attachControl,
+  type ControlClient,
+} from "../../../harness/systems/vm/real/control-client.ts";
 import { listenGreeted } from "../../../node/io/greeted-server.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { freeEndpoint } from "../../e2e/node/small-cluster.ts";

@@ -4,9 +4,9 @@
  */
 
 import t from "tap";
-import { createSimConnection } from "../../../harness/bed/sim/sim-connection.ts";
-import type { ClientSocketEvents } from "../../../harness/bed/sim/sim-switch.ts";
-import { startParts } from "../../../harness/bed/sim/start-sim.ts";
+import { startParts } from "../../../harness/systems/pair/sim/start-sim.ts";
+import { createSimConnection } from "../../../harness/systems/vm/sim/sim-connection.ts";
+import type { ClientSocketEvents } from "../../../harness/systems/vm/sim/sim-switch.ts";
 import type { Answer } from "../../../harness/workload/connection.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 

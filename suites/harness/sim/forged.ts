@@ -4,11 +4,11 @@ import {
   type BlockKey,
   type DiskImage,
   keyOf,
-} from "../../../harness/bed/sim/invariants/disk-image.ts";
-import { createLedger, type Ledger } from "../../../harness/bed/sim/invariants/ledger.ts";
-import type { HostLook, PairLook } from "../../../harness/bed/sim/invariants/look.ts";
-import { createRuleWatch } from "../../../harness/bed/sim/invariants/rule-watch.ts";
-import type { Watch } from "../../../harness/bed/sim/invariants/watch.ts";
+} from "../../../harness/systems/pair/invariants/disk-image.ts";
+import { createLedger, type Ledger } from "../../../harness/systems/pair/invariants/ledger.ts";
+import type { HostLook, PairLook } from "../../../harness/systems/pair/invariants/look.ts";
+import { createRuleWatch } from "../../../harness/systems/pair/invariants/rule-watch.ts";
+import type { Watch } from "../../../harness/systems/pair/invariants/watch.ts";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
 import {
   type Arbiter,

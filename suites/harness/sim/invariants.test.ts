@@ -6,7 +6,7 @@ import t from "tap";
 import {
   bootHoldsAcknowledged,
   newestBootRuns,
-} from "../../../harness/bed/sim/invariants/acknowledged.ts";
+} from "../../../harness/systems/pair/invariants/acknowledged.ts";
 import {
   dirtyBeforeAck,
   epochGiven,
@@ -15,12 +15,15 @@ import {
   learnTorn,
   noSilentDivergence,
   peerCurrent,
-} from "../../../harness/bed/sim/invariants/copies.ts";
-import type { BlockKey } from "../../../harness/bed/sim/invariants/disk-image.ts";
-import { intakeHasRight, promiseCoversLease } from "../../../harness/bed/sim/invariants/intake.ts";
-import { oneGrant, oneRight, oneRunner } from "../../../harness/bed/sim/invariants/rights.ts";
-import { RULES } from "../../../harness/bed/sim/invariants/rules.ts";
-import { sessionTruth } from "../../../harness/bed/sim/invariants/session-truth.ts";
+} from "../../../harness/systems/pair/invariants/copies.ts";
+import type { BlockKey } from "../../../harness/systems/pair/invariants/disk-image.ts";
+import {
+  intakeHasRight,
+  promiseCoversLease,
+} from "../../../harness/systems/pair/invariants/intake.ts";
+import { oneGrant, oneRight, oneRunner } from "../../../harness/systems/pair/invariants/rights.ts";
+import { RULES } from "../../../harness/systems/pair/invariants/rules.ts";
+import { sessionTruth } from "../../../harness/systems/pair/invariants/session-truth.ts";
 import type { Right } from "../../../node/core/disk/page.ts";
 import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
 import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";

@@ -1,7 +1,7 @@
 /** Goal: a former runner lets nothing out that its successor lacks. Method: records made by hand, each with its lawful neighbour. */
 import t from "tap";
-import { createLedger } from "../../../harness/bed/sim/invariants/ledger.ts";
-import { LockstepWatch, outputRule } from "../../../harness/bed/sim/invariants/lockstep.ts";
+import { createLedger } from "../../../harness/systems/pair/invariants/ledger.ts";
+import { LockstepWatch, outputRule } from "../../../harness/systems/pair/invariants/lockstep.ts";
 import type { LockstepPeek } from "../../../node/core/pair/host/peek.ts";
 import { BOOT, look, NOTHING_DONE, OUTPUT, RUNS } from "./forged.ts";
 

@@ -3,13 +3,13 @@
  * rule.
  */
 import t from "tap";
-import { createLedger } from "../../../harness/bed/sim/invariants/ledger.ts";
-import { LockstepWatch, outputRule } from "../../../harness/bed/sim/invariants/lockstep.ts";
+import { createLedger } from "../../../harness/systems/pair/invariants/ledger.ts";
+import { LockstepWatch, outputRule } from "../../../harness/systems/pair/invariants/lockstep.ts";
 import {
   closedLog,
   LogWatch,
   silentStandby,
-} from "../../../harness/bed/sim/invariants/log-watch.ts";
+} from "../../../harness/systems/pair/invariants/log-watch.ts";
 import type { Entry } from "../../../node/core/machine/entry.ts";
 import type { LockstepPeek } from "../../../node/core/pair/host/peek.ts";
 import { BOOT, look, NOTHING_DONE, OUTPUT, pair, RUNS, watchFor } from "./forged.ts";

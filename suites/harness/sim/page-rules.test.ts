@@ -8,15 +8,15 @@ import {
   clearedWhenEqual,
   epochKept,
   mapsJoined,
-} from "../../../harness/bed/sim/invariants/copies.ts";
-import type { BlockKey } from "../../../harness/bed/sim/invariants/disk-image.ts";
+} from "../../../harness/systems/pair/invariants/copies.ts";
+import type { BlockKey } from "../../../harness/systems/pair/invariants/disk-image.ts";
 import {
   counterMonotone,
   lineage,
   singleArbiter,
   staleNeverBoots,
-} from "../../../harness/bed/sim/invariants/pages.ts";
-import { OrphanWatch } from "../../../harness/bed/sim/invariants/rights.ts";
+} from "../../../harness/systems/pair/invariants/pages.ts";
+import { OrphanWatch } from "../../../harness/systems/pair/invariants/rights.ts";
 import type { CopyState } from "../../../node/core/disk/page.ts";
 import {
   ARBITER,

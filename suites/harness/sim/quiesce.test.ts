@@ -3,8 +3,8 @@
  * hosts are quiet for.
  */
 import t from "tap";
-import { startSim } from "../../../harness/bed/sim/start-sim.ts";
 import { auditDisks } from "../../../harness/check/disk/divergence.ts";
+import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 import { REFERENCE, referenceLoad, untilRedundant } from "../../bench/pair.ts";
 
 const MS = 1_000;

@@ -9,8 +9,8 @@ import t from "tap";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { type RunOutcome, runScenario } from "../../../chaos/run/run.ts";
-import type { SimRigMore } from "../../../harness/bed/sim/sim-rig.ts";
-import { type SimOptions, startSim } from "../../../harness/bed/sim/start-sim.ts";
+import type { SimRigMore } from "../../../harness/systems/pair/sim/sim-rig.ts";
+import { type SimOptions, startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-sim-"));
 process.once("exit", () => rmSync(root, { recursive: true, force: true }));
@@ -92,7 +92,7 @@ await t.test(
 );
 
 await t.test("a core that breaks one of its own rules ends its host with status 10", async (t) => {
-  const { makeCore } = await import("../../../harness/bed/sim/core.ts");
+  const { makeCore } = await import("../../../harness/systems/pair/sim/core.ts");
   const { rig, verdict } = await run("level2/kill-active", 1, {
     makeCore(config) {
       const core = makeCore(config);

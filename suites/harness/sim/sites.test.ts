@@ -5,8 +5,6 @@
  */
 
 import t, { type Test } from "tap";
-import type { SimRigMore } from "../../../harness/bed/sim/sim-rig.ts";
-import { startSim } from "../../../harness/bed/sim/start-sim.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
 import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
@@ -15,6 +13,8 @@ import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { ClusterSpec, Workload, WorkloadSpec } from "../../../harness/rig/rig.ts";
 import { distanceOf } from "../../../harness/rig/sites.ts";
+import type { SimRigMore } from "../../../harness/systems/pair/sim/sim-rig.ts";
+import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
 const MS = 1_000;

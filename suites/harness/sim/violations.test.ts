@@ -3,8 +3,8 @@
  */
 
 import t from "tap";
-import { type MakeCore, makeCore } from "../../../harness/bed/sim/core.ts";
-import { startSim } from "../../../harness/bed/sim/start-sim.ts";
+import { type MakeCore, makeCore } from "../../../harness/systems/pair/sim/core.ts";
+import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import t from "tap";
-import { createSimConnection } from "../../../harness/bed/sim/sim-connection.ts";
-import { type SimParts, startParts } from "../../../harness/bed/sim/start-sim.ts";
+import { type SimParts, startParts } from "../../../harness/systems/pair/sim/start-sim.ts";
+import { createSimConnection } from "../../../harness/systems/vm/sim/sim-connection.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
 const MS = 1_000;

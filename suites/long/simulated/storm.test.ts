@@ -6,8 +6,6 @@
 
 import t from "tap";
 import { type Draws, forkDraws } from "../../../harness/bed/sim/draws.ts";
-import type { SimRigMore } from "../../../harness/bed/sim/sim-rig.ts";
-import { startSim } from "../../../harness/bed/sim/start-sim.ts";
 import { auditDisks } from "../../../harness/check/disk/divergence.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
@@ -15,6 +13,8 @@ import { checkLinearizability } from "../../../harness/check/linearizability/lin
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
+import type { SimRigMore } from "../../../harness/systems/pair/sim/sim-rig.ts";
+import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
 /** A few seeds, and those that once failed: 737 and 971, where every answer to a hello came late for ever. */

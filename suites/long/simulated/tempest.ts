@@ -5,8 +5,8 @@
  * Each kind of blow is drawn from one stream in a fixed order, so that a seed keeps its meaning.
  */
 import { type Draws, forkDraws } from "../../../harness/bed/sim/draws.ts";
-import type { SimRigMore } from "../../../harness/bed/sim/sim-rig.ts";
-import { startSim } from "../../../harness/bed/sim/start-sim.ts";
+import type { SimRigMore } from "../../../harness/systems/pair/sim/sim-rig.ts";
+import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 
 export interface Tempest {
   readonly rig: SimRigMore;

@@ -1,6 +1,6 @@
 import t from "tap";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
-import { startSim } from "../../../harness/bed/sim/start-sim.ts";
+import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 
 for (const level of [2, 3] as const) {
   await t.test(`level ${level}: validation raises no alert in an undisturbed hour`, async (t) => {

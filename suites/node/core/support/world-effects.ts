@@ -1,6 +1,6 @@
 /** What the small world of world.ts does with the cores' effects. */
 
-import type { HostInput } from "../../../../harness/bed/sim/core.ts";
+import type { HostInput } from "../../../../harness/systems/pair/sim/core.ts";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import { invariant, unreachable } from "../../../../node/core/invariant.ts";
 import type {

@@ -1,8 +1,8 @@
 import { planRun } from "../../../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../../../chaos/plan/scenario.ts";
 import { runScenario } from "../../../../../chaos/run/run.ts";
-import { startSim } from "../../../../../harness/bed/sim/start-sim.ts";
 import type { RunEvent } from "../../../../../harness/record/types.ts";
+import { startSim } from "../../../../../harness/systems/pair/sim/start-sim.ts";
 
 /** Simulates a scenario in which host a is active. */
 export async function run(

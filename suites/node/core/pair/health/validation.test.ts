@@ -3,8 +3,8 @@ import { healthLines } from "../../../../../chaos/cli/cluster/health-text.ts";
 import { healthOf } from "../../../../../chaos/live/health.ts";
 import { runningLevelOf } from "../../../../../chaos/live/vm-status.ts";
 import { parseClusterSpec } from "../../../../../chaos/plan/topology.ts";
-import type { MakeCore } from "../../../../../harness/bed/sim/core.ts";
-import { startSim } from "../../../../../harness/bed/sim/start-sim.ts";
+import type { MakeCore } from "../../../../../harness/systems/pair/sim/core.ts";
+import { startSim } from "../../../../../harness/systems/pair/sim/start-sim.ts";
 import { createHost } from "../../../../../node/core/pair/host/host.ts";
 import { Eligibility } from "../../../../../node/core/pair/state/eligibility.ts";
 

@@ -1,0 +1,95 @@
+/** The state of disaster recovery, folded from the events of both sites. */
+import { RECOVERY_HOST } from "../../../record/dr.ts";
+import { eventFold } from "../../../record/event-fold.ts";
+import type { Micros, RunEvent } from "../../../record/types.ts";
+
+export type DrSiteName = "primary" | "recovery";
+
+export interface DrStatus {
+  /** The latest promotion. It starts at 1. */
+  readonly epoch: number;
+  /** The site and host that run the guest. Null: none does. */
+  readonly active: { readonly site: DrSiteName; readonly host: string } | null;
+  /** `active`, `released`, `replica`, `down`, or `stale` for a replaced site that still runs. */
+  readonly sites: Readonly<Record<DrSiteName, string>>;
+  /** `streaming`, `catching-up` or `disconnected`. */
+  readonly link: string;
+  /** Age of the oldest write that the replica has not confirmed. Null: no report in this epoch. */
+  readonly lagMs: number | null;
+  /** Files with the unshipped writes of a replaced site. */
+  readonly saved: readonly string[];
+}
+
+interface Holder {
+  readonly host: string;
+  readonly role: string;
+  readonly epoch: number;
+}
+
+interface Folded extends Omit<DrStatus, "active" | "sites">, Record<DrSiteName, Holder | null> {
+  /** The replica has every write up to this time. */
+  readonly confirmedAt: Micros | null;
+  /** The host of the pair on which the VM last started, while it runs there. */
+  readonly newestHost: string | null;
+}
+
+const SITES = ["primary", "recovery"] as const;
+const NEW_EPOCH = { link: "disconnected", lagMs: null, confirmedAt: null } as const;
+
+const fold = eventFold<Folded>(
+  () => ({ ...NEW_EPOCH, epoch: 0, primary: null, recovery: null, saved: [], newestHost: null }),
+  take,
+);
+
+const isEnd = ({ what, state }: RunEvent): boolean =>
+  what === "exit" || (what === "vm" && state === "stopped");
+
+/** A host that wakes from a pause after a failover reports a stale role until it stops its VM. */
+function take(state: Folded, event: RunEvent): Folded {
+  const host = String(event.what === "exit" ? event["process"] : event.source.split(" ")[1]);
+  if (host === RECOVERY_HOST) return takeFrom(host, state, event);
+  if (event.what === "vm" && event.state === "ready") return { ...state, newestHost: host };
+  if (event.what === "dr-role" && host !== (state.newestHost ?? host)) return state;
+  const hasEnded = host === state.newestHost && isEnd(event);
+  return takeFrom(host, hasEnded ? { ...state, newestHost: null } : state, event);
+}
+
+function takeFrom(host: string, state: Folded, event: RunEvent): Folded {
+  const site = host === RECOVERY_HOST ? "recovery" : "primary";
+  if (event.what === "dr-role") {
+    const epoch = Number(event["epoch"]);
+    const latest = epoch > state.epoch ? { ...NEW_EPOCH, epoch } : {};
+    return { ...state, ...latest, [site]: { host, epoch, role: String(event["role"]) } };
+  }
+  if (event.what === "dr-saved")
+    return { ...state, saved: [...state.saved, String(event["file"])] };
+  if (state[site]?.host !== host) return state;
+  if (isEnd(event)) return { ...state, [site]: null, link: "disconnected" };
+  if (event.what === "dr-synced") return { ...state, link: "streaming" };
+  if (event.what !== "dr-lag" || event["epoch"] !== state.epoch) return state;
+  // A host that has just taken over cannot know how far behind the replica already was.
+  const reported = event.at - 1_000 * Number(event["lagMs"]);
+  const confirmedAt = event["isKnown"] === true ? reported : (state.confirmedAt ?? reported);
+  const lagMs = Math.round((event.at - confirmedAt) / 1_000);
+  return { ...state, link: String(event["link"]), lagMs, confirmedAt };
+}
+
+export function drStatusOf(rig: {
+  events(): readonly RunEvent[];
+  readonly unloggedLag?: RunEvent | null;
+}): DrStatus {
+  const { unloggedLag = null } = rig;
+  const state = unloggedLag === null ? fold(rig) : take(fold(rig), unloggedLag);
+  const { epoch, link, lagMs, saved } = state;
+  const roleOf = (holder: Holder | null): string =>
+    holder?.role === "active" && holder.epoch < epoch ? "stale" : (holder?.role ?? "down");
+  const sites = { primary: roleOf(state.primary), recovery: roleOf(state.recovery) };
+  const site = SITES.find((name) => sites[name] === "active");
+  const active = site === undefined ? null : { site, host: state[site]?.host ?? "" };
+  return { epoch, active, sites, link, lagMs, saved };
+}
+
+/** One site runs the guest, and the other is following its writes. */
+export function isReplicating({ active, sites, link }: DrStatus): boolean {
+  return active !== null && link === "streaming" && SITES.some((name) => sites[name] === "replica");
+}

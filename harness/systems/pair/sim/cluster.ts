@@ -1,0 +1,370 @@
+/** Builds the hosts, quorum services and switches, and the links between them. */
+
+import { Reservations } from "../../../../node/core/admission/reservations.ts";
+import { invariant } from "../../../../node/core/invariant.ts";
+import type { HostConfig, PathConfig } from "../../../../node/core/pair/contract/contract.ts";
+import type { PeerFrame } from "../../../../node/core/pair/contract/frames.ts";
+import type {
+  QuorumAnswer,
+  QuorumFrame,
+  QuorumRequest,
+} from "../../../../node/core/quorum/messages.ts";
+import type { FromSwitch, ToSwitch, TrunkFrame } from "../../../../node/core/switch/frames.ts";
+import type { Timing } from "../../../../node/core/timing.ts";
+import { ABI_VERSION } from "../../../../node/machine/abi.ts";
+import type { MachineFactory } from "../../../../node/ports/machine.ts";
+import { encodePeerFrame, parsePeerFrame } from "../../../../node/wire/peer.ts";
+import { encodeQuorumRequest, parseQuorumRequest } from "../../../../node/wire/quorum.ts";
+import { encodeToSwitch, parseToSwitch } from "../../../../node/wire/switch.ts";
+import { type AnyLink, createLink, type LinkEnd, type SimLink } from "../../../bed/sim/link.ts";
+import {
+  drawsOf,
+  millis,
+  parcelOf,
+  parcelOfBytes,
+  type SimProcess,
+  sizeOfAll,
+  type World,
+} from "../../../bed/sim/world.ts";
+import type { ClusterSpec, LinkName, Topology } from "../../../rig/rig.ts";
+import { distanceOf, timingOf } from "../../../rig/sites.ts";
+import { createSimSwitch, type SimSwitch, type TrunkLink } from "../../vm/sim/sim-switch.ts";
+import { type Vm, vmNamesOf, vmsOf } from "../../vm/vms.ts";
+import { drConfigOf, drLinksOf, recoveryHostsOf, volumesOf } from "../dr/dr-site.ts";
+import { UNWATCHED, type Watch } from "../invariants/watch.ts";
+import type { MakeCore } from "./core.ts";
+import { groupHosts, groupLinks, type HostGroup, worldOfVm } from "./host-group.ts";
+import { createSimHost, type Outlet, type SimHost } from "./sim-host.ts";
+import { createSimQuorum, type SimQuorum } from "./sim-quorum.ts";
+import { joinWan } from "./sim-wan.ts";
+
+/** One VM on both hosts. */
+interface SimVm {
+  readonly world: World;
+  readonly watch: Watch;
+  readonly hosts: ReadonlyMap<string, SimHost>;
+}
+
+export interface Cluster {
+  readonly topology: Topology;
+  readonly timing: Timing;
+  readonly hosts: ReadonlyMap<string, HostGroup>;
+  readonly vms: readonly SimVm[];
+  readonly services: ReadonlyMap<string, SimQuorum>;
+  /** One a site, in the order of the sites. */
+  readonly switches: ReadonlyMap<string, SimSwitch>;
+  /** By name, in the order hosts, services, switches. */
+  readonly processes: ReadonlyMap<string, SimProcess>;
+  readonly links: ReadonlyMap<string, AnyLink>;
+}
+
+export interface ClusterOptions {
+  readonly spec: ClusterSpec;
+  readonly factory: MachineFactory;
+  readonly makeCore: MakeCore;
+  readonly watchOf: (world: World, hosts: SimVm["hosts"]) => Watch;
+  readonly exited: (process: string, status: number) => void;
+}
+
+const HOSTS = ["a", "b"] as const;
+const ALINKS = ["alink0", "alink1"] as const;
+const SERVICES = { none: [], one: ["q1"], two: ["q1", "q2"] } as const;
+const SWITCHES = { one: ["s1"], two: ["s1", "s2"] } as const;
+
+export function buildCluster(world: World, options: ClusterOptions): Cluster {
+  const { spec } = options;
+  const topology = topologyOf(spec);
+  const timing = timingOf(spec);
+  const links = new Map<string, AnyLink>();
+  const ready = (name: string): void => {
+    for (const link of links.values()) link.ready(name);
+  };
+  const vms = buildVms(world, { ...options, topology, timing, ready });
+  const hosts = new Map(
+    [...HOSTS, ...recoveryHostsOf(topology)].map((name) => [name, groupHosts(vmsOn(name, vms))]),
+  );
+  const watch = {
+    recorded(service: string): void {
+      for (const vm of vms) vm.watch.recorded(service);
+    },
+  };
+  const services = new Map(
+    topology.services.map((name): [string, SimQuorum] => [
+      name,
+      createSimQuorum(world, { name, confirmAfterRestart: spec.confirmAfterRestart, watch }),
+    ]),
+  );
+  const switches = new Map(
+    topology.switches.map((name, index): [string, SimSwitch] => {
+      const own = { name, site: index + 1, vms: vmNamesOf(spec), ready: () => ready(name) };
+      return [name, createSimSwitch(world, own)];
+    }),
+  );
+  const makeLink = linkMaker(world, { spec, topology, timing });
+  for (const name of topology.links) {
+    const link = join(world, makeLink, { name, hosts, vms, services, switches });
+    links.set(link.id, link);
+  }
+  const processes = [...hosts.values(), ...services.values(), ...switches.values()];
+  return {
+    topology,
+    timing,
+    hosts,
+    vms,
+    services,
+    switches,
+    processes: new Map(processes.map((process) => [process.name, process])),
+    links,
+  };
+}
+
+function buildVms(
+  shared: World,
+  options: ClusterOptions &
+    Pick<Cluster, "topology" | "timing"> & { readonly ready: (host: string) => void },
+): readonly SimVm[] {
+  const { spec, topology, timing, factory, makeCore } = options;
+  const reserved = new Map<string, Reservations>(
+    HOSTS.map((name) => [name, new Reservations(spec.hardware?.[name] ?? {})]),
+  );
+  const vms = vmsOf(spec).map((vm): SimVm => {
+    const world = topology.vms === undefined ? shared : worldOfVm(shared, vm.vm);
+    const hosts = new Map<string, SimHost>();
+    const pair = new Map<string, SimHost>();
+    const watch = options.watchOf(world, pair);
+    for (const name of [...HOSTS, ...recoveryHostsOf(topology)]) {
+      const isPaired = topology.hosts.includes(name);
+      const config = {
+        ...configOf(world, { spec: { ...spec, ...vm }, topology, timing, name }),
+        reservations: reserved.get(name),
+      };
+      const host = createSimHost(world, {
+        ...{ config, factory, makeCore, watch: isPaired ? watch : UNWATCHED, machines: spec },
+        ready() {
+          // A host connects once it has opened the files of all its VMs.
+          if (vms.every((each) => each.hosts.get(name)?.core() !== null)) options.ready(name);
+        },
+        exited: (status) => options.exited(name, status),
+      });
+      hosts.set(name, host);
+      if (isPaired) pair.set(name, host);
+    }
+    return { world, watch, hosts };
+  });
+  return vms;
+}
+
+/** What runs on a host, by VM. Empty if there is no such host. */
+function vmsOn(name: string, vms: readonly SimVm[]): ReadonlyMap<string, SimHost> {
+  return new Map(
+    vms.flatMap(({ world, hosts }) => {
+      const host = hosts.get(name);
+      return host === undefined ? [] : [[world.vm, host] as const];
+    }),
+  );
+}
+
+function topologyOf(spec: ClusterSpec): Topology {
+  const { quorum, switches: count, quorumSite } = spec;
+  const vms = vmNamesOf(spec);
+  const services = SERVICES[quorum];
+  const switches = SWITCHES[count];
+  const [lower, higher] = HOSTS;
+  const [first, second] = switches;
+  const link = (dialler: string, listener: string, channel: string): LinkName => ({
+    id: `${dialler}>${listener}/${channel}`,
+    dialler,
+    listener,
+    channel,
+  });
+  return {
+    hosts: HOSTS,
+    services,
+    switches,
+    quorumSite,
+    ...(vms.length > 1 ? { vms } : {}),
+    links: [
+      ...ALINKS.map((channel) => link(lower, higher, channel)),
+      link(higher, lower, "mgmt"),
+      ...HOSTS.flatMap((host) => services.map((service) => link(host, service, "quorum"))),
+      ...HOSTS.flatMap((host) => switches.map((name) => link(host, name, "lan"))),
+      ...(second === undefined ? [] : [link(first, second, "trunk")]),
+      ...drLinksOf(spec, { hosts: HOSTS, switches }),
+    ],
+  };
+}
+
+/** Both hosts of a simulated pair execute the same guest in the same process. */
+const MACHINE = { guest: "kv", abi: ABI_VERSION, engine: "simulated", processor: "simulated" };
+
+function configOf(
+  world: World,
+  by: {
+    readonly spec: ClusterSpec & Vm;
+    readonly topology: Topology;
+    readonly timing: Timing;
+    readonly name: string;
+  },
+): HostConfig {
+  const { spec, topology, timing, name } = by;
+  const peer = HOSTS.find((host) => host !== name);
+  invariant(peer !== undefined, "a pair has two hosts");
+  const paths = topology.links
+    .filter(({ dialler, listener }) =>
+      [name, dialler, listener].every((end) => topology.hosts.includes(end)),
+    )
+    .map(
+      ({ channel, dialler }): PathConfig => ({
+        id: channel,
+        role: channel === "mgmt" ? "mgmt" : "alink",
+        dials: dialler === name,
+      }),
+    );
+  return {
+    cluster: world.cluster,
+    vm: world.vm,
+    host: name,
+    peer,
+    volumes: volumesOf(spec),
+    ...drConfigOf(spec, name),
+    paths,
+    services: paths.length === 0 ? [] : topology.services,
+    switches: topology.switches,
+    preferred: spec.preferred,
+    protect: spec.preferred === name,
+    startsUnprotected: spec.startsUnprotected,
+    peerLoss: spec.peerLoss,
+    policy: spec.policy,
+    release: spec.release,
+    mismatch: spec.mismatch,
+    level: spec.level,
+    machine: {
+      ...MACHINE,
+      processor: spec.hardware?.[name]?.processor ?? MACHINE.processor,
+      memoryPages: spec.memoryPages,
+    },
+    bootDelay: spec.bootDelayMs,
+    timing,
+  };
+}
+
+function join(
+  world: World,
+  makeLink: LinkMaker,
+  by: Pick<Cluster, "hosts" | "vms" | "services" | "switches"> & { readonly name: LinkName },
+): AnyLink {
+  const { name, hosts, services, switches } = by;
+  const dialler = hosts.get(name.dialler);
+  const service = services.get(name.listener);
+  const listener = hosts.get(name.listener);
+  const lan = switches.get(name.listener);
+  if (dialler !== undefined && service !== undefined) {
+    return joinService(world, makeLink(name), { dialler, service });
+  }
+  if (name.channel === "wan") {
+    const [from, to] = [name.dialler, name.listener].map((end) => by.vms[0]?.hosts.get(end)?.wan);
+    invariant(from !== undefined && to !== undefined, "the WAN joins two hosts");
+    return joinWan(world, makeLink(name), { dialler: from, listener: to });
+  }
+  if (dialler !== undefined && listener !== undefined) {
+    return groupLinks(by.vms.map((vm) => joinHosts(vm, makeLink(name, vm.world), name)));
+  }
+  invariant(lan !== undefined, "hosts, services and switches are all there is");
+  if (dialler !== undefined) return joinSwitch(world, makeLink(name), { dialler, lan });
+  const first = switches.get(name.dialler);
+  invariant(first !== undefined, "hosts and switches dial");
+  const trunk: TrunkLink = makeLink<TrunkFrame, TrunkFrame>(name);
+  trunk.attach(first.attachTrunk("dialler", trunk), lan.attachTrunk("listener", trunk));
+  return trunk;
+}
+
+type LinkMaker = <Forward, Backward>(
+  name: LinkName,
+  drawnFrom?: World,
+) => SimLink<Forward, Backward>;
+
+export function linkMaker(
+  world: World,
+  by: {
+    readonly spec: ClusterSpec;
+    readonly topology: Topology;
+    readonly timing: Pick<Timing, "redial">;
+  },
+): LinkMaker {
+  const { spec, topology, timing } = by;
+  let conns = 0;
+  const nextConn = (): number => {
+    conns += 1;
+    return conns;
+  };
+  return ({ id, dialler, listener, ...rest }, drawnFrom = world) =>
+    createLink({
+      id,
+      dialler,
+      listener,
+      clock: world.clock,
+      draws: drawsOf(drawnFrom, `link ${id}`),
+      delayUs: millis(distanceOf({ dialler, listener, ...rest }, topology, spec)),
+      redialUs: millis(timing.redial),
+      nextConn,
+    });
+}
+
+function joinHosts(
+  { world, hosts }: SimVm,
+  link: SimLink<PeerFrame, PeerFrame>,
+  by: LinkName,
+): AnyLink {
+  const codec = { encode: encodePeerFrame, parse: parsePeerFrame };
+  const forward: Outlet<PeerFrame> = {
+    send: (conn, frame) => link.sendForward(conn, parcelOf(world, frame, codec)),
+    close: (conn) => link.close("dialler", conn),
+  };
+  const backward: Outlet<PeerFrame> = {
+    send: (conn, frame) => link.sendBackward(conn, parcelOf(world, frame, codec)),
+    close: (conn) => link.close("listener", conn),
+  };
+  const { channel } = by;
+  const [dialler, listener] = [hosts.get(by.dialler), hosts.get(by.listener)];
+  invariant(dialler !== undefined && listener !== undefined, "a VM is on both hosts");
+  link.attach(dialler.attachPath(channel, forward), listener.attachPath(channel, backward));
+  return link;
+}
+
+function joinService(
+  world: World,
+  link: SimLink<QuorumFrame<QuorumRequest>, QuorumFrame<QuorumAnswer>>,
+  by: { readonly dialler: HostGroup; readonly service: SimQuorum },
+): AnyLink {
+  const codec = { encode: encodeQuorumRequest, parse: parseQuorumRequest };
+  const outlet: Outlet<QuorumFrame<QuorumRequest>> = {
+    send: (conn, frame) => link.sendForward(conn, parcelOf(world, frame, codec)),
+    close: (conn) => link.close("dialler", conn),
+  };
+  const end = by.service.attach(by.dialler.name, link);
+  link.attach(by.dialler.attachService(by.service.name, outlet), end);
+  return link;
+}
+
+export function joinSwitch(
+  world: World,
+  link: SimLink<ToSwitch, FromSwitch>,
+  by: { readonly dialler: Pick<HostGroup, "name" | "attachSwitch">; readonly lan: SimSwitch },
+): AnyLink {
+  const outlet: Outlet<ToSwitch> = {
+    send(conn, frame) {
+      if (!world.isEncoded) {
+        link.sendForward(conn, { open: () => frame, size: () => sizeOfAll(encodeToSwitch(frame)) });
+        return;
+      }
+      // Data above the limit of one frame is cut into several.
+      for (const bytes of encodeToSwitch(frame)) {
+        link.sendForward(conn, parcelOfBytes(bytes, parseToSwitch));
+      }
+    },
+    close: (conn) => link.close("dialler", conn),
+  };
+  const end: LinkEnd<ToSwitch> = by.lan.attach(by.dialler.name, link);
+  link.attach(by.dialler.attachSwitch(by.lan.name, outlet), end);
+  return link;
+}

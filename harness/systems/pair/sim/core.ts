@@ -1,0 +1,39 @@
+/** The simulator's interface to a host core. Tests substitute their own. */
+
+import { withDisasterRecovery } from "../../../../node/core/dr/host/dr-host.ts";
+import type {
+  HostConfig,
+  HostEffect,
+  HostEvent,
+} from "../../../../node/core/pair/contract/contract.ts";
+import { createHost } from "../../../../node/core/pair/host/host.ts";
+import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
+import type { Instant } from "../../../../node/core/units.ts";
+import type { HostClock } from "../../../bed/sim/host-clock.ts";
+import type { Micros } from "../../../record/types.ts";
+
+export interface Core {
+  step(event: HostEvent): readonly HostEffect[];
+  peek(): HostPeek;
+}
+
+type WithoutTime<Event> = Event extends unknown ? Omit<Event, "now" | "wallMs"> : never;
+/** An event before the host's clocks were read for it. */
+export type HostInput = WithoutTime<HostEvent>;
+
+/** Stamps the event in place, because copying it would cost more than many steps do. */
+export function stepAt(
+  core: Core,
+  event: HostInput,
+  clock: HostClock,
+  at: Micros,
+): readonly HostEffect[] {
+  const timed = event as HostEvent & { now: Instant; wallMs: number };
+  timed.now = clock.read(at);
+  timed.wallMs = clock.wall(at);
+  return core.step(timed);
+}
+
+export type MakeCore = (config: HostConfig) => Core;
+
+export const makeCore: MakeCore = (config) => withDisasterRecovery(createHost(config), config);

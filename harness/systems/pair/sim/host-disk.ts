@@ -1,0 +1,96 @@
+/** The disk driver of one incarnation of a simulated host. */
+import type { DiskContents } from "../../../../node/core/disk/ops.ts";
+import type { DiskEffect } from "../../../../node/core/pair/contract/contract.ts";
+import type { World } from "../../../bed/sim/world.ts";
+import {
+  attemptRead,
+  type CommitQueueOptions,
+  createCommitQueue,
+} from "../../vm/sim/commit-queue.ts";
+
+type Failed = (code: string, why: string) => void;
+
+export interface HostDisk {
+  load(done: (contents: DiskContents) => void, failed: Failed): void;
+  perform(effect: DiskEffect): void;
+  isIdle(): boolean;
+}
+
+interface Options extends CommitQueueOptions {
+  readonly host: string;
+  /** Drops the cache and the failure. */
+  readonly reopen: () => void;
+}
+
+const SAVE_US = 5_000;
+const CHECK_US = 100;
+
+export function createHostDisk(world: World, options: Options): HostDisk {
+  const { store, disk, tell, isAlive } = options;
+  const queue = createCommitQueue(world, options);
+  const later = (span: number, action: () => void): void => {
+    world.clock.after(span, () => {
+      if (isAlive()) action();
+    });
+  };
+  const probed = (error: string | null): void => tell({ kind: "disk-probed", error });
+  const probe = (): void => {
+    options.reopen();
+    const failure = attemptRead(() => {
+      store.touch();
+      return null;
+    });
+    if (failure === null) disk.flush(probed);
+    else probed(failure.failed);
+  };
+  const reload = (): void =>
+    load(options, (contents) => tell({ kind: "start", disk: contents, ids: [] }), probed);
+  return {
+    load: (done, failed) => load(options, done, failed),
+    isIdle: () => queue.isIdle(),
+    perform(effect) {
+      switch (effect.kind) {
+        case "commit":
+          return queue.commit(effect.token, effect.ops);
+        case "read-volumes":
+          return queue.readAll(effect.token);
+        case "read-blocks":
+          return queue.readBlocks(effect.token, effect.volume, effect.lbas);
+        case "save-blocks": {
+          // Saved blocks go to a place that the simulator does not break.
+          const file = `saved by ${options.host}`;
+          return later(SAVE_US, () => tell({ kind: "blocks-saved", token: effect.token, file }));
+        }
+        case "check-disk": {
+          const found = attemptRead(() => store.check(effect.slice));
+          const result = "failed" in found ? { error: found.failed } : found;
+          return later(CHECK_US, () => tell({ kind: "disk-checked", result }));
+        }
+        case "probe-disk":
+          return queue.whenIdle(() => later(CHECK_US, probe));
+        case "reload-disk":
+          return later(CHECK_US, reload);
+      }
+    },
+  };
+}
+
+/** What `open` formatted, and what survived without a flush, is made durable before it is used. */
+function load(
+  { store, disk }: Options,
+  done: (contents: DiskContents) => void,
+  failed: Failed,
+): void {
+  const flush = (then: () => void): void =>
+    disk.flush((error) => (error === null ? then() : failed(error, "the first flush failed")));
+  const opened = attemptRead(() => store.open());
+  if ("failed" in opened) failed(opened.failed, "it cannot be read");
+  else if (opened.ok) {
+    const { contents, seal } = opened;
+    flush(() => {
+      seal?.();
+      if (seal === null) done(contents);
+      else flush(() => done(contents));
+    });
+  } else failed(opened.code, opened.why);
+}

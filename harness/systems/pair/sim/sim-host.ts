@@ -1,0 +1,395 @@
+/** A host core with simulated links, disk and machine. A step's effects start in order, at once. */
+import { crc32 } from "node:zlib";
+import type { DiskContents } from "../../../../node/core/disk/ops.ts";
+import { createStore } from "../../../../node/core/disk/store.ts";
+import { invariant, unreachable } from "../../../../node/core/invariant.ts";
+import type {
+  HostConfig,
+  HostEffect,
+  OperatorCommand,
+} from "../../../../node/core/pair/contract/contract.ts";
+import type { PeerFrame } from "../../../../node/core/pair/contract/frames.ts";
+import type {
+  QuorumAnswer,
+  QuorumFrame,
+  QuorumRequest,
+} from "../../../../node/core/quorum/messages.ts";
+import type { FromSwitch, ToSwitch } from "../../../../node/core/switch/frames.ts";
+import type { MachineFactory } from "../../../../node/ports/machine.ts";
+import { EXIT } from "../../../../node/wire/control.ts";
+import { createDisk, type SimDisk } from "../../../bed/sim/disk.ts";
+import type { Draws } from "../../../bed/sim/draws.ts";
+import { createStandstill, type Standing, type Standstill } from "../../../bed/sim/gate.ts";
+import { drawHostClock, type FaultyHostClock, onRunClock } from "../../../bed/sim/host-clock.ts";
+import type { LinkEnd } from "../../../bed/sim/link.ts";
+import type { SparseBytes } from "../../../bed/sim/sparse-bytes.ts";
+import {
+  drawsOf,
+  millis,
+  reportStart,
+  type SimProcess,
+  type World,
+} from "../../../bed/sim/world.ts";
+import { RECOVERY_SOURCE } from "../../../record/dr.ts";
+import type { ClusterSpec, DiskSource } from "../../../rig/rig.ts";
+import { createMachineRoom, type MachineRoom } from "../../vm/sim/machine-room.ts";
+import type { Watch } from "../invariants/watch.ts";
+import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
+import { createHostDisk, type HostDisk } from "./host-disk.ts";
+import { type Hearer, pathEnd, serviceEnd, switchEnd } from "./host-ends.ts";
+import { SimWan } from "./sim-wan.ts";
+
+/** The sending side of one link. */
+export interface Outlet<Out> {
+  send(conn: number, frame: Out): void;
+  close(conn: number): void;
+}
+
+export interface SimHostOptions {
+  readonly config: HostConfig;
+  readonly factory: MachineFactory;
+  readonly machines: Pick<ClusterSpec, "memoryPages" | "stallMs">;
+  readonly makeCore: MakeCore;
+  readonly watch: Watch;
+  /** Called when the host starts to accept and dial connections. */
+  readonly ready: () => void;
+  /** Called when the process ends by itself. */
+  readonly exited: (status: number) => void;
+}
+
+export interface SimHost extends SimProcess {
+  readonly wan: SimWan;
+  readonly clock: FaultyHostClock;
+  /** Null: no process, or it has not started. */
+  core(): Core | null;
+  attachPath(id: string, outlet: Outlet<PeerFrame>): LinkEnd<PeerFrame>;
+  attachService(
+    id: string,
+    outlet: Outlet<QuorumFrame<QuorumRequest>>,
+  ): LinkEnd<QuorumFrame<QuorumAnswer>>;
+  attachSwitch(id: string, outlet: Outlet<ToSwitch>): LinkEnd<FromSwitch>;
+  /** Kills the host between two effects of its next step for which the condition holds. */
+  armKill(condition: () => boolean): void;
+  /** Nothing happens to a dead one. */
+  hold(as: Standing): void;
+  end(as: Standing): void;
+  is(as: Standing): boolean;
+  operate(command: OperatorCommand): void;
+  /** For machine faults. */
+  machine(): Pick<MachineRoom, "flip" | "crash" | "pause" | "resume" | "isPaused">;
+  disk(): DiskSource;
+  /** For disk faults. */
+  rawDisk(): Pick<SimDisk, "setFault" | "bitten" | "rot" | "save" | "swap">;
+  /** Replaces a dead host's disk; null gives a blank one. Returns how many blocks differ. */
+  replaceDisk(by: SparseBytes | null): number;
+}
+
+const START_MAX_US = 30_000;
+const IDS_AT_ONCE = 32;
+
+const TICK_JITTER_US = 800;
+
+class Host implements SimHost {
+  readonly name: string;
+  readonly source: string;
+  readonly clock: FaultyHostClock;
+  readonly #world: World;
+  readonly #options: SimHostOptions;
+  readonly #draws: Draws;
+  readonly #ids: Draws;
+  readonly #disk: SimDisk;
+  readonly #paths = new Map<string, Outlet<PeerFrame>>();
+  readonly #services = new Map<string, Outlet<QuorumFrame<QuorumRequest>>>();
+  readonly #switches = new Map<string, Outlet<ToSwitch>>();
+  #core: Core | null = null;
+  #driver: HostDisk | null = null;
+  readonly #still: Standstill;
+  #room: MachineRoom;
+  #isAlive = true;
+  /** The incarnation, from 0. Timers of older ones are ignored. */
+  #life = 0;
+  #armed: (() => boolean) | null = null;
+  #areIdsWanted = false;
+
+  constructor(world: World, options: SimHostOptions) {
+    const { config, watch } = options;
+    this.name = config.host;
+    this.source = config.dr?.site === "recovery" ? RECOVERY_SOURCE : `host ${config.host}`;
+    this.#world = world;
+    this.#options = options;
+    this.#draws = drawsOf(world, this.source);
+    this.#ids = drawsOf(world, `${this.source}/ids`);
+    this.#still = createStandstill(drawsOf(world, `${this.source}/still`));
+    this.clock = drawHostClock((of) => drawsOf(world, `${this.source}/${of}`), config.timing);
+    this.#disk = createDisk({
+      clock: world.clock,
+      draws: drawsOf(world, `${this.source}/disk`),
+      given: (offset, length) => watch.given(this.name, offset, length),
+      landed: (ranges) => watch.landed(this.name, ranges),
+      replaced: (ranges) => watch.replaced(this.name, ranges),
+    });
+    this.#room = this.#openRoom();
+  }
+
+  core(): Core | null {
+    return this.#isAlive ? this.#core : null;
+  }
+
+  isAlive(): boolean {
+    return this.#isAlive;
+  }
+
+  start(): void {
+    this.#isAlive = true;
+    const life = this.#life;
+    this.#world.clock.after(this.#draws.below(START_MAX_US), () => {
+      if (this.#isLife(life)) this.#world.guarded(this.name, () => this.#boot());
+    });
+  }
+
+  kill(): void {
+    if (!this.#isAlive) return;
+    this.#isAlive = false;
+    this.#life += 1;
+    this.#armed = null;
+    this.#core = null;
+    this.#driver = null;
+    this.#areIdsWanted = false;
+    this.#still.reset();
+    this.#room.stop();
+    this.#disk.powerOff();
+    this.#options.watch.died(this.name);
+  }
+
+  armKill(condition: () => boolean): void {
+    this.#armed = condition;
+  }
+
+  hold(as: Standing): void {
+    if (this.#isAlive) this.#still.hold(as);
+  }
+
+  end(as: Standing): void {
+    this.#still.end(as);
+  }
+
+  is(as: Standing): boolean {
+    return this.#still.is(as);
+  }
+
+  quiesce(): void {
+    this.hold("quiesced");
+  }
+
+  isQuiet(): boolean {
+    if (!this.#isAlive || this.#still.isComplete()) return true;
+    const isOwing = this.core()?.peek().isOwing === true;
+    return !isOwing && (this.#driver?.isIdle() ?? true) && !this.#room.isBusy();
+  }
+
+  operate(command: OperatorCommand): void {
+    this.#tell({ kind: "operator", command });
+  }
+
+  machine(): MachineRoom {
+    return this.#room;
+  }
+
+  disk(): DiskSource {
+    return this.#disk.source(this.name);
+  }
+
+  rawDisk(): SimDisk {
+    return this.#disk;
+  }
+
+  replaceDisk(by: SparseBytes | null): number {
+    invariant(!this.#isAlive, "the disk of a living host is not exchanged");
+    const before = this.#disk.save();
+    this.#disk.replace(by);
+    return before.countDifferent(this.#disk.save());
+  }
+
+  attachPath(id: string, outlet: Outlet<PeerFrame>): LinkEnd<PeerFrame> {
+    this.#paths.set(id, outlet);
+    return pathEnd(this.#hearer, id);
+  }
+
+  attachService(
+    id: string,
+    outlet: Outlet<QuorumFrame<QuorumRequest>>,
+  ): LinkEnd<QuorumFrame<QuorumAnswer>> {
+    this.#services.set(id, outlet);
+    return serviceEnd(this.#hearer, id);
+  }
+
+  attachSwitch(id: string, outlet: Outlet<ToSwitch>): LinkEnd<FromSwitch> {
+    this.#switches.set(id, outlet);
+    return switchEnd(this.#hearer, id);
+  }
+
+  readonly #hearer: Hearer = {
+    isAlive: () => this.core() !== null,
+    isPaused: () => this.#still.isComplete(),
+    tell: (event) => {
+      const isClient = event.kind === "switch-frame" && event.frame.kind === "client";
+      if (isClient) this.#still.passClient(() => this.#tell(event));
+      else this.#tell(event);
+    },
+  };
+
+  readonly wan = new SimWan(this.#hearer);
+
+  #boot(): void {
+    const { config, makeCore } = this.#options;
+    const { cluster, vm, volumes, host } = config;
+    const store = createStore(this.#disk, crc32, { cluster, host, vm, volumes });
+    const life = this.#life;
+    this.#driver = createHostDisk(this.#world, {
+      host,
+      reopen: () => this.#disk.reopen(),
+      disk: { flush: this.#flush },
+      store,
+      draws: this.#draws,
+      isAlive: () => this.#isLife(life),
+      tell: (told) => this.#tell(told),
+    });
+    this.#driver.load(
+      (contents) => this.#begin(makeCore(config), contents, life),
+      (code, why) => this.#failDisk(code, why),
+    );
+  }
+
+  #begin(core: Core, disk: DiskContents, life: number): void {
+    this.#core = core;
+    this.#tell({ kind: "start", disk, ids: this.#drawIds() });
+    this.#tickAfter();
+    if (life > 0) reportStart(this.#world, this.name, life);
+    this.#options.ready();
+  }
+
+  #failDisk(code: string, why: string): void {
+    this.#world.log.report(this.source, "failed", { code, why });
+    this.#options.exited(EXIT.diskFailed);
+  }
+
+  /** A paused process sees the completion only when it resumes. */
+  readonly #flush: SimDisk["flush"] = (done) => {
+    this.#disk.flush((error) => this.#still.pass(() => done(error)));
+  };
+
+  #isLife(life: number): boolean {
+    return this.#isAlive && life === this.#life;
+  }
+
+  #tickAfter(): void {
+    const span = millis(this.#options.config.timing.tick) + this.#draws.below(TICK_JITTER_US);
+    const life = this.#life;
+    const fire = (): void => {
+      this.#tell({ kind: "tick" });
+      if (this.#isLife(life)) this.#tickAfter();
+    };
+    this.#world.clock.after(span, () => {
+      if (this.#isLife(life)) this.#still.passTimer(fire);
+    });
+  }
+
+  #tell(event: HostInput): void {
+    if (this.#still.isComplete()) this.#still.pass(() => this.#step(event));
+    else this.#step(event);
+  }
+
+  #step(event: HostInput): void {
+    const core = this.#core;
+    if (core === null || !this.#isAlive) return;
+    const at = this.#world.clock.now();
+    this.#world.guarded(this.name, () => {
+      this.#perform(stepAt(core, event, this.clock, at));
+      if (this.#isAlive) this.#options.watch.stepped(this.name);
+      // Before anything that waits: the core counts on them within its next steps.
+      if (!this.#areIdsWanted) return;
+      this.#areIdsWanted = false;
+      this.#step({ kind: "ids", ids: this.#drawIds() });
+    });
+  }
+
+  #perform(effects: readonly HostEffect[]): void {
+    const isCut = effects.length > 1 && this.#armed?.() === true;
+    const whole = isCut ? 1 + this.#draws.below(effects.length - 1) : effects.length;
+    for (const effect of isCut ? effects.slice(0, whole) : effects) {
+      this.#options.watch.effect(this.name, effect);
+      this.#start(effect);
+    }
+    if (isCut) this.kill();
+  }
+
+  #start(effect: HostEffect): void {
+    switch (effect.kind) {
+      case "send-wan":
+        this.wan.send(effect);
+        return;
+      case "send-peer":
+        this.#paths.get(effect.path)?.send(effect.conn, effect.frame);
+        return;
+      case "close-path":
+        this.#paths.get(effect.path)?.close(effect.conn);
+        return;
+      case "send-service":
+        this.#services.get(effect.service)?.send(effect.conn, effect.frame);
+        return;
+      case "send-switch":
+        this.#switches.get(effect.switch)?.send(effect.conn, onRunClock(this.clock, effect.frame));
+        return;
+      case "commit":
+      case "read-volumes":
+      case "read-blocks":
+      case "save-blocks":
+      case "check-disk":
+      case "probe-disk":
+      case "reload-disk":
+        this.#driver?.perform(effect);
+        return;
+      case "machine-start":
+      case "machine-run":
+      case "machine-freeze":
+      case "machine-read":
+      case "machine-restore":
+      case "machine-stop":
+        this.#room.perform(effect);
+        return;
+      case "need-ids":
+        this.#areIdsWanted = true;
+        return;
+      case "note": {
+        this.#world.log.report(this.source, effect.note.what, effect.note);
+        return;
+      }
+      case "mark":
+        this.#world.log.mark(effect.mark);
+        return;
+      default:
+        unreachable(effect);
+    }
+  }
+
+  #openRoom(): MachineRoom {
+    const { factory, machines, watch } = this.#options;
+    return createMachineRoom(this.#world, {
+      draws: this.#draws,
+      stalls: drawsOf(this.#world, `${this.source}/machine`),
+      ...{ factory, ...machines },
+      tell: (news) => {
+        if (news.kind === "machine-result") watch.result(this.name, news.vmBoot, news.result);
+        this.#tell(news);
+      },
+    });
+  }
+
+  #drawIds(): readonly string[] {
+    return Array.from({ length: IDS_AT_ONCE }, () => this.#ids.id());
+  }
+}
+
+export function createSimHost(world: World, options: SimHostOptions): SimHost {
+  return new Host(world, options);
+}

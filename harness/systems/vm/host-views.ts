@@ -1,0 +1,110 @@
+import { concerns } from "../../record/by-vm.ts";
+import type { RunEvent } from "../../record/types.ts";
+import type { HostView } from "../../rig/rig.ts";
+
+interface Heard {
+  derived: string | null;
+  right: string | null;
+  runs: boolean;
+  suspended: boolean;
+  /** Sequence number, across all hosts, of this host's last announcement; 0 if it made none. */
+  announced: number;
+}
+
+/** Folds the hosts' own events into what is known of them. */
+export interface HostViews {
+  take(event: RunEvent): void;
+  /** Resets the view of a restarted host. */
+  begin(host: string): void;
+  views(isAlive: (host: string) => boolean, vm?: string): readonly HostView[];
+  /** The live host that runs the VM, or null. In a split brain, the last to announce it. */
+  active(isAlive: (host: string) => boolean, vm?: string): string | null;
+}
+
+/** With several VMs each has its own views. The first VM is the default. */
+export function createHostViews(hosts: readonly string[], vms: readonly string[] = []): HostViews {
+  const first = createViewsOfVm(hosts);
+  if (vms.length <= 1) return first;
+  const all = new Map(vms.map((vm, index) => [vm, index === 0 ? first : createViewsOfVm(hosts)]));
+  return {
+    take(event) {
+      for (const [vm, views] of all) if (concerns(event, vm)) views.take(event);
+    },
+    begin(host) {
+      for (const views of all.values()) views.begin(host);
+    },
+    views: (isAlive, vm = "") => (all.get(vm) ?? first).views(isAlive),
+    active: (isAlive, vm = "") => (all.get(vm) ?? first).active(isAlive),
+  };
+}
+
+function createViewsOfVm(hosts: readonly string[]): HostViews {
+  const heard = new Map(hosts.map((host) => [`host ${host}`, blank()]));
+  let announcements = 0;
+  /** A cache, emptied by each host event. The simulator reads it after every step. */
+  let views: readonly HostView[] = [];
+  const of = (host: string): Heard => heard.get(`host ${host}`) ?? blank();
+  return {
+    take(event) {
+      const state = heard.get(event.source);
+      if (state === undefined) return;
+      views = [];
+      if (event.what === "page") state.right = textOf(event["right"]);
+      if (event.what === "state") state.derived = textOf(event["derived"]);
+      // A host that migrated the VM away logs no `vm` event.
+      if (event.what === "lockstep" && event["state"] === "passed") state.runs = false;
+      if (event.what !== "vm") return;
+      if (event["state"] !== "announced") state.suspended = event["state"] === "suspended";
+      switch (event["state"]) {
+        case "announced":
+          state.runs = true;
+          announcements += 1;
+          state.announced = announcements;
+          break;
+        case "booting":
+        case "stopped":
+        case "trapped":
+          state.runs = false;
+          break;
+        case "ready":
+        case "suspended":
+        case "resumed":
+        case undefined:
+        // These do not change where the VM runs.
+      }
+    },
+    begin(host) {
+      if (heard.has(`host ${host}`)) heard.set(`host ${host}`, blank());
+      views = [];
+    },
+    views(isAlive) {
+      if (views.length === 0 || views.some(({ host, alive }) => alive !== isAlive(host))) {
+        views = hosts.map((host) => viewOf(host, of(host), isAlive(host)));
+      }
+      return views;
+    },
+    active(isAlive) {
+      const running = hosts.filter((host) => isAlive(host) && of(host).runs);
+      running.sort((left, right) => of(right).announced - of(left).announced);
+      return running[0] ?? null;
+    },
+  };
+}
+
+function viewOf(
+  host: string,
+  { derived, right, runs, suspended }: Heard,
+  alive: boolean,
+): HostView {
+  return alive
+    ? { host, alive, derived, right, runs, suspended }
+    : { host, alive, derived: null, right: null, runs: false, suspended: false };
+}
+
+function blank(): Heard {
+  return { derived: null, right: null, runs: false, suspended: false, announced: 0 };
+}
+
+function textOf(value: unknown): string | null {
+  return typeof value === "string" ? value : null;
+}

@@ -1,0 +1,139 @@
+/**
+ * Group commit for a host's disk. Commits that arrive during a flush share the next one. Only their
+ * newest page is written, so both page slots are never at risk together.
+ */
+import type { DiskOp } from "../../../../node/core/disk/ops.ts";
+import type { DiskStore } from "../../../../node/core/disk/store.ts";
+import type { VolumeId } from "../../../../node/core/identity.ts";
+import type { Lba } from "../../../../node/core/units.ts";
+import type { SimDisk } from "../../../bed/sim/disk.ts";
+import type { Draws } from "../../../bed/sim/draws.ts";
+import type { World } from "../../../bed/sim/world.ts";
+import type { HostInput } from "../../pair/sim/core.ts";
+
+export interface CommitQueue {
+  commit(token: number, ops: readonly DiskOp[]): void;
+  /** As they are with every commit given before. */
+  readBlocks(token: number, volume: VolumeId, lbas: readonly Lba[]): void;
+  /** Once every commit given before is durable. */
+  readAll(token: number): void;
+  whenIdle(action: () => void): void;
+  isIdle(): boolean;
+}
+
+export interface CommitQueueOptions {
+  readonly disk: Pick<SimDisk, "flush">;
+  readonly store: DiskStore;
+  readonly draws: Draws;
+  /** Whether the owning process is alive. */
+  readonly isAlive: () => boolean;
+  readonly tell: (event: HostInput) => void;
+}
+
+const READ_US = { min: 800, max: 3_000 } as const;
+const READ_BLOCKS_US = { min: 20, max: 200 } as const;
+/** The share of block reads that are slow. */
+const SLOW_READ = { perMille: 300, maxUs: 5_000 } as const;
+
+interface BlockRead {
+  readonly token: number;
+  readonly volume: VolumeId;
+  readonly lbas: readonly Lba[];
+}
+
+/** Returns a disk's read error as a value. Other errors are bugs and propagate. */
+export function attemptRead<Read>(read: () => Read): Read | { readonly failed: string } {
+  try {
+    return read();
+  } catch (error: unknown) {
+    if (error instanceof Error && "code" in error) return { failed: String(error.code) };
+    throw error;
+  }
+}
+
+export function createCommitQueue({ clock }: World, options: CommitQueueOptions): CommitQueue {
+  const { disk, store, draws, isAlive, tell } = options;
+  let waiting: { readonly token: number; readonly ops: readonly DiskOp[] }[] = [];
+  const reads: (() => void)[] = [];
+  /** Wait until what was given before them is in the cache. */
+  const blockReads: BlockRead[] = [];
+  let isFlushing = false;
+
+  function goOn(): void {
+    if (isFlushing || !isAlive()) return;
+    if (waiting.length > 0) flushNext();
+    else for (const action of reads.splice(0)) action();
+  }
+
+  function flushNext(): void {
+    const batch = waiting;
+    waiting = [];
+    isFlushing = true;
+    const [first] = batch;
+    store.apply(
+      batch.length === 1 && first !== undefined ? first.ops : batch.flatMap(({ ops }) => ops),
+    );
+    disk.flush((error) => {
+      for (const { token } of batch) {
+        tell(
+          error === null
+            ? { kind: "disk-done", token }
+            : { kind: "disk-failed", token, code: error },
+        );
+      }
+      isFlushing = false;
+      for (const due of blockReads.splice(0)) readBlocks(due);
+      goOn();
+    });
+  }
+
+  /** The result is delayed after the read, so later writes can make it stale. */
+  function readBlocks({ token, volume, lbas }: BlockRead): void {
+    const isSlow = draws.chance(SLOW_READ.perMille);
+    const span = draws.between(READ_BLOCKS_US.min, isSlow ? SLOW_READ.maxUs : READ_BLOCKS_US.max);
+    const gone = draws.below(span);
+    clock.after(gone, () => {
+      if (!isAlive()) return;
+      const blocks = attemptRead(() => store.readBlocks(volume, lbas));
+      clock.after(span - gone, () => {
+        if (!isAlive()) return;
+        tell("failed" in blocks ? failedAt(token, blocks) : { kind: "blocks-read", token, blocks });
+      });
+    });
+  }
+
+  function read(token: number): void {
+    clock.after(draws.between(READ_US.min, READ_US.max), () => {
+      if (!isAlive()) return;
+      const all = attemptRead(() => store.readAll());
+      tell("failed" in all ? failedAt(token, all) : { kind: "volumes-read", token, ...all });
+    });
+  }
+
+  return {
+    commit(token, ops) {
+      waiting.push({ token, ops });
+      goOn();
+    },
+    readBlocks(token, volume, lbas) {
+      if (waiting.length > 0) {
+        blockReads.push({ token, volume, lbas });
+        return;
+      }
+      readBlocks({ token, volume, lbas });
+    },
+    readAll(token) {
+      reads.push(() => read(token));
+      goOn();
+    },
+    whenIdle(action) {
+      reads.push(action);
+      goOn();
+    },
+    isIdle: () => !isFlushing && waiting.length === 0 && reads.length === 0,
+  };
+}
+
+function failedAt(token: number, { failed }: { readonly failed: string }): HostInput {
+  return { kind: "disk-failed", token, code: failed };
+}
