@@ -79,6 +79,7 @@ const planSchema = v.strictObject({
     spec: v.strictObject({
       kind: v.picklist(["reference", "probe", "none"]),
       clients: countSchema,
+      idleClients: v.exactOptional(countSchema),
       thinkMs: countSchema,
       warmUpMs: countSchema,
       calmMs: countSchema,
@@ -168,11 +169,11 @@ function loadOf(
 ): { readonly probePeriodMs: number; readonly [field: string]: unknown } {
   const { seed, bed } = options;
   const name = options.workload ?? workload;
-  const { count, ...places } = clients;
+  const { count, idle = 0, ...places } = clients;
   const load = workloadFor(name, { bed, seed, clients: places, swarm, system });
   const { spec } = load;
   const given = { clients: count ?? spec.clients, calmMs: calmMs ?? spec.calmMs };
-  return { name, ...load, spec: { ...spec, ...given } };
+  return { name, ...load, spec: { ...spec, ...given, ...(idle > 0 ? { idleClients: idle } : {}) } };
 }
 
 /**

@@ -45,6 +45,8 @@ const clientsSchema = v.strictObject({
   ...clientsEntries,
   /** Closed-loop clients besides the probes. The default depends on the bed. */
   count: v.optional(wholeNumber(1, 256)),
+  /** Connections that stay open and silent until the end. */
+  idle: v.optional(wholeNumber(0, 128)),
 });
 
 /** The state that ends the fault phase. */

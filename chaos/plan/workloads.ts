@@ -37,6 +37,8 @@ const CLIENTS = {
   sim: { clients: 4, thinkMs: 100, probePeriodMs: 10 },
 } as const satisfies Record<BedName, object>;
 
+const SIM_THINK_MIN_MS = 95;
+
 /**
  * Probe period, in milliseconds, for simulated random plans. They check for data loss rather than
  * downtime, and a slower probe allows more seeds per hour.
@@ -57,14 +59,17 @@ export function workloadFor(
     readonly system?: string | undefined;
   },
 ): {
-  readonly spec: Required<Omit<WorkloadSpec, "probePeriodMs">>;
+  readonly spec: Required<Omit<WorkloadSpec, "probePeriodMs" | "idleClients">>;
   readonly afterServiceMs: number;
   readonly probePeriodMs: number;
 } {
   const shape: Shape = SHAPES[name];
   const { kind, warmUpMs, calmMs, afterServiceMs, valueBytes = VALUE_BYTES } = shape;
   const { clients, probePeriodMs, ...bed } = CLIENTS[of.bed];
-  const thinkMs = shape.thinkMs ?? bed.thinkMs;
+  const thinkMs = Math.max(
+    shape.thinkMs ?? bed.thinkMs,
+    isSimulated(of.bed) ? SIM_THINK_MIN_MS : 0,
+  );
   const load = { kind, clients, thinkMs, valueBytes, warmUpMs, calmMs, seed: of.seed };
   const spec = { ...load, ...of.clients };
   const isSeldom = of.swarm && isSimulated(of.bed);

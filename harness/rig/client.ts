@@ -14,6 +14,8 @@ export interface Client {
 export interface WorkloadSpec {
   readonly kind: "reference" | "probe" | "none";
   readonly clients: number;
+  /** Connections that send one ping when they open, and the next at the end. Default 0. */
+  readonly idleClients?: number | undefined;
   readonly thinkMs: number;
   readonly warmUpMs: number;
   readonly calmMs: number;

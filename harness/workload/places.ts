@@ -76,6 +76,15 @@ export function sharedProbePeriodMs(periodMs: number, vms: number): number {
   return Math.max(periodMs, Math.min(periodMs * vms, SHARED_PERIOD_MAX_MS));
 }
 
+/** The place of each of `count` clients, round-robin. */
+export function dealt<Where>(count: number, places: readonly Where[]): readonly Where[] {
+  return Array.from({ length: count }, (_, index) => {
+    const place = places[index % places.length];
+    invariant(place !== undefined, "a workload has a place");
+    return place;
+  });
+}
+
 type Load = Pick<WorkloadSpec, "kind" | "seed" | "clients" | "keys" | "valueBytes">;
 
 /**
@@ -102,14 +111,9 @@ function keySpacesOfVm<Target>(
   onceLiveMax: number,
 ): readonly KeySpace<Target>[] {
   const clients = spec.kind === "reference" ? spec.clients : 0;
-  const dealt = Array.from({ length: clients }, (_, index) => {
-    const place = places[index % places.length];
-    invariant(place !== undefined, "a workload has a place");
-    return place;
-  });
   const groups = spec.keys === "disjoint" ? places.map((place) => [place]) : [places];
   return groups.map((group): KeySpace<Target> => {
-    const members = dealt.filter((place) => group.includes(place));
+    const members = dealt(clients, places).filter((place) => group.includes(place));
     if (members.length === 0) return { places: group, load: null, clients: [] };
     const load = createReferenceLoad({
       seed: spec.seed,

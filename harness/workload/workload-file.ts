@@ -16,6 +16,7 @@ const WorkloadFileSchema = v.object({
   spec: v.object({
     kind: v.picklist(["reference", "probe", "none"]),
     clients: v.pipe(count, v.maxValue(1_000)),
+    idleClients: v.optional(count),
     thinkMs: count,
     warmUpMs: count,
     calmMs: count,

@@ -8,8 +8,10 @@ import { createBulk } from "./bulk.ts";
 import type { Choice } from "./choice.ts";
 import { type ClosedLoopClient, startClient } from "./client.ts";
 import { createConnection, type Target } from "./connection.ts";
+import { type IdleClient, startIdleClient } from "./idle-client.ts";
 import { startLagMeter } from "./lag-meter.ts";
 import {
+  dealt,
   type KeySpace,
   keySpacesOf,
   type Place,
@@ -88,6 +90,9 @@ export function startWorkload(options: WorkloadOptions): RunningWorkload {
       }),
     ),
   );
+  const idle = dealt(spec.idleClients ?? 0, places).map((place, index) =>
+    startIdleClient(`idle${index}`, place.recorder, (on) => createConnection(place.target, on)),
+  );
   return {
     phase(name) {
       isFaultWindow = name === "fault";
@@ -101,6 +106,7 @@ export function startWorkload(options: WorkloadOptions): RunningWorkload {
       recorder.phase("final-reads");
       const withinUs = deadline - now();
       await Promise.all(spaces.map((space) => readAll(space, liveKeys(space, probing), withinUs)));
+      await wakeAll(idle, deadline - now());
       lag.stop();
       recorder.phase("end");
     },
@@ -145,6 +151,17 @@ async function endLoad(
   await by.recorder.idle();
   clearTimeout(late);
   closeAll();
+}
+
+async function wakeAll(idle: readonly IdleClient[], withinUs: Micros): Promise<void> {
+  const replies = idle.map((client) => new Promise<void>((resolve) => client.wake(resolve)));
+  let late: NodeJS.Timeout | undefined;
+  await new Promise((resolve) => {
+    late = setTimeout(resolve, Math.max(0, withinUs / 1_000));
+    void Promise.all(replies).then(resolve);
+  });
+  clearTimeout(late);
+  for (const client of idle) client.close();
 }
 
 function liveKeys(

@@ -34,7 +34,7 @@ function scenarioOf(plan: Plan, name: string): object {
   const { level, seed, bed, topology, workload, converge, budget, deadlineMs, checks, expect } =
     plan;
   const { seed: _seed, bootDelayMs: _boot, level: _level, system, options, ...cluster } = topology;
-  const { clients: count, calmMs, sites, keys } = workload.spec;
+  const { clients: count, idleClients: idle, calmMs, sites, keys } = workload.spec;
   return {
     name,
     title: `Minimal failing case of ${plan.scenario}, seed ${seed}`,
@@ -42,7 +42,7 @@ function scenarioOf(plan: Plan, name: string): object {
     beds: [bed],
     topology: cluster,
     workload: workload.name,
-    clients: { sites, keys, ...(count >= 1 ? { count } : {}) },
+    clients: { sites, keys, ...(count >= 1 ? { count } : {}), idle },
     calmMs,
     ...(plan.swarm ? { swarm: true } : {}),
     steps: plan.steps.map(stepOf),

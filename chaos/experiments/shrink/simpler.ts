@@ -99,9 +99,10 @@ export function simplerTopologies(plan: Plan): readonly Plan[] {
 }
 
 export function simplerLoads(plan: Plan): readonly Plan[] {
-  const { clients, valueBytes } = plan.workload.spec;
+  const { clients, idleClients = 0, valueBytes } = plan.workload.spec;
   return [
     ...(clients <= 1 ? [] : [withLoad(plan, { clients: Math.floor(clients / 2) })]),
+    ...(idleClients === 0 ? [] : [withLoad(plan, { idleClients: Math.floor(idleClients / 2) })]),
     ...(valueBytes <= VALUE_BYTES ? [] : [withLoad(plan, { valueBytes: VALUE_BYTES })]),
   ];
 }

@@ -5,6 +5,7 @@ import {
   durabilityOf,
 } from "../../../harness/check/durability/durability.ts";
 import { judgeWrites } from "../../../harness/check/durability/read-back.ts";
+import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
 import {
   checkInvariants,
   DISK_FAILED_STATUS,
@@ -99,6 +100,7 @@ function judgeOneVm(evidence: Evidence): Judged {
     ...checkGates(gates),
     ...(read.figures === null ? [read.check] : []),
     checkReplies(lines),
+    ...checkIdleClients(operations, events),
     ...checkChoices(events),
     checkFaults(evidence),
     ...checkUnfinishedWrites(evidence, operations),

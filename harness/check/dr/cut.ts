@@ -64,7 +64,7 @@ function sortWrites(
   }
   const [kept, lost] = [new Set<Operation>(), new Set<Operation>()];
   for (const write of history) {
-    if (write.value === null || write.end.kind !== "ok") continue;
+    if (!isUpdate(write) || write.value === null || write.end.kind !== "ok") continue;
     for (const { end } of reads.get(write.key) ?? []) {
       if (end.kind !== "ok") continue;
       const isRegister = typeof end.value === "string";

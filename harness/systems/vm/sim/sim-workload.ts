@@ -1,4 +1,4 @@
-/** The workload in virtual time, with fewer and slower clients to keep simulation fast. */
+/** The workload in virtual time. */
 
 import { millis, type World } from "../../../bed/sim/world.ts";
 import type { Micros } from "../../../record/types.ts";
@@ -7,7 +7,9 @@ import { HarnessError } from "../../../support/errors.ts";
 import { type Choice, type Ending, outcomeOf } from "../../../workload/choice.ts";
 import type { Connection } from "../../../workload/connection.ts";
 import type { LoadClient } from "../../../workload/generator.ts";
+import { type IdleClient, startIdleClient } from "../../../workload/idle-client.ts";
 import {
+  dealt,
   type KeySpace,
   keySpacesOf,
   type Place,
@@ -35,9 +37,6 @@ export interface SimWorkloadOptions {
   readonly probePeriodUs: Micros;
 }
 
-/** The simulated load is capped at 4 clients with 10 operations a second each. */
-const CLIENTS_MAX = 4;
-const THINK_MIN_MS = 95;
 /** Nothing is taken away in so short a run. */
 const LIVE_MAX = 8_000;
 const PROBE_CONNECTIONS = 4;
@@ -85,9 +84,10 @@ export function startSimWorkload(world: World, options: SimWorkloadOptions): Wor
   running.recorder.phase("warm-up");
   const places = placesOf(targets, running.recorder);
   const probing = spec.kind === "none" ? [] : places.map((place) => startProbe(running, place));
-  // A plan that asks for less than a simulated load gets less.
-  const clients = Math.min(spec.clients, CLIENTS_MAX);
-  const spaces = keySpacesOf({ ...spec, clients }, places, LIVE_MAX);
+  const spaces = keySpacesOf(spec, places, LIVE_MAX);
+  const idle = dealt(spec.idleClients ?? 0, places).map((place, index) =>
+    startIdleClient(`idle${index}`, place.recorder, (events) => dial(world, place, events)),
+  );
   for (const space of spaces) {
     for (const { place, client } of space.clients) startClient(running, place, client);
   }
@@ -99,7 +99,7 @@ export function startSimWorkload(world: World, options: SimWorkloadOptions): Wor
     },
     inFlightWrites: () => running.recorder.inFlightWrites(),
     finish(deadline) {
-      finish(running, { spaces, probing }, deadline);
+      finish(running, { spaces, probing, idle }, deadline);
       return Promise.resolve();
     },
   };
@@ -191,7 +191,7 @@ function firstOpen(connections: readonly Connection[], start: number): Connectio
 }
 
 function startClient(running: Running, place: SimPlace, client: LoadClient): void {
-  const thinkUs = millis(Math.max(running.options.spec.thinkMs, THINK_MIN_MS));
+  const thinkUs = millis(running.options.spec.thinkMs);
   const slot = place.recorder.slot();
   let isWaiting = true;
   const connection = connect(running, place, () => {
@@ -212,6 +212,7 @@ function finish(
   written: {
     readonly spaces: readonly KeySpace<SimSwitch>[];
     readonly probing: readonly Probing[];
+    readonly idle: readonly IdleClient[];
   },
   deadline: Micros,
 ): void {
@@ -227,6 +228,13 @@ function finish(
   });
   runUntil(() => readings.every(isRead), deadline);
   for (const reading of readings) reading.close();
+  let unanswered = written.idle.length;
+  const answered = (): void => {
+    unanswered -= 1;
+  };
+  for (const client of written.idle) client.wake(answered);
+  runUntil(() => unanswered === 0, deadline);
+  for (const client of written.idle) client.close();
   running.recorder.phase("end");
 }
 
