@@ -330,7 +330,7 @@ function piecesOf(range: Cached, runs: readonly SectorRun[]): readonly Cached[] 
   return runs.map(({ from, count }): Cached => {
     const at = from * SECTOR_SIZE;
     const bytes = range.bytes.subarray(at, at + count * SECTOR_SIZE);
-    return { offset: range.offset + at, bytes, write: range.write };
+    return { offset: range.offset + at, bytes, write: range.write, partOf: range.bytes };
   });
 }
 
@@ -352,15 +352,15 @@ function copyOf(bytes: Uint8Array): Uint8Array {
 
 /** The parts of a cached range that a newer one does not cover. */
 function without(range: Cached, newer: LandedRange): readonly Cached[] {
-  const { offset, bytes, write } = range;
+  const { offset, bytes, write, partOf = bytes } = range;
   const end = offset + bytes.length;
   const newerEnd = newer.offset + newer.bytes.length;
   if (!areOverlapping(range, newer)) return [range];
   const left: Cached[] = [];
   if (newer.offset > offset)
-    left.push({ offset, bytes: bytes.subarray(0, newer.offset - offset), write });
+    left.push({ offset, bytes: bytes.subarray(0, newer.offset - offset), write, partOf });
   if (newerEnd < end)
-    left.push({ offset: newerEnd, bytes: bytes.subarray(newerEnd - offset), write });
+    left.push({ offset: newerEnd, bytes: bytes.subarray(newerEnd - offset), write, partOf });
   return left;
 }
 
@@ -370,12 +370,12 @@ function remainsOf(flushed: readonly LandedRange[], draws: Draws): readonly Land
   if (extent === 0) return [];
   if (extent === 1) return flushed;
   const perMille = draws.between(0, 1_000);
-  return flushed.flatMap(({ offset, bytes }) => {
+  return flushed.flatMap(({ offset, bytes, partOf = bytes }) => {
     const pieces: LandedRange[] = [];
     for (let from = 0; from < bytes.length; ) {
       const end = Math.min(bytes.length, from + SECTOR_SIZE - ((offset + from) % SECTOR_SIZE));
       if (draws.chance(perMille))
-        pieces.push({ offset: offset + from, bytes: bytes.subarray(from, end) });
+        pieces.push({ offset: offset + from, bytes: bytes.subarray(from, end), partOf });
       from = end;
     }
     return pieces;

@@ -68,6 +68,7 @@ export function look(name: string, forged: Forged = {}): HostLook {
       forged.unwritten?.includes(key) === true
         ? ZERO_BLOCK_SUM
         : (forged.sums?.[key] ?? ZERO_BLOCK_SUM),
+    isTorn: () => false,
     blocksIn: () => [],
     blocks: () => [],
     land: () => ({

@@ -17,10 +17,11 @@ export function bootHoldsAcknowledged(
   const sums = sumsOf(blocks);
   for (const key of ledger.promised()) {
     const wanted = ledger.required(key);
-    const found = ledger.versionOf(key, sums.get(key) ?? null);
+    const sum = sums.get(key) ?? null;
+    const found = ledger.versionOf(key, sum);
     // A power failure tore a newer write of this block. The guest must tolerate that.
     if (found === UNKNOWN_VERSION && ledger.version(key, wanted + 1) !== undefined) continue;
-    if (found >= wanted) continue;
+    if (Math.max(found, ledger.tornAs(key, sum)) >= wanted) continue;
     return `${name} boots with version ${found} of ${nameOfKey(key)}, version ${wanted} was acknowledged`;
   }
   return null;

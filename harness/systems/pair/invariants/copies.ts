@@ -1,22 +1,26 @@
 /**
  * The invariants on durable disk contents: peer-current, no-silent-divergence, intent-first,
- * cleared-when-equal, maps-joined, dirty-before-ack, epoch-order and applied-true. A block with
- * contents that no guest wrote is torn, and must have its intent bit set.
+ * cleared-when-equal, maps-joined, dirty-before-ack, epoch-order and applied-true. A block that is
+ * partly written, or has contents that no guest wrote, is torn and must have its intent bit set.
  */
 
 import { BLOCKS_PER_EXTENT, ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
-import { type BlockKey, type Landing, nameOfKey } from "./disk-image.ts";
+import { type BlockKey, type DiskImage, type Landing, nameOfKey } from "./disk-image.ts";
 import type { BootLedger, GuestVersion, Ledger } from "./ledger.ts";
 import { UNKNOWN_VERSION } from "./ledger.ts";
 import { type Finding, type HostLook, isSomebodySole, rightIn } from "./look.ts";
 
 /** The block's version on this disk. A torn block counts as the newest at the time it tore. */
 export function versionAt({ image }: HostLook, ledger: Ledger, key: BlockKey): number {
-  const sum = image.sum(key);
+  const version = wholeVersion(image, ledger, key);
+  if (version === UNKNOWN_VERSION && image.hasIntent(key)) return Number.MAX_SAFE_INTEGER;
+  return Math.max(version, ledger.tornAs(key, image.sum(key)));
+}
+
+function wholeVersion(image: DiskImage, ledger: Ledger, key: BlockKey): number {
   // An unwritten block reads as zeros, so a resync skips it if the guest last wrote zeros there.
-  const version = ledger.versionOf(key, sum ?? ZERO_BLOCK_SUM);
-  if (version !== UNKNOWN_VERSION) return version;
-  return image.hasIntent(key) ? Number.MAX_SAFE_INTEGER : ledger.tornAs(key, sum);
+  const sum = image.sum(key) ?? ZERO_BLOCK_SUM;
+  return image.isTorn(key) ? UNKNOWN_VERSION : ledger.versionOf(key, sum);
 }
 
 /**
@@ -32,7 +36,7 @@ export function learnTorn(
   for (const key of keys) {
     const sum = image.sum(key);
     if (sum === null || !image.hasIntent(key)) continue;
-    if (ledger.versionOf(key, sum) === UNKNOWN_VERSION) ledger.tear(key, sum);
+    if (wholeVersion(image, ledger, key) === UNKNOWN_VERSION) ledger.tear(key, sum);
   }
 }
 
@@ -170,6 +174,7 @@ export function epochOrder(
 ): Finding {
   if (!isBootable(host)) return null;
   for (const key of landed) {
+    if (host.image.isTorn(key)) continue;
     const missing = missingBefore(host, ledger, reach, { key, sum: host.image.sum(key) });
     if (missing === null) continue;
     return `${host.name} holds epoch ${missing.epoch} and lacks ${describe(missing.write)}`;
@@ -274,6 +279,7 @@ function missingBefore(
   reach: Reach,
   { key, sum }: { readonly key: BlockKey; readonly sum: number | null },
 ): Missing | null {
+  if (ledger.tornAs(key, sum) !== UNKNOWN_VERSION) return null;
   const newest = ledger.version(key, ledger.versionOf(key, sum));
   const missing = missingOf(host, ledger, reach, newest);
   if (missing === null) return null;

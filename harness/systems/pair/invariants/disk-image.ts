@@ -63,6 +63,11 @@ export interface DiskImage {
   hasDirty(key: BlockKey): boolean;
   /** CRC-32 of the block's bytes; null: nothing was ever written there. */
   sum(key: BlockKey): number | null;
+  /**
+   * The block mixes sectors of its last write with earlier contents, and equals neither. The mix
+   * may equal another version of the block, so its checksum does not identify it.
+   */
+  isTorn(key: BlockKey): boolean;
   /** Every block that was ever written. */
   blocks(): Iterable<BlockKey>;
   /** The checksum of the block as a host reads it: zeros if it has no checksum entry. */
@@ -96,6 +101,7 @@ export function createDiskImage(disk: DiskSource): DiskImage {
 class Image implements DiskImage {
   readonly #disk: DiskSource;
   readonly #sums = new Map<BlockKey, number>();
+  readonly #torn = new Set<BlockKey>();
   #layout: VmLayout | null = null;
   #volumes: readonly Volume[] = [];
   #page: Page | null = null;
@@ -127,6 +133,10 @@ class Image implements DiskImage {
 
   sum(key: BlockKey): number | null {
     return this.#sums.get(key) ?? null;
+  }
+
+  isTorn(key: BlockKey): boolean {
+    return this.#torn.has(key);
   }
 
   blocks(): Iterable<BlockKey> {
@@ -248,7 +258,11 @@ class Image implements DiskImage {
         blocks.push(key);
         before.push(this.sum(key));
       }
-      this.#sums.set(key, sumOfBlock(bytes));
+      const sum = sumOfBlock(bytes);
+      const { partOf } = range;
+      if (partOf === undefined || Buffer.compare(bytes, partOf) === 0) this.#torn.delete(key);
+      else if (sum !== (this.sum(key) ?? ZERO_BLOCK_SUM)) this.#torn.add(key);
+      this.#sums.set(key, sum);
     }
   }
 }

@@ -26,6 +26,8 @@ export interface Watch {
 export interface LandedRange {
   readonly offset: number;
   readonly bytes: Uint8Array;
+  /** All bytes of the write, if this range is only some of its sectors. */
+  readonly partOf?: Uint8Array;
 }
 
 const ignore = (): void => undefined;
