@@ -53,6 +53,20 @@ await t.test("the RPO of a cut-off site is the length of the cut", async (t) => 
   t.ok(Math.abs(Number(dr?.promotions[0]?.rpoMs) - 1_050) < 50);
 });
 
+await t.test("a replaced site boots a copy that lacks blocks zeroed by the catch-up", async (t) => {
+  // The guest reaches new blocks while neither the recovery site nor the standby receives them.
+  const steps = [
+    { atMs: 0, fault: "blackhole-link", on: "dr", channels: ["wan"], forMs: 3_000 },
+    { atMs: 0, fault: "restart-host", on: "standby", forMs: 3_300 },
+    { atMs: 2_900, ...FORCE },
+    { atMs: 4_700, fault: "restart-host", on: "active", forMs: 500 },
+  ];
+  const plan = planRun(custom(steps), { seed: 1, bed: "sim", workload: "bulky", level: 2 });
+  const { verdict, checks, dr } = await verdictOf(plan);
+  t.same([verdict, checks.filter((check) => check.verdict !== "pass")], ["pass", []]);
+  t.ok(Number(dr?.promotions[0]?.rpoWrites) > 0, "the discarded writes are reported");
+});
+
 await t.test("what DR cannot do is refused before anything starts", async (t) => {
   const spec = (options: object) => () =>
     parseClusterSpec({ dr: "80ms", ...options }, { seed: 1, level: 2 });

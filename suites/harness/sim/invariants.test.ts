@@ -159,6 +159,21 @@ await t.test("no-lost-ack", (t) => {
   t.end();
 });
 
+await t.test("no-lost-ack reads an unwritten block as zeros", (t) => {
+  const book = ledger();
+  book.release(BOOT, { session: 1, position: 1 });
+  const withoutY = (): string | null =>
+    bootHoldsAcknowledged("b", book, [{ volume: 0, lba: X, data: data(3) }]);
+  t.match(withoutY(), /boots with version 0 of block 0\/8, version 1 was acknowledged/);
+  book.execute(BOOT, { ...NOTHING_DONE, writes: [write(4, 4, Y, 0)], flushes: 4 });
+  t.equal(withoutY(), null, "the last write was zeros");
+  const outputs = [{ ...OUTPUT, barrier: 5 }];
+  book.execute(BOOT, { ...NOTHING_DONE, writes: [write(5, 5, Y, 5)], flushes: 5, outputs });
+  book.release(BOOT, OUTPUT);
+  t.match(withoutY(), /boots with version 2 of block 0\/8, version 3 was acknowledged/);
+  t.end();
+});
+
 await t.test("peer-current", (t) => {
   const book = ledger();
   const completed = new Map([[X, 1]]);

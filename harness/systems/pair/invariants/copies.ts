@@ -4,7 +4,7 @@
  * partly written, or has contents that no guest wrote, is torn and must have its intent bit set.
  */
 
-import { BLOCKS_PER_EXTENT, ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
+import { BLOCKS_PER_EXTENT } from "../../../../node/core/units.ts";
 import { type BlockKey, type DiskImage, type Landing, nameOfKey } from "./disk-image.ts";
 import type { BootLedger, GuestVersion, Ledger } from "./ledger.ts";
 import { UNKNOWN_VERSION } from "./ledger.ts";
@@ -18,9 +18,7 @@ export function versionAt({ image }: HostLook, ledger: Ledger, key: BlockKey): n
 }
 
 function wholeVersion(image: DiskImage, ledger: Ledger, key: BlockKey): number {
-  // An unwritten block reads as zeros, so a resync skips it if the guest last wrote zeros there.
-  const sum = image.sum(key) ?? ZERO_BLOCK_SUM;
-  return image.isTorn(key) ? UNKNOWN_VERSION : ledger.versionOf(key, sum);
+  return image.isTorn(key) ? UNKNOWN_VERSION : ledger.versionOf(key, image.sum(key));
 }
 
 /**

@@ -6,7 +6,7 @@
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
 import type { BootBlock, MachineResult } from "../../../../node/core/machine/entry.ts";
-import { BLOCK_SIZE } from "../../../../node/core/units.ts";
+import { ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
 import { type BlockKey, keyOf } from "./disk-image.ts";
 
 export interface GuestVersion {
@@ -73,7 +73,10 @@ export interface Ledger {
     boot: Pick<VmBoot, "id">,
     at: { readonly session: number; readonly position: number },
   ): ReleasedOutput | null;
-  /** The newest version with this checksum (null for an empty block); −1 if no guest wrote it. */
+  /**
+   * The newest version with this checksum; −1 if no guest wrote it. Null is an unwritten block. It
+   * reads as zeros, so a resync skips it if the guest last wrote zeros there.
+   */
   versionOf(key: BlockKey, sum: number | null): number;
   /**
    * Registers torn contents as the block's newest version, even after its intent bit is cleared.
@@ -102,7 +105,6 @@ export interface Ledger {
   forget(keep: Keep): void;
 }
 
-const ZEROS = sumOfBlock(new Uint8Array(BLOCK_SIZE));
 export const UNKNOWN_VERSION = -1;
 /** Versions of each block that are always kept, so that a late write is still recognized. */
 const VERSIONS_KEPT = 64;
@@ -295,7 +297,8 @@ class Book implements Ledger {
     return { barrier, cause };
   }
 
-  versionOf(key: BlockKey, sum: number | null): number {
+  versionOf(key: BlockKey, held: number | null): number {
+    const sum = held ?? ZERO_BLOCK_SUM;
     const known = this.#versions.get(key);
     if (known !== undefined) {
       for (let at = known.length - 1; at >= 0; at -= 1) {
@@ -303,7 +306,7 @@ class Book implements Ledger {
         if (version?.sum === sum) return version.index;
       }
     }
-    return sum === null || sum === ZEROS ? 0 : UNKNOWN_VERSION;
+    return sum === ZERO_BLOCK_SUM ? 0 : UNKNOWN_VERSION;
   }
 
   tear(key: BlockKey, sum: number): void {
@@ -313,7 +316,7 @@ class Book implements Ledger {
   }
 
   tornAs(key: BlockKey, sum: number | null): number {
-    return (sum === null ? undefined : this.#torn.get(key)?.get(sum)) ?? UNKNOWN_VERSION;
+    return this.#torn.get(key)?.get(sum ?? ZERO_BLOCK_SUM) ?? UNKNOWN_VERSION;
   }
 
   versionsWith(key: BlockKey, sum: number | null): readonly GuestVersion[] {
