@@ -114,6 +114,8 @@ async function bundle() {
     platform: "node",
     format: "esm",
     target: "node20",
+    // Needed only for a user's TypeScript file, and it loads its own files at run time.
+    external: ["jiti"],
     // Some dependencies are CommonJS and `require` Node's built-in modules.
     banner: {
       js: 'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);',

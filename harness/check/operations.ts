@@ -1,14 +1,17 @@
-import type { HistoryEvent, HistoryLine, Micros, OperationName } from "../record/types.ts";
+import { isKeyValueResult } from "../record/parse.ts";
+import type { HistoryEvent, HistoryLine, Json, Micros, OperationName } from "../record/types.ts";
 import { HarnessError, unreachable } from "../support/errors.ts";
 
-export type OperationEnd =
-  | { readonly kind: "ok"; readonly at: Micros; readonly value: string | null | readonly string[] }
+type KeyValueResult = string | null | readonly string[];
+
+export type OperationEnd<Result = KeyValueResult> =
+  | { readonly kind: "ok"; readonly at: Micros; readonly value: Result }
   /** Certainly did not happen. `error`: how that is known. */
   | { readonly kind: "fail"; readonly at: Micros; readonly error: string }
   /** Indeterminate: it may take effect at any time. Includes operations with no completion. */
   | { readonly kind: "info" };
 
-/** An `invoke` together with its end. */
+/** The `invoke` of a key-value operation, together with its end. */
 export interface Operation {
   readonly op: number;
   /** Line of the invocation, for formats that give only the order of events and no times. */
@@ -27,12 +30,33 @@ export interface Operation {
   readonly end: OperationEnd;
 }
 
+/** A key-value operation, or one that a workload defines. */
+export interface AnyOperation extends Omit<Operation, "f" | "value" | "end"> {
+  /** The workload that defines `f`. Absent for a key-value operation. */
+  readonly workload?: string;
+  readonly f: string;
+  readonly value: Json;
+  readonly end: OperationEnd<Json>;
+}
+
+/**
+ * Returns the key-value operations in invocation order.
+ * @throws HarnessError BAD_RECORD as `allOperationsOf` does
+ */
+export function operationsOf(lines: readonly HistoryLine[]): readonly Operation[] {
+  return allOperationsOf(lines).filter(isKeyValue);
+}
+
+export function isKeyValue(operation: AnyOperation): operation is Operation {
+  return operation.workload === undefined;
+}
+
 /**
  * Returns the operations in invocation order.
  * @throws HarnessError BAD_RECORD unless each has one invocation and at most one later completion
  */
-export function operationsOf(lines: readonly HistoryLine[]): readonly Operation[] {
-  const found = new Map<number, { invoke: Invoke; end: OperationEnd | null }>();
+export function allOperationsOf(lines: readonly HistoryLine[]): readonly AnyOperation[] {
+  const found = new Map<number, { invoke: Invoke; end: OperationEnd<Json> | null }>();
   for (const line of lines) {
     if (line.type === "invoke") {
       if (found.has(line.op)) throw malformed(line.op, "is invoked twice");
@@ -42,6 +66,12 @@ export function operationsOf(lines: readonly HistoryLine[]): readonly Operation[
       if (entry === undefined) throw malformed(line.op, "ends without having been invoked");
       if (entry.end !== null) throw malformed(line.op, "ends twice");
       if (line.at < entry.invoke.at) throw malformed(line.op, "ends before it is invoked");
+      if (
+        line.type === "ok" &&
+        entry.invoke.workload === undefined &&
+        !isKeyValueResult(line.value)
+      )
+        throw malformed(line.op, "must return a string, null or an array of strings");
       entry.end = endOf(line);
     }
   }
@@ -56,11 +86,12 @@ export function operationsOf(lines: readonly HistoryLine[]): readonly Operation[
     site: invoke.site ?? null,
     invokedAt: invoke.at,
     end: end ?? { kind: "info" },
+    ...(invoke.workload === undefined ? {} : { workload: invoke.workload }),
   }));
 }
 
 /** Operations that ended, by how. One without an end in the history counts as `info`. */
-export function countOperations(operations: readonly Operation[]): {
+export function countOperations(operations: readonly AnyOperation[]): {
   readonly ok: number;
   readonly fail: number;
   readonly info: number;
@@ -83,7 +114,7 @@ export function phaseStart(
 
 type Invoke = Extract<HistoryEvent, { type: "invoke" }>;
 
-function endOf(line: Exclude<HistoryEvent, { type: "invoke" }>): OperationEnd {
+function endOf(line: Exclude<HistoryEvent, { type: "invoke" }>): OperationEnd<Json> {
   switch (line.type) {
     case "ok":
       return { kind: "ok", at: line.at, value: line.value };

@@ -8,6 +8,7 @@ import {
   type HistoryEvent,
   type HistoryLine,
   type HistoryPhase,
+  type Json,
   type OperationName,
   RECORD_SCHEMA,
   type RunEvent,
@@ -95,18 +96,17 @@ function parseOperation(
   type: HistoryEvent["type"],
   at: number,
 ): Parsed<HistoryLine> {
-  const { process, op, value, error } = fields;
+  const { process, op, value, error, workload } = fields;
   if (!isCount(process)) return wrong('"process" must be an integer, 0 or more');
   if (!isCount(op)) return wrong('"op" must be an integer, 0 or more');
   switch (type) {
     case "invoke":
       return parseInvoke(fields, { at, process, op });
     case "ok": {
-      const result = value ?? null;
-      if (result !== null && typeof result !== "string" && !isTexts(result)) {
-        return wrong('"value" must be a string, null or an array of strings');
-      }
-      return right({ type, at, process, op, value: result });
+      const line = { type, at, process, op, value: (value ?? null) as Json };
+      if (typeof workload === "string") return right({ ...line, workload });
+      if (isKeyValueResult(line.value)) return right(line);
+      return wrong('"value" must be a string, null or an array of strings');
     }
     case "fail":
     case "info":
@@ -121,21 +121,25 @@ function parseInvoke(
   fields: Fields,
   common: { readonly at: number; readonly process: number; readonly op: number },
 ): Parsed<HistoryLine> {
-  const { f, key, expected, site, vm } = fields;
+  const { f, key, expected, site, vm, workload } = fields;
   const value = fields["value"] ?? null;
   const role = fields["role"] ?? "load";
-  if (!isOneOf(OPERATIONS, f)) return wrong(`"f" must be one of ${names(OPERATIONS)}`);
   if (typeof key !== "string") return wrong('"key" must be a string');
+  if (!isOneOf(ROLES, role)) return wrong(`"role" must be one of ${names(ROLES)}`);
+  if (site !== undefined && typeof site !== "string") return wrong('"site" must be a string');
+  if (vm !== undefined && typeof vm !== "string") return wrong('"vm" must be a string');
+  const labels = { ...(site === undefined ? {} : { site }), ...(vm === undefined ? {} : { vm }) };
+  if (typeof workload === "string") {
+    if (typeof f !== "string") return wrong('"f" must be a string');
+    const call = { f, key, value: value as Json, role, workload };
+    return right({ type: "invoke", ...common, ...call, ...labels });
+  }
+  if (!isOneOf(OPERATIONS, f)) return wrong(`"f" must be one of ${names(OPERATIONS)}`);
   if (value !== null && typeof value !== "string") return wrong('"value" must be a string or null');
   if (value === null && (f === "write" || f === "append" || f === "cas")) {
     return wrong(`"value" of a ${f} must be a string`);
   }
-  if (!isOneOf(ROLES, role)) return wrong(`"role" must be one of ${names(ROLES)}`);
-  if (site !== undefined && typeof site !== "string") return wrong('"site" must be a string');
-  if (vm !== undefined && typeof vm !== "string") return wrong('"vm" must be a string');
-  const invoke = { type: "invoke", ...common, f, key, value, role } as const;
-  const sited = site === undefined ? invoke : { ...invoke, site };
-  const placed = vm === undefined ? sited : { ...sited, vm };
+  const placed = { type: "invoke", ...common, f, key, value, role, ...labels } as const;
   if (f !== "cas") return right(placed);
   if (expected !== null && typeof expected !== "string") {
     return wrong('"expected" of a cas must be a string or null');
@@ -151,7 +155,8 @@ function names(table: Readonly<Record<string, true>>): string {
   return Object.keys(table).join(", ");
 }
 
-function isTexts(value: unknown): value is readonly string[] {
+export function isKeyValueResult(value: unknown): value is string | null | readonly string[] {
+  if (value === null || typeof value === "string") return true;
   return Array.isArray(value) && value.every((element) => typeof element === "string");
 }
 

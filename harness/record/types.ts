@@ -10,6 +10,12 @@ export const RECORD_SCHEMA = 1;
 /** Whole microseconds since the start of the run. */
 export type Micros = number;
 
+export type Json = string | number | boolean | null | readonly Json[] | JsonObject;
+interface JsonObject {
+  readonly [key: string]: Json;
+}
+
+/** The key-value operations, which the built-in checkers understand. */
 export type OperationName = "read" | "write" | "cas" | "append" | "list" | "delete" | "ping";
 
 /** First line of `history.ndjson`. */
@@ -31,31 +37,35 @@ export type HistoryEvent = {
   /** Number of the operation, unique in the history. */
   readonly op: number;
 } & (
-  | {
-      readonly type: "invoke";
+  | (Invocation & {
+      readonly workload?: undefined;
       readonly f: OperationName;
-      readonly key: string;
       /** Value written or appended; null for reads. */
       readonly value: string | null;
-      /** For `cas` only: the value to replace; null if the key must be absent. */
-      readonly expected?: string | null;
-      /**
-       * `probe`: on the probe's fixed schedule. `load`: closed loop. `readback`: the workload's
-       * cleanup or the final reads.
-       */
-      readonly role: "probe" | "load" | "readback";
-      /**
-       * The switch through which the client reached the VM, e.g. `s1`. Absent if there is only one.
-       */
-      readonly site?: string;
-      /** Absent if the cluster has one VM. */
-      readonly vm?: string;
-    }
-  /** `value`: what a read returned (null: no such key), the elements of a list, else null. */
-  | { readonly type: "ok"; readonly value: string | null | readonly string[] }
+    })
+  /** An operation that this workload defines. Only its own checkers understand it. */
+  | (Invocation & { readonly workload: string; readonly f: string; readonly value: Json })
+  /** `value` of a key-value operation: what a read returned (null: no such key), or a list. */
+  | { readonly type: "ok"; readonly value: Json; readonly workload?: string }
   | { readonly type: "fail"; readonly error: string }
   | { readonly type: "info"; readonly error: string }
 );
+
+interface Invocation {
+  readonly type: "invoke";
+  readonly key: string;
+  /** For `cas` only: the value to replace; null if the key must be absent. */
+  readonly expected?: string | null;
+  /**
+   * `probe`: on the probe's fixed schedule. `load`: from a client. `readback`: the workload's
+   * cleanup or the final reads.
+   */
+  readonly role: "probe" | "load" | "readback";
+  /** The switch through which the client reached the VM, e.g. `s1`. Absent if there is only one. */
+  readonly site?: string;
+  /** Absent if the cluster has one VM. */
+  readonly vm?: string;
+}
 
 /** A history line that marks the start of a workload phase. */
 export interface HistoryPhase {

@@ -1,6 +1,6 @@
 /** Reduces a history of any length to a bounded series of latency and throughput. */
 import { percentile } from "../../harness/check/stats.ts";
-import type { HistoryLine, Micros, OperationName } from "../../harness/record/types.ts";
+import type { HistoryLine, Micros } from "../../harness/record/types.ts";
 import { seconds } from "./format.ts";
 import type { Span } from "./timeline.ts";
 
@@ -28,12 +28,12 @@ interface Bucket extends Record<Outcome, number> {
 const INTERVALS_MAX = 300;
 /** Several probe periods, so that an empty interval means an outage. */
 const INTERVAL_MIN_US = 100_000;
-const READS: ReadonlySet<OperationName> = new Set(["read", "list", "ping"]);
+const READS: ReadonlySet<string> = new Set(["read", "list", "ping"]);
 
 /** Leaves out verification reads: their burst at the end of a run would dwarf the client load. */
 export function trafficOf(history: Iterable<HistoryLine>): Traffic {
   const buckets = new Buckets();
-  const pending = new Map<number, { readonly at: Micros; readonly f: OperationName }>();
+  const pending = new Map<number, { readonly at: Micros; readonly f: string }>();
   for (const line of history) {
     if (!("op" in line)) continue;
     if (line.type === "invoke") {

@@ -1,8 +1,6 @@
 /** Imports and validates a user's adapter file. */
-import { existsSync } from "node:fs";
-import { pathToFileURL } from "node:url";
 import * as v from "valibot";
-import { HarnessError } from "../../support/errors.ts";
+import { importUserModule, wordSchema } from "../../support/user-module.ts";
 import type { Adapter } from "./adapter.ts";
 
 /** Every link needs an address of its own in one /24. */
@@ -23,7 +21,7 @@ const isUnique = (list: readonly unknown[]): boolean =>
 
 const adapterSchema = v.pipe(
   v.strictObject({
-    name: v.pipe(v.string(), v.regex(/^[a-z][a-z0-9-]{0,39}$/, "must be a word of a-z, 0-9 and -")),
+    name: wordSchema,
     summary: v.optional(v.string()),
     nodes: v.pipe(v.array(node), v.minLength(2, "must name at least two nodes")),
     witnesses: v.optional(v.array(node), []),
@@ -60,26 +58,7 @@ const adapterSchema = v.pipe(
 );
 
 /** @throws HarnessError BAD_SCENARIO naming the file and each problem */
-export async function importAdapter(path: string): Promise<Adapter> {
-  const refuse = (why: string, cause?: unknown): HarnessError =>
-    new HarnessError("BAD_SCENARIO", `${path}: ${why}`, {
-      hint: "See docs/guides/adapters.md.",
-      cause,
-    });
-  if (!existsSync(path)) throw refuse("there is no such adapter file");
-  const { default: adapter } = (await import(pathToFileURL(path).href).catch((cause: unknown) => {
-    throw refuse(`cannot be imported: ${String(cause)}`, cause);
-  })) as { readonly default?: unknown };
-  if (adapter === undefined) throw refuse("has no default export");
-  const { issues } = v.safeParse(adapterSchema, adapter);
-  if (issues === undefined) return adapter as Adapter;
-  throw refuse(issues.map(describe).join("; "));
-}
-
-function describe(issue: v.BaseIssue<unknown>): string {
-  const { expected, input, message } = issue;
-  const field = v.getDotPath(issue) ?? "the adapter";
-  if (expected === "never") return `${field} is an unknown field`;
-  if (input === undefined) return `${field} is missing`;
-  return `${field}${message.startsWith("Invalid") ? ":" : ""} ${message}`;
+export function importAdapter(path: string): Promise<Adapter> {
+  const guide = "docs/guides/adapters.md";
+  return importUserModule(path, { noun: "adapter", schema: adapterSchema, guide });
 }

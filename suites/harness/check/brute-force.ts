@@ -22,14 +22,15 @@ function callsOf(lines: readonly HistoryLine[]): { definite: Call[]; unfinished:
   const definite: Call[] = [];
   const unfinished: Call[] = [];
   for (const line of lines) {
-    if (line.type !== "invoke") continue;
+    if (line.type !== "invoke" || line.workload !== undefined) continue;
     const end = lines.find(
       (other) => other.type !== "invoke" && "op" in other && other.op === line.op,
     );
     const { f, value, expected = null, at } = line;
     const call = { f, value, expected, begin: at };
     if (end?.type === "ok") {
-      definite.push({ ...call, end: end.at, result: resultOf(line.f, end.value) });
+      const found = end.value as string | null | readonly string[];
+      definite.push({ ...call, end: end.at, result: resultOf(line.f, found) });
     } else if (end?.type !== "fail") {
       unfinished.push({ ...call, end: Number.POSITIVE_INFINITY, result: null });
     }

@@ -8,7 +8,7 @@ export interface KeptHistory {
   until(what: string, holds: () => boolean): Promise<void>;
 }
 
-export type Invoke = Extract<HistoryLine, { type: "invoke" }>;
+export type Invoke = Extract<HistoryLine, { type: "invoke"; workload?: undefined }>;
 export type End = Extract<HistoryLine, { type: "ok" | "fail" | "info" }>;
 
 const PATIENCE_MS = 10_000;
@@ -42,7 +42,7 @@ export function keepHistory(): KeptHistory {
 }
 
 export function invokesIn(lines: readonly HistoryLine[]): readonly Invoke[] {
-  return lines.filter((line) => line.type === "invoke");
+  return lines.filter((line) => line.type === "invoke" && line.workload === undefined);
 }
 
 export function endsIn(lines: readonly HistoryLine[]): readonly End[] {

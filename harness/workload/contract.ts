@@ -1,0 +1,140 @@
+/**
+ * The public contracts of workloads and clients. A workload generates operations, a client performs
+ * them, and checkers judge the history. See docs/guides/extending.md.
+ */
+import type { Checker } from "../check/checker.ts";
+import type { Json } from "../record/types.ts";
+import type { Random } from "./forked-random.ts";
+
+export type WorkloadOptions = Readonly<Record<string, string | number>>;
+
+export interface WorkloadDefinition {
+  /** Lower-case letters, digits and `-`. */
+  readonly name: string;
+  /** One line for `faultline list`. */
+  readonly summary?: string;
+  /** Methods that the system's client must have besides `read` and `write`. */
+  readonly needs?: readonly string[];
+  /** A default for each option. A list gives the allowed values, the default first. */
+  readonly options?: Readonly<Record<string, string | number | readonly string[]>>;
+  /** Called once for each VM. Take every random choice from `client.random`. */
+  generator(context: GeneratorContext): OperationGenerator;
+  /**
+   * Performs an operation with the system's client, and resolves to its result. Without `invoke`
+   * and `connect`, `f` names a key-value method of the client, and the built-in checkers apply.
+   */
+  invoke?(client: SystemClient, call: Call, options: WorkloadOptions): Promise<unknown>;
+  /** Opens the workload's own client, instead of `invoke`. The simulator cannot run one. */
+  connect?(address: Address, options: WorkloadOptions): OwnClient | Promise<OwnClient>;
+  /** True if the error proves that an operation had no effect. */
+  isRefusal?(error: Error): boolean;
+  /** They get this workload's operations, without those of the probe. */
+  readonly checkers?: readonly Checker[];
+}
+
+export interface GeneratorContext {
+  readonly options: WorkloadOptions;
+  readonly seed: number;
+  /** The number of clients at the start. An open loop adds more while replies are late. */
+  readonly clients: number;
+  /** The size that written values should have. */
+  readonly valueBytes: number;
+  /** Put it before every key. It separates VMs and sites, and is usually empty. */
+  readonly prefix: string;
+}
+
+export interface OperationGenerator {
+  /** Operations to perform in order before the clients start. Each is retried until it succeeds. */
+  setUp?(): readonly Call[];
+  /** A client's next operation. A client has one operation in flight. */
+  next(client: ClientState): Call;
+  ended?(client: ClientState, ending: Ending): void;
+  /** Operations to perform after the faults. Each is retried until it succeeds. */
+  finalReads?(): readonly Call[];
+}
+
+export interface ClientState {
+  /** Counts from 0. */
+  readonly index: number;
+  readonly random: Random;
+  /** True from the first fault on. */
+  readonly isFaultWindow: boolean;
+}
+
+/** An operation to perform, as the history records it. */
+export interface Call {
+  readonly f: string;
+  readonly key?: string;
+  readonly value?: Json;
+  /** For `cas`: the value to replace, or null if the key must be absent. */
+  readonly expected?: string | null;
+  /** Default `load`. Durability is checked against `readback` operations. */
+  readonly role?: "load" | "readback";
+}
+
+export type Ending =
+  | { readonly kind: "ok"; readonly value: Json }
+  /** Definitely did not happen. */
+  | { readonly kind: "fail"; readonly error: string }
+  /** Indeterminate: may have happened, or may still happen. */
+  | { readonly kind: "info"; readonly error: string };
+
+/** An IP address or host name, and a TCP port. */
+export interface Address {
+  readonly address: string;
+  readonly port: number;
+}
+
+export interface OwnClient {
+  /** Calls may overlap. None may be retried: a repeated write would corrupt the history. */
+  invoke(call: Call): Promise<unknown>;
+  close(): unknown;
+}
+
+export type Isolation = "serializable" | "repeatable-read" | "read-committed";
+export type Row = readonly (string | number | null)[];
+
+/** What a system or guest can offer. Only `read` and `write` are required of it. */
+export interface SystemClient {
+  /** Null for a missing key. */
+  read(key: string): Promise<string | null>;
+  /** Resolves when the system has acknowledged the write. */
+  write(key: string, value: string): Promise<unknown>;
+  /** Writes only if the key holds `expected`, and resolves to whether it did. Null: no such key. */
+  cas(key: string, expected: string | null, value: string): Promise<boolean>;
+  append(key: string, value: string): Promise<unknown>;
+  /** Empty for a missing key. */
+  list(key: string): Promise<readonly string[]>;
+  delete(key: string): Promise<unknown>;
+  /** Runs the statements as one transaction, and resolves to the rows of the last. */
+  sql(statements: readonly string[], isolation?: Isolation): Promise<readonly Row[]>;
+}
+
+/** A connection to a system or guest. Calls overlap, and none may be retried. */
+export interface Client extends Partial<SystemClient> {
+  read: SystemClient["read"];
+  write: SystemClient["write"];
+  close(): unknown;
+}
+
+/** How to talk to a guest that has its own client library. */
+export interface ClientDriver {
+  /** Opens a connection. After an error the harness closes it and opens another. */
+  connect(address: Address, settings: Json): Client | Promise<Client>;
+  /** True if the error proves that a call had no effect. All other errors are indeterminate. */
+  isRefusal?(error: Error): boolean;
+}
+
+/** Where the clients find a guest's driver. It is plain data, since they run in another process. */
+export type GuestClient =
+  /** The guest speaks RESP, in one of the dialects of ./dialects.ts. */
+  | { readonly dialect: "kv" | "redis" | "sqlite" }
+  | {
+      /** Absolute path of a module that exports a `ClientDriver`. */
+      readonly module: string;
+      /** Default `default`. */
+      readonly export?: string;
+      /** Methods of its client besides `read` and `write`. */
+      readonly operations?: readonly string[];
+      readonly settings?: Json;
+    };
