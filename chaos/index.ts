@@ -1,5 +1,6 @@
 /** What the package gives to somebody's own suites: docs/guides/suites.md. */
 
+import { loadGuest } from "../harness/systems/pair/guests/registry.ts";
 import { loadSystem } from "../harness/systems/registry.ts";
 import { type Cluster, openCluster } from "./run/suite/cluster.ts";
 import type { ClusterOptions } from "./run/suite/options.ts";
@@ -29,11 +30,13 @@ export type { ClusterOptions } from "./run/suite/options.ts";
  * @throws HarnessError (docs/reference/errors.md), after stopping everything it started
  */
 export async function startCluster(given: ClusterOptions = {}): Promise<Cluster> {
-  const { system } = given;
-  const options =
-    typeof system === "string"
-      ? { ...given, system: await loadSystem(system, process.cwd()) }
-      : given;
+  const { system, guest } = given;
+  const cwd = process.cwd();
+  const options = {
+    ...given,
+    ...(typeof system === "string" ? { system: await loadSystem(system, cwd) } : {}),
+    ...(typeof guest === "string" ? { guest: (await loadGuest(guest, cwd)) ?? guest } : {}),
+  };
   if (!usesContainers(options.bed)) return openCluster(options, process.env);
   const { openRemoteCluster } = await import("./experiments/compose/remote-cluster.ts");
   return openRemoteCluster(options, process.env);

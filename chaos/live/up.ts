@@ -32,6 +32,7 @@ export interface UpOptions extends PoolFlags, VmFlags, SiteOptions {
   readonly level: Level;
   readonly system?: string | undefined;
   readonly option?: Readonly<Record<string, string>> | undefined;
+  readonly guest?: string | undefined;
   readonly quorum: "one" | "two" | "none";
   readonly sites?: "one" | "two";
   readonly preferred: "a" | "b";
@@ -112,9 +113,9 @@ async function runAtEachLevel(options: UpOptions, host: UpEnvironment, use: Use)
 }
 
 function specOf(options: UpOptions, seed: number): ClusterSpec {
-  const { level } = options;
+  const { level, guest } = options;
   const own = { ...(level === 1 ? poolOptionsOf(options) : {}), ...options.option };
-  const system = selectSystem({ seed, level, system: options.system, options: own });
+  const system = selectSystem({ seed, level, system: options.system, options: own, guest });
   return parseClusterSpec({ ...options, ...vmFieldsOf(options) }, system);
 }
 

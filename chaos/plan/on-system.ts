@@ -1,5 +1,7 @@
-/** Applies `--system` and `--option` to a scenario. */
+/** Applies `--system`, `--option` and `--guest` to a scenario. */
+
 import { HarnessError } from "../../harness/support/errors.ts";
+import { guestOf } from "../../harness/systems/pair/guests/registry.ts";
 import { bedsOf, systemOf } from "../../harness/systems/registry.ts";
 import { refusalsOf, type Scenario } from "./scenario.ts";
 import { defaultChecks, type SystemChoice } from "./system.ts";
@@ -20,6 +22,21 @@ export function onSystem(scenario: Scenario, choice: SystemChoice, isBuiltIn: bo
   }
   const checks = scenario.listsChecks && !isBuiltIn ? scenario.checks : defaultChecks(target);
   const moved = { ...scenario, ...choice, checks, beds: bedsOf(target) };
+  const refusals = new Set(refusalsOf(moved).map(({ why }) => why));
+  if (refusals.size === 0) return moved;
+  throw new HarnessError("BAD_SCENARIO", [...refusals].join("; "), { hint });
+}
+
+/** @throws HarnessError BAD_SCENARIO if the scenario names another guest, or this one cannot run it */
+export function onGuest(scenario: Scenario, guest: string | undefined): Scenario {
+  if (guest === undefined) return scenario;
+  const hint = "See docs/guides/guests.md.";
+  if (scenario.guest !== undefined && guestOf(scenario) !== guestOf({ guest })) {
+    throw new HarnessError("BAD_SCENARIO", `it is written for the guest ${scenario.guest}`, {
+      hint,
+    });
+  }
+  const moved = { ...scenario, guest };
   const refusals = new Set(refusalsOf(moved).map(({ why }) => why));
   if (refusals.size === 0) return moved;
   throw new HarnessError("BAD_SCENARIO", [...refusals].join("; "), { hint });

@@ -4,6 +4,7 @@ import { parse } from "node:path";
 import * as v from "valibot";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
+import { guestOf, requireGuestLoaded } from "../../harness/systems/pair/guests/registry.ts";
 import { requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
 import { isSilentOnDisk } from "../faults/fault.ts";
@@ -16,6 +17,7 @@ import {
   clusterLevelSchema,
   type Demands,
   defaultChecks,
+  parseGuest,
   parseSystem,
   type Refusal,
   selectSystem,
@@ -109,6 +111,10 @@ const scenarioSchema = v.pipe(
   }),
   v.transform((given) => selectSystem(given)),
   refusing((given) => {
+    const why = mistakeOf(() => [requireGuestLoaded(given), guestOf(given)]);
+    return why === null ? [] : [{ keys: ["guest"], why }];
+  }),
+  refusing(({ guest: _guest, ...given }) => {
     const unknown = mistakeOf(() => [systemOf(given), requireLoaded(given)]);
     const why = unknown ?? mistakeOf(() => parseSystem(given));
     return why === null ? [] : [{ keys: [unknown === null ? "options" : "system"], why }];
@@ -166,6 +172,8 @@ const scenarioSchema = v.pipe(
 export function refusalsOf(
   given: v.InferOutput<typeof scenarioFields> & Demands & Pick<ClusterSpec, "level">,
 ): readonly Refusal[] {
+  const noGuest = mistakeOf(() => parseGuest(given));
+  if (noGuest !== null) return [{ keys: ["guest"], why: noGuest }];
   const unsupported = unsupportedIn(given, systemOf(given));
   if (unsupported.length > 0) return unsupported;
   const specOf = () => clusterSpec(given.topology, { ...given, seed: 0 });

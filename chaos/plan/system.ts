@@ -1,9 +1,15 @@
-/** The `system` and `options` fields, and what each part of a scenario needs of its system. */
+/** The `system`, `options` and `guest` fields, and what a scenario needs of its system. */
+
 import * as v from "valibot";
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { requireLoaded, SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
+import {
+  type GuestChoice,
+  guestOf,
+  requireGuestLoaded,
+} from "../../harness/systems/pair/guests/registry.ts";
+import { isForeign, requireLoaded, SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
 import { needsOfFault } from "../faults/registry.ts";
 import { CHECKS, type CheckName } from "./choices.ts";
 import type { Expectations } from "./expectations-schema.ts";
@@ -13,6 +19,7 @@ import type { PlanStep, Protection, ScenarioStep } from "./steps.ts";
 export const systemEntries = {
   system: v.optional(v.pipe(v.string(), v.minLength(1))),
   options: v.optional(v.record(v.string(), v.unknown())),
+  guest: v.optional(v.pipe(v.string(), v.minLength(1))),
 };
 
 export type Level = 1 | Protection;
@@ -38,20 +45,36 @@ export function selectSystem<Given extends SystemChoice & { readonly level: Leve
   throw new HarnessError("BAD_SCENARIO", `Level 1 is the system pool, not ${system}`, { hint });
 }
 
-export type SystemChoice = Pick<ClusterSpec, "system" | "options">;
+export type SystemChoice = Pick<ClusterSpec, "system" | "options" | "guest">;
 
 /**
  * Validates the options and fills in their defaults. The pair's plans have neither field.
  *
  * @throws HarnessError BAD_SCENARIO
  */
-export function parseSystem({ system, options = {} }: SystemChoice): SystemChoice {
+export function parseSystem({ system, options = {}, guest }: SystemChoice): SystemChoice {
   const definition = systemOf({ system });
   requireLoaded({ system });
   const names = Object.keys(definition.options).join(", ");
   const hint = `The options of ${definition.name}: ${names === "" ? "none" : names}.`;
   const parsed = parseOptions(v.strictObject(definition.options), options, hint);
-  return definition === systemOf({}) ? {} : { system, options: parsed };
+  const own = definition === systemOf({}) ? {} : { system, options: parsed };
+  return { ...own, ...parseGuest({ system, guest }) };
+}
+
+/**
+ * Plans of the default guest have no `guest` field.
+ *
+ * @throws HarnessError BAD_SCENARIO
+ */
+export function parseGuest({ system, guest }: SystemChoice): GuestChoice {
+  if (guest === undefined) return {};
+  if (isForeign({ system })) {
+    const message = `${systemOf({ system }).name} has no VM, so it cannot run the guest ${guest}`;
+    throw new HarnessError("BAD_SCENARIO", message, { hint: "Give only one of system and guest." });
+  }
+  requireGuestLoaded({ guest });
+  return guestOf({ guest }) === guestOf({}) ? {} : { guest };
 }
 
 type Needs<Name extends string> = Readonly<Partial<Record<Name, Capability>>>;

@@ -5,6 +5,7 @@ import * as v from "valibot";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
+import { guestOf } from "../../harness/systems/pair/guests/registry.ts";
 import { isForeign, systemOf } from "../../harness/systems/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from "./choices.ts";
@@ -14,6 +15,9 @@ import { parseOptions } from "./problems.ts";
 import { resolveSites, siteEntries } from "./sites.ts";
 import { parseSystem } from "./system.ts";
 import { admitVms, vmEntries } from "./vms.ts";
+
+/** The default memory of a VM: 4 MiB. */
+export const MEMORY_PAGES = 64;
 
 export const topologyEntries = {
   /** Number of quorum services. */
@@ -27,7 +31,7 @@ export const topologyEntries = {
   /** The host that runs the VM first. With `any`, the seed decides. */
   preferred: v.optional(v.picklist(["a", "b", "any"]), "any"),
   /** VM memory in pages of 64 KiB. The reference guest is built for 1 MiB to 64 MiB. */
-  memoryPages: v.optional(wholeNumber(16, 1_024), 64),
+  memoryPages: v.optional(wholeNumber(16, 1_024), MEMORY_PAGES),
   /** Volume size in blocks of 4 KiB. */
   volumeBlocks: v.optional(wholeNumber(1, VOLUME_BLOCKS_MAX), VOLUME_BLOCKS),
   /** Without a quorum service: whether only the preferred host continues alone, or both do. */
@@ -44,7 +48,7 @@ export const topologyEntries = {
 
 export const topologySchema = v.pipe(v.strictObject(topologyEntries), resolveSites());
 export type TopologyOptions = v.InferInput<typeof topologySchema>;
-type Run = Pick<ClusterSpec, "seed" | "level" | "system" | "options">;
+type Run = Pick<ClusterSpec, "seed" | "level" | "system" | "options" | "guest">;
 
 export function clusterSpec(
   topology: v.InferOutput<typeof topologySchema>,
@@ -63,6 +67,7 @@ export function clusterSpec(
   });
   admitDr(spec);
   systemOf(spec).validate?.(spec);
+  guestOf(spec).validate?.(spec);
   return spec;
 }
 

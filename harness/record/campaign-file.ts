@@ -18,6 +18,8 @@ const stateSchema = v.strictObject({
   schema: v.literal(1),
   profile: v.string(),
   level: v.optional(v.picklist([1, 2, 3]), 2),
+  guest: v.optional(v.string()),
+  workload: v.optional(v.string()),
   commit: v.string(),
   first: v.number(),
   last: v.number(),

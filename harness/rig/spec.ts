@@ -27,6 +27,8 @@ export interface ClusterSpec extends Geography {
   readonly system?: string | undefined;
   /** The system's own options, validated by its definition and with defaults filled in. */
   readonly options?: Readonly<Record<string, unknown>> | undefined;
+  /** A built-in guest, or the path of a guest's file. Absent: the key-value guest. */
+  readonly guest?: string | undefined;
   readonly seed: number;
   /** Round trip to the recovery site in milliseconds. Absent: there is none. */
   readonly dr?: number | undefined;

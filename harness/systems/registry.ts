@@ -9,6 +9,7 @@ import { defineSystem, recordedSystem } from "./adapter/definition.ts";
 import { importAdapter } from "./adapter/load.ts";
 import { etcd } from "./etcd.ts";
 import { pair } from "./pair/definition.ts";
+import { requireGuestBed, requireGuestLoaded } from "./pair/guests/registry.ts";
 import { pool } from "./pool/definition.ts";
 import { postgres } from "./postgres/postgres.ts";
 import { redisSentinel } from "./redis-sentinel.ts";
@@ -44,8 +45,9 @@ export function isForeign(choice: Pick<ClusterSpec, "system">): boolean {
   return !systemOf(choice).capabilities.includes("vm");
 }
 
-/** @throws HarnessError BAD_SCENARIO for an adapter file that the user has not named */
-export function requireLoaded({ system = "" }: Pick<ClusterSpec, "system">): void {
+/** @throws HarnessError BAD_SCENARIO for an adapter or guest file that the user has not named */
+export function requireLoaded({ system = "", guest }: Pick<ClusterSpec, "system" | "guest">): void {
+  requireGuestLoaded({ guest });
   if (!isAdapterFile(system) || loaded.has(system)) return;
   throw new HarnessError("BAD_SCENARIO", `the adapter ${system} must be given with --system`, {
     hint: "Faultline runs no code that only a scenario or plan names.",
@@ -77,8 +79,12 @@ export async function startSystem(
   return starterOf(spec, bed)(spec, context);
 }
 
-/** @throws HarnessError BAD_SCENARIO if the system does not run in this bed */
-export function starterOf(choice: Pick<ClusterSpec, "system">, bed: BedName): StartSystem {
+/** @throws HarnessError BAD_SCENARIO if the system or guest does not run in this bed */
+export function starterOf(
+  choice: Pick<ClusterSpec, "system" | "guest">,
+  bed: BedName,
+): StartSystem {
+  requireGuestBed(choice, bed);
   const system = systemOf(choice);
   const start = system.start[bed];
   if (start !== undefined) return start;

@@ -12,6 +12,7 @@ import type { FromSwitch, ToSwitch } from "../core/switch/frames.ts";
 import type { Endpoint, HostFile } from "../ports/process-file.ts";
 import { FRAME_BYTES_MAX, PEER_FRAME_BYTES_MAX } from "../wire/envelope.ts";
 import type { Hello } from "../wire/hello.ts";
+import { OTHER_VERSION, PROTOCOL_VERSION } from "../wire/hello.ts";
 import { type Parsed, refuse } from "../wire/parsed.ts";
 import { encodePeerFrame, parsePeerFrame } from "../wire/peer.ts";
 import { encodeQuorumRequest, parseQuorumAnswer } from "../wire/quorum.ts";
@@ -84,7 +85,7 @@ export function createHostLinks(options: HostLinksOptions): HostLinks {
           redialMs: file.timing.redial,
           greeted: (createOn) => connections.attach(place, createOn),
           refused: () => events.refused(place),
-          foreign: (why) => reporter.mark(`answer on ${keyOf(place)}: ${why}`),
+          foreign: (why) => reportRefusal(reporter, `answer on ${keyOf(place)}`, why),
         });
       }
     },
@@ -205,8 +206,18 @@ function listenAt(
       const place = placeOf(hello);
       if (place !== undefined) connections.attach(place, createOn);
     },
-    refused: (why) => reporter.mark(`refused: ${why}`),
+    refused: (why) => reportRefusal(reporter, "refused", why),
   });
+}
+
+/** Counts a refused handshake. The first one with an incompatible release raises an alert. */
+function reportRefusal(reporter: Reporter, where: string, why: string): void {
+  const mark = `${where}: ${why}`;
+  if (why === OTHER_VERSION && reporter.marks()[mark] === undefined) {
+    const detail = `a peer does not speak protocol ${PROTOCOL_VERSION}: run one release of Faultline on all hosts`;
+    reporter.event("alert", { code: "other-release", detail });
+  }
+  reporter.mark(mark);
 }
 
 function placesOf(

@@ -86,9 +86,10 @@ function readGuest(path: string): Uint8Array {
   }
 }
 
-function buildOf({ guest, memoryPages }: VmFile, { hardware }: HostFile): MachineBuild {
+function buildOf({ guest, guestName, memoryPages }: VmFile, { hardware }: HostFile): MachineBuild {
   return {
     guest: createHash("sha256").update(readGuest(guest)).digest("hex"),
+    ...(guestName === undefined ? {} : { guestName }),
     abi: ABI_VERSION,
     memoryPages,
     engine: `V8 ${process.versions.v8}`,

@@ -70,6 +70,7 @@ const vm = v.object({
   hosts: v.tuple([name, name]),
   volumes: v.pipe(v.array(volume), v.minLength(1), v.maxLength(VOLUMES_MAX)),
   guest: path,
+  guestName: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(255))),
   memoryPages: v.pipe(positive, v.maxValue(65_536)),
   preferred: name,
   protect: v.nullable(name),

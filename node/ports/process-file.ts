@@ -36,6 +36,8 @@ export interface VmFile {
   readonly volumes: readonly VolumeShape[];
   /** Path of the guest's `.wasm`. */
   readonly guest: string;
+  /** Hosts with different names refuse each other. Absent: the key-value guest. */
+  readonly guestName?: string | undefined;
   readonly memoryPages: number;
   readonly preferred: HostId;
   /** The host on which `protect` was requested, or null. */

@@ -9,6 +9,7 @@ import { type Parsed, refuse } from "./parsed.ts";
 
 /** Incremented when frames change meaning. Both sides must have the same version. */
 export const PROTOCOL_VERSION = 2;
+export const OTHER_VERSION = "another protocol version";
 /** Maximum bytes that a server reads from a connection before its hello is complete. */
 export const HELLO_BYTES_MAX = 4_096;
 /** Handshake timeout. A dialler applies it to the upgrade and to the hello separately. */
@@ -62,7 +63,7 @@ export function parseHello(text: string): Parsed<Hello> {
   if (!isRecord(value)) return refuse("no hello");
   const frame = { path: null, ...value };
   if (value["hello"] !== 1) return refuse("no hello");
-  if (value["protocol"] !== PROTOCOL_VERSION) return refuse("another protocol version");
+  if (value["protocol"] !== PROTOCOL_VERSION) return refuse(OTHER_VERSION);
   const wrong = hello(frame);
   if (wrong !== null) return refuse(`wrong field ${wrong}`);
   const { cluster, role, name: peer, path, secret } = frame as unknown as Hello;

@@ -100,6 +100,7 @@ const lockstepView = shape<LockstepView>({
 
 const machine = shape<MachineBuild>({
   guest: text,
+  guestName: orAbsent(text),
   abi: count,
   memoryPages: count,
   engine: text,

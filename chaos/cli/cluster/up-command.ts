@@ -1,6 +1,8 @@
 /** `faultline up`: prints how to use the cluster, then its status until it stops. */
+
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { loadGuest } from "../../../harness/systems/pair/guests/registry.ts";
 import { isForeign, loadSystem } from "../../../harness/systems/registry.ts";
 import { startConsole } from "../../live/console/console.ts";
 import { type UpOptions, withCluster } from "../../live/up.ts";
@@ -29,7 +31,8 @@ export async function upCommand(
   }
   // The console's distance slider needs two sites.
   const sites = port === undefined ? {} : ({ sites: "two" } as const);
-  const options: UpOptions = { ...sites, ...given, system };
+  const guest = await loadGuest(given.guest, shell.cwd);
+  const options: UpOptions = { ...sites, ...given, system, guest };
   const onProgress = progressTo(shell, { isQuiet: false });
   const onError = (message: string): void => shell.err(`${message}\n`);
   let consoleUrl: string | null = null;

@@ -4,7 +4,7 @@ import { MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "../../plan/choices.ts";
 import type { End } from "../shared/exit-status.ts";
 import type { Shell } from "../shared/shell.ts";
 import { SITE_FLAGS } from "../shared/site-options.ts";
-import { OPTION, SYSTEM } from "../shared/system-options.ts";
+import { GUEST, OPTION, SYSTEM } from "../shared/system-options.ts";
 import { parseLevel } from "../shared/values.ts";
 import { OUT } from "./cluster-options.ts";
 
@@ -43,6 +43,7 @@ export function addUp(program: Command, shell: Shell, end: End): void {
     )
     .option(...SYSTEM)
     .option(...OPTION)
+    .option(...GUEST)
     .option("--data <dir>", "keep the disks here and reuse them at the next start")
     .option("--port <n>", "serve clients on this port of 127.0.0.1", parsePort)
     .option("--console [port]", "serve the web console (default: on a free port)", (text) =>

@@ -18,7 +18,11 @@ import {
   repeatRun,
   replayExactly,
 } from "../../experiments/replay/replay.ts";
-import { openStoredRun, type StoredRun } from "../../experiments/replay/stored-run.ts";
+import {
+  loadStoredGuest,
+  openStoredRun,
+  type StoredRun,
+} from "../../experiments/replay/stored-run.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { SUITE_REPLAY } from "../../run/suite/options.ts";
 import { UsageError } from "../shared/failure.ts";
@@ -35,6 +39,7 @@ export interface ReplayCommandOptions {
   /** Bed `local`: repetitions. */
   readonly times?: number | undefined;
   readonly system?: string | undefined;
+  readonly guest?: string | undefined;
   readonly hostCommand?: string | undefined;
   readonly out: string;
   readonly json: boolean;
@@ -58,6 +63,7 @@ export async function replayCommand(
   const { plan } = stored;
   refuseOtherBed(plan, options);
   if (options.system !== undefined) await loadSystem(options.system, shell.cwd);
+  await loadStoredGuest(plan, options.guest, shell.cwd);
   requireLoaded(plan.topology);
   if (stored.verdict?.document["replay"] === SUITE_REPLAY) {
     throw new UsageError(

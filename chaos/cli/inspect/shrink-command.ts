@@ -14,18 +14,19 @@ import { type Shell, STATUS } from "../shared/shell.ts";
 export interface ShrinkCommandOptions {
   /** No run starts after this time. */
   readonly seconds: number;
+  readonly guest?: string | undefined;
   readonly json: boolean;
 }
 
 /** @returns the exit status */
 export async function shrinkCommand(
   given: string,
-  { seconds, json }: ShrinkCommandOptions,
+  { seconds, guest, json }: ShrinkCommandOptions,
   shell: Shell,
 ): Promise<number> {
   const commit = commitOf(shell.packageRoot);
   const progress = progressTo(shell, { isQuiet: json });
-  const shrunk = await shrinkRun(given, { commit, seconds, progress }, shell);
+  const shrunk = await shrinkRun(given, { commit, seconds, guest, progress }, shell);
   if (shrunk === null) return STATUS.interrupted;
   shell.out(json ? renderJson(shrunk) : render(shrunk, shell));
   return shell.signal.aborted ? STATUS.interrupted : STATUS.done;

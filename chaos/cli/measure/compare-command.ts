@@ -1,8 +1,10 @@
 /** `faultline compare`: prints the table, and where its files are. */
+
 import { join } from "node:path";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
+import { loadGuest } from "../../../harness/systems/pair/guests/registry.ts";
 import { worstVerdict } from "../../../reports/batch.ts";
 import { renderCompareText } from "../../../reports/compare/text.ts";
 import {
@@ -19,7 +21,8 @@ export async function compareCommand(
   shell: Shell,
 ): Promise<number> {
   const onProgress = progressTo(shell, { isQuiet: options.json });
-  const request = { ...options, onProgress, commit: commitOf(shell.packageRoot) };
+  const guest = await loadGuest(options.guest, shell.cwd);
+  const request = { ...options, guest, onProgress, commit: commitOf(shell.packageRoot) };
   const { comparison, folder } = await runComparison(names, request, shell);
   const files = shell.signal.aborted ? (["table"] as const) : (["table", "chart", "page"] as const);
   const paths = files.map(

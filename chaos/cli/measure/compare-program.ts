@@ -4,7 +4,7 @@ import { BEDS } from "../../plan/choices.ts";
 import type { End } from "../shared/exit-status.ts";
 import type { Shell } from "../shared/shell.ts";
 import { SITE_FLAGS } from "../shared/site-options.ts";
-import { addOption } from "../shared/system-options.ts";
+import { addOption, GUEST } from "../shared/system-options.ts";
 import { OUT_FOLDER, parseSeed, parseSpan, parseTimes } from "../shared/values.ts";
 
 const HELP = `
@@ -30,6 +30,7 @@ export function addCompare(program: Command, shell: Shell, end: End): void {
     .addOption(new Option("--bed <bed>", "test bed").choices(BEDS).default("local" as const))
     .option(...SITE_FLAGS.distance)
     .option(...SITE_FLAGS.rtt)
+    .option(...GUEST)
     .option("--option <name=value>", "repeatable: etcd.electionMs=500", addOption)
     .option("--out <dir>", "results go to <dir>/compare/", OUT_FOLDER)
     .option("--json", "print only JSON on stdout", false)

@@ -1,10 +1,12 @@
 /** `faultline limits`: measures a sweep or loads a stored one, and prints the answer. */
+
 import { join, resolve } from "node:path";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { loadGuest } from "../../../harness/systems/pair/guests/registry.ts";
 import { loadSystem, starterOf } from "../../../harness/systems/registry.ts";
 import { findingsOf } from "../../../reports/limits/curves.ts";
 import type { Sweep } from "../../../reports/limits/sweep.ts";
@@ -72,9 +74,10 @@ export async function limitsCommand(options: LimitsOptions, shell: Shell): Promi
 async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> {
   const system =
     options.system === undefined ? undefined : await loadSystem(options.system, shell.cwd);
-  const settings = settingsOf({ ...options, system });
+  const guest = await loadGuest(options.guest, shell.cwd);
+  const settings = settingsOf({ ...options, system, guest });
   const { bed = "local", seed = 1 } = options;
-  starterOf({ system }, bed);
+  starterOf({ system, guest }, bed);
   const origin = { bed, seed, commit: commitOf(shell.packageRoot), environment: factsOfMachine() };
   const folder = newFolder(origin, resolve(shell.cwd, options.out));
   const onProgress = progressTo(shell, { isQuiet: options.json });

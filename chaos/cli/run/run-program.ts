@@ -5,7 +5,7 @@ import { PROFILES } from "../../random/profiles.ts";
 import { type End, EXIT_HELP } from "../shared/exit-status.ts";
 import { BASELINE, parseLimit, parseShare, REPORTER, SHARD } from "../shared/report-options.ts";
 import type { Shell } from "../shared/shell.ts";
-import { OPTION, SYSTEM } from "../shared/system-options.ts";
+import { GUEST, OPTION, SYSTEM } from "../shared/system-options.ts";
 import {
   OUT_FOLDER,
   parseJobs,
@@ -56,6 +56,7 @@ export function addRun(program: Command, shell: Shell, end: End): void {
     .option("--all", "run every built-in scenario")
     .option(...SYSTEM)
     .option(...OPTION)
+    .option(...GUEST)
     .option("--seed <n>", "seed (default: random; 1 for many scenarios)", parseSeed)
     .option("--seeds <first..last>", "run each of these seeds", parseSeeds)
     .option("--jobs <n>", "parallel simulated runs (default: all cores)", parseJobs)
@@ -94,6 +95,8 @@ export function addSim(program: Command, shell: Shell, end: End): void {
       ] as const),
     )
     .option("--level <n>", "protection: 1 (profile pool), 2 (default) or 3", parseLevel)
+    .option(...GUEST)
+    .addOption(new Option("--workload <load>", "override the workload").choices(WORKLOADS))
     .option("--jobs <n>", "parallel runs (default: all cores)", parseJobs)
     .addOption(
       new Option("--queue <url>", "run on workers, through redis://host:6379")

@@ -3,6 +3,8 @@
 import type { CampaignFailure } from "../../../harness/record/campaign-file.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { isGuestFile, loadGuest } from "../../../harness/systems/pair/guests/registry.ts";
 import { listedMarks } from "../../../harness/systems/pair/sim/marks.ts";
 import { renderCampaign, summarizeCampaign } from "../../../reports/campaign.ts";
 import {
@@ -34,8 +36,12 @@ const TELL_EVERY = { tty: 2_000, log: 30_000 } as const;
  * @returns the exit status
  * @throws UsageError when there is nothing to resume; HarnessError RUN_FOLDER, NOT_BUILT
  */
-export async function simCommand(options: SimCommandOptions, shell: Shell): Promise<number> {
+export async function simCommand(given: SimCommandOptions, shell: Shell): Promise<number> {
+  const options = { ...given, guest: await loadGuest(given.guest, shell.cwd) };
   const { level, json, shard, requireMarks, queue } = options;
+  if (queue !== undefined && isGuestFile(options.guest ?? "")) {
+    throw new UsageError("a queue's workers run only built-in guests", "Leave --queue out.");
+  }
   const files = prepareReports(options, shell);
   const { campaign, asked, seeds } = openCampaign(options, shell);
   let jobs = Math.min(options.jobs ?? defaultJobs(), campaign.left());

@@ -7,6 +7,7 @@ export const SYSTEM = [
   "--system <name|file>",
   "system to test (see `list`), or an adapter file",
 ] as const;
+export const GUEST = ["--guest <name|file>", "what the VM runs (see `list`; default: kv)"] as const;
 export const OPTION = [
   "--option <name=value>",
   "an option of that system; repeatable",

@@ -1,3 +1,4 @@
+import { GUESTS } from "../../../harness/systems/pair/guests/registry.ts";
 import { SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { wrap } from "../../../reports/screen.ts";
 import { describeFaults } from "../../faults/registry.ts";
@@ -15,8 +16,9 @@ export function listCommand(options: { readonly json: boolean }, shell: Shell): 
   const systems = SYSTEMS.map(({ name, summary, options: own, contenders = {} }) => {
     return { name, summary, options: Object.keys(own), compare: Object.keys(contenders) };
   });
+  const guests = GUESTS.map(({ name, summary, beds }) => ({ name, summary, beds }));
   if (options.json) {
-    shell.out(`${JSON.stringify({ schema: 1, scenarios, faults, systems }, null, 2)}\n`);
+    shell.out(`${JSON.stringify({ schema: 1, scenarios, faults, systems, guests }, null, 2)}\n`);
     return STATUS.done;
   }
   const { width } = shell.outScreen;
@@ -46,8 +48,9 @@ export function listCommand(options: { readonly json: boolean }, shell: Shell): 
     const settings = own.length === 0 ? "" : `; options: ${own.join(", ")}`;
     return { name, text: `${summary}${settings}; in compare: ${compare.join(", ")}` };
   });
+  const hosted = guests.map(({ name, summary }) => ({ name, text: summary }));
   shell.out(
-    `Scenarios:\n${rows(listed)}\n\nFaults:\n${rows(broken)}\n\nSystems:\n${rows(tested)}\n`,
+    `Scenarios:\n${rows(listed)}\n\nFaults:\n${rows(broken)}\n\nSystems:\n${rows(tested)}\n\nGuests:\n${rows(hosted)}\n`,
   );
   return STATUS.done;
 }

@@ -1,9 +1,12 @@
 /** Opens the campaign that a `sim` command names, and summarises it for the reporters. */
+
 import { join, resolve } from "node:path";
 import type { CampaignState } from "../../../harness/record/campaign-file.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
+import { guestOf } from "../../../harness/systems/pair/guests/registry.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
+import { type WorkloadName } from "../../plan/choices.ts";
 import type { Level } from "../../plan/system.ts";
 import type { ProfileName } from "../../random/profiles.ts";
 import { Campaign } from "./campaign.ts";
@@ -20,6 +23,9 @@ export interface CampaignRequest extends ReportOptions {
   readonly seeds: SeedRange;
   readonly profile: ProfileName | "pool";
   readonly level: Level;
+  /** As `loadGuest` returned it. */
+  readonly guest?: string | undefined;
+  readonly workload?: WorkloadName | undefined;
   readonly resume: boolean;
   /** Every coverage point must be reached, however few seeds there are. */
   readonly requireMarks: boolean;
@@ -30,16 +36,21 @@ export function openCampaign(
   request: CampaignRequest,
   place: Place & { readonly packageRoot: string },
 ): { readonly campaign: Campaign; readonly asked: RunsAsked; readonly seeds: SeedRange } {
-  const { profile, level, out, resume: isResumed } = request;
+  const { profile, level, guest, workload, out, resume: isResumed } = request;
   const seeds = shardOfSeeds(request.seeds, request.shard);
   const commit = commitOf(place.packageRoot);
-  const words = [profile, ...(level === 2 ? [] : [`level${level}`]), seeds.first, seeds.last];
+  const variant = [
+    level === 2 ? undefined : `level${level}`,
+    guest === undefined ? undefined : guestOf({ guest }).name,
+    workload,
+  ].filter((word) => word !== undefined);
+  const words = [profile, ...variant, seeds.first, seeds.last];
   const file = join(resolve(place.cwd, out), "sim", `${words.join("-")}.json`);
-  const asked = campaignRuns({ profile, level, out, commit });
-  // Refuses a level that the profile lacks, before a worker would.
-  prepareRuns(asked, place);
+  const asked = campaignRuns({ profile, level, guest, workload, out, commit });
+  // Refuses a level, guest or workload that does not fit, before a worker would.
+  prepareRuns(asked, place).planFor(seeds.first);
   return {
-    campaign: Campaign.open({ file, profile, level, seeds, commit, isResumed }),
+    campaign: Campaign.open({ file, profile, level, guest, workload, seeds, commit, isResumed }),
     asked,
     seeds,
   };
@@ -52,7 +63,8 @@ export function campaignSummary(
 ): RunSummary {
   const { seeds, profile, level, shard, requireMarks } = options;
   const campaign = { parts: [state], requireMarks };
-  const batch = hashOf([seeds, profile, level, requireMarks]);
+  const variant = [state.guest, state.workload].filter((word) => word !== undefined);
+  const batch = hashOf([seeds, profile, level, requireMarks, ...variant]);
   return summarizeResults({
     command: "sim",
     commit: state.commit,

@@ -40,16 +40,20 @@ export class Campaign {
     readonly file: string;
     readonly profile: string;
     readonly level: Level;
+    readonly guest?: string | undefined;
+    readonly workload?: string | undefined;
     readonly seeds: SeedRange;
     readonly commit: string;
     readonly isResumed: boolean;
   }): Campaign {
-    const { file, profile, level, seeds, commit } = of;
+    const { file, profile, level, guest, workload, seeds, commit } = of;
     const { first, last } = seeds;
     if (of.isResumed) return new Campaign(file, readState(file, commit));
     makeFolder(dirname(file));
     return new Campaign(file, {
       ...{ schema: 1, profile, level, commit, first, last },
+      ...(guest === undefined ? {} : { guest }),
+      ...(workload === undefined ? {} : { workload }),
       ...{ done: 0, next: first, early: [], failures: [] },
       ...{ marks: {}, simulatedUs: 0, steps: 0, busyMs: 0, tookMs: 0 },
     });

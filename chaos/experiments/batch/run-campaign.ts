@@ -21,7 +21,9 @@ export interface CampaignOptions {
 export function campaignRuns({
   profile,
   ...rest
-}: Pick<RunsAsked, "level" | "out" | "commit"> & { readonly profile: string }): RunsAsked {
+}: Pick<RunsAsked, "level" | "guest" | "workload" | "out" | "commit"> & {
+  readonly profile: string;
+}): RunsAsked {
   return { ...rest, name: `swarm/${profile}`, bootMs: 0, isLean: true };
 }
 

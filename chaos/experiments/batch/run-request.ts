@@ -1,8 +1,10 @@
 /** Validates the arguments of `run` and loads what they name, before anything starts. */
+
 import { resolve } from "node:path";
 import { isSimulated, usesChildProcesses } from "../../../harness/record/beds.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { guestOf, loadGuest } from "../../../harness/systems/pair/guests/registry.ts";
 import { loadSystem, requireLoaded, systemOf } from "../../../harness/systems/registry.ts";
 import type { BedName, WorkloadName } from "../../plan/choices.ts";
 import { readDataFile } from "../../plan/data-file.ts";
@@ -20,6 +22,7 @@ import type { Place, SeedRange } from "./types.ts";
 export interface RunFlags extends ReportOptions, GateOptions {
   readonly system?: string | undefined;
   readonly option?: Readonly<Record<string, string>> | undefined;
+  readonly guest?: string | undefined;
   readonly all?: boolean;
   readonly baseline?: string | undefined;
   readonly seed?: number | undefined;
@@ -50,7 +53,7 @@ export async function readRequest(
   place: Place & { readonly packageRoot: string },
 ): Promise<RunRequest> {
   const system = flags.system === undefined ? undefined : await loadSystem(flags.system, place.cwd);
-  const options = { ...flags, system };
+  const options = { ...flags, system, guest: await loadGuest(flags.guest, place.cwd) };
   const names = patterns.flatMap((pattern) => expandPattern(pattern, place.cwd));
   if (options.all === true) names.push(...allScenarios(options.system));
   const [name] = names;
@@ -70,6 +73,7 @@ export async function readRequest(
   const settings = {
     system: options.system,
     options: options.option,
+    guest: options.guest,
     bed,
     level,
     workload,
@@ -150,6 +154,12 @@ export function readPlan(
     );
   }
   requireLoaded(plan.topology);
+  if (options.guest !== undefined && guestOf(options) !== guestOf(plan.topology)) {
+    throw new UsageError(
+      `${given} is a plan for the guest ${guestOf(plan.topology).name}`,
+      "Leave --guest out, or leave --plan out.",
+    );
+  }
   const isOtherSystem =
     options.system !== undefined && systemOf(options) !== systemOf(plan.topology);
   if (isOtherSystem || options.option !== undefined) {

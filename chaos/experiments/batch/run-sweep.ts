@@ -49,7 +49,7 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
   );
   if (run.settings.hasDr) {
     const { topology } = planOf({ seed: sweep.seed, level: levels[0] === 3 ? 3 : 2 });
-    specs.push(...sweep.rttsMs.map((dr) => ({ ...topology, dr })));
+    specs.push(...sweep.rttsMs.map((dr) => ({ ...topology, ...system, dr })));
     specs.sort((left, right) => rttOf(left) - rttOf(right));
   }
   try {

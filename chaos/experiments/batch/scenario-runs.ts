@@ -1,4 +1,5 @@
 /** Plans and runs one scenario with the options of a command line. */
+
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { isSimulated, usesChildProcesses, usesContainers } from "../../../harness/record/beds.ts";
@@ -6,10 +7,12 @@ import type { Gates } from "../../../harness/record/types.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { guestOf, requireGuestBed } from "../../../harness/systems/pair/guests/registry.ts";
 import { SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
 import type { BedName, WorkloadName } from "../../plan/choices.ts";
-import { onSystem } from "../../plan/on-system.ts";
+import { withGuest, withWorkload } from "../../plan/on-profile.ts";
+import { onGuest, onSystem } from "../../plan/on-system.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
 import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
 import { type Level, parseSystem, type SystemChoice } from "../../plan/system.ts";
@@ -114,29 +117,25 @@ function plansOf(
         "Leave --system and --option out.",
       );
     }
-    if (workload !== undefined || bootMs !== 0) {
-      throw new UsageError(
-        "a profile draws the workload and the boot delay itself",
-        "Leave --workload and --boot-ms out.",
-      );
+    if (bootMs !== 0) {
+      throw new UsageError("a profile draws the boot delay itself", "Leave --boot-ms out.");
     }
     refuseLevel({ name, level: 2, system: system?.name }, level);
     const bed = asked ?? "sim";
-    return {
-      name,
-      title: "Random faults",
-      bed,
-      planFor(seed) {
-        if (profile !== null) return planSwarm(profile, { seed, bed, level: level === 3 ? 3 : 2 });
-        const fields = {
-          system: system?.name,
-          level,
-          swarm: true,
-          ...system?.randomScenario?.(seed),
-        };
-        return planRun(scenarioFrom(name, fields), { seed, bed });
-      },
+    requireGuestBed(rest, bed);
+    const draw = (seed: number): Plan => {
+      if (profile !== null) return planSwarm(profile, { seed, bed, level: level === 3 ? 3 : 2 });
+      const fields = {
+        system: system?.name,
+        level,
+        swarm: true,
+        ...system?.randomScenario?.(seed),
+      };
+      return planRun(scenarioFrom(name, fields), { seed, bed });
     };
+    const planFor = (seed: number): Plan =>
+      withWorkload(withGuest(draw(seed), rest.guest), workload);
+    return { name, title: "Random faults", bed, planFor };
   }
   const scenario = scenarioFor(name, rest, cwd);
   const bed = bedOf(scenario, asked);
@@ -153,20 +152,26 @@ function plansOf(
   };
 }
 
-function scenarioFor(name: string, { system, options }: SystemChoice, cwd: string): Scenario {
+function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario {
+  const { system, options, guest } = choice;
   const scenario = loadScenario(/\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name);
-  if ((system ?? options) === undefined) return scenario;
+  if ((system ?? options ?? guest) === undefined) return scenario;
   parseSystem({ system: system ?? scenario.system, options });
   try {
-    return onSystem(scenario, { system, options }, scenarioNames().includes(name));
+    return onGuest(onSystem(scenario, { system, options }, scenarioNames().includes(name)), guest);
   } catch (error: unknown) {
     if (!(error instanceof HarnessError)) throw error;
     throw new NotRunnable(scenario.name, `${scenario.name}: ${error.message}`, error.hint);
   }
 }
 
-function bedOf({ name, beds, system }: Scenario, bed: BedName | undefined): BedName {
-  const chosen = bed ?? beds[0];
+function bedOf({ name, beds, system, guest }: Scenario, bed: BedName | undefined): BedName {
+  const { name: guestName, beds: guestBeds } = guestOf({ guest });
+  const chosen = bed ?? beds.find((it) => guestBeds.includes(it)) ?? beds[0];
+  if (chosen !== undefined && !guestBeds.includes(chosen)) {
+    const message = `${name}: the guest ${guestName} does not run in bed ${chosen}`;
+    throw new NotRunnable(name, message, `Use --bed ${guestBeds.join(" or --bed ")}.`);
+  }
   // A scenario that is written for child processes runs in containers too.
   const isListed = beds.some(
     (it) => it === chosen || (usesContainers(chosen) && usesChildProcesses(it)),
@@ -198,6 +203,7 @@ function refuseLevel(
 function replayCommand(asked: RunsAsked, { seed, bed, gates }: Plan, folder: string): string {
   const words = ["run", asked.name, "--seed", String(seed), "--bed", bed];
   if (asked.system !== undefined) words.push("--system", asked.system);
+  if (asked.guest !== undefined) words.push("--guest", asked.guest);
   if (!isSimulated(bed)) {
     words.push("--plan", `${folder}/plan.json`);
     if (asked.hostCommand !== undefined) words.push("--host-command", asked.hostCommand.join(" "));

@@ -1,7 +1,9 @@
 /** Entry point of a worker thread that runs one seed at a time. */
+
 import { isDeepStrictEqual } from "node:util";
 import { workerData } from "piscina";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import { loadGuest } from "../../../harness/systems/pair/guests/registry.ts";
 import type { JobAnswer, JobRequest, JobSetting } from "./jobs.ts";
 import { prepareRuns, type ScenarioRuns } from "./scenario-runs.ts";
 
@@ -14,6 +16,8 @@ export async function runSeed({ asked, seed, stop }: JobRequest): Promise<JobAns
   stop.once("message", () => interruption.abort());
   try {
     if (runs === undefined || !isDeepStrictEqual(runs.asked, asked)) {
+      // Each thread loads the file that the user named.
+      await loadGuest(asked.guest, cwd);
       runs = prepareRuns(asked, { cwd, env, signal: interruption.signal });
     }
     return await runs.run(runs.planFor(seed), () => undefined);

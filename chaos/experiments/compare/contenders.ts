@@ -3,9 +3,11 @@
 import type { Contender } from "../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { requireGuestBed } from "../../../harness/systems/pair/guests/registry.ts";
 import {
   bedsOf,
   isAdapterFile,
+  isForeign,
   loadSystem,
   SYSTEMS,
   systemOf,
@@ -21,6 +23,8 @@ export interface Conditions {
   /** Milliseconds until the fault is healed. Default: it lasts. */
   readonly for?: number;
   readonly bed: BedName;
+  /** What the systems with a VM run, as `loadGuest` returned it. */
+  readonly guest?: string | undefined;
   readonly rtt?: string;
   readonly distance?: string;
   /** Values by `<system>.<option>`. */
@@ -60,8 +64,12 @@ export async function entrantsOf(
       );
     }
     const scenario = scenarioOf(offer, conditions);
+    requireGuestBed(scenario, conditions.bed);
     await system.installed?.(env);
     entrants.push({ name, scenario, file: isAdapterFile(given) ? given : undefined });
+  }
+  if (conditions.guest !== undefined && entrants.every(({ scenario }) => isForeign(scenario))) {
+    throw new UsageError("--guest needs a system with a VM", "Compare level2 or level3 too.");
   }
   for (const key of Object.keys(conditions.option ?? {})) {
     if (entrants.some(({ name }) => key.startsWith(`${name}.`))) continue;
@@ -108,6 +116,7 @@ function scenarioOf({ name, system, contender }: Offer, conditions: Conditions):
   try {
     return scenarioFrom(`compare/${name}`, {
       system,
+      guest: isForeign({ system }) ? undefined : conditions.guest,
       workload: "probe",
       ...fields,
       options: { ...(fields["options"] as object), ...Object.fromEntries(options) },

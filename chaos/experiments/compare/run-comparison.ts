@@ -1,4 +1,5 @@
 /** Runs the same fault against several systems, and writes the comparison. */
+
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
@@ -7,6 +8,7 @@ import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import { isGuestFile } from "../../../harness/systems/pair/guests/registry.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import {
   type ComparedSystem,
@@ -68,8 +70,10 @@ export async function runComparison(
     const plan = { ...own, workload: { ...own.workload, probePeriodMs } };
     onProgress(`run ${index + 1} of ${turns.length}: ${entrant.name}, seed ${plan.seed}`);
     const adapter = entrant.file === undefined ? "" : ` --system ${quoted(entrant.file)}`;
+    const { guest = "" } = plan.topology;
+    const files = isGuestFile(guest) ? ` --guest ${quoted(guest)}` : adapter;
     const outcome = await runPlan(plan, {
-      replayOf: (record) => `${FAULTLINE} replay ${quoted(shortPath(record, place.cwd))}${adapter}`,
+      replayOf: (record) => `${FAULTLINE} replay ${quoted(shortPath(record, place.cwd))}${files}`,
       onProgress: () => undefined,
     });
     if (!outcome.isInterrupted) outcomes.push(outcome);

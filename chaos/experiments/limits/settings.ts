@@ -4,6 +4,7 @@ import { KM_PER_MILE, ROUTE_FACTOR, rttOfMiles } from "../../../harness/record/f
 import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { guestOf } from "../../../harness/systems/pair/guests/registry.ts";
 import { isForeign, systemOf } from "../../../harness/systems/registry.ts";
 import {
   type Objective,
@@ -13,6 +14,7 @@ import {
 import { DR_RTT_MAX_MS } from "../../plan/dr.ts";
 import { parseSites, type Sites } from "../../plan/sites.ts";
 import { parseSystem, type SystemChoice } from "../../plan/system.ts";
+import { parseClusterSpec } from "../../plan/topology.ts";
 
 const AXES = ["miles", "km", "rtt"] as const;
 const SITE_FLAGS = ["quorumRtt", "failureTimeout", "lease", "assumedRtt"] as const;
@@ -74,6 +76,7 @@ type Flag = keyof typeof QUANTITIES;
 export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]?: string } & {
   readonly system?: string | undefined;
   readonly option?: Readonly<Record<string, string>> | undefined;
+  readonly guest?: string | undefined;
   readonly dr?: boolean;
   readonly objective?: readonly string[] | undefined;
 };
@@ -102,8 +105,10 @@ export function settingsOf(flags: SweepFlags): Settings {
     throw badFlag(`the objectives need at least ${needed} samples`, `--samples ${5 * needed}`);
   }
   const levels = (flags.level ?? "2,3").split(",").map((level) => read("level", level));
+  const system = systemFrom(flags);
+  if (system.guest !== undefined) requireGuestFits(system, levels, flags);
   return {
-    system: systemFrom(flags),
+    system,
     sites: roundTripsOf(flags, routeFactor).map((rtt) => sitesAt(rtt, flags)),
     levels: ([2, 3] as const).filter((level) => levels.includes(level)),
     objectives,
@@ -112,10 +117,24 @@ export function settingsOf(flags: SweepFlags): Settings {
     samples,
     impairment: impairmentOf(flags),
     unit: flags.km === undefined ? "miles" : "km",
-    conditions: [...LINK_FLAGS, ...SITE_FLAGS].flatMap((name) =>
-      flags[name] === undefined ? [] : `${flagOf(name)} ${flags[name]}`,
-    ),
+    conditions: [
+      ...(system.guest === undefined ? [] : [`--guest ${guestOf(system).name}`]),
+      ...[...LINK_FLAGS, ...SITE_FLAGS].flatMap((name) =>
+        flags[name] === undefined ? [] : `${flagOf(name)} ${flags[name]}`,
+      ),
+    ],
   };
+}
+
+/** @throws HarnessError BAD_SCENARIO if the guest cannot run at one of the levels */
+function requireGuestFits(
+  system: SystemChoice,
+  levels: readonly number[],
+  flags: SweepFlags,
+): void {
+  const topology = flags.dr === true ? { dr: 0 } : {};
+  for (const level of levels)
+    parseClusterSpec(topology, { ...system, seed: 0, level: level === 3 ? 3 : 2 });
 }
 
 /** @throws UsageError */
@@ -131,7 +150,7 @@ export function objectivesOf(texts: readonly string[]): readonly Objective[] {
 }
 
 function systemFrom(flags: SweepFlags): SystemChoice {
-  const choice = parseSystem({ system: flags.system, options: flags.option });
+  const choice = parseSystem({ system: flags.system, options: flags.option, guest: flags.guest });
   const { name, capabilities } = systemOf(choice);
   if (capabilities.includes("pair")) return choice;
   const example = "--system postgres --option promoteAfterMs=500";

@@ -15,14 +15,15 @@ export class RangeQueue {
   readonly #server: QueueServer;
   readonly #queue: Queue<object, unknown>;
   readonly #campaignId: string;
-  readonly #settings: Pick<CampaignState, "profile" | "level" | "commit">;
+  readonly #settings: Pick<CampaignState, "profile" | "level" | "guest" | "workload" | "commit">;
   /** By job id: the ranges whose results have not been collected. */
   readonly #pending = new Map<string, SeedRange>();
 
-  constructor(server: QueueServer, campaignId: string, { profile, level, commit }: CampaignState) {
+  constructor(server: QueueServer, campaignId: string, state: CampaignState) {
+    const { profile, level, guest, workload, commit } = state;
     this.#server = server;
     this.#campaignId = campaignId;
-    this.#settings = { profile, level, commit };
+    this.#settings = { profile, level, guest, workload, commit };
     this.#queue = new Queue(server.build, { ...server.options, defaultJobOptions: JOB_OPTIONS });
     // The request that runs into a connection error reports it.
     this.#queue.on("error", () => undefined);

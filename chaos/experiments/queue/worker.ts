@@ -99,8 +99,8 @@ class Threads {
 
   async run(job: Job<unknown>): Promise<SeedResult[]> {
     const [run] = this.#pool.runners;
-    const { profile, level, commit, ...range } = v.parse(jobSchema, job.data);
-    const asked = campaignRuns({ profile, level, commit, out: this.#out });
+    const { profile, level, guest, workload, commit, ...range } = v.parse(jobSchema, job.data);
+    const asked = campaignRuns({ profile, level, guest, workload, commit, out: this.#out });
     const results: unknown[] = [];
     for (const seed of seedsIn(range)) {
       const began = performance.now();

@@ -1,10 +1,16 @@
 /** Opens a recorded run from its folder or from a plan file. */
+
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { readDocument } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import {
+  guestOf,
+  loadGuest,
+  requireGuestLoaded,
+} from "../../../harness/systems/pair/guests/registry.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
 import { planIn } from "../../run/verdict/recheck.ts";
@@ -44,6 +50,26 @@ export function openStoredRun(given: string, cwd: string): StoredRun {
   }
   const folder = realpathSync(path);
   return { ...recordIn(folder), plan: planIn(join(folder, RUN_FILES.plan), given) };
+}
+
+/**
+ * Loads the guest's file of a stored run, which the user must name again.
+ *
+ * @throws UsageError if it is another guest; HarnessError BAD_SCENARIO if none is named
+ */
+export async function loadStoredGuest(
+  { topology }: Plan,
+  typed: string | undefined,
+  cwd: string,
+): Promise<void> {
+  const guest = await loadGuest(typed, cwd);
+  if (guest !== undefined && guestOf({ guest }) !== guestOf(topology)) {
+    throw new UsageError(
+      `the run had the guest ${topology.guest ?? guestOf({}).name}`,
+      "Name that guest, or use faultline run for another one.",
+    );
+  }
+  requireGuestLoaded(topology);
 }
 
 function recordIn(folder: string): Pick<StoredRun, "folder" | "verdict"> {

@@ -33,12 +33,14 @@ export function planText(plan: Plan, head: readonly string[]): string {
 function scenarioOf(plan: Plan, name: string): object {
   const { level, seed, bed, topology, workload, converge, budget, deadlineMs, checks, expect } =
     plan;
-  const { seed: _seed, bootDelayMs: _boot, level: _level, system, options, ...cluster } = topology;
+  const { seed: _seed, bootDelayMs: _boot, level: _level, ...given } = topology;
+  const { system, options, guest, ...cluster } = given;
   const { clients: count, idleClients: idle, calmMs, sites, keys } = workload.spec;
   return {
     name,
     title: `Minimal failing case of ${plan.scenario}, seed ${seed}`,
     ...(system === undefined ? { level } : { system, options }),
+    ...(guest === undefined ? {} : { guest }),
     beds: [bed],
     topology: cluster,
     workload: workload.name,

@@ -4,6 +4,7 @@ import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
+import { isGuestFile } from "../../../harness/systems/pair/guests/registry.ts";
 import { loadScenario } from "../../plan/catalogue.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
 import { NAME_MAX } from "../../plan/scenario.ts";
@@ -37,8 +38,10 @@ export async function writeShrunk(
   const short = (path: string): string => shortPath(path, place.cwd);
   const { scenario: origin, seed, topology } = plan;
   const boot = topology.bootDelayMs === 0 ? "" : ` --boot-ms ${topology.bootDelayMs}`;
-  const bySeed = `${FAULTLINE} run ${quoted(short(scenarioPath))} --seed ${seed} --bed sim${boot}`;
-  const byPlan = `${FAULTLINE} replay ${quoted(short(planPath))}`;
+  const { guest = "" } = topology;
+  const file = isGuestFile(guest) ? ` --guest ${quoted(short(guest))}` : "";
+  const bySeed = `${FAULTLINE} run ${quoted(short(scenarioPath))} --seed ${seed} --bed sim${boot}${file}`;
+  const byPlan = `${FAULTLINE} replay ${quoted(short(planPath))}${file}`;
   const head = [`Reduced from ${origin}, seed ${seed}. Fails: ${reason.join(", ")}`];
   const { text, unsaid } = scenarioText(plan, scenarioName(plan), [...head, `Again: ${bySeed}`]);
   saving(folder, () => {

@@ -26,6 +26,8 @@ export interface ClusterOptions extends TopologyOptions {
   readonly system?: string;
   /** The system's own options. */
   readonly options?: Readonly<Record<string, unknown>>;
+  /** A built-in guest, or the path of a guest's file. Default `kv`. */
+  readonly guest?: string;
   /** The test bed. Default `local`. */
   readonly bed?: BedName;
   /** Seeds the clients and `random` targets. Default: random, and stored in the record. */

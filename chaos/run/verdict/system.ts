@@ -1,8 +1,11 @@
 /** The part of a verdict that depends on the system under test. */
+
 import type { Operation } from "../../../harness/check/operations.ts";
 import { guardChecker } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
+import { type SystemRecord } from "../../../harness/rig/definition.ts";
+import { guestOf } from "../../../harness/systems/pair/guests/registry.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { Evidence } from "./evidence.ts";
@@ -16,19 +19,30 @@ export function identityOf(plan: Plan): Identity {
   return { schema, scenario, seed, bed, level, ...system };
 }
 
+function guestChecks(record: SystemRecord): readonly CheckResult[] {
+  const guest = guestOf(record.spec);
+  const { check, figures } = guardChecker(guest.name, () => ({
+    check: { name: guest.name, verdict: "pass", why: "" } as const,
+    checks: guest.check?.(record) ?? [],
+  }));
+  return figures?.checks ?? [check];
+}
+
 /** Adds the system's own checks to the built-in ones, and replaces those of the same name. */
 export function withSystemChecks(
-  builtIn: readonly CheckResult[],
+  common: readonly CheckResult[],
   { plan: { topology: spec, bed }, lines, events, vm }: Evidence,
   operations: readonly Operation[],
 ): Pick<VerdictDocument, "checks" | "system"> {
   // They run once, on the whole record.
-  if (vm !== undefined) return { checks: builtIn };
+  if (vm !== undefined) return { checks: common };
   const system = systemOf(spec);
   const { name } = system;
+  const record = { spec, lines, operations, events, isSimulated: isSimulated(bed) };
+  const builtIn = [...common, ...guestChecks(record)];
   const { check, figures } = guardChecker(name, () => ({
     check: { name, verdict: "pass", why: "" } as const,
-    findings: system.check?.({ spec, lines, operations, events, isSimulated: isSimulated(bed) }),
+    findings: system.check?.(record),
   }));
   if (figures === null) return { checks: [...builtIn, check] };
   if (figures.findings === undefined) return { checks: builtIn };

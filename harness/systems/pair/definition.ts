@@ -1,8 +1,9 @@
 /** The protected pair: Levels 2 and 3. */
+
 import { membersOf, planAddresses } from "../../bed/local/address-plan.ts";
 import type { SystemDefinition } from "../../rig/definition.ts";
 import { timingOf } from "../../rig/sites.ts";
-import { builtFile } from "../../support/package-paths.ts";
+import { guestOf } from "./guests/registry.ts";
 
 export const pair: SystemDefinition = {
   name: "pair",
@@ -12,8 +13,9 @@ export const pair: SystemDefinition = {
   topology: (spec) => planAddresses(1, membersOf(spec)).topology,
   start: {
     async local(spec, { hostCommand: host, ...context }) {
-      const { GUEST, startLocal } = await import("./real/start-local.ts");
-      const commands = host === undefined ? {} : { commands: { host }, guest: builtFile(GUEST) };
+      const { startLocal } = await import("./real/start-local.ts");
+      const commands =
+        host === undefined ? {} : { commands: { host }, guest: guestOf(spec).wasm() };
       return startLocal(spec, { ...context, ...commands });
     },
     sim: async (spec, context) => (await import("./sim/start-sim.ts")).startSim(spec, context),

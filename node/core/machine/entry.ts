@@ -186,6 +186,8 @@ export interface VolumeShape {
 export interface MachineBuild {
   /** SHA-256 of the guest's `.wasm`, hexadecimal. */
   readonly guest: string;
+  /** Builds of one name can read each other's volumes. Absent: the key-value guest. */
+  readonly guestName?: string | undefined;
   /** Version of the guest ABI. */
   readonly abi: number;
   /** Pages of 64 KiB. */

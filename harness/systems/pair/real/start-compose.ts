@@ -1,4 +1,5 @@
 /** Brings up the cluster of docker-compose.yml. This runs inside its controller container. */
+
 import { lookup } from "node:dns/promises";
 import { join } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
@@ -13,10 +14,10 @@ import type { Supervisor } from "../../../bed/process/supervisor.ts";
 import { createProxyLinks, readProxyVersion } from "../../../bed/proxy/proxy-links.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
-import { builtFile } from "../../../support/package-paths.ts";
 import { startAgain, startProcess } from "../../vm/real/start-process.ts";
+import { guestOf } from "../guests/registry.ts";
 import { LocalRig } from "./local-rig.ts";
-import { commandsOf, deploymentOf, GUEST, type LocalOptions, proxyLinksOf } from "./start-local.ts";
+import { commandsOf, deploymentOf, type LocalOptions, proxyLinksOf } from "./start-local.ts";
 
 const READY_MS = 30_000;
 const POLL_MS = 20;
@@ -46,7 +47,7 @@ export async function startComposeRun(spec: ClusterSpec, options: LocalOptions):
     members,
     plan,
     runDir,
-    guest: builtFile(GUEST),
+    guest: guestOf(spec).wasm(),
     privateDir: join(STATE, "config"),
     dataDirOf: volumeOf,
     logFile: isKept ? CONTAINER_LOG : undefined,

@@ -15,6 +15,7 @@ import { HarnessError, messageOf } from "../../../support/errors.ts";
 import { builtFile } from "../../../support/package-paths.ts";
 import { writeRunFiles } from "../../vm/real/run-files.ts";
 import { startProcess } from "../../vm/real/start-process.ts";
+import { guestOf } from "../guests/registry.ts";
 import { LocalRig } from "./local-rig.ts";
 
 /** The processes of a system, and the files that they are started with. */
@@ -61,7 +62,6 @@ export interface LocalOptions {
 const READY_MS = 5_000;
 /** A host killed during a resync rewrites its whole copy at startup. Allows for a slow disk. */
 const READY_MS_A_BLOCK = 0.25;
-export const GUEST = "node/guests/kv.wasm";
 
 /**
  * Starts the processes and proxies, and resolves when all are ready and attached. The pair may not
@@ -83,7 +83,7 @@ export async function startLocalRun(spec: ClusterSpec, options: LocalOptions): P
     ...(options.cacheDir === undefined ? {} : { cacheDir: options.cacheDir }),
   });
   const commandOf = commandsOf(options.commands ?? {});
-  const guest = options.guest ?? (options.commands?.host === undefined ? builtFile(GUEST) : "");
+  const guest = options.guest ?? (options.commands?.host === undefined ? guestOf(spec).wasm() : "");
   const { members, writeFiles } = deploymentOf(spec, options);
   makeFolder(runDir);
   const clock = startRunClock();

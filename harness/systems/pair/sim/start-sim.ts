@@ -8,9 +8,9 @@ import { forkDraws } from "../../../bed/sim/draws.ts";
 import { createRunLog } from "../../../bed/sim/run-log.ts";
 import { millis, type World } from "../../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
-import { builtFile } from "../../../support/package-paths.ts";
 import { vmNamesOf } from "../../vm/vms.ts";
 import { volumesOf } from "../dr/dr-site.ts";
+import { guestOf } from "../guests/registry.ts";
 import { createRuleWatch } from "../invariants/rule-watch.ts";
 import { buildCluster, type Cluster, type ClusterOptions } from "./cluster.ts";
 import { type MakeCore, makeCore } from "./core.ts";
@@ -142,9 +142,9 @@ let compiled: { readonly key: string; readonly factory: MachineFactory } | null 
 
 /** Compiled once for all runs of a process. */
 export function builtFactory(spec: ClusterSpec): MachineFactory {
-  const key = `${spec.memoryPages}/${spec.volumeBlocks}/${spec.release}/${spec.dr === undefined}`;
+  const key = `${spec.guest}/${spec.memoryPages}/${spec.volumeBlocks}/${spec.release}/${spec.dr === undefined}`;
   if (compiled?.key !== key) {
-    const guest = builtFile("node/guests/kv.wasm");
+    const guest = guestOf(spec).wasm();
     const factory = createMachineFactory(readFileSync(guest), {
       guest,
       memoryPages: spec.memoryPages,

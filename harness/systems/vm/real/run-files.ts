@@ -16,8 +16,10 @@ import { timingOf } from "../../../rig/sites.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
 import { forkRandom } from "../../../workload/forked-random.ts";
 import { drConfigOf, recoveryHostsOf, volumesOf } from "../../pair/dr/dr-site.ts";
+import { guestOf } from "../../pair/guests/registry.ts";
 import { vmsOf } from "../vms.ts";
 import { refuseOtherDr, refuseOtherLevel, requireAccess, storedClusterId } from "./stored-data.ts";
+import { claimForGuest } from "./stored-guest.ts";
 
 const SECRET_BYTES = 16;
 const OWNER_ONLY = 0o600;
@@ -75,6 +77,7 @@ export function writeRunFiles(options: RunFilesOptions): RunFiles {
     [...disks.values()].flatMap((first) => members.vms.map((vm) => diskFileOf(first, vm))),
   );
   refuseOtherDr([...disks.values()], options.spec.dr !== undefined);
+  claimForGuest(diskOwners.map(dataDirOf), options.spec);
   const base = (name: string) => {
     const control = plan.control.get(name);
     invariant(control !== undefined, "every process has a control address");
@@ -164,6 +167,7 @@ function hostFile(
       hosts: [lower, higher],
       volumes: volumesOf(spec),
       guest,
+      guestName: spec.guest === undefined ? undefined : guestOf(spec).name,
       memoryPages: spec.memoryPages,
       protect: vm.preferred,
       peerLoss: spec.peerLoss,

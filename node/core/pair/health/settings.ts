@@ -23,5 +23,7 @@ export function compareSettings(host: HostState, peer: HelloView): void {
   const differences = settingsOf(host)
     .filter(([name, value]) => (theirs.get(name) ?? value) !== value)
     .map(([name, value]) => `${name} is ${value} here and ${theirs.get(name)} on ${peer.host}`);
+  if (peer.machine.guest !== host.config.machine.guest)
+    differences.push(`${peer.host} runs another build of the guest`);
   host.validation.settingsDiffer = differences.length > 0 ? differences.join("; ") : null;
 }

@@ -1,7 +1,10 @@
 /** Lockstep is deterministic only between identical builds. */
 import type { MachineBuild } from "../../machine/entry.ts";
 
-const WORDS: Readonly<Record<keyof MachineBuild, string>> = {
+/** Hosts with different guest names never open a session. */
+type Property = Exclude<keyof MachineBuild, "guestName">;
+
+const WORDS: Readonly<Record<Property, string>> = {
   guest: "guest",
   abi: "guest ABI",
   memoryPages: "memory, in pages,",
@@ -11,9 +14,7 @@ const WORDS: Readonly<Record<keyof MachineBuild, string>> = {
 
 /** @returns how the hosts differ, for people; null: they do not */
 export function unlikeness(here: MachineBuild, peer: MachineBuild): string | null {
-  const differing = (Object.keys(WORDS) as (keyof MachineBuild)[]).filter(
-    (key) => here[key] !== peer[key],
-  );
+  const differing = (Object.keys(WORDS) as Property[]).filter((key) => here[key] !== peer[key]);
   if (differing.length === 0) return null;
   const each = differing.map(
     (key) => `${WORDS[key]} ${short(here[key])} here and ${short(peer[key])} at the peer`,

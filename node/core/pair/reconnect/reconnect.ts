@@ -15,6 +15,7 @@ export function reconnect(one: HelloView, two: HelloView): Verdict {
   const [low, high] = one.host < two.host ? [one, two] : [two, one];
   return (
     foreign(low, high) ??
+    otherGuest(low, high) ??
     blank(low, high) ??
     remembered(low, high) ??
     soleOfThePast(low, high) ??
@@ -61,6 +62,13 @@ function foreign(low: HelloView, high: HelloView): Verdict | null {
       return other !== undefined && other.id === volume.id && other.blocks === volume.blocks;
     });
   return same ? null : refusal("D1", "foreign", "cluster, VM or volumes differ");
+}
+
+/** After a failover the other guest would overwrite the volume. */
+function otherGuest(low: HelloView, high: HelloView): Verdict | null {
+  const [one, two] = [low, high].map(({ machine }) => machine.guestName ?? "kv");
+  const why = `${low.host} runs the guest ${one} and ${high.host} runs ${two}`;
+  return one === two ? null : refusal("D1", "other-guest", why);
 }
 
 function blank(low: HelloView, high: HelloView): Verdict | null {

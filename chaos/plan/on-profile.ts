@@ -1,0 +1,29 @@
+/** Applies `--guest` and `--workload` to a random plan. Its faults stay the same. */
+import { guestOf } from "../../harness/systems/pair/guests/registry.ts";
+import type { WorkloadName } from "./choices.ts";
+import { completePlan, type Plan, sharedByVms } from "./plan.ts";
+import { parseGuest } from "./system.ts";
+import { MEMORY_PAGES } from "./topology.ts";
+import { workloadFor } from "./workloads.ts";
+
+/** @throws HarnessError BAD_SCENARIO if the guest cannot run the plan */
+export function withGuest(plan: Plan, guest: string | undefined): Plan {
+  const choice = parseGuest({ system: plan.topology.system, guest });
+  if (choice.guest === undefined) return plan;
+  // Only the default guest is known to fit in less than the default memory.
+  const memoryPages = Math.max(plan.topology.memoryPages, MEMORY_PAGES);
+  const topology = { ...plan.topology, ...choice, memoryPages };
+  guestOf(topology).validate?.(topology);
+  return { ...plan, topology };
+}
+
+export function withWorkload(plan: Plan, name: WorkloadName | undefined): Plan {
+  if (name === undefined) return plan;
+  const { bed, seed, swarm, topology } = plan;
+  const { sites, keys, warmUpMs, calmMs } = plan.workload.spec;
+  const load = workloadFor(name, { ...topology, bed, seed, swarm, clients: { sites, keys } });
+  const spec = { ...load.spec, warmUpMs, calmMs };
+  const { afterServiceMs } = plan.workload;
+  const workload = sharedByVms({ ...load, name, spec, afterServiceMs }, topology);
+  return completePlan({ ...plan, workload });
+}

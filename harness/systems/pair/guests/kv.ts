@@ -1,0 +1,10 @@
+import { BEDS } from "../../../record/beds.ts";
+import { builtFile } from "../../../support/package-paths.ts";
+import type { GuestDefinition } from "./guest.ts";
+
+export const kv: GuestDefinition = {
+  name: "kv",
+  summary: "a key-value store that speaks the Redis protocol (the default)",
+  beds: BEDS,
+  wasm: () => builtFile("node/guests/kv.wasm"),
+};

@@ -1,0 +1,64 @@
+/** The guests that a VM can run. */
+import { resolve } from "node:path";
+import type { BedName } from "../../../record/beds.ts";
+import type { ClusterSpec } from "../../../rig/rig.ts";
+import { HarnessError } from "../../../support/errors.ts";
+import type { GuestDefinition } from "./guest.ts";
+import { kv } from "./kv.ts";
+import { loadWasmGuest, recordedGuest } from "./wasm-file.ts";
+
+export const GUESTS: readonly GuestDefinition[] = [kv];
+
+export type GuestChoice = Pick<ClusterSpec, "guest">;
+
+/** Users' guests by the absolute path of their file. */
+const loaded = new Map<string, GuestDefinition>();
+
+export function isGuestFile(guest: string): boolean {
+  return /[./]/.test(guest);
+}
+
+/**
+ * Loads a guest's file, and returns the name under which `guestOf` finds it. Call it only with
+ * what the user typed: a scenario, plan or queue job is data and must not execute code.
+ *
+ * @throws HarnessError BAD_SCENARIO
+ */
+export async function loadGuest(
+  guest: string | undefined,
+  cwd: string,
+): Promise<string | undefined> {
+  if (guest === undefined) return undefined;
+  if (!isGuestFile(guest)) return guestOf({ guest }).name;
+  const path = resolve(cwd, guest);
+  if (!loaded.has(path)) loaded.set(path, loadWasmGuest(path));
+  return path;
+}
+
+/** @throws HarnessError BAD_SCENARIO for a guest's file that the user has not named */
+export function requireGuestLoaded({ guest = "" }: GuestChoice): void {
+  if (!isGuestFile(guest) || loaded.has(guest)) return;
+  throw new HarnessError("BAD_SCENARIO", `the guest ${guest} must be given with --guest`, {
+    hint: "Faultline runs no code that only a scenario or plan names.",
+  });
+}
+
+/** @throws HarnessError BAD_SCENARIO for an unknown name */
+export function guestOf({ guest = kv.name }: GuestChoice): GuestDefinition {
+  if (isGuestFile(guest)) return loaded.get(guest) ?? recordedGuest(guest);
+  const found = GUESTS.find(({ name }) => name === guest);
+  if (found !== undefined) return found;
+  const names = GUESTS.map(({ name }) => name).join(", ");
+  throw new HarnessError("BAD_SCENARIO", `there is no guest "${guest}": use ${names} or a file`, {
+    hint: "faultline list describes the guests.",
+  });
+}
+
+/** @throws HarnessError BAD_SCENARIO if the guest does not run in this bed */
+export function requireGuestBed(choice: GuestChoice, bed: BedName): void {
+  const { name, beds } = guestOf(choice);
+  if (beds.includes(bed)) return;
+  throw new HarnessError("BAD_SCENARIO", `the guest ${name} does not run in bed ${bed}`, {
+    hint: `Use bed ${beds.join(" or ")}.`,
+  });
+}
