@@ -6,7 +6,7 @@ import { commitOf } from "../../../harness/record/origin.ts";
 import { guestOf } from "../../../harness/systems/pair/guests/registry.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
-import { type WorkloadName } from "../../plan/choices.ts";
+import type { WorkloadName } from "../../plan/choices.ts";
 import type { Level } from "../../plan/system.ts";
 import type { ProfileName } from "../../random/profiles.ts";
 import { Campaign } from "./campaign.ts";

@@ -4,7 +4,7 @@ import type { Operation } from "../../../harness/check/operations.ts";
 import { guardChecker } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
-import { type SystemRecord } from "../../../harness/rig/definition.ts";
+import type { SystemRecord } from "../../../harness/rig/definition.ts";
 import { guestOf } from "../../../harness/systems/pair/guests/registry.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
