@@ -1,6 +1,7 @@
 /** Real mistakes of this field, each a small edit of the core. A campaign that passes them would prove nothing about the correct code. */
 import { DISK_MUTATIONS } from "./mutations/disk.ts";
 import { DR_MUTATIONS } from "./mutations/dr.ts";
+import { HARNESS_MUTATIONS } from "./mutations/harness.ts";
 import { IO_MUTATIONS } from "./mutations/io.ts";
 import { LOCKSTEP_MUTATIONS } from "./mutations/lockstep.ts";
 import { MIRROR_MUTATIONS } from "./mutations/mirror.ts";
@@ -20,4 +21,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...LOCKSTEP_MUTATIONS,
   ...POOL_MUTATIONS,
   ...DR_MUTATIONS,
+  ...HARNESS_MUTATIONS,
 ];

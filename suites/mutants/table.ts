@@ -81,7 +81,8 @@ export function isSettled(
 const INTRODUCTION = `# Mutation testing
 
 A passing run means something only if the checkers can fail. Each *mutant* in
-\`suites/mutants/mutations/\` is a small edit that breaks a [protocol rule](../protocol/README.md).
+\`suites/mutants/mutations/\` is a small edit that breaks a [protocol rule](../protocol/README.md) or
+the harness.
 \`npm run mutants\` applies one at a time to a copy of the program, then simulates random plans and a
 few scenarios until a check fails. It exits 1 if a mutant survives, or if the plan also fails without
 it. \`npm test\` checks that every mutant still applies.

@@ -42,12 +42,6 @@ async function writeThrough(
   return answers;
 }
 
-await t.test("a write fails only if the adapter calls its error a refusal", async (t) => {
-  const fail = (): Promise<never> => Promise.reject(new Error("no"));
-  t.same(await writeThrough(fail, true), [{ kind: "reply", reply: { kind: "error", text: "no" } }]);
-  t.same(await writeThrough(fail, false), [{ kind: "lost", error: "no" }]);
-});
-
 await t.test("a timeout is indeterminate, whatever the adapter says", async (t) => {
   t.same(await writeThrough(() => new Promise(() => undefined), true), [
     { kind: "lost", error: "TIMEOUT" },

@@ -281,6 +281,36 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     },
   },
   {
+    name: "a VM migrates while its writes are in flight",
+    rule: "LS32",
+    edits: [
+      {
+        file: "node/core/pair/lockstep/takeover.ts",
+        find: "!isSettled(host, vm) || ",
+        replace: "",
+      },
+    ],
+    beyondPlans: {
+      why: "A migration must begin while a slow disk is several flushes behind",
+      suite: "suites/node/core/pair/lockstep/slow-disk-migration.test.ts",
+    },
+  },
+  {
+    name: "a standby ignores the connections of the copied machine",
+    rule: "LS13",
+    edits: [
+      {
+        file: "node/core/pair/lockstep/standby.ts",
+        find: "noteReceived(vm, state.receives);",
+        replace: "",
+      },
+    ],
+    beyondPlans: {
+      why: "A client must stay idle from before the join until the takeover",
+      suite: "suites/node/core/pair/lockstep/idle-client.test.ts",
+    },
+  },
+  {
     name: "resolve resumes the wrong halted machine",
     rule: "divergence",
     edits: [

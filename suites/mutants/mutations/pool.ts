@@ -36,6 +36,21 @@ export const POOL_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
+    name: "a pool host that loses a claim boots with the winner's token",
+    rule: "HA3",
+    edits: [
+      {
+        file: "node/core/pool/host.ts",
+        find: "if (listed?.token?.id !== claim.id) return;",
+        replace: "if (listed?.token == null) return;",
+      },
+    ],
+    beyondPlans: {
+      why: "Two hosts must claim one VM within a heartbeat",
+      suite: "suites/node/core/pool/claims.test.ts",
+    },
+  },
+  {
     name: "a pool host that cannot hear the storage counts as live",
     rule: "HA6",
     edits: [{ file: "node/core/pool/storage.ts", find: "if (hasLease)", replace: "if (true)" }],

@@ -1,0 +1,36 @@
+/** Mutants of the harness, which would report a wrong figure or blame a correct system. */
+import type { Mutation } from "./mutation.ts";
+
+export const HARNESS_MUTATIONS: readonly Mutation[] = [
+  {
+    name: "availability counts refused probe writes as served",
+    rule: "availability",
+    edits: [
+      {
+        file: "harness/check/recovery/recovery.ts",
+        find: 'end.kind === "ok" && end.at - invokedAt <= PROBE_DEADLINE_US',
+        replace:
+          '(end.kind === "ok" || end.kind === "fail") && end.at - invokedAt <= PROBE_DEADLINE_US',
+      },
+    ],
+    beyondPlans: {
+      why: "A figure that is too high fails no check",
+      suite: "suites/harness/check/availability.test.ts",
+    },
+  },
+  {
+    name: "errors of a driver without isRefusal are recorded as definite failures",
+    rule: "history",
+    edits: [
+      {
+        file: "harness/systems/adapter/session.ts",
+        find: "isRefusal?.(error) === true",
+        replace: "isRefusal?.(error) !== false",
+      },
+    ],
+    beyondPlans: {
+      why: "The simulator runs no adapters",
+      suite: "suites/harness/adapter/refusals.test.ts",
+    },
+  },
+];
