@@ -56,8 +56,9 @@ export interface HostDriver {
 
 export function createHostDriver(options: HostDriverOptions): HostDriver {
   const { core, disk, clock } = options;
+  // A native program does its own group commit, and serves other requests during a flush.
   const lan = new LanBatching<HostInput>(
-    () => !disk.isIdle || !options.machine.isIdle,
+    () => options.machine.native === undefined && (!disk.isIdle || !options.machine.isIdle),
     (effect) => send(effect, options),
   );
   let queue: HostInput[] = [];

@@ -70,7 +70,10 @@ export async function runHost(
   await loaded;
   return {
     quiesce: (done) => quiesce({ hosted, links, file }, done),
-    release: () => links.resumeSwitches(),
+    release() {
+      links.resumeSwitches();
+      for (const { machine } of hosted) machine.native?.setHeld(false);
+    },
     operate(command, name) {
       const vm = find(name);
       vm?.driver.dispatch({ kind: "operator", command });
@@ -161,6 +164,7 @@ interface Quiescing {
 /** Holds client data at the switches and lets accepted input finish on both hosts. */
 function quiesce({ hosted, links, file }: Quiescing, done: (fields: Fields) => void): void {
   links.pauseSwitches();
+  for (const { machine } of hosted) machine.native?.setHeld(true);
   const quietMs = Math.max(QUIET_MS_MIN, QUIET_BEATS * file.timing.beat);
   const askedAt = monotonicMs();
   const poll = setInterval(() => {

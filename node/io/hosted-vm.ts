@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { Reservations } from "../core/admission/reservations.ts";
 import { withDisasterRecovery } from "../core/dr/host/dr-host.ts";
-import type { MachineBuild } from "../core/machine/entry.ts";
+import { type MachineBuild, NATIVE_ENGINE } from "../core/machine/entry.ts";
 import type { HostConfig } from "../core/pair/contract/contract.ts";
 import { createHost, type HostCore } from "../core/pair/host/host.ts";
 import { ABI_VERSION } from "../machine/abi.ts";
@@ -12,7 +12,12 @@ import type { HostFile, VmFile } from "../ports/process-file.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 import type { FileDevice } from "./file-device.ts";
 import { type HostDisk, openHostDisk } from "./host-disk.ts";
-import { createHostDriver, type HostDriver, type HostDriverOptions } from "./host-driver.ts";
+import {
+  createHostDriver,
+  type HostDriver,
+  type HostDriverOptions,
+  type SteppedCore,
+} from "./host-driver.ts";
 import type { HostHardware } from "./host-hardware.ts";
 import type { HostLinks } from "./host-links.ts";
 import {
@@ -20,6 +25,7 @@ import {
   type MachineClient,
   type MachineClientOptions,
 } from "./machine-client.ts";
+import { createNativeClient } from "./native-client.ts";
 import type { RoleOptions } from "./running-process.ts";
 import { createSaver } from "./saved-blocks.ts";
 import { WanLinks } from "./wan-links.ts";
@@ -59,7 +65,7 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
   const disk = await openHostDisk(device, { cluster: file.cluster, host: file.host, vm, volumes });
   const config = { ...configOf(vmFile, file), reservations: options.reservations };
   const core = withDisasterRecovery(createHost(config), config);
-  const machine: MachineClient = options.createMachine({
+  const callbacks: Omit<MachineClientOptions, "wasm"> = {
     spec: { guest, memoryPages, volumes, isEachSummed: config.release === "compared" },
     ready: (vmBoot) => driver.dispatch({ kind: "machine-ready", vmBoot }),
     result: (vmBoot, result) => driver.dispatch({ kind: "machine-result", vmBoot, result }),
@@ -68,14 +74,38 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
       driver.dispatch({ kind: "machine-part", vmBoot, bytes, isLast: bytes.length === 0 }),
     restored: (vmBoot, state) => driver.dispatch({ kind: "machine-restored", vmBoot, state }),
     fatal,
-  });
+  };
+  const machine =
+    vmFile.native === undefined
+      ? options.createMachine(callbacks)
+      : createNativeClient(vmFile.native, {
+          ...callbacks,
+          wake: () => driver.dispatch({ kind: "inject", payloads: [{ kind: "tick" }] }),
+          report: (what, fields) => reporter.event(what, { vm, ...fields }),
+        });
   const { peer } = config;
   const save = createSaver(diskFile, disk);
   const wan: WanLinks = new WanLinks(reporter, (event) => driver.dispatch(event));
   const ports = { wan, clock: options.hardware.clock, disk, links, machine, reporter, save };
-  const driver = options.createDriver({ core, vm, peer, ...ports });
+  const driver: HostDriver = options.createDriver({
+    core: observed(core, machine),
+    vm,
+    peer,
+    ...ports,
+  });
   if (file.dr !== undefined) await wan.open(file.dr, options.self);
   return { vm, peer, core, device, disk, machine, driver };
+}
+
+function observed(core: HostCore, { native }: MachineClient): SteppedCore {
+  if (native === undefined) return core;
+  return {
+    step(event) {
+      const effects = core.step(event);
+      native.observe(core.peek(), event.now);
+      return effects;
+    },
+  };
 }
 
 function readGuest(path: string): Uint8Array {
@@ -86,13 +116,16 @@ function readGuest(path: string): Uint8Array {
   }
 }
 
-function buildOf({ guest, guestName, memoryPages }: VmFile, { hardware }: HostFile): MachineBuild {
+function buildOf(vm: VmFile, { hardware }: HostFile): MachineBuild {
+  const { guest, guestName, native, memoryPages } = vm;
   return {
-    guest: createHash("sha256").update(readGuest(guest)).digest("hex"),
+    guest: createHash("sha256")
+      .update(native?.name ?? readGuest(guest))
+      .digest("hex"),
     ...(guestName === undefined ? {} : { guestName }),
     abi: ABI_VERSION,
     memoryPages,
-    engine: `V8 ${process.versions.v8}`,
+    engine: native === undefined ? `V8 ${process.versions.v8}` : NATIVE_ENGINE,
     processor: hardware?.processor ?? process.arch,
   };
 }

@@ -7,7 +7,8 @@ import { Worker } from "node:worker_threads";
 import type { VmBoot } from "../core/identity.ts";
 import { invariant, unreachable } from "../core/invariant.ts";
 import type { BootBlock, Entry, MachineResult, RestoredMachine } from "../core/machine/entry.ts";
-import type { Milliseconds } from "../core/units.ts";
+import type { HostPeek } from "../core/pair/host/peek.ts";
+import type { Instant, Milliseconds } from "../core/units.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 import {
   buffersOf,
@@ -69,6 +70,13 @@ export interface MachineClient {
   stop(): void;
   /** Ends every thread. */
   close(): void;
+  /** Present for a native program, which also works without input. */
+  readonly native?: {
+    /** Receives the host's state after each of its steps. */
+    observe(host: HostPeek, now: Instant): void;
+    /** While held, the program is stopped and its disk does not change. */
+    setHeld(isHeld: boolean): void;
+  };
 }
 
 interface Running {

@@ -65,12 +65,28 @@ const volume = v.object({
   blocks: v.pipe(positive, v.maxValue(2 ** 32 - 1)),
 });
 
+const words = v.pipe(v.array(v.string()), v.nonEmpty());
+
+const native = v.object({
+  name,
+  install: v.optional(words),
+  command: words,
+  path: v.string(),
+  isUnprivileged: v.boolean(),
+  listen: endpoint,
+  ping: v.string(),
+  ready: v.nullable(v.object({ source: v.string(), flags: v.string() })),
+  startMs: positive,
+  logFile: path,
+});
+
 const vm = v.object({
   vm: name,
   hosts: v.tuple([name, name]),
   volumes: v.pipe(v.array(volume), v.minLength(1), v.maxLength(VOLUMES_MAX)),
   guest: path,
   guestName: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(255))),
+  native: v.optional(native),
   memoryPages: v.pipe(positive, v.maxValue(65_536)),
   preferred: name,
   protect: v.nullable(name),

@@ -30,6 +30,28 @@ interface ProcessFileBase {
   readonly logFile: string;
 }
 
+/** An unmodified program that a host runs on the mirrored volume, in place of a `.wasm`. */
+export interface NativeFile {
+  /** Labels the volume. */
+  readonly name: string;
+  /** Runs once on a new volume. */
+  readonly install?: readonly string[] | undefined;
+  readonly command: readonly string[];
+  /** Its PATH. */
+  readonly path: string;
+  readonly isUnprivileged: boolean;
+  /** Where it listens on this host. */
+  readonly listen: Endpoint;
+  /** It is ready once it replies to these bytes (hexadecimal), or if empty, accepts a connection. */
+  readonly ping: string;
+  /** A regular expression that the reply, read as Latin-1, must match. */
+  readonly ready: { readonly source: string; readonly flags: string } | null;
+  /** Deadline from the boot to being ready. */
+  readonly startMs: number;
+  /** Its stdout and stderr are appended here. */
+  readonly logFile: string;
+}
+
 export interface VmFile {
   readonly vm: VmId;
   readonly hosts: readonly [HostId, HostId];
@@ -38,6 +60,8 @@ export interface VmFile {
   readonly guest: string;
   /** Hosts with different names refuse each other. Absent: the key-value guest. */
   readonly guestName?: string | undefined;
+  /** If present, `guest` is not read. */
+  readonly native?: NativeFile | undefined;
   readonly memoryPages: number;
   readonly preferred: HostId;
   /** The host on which `protect` was requested, or null. */

@@ -134,6 +134,8 @@ export interface MachineResult {
   readonly pages: readonly PageSum[];
   /** One for each `dr` entry of the run. */
   readonly replies?: readonly CopyReply[];
+  /** A native program is still starting, so the host does not announce the VM yet. */
+  readonly isStarting?: boolean;
 }
 
 /**
@@ -181,6 +183,9 @@ export interface VolumeShape {
   readonly id: VolumeId;
   readonly blocks: number;
 }
+
+/** `MachineBuild.engine` of a native program, which is not deterministic. */
+export const NATIVE_ENGINE = "native";
 
 /** What two hosts' machines must share to compute the same results from the same entries. */
 export interface MachineBuild {

@@ -54,7 +54,8 @@ export function sendOutput(host: VmHost, vm: Vm, output: MachineOutput, intakeAt
 export function announceIfDue(host: VmHost, vm: Vm): void {
   const gen = genOf(host, vm);
   // Announce after the boot has run, or at once after a takeover.
-  const isBooting = vm.last === 0 || (vm.isBusy && !vm.isAnnounced && vm.tookOverAt === null);
+  const isBooting =
+    vm.last === 0 || vm.isStarting || (vm.isBusy && !vm.isAnnounced && vm.tookOverAt === null);
   const { announcedGen: last } = vm;
   if (gen === null || isBooting || (sameGeneration(last, gen) && last?.n === gen.n)) return;
   vm.announcedGen = gen;

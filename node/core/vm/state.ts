@@ -18,6 +18,8 @@ export interface Vm {
   /** When virtual time was 0, on this host's clock. */
   bootedAt: Instant;
   isBusy: boolean;
+  /** As the last `MachineResult` reported it. */
+  isStarting: boolean;
   isAnnounced: boolean;
   isSuspended: boolean;
   /** When `isSuspended` last changed, or the wait for a lease restarted. */
@@ -72,6 +74,7 @@ export function newVm(host: VmHost, vmBoot: VmBoot): Vm {
     lastT: 0,
     bootedAt: host.now,
     isBusy: false,
+    isStarting: false,
     isAnnounced: false,
     isSuspended: false,
     suspendedAt: host.now,

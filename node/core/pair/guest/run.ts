@@ -68,6 +68,7 @@ export function machineResult(host: HostState, boot: VmBoot, result: MachineResu
   const { vm } = host;
   if (vm.kind !== "running" || vm.vmBoot.id !== boot.id) return;
   vm.isBusy = false;
+  vm.isStarting = result.isStarting === true;
   vm.timerAt = result.timerAt;
   const isDrained = vm.exec < vm.inheritedTo && result.exec >= vm.inheritedTo;
   vm.exec = result.exec;

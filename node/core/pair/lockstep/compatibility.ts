@@ -1,5 +1,5 @@
 /** Lockstep is deterministic only between identical builds. */
-import type { MachineBuild } from "../../machine/entry.ts";
+import { type MachineBuild, NATIVE_ENGINE } from "../../machine/entry.ts";
 
 /** Hosts with different guest names never open a session. */
 type Property = Exclude<keyof MachineBuild, "guestName">;
@@ -14,6 +14,8 @@ const WORDS: Readonly<Record<Property, string>> = {
 
 /** @returns how the hosts differ, for people; null: they do not */
 export function unlikeness(here: MachineBuild, peer: MachineBuild): string | null {
+  if (here.engine === NATIVE_ENGINE)
+    return "a native program is not deterministic, so it cannot run in lockstep";
   const differing = (Object.keys(WORDS) as Property[]).filter((key) => here[key] !== peer[key]);
   if (differing.length === 0) return null;
   const each = differing.map(

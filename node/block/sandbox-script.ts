@@ -1,0 +1,98 @@
+/**
+ * The command that mounts an NBD device and runs a program on it.
+ *
+ *     fd 3 ── nbdfuse ── loop device ── ext4 ── program      as root
+ *     fd 3 ── nbdfuse ── fuse2fs ────────────── program      otherwise
+ *
+ * The kernel does all the clean-up, so it also happens after SIGKILL. The script is process 1 of a
+ * PID namespace, whose end kills every descendant. The mounts are private and lie on a private
+ * tmpfs. The loop device detaches itself with its file system.
+ *
+ * ext4 is mounted in a second mount namespace, which nbdfuse is not in. The last process to leave a
+ * namespace unmounts it, and nbdfuse would wait for ever for its own reply.
+ *
+ * Each line on stdin names a signal for all processes, and EOF ends them. Fd 4 reports `mounted`,
+ * and `exit <status>` when the program or an earlier step ends.
+ */
+
+/** Covering /dev/shm also makes the program's POSIX shared memory end with it. */
+const ROOT = "/dev/shm";
+const DISK = `${ROOT}/device/disk`;
+const VOLUME = `${ROOT}/volume`;
+/** The program's working directory, on the device. Only the sandbox can see it. */
+export const DATA_DIR = `${VOLUME}/data`;
+const NOBODY = 65_534;
+
+export interface SandboxProgram {
+  /** Runs once on a new file system. If it is interrupted, it runs again in an empty folder. */
+  readonly install?: readonly string[] | undefined;
+  readonly command: readonly string[];
+  /** Runs both as `nobody`. */
+  readonly isUnprivileged: boolean;
+}
+
+export interface SandboxPlan extends SandboxProgram {
+  /** The device has no file system yet. */
+  readonly isBlank: boolean;
+  /** Only root can use a loop device. Other users get a user namespace and fuse2fs. */
+  readonly isRoot: boolean;
+}
+
+const quote = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
+const line = (words: readonly string[]): string => words.map(quote).join(" ");
+const waitFor = (test: string): string => `until ${test}; do kill -0 $!; sleep 0.005; done`;
+
+export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]] {
+  // The owner of the files is the same with and without root, so either can open a data folder.
+  const owner = plan.isUnprivileged ? NOBODY : 0;
+  const user = plan.isRoot ? [] : [`--map-user=${owner}`, `--map-group=${owner}`, "--keep-caps"];
+  const script = `
+    (set -e
+    mount -t tmpfs tmpfs ${ROOT}
+    mkdir -m 755 ${ROOT}/device ${VOLUME}
+    nbdfuse -P ${ROOT}/nbdfuse.pid ${DISK} --fd 3 4>&- &
+    exec 3<&-
+    ${waitFor(`[ -s ${ROOT}/nbdfuse.pid ]`)}
+    ${plan.isBlank ? FORMAT : ""}
+    ${plan.isRoot ? "" : MOUNT_FUSE2FS}
+    exec unshare --mount sh -ec ${quote(programScript(plan, owner))}) </dev/null
+    echo "exit $?" >&4`;
+  const init = `sh -c ${quote(script)} &
+    exec 3<&- 4>&-
+    while read -r signal; do kill -s "$signal" -- -1; done`;
+  const spaces = ["--mount", "--ipc", "--pid", "--mount-proc", "--fork", "--kill-child"];
+  return ["unshare", ...user, ...spaces, "sh", "-c", init];
+}
+
+/** The device reads as zeros, so neither the inode tables nor the journal need clearing. */
+const FORMAT = `mkfs.ext4 -q -F -b 4096 -m 0 -E nodiscard,lazy_itable_init=1,lazy_journal_init=1 ${DISK}`;
+
+/** fuse2fs does not write the journal, so the file system needs a repair after every crash. */
+const MOUNT_FUSE2FS = `e2fsck -fy ${DISK} >/dev/null 2>&1 || [ $? -lt 4 ]
+    fuse2fs -f -o fakeroot ${DISK} ${VOLUME} 4>&- &
+    ${waitFor(`[ -d ${VOLUME}/lost+found ]`)}`;
+
+const MOUNT_LOOP = `mount -t ext4 -o loop,noatime,noinit_itable ${DISK} ${VOLUME}
+    losetup --direct-io=on "$(findmnt -no SOURCE ${VOLUME})"`;
+
+function programScript(plan: SandboxPlan, owner: number): string {
+  const ids = plan.isRoot ? [`--reuid=${owner}`, `--regid=${owner}`, "--clear-groups"] : [];
+  const as = line(["setpriv", ...ids, "--inh-caps=-all", "--ambient-caps=-all", "--"]);
+  // fuse2fs ignores syncfs, but an fsync of any file flushes its whole device.
+  const sync = `sync -f ${VOLUME}; sync ${VOLUME}/installing`;
+  return `${plan.isRoot ? MOUNT_LOOP : ""}
+    echo mounted >&4
+    exec 4>&-
+    if [ ! -e ${VOLUME}/installed ]; then
+      rm -rf ${DATA_DIR}
+      mkdir -m 700 ${DATA_DIR}
+      chown ${owner}:${owner} ${DATA_DIR}
+      : >${VOLUME}/installing
+      ${plan.install === undefined ? "" : `(cd ${DATA_DIR}; exec ${as} ${line(plan.install)})`}
+      ${sync}
+      mv ${VOLUME}/installing ${VOLUME}/installed
+      sync ${VOLUME} ${VOLUME}/installed
+    fi
+    cd ${DATA_DIR}
+    exec ${as} ${line(plan.command)}`;
+}

@@ -1,0 +1,88 @@
+/** Runs an unmodified program on ext4 on a block device that this process serves. */
+import { spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import type { Duplex, Readable } from "node:stream";
+import { type NbdDevice, serveNbd } from "./nbd-server.ts";
+import { DATA_DIR, type SandboxProgram, sandboxCommand } from "./sandbox-script.ts";
+
+export interface SandboxOptions extends SandboxProgram {
+  /** The device is formatted unless it holds an ext4 file system. */
+  readonly device: NbdDevice;
+  /** The PATH of the tools and the program. They inherit no other variable. */
+  readonly path: string;
+  readonly onMounted: () => void;
+  /** Receives each line of stdout and stderr, also those of the tools. */
+  readonly onOutput: (line: string) => void;
+  /** Called at most once, after the last output, and never after `cutPower`. */
+  readonly onExit: (how: string) => void;
+}
+
+export interface Sandbox {
+  /** Resolves once its processes, mounts and loop device are gone. */
+  readonly ended: Promise<void>;
+  /** Stops or continues every process. */
+  setFrozen(isFrozen: boolean): void;
+  /** Disconnects the device, then kills every process. Their page cache is lost. */
+  cutPower(): void;
+}
+
+const EXT4_MAGIC = { offset: 1_080, value: 0xef53 } as const;
+
+/** mkfs.ext4 writes the superblock last, so an interrupted format still counts as blank. */
+function isBlank(device: NbdDevice): boolean {
+  return Buffer.from(device.read(EXT4_MAGIC.offset, 2)).readUInt16LE() !== EXT4_MAGIC.value;
+}
+
+/**
+ * The sandbox ends with this process. It stays in this process group, so a signal to the group
+ * reaches it too.
+ */
+export function startSandbox(options: SandboxOptions): Sandbox {
+  const { device, install, command, isUnprivileged } = options;
+  const isRoot = process.getuid?.() === 0;
+  const plan = { install, command, isUnprivileged, isRoot, isBlank: isBlank(device) };
+  const [file, ...args] = sandboxCommand(plan);
+  const child = spawn(file, args, {
+    cwd: "/",
+    env: { PATH: options.path, HOME: DATA_DIR, LC_ALL: "C.UTF-8" },
+    stdio: ["pipe", "pipe", "pipe", "pipe", "pipe"],
+  });
+  // Node's pipes are socket pairs, so fd 3 carries both directions.
+  const [disk, reports] = [child.stdio[3] as Duplex, child.stdio[4] as Readable];
+  let how = "the sandbox ended";
+  let isCut = false;
+  let isFrozen = false;
+  const end = (): void => {
+    disk.destroy();
+    child.stdin.destroy();
+  };
+  serveNbd(disk, device);
+  child.stdin.on("error", end);
+  child.on("error", (error) => options.onOutput(error.message));
+  for (const input of [child.stdout, child.stderr]) {
+    createInterface({ input }).on("line", (line) => isCut || options.onOutput(line));
+  }
+  createInterface({ input: reports }).on("line", (line) => {
+    if (line === "mounted") return options.onMounted();
+    how = line.replace("exit", "exit status");
+    return void child.stdin.destroy();
+  });
+  return {
+    ended: new Promise((resolve) => {
+      child.once("close", () => {
+        end();
+        if (!isCut) options.onExit(how);
+        resolve();
+      });
+    }),
+    setFrozen(isWanted) {
+      if (isWanted !== isFrozen && child.stdin.writable)
+        child.stdin.write(isWanted ? "STOP\n" : "CONT\n");
+      isFrozen = isWanted;
+    },
+    cutPower() {
+      isCut = true;
+      end();
+    },
+  };
+}

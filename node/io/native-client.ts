@@ -1,0 +1,114 @@
+/** The machine port of a host whose guest is a native program. It needs no thread. */
+import type { VmBoot } from "../core/identity.ts";
+import { invariant } from "../core/invariant.ts";
+import type { BootBlock, Entry } from "../core/machine/entry.ts";
+import type { HostPeek } from "../core/pair/host/peek.ts";
+import type { Instant, Milliseconds } from "../core/units.ts";
+import { type NativeHost, NativeMachine } from "../native/native-machine.ts";
+import type { NativeFile } from "../ports/process-file.ts";
+import type { MachineClient, MachineClientOptions } from "./machine-client.ts";
+
+type Options = NativeHost & Pick<MachineClientOptions, "spec" | "ready" | "result">;
+
+interface Running {
+  readonly vmBoot: VmBoot;
+  readonly machine: NativeMachine;
+  readonly timer: NodeJS.Timeout;
+  isPaused: boolean;
+  /** A run that arrived during a pause. */
+  waiting: readonly Entry[] | null;
+}
+
+export function createNativeClient(file: NativeFile, options: Options): MachineClient {
+  return new NativeClient(file, options);
+}
+
+function noSnapshots(): void {
+  invariant(false, "a native program never joins lockstep");
+}
+
+class NativeClient implements MachineClient {
+  readonly loaded = Promise.resolve();
+  /** A run ends within its call. */
+  readonly isIdle = true;
+  readonly native = this;
+  readonly freeze = noSnapshots;
+  readonly read = noSnapshots;
+  readonly restore = noSnapshots;
+  readonly flip = (): boolean => false;
+  readonly #file: NativeFile;
+  readonly #options: Options;
+  #running: Running | null = null;
+  #stopped: Promise<unknown> = Promise.resolve();
+  #isHeld = false;
+
+  constructor(file: NativeFile, options: Options) {
+    this.#file = file;
+    this.#options = options;
+  }
+
+  start(vmBoot: VmBoot, blocks: readonly BootBlock[], delay: Milliseconds): void {
+    this.stop();
+    const [shape] = this.#options.spec.volumes;
+    invariant(shape !== undefined, "a VM has a volume");
+    const machine = new NativeMachine(this.#file, shape, blocks, this.#options);
+    const timer = setTimeout(() => {
+      this.#options.ready(vmBoot);
+      // The previous program may still hold the port.
+      void this.#stopped.then(() => machine.start());
+    }, delay);
+    this.#running = { vmBoot, machine, timer, isPaused: false, waiting: null };
+  }
+
+  run(vmBoot: VmBoot, entries: readonly Entry[]): void {
+    const running = this.#running;
+    if (running?.vmBoot.id !== vmBoot.id) return;
+    running.waiting = running.isPaused ? entries : null;
+    if (!running.isPaused) this.#options.result(vmBoot, running.machine.run(entries));
+  }
+
+  observe(host: HostPeek, now: Instant): void {
+    const running = this.#running;
+    if (running === null || !host.running || host.vmBoot?.id !== running.vmBoot.id) return;
+    running.machine.volume.settle(host.completed);
+    running.machine.setFrozen(running.isPaused || this.#isHeld || !host.mayIntake(now));
+  }
+
+  setHeld(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+  }
+
+  crash(): boolean {
+    this.#running?.machine.fail("injected crash");
+    return this.#running !== null;
+  }
+
+  pause(done: (isPaused: boolean) => void): void {
+    const running = this.#running;
+    if (running === null || running.isPaused) {
+      done(false);
+      return;
+    }
+    running.isPaused = true;
+    running.machine.setFrozen(true);
+    done(true);
+  }
+
+  resume(): void {
+    const running = this.#running;
+    if (running === null) return;
+    running.isPaused = false;
+    if (running.waiting !== null) this.run(running.vmBoot, running.waiting);
+  }
+
+  stop(): void {
+    if (this.#running === null) return;
+    clearTimeout(this.#running.timer);
+    this.#stopped = Promise.all([this.#stopped, this.#running.machine.stop()]);
+    this.#running = null;
+  }
+
+  close(): void {
+    this.stop();
+  }
+}

@@ -1,0 +1,40 @@
+/** A program's output: appended to a file, and searched for the reason of a failure. */
+import { appendFileSync, renameSync, statSync } from "node:fs";
+
+const LINES_KEPT = 3;
+const LINE_MAX = 200;
+/** Above this size the file becomes `<file>.1`, in place of an older one. */
+const FILE_BYTES_MAX = 8 * 1_024 * 1_024;
+/** The text of ENOSPC. */
+const FULL = /no space left on device/i;
+
+export class ProgramLog {
+  isVolumeFull = false;
+  readonly #file: string;
+  readonly #last: string[] = [];
+  #unchecked = FILE_BYTES_MAX;
+
+  constructor(file: string) {
+    this.#file = file;
+  }
+
+  /** The last lines, for an error message. */
+  get tail(): string {
+    return this.#last.join(" | ");
+  }
+
+  add(line: string): void {
+    this.isVolumeFull ||= FULL.test(line);
+    if (line.trim() !== "" && this.#last.push(line.trim().slice(0, LINE_MAX)) > LINES_KEPT)
+      this.#last.shift();
+    try {
+      appendFileSync(this.#file, `${line}\n`, { mode: 0o600 });
+      this.#unchecked += line.length;
+      if (this.#unchecked < FILE_BYTES_MAX / 8) return;
+      this.#unchecked = 0;
+      if (statSync(this.#file).size > FILE_BYTES_MAX) renameSync(this.#file, `${this.#file}.1`);
+    } catch {
+      // A log that cannot be written must not stop the VM.
+    }
+  }
+}

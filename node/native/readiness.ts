@@ -1,0 +1,40 @@
+/** Waits until a program serves. Many accept connections while they still recover. */
+import { connect } from "node:net";
+import { setTimeout } from "node:timers/promises";
+import type { NativeFile } from "../ports/process-file.ts";
+
+/** The pause between attempts adds to the measured downtime, and each attempt slows the program. */
+const PAUSE_MS = 10;
+const ATTEMPT_MS = 1_000;
+const REPLY_MAX = 65_536;
+
+type Test = Pick<NativeFile, "listen" | "ping" | "ready">;
+
+/** Resolves when the program is ready, or once `signal` has aborted. */
+export async function untilReady(test: Test, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted && !(await isReady(test))) await setTimeout(PAUSE_MS);
+}
+
+function isReady({ listen, ping, ready }: Test): Promise<boolean> {
+  const wanted = ready === null ? /^/ : new RegExp(ready.source, ready.flags);
+  return new Promise((resolve) => {
+    const socket = connect({ host: listen.address, port: listen.port, timeout: ATTEMPT_MS });
+    const end = (isMatch: boolean): void => {
+      socket.destroy();
+      resolve(isMatch);
+    };
+    let reply = "";
+    socket.on("connect", () => {
+      if (ping === "" && ready === null) end(true);
+      else socket.write(Buffer.from(ping, "hex"));
+    });
+    socket.setEncoding("latin1").on("data", (text: string) => {
+      reply += text;
+      if (reply.search(wanted) !== -1) end(true);
+      else if (reply.length > REPLY_MAX) end(false);
+      // A reply can arrive in pieces, but a wrong one may leave the connection open.
+      else socket.setTimeout(PAUSE_MS);
+    });
+    for (const event of ["error", "close", "timeout"]) socket.on(event, () => end(false));
+  });
+}

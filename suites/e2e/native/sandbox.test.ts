@@ -1,0 +1,95 @@
+/** The NBD server against libnbd's clients, and programs on ext4 on top of it. */
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { join } from "node:path";
+import { execa } from "execa";
+import t from "tap";
+import { withSystemFolders } from "../../../harness/systems/pair/guests/native/tools.ts";
+import { serveNbd } from "../../../node/block/nbd-server.ts";
+import { type Sandbox, startSandbox } from "../../../node/block/sandbox.ts";
+import type { BootBlock } from "../../../node/core/machine/entry.ts";
+import { MirroredVolume } from "../../../node/native/volume.ts";
+import { waitFor } from "../../support/command.ts";
+import { needsMount, sandboxLoops } from "../../support/native.ts";
+
+/** A volume whose host completes every write at once, into `medium`. */
+function volumeOn(medium: BootBlock[], blocks = 16_385): MirroredVolume {
+  const copies = medium.map((block) => ({ ...block, data: Uint8Array.from(block.data) }));
+  const volume: MirroredVolume = new MirroredVolume({ id: 0, blocks }, copies, () => {
+    setImmediate(() => {
+      medium.push(...volume.take(1));
+      volume.settle(volume.written);
+    });
+  });
+  return volume;
+}
+
+interface Started extends Sandbox {
+  readonly lines: string[];
+}
+
+function run(medium: BootBlock[], script: string, install = "true"): Started {
+  const lines: string[] = [];
+  const sandbox = startSandbox({
+    device: volumeOn(medium),
+    path: withSystemFolders(process.env["PATH"]),
+    install: ["sh", "-ec", install],
+    command: ["sh", "-ec", script],
+    isUnprivileged: true,
+    onMounted: () => undefined,
+    onOutput: (line) => lines.push(line),
+    onExit: (how) => lines.push(how),
+  });
+  return { ...sandbox, lines };
+}
+
+async function cutAfter(sandbox: Started, line: string): Promise<void> {
+  await waitFor(
+    () => sandbox.lines.includes(line),
+    () => `${line} in ${sandbox.lines.join("\n")}`,
+  );
+  sandbox.cutPower();
+  await sandbox.ended;
+}
+
+await t.test("libnbd reads back what it wrote", needsMount(), async (t) => {
+  const device = volumeOn([], 1_025);
+  const server = createServer((socket) => serveNbd(socket, device)).listen(0, "127.0.0.1");
+  t.teardown(() => void server.close());
+  await once(server, "listening");
+  const url = `nbd://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const { stdout } = await execa("nbdinfo", ["--list", "--json", url]);
+  t.match(JSON.parse(stdout), {
+    exports: [{ "export-size": device.size, can_flush: true, can_fua: true }],
+  });
+  const folder = t.testdir();
+  const [source, copy] = [join(folder, "source"), join(folder, "copy")];
+  const bytes = randomBytes(device.size);
+  writeFileSync(source, bytes);
+  await execa("nbdcopy", ["--flush", source, url]);
+  await execa("nbdcopy", [url, copy]);
+  t.ok(bytes.equals(readFileSync(copy)));
+  t.equal(device.flushes, 1);
+});
+
+await t.test("a power cut keeps flushed data only, and leaves nothing", needsMount(), async (t) => {
+  const before = sandboxLoops();
+  const medium: BootBlock[] = [];
+  const script = "echo kept >a; sync a .; echo lost >b; setsid sleep 600 & echo done; wait";
+  await cutAfter(run(medium, script, `echo "it's installed" >>log`), "done");
+  const second = run(medium, "cat log a; test -s b || id -u; exit 3", "echo again >>log");
+  await second.ended;
+  t.same(second.lines.slice(-4), ["it's installed", "kept", "65534", "exit status 3"]);
+  t.same(sandboxLoops(), before);
+});
+
+await t.test("an interrupted install starts again in an empty folder", needsMount(), async (t) => {
+  const medium: BootBlock[] = [];
+  await cutAfter(run(medium, "true", "touch half; sync half .; echo waits; sleep 600"), "waits");
+  const second = run(medium, "ls", "touch whole");
+  await second.ended;
+  t.same(second.lines.slice(-2), ["whole", "exit status 0"]);
+  t.notOk(second.lines.includes("half"));
+});

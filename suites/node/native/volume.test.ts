@@ -1,0 +1,76 @@
+/** The mirrored volume, as a program's kernel and its host see it. */
+import fc from "fast-check";
+import t from "tap";
+import { sumOfBlock } from "../../../node/core/block-sum.ts";
+import { BLOCK_SIZE } from "../../../node/core/units.ts";
+import { MirroredVolume } from "../../../node/native/volume.ts";
+
+const SHAPE = { id: 0, blocks: 1_024 };
+const nothing = (): void => undefined;
+const filled = (blocks: number, byte = 1): Uint8Array =>
+  new Uint8Array(blocks * BLOCK_SIZE).fill(byte);
+
+await t.test("a flush returns only when every earlier write is complete", async (t) => {
+  const volume = new MirroredVolume(SHAPE, [], nothing);
+  const done: string[] = [];
+  volume.write(0, filled(2), () => done.push("write"));
+  t.same(volume.take(1), [], "an unflushed write stays in the cache");
+  volume.flush(() => done.push("first"));
+  volume.settle(2);
+  t.same(done, ["write"], "the host has not taken the flush");
+  t.match(volume.take(2), [
+    { number: 1, epoch: 1, cause: 2, lba: 0, sum: sumOfBlock(filled(1)) },
+    { number: 2, epoch: 1, lba: 1 },
+  ]);
+  volume.flush(() => done.push("second"));
+  t.same(volume.take(3), []);
+  volume.settle(1);
+  t.same(done, ["write"], "a flush without writes waits for the earlier ones");
+  volume.settle(2);
+  t.same(done, ["write", "first", "second"]);
+});
+
+await t.test("a write to a full cache waits for the host", async (t) => {
+  let [wakes, isDone] = [0, false];
+  const volume = new MirroredVolume(SHAPE, [], () => {
+    wakes += 1;
+  });
+  volume.write(0, filled(300), () => {
+    isDone = true;
+  });
+  t.same([wakes, isDone], [1, false]);
+  t.equal(volume.take(1).length, 300);
+  t.same([isDone, volume.flushes], [true, 0]);
+});
+
+await t.test("a boot from the flushed writes reads what was written", async (t) => {
+  const write = fc.record({ at: fc.nat(20_000), length: fc.nat(9_000), byte: fc.nat(2) });
+  const property = fc.property(fc.array(fc.array(write)), (epochs) => {
+    const volume = new MirroredVolume(SHAPE, [], nothing);
+    const model = Buffer.alloc(30_000);
+    const taken = epochs.flatMap((writes) => {
+      for (const { at, length, byte } of writes) {
+        volume.write(at, new Uint8Array(length).fill(byte), nothing);
+        model.fill(byte, at, at + length);
+      }
+      volume.flush(nothing);
+      return volume.take(1);
+    });
+    return model.equals(new MirroredVolume(SHAPE, taken, nothing).read(0, model.length));
+  });
+  t.doesNotThrow(() => fc.assert(property, { seed: 1, numRuns: 100 }));
+});
+
+await t.test("a guest claims only an empty volume or its own", async (t) => {
+  const first = new MirroredVolume(SHAPE, [], nothing);
+  t.ok(first.claim("redis"));
+  first.flush(nothing);
+  const label = first.take(1);
+  t.ok(new MirroredVolume(SHAPE, label, nothing).claim("redis"));
+  for (const blocks of [label, [{ volume: 0, lba: 3, data: filled(1) }]]) {
+    const volume = new MirroredVolume(SHAPE, blocks, nothing);
+    t.notOk(volume.claim("postgres"));
+    volume.flush(nothing);
+    t.same(volume.take(1), [], "nothing is written");
+  }
+});
