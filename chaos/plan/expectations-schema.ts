@@ -44,6 +44,8 @@ export const gatesSchema = v.strictObject({
   maxRedundancyMs: v.exactOptional(limitMs),
   minAvailability: v.exactOptional(share),
   maxWriteLatencyMs: v.exactOptional(limitMs),
+  maxLostWrites: v.exactOptional(count),
+  maxRpoMs: v.exactOptional(limitMs),
 });
 
 const ofOneVm = v.strictObject({
@@ -57,6 +59,8 @@ const ofOneVm = v.strictObject({
   maxRedundancyMs: v.optional(perBed(limitMs)),
   minAvailability: v.optional(perBed(share)),
   maxWriteLatencyMs: v.optional(perBed(limitMs)),
+  maxLostWrites: v.optional(perBed(count)),
+  maxRpoMs: v.optional(perBed(limitMs)),
   /** Why the service is meant to stop. Exempts the scenario from gate flags. */
   intendedOutage: v.optional(v.pipe(v.string(), v.nonEmpty("must give the reason"))),
   /** Checks that must fail, in a scenario that shows a known weakness. */

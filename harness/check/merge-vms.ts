@@ -1,5 +1,5 @@
 import type { CheckResult } from "../record/types.ts";
-import { composeVerdict } from "./verdict.ts";
+import { composeVerdict, notJudged } from "./verdict.ts";
 
 export interface VmCheck extends CheckResult {
   readonly vm: string;
@@ -9,7 +9,10 @@ export interface VmCheck extends CheckResult {
 const SHARED = ["faults", "convergence", "processes"];
 
 /** Combines the results of one check for several VMs. The worst decides and gives the reason. */
-export function mergeVmChecks(all: readonly VmCheck[]): CheckResult {
+export function mergeVmChecks(results: readonly VmCheck[]): CheckResult {
+  const all = results.filter(({ isSkipped }) => isSkipped !== true);
+  const [skipped] = results;
+  if (all.length === 0 && skipped !== undefined) return notJudged(skipped.name, skipped.why);
   const verdict = composeVerdict(all);
   const [first, ...others] = all.filter((check) => check.verdict === verdict);
   if (first === undefined) throw new TypeError("there is no check to merge");
@@ -17,6 +20,8 @@ export function mergeVmChecks(all: readonly VmCheck[]): CheckResult {
   if (SHARED.includes(name) && all.every((check) => check.why === why))
     return { name, verdict, why };
   if (others.length === 0) return { name, verdict, why: `${vm}: ${why}` };
-  if (verdict === "pass") return { name, verdict, why: `all ${all.length} VMs; ${vm}: ${why}` };
+  const judged = all.length === results.length ? "all" : `${all.length} of`;
+  if (verdict === "pass")
+    return { name, verdict, why: `${judged} ${results.length} VMs; ${vm}: ${why}` };
   return { name, verdict, why: `${vm}: ${why} (also ${others.map((it) => it.vm).join(", ")})` };
 }

@@ -1,4 +1,4 @@
-import type { CheckResult, Verdict } from "../record/types.ts";
+import type { CheckResult, Verdict, VerdictDocument } from "../record/types.ts";
 import { messageOf } from "../support/errors.ts";
 
 /** Exit status of a run, by its verdict. */
@@ -12,18 +12,39 @@ export const EXIT_STATUS = {
 /** Begins the `why` of a check that passed because the scenario expects it to be violated. */
 export const EXPECTED_VIOLATION = "violated as expected: ";
 
-const SEVERITY = { pass: 0, unknown: 1, fail: 2 } as const satisfies Record<
-  CheckResult["verdict"],
-  number
->;
+/** A shorter stall is part of an ordinary failover, and is not reported as an outage by design. */
+export const OUTAGE_MIN_US = 250_000;
 
-/** The worst of the checks: fail, then unknown, then pass. `unknown` when nothing was checked. */
+export const WORST_FIRST = ["fail", "broken", "unknown", "pass"] as const satisfies Verdict[];
+
+/** `unknown` if there is no verdict at all: nothing ran, so nothing is proven. */
+export function worstVerdict<Given extends string>(
+  verdicts: readonly Given[],
+): (Given & Verdict) | "unknown" {
+  const isGiven = (verdict: string): verdict is Given & Verdict =>
+    verdicts.some((given) => given === verdict);
+  return WORST_FIRST.find(isGiven) ?? "unknown";
+}
+
 export function composeVerdict(checks: readonly CheckResult[]): CheckResult["verdict"] {
-  let worst: CheckResult["verdict"] = checks.length === 0 ? "unknown" : "pass";
-  for (const { verdict } of checks) {
-    if (SEVERITY[verdict] > SEVERITY[worst]) worst = verdict;
-  }
-  return worst;
+  return worstVerdict(checks.map(({ verdict }) => verdict));
+}
+
+/**
+ * The result of a check that does not apply to this run, such as a restart bound without a restart.
+ * A check that applies but lacks evidence is `unknown` instead.
+ */
+export function notJudged(name: string, why: string): CheckResult {
+  return { name, verdict: "pass", why, isSkipped: true };
+}
+
+/** Keeps checks that judged nothing out of the list of passed ones. */
+export function splitSkipped(
+  all: readonly CheckResult[],
+): Pick<VerdictDocument, "checks" | "notJudged"> {
+  const checks = all.filter(({ isSkipped }) => isSkipped !== true);
+  const skipped = all.flatMap(({ name, why, isSkipped }) => (isSkipped ? { name, why } : []));
+  return skipped.length === 0 ? { checks } : { checks, notJudged: skipped };
 }
 
 /** A checker's figures. If it threw, they are null and the check is `unknown` with the error. */

@@ -92,6 +92,8 @@ export interface CheckResult {
   readonly verdict: Exclude<Verdict, "broken">;
   /** One sentence: what was checked and found, with the sample size. */
   readonly why: string;
+  /** The run gave the check nothing to judge. A verdict lists it under `notJudged`. */
+  readonly isSkipped?: true;
 }
 
 export interface Stages {
@@ -129,6 +131,8 @@ export const GATE_NAMES = [
   "maxRedundancyMs",
   "minAvailability",
   "maxWriteLatencyMs",
+  "maxLostWrites",
+  "maxRpoMs",
 ] as const;
 export type GateName = (typeof GATE_NAMES)[number];
 
@@ -198,6 +202,10 @@ export interface SplitBrain {
   readonly fromMs: number;
   /** One side was discarded or resynced before the disks were compared. */
   readonly isResolved: boolean;
+  /** How long both hosts were standalone. Absent if they still were at the end. */
+  readonly durationMs?: number;
+  /** The host that gave up its side. Absent if neither did. */
+  readonly discarded?: string;
   readonly sides: readonly {
     readonly host: string;
     /** Writes acknowledged only by this side. */
@@ -239,6 +247,8 @@ export interface VerdictDocument {
   readonly proxy: string;
   readonly commit: string;
   readonly checks: readonly CheckResult[];
+  /** Checks that had nothing to judge, and so neither passed nor failed. Absent if there are none. */
+  readonly notJudged?: readonly Pick<CheckResult, "name" | "why">[];
   readonly recovery: readonly Recovery[];
   readonly operations: { readonly ok: number; readonly fail: number; readonly info: number };
   readonly lost: { readonly acknowledged: number; readonly oldestMs: number | null };

@@ -37,6 +37,8 @@ const recovery = v.looseObject({
 const splitBrain = v.object({
   fromMs: number,
   isResolved: v.boolean(),
+  durationMs: v.exactOptional(number),
+  discarded: v.exactOptional(text),
   sides: v.array(v.object({ host: text, acknowledged: number, readBack: number, blocks: figure })),
   bothBlocks: figure,
 });
@@ -81,6 +83,7 @@ const verdict = v.looseObject({
   checks: v.array(
     v.object({ name: text, verdict: v.picklist(["pass", "fail", "unknown"]), why: text }),
   ),
+  notJudged: v.exactOptional(v.array(v.object({ name: text, why: text }))),
   recovery: v.array(recovery),
   ...outcome,
   vms: v.exactOptional(v.array(v.object({ vm: text, level: figure, ...outcome }))),

@@ -2,7 +2,7 @@
 import type * as v from "valibot";
 import type { Operation } from "../check/operations.ts";
 import type { BedName } from "../record/beds.ts";
-import type { CheckResult, HistoryLine, RunEvent } from "../record/types.ts";
+import type { CheckResult, HistoryLine, Outage, RunEvent } from "../record/types.ts";
 import type { Capability, ClusterSpec, Rig, Topology } from "./rig.ts";
 
 export interface SystemDefinition {
@@ -75,6 +75,8 @@ export interface SystemRecord {
 export interface SystemFindings {
   /** A result replaces the built-in check of the same name. */
   readonly checks: readonly CheckResult[];
+  /** Outages from which the system does not claim to protect. */
+  readonly unavailableByDesign?: readonly Outage[];
   /** Stored in the verdict under `system`. */
   readonly figures?: Readonly<Record<string, number | null>>;
   readonly name?: string;

@@ -31,3 +31,9 @@ export function seconds(micros: number): number {
 export function clipped(text: string, length: number): string {
   return text.length <= length ? text : `${text.slice(0, length - 1)}…`;
 }
+
+/** Turns a field name into words, without its unit: `leaderChanges` gives "leader changes". */
+export function labelOfKey(key: string): string {
+  const words = key.replace(/(?<=.)Ms$/, "").replaceAll(/(?<=[a-z])[A-Z]/g, " $&");
+  return words.toLowerCase().replace(/\bvm\b/, "VM");
+}

@@ -6,7 +6,7 @@ import { storedCommand } from "../../harness/support/command-line.ts";
 import { longestOf } from "../batch.ts";
 import { drFacts } from "./dr.ts";
 import { type Fact, optional, unknown } from "./fact.ts";
-import { counted, instant, ms, whole } from "./format.ts";
+import { counted, instant, labelOfKey, ms, whole } from "./format.ts";
 import { type RecoveryView, recoveryView, worstLatency } from "./recovery.ts";
 import { slowestRecoveries, vmFacts } from "./vms.ts";
 
@@ -57,6 +57,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
       ...splitBrain(document),
     ],
     details: [
+      ...systemFigures(document),
       ...drFacts(document),
       ...(document.splitBrain === null ? [{ label: "split brain", value: "none" }] : []),
       ...writeLatency(document),
@@ -65,6 +66,11 @@ export function summaryView(document: VerdictDocument): SummaryView {
         value: `${whole(ok)} ok, ${whole(fail)} failed, ${whole(info)} indeterminate`,
       },
       passedChecks(document),
+      ...(document.notJudged ?? []).map(({ name, why }) => ({
+        label: "not judged",
+        value: name,
+        detail: why,
+      })),
       { label: "proxy", value: proxy },
       { label: "commit", value: commit },
     ],
@@ -178,6 +184,15 @@ function writeLatency({ calmWriteMs, recovery }: VerdictDocument): readonly Fact
   return [
     { label: "write latency", value, detail: `${counted(n, "write")} before the first fault` },
   ];
+}
+
+/** A system names its own figures: `vmReboots` is shown as "VM reboots", `lagMs` as "lag". */
+function systemFigures({ system }: VerdictDocument): readonly Fact[] {
+  return Object.entries(system?.figures ?? {}).map(([key, value]) => {
+    const label = labelOfKey(key);
+    if (value === null) return unknown(label, "not measured");
+    return { label, value: key.endsWith("Ms") ? ms(value) : value.toLocaleString("en-US") };
+  });
 }
 
 function passedChecks({ checks }: VerdictDocument): Fact {

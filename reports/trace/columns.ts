@@ -128,6 +128,8 @@ interface Host {
   hasVm: boolean;
   isDead: boolean;
   isPaused: boolean;
+  /** Its site lost power. The process is only stopped, so no exit is recorded until the heal. */
+  isUnpowered: boolean;
 }
 
 interface Pointer {
@@ -136,15 +138,15 @@ interface Pointer {
 }
 
 function newHost(): Host {
-  return { said: "unheard", hasVm: false, isDead: false, isPaused: false };
+  return { said: "unheard", hasVm: false, isDead: false, isPaused: false, isUnpowered: false };
 }
 
 function newPointer(): Pointer {
   return { isDead: false, host: undefined };
 }
 
-function cellOf({ said, hasVm, isDead, isPaused }: Host): HostCell {
-  if (isDead) return { state: "dead", hasVm: false };
+function cellOf({ said, hasVm, isDead, isPaused, isUnpowered }: Host): HostCell {
+  if (isDead || isUnpowered) return { state: "dead", hasVm: false };
   return { state: isPaused ? "paused" : said, hasVm };
 }
 
@@ -214,10 +216,10 @@ function takeHarness(
     if (service !== undefined) service.isDead = false;
     if (follower !== undefined) follower.isDead = false;
   }
-  const paused =
-    event["fault"] === "pause-host" ? all.hosts.get(textIn(event, "target") ?? "") : undefined;
-  if (event.what === "fault" && paused !== undefined)
-    paused.isPaused = event["state"] === "injected";
+  const target = event.what === "fault" ? all.hosts.get(textIn(event, "target") ?? "") : undefined;
+  if (target === undefined) return;
+  if (event["fault"] === "pause-host") target.isPaused = event["state"] === "injected";
+  if (event["fault"] === "cut-site-power") target.isUnpowered = event["state"] === "injected";
 }
 
 function sorted(names: ReadonlySet<string>): readonly string[] {

@@ -48,7 +48,7 @@ async function randomPlans(bench: Bench): Promise<readonly Row[]> {
     const plan = planOf("swarm/pool", seed, 1);
     const { verdict, checks } = await verdictOf(plan);
     if (verdict !== "pass") failed.push(seed);
-    const why = checks.find(({ name }) => name === "restart-bound")?.why ?? "";
+    const why = checks.find(({ name }) => name === "restart-bound")?.why ?? "0";
     shares.push(Number(/\d+/.exec(why)?.[0]) / restartBoundMs(plan.topology));
   }
   const aim = { target: "all", isMet: failed.length === 0, by: `seeds ${failed.join(", ")}` };

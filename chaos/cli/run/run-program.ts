@@ -8,6 +8,7 @@ import type { Shell } from "../shared/shell.ts";
 import { GUEST, OPTION, SYSTEM } from "../shared/system-options.ts";
 import {
   OUT_FOLDER,
+  parseCount,
   parseJobs,
   parseLevel,
   parseMinutes,
@@ -71,6 +72,8 @@ export function addRun(program: Command, shell: Shell, end: End): void {
     .option("--max-redundancy <time>", "fail above this time to redundancy", parseLimit)
     .option("--min-availability <share>", "fail below this availability, such as 99%", parseShare)
     .option("--max-write-latency <time>", "fail above this p99 during a fault", parseLimit)
+    .option("--max-lost-writes <n>", "fail above this many lost writes", parseCount)
+    .option("--max-rpo <time>", "fail if an older write was lost", parseLimit)
     .option(...BASELINE)
     .option(...SHARD)
     .option(...REPORTER)

@@ -45,6 +45,10 @@ export function parseLevel(text: string): Level {
   throw new InvalidArgumentError("Write 1, 2 or 3.");
 }
 
+export function parseCount(text: string): number {
+  return parseFlag(wholeNumber(), text);
+}
+
 export function parseJobs(text: string): number {
   return parseWhole(text, 1, JOBS_MAX);
 }

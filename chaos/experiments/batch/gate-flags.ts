@@ -7,6 +7,8 @@ const FLAGS = {
   maxRedundancyMs: { option: "maxRedundancy", flag: "--max-redundancy", unit: "ms" },
   minAvailability: { option: "minAvailability", flag: "--min-availability", unit: "" },
   maxWriteLatencyMs: { option: "maxWriteLatency", flag: "--max-write-latency", unit: "ms" },
+  maxLostWrites: { option: "maxLostWrites", flag: "--max-lost-writes", unit: "" },
+  maxRpoMs: { option: "maxRpo", flag: "--max-rpo", unit: "ms" },
 } as const;
 
 export type GateOptions = {

@@ -63,7 +63,8 @@ function mergeChecks(parts: readonly Part[]): readonly CheckResult[] {
   return [...groups.values()].map((group) => {
     // A fault is aimed at one write, which belongs to one VM.
     const hit = group.find(
-      ({ name, verdict }) => name === "unfinished-write" && verdict === "pass",
+      ({ name, verdict, isSkipped }) =>
+        name === "unfinished-write" && verdict === "pass" && isSkipped !== true,
     );
     return mergeVmChecks(hit === undefined ? group : [hit]);
   });

@@ -8,7 +8,7 @@ import {
 } from "../../../harness/check/durability/read-back.ts";
 import { type Operation, phaseStart } from "../../../harness/check/operations.ts";
 import { summarize } from "../../../harness/check/stats.ts";
-import { guardChecker } from "../../../harness/check/verdict.ts";
+import { guardChecker, notJudged } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
 import type { Evidence } from "./evidence.ts";
@@ -39,8 +39,9 @@ export function judgeDr(evidence: Evidence, operations: readonly Operation[]): D
   if (figures === null) return { ...none, checks: [check] };
   const { surviving, promotions, lagMs } = figures;
   const rpoMs = Math.max(0, ...promotions.map((promotion) => promotion.rpoMs));
+  const isUnexamined = check.verdict === "pass" && promotions.length === 0;
   return {
-    checks: [check],
+    checks: [isUnexamined ? notJudged(check.name, check.why) : check],
     surviving,
     served: servedWrites(operations, surviving),
     figures: ({ acknowledged, oldestMs }) => ({

@@ -1,6 +1,6 @@
 /** Gates: limits on a run's figures. A value that could not be measured never passes. */
 import { RESOLUTION_MAX_MS } from "../../../harness/check/recovery/recovery.ts";
-import { composeVerdict } from "../../../harness/check/verdict.ts";
+import { composeVerdict, notJudged } from "../../../harness/check/verdict.ts";
 import {
   type CheckResult,
   GATE_NAMES,
@@ -13,7 +13,10 @@ import {
 import { limitFor } from "../../plan/expectations-schema.ts";
 import type { Plan } from "../../plan/plan.ts";
 
-export type GatedFigures = Pick<VerdictDocument, "recovery" | "availability">;
+export type GatedFigures = Pick<
+  VerdictDocument,
+  "recovery" | "availability" | "checks" | "lost" | "dr" | "splitBrain"
+>;
 type GatedPlan = Pick<Plan, "bed" | "expect" | "gates" | "converge">;
 
 /** The range in which the true value lies. */
@@ -56,6 +59,9 @@ export function checkGates(results: readonly GateResult[]): readonly CheckResult
   const checks = results.map(({ verdict, why }): CheckResult => {
     return { name, verdict: verdict === "exempt" ? "pass" : verdict, why };
   });
+  if (results.every(({ verdict }) => verdict === "exempt")) {
+    return [notJudged(name, "the scenario is exempt from every gate flag")];
+  }
   const missed = checks.filter(({ verdict }) => verdict !== "pass");
   const why = (missed.length > 0 ? missed : checks).map((check) => check.why).join("; ");
   return [{ name, verdict: composeVerdict(checks), why }];
@@ -66,18 +72,24 @@ export function evaluateGates(figures: GatedFigures, gates: Gates): readonly Gat
   return GATE_NAMES.flatMap((gate) => {
     const limit = gates[gate];
     if (limit === undefined) return [];
-    const found =
-      gate === "minAvailability"
-        ? compareAvailability(figures.availability, limit)
-        : compareTime(gate, figures.recovery, limit);
-    return { gate, source: "expect", limit, ...found };
+    return { gate, source: "expect", limit, ...compare(gate, figures, limit) };
   });
 }
 
+function compare(gate: GateName, figures: GatedFigures, limit: number): Compared {
+  if (gate === "minAvailability") return compareAvailability(figures.availability, limit);
+  if (gate === "maxLostWrites") return compareLostWrites(figures, limit);
+  if (gate === "maxRpoMs") return compareRpo(figures, limit);
+  return compareTime(gate, figures.recovery, limit);
+}
+
 function exemption(gate: GateName, { expect, converge }: GatedPlan): string | null {
+  // An intended outage does not excuse lost data.
+  if (gate === "maxLostWrites" || gate === "maxRpoMs") return null;
   if (expect.intendedOutage !== undefined) return "the outage is intended";
-  const isRestored = converge === "duplex" || converge === "resolved";
-  return gate === "maxRedundancyMs" && !isRestored ? "the scenario does not wait for duplex" : null;
+  const isAwaited = converge === "duplex" || converge === "redundant" || converge === "resolved";
+  if (gate !== "maxRedundancyMs" || isAwaited) return null;
+  return "the scenario does not wait for redundancy";
 }
 
 type Compared = Pick<GateResult, "value" | "why"> & Pick<CheckResult, "verdict">;
@@ -111,6 +123,40 @@ function compareAvailability(value: number | null, limit: number): Compared {
   const why = `availability ${found}, minimum ${percent(limit)}`;
   if (value === null) return { value, verdict: "unknown", why };
   return { value, verdict: value >= limit ? "pass" : "fail", why };
+}
+
+/** Counts the discarded side of a split brain, which the per-side checks do not. */
+function compareLostWrites(figures: GatedFigures, limit: number): Compared {
+  const { lost, splitBrain } = figures;
+  const discarded = splitBrain?.sides.find(({ host }) => host === splitBrain.discarded);
+  const value = lost.acknowledged + (discarded?.acknowledged ?? 0);
+  const isExact = isLossKnown(figures) && splitBrain?.isResolved !== false;
+  if (value <= limit && !isExact) {
+    return { value: null, verdict: "unknown", why: `lost writes were not counted, limit ${limit}` };
+  }
+  const why = `${value} acknowledged writes lost, limit ${limit}`;
+  return { value, verdict: value <= limit ? "pass" : "fail", why };
+}
+
+/** Without a promotion, the replication lag shows what a disaster would have lost. */
+function compareRpo(figures: GatedFigures, limit: number): Compared {
+  const { lost, dr, splitBrain } = figures;
+  const lagMs = dr?.promotions.length === 0 ? dr.lagMs.max : 0;
+  const splitMs = splitBrain ? (splitBrain.durationMs ?? null) : 0;
+  const value = Math.max(lost.oldestMs ?? 0, lagMs ?? 0, splitMs ?? 0);
+  if (value <= limit && (!isLossKnown(figures) || lagMs === null || splitMs === null)) {
+    return { value: null, verdict: "unknown", why: `the RPO was not measured, limit ${limit} ms` };
+  }
+  const basis = value > 0 && value === lagMs ? " (the highest replication lag)" : "";
+  const why = `RPO ${value.toFixed(1)} ms${basis}, limit ${limit} ms`;
+  return { value, verdict: value <= limit ? "pass" : "fail", why };
+}
+
+function isLossKnown({ checks }: GatedFigures): boolean {
+  const verdictOf = (wanted: string): string | undefined =>
+    checks.find(({ name }) => name === wanted)?.verdict;
+  const isCopySound = (verdictOf("consistent-prefix") ?? "pass") === "pass";
+  return isCopySound && (verdictOf("durability") ?? "unknown") !== "unknown";
 }
 
 function downtimeBounds(recovery: Recovery): Bounds {

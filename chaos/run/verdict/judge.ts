@@ -33,7 +33,13 @@ import { splitSides } from "../../../harness/check/pair/split-sides.ts";
 import { overloadIn } from "../../../harness/check/recovery/overload.ts";
 import { checkRecovery, type RecoveryFigures } from "../../../harness/check/recovery/recovery.ts";
 import { checkReplies } from "../../../harness/check/replies.ts";
-import { composeVerdict, type Guarded, guardChecker } from "../../../harness/check/verdict.ts";
+import {
+  composeVerdict,
+  type Guarded,
+  guardChecker,
+  notJudged,
+  splitSkipped,
+} from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type {
   CheckResult,
@@ -56,12 +62,14 @@ import { checkExpectations } from "./expectations.ts";
 import { checkGates, gatesOfRun } from "./gates.ts";
 import { checkLiveness } from "./liveness.ts";
 import { outagesByDesign } from "./outages.ts";
+import { checkUnexpectedSplit } from "./split.ts";
 import { withSystemChecks } from "./system.ts";
 import { expectingViolation } from "./violations.ts";
 
 /** Judges a run that went to its end. */
 export function judge(evidence: Evidence): Judged {
-  return judgeByVm(evidence, judgeOneVm);
+  const judged = judgeByVm(evidence, judgeOneVm);
+  return { ...judged, ...splitSkipped(judged.checks) };
 }
 
 function judgeOneVm(evidence: Evidence): Judged {
@@ -90,8 +98,16 @@ function judgeOneVm(evidence: Evidence): Judged {
     operations: counts,
   });
   const availability = run.recovery.figures?.availability ?? null;
-  const gates = gatesOfRun(plan, { recovery, availability });
+  const figures = {
+    ...dr.figures(run.durability.figures?.lost ?? NOTHING_LOST),
+    ...(isSplitExpected(plan) ? { splitBrain: run.split.figures?.splitBrain ?? null } : {}),
+    recovery,
+    availability,
+  };
+  const gates = gatesOfRun(plan, { ...figures, checks: [...own.checks, ...dr.checks] });
+  const split = isSplitExpected(plan) ? [] : checkUnexpectedSplit(evidence, operations, own.checks);
   const periods = periodsOf(evidence, operations);
+  const exits = evidence.exits.filter((exit) => !isOfBrokenDisk(exit, evidence));
   const premises = [
     ...(evidence.auditAtEnd === null || !plan.checks.includes("divergence")
       ? []
@@ -106,24 +122,16 @@ function judgeOneVm(evidence: Evidence): Judged {
     ...checkUnfinishedWrites(evidence, operations),
     ...checkLiveness(plan, periods, operations),
     checkConvergence(evidence),
-    checkProcesses(
-      evidence.exits.filter((exit) => !isOfBrokenDisk(exit, evidence)),
-      {
-        areRulesChecked: plan.checks.includes("invariants"),
-      },
-    ),
+    checkProcesses(exits, { areRulesChecked: plan.checks.includes("invariants") }),
   ];
-  const checks = [...own.checks, ...dr.checks, ...premises];
+  const checks = [...split, ...own.checks, ...dr.checks, ...premises];
   return {
     ...own,
     verdict: composeVerdict(checks),
     checks,
-    recovery,
+    ...figures,
     operations: counts,
-    ...dr.figures(run.durability.figures?.lost ?? NOTHING_LOST),
     divergence: audit?.found?.divergence ?? NO_DIVERGENCE,
-    ...(isSplitExpected(plan) ? { splitBrain: run.split.figures?.splitBrain ?? null } : {}),
-    availability,
     ...(gates.length === 0 ? {} : { gates }),
     ...circumstancesOf(evidence, recovery, operations, periods),
     ...spansOf(run.recovery.figures),
@@ -288,7 +296,7 @@ function checkFaults({ plan, injected, missed, events, vm }: Evidence): CheckRes
   if (plan.swarm) {
     const bitten = injected.filter(({ proof }) => proof?.hasBitten === true).length;
     const why = `${injected.length} of ${plan.steps.length} random steps ran, ${bitten} took effect`;
-    return { name, verdict: "pass", why };
+    return bitten === 0 ? notJudged(name, why) : { name, verdict: "pass", why };
   }
   const isUnmoved = (one: InjectedFault): boolean =>
     (vm === undefined || vm === one.step.vm) && !hasMoved(one, events);
@@ -330,9 +338,9 @@ function checkUnfinishedWrites(
   const aimed = injected.filter(({ step }) => isFaultStep(step) && step.intoWriteUs !== null);
   return aimed.map(({ step, target, at }) => {
     const count = operations.filter((operation) => isWriteUnderWay(operation, at)).length;
-    const isMissed = count === 0 && isSimulated(plan.bed);
     const why = `${count} writes were in flight at ${nameOfStep(step)} of ${target}`;
-    return { name: "unfinished-write", verdict: isMissed ? "unknown" : "pass", why };
+    if (count === 0 && !isSimulated(plan.bed)) return notJudged("unfinished-write", why);
+    return { name: "unfinished-write", verdict: count === 0 ? "unknown" : "pass", why };
   });
 }
 
@@ -352,7 +360,7 @@ function checkConvergence({ plan, injected, missed, convergedAt }: Evidence): Ch
     return { name, verdict: "unknown", why: NOT_INJECTED };
   }
   if (converge === "safety-only") {
-    return { name, verdict: "pass", why: "outside the fault budget: convergence is not required" };
+    return notJudged(name, "the faults are outside the fault budget");
   }
   const last = Math.max(0, ...injected.map(({ at }) => at));
   if (convergedAt === null) {

@@ -3,6 +3,7 @@
  * faults still active. An outage that ends only because the harness heals a fault fails it.
  */
 import type { Operation } from "../../../harness/check/operations.ts";
+import { notJudged } from "../../../harness/check/verdict.ts";
 import type { CheckResult, Micros } from "../../../harness/record/types.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import type { Plan } from "../../plan/plan.ts";
@@ -29,8 +30,10 @@ export function checkLiveness(
   const { stepTimeout } = timingOf(topology);
   const boundMs = 2 * stepTimeout + topology.bootDelayMs;
   const writes = timelyWrites(operations, 1_000 * stepTimeout);
+  const duties = dutiesOf(periods);
+  if (duties.length === 0) return [notJudged(name, "no host was able to serve after a fault")];
   let longestMs = 0;
-  for (const duty of dutiesOf(periods)) {
+  for (const duty of duties) {
     const { from, to } = longestGap(duty, writes);
     const gapMs = Math.round((to - from) / 1_000);
     const faults = [...new Set(duty.faults.map(({ fault }) => fault))];

@@ -1,10 +1,8 @@
 /** Finds the periods in which the service was unavailable by design: no host was able to serve. */
 import type { Operation } from "../../../harness/check/operations.ts";
+import { OUTAGE_MIN_US } from "../../../harness/check/verdict.ts";
 import type { Outage } from "../../../harness/record/types.ts";
 import { DOWN, HALTED, type Period, wasServed } from "./able-hosts.ts";
-
-/** Shorter periods are part of an ordinary failover. */
-const OUTAGE_MIN_US = 250_000;
 
 export function outagesByDesign(
   periods: readonly Period[],

@@ -110,26 +110,36 @@ function headOf(
 
 /** Ignores fields added since the run was stored, and the wording of checks. */
 function differencesOf(stored: unknown, fresh: unknown, path = ""): readonly string[] {
-  if (path === "checks") return differentChecks(stored, fresh);
+  if (path === "" && isFields(stored) && isFields(fresh)) {
+    const { checks, notJudged: _, ...figures } = stored;
+    return [
+      ...differentChecks(checks, fresh["checks"], fresh["notJudged"]),
+      ...Object.keys(figures).flatMap((name) => differencesOf(stored[name], fresh[name], name)),
+    ];
+  }
   if (Array.isArray(stored) && Array.isArray(fresh) && stored.length === fresh.length) {
     return stored.flatMap((item, index) => differencesOf(item, fresh[index], `${path}[${index}]`));
   }
   if (isFields(stored) && isFields(fresh)) {
     return Object.keys(stored).flatMap((name) =>
-      differencesOf(stored[name], fresh[name], path === "" ? name : `${path}.${name}`),
+      differencesOf(stored[name], fresh[name], `${path}.${name}`),
     );
   }
   const [before, after] = [canonicalJson(stored ?? null), canonicalJson(fresh ?? null)];
   return before === after ? [] : [`${path}: stored ${shortened(before)}, now ${shortened(after)}`];
 }
 
-function differentChecks(stored: unknown, judged: unknown): readonly string[] {
+function differentChecks(stored: unknown, judged: unknown, skipped: unknown): readonly string[] {
   const [before, after] = [checksByName(stored), checksByName(judged)];
   const names = [...new Set([...before.keys(), ...after.keys()])];
   return names.flatMap((name) => {
     const [old, fresh] = [before.get(name) ?? "nothing", after.get(name) ?? "nothing"];
     // Version 0.1.0 did not have this check.
     if (name === "liveness" && old === "nothing" && fresh === "pass") return [];
+    // Earlier versions stored a check that judged nothing as passed.
+    if (checksByName(skipped).has(name) && !/fail|unknown/.test(old + fresh)) return [];
+    if (name === "split-brain" && old === "nothing" && before.get("one-runner") === "fail")
+      return [];
     return old === fresh ? [] : [`check ${name}: stored ${old}, now ${fresh}`];
   });
 }

@@ -33,7 +33,7 @@ export function withSystemChecks(
   common: readonly CheckResult[],
   { plan: { topology: spec, bed }, lines, events, vm }: Evidence,
   operations: readonly Operation[],
-): Pick<VerdictDocument, "checks" | "system"> {
+): Pick<VerdictDocument, "checks" | "system" | "unavailableByDesign"> {
   // They run once, on the whole record.
   if (vm !== undefined) return { checks: common };
   const system = systemOf(spec);
@@ -46,7 +46,8 @@ export function withSystemChecks(
   }));
   if (figures === null) return { checks: [...builtIn, check] };
   if (figures.findings === undefined) return { checks: builtIn };
-  const { checks, ...facts } = figures.findings;
+  const { checks, unavailableByDesign = [], ...facts } = figures.findings;
   const kept = builtIn.filter((one) => !checks.some((own) => own.name === one.name));
-  return { checks: [...kept, ...checks], system: { name, ...facts } };
+  const outages = unavailableByDesign.length === 0 ? {} : { unavailableByDesign };
+  return { checks: [...kept, ...checks], system: { name, ...facts }, ...outages };
 }

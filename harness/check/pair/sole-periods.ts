@@ -57,6 +57,11 @@ export function findSplit(periods: readonly SolePeriod[]): Split | null {
   return null;
 }
 
+/** When both hosts were standalone. `to` is infinite if neither gave way. */
+export function overlapOf({ sides: [left, right] }: Split): { from: Micros; to: Micros } {
+  return { from: Math.max(left.from, right.from), to: Math.min(left.until, right.until) };
+}
+
 export function areSplit(one: SolePeriod, other: SolePeriod): boolean {
   if (one.host === other.host || one.gen === other.gen) return false;
   return one.from < other.until && other.from < one.until;

@@ -6,7 +6,7 @@
 import type { CheckResult, RunEvent, SplitBrain } from "../../record/types.ts";
 import type { VolumeFigures } from "../disk/block-compare.ts";
 import { judgeWrites } from "../durability/read-back.ts";
-import type { Split } from "./sole-periods.ts";
+import { overlapOf, type Split } from "./sole-periods.ts";
 import type { SplitSide } from "./split-sides.ts";
 
 export interface SplitAudit {
@@ -37,11 +37,14 @@ export function checkSplitBrain(found: {
     const why = "none: the hosts were never both standalone";
     return { check: { name: NAME, verdict: "fail", why }, splitBrain: null };
   }
-  const isResolved = split.sides.some(({ isGivenUp }) => isGivenUp);
+  const givenUp = split.sides.find(({ isGivenUp }) => isGivenUp);
+  const { from, to } = overlapOf(split);
   const counted = audit?.isSplit === true ? audit : null;
   const splitBrain: SplitBrain = {
     fromMs: split.from / 1_000,
-    isResolved,
+    isResolved: givenUp !== undefined,
+    ...(Number.isFinite(to) ? { durationMs: (to - from) / 1_000 } : {}),
+    ...(givenUp === undefined ? {} : { discarded: givenUp.host }),
     sides: found.sides.map((side) => ({
       host: side.host,
       acknowledged: side.acknowledged.length,

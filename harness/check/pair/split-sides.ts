@@ -7,6 +7,7 @@
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { nameOf } from "../events.ts";
 import type { Operation } from "../operations.ts";
+import { composeVerdict } from "../verdict.ts";
 import type { SolePeriod, Split } from "./sole-periods.ts";
 
 /** One side of a split, as its clients saw it. */
@@ -64,9 +65,7 @@ export function joinSides(
   sides: readonly { readonly host: string; readonly check: CheckResult }[],
 ): CheckResult {
   const why = sides.map(({ host, check }) => `side ${host}: ${check.why}`).join("; ");
-  const verdicts = sides.map(({ check }) => check.verdict);
-  const worst = (["fail", "unknown"] as const).find((verdict) => verdicts.includes(verdict));
-  return { name, verdict: worst ?? (sides.length === 0 ? "unknown" : "pass"), why };
+  return { name, verdict: composeVerdict(sides.map(({ check }) => check)), why };
 }
 
 /** The operation completed before the split. */

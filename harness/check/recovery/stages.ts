@@ -20,9 +20,18 @@ const TELLING: ReadonlySet<string> = new Set([
   ...["state", "exit", "page", "suspect", "claim", "vm", "token", "teardown", "redundancy"],
 ]);
 
-/** Selects and sorts the relevant events once, for use with every fault. */
+/**
+ * Selects and sorts the relevant events once, for use with every fault. If the harness heals a fault
+ * after the fault phase, they end with that phase: later redundancy is not the system's doing.
+ */
 export function toldOfRecovery(events: readonly RunEvent[]): readonly RunEvent[] {
-  return events.filter(({ what }) => TELLING.has(what)).sort((left, right) => left.at - right.at);
+  const end = events.find(({ what }) => what === "converged" || what === "not-converged")?.at;
+  const isCleanup = (event: RunEvent): boolean =>
+    event.what === "fault" && event["state"] === "healed" && event.at >= (end ?? Infinity);
+  const until = events.some(isCleanup) ? end : undefined;
+  return events
+    .filter(({ what, at }) => TELLING.has(what) && at <= (until ?? Infinity))
+    .sort((left, right) => left.at - right.at);
 }
 
 /**

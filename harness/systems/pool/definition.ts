@@ -2,6 +2,8 @@
 import { POOL_TICK, poolTiming } from "../../../node/core/pool/timing.ts";
 import { planAddresses } from "../../bed/local/address-plan.ts";
 import { checkFencing, checkOneInstance } from "../../check/pool/exclusion.ts";
+import { checkPoolLiveness, poolOutages } from "../../check/pool/liveness.ts";
+import { bootsIn, poolPeriods } from "../../check/pool/periods.ts";
 import { checkRestartBound } from "../../check/pool/restart-bound.ts";
 import type { SystemDefinition, SystemFindings, SystemRecord } from "../../rig/definition.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
@@ -47,12 +49,21 @@ function check(record: SystemRecord): SystemFindings {
   const { hosts, vms } = poolConfigOf(spec);
   const largest = Math.max(...vms.map(({ memoryPages }) => memoryPages));
   const vmsPerHost = Math.floor((hosts[0]?.memoryPages ?? 0) / largest);
-  const bound = {
+  const periods = poolPeriods(record, {
     vms: vms.map(({ vm }) => vm),
-    ms: restartBoundMs(spec),
     spareHosts: hosts.length - Math.ceil(vms.length / vmsPerHost),
+  });
+  const boundMs = restartBoundMs(spec);
+  const boots = bootsIn(events);
+  return {
+    checks: [
+      checkOneInstance(events),
+      checkFencing(events),
+      // A busy machine delays real processes, so only the looser `liveness` applies to them.
+      ...(isSimulated ? [checkRestartBound(periods, boundMs)] : []),
+      checkPoolLiveness(periods ?? [], 2 * boundMs),
+    ],
+    unavailableByDesign: poolOutages(periods ?? []),
+    figures: { vmReboots: boots.length - new Set(boots.map(({ vm }) => vm)).size },
   };
-  const checks = [checkOneInstance(events), checkFencing(events)];
-  // A busy machine can delay real processes by any amount. Gates limit the downtime there.
-  return { checks: isSimulated ? [...checks, checkRestartBound(record, bound)] : checks };
 }

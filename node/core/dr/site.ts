@@ -19,6 +19,8 @@ import { WAN_TIMEOUT_MS, type Wan, type WanLink } from "./wan.ts";
 
 const REPORT_EVERY_MS = 250;
 const SAVE_RETRY_MS = 5_000;
+/** A lag above this raises an alert. It is longer than a reconnection or a failover in the pair. */
+const STALE_LAG_MS = 5_000;
 
 interface Session {
   readonly link: WanLink;
@@ -44,6 +46,7 @@ export class Site {
   #reportAt: Instant;
   #lastReport = "";
   #refusedLineage = "";
+  #isStale = false;
 
   constructor(port: SitePort, wan: Wan, newLineage: string) {
     this.#port = port;
@@ -186,6 +189,16 @@ export class Site {
     if (summary === "" || summary !== this.#lastReport)
       this.#port.note({ what: "dr-lag", epoch, link, ...report });
     this.#lastReport = summary;
+    this.#alertIfStale(report.lagMs, link);
+  }
+
+  /** Raises one alert each time the lag crosses the limit. */
+  #alertIfStale(lagMs: number, link: string): void {
+    const wasStale = this.#isStale;
+    this.#isStale = lagMs > STALE_LAG_MS;
+    if (wasStale || !this.#isStale) return;
+    const detail = `the other site's copy is ${lagMs} ms behind (${link}): a disaster loses that much`;
+    this.#port.note({ what: "alert", code: "dr-copy-stale", detail });
   }
 
   /** Follows the host that runs the other site's guest, also after a failover inside the pair. */

@@ -67,6 +67,26 @@ await t.test("a replaced site boots a copy that lacks blocks zeroed by the catch
   t.ok(Number(dr?.promotions[0]?.rpoWrites) > 0, "the discarded writes are reported");
 });
 
+await t.test("a copy that ages raises an alert, and its loss fails the gates", async (t) => {
+  const fields = {
+    topology: { dr: 80 },
+    steps: [
+      { atMs: 0, fault: "blackhole-link", on: "dr", channels: ["wan"] },
+      { atMs: 5_500, fault: "lose-site", on: "primary" },
+      { atMs: 5_500, ...FORCE },
+    ],
+    expect: { alerts: ["dr-copy-stale"], maxLostWrites: 10, maxRpoMs: "1s" },
+  };
+  const { checks, gates, recovery } = await run(parseScenario(JSON.stringify(fields), "old.json"));
+  const failed = checks.filter(({ verdict }) => verdict !== "pass").map(({ name }) => name);
+  t.same(failed, ["gates"]);
+  t.match(gates, [
+    { gate: "maxLostWrites", verdict: "fail" },
+    { gate: "maxRpoMs", verdict: "fail" },
+  ]);
+  t.equal(recovery[1]?.redundantMs, null, "the lost site returns only with the final heal");
+});
+
 await t.test("what DR cannot do is refused before anything starts", async (t) => {
   const spec = (options: object) => () =>
     parseClusterSpec({ dr: "80ms", ...options }, { seed: 1, level: 2 });

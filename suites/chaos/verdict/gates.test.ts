@@ -29,7 +29,15 @@ async function run(fields: object): Promise<VerdictDocument> {
     checks: ["durability", "divergence", "recovery"],
   };
   writeFileSync(join(folder, "s.yaml"), JSON.stringify({ ...scenario, ...fields }));
-  const { out } = await commandHere(folder, "run", "s.yaml", "--bed=sim", "--seed=1", "--json");
+  const { out, err } = await commandHere(
+    folder,
+    "run",
+    "s.yaml",
+    "--bed=sim",
+    "--seed=1",
+    "--json",
+  );
+  if (out === "") throw new Error(err);
   return JSON.parse(out) as VerdictDocument;
 }
 
@@ -63,11 +71,13 @@ await t.test("an unmeasured value never passes", async (t) => {
     maxRedundancyMs: 1e9,
     minAvailability: 0,
     maxWriteLatencyMs: 1e9,
+    maxLostWrites: 1e9,
+    maxRpoMs: 1e9,
   };
-  const results = evaluateGates({ recovery: [], availability: null }, gates);
+  const results = evaluateGates({ ...killed, recovery: [], availability: null, checks: [] }, gates);
   t.same(
     results.map(({ verdict }) => verdict),
-    Array(4).fill("unknown"),
+    Array(6).fill("unknown"),
   );
   t.throws(() => assertGates(killed, gates), /redundancy was not restored/);
 });
@@ -91,11 +101,65 @@ await t.test("an intended outage is exempt from flags, not from its own limits",
   } as const;
   const verdicts = (expect: object): string => {
     const results = gatesOfRun({ ...plan, expect }, killed);
-    return `${results.map(({ verdict }) => verdict).join()}: ${checkGates(results)[0]?.verdict}`;
+    const [check] = checkGates(results);
+    const outcome = check?.isSkipped ? "not judged" : check?.verdict;
+    return `${results.map(({ verdict }) => verdict).join()}: ${outcome}`;
   };
   t.equal(verdicts({}), "fail,exempt: fail");
-  t.equal(verdicts({ intendedOutage: "why" }), "exempt,exempt: pass");
+  t.equal(verdicts({ intendedOutage: "why" }), "exempt,exempt: not judged");
   t.equal(verdicts({ intendedOutage: "why", maxDowntimeMs: 1 }), "fail,exempt,exempt: fail");
+});
+
+await t.test("--max-redundancy applies whenever the run waits for redundancy", async (t) => {
+  for (const converge of ["duplex", "redundant", "resolved"] as const) {
+    const plan = { bed: "sim", converge, expect: {}, gates: { maxRedundancyMs: 100 } } as const;
+    t.match(gatesOfRun(plan, edited({ redundantMs: 101 })), [{ verdict: "fail" }], converge);
+    t.match(gatesOfRun(plan, edited({ redundantMs: 100 })), [{ verdict: "pass" }], converge);
+  }
+});
+
+await t.test("lost data is gated even if the outage is intended", async (t) => {
+  const verdicts = (gates: Gates, figures: Partial<VerdictDocument>): string =>
+    gatesOfRun(
+      { bed: "sim", converge: "service", expect: { intendedOutage: "why" }, gates },
+      { ...killed, ...figures },
+    )
+      .map(({ verdict }) => verdict)
+      .join();
+  const none = { maxLostWrites: 0, maxRpoMs: 0 };
+  const lost = { acknowledged: 5, oldestMs: 80 };
+  t.equal(verdicts(none, {}), "pass,pass");
+  t.equal(verdicts({ maxLostWrites: 5, maxRpoMs: 80 }, { lost }), "pass,pass");
+  t.equal(verdicts({ maxLostWrites: 4, maxRpoMs: 79 }, { lost }), "fail,fail");
+  const dr = { promotions: [], lagMs: { n: 1, p50: 90, p95: 90, max: 3_000 } };
+  t.equal(verdicts(none, { dr }), "pass,fail", "without a promotion, the lag counts");
+  const sides = ["a", "b"].map((host) => ({ host, acknowledged: 3, readBack: 3, blocks: 1 }));
+  const open = { fromMs: 0, isResolved: false, sides, bothBlocks: 1 };
+  const resolved = { ...open, isResolved: true, discarded: "b", durationMs: 900 };
+  t.equal(verdicts(none, { splitBrain: open }), "unknown,unknown");
+  t.equal(verdicts(none, { splitBrain: resolved }), "fail,fail");
+});
+
+await t.test("redundancy that only the final heal restores does not count", async (t) => {
+  const result = await run({ steps: [{ ...KILL, fault: "isolate-host" }], converge: "service" });
+  t.match(result, { verdict: "pass", recovery: [{ redundantMs: null }] });
+});
+
+await t.test("an unexpected split brain is the first failure, with its cost", async (t) => {
+  const { verdict, checks } = await run({
+    topology: { quorum: "none", switches: "two", peerLoss: "continue" },
+    clients: { sites: ["a", "b"] },
+    steps: [{ atMs: 0, fault: "blackhole-link", on: "between-sites", forMs: 800 }],
+    checks: undefined,
+    budget: "outside",
+    converge: "resolved",
+  });
+  t.equal(verdict, "fail");
+  t.match(checks[0], {
+    name: "split-brain",
+    verdict: "fail",
+    why: /a and b both ran the VM from [\d.]+ s for \d+ ms; [1-9]\d* writes that [ab] .* discarded/,
+  });
 });
 
 await t.test("slow writes fail the latency gate although downtime is short", async (t) => {

@@ -1,6 +1,8 @@
 /** The pool's checkers reject records that break its guarantees. */
 import t from "tap";
 import { checkFencing, checkOneInstance } from "../../../harness/check/pool/exclusion.ts";
+import { checkPoolLiveness, poolOutages } from "../../../harness/check/pool/liveness.ts";
+import { type PoolPeriod, poolPeriods } from "../../../harness/check/pool/periods.ts";
 import { checkRestartBound } from "../../../harness/check/pool/restart-bound.ts";
 import { asRunEvent } from "../../../harness/record/events.ts";
 import type { EventName, HistoryLine, RunEvent } from "../../../harness/record/types.ts";
@@ -50,30 +52,45 @@ await t.test("fencing: an older token must not write after a newer one", async (
   t.equal(verdict(), "unknown");
 });
 
-await t.test("restart-bound: only faults that Level 1 does not cover excuse a gap", async (t) => {
-  const lines = [50, 2_500, 2_900].flatMap((ms, op): HistoryLine[] => [
-    {
-      type: "invoke",
-      at: ms * 1_000,
-      process: 0,
-      op,
-      f: "write",
-      key: "k",
-      value: "v",
-      role: "probe",
-    },
-    { type: "ok", at: ms * 1_000, process: 0, op, value: null },
+/** Writes are acknowledged at 50, 2,500 and 2,900 ms. The VM starts on host a. */
+function periodsWith(...faults: RunEvent[]): readonly PoolPeriod[] {
+  const lines = [50, 2_500, 2_900].flatMap((ms, op): HistoryLine[] => {
+    const line = { at: ms * 1_000, process: 0, op };
+    return [
+      { ...line, type: "invoke", f: "write", key: "k", value: "v", role: "probe" },
+      { ...line, type: "ok", value: null },
+    ];
+  });
+  const events = [boot(0, "a"), ...faults, event(3_000, "harness", "converged")];
+  return poolPeriods({ lines, events }, { vms: ["vm1"], spareHosts: 1 }) ?? [];
+}
+
+for (const check of [checkRestartBound, checkPoolLiveness]) {
+  await t.test(`${check.name}: only faults that Level 1 does not cover excuse a gap`, async (t) => {
+    const verdict = (...faults: RunEvent[]): string => {
+      const result = check(periodsWith(...faults), 2_000);
+      return result.isSkipped ? "not judged" : result.verdict;
+    };
+    const killed = fault("kill-host", "a", 100, 4_000);
+    t.equal(verdict(...killed), "fail");
+    t.equal(verdict(...fault("kill-host", "a", 500, 4_000)), "pass");
+    t.equal(verdict(...fault("jam-link", "a (storage)", 100, 4_000)), "fail");
+    t.equal(verdict(...fault("jam-link", "a (lan)", 100, 4_000)), "not judged");
+    t.equal(verdict(...fault("jam-link", "b (lan)", 100, 4_000)), "fail", "b does not run the VM");
+    t.equal(verdict(...killed, ...fault("kill-host", "b", 100, 4_000)), "not judged", "no room");
+    t.equal(verdict(...fault("kill-storage", "storage", 100, 2_400), boot(2_450, "a")), "pass");
+    t.equal(verdict(...fault("kill-storage", "storage", 100, 400)), "fail", "late after the heal");
+  });
+}
+
+await t.test("an outage that Level 1 does not cover is reported with its cause", async (t) => {
+  const outages = (...faults: RunEvent[]): unknown => poolOutages(periodsWith(...faults));
+  t.match(outages(...fault("jam-link", "a (lan)", 100, 2_400)), {
+    length: 1,
+    0: { fromMs: 100, durationMs: 2_300, why: /does not monitor the guest network/ },
+  });
+  t.match(outages(...fault("delay-link", "a (storage)", 100, 4_000)), [
+    { durationMs: 2_800, why: /slow or flapping link .*; 2 stalls of up to 2400 ms/ },
   ]);
-  const verdict = (...faults: RunEvent[]): string => {
-    const events = [...faults, event(3_000, "harness", "converged")];
-    return checkRestartBound({ lines, events }, { vms: ["vm1"], ms: 2_000, spareHosts: 1 }).verdict;
-  };
-  const killed = fault("kill-host", "a", 100, 4_000);
-  t.equal(verdict(...killed), "fail");
-  t.equal(verdict(...fault("kill-host", "a", 500, 4_000)), "pass");
-  t.equal(verdict(...fault("jam-link", "a (storage)", 100, 4_000)), "fail");
-  t.equal(verdict(...fault("jam-link", "a (lan)", 100, 4_000)), "pass");
-  t.equal(verdict(...killed, ...fault("kill-host", "b", 100, 4_000)), "pass", "no capacity");
-  t.equal(verdict(...fault("kill-storage", "storage", 100, 2_400)), "pass");
-  t.equal(verdict(...fault("kill-storage", "storage", 100, 400)), "fail", "late after the heal");
+  t.same(outages(...fault("kill-host", "a", 100, 4_000)), []);
 });

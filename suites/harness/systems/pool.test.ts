@@ -32,7 +32,12 @@ await t.test("the smaller partition fences itself, and rejoins after the heal", 
   }
   await cluster.run(2_000);
   t.same(fenced(cluster), ["a", "b"]);
-  t.match(await cluster.finish(), { verdict: "pass", level: 1, lost: { acknowledged: 0 } });
+  t.match(await cluster.finish(), {
+    verdict: "pass",
+    level: 1,
+    lost: { acknowledged: 0 },
+    system: { figures: { vmReboots: 1 } },
+  });
   t.same(boots(cluster), ["vm1 on host a", "vm1 on host c"]);
 });
 
@@ -47,6 +52,22 @@ await t.test("the storage rejects the delayed write of a host that hung", async 
     cluster.events().find(({ state }) => state === "rejected"),
     { host: "a", token: 1 },
   );
+});
+
+await t.test("a dead guest network is unavailable by design, and proves no restart", async (t) => {
+  const cluster = await startPool(t);
+  await cluster.load("short");
+  await cluster.inject({ fault: "blackhole-link", on: "active", channels: ["lan"], forMs: 1_000 });
+  await cluster.run(1_500);
+  const result = await cluster.finish();
+  t.match(result, {
+    verdict: "pass",
+    notJudged: [{ name: "restart-bound" }],
+    unavailableByDesign: [{ durationMs: 1_000, why: /guest network/ }],
+    system: { figures: { vmReboots: 0 } },
+  });
+  const names = result.checks.map(({ name }) => name);
+  t.same([names.includes("liveness"), names.includes("restart-bound")], [true, false]);
 });
 
 await t.test("short of memory, high priority restarts and the rest waits for a host", async (t) => {

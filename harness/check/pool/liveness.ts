@@ -1,0 +1,52 @@
+/** Every outage of a pool either ends within a limit or has a cause that Level 1 does not cover. */
+import type { CheckResult, Outage } from "../../record/types.ts";
+import { notJudged, OUTAGE_MIN_US } from "../verdict.ts";
+import { longestGapMs, type PoolPeriod, type Span } from "./periods.ts";
+
+export function checkPoolLiveness(periods: readonly PoolPeriod[], limitMs: number): CheckResult {
+  const name = "liveness";
+  const covered = periods.filter(({ excuse }) => excuse === null);
+  if (covered.length === 0) return notJudged(name, periods[0]?.excuse ?? "no fault was injected");
+  const worst = covered.reduce((a, b) => (longestGapMs(b) > longestGapMs(a) ? b : a));
+  const gapMs = longestGapMs(worst);
+  if (gapMs > limitMs) {
+    const outage = `no service from ${worst.vm} for ${gapMs} ms after ${Math.round(worst.from / 1_000)} ms`;
+    const why = `${outage}, although the pool was able to serve (limit ${limitMs} ms)`;
+    return { name, verdict: "fail", why };
+  }
+  const why = `longest outage while the pool was able to serve: ${gapMs} ms (limit ${limitMs} ms)`;
+  return { name, verdict: "pass", why };
+}
+
+/** One entry for each run of periods with the same cause. Its duration is the sum of the stalls. */
+export function poolOutages(periods: readonly PoolPeriod[]): readonly Outage[] {
+  const hasSeveralVms = periods.some(({ vm }) => vm !== periods[0]?.vm);
+  return joinCauses(periods).flatMap(({ vm, excuse, gaps }) => {
+    const stalls = gaps.filter(({ from, to }) => to - from >= OUTAGE_MIN_US);
+    const [first] = stalls;
+    if (excuse === null || first === undefined) return [];
+    const repeats = `; ${stalls.length} stalls of up to ${longestGapMs({ gaps })} ms`;
+    return {
+      fromMs: first.from / 1_000,
+      durationMs: stalls.reduce((sum, { from, to }) => sum + to - from, 0) / 1_000,
+      why: `${hasSeveralVms ? `${vm}: ` : ""}${excuse}${stalls.length > 1 ? repeats : ""}`,
+    };
+  });
+}
+
+function joinCauses(periods: readonly PoolPeriod[]): readonly PoolPeriod[] {
+  const joined: PoolPeriod[] = [];
+  for (const period of periods) {
+    const last = joined.at(-1);
+    if (last?.vm !== period.vm || last.excuse !== period.excuse) joined.push(period);
+    else joined[joined.length - 1] = { ...last, gaps: joinGaps(last.gaps, period.gaps) };
+  }
+  return joined;
+}
+
+/** The boundary between two periods is not an acknowledgement. */
+function joinGaps(before: readonly Span[], [first, ...rest]: readonly Span[]): readonly Span[] {
+  const last = before.at(-1);
+  if (last === undefined || first === undefined) return before;
+  return [...before.slice(0, -1), { from: last.from, to: first.to }, ...rest];
+}
