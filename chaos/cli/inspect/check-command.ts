@@ -1,10 +1,10 @@
 /** `faultline check`: prints the verdict of each history or stored run. */
 
 import type { HistoryResult } from "../../../harness/check/history/check-history.ts";
-import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
+import { EXIT_STATUS, WORST_FIRST } from "../../../harness/check/verdict.ts";
 import { counted, grouped } from "../../../harness/check/wording.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
-import { RECORD_SCHEMA, type Verdict } from "../../../harness/record/types.ts";
+import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Screen } from "../../../reports/screen.ts";
@@ -17,12 +17,11 @@ import type { Shell } from "../shared/shell.ts";
 export interface CheckCommandOptions {
   /** Search time for each history. */
   readonly budgetMs: number;
+  readonly initial?: string | undefined;
   readonly json: boolean;
 }
 
 type Summary = Pick<Recheck, "verdict" | "checks"> & Partial<Pick<Recheck, "broken">>;
-
-const WORST_FIRST: readonly Verdict[] = ["fail", "broken", "unknown", "pass"];
 
 /**
  * @returns the exit status of the worst verdict
@@ -35,7 +34,7 @@ export async function checkCommand(
 ): Promise<number> {
   const [only] = paths;
   if (only === undefined || paths.length > 1) return checkSeveral(paths, options, shell);
-  const result = await checkPath(only, options.budgetMs, shell);
+  const result = await checkPath(only, options, shell);
   if (options.json) shell.out(`${canonicalJson({ schema: RECORD_SCHEMA, ...result }, 2)}\n`);
   else if ("format" in result) shell.out(renderHistory(only, result, shell.outScreen));
   else shell.out(renderRun(result, shell.outScreen));
@@ -52,7 +51,7 @@ async function checkSeveral(
   }
   const counts = { pass: 0, fail: 0, unknown: 0, broken: 0 };
   for (const path of paths) {
-    const result = await checkPath(path, options.budgetMs, shell).catch(asBroken);
+    const result = await checkPath(path, options, shell).catch(asBroken);
     counts[result.verdict] += 1;
     if (options.json) shell.out(`${canonicalJson({ schema: RECORD_SCHEMA, path, ...result })}\n`);
     else shell.out(renderSummary(path, result, shell.outScreen));

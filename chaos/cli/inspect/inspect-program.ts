@@ -52,6 +52,7 @@ export function addCheck(program: Command, shell: Shell, end: End): void {
     .description("Check recorded histories or stored runs.")
     .argument("<paths...>", "history files, run folders, or - for standard input")
     .option("--budget-ms <ms>", "search time for each history file", parseSpan, 30_000)
+    .option("--initial <value>", "value of each register at the start (default: nil)")
     .option("--json", "print JSON; for several paths, one line each", false)
     .addHelpText("after", CHECK_HELP)
     .action(async (paths, options) => {

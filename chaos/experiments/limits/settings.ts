@@ -183,12 +183,16 @@ function roundTripsOf(flags: SweepFlags, routeFactor: number): readonly number[]
   const example = `--${axis} ${QUANTITIES[axis].example}`;
   if (second !== undefined) throw badFlag("give only one of --miles, --km and --rtt", example);
   const text = flags[axis] ?? QUANTITIES.miles.example;
-  if (/\d,0\d\d/.test(text)) {
-    throw badFlag(`--${axis}: commas separate points; write 1000, not 1,000`, example);
+  if (hasThousandsComma(text, QUANTITIES[axis].max)) {
+    const advice = 'write 1200 for one number, or "1, 200" for two points';
+    throw badFlag(`--${axis} ${text} is ambiguous: ${advice}`, example);
+  }
+  if (text.includes("...")) {
+    throw badFlag(`--${axis} ${text} is ambiguous: a range has two dots`, example);
   }
   const points = read("points", flags.points ?? "5");
-  const values = text.split(",").flatMap((item) => {
-    const [from = 0, to, extra] = item.split("..").map((end) => read(axis, end));
+  const values = withTrailingUnit(text, ",").flatMap((item) => {
+    const [from = 0, to, extra] = withTrailingUnit(item, "..").map((end) => read(axis, end));
     if (to === undefined) return from;
     if (to <= from || extra !== undefined) {
       throw badFlag(`--${axis} ${item}: a range is <nearest>..<farthest>`, example);
@@ -203,6 +207,21 @@ function roundTripsOf(flags: SweepFlags, routeFactor: number): readonly number[]
   const rtts = new Set(values.map((value) => Number((value * factor).toFixed(3))));
   if (rtts.size <= POINTS_MAX) return [...rtts].sort((left, right) => left - right);
   throw badFlag(`a sweep takes at most ${POINTS_MAX} distances, got ${rtts.size}`, example);
+}
+
+/** Whether a comma may group the digits of one number, as in `1,000`, `1,200` or `0..12,500`. */
+function hasThousandsComma(text: string, max: number): boolean {
+  if (/\d,0\d\d|^\s*[1-9],\d{3}\D*$/.test(text)) return true;
+  const inRanges = text.match(/(?<=\.\.)[1-9]\d?,\d{3}(?!\d)|(?<![\d.])[1-9]\d?,\d{3}(?=\.\.)/g);
+  return (inRanges ?? []).some((number) => Number(number.replace(",", "")) <= Math.max(max, 9_999));
+}
+
+/** Splits the text. If only the last part has a unit, it applies to all of them. */
+function withTrailingUnit(text: string, separator: string): readonly string[] {
+  const parts = text.split(separator).map((part) => part.trim());
+  const unit = /[a-z]*$/i.exec(parts.at(-1) ?? "")?.[0] ?? "";
+  if (parts.slice(0, -1).some((part) => /[a-z]/i.test(part))) return parts;
+  return parts.map((part, index) => (index < parts.length - 1 ? part + unit : part));
 }
 
 function impairmentOf(flags: SweepFlags): LinkDelay | null {

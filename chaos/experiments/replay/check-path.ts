@@ -12,7 +12,7 @@ import type { Place } from "../batch/types.ts";
 
 export async function checkPath(
   given: string,
-  budgetMs: number,
+  { budgetMs, initial }: { readonly budgetMs: number; readonly initial?: string | undefined },
   { cwd, signal }: Place,
 ): Promise<HistoryResult | Recheck> {
   const path = given === "-" ? given : resolve(cwd, given);
@@ -20,10 +20,13 @@ export async function checkPath(
   if (given !== "-" && !existsSync(path)) throw new UsageError(`${given} does not exist`, hint);
   if (given === "-" || !statSync(path).isDirectory()) {
     const text = await readText(path, { maxBytes: maxHistoryBytes(), signal });
-    return checkHistory(parseHistory(text, nameOf(given)), budgetMs);
+    return checkHistory(parseHistory(text, nameOf(given)), budgetMs, initial);
   }
   if (!existsSync(join(path, RUN_FILES.plan))) {
     throw new UsageError(`${given} is a folder without ${RUN_FILES.plan}`, hint);
+  }
+  if (initial !== undefined) {
+    throw new UsageError(`--initial is for history files, but ${given} is a run`, "Leave it out.");
   }
   const { recheckRun } = await import("../../run/verdict/recheck.ts");
   return recheckRun(path, given);

@@ -19,6 +19,8 @@ export interface History {
   readonly format: "ndjson" | "json" | "jepsen-edn" | "jepsen-log";
   readonly operations: readonly Operation[];
   readonly truncated: Truncation | null;
+  /** Set if the history may follow an unsupported model. It is thrown in place of a failure. */
+  readonly doubt?: HarnessError;
 }
 
 /** @throws HarnessError BAD_RECORD naming the file and, if possible, the line */
@@ -27,7 +29,10 @@ export function parseHistory(text: string, name: string): History {
   if (format === "jepsen-edn" || format === "jepsen-log") {
     checkOperationCount(text, name);
     const { lines, truncated } = (format === "jepsen-edn" ? ednEntries : logEntries)(text, name);
-    return { format, operations: jepsenOperations(lines, name), truncated };
+    const { operations, doubt } = jepsenOperations(lines, name);
+    if (doubt === null) return { format, operations, truncated };
+    const why = `unsupported shape: ${doubt.why}, so this is not a plain register or list`;
+    return { format, operations, truncated, doubt: badHistory(name, doubt.line, why) };
   }
   const { lines, truncated } = (format === "json" ? parseArray : parseHistoryText)(text, name);
   try {

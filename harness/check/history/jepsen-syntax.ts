@@ -37,7 +37,7 @@ export function ednEntries(text: string, name: string): RecordFile<Entry> {
   const lines: Entry[] = [];
   let start = { line: 1, text: "" };
   let pendingChars = 0;
-  for (const raw of piecesOf(body)) {
+  for (const raw of piecesOf(withoutClojureLiterals(body))) {
     if (isIdle(parser)) start = raw;
     const values = feed(parser, raw.text);
     if (values === null) throw badHistory(name, raw.line, "invalid EDN");
@@ -64,7 +64,10 @@ export function logEntries(text: string, name: string): RecordFile<Entry> {
     const [, type = "", f = "", rest = ""] = LOG_REST.exec(start[2] ?? "") ?? [];
     if (rest.length > ENTRY_CHARS_MAX) throw badHistory(name, raw.line, TOO_LONG);
     // Failed operations end with free-form error text, and their value is not needed.
-    const value = type === "fail" || type === "info" ? null : feed(openParser(), `${rest}\n`)?.[0];
+    const value =
+      type === "fail" || type === "info"
+        ? null
+        : feed(openParser(), `${withoutClojureLiterals(rest)}\n`)?.[0];
     if (value === undefined) {
       throw badHistory(name, raw.line, "expected a process, :type, :function and EDN value");
     }
@@ -78,6 +81,20 @@ export function logEntries(text: string, name: string): RecordFile<Entry> {
     });
   }
   return { lines, truncated: null };
+}
+
+/** Matches strings, characters and comments too, so that nothing inside them is rewritten. */
+const TOKEN = /#?"[^"\\]*(?:\\[\s\S][^"\\]*)*"|\\.|;.*|##(?=NaN|-?Inf)|#'|#[\w./-]+(?=\[)/g;
+
+/** Clojure prints `#"regex"`, `##NaN`, `#'var` and `#object[...]`, which the EDN parser rejects. */
+function withoutClojureLiterals(text: string): string {
+  if (!/#["#']|#[\w./-]+\[/.test(text)) return text;
+  return text.replaceAll(TOKEN, (token) => {
+    if (token.startsWith('#"'))
+      return `#regex "${token.slice(2, -1).replaceAll(/[\\"]/g, "\\$&")}"`;
+    if (token === "##" || token === "#'") return "";
+    return token.startsWith("#") ? `${token} ` : token;
+  });
 }
 
 /** Lines with their line breaks. Long ones are split, as a whole history may be on one line. */
@@ -149,6 +166,6 @@ function fieldsOf(value: EDNVal | undefined): ReadonlyMap<string | null, EDNVal>
   return new Map(value.map.map(([key, field]) => [keywordOf(key), field]));
 }
 
-function keywordOf(value: unknown): string | null {
+export function keywordOf(value: unknown): string | null {
   return isFields(value) && typeof value["key"] === "string" ? value["key"] : null;
 }

@@ -3,6 +3,7 @@ import { type EDNVal, toEDNString } from "edn-data";
 import type { OperationName } from "../../record/types.ts";
 import type { Operation, OperationEnd } from "../operations.ts";
 import { badHistory } from "./bad-history.ts";
+import { doubtAbout, hasMicroOperations, isCollection, type Payload } from "./jepsen-shape.ts";
 import type { Entry } from "./jepsen-syntax.ts";
 
 const FUNCTIONS: ReadonlyMap<string, OperationName> = new Map([
@@ -24,15 +25,24 @@ interface Dialect {
   readonly hasLists: boolean;
   /** An unwritten key may read as "". */
   readonly isEmptyNil: boolean;
+  /** No list is read, and no collection is written. */
+  readonly readsScalars: boolean;
+}
+
+export interface JepsenHistory {
+  readonly operations: readonly Operation[];
+  /** The first event whose shape suggests an unsupported model. */
+  readonly doubt: { readonly line: number; readonly why: string } | null;
 }
 
 type OpenOperation = Omit<Operation, "end"> & { end: OperationEnd };
 
 /** @throws HarnessError BAD_RECORD naming the line */
-export function jepsenOperations(entries: readonly Entry[], name: string): readonly Operation[] {
+export function jepsenOperations(entries: readonly Entry[], name: string): JepsenHistory {
   const dialect = dialectOf(entries, name);
   const operations: Operation[] = [];
-  const open = new Map<number, { readonly f: string; readonly operation: OpenOperation }>();
+  const open = new Map<number, { readonly entry: Entry; readonly operation: OpenOperation }>();
+  let doubt: JepsenHistory["doubt"] = null;
   for (const [at, entry] of entries.entries()) {
     const { process, type, f, line } = entry;
     const pending = open.get(process);
@@ -43,16 +53,29 @@ export function jepsenOperations(entries: readonly Entry[], name: string): reado
       }
       const operation = invocationOf(entry, at, dialect);
       operations.push(operation);
-      open.set(process, { f, operation });
+      open.set(process, { entry, operation });
       continue;
     }
-    if (pending?.f !== f) {
+    if (pending?.entry.f !== f) {
       throw badHistory(name, line, `process ${process} completes a :${f} that it did not invoke`);
     }
     pending.operation.end = completionOf(entry, at, dialect);
+    if (type === "ok") doubt ??= doubtOf(pending.entry, entry, dialect);
     open.delete(process);
   }
-  return operations;
+  return { operations, doubt };
+}
+
+function doubtOf(invocation: Entry, completion: Entry, dialect: Dialect): JepsenHistory["doubt"] {
+  const { f, line } = completion;
+  const payloadOf = ({ key = invocation.key, value }: Entry): Payload =>
+    dialect.hasTuples && isPair(value)
+      ? { key: value[0], value: value[1] }
+      : { key: key ?? null, value };
+  const invoked = payloadOf(invocation);
+  const completed = completion.value === null ? { ...invoked, value: null } : payloadOf(completion);
+  const why = doubtAbout(FUNCTIONS.get(f) ?? f, { invoked, completed }, dialect.readsScalars);
+  return why === null ? null : { line, why: `the :${f} ${why}` };
 }
 
 function dialectOf(entries: readonly Entry[], name: string): Dialect {
@@ -69,7 +92,14 @@ function dialectOf(entries: readonly Entry[], name: string): Dialect {
   const hasWrites = used.has("write") || used.has("put") || used.has("cas");
   const hasLists = (used.has("append") || !hasWrites) && entries.some(readsList);
   const isEmptyNil = !hasLists && (used.has("get") || used.has("append"));
-  return { name, hasTuples, hasLists, isEmptyNil };
+  const writesCollection = ({ f, value }: Entry): boolean => {
+    const argument = hasTuples && isPair(value) ? value[1] : value;
+    if (f === "cas") return isPair(argument) && isCollection(argument[1]);
+    return FUNCTIONS.get(f) !== "read" && isCollection(argument);
+  };
+  const invocations = entries.filter(({ type }) => type === "invoke");
+  const readsScalars = !hasLists && !invocations.some(writesCollection);
+  return { name, hasTuples, hasLists, isEmptyNil, readsScalars };
 }
 
 function invocationOf(entry: Entry, at: number, dialect: Dialect): OpenOperation {
@@ -78,6 +108,9 @@ function invocationOf(entry: Entry, at: number, dialect: Dialect): OpenOperation
   if (f === undefined) {
     const known = [...FUNCTIONS.keys()].join(", :");
     throw badHistory(dialect.name, line, `:${entry.f} is not supported, only :${known}`);
+  }
+  if (hasMicroOperations(entry)) {
+    throw badHistory(dialect.name, line, "transactions of micro-operations are not supported");
   }
   const [key, argument] = keyAndValue(entry, dialect);
   const change = f === "cas" ? argument : [null, f === "read" || f === "delete" ? null : argument];

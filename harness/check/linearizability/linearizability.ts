@@ -24,6 +24,8 @@ export interface LinearizabilityOptions {
   readonly now?: () => number;
   /** An append to a register concatenates strings. Default false: such a key is `unknown`. */
   readonly appendsToStrings?: boolean;
+  /** The value of every register before its first operation. Default: the key is missing. */
+  readonly initial?: string | undefined;
 }
 
 export interface Violation extends Conflict {
@@ -74,12 +76,26 @@ export function judgeLinearizability(
     if (violations.length === VIOLATIONS_MAX) break;
     operations += ofKey.length;
     judged += 1;
-    const answer = judgeKey(ofKey, budget, options.appendsToStrings ?? false);
+    const answer = judgeKey(
+      withInitial(ofKey, options.initial),
+      budget,
+      options.appendsToStrings ?? false,
+    );
     if (answer.kind === "violation") violations.push({ key, ...answer.conflict });
     if (answer.kind === "undecided") undecided.push({ key, reason: answer.reason });
   }
   const figures = { keys: judged, operations, violations, undecided };
   return { check: summarize(figures), ...figures };
+}
+
+/** The initial value is a write that ended before the key's first operation began. */
+function withInitial(operations: readonly Operation[], value?: string): readonly Operation[] {
+  const [first] = operations;
+  if (value === undefined || first === undefined) return operations;
+  const at = operations.reduce((least, { invokedAt }) => Math.min(least, invokedAt), Infinity) - 1;
+  const end = { kind: "ok", at, value: null } as const;
+  const write = { op: -1, process: -1, f: "write", value, expected: null, invokedAt: at } as const;
+  return [{ ...first, ...write, end }, ...operations];
 }
 
 function operationsByKey(operations: readonly Operation[]): ReadonlyMap<string, Operation[]> {
@@ -148,7 +164,7 @@ function judgeKey(
     case "violation": {
       return {
         kind: "violation",
-        conflict: explain(model.steps) ?? explainSearch(result.blocked, states),
+        conflict: explain(model.steps, operations) ?? explainSearch(result.blocked, states),
       };
     }
     default:

@@ -20,7 +20,10 @@ function conflict(steps: readonly (Step | undefined)[], reason: string): Conflic
   return { reason, operations: steps.flatMap((step) => step?.operation ?? []) };
 }
 
-export function explainRegister(steps: readonly Step[]): Conflict | null {
+export function explainRegister(
+  steps: readonly Step[],
+  all: readonly Operation[],
+): Conflict | null {
   if (steps.length > STEPS_MAX) return null;
   const writes = steps.filter((step) => !step.isRead);
   for (const read of readsByEnd(steps)) {
@@ -28,6 +31,8 @@ export function explainRegister(steps: readonly Step[]): Conflict | null {
     const writers = writes.filter((write) => write.operation.value === value);
     const early = writers.filter((write) => write.invokedAt <= read.endedAt);
     if (early.length === 0 && value !== null) {
+      const failed = blameFailedWrite(read, value, all);
+      if (failed !== null) return failed;
       const [late] = writers;
       const why =
         late === undefined ? "no client wrote it" : `it was written only later, ${named(late)}`;
@@ -47,7 +52,7 @@ export function explainRegister(steps: readonly Step[]): Conflict | null {
   return null;
 }
 
-export function explainList(steps: readonly Step[]): Conflict | null {
+export function explainList(steps: readonly Step[], all: readonly Operation[]): Conflict | null {
   if (steps.length > STEPS_MAX) return null;
   const reads = readsByEnd(steps);
   const appends = steps.filter((step) => !step.isRead && !step.isReset);
@@ -61,6 +66,8 @@ export function explainList(steps: readonly Step[]): Conflict | null {
         ),
     );
     if (foreign !== undefined) {
+      const failed = blameFailedWrite(read, elements, all, foreign);
+      if (failed !== null) return failed;
       return conflict(
         [read],
         `${returned(read, elements)}, but no client had appended ${JSON.stringify(foreign)} by then`,
@@ -82,6 +89,35 @@ export function explainList(steps: readonly Step[]): Conflict | null {
   return deletes.length === 0 ? explainOrder(reads) : null;
 }
 
+/** The last write or append that is recorded as failed, although this read returned its value. */
+export function failedWriterOf(read: Operation, all: readonly Operation[]): Operation | undefined {
+  if (read.end.kind !== "ok") return undefined;
+  const { at } = read.end;
+  const seen = read.f === "list" ? listValue(read) : [seenValue(read)];
+  return all.findLast(
+    ({ f, value, invokedAt, end }) =>
+      (f === "write" || f === "append" || f === "cas") &&
+      end.kind === "fail" &&
+      invokedAt <= at &&
+      seen.some((element) => element === value),
+  );
+}
+
+function blameFailedWrite(
+  read: Step,
+  result: string | readonly string[],
+  all: readonly Operation[],
+  wanted = result,
+): Conflict | null {
+  const failed = failedWriterOf(
+    read.operation,
+    all.filter(({ value }) => value === wanted),
+  );
+  if (failed === undefined) return null;
+  const why = `only ${subject(failed)} wrote ${shortened(wanted)}, and it is recorded as failed`;
+  return { reason: `${returned(read, result)}, but ${why}`, operations: [read.operation, failed] };
+}
+
 /** For a violation that only the search shows. `blocked` is where its best attempt stopped. */
 export function explainSearch(blocked: Step | null, states: number): Conflict {
   const reason = `no order of its operations explains what the reads returned (${states} tried)`;
@@ -92,7 +128,7 @@ export function explainSearch(blocked: Step | null, states: number): Conflict {
   );
 }
 
-function subject({ f, op, line }: Operation): string {
+export function subject({ f, op, line }: Operation): string {
   return line === undefined ? `the ${f} of operation ${op}` : `the ${f} on line ${line}`;
 }
 
@@ -137,7 +173,7 @@ function readsByEnd(steps: readonly Step[]): readonly Step[] {
     .sort((left, right) => left.endedAt - right.endedAt || left.operation.op - right.operation.op);
 }
 
-function seenValue(operation: Operation): string | null {
+export function seenValue(operation: Operation): string | null {
   return operation.f === "cas" ? operation.expected : registerValue(operation);
 }
 

@@ -99,6 +99,12 @@ await t.test("flags take lists, ranges and units", async (t) => {
   const rtts = (flags: object) => settingsOf(flags).sites.map((it) => 2 * it.linkDelayMs);
   t.same(rtts({}), [0, 3.549, 7.097, 10.646, 14.194]);
   t.same(rtts({ rtt: "0.1s, 0..4ms,2", points: "3" }), [0, 2, 4, 100]);
+  t.same(rtts({ rtt: "0.1..0.4s", points: "2" }), [100, 400], "a trailing unit applies to both");
+  t.same(rtts({ rtt: "0.1,0.4s" }), [100, 400]);
+  t.same(rtts({ rtt: "0..1, 200", points: "2" }), [0, 1, 200]);
+  t.same(rtts({ rtt: "0,50,150" }), [0, 50, 150]);
+  for (const miles of ["0..1,200", "1,200..2,400", "0..12,500", "1,200", "0...600"])
+    t.throws(() => rtts({ miles }), /is ambiguous/, miles);
   t.same(rtts({ km: "100", routeFactor: "1" }), [0.98]);
   const rate = (bandwidth: string) => settingsOf({ bandwidth }).impairment?.rateKBps;
   t.same(["8Mbit", "8Mb/s", "8MB/s"].map(rate), [1_000, 1_000, 8_000]);

@@ -86,6 +86,73 @@ await t.test("invalid histories are refused with the line and the cause", (t) =>
   t.end();
 });
 
+/** One finished operation in EDN. */
+const call = (f: string, invoked: string, completed = invoked, type = "ok"): string =>
+  `{:process 0 :type :invoke :f :${f} :value ${invoked}}\n` +
+  `{:process 0 :type :${type} :f :${f} :value ${completed}}\n`;
+const why = (text: string): string => check(text).checks[0]?.why ?? "";
+
+await t.test("a history in which nothing succeeded is unknown", async (t) => {
+  const refused = call("write", "1", "1", "fail") + call("read", "nil", "nil", "info");
+  t.match(check(refused), { verdict: "unknown", checks: [{ why: /none succeeded/ }] });
+  t.equal(check(refused + call("read", "nil")).verdict, "pass");
+});
+
+await t.test("an initial value is honoured, suggested and not overstretched", async (t) => {
+  const from = (initial: string, text: string): string =>
+    checkHistory(parseHistory(text, "h"), 10_000, initial).verdict;
+  const history = call("read", "nil", "7") + call("cas", "[7 8]") + call("write", "7");
+  t.match(check(history), { verdict: "fail", checks: [{ why: /pass --initial 7$/ }] });
+  t.same([from("7", history), from("0", history)], ["pass", "fail"]);
+  const stale = call("write", "1") + call("read", "nil", "7");
+  t.equal(from("7", stale), "fail");
+  t.notMatch(why(stale), /--initial/);
+  t.equal(
+    from("7", call("read", "[:x nil]", "[:x 7]") + call("read", "[:y nil]", "[:y 7]")),
+    "pass",
+  );
+  t.equal(from("7", call("write", "1", "1", "info")), "unknown");
+  t.throws(() => from("7", call("append", "1") + call("read", "nil", "[1]")), /has lists/);
+});
+
+await t.test("a failed write that was read is named", async (t) => {
+  const seen = call("write", "1") + call("write", "2", "2", "fail") + call("read", "nil", "2");
+  t.equal(check(seen).verdict, "fail");
+  t.match(why(seen), /only the write on line 3 wrote "2", and it is recorded as failed; .* :info/);
+  t.match(why(call("write", "2") + seen), /overwritten .*; if the write on line 5 timed out/);
+  const list = call("append", "1", "1", "fail") + call("read", "nil", "[1]");
+  t.match(why(list), /only the append on line 1 wrote "1".* :info/);
+  t.notMatch(why(call("write", "1") + call("read", "nil", "2")), /:info/);
+});
+
+await t.test("a history of another model is refused, never failed", async (t) => {
+  for (const [text, message] of [
+    [call("write", "[[:w 4 1] [:w 5 1]]"), /h:1: .*micro-operations/],
+    [call("read", "[9 [[:r 4 nil]]]"), /h:1: .*micro-operations/],
+    [
+      call("write", "[4 [nil 2]]", "[4 [1 2]]") + call("read", "[4 nil]", "[4 [1 2]]"),
+      /h:2: .*another value/,
+    ],
+    [call("write", "2") + call("read", "nil", "{:value 2 :version 1}"), /h:4: .*a collection/],
+    [call("append", "2") + call("read", "nil", "#{2}"), /h:4: .*a collection/],
+    [call("cas", "[1 2]", "false"), /h:2: .*another value/],
+  ] as const) {
+    t.throws(() => check(text), { code: "BAD_RECORD", message });
+  }
+  const pairs = call("write", "{:a 1}") + call("write", "{:a 2}");
+  t.equal(check(pairs + call("read", "nil", "{:a 2}")).verdict, "pass");
+  t.equal(check(pairs + call("read", "nil", "{:a 1}")).verdict, "fail", "collections are values");
+});
+
+await t.test("Clojure's printed literals do not stop the parser", async (t) => {
+  const literals = String.raw`[#"n\d+\"]" ##NaN ##-Inf #'a/b #object[a.B 0x1f "x"] 1/2]`;
+  const nemesis = `{:process :nemesis :type :info :f :kill :value ${literals}}\n`;
+  const history = (read: string): string =>
+    call("write", '"#"') + nemesis + call("read", "nil", read);
+  t.equal(check(history('"#"')).verdict, "pass");
+  t.equal(check(history('"##NaN"')).verdict, "fail");
+});
+
 /** Tries every order of the operations on one string. */
 function hasOrder(left: readonly Operation[], state: string): boolean {
   if (left.every(({ end }) => end.kind === "info")) return true;
