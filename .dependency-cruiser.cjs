@@ -33,6 +33,19 @@ module.exports = {
     ),
     only("cli-is-the-root", "^chaos/cli/", "^(node|harness|chaos|reports)/"),
     {
+      name: "beds-know-no-system",
+      severity: "error",
+      from: { path: "^harness/(bed|rig)/" },
+      to: { path: "^harness/systems/" },
+    },
+    {
+      name: "systems-know-no-other-system",
+      comment: "What the pair and the pool share is in harness/systems/vm.",
+      severity: "error",
+      from: { path: "^harness/systems/(pair|pool|vm|adapter)/" },
+      to: { path: "^harness/systems/(pair|pool)/", pathNot: "^harness/systems/$1/" },
+    },
+    {
       name: "audit-is-a-second-reader",
       comment: "A checker that shares code with the hosts shares their mistakes, however far away.",
       severity: "error",

@@ -1,11 +1,11 @@
 /** What request handlers and status fields know about a live cluster. */
-import type { LocalBed } from "../../harness/bed/local/local-bed.ts";
+import type { RealRig } from "../../harness/rig/rig.ts";
 import type { Level } from "../plan/system.ts";
 import type { HandFaults } from "../run/timeline/by-hand.ts";
 
 export interface LiveContext {
   readonly name: string;
-  readonly rig: LocalBed;
+  readonly rig: RealRig;
   readonly faults: HandFaults;
   /** The level that the cluster started with. */
   readonly level: number;

@@ -11,7 +11,7 @@ import { defineRequest } from "./request.ts";
 /** Null unless the cluster has two sites. */
 export function distanceNow({ rig, routeFactor }: LiveContext): Distance | null {
   if (rig.topology.switches.length < 2) return null;
-  const { geography } = rig.links;
+  const geography = rig.real.geography();
   const assumedRttMs = assumedDistance(geography).peer;
   return { rttMs: 2 * geography.linkDelayMs, routeFactor, assumedRttMs };
 }
@@ -26,7 +26,7 @@ async function move(context: LiveContext, miles: number): Promise<void> {
   const before = distanceNow(context);
   const rttMs = Number(rttOfMiles(miles, routeFactor).toFixed(3));
   const moved = {
-    ...rig.links.geography,
+    ...rig.real.geography(),
     linkDelayMs: rttMs / 2,
     assumedRtt: before?.assumedRttMs,
   };
@@ -36,5 +36,5 @@ async function move(context: LiveContext, miles: number): Promise<void> {
     throw new HarnessError("BAD_SCENARIO", refusal, { hint });
   }
   rig.report("distance", { miles, rttMs });
-  await rig.links.move(moved);
+  await rig.real.move(moved);
 }

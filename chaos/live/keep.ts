@@ -1,8 +1,7 @@
 /** Turns the cluster of a run that did not pass into a live one, for `run --keep`. */
 
-import { LocalBed } from "../../harness/bed/local/local-bed.ts";
 import { clusterFolder } from "../../harness/cluster/cluster-file.ts";
-import type { Rig } from "../../harness/rig/rig.ts";
+import { isReal, type Rig } from "../../harness/rig/rig.ts";
 import type { LeftBehind } from "../run/run.ts";
 import { ClusterService } from "./service.ts";
 
@@ -13,7 +12,7 @@ export async function keepCluster(
   { out, onError }: { readonly out: string; readonly onError: (message: string) => void },
   use: (kept: ClusterService) => Promise<unknown>,
 ): Promise<void> {
-  if (!(rig instanceof LocalBed)) return;
+  if (!isReal(rig)) return;
   await rig.release();
   const place = { name: `kept-${seed}`, folder: clusterFolder(out) };
   const kept = await ClusterService.open(rig, { ...place, level, open, onError });

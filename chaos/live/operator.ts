@@ -1,5 +1,7 @@
 /** Sends an operator command, such as `migrate`, to a host and waits for the outcome. */
+
 import * as v from "valibot";
+import { vmName } from "../../harness/record/by-vm.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import type { LiveContext } from "./context.ts";
 import { defineRequest, STEP_FIELDS } from "./request.ts";
@@ -15,7 +17,7 @@ export const operator = defineRequest(
     const { level, vm } = fields;
     const isDone = outcome.proof?.hasBitten === true;
     if (isDone && level !== undefined)
-      context.levels.set(typeof vm === "string" ? vm : context.rig.vm, Number(level));
+      context.levels.set(typeof vm === "string" ? vm : vmName(0), Number(level));
     return outcome;
   },
 );

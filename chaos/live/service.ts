@@ -7,7 +7,6 @@ import { type ControlServer, startControlServer } from "../../harness/cluster/co
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { type SavedDisk, saveDisks } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
-import { LocalRig } from "../../harness/systems/pair/real/local-rig.ts";
 import { HandFaults } from "../run/timeline/by-hand.ts";
 import type { OpenFault } from "../run/timeline/timeline.ts";
 import type { LiveContext } from "./context.ts";
@@ -63,7 +62,7 @@ export class ClusterService implements LiveContext {
     this.name = options.name;
     this.rig = rig;
     this.level = options.level;
-    this.levels = new Map(Object.entries(rig instanceof LocalRig ? rig.vmLevels : {}));
+    this.levels = new Map(Object.entries(rig.vmLevels ?? {}));
     this.routeFactor = options.routeFactor ?? ROUTE_FACTOR.default;
     this.planRestart = options.planRestart;
     this.#folder = options.folder;
@@ -110,18 +109,20 @@ export class ClusterService implements LiveContext {
   async #publish(): Promise<void> {
     const { rig, name, level } = this;
     const secret = randomBytes(SECRET_BYTES).toString("hex");
-    this.#server = await startControlServer(rig.control, secret, (asked) => this.handle(asked));
-    writeClusterFile(this.#folder, rig.privateDir, {
+    this.#server = await startControlServer(rig.real.control, secret, (asked) =>
+      this.handle(asked),
+    );
+    writeClusterFile(this.#folder, rig.real.privateDir, {
       schema: 1,
       name,
       pid: process.pid,
-      number: rig.number,
+      number: rig.real.number,
       level,
       proxy: rig.proxy,
-      control: rig.control,
+      control: rig.real.control,
       secret,
       clients: [...rig.clients()],
-      runDir: rig.runDir,
+      runDir: rig.real.runDir,
       startedAt: new Date().toISOString(),
     });
     this.#isPublished = true;

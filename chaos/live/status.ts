@@ -1,8 +1,8 @@
 import type { ClusterStatus } from "../../harness/cluster/control.ts";
+import { vmName } from "../../harness/record/by-vm.ts";
 import { has } from "../../harness/rig/rig.ts";
-import { hasRecoverySite, recoveryHostsOf } from "../../harness/systems/pair/dr/dr-site.ts";
+import { hasRecoverySite } from "../../harness/systems/pair/dr/dr-site.ts";
 import { drStatusOf } from "../../harness/systems/pair/dr/dr-status.ts";
-import { RealPool } from "../../harness/systems/pool/real-pool.ts";
 import { onVm, vmsInTopology } from "../../harness/systems/vm/vm-view.ts";
 import type { LiveContext } from "./context.ts";
 import { runningLevelOf, vmStatusOf } from "./vm-status.ts";
@@ -26,13 +26,13 @@ function clusterStatusOf(context: LiveContext): ClusterStatus {
     context.levels.get(vm) ??
     context.level;
   const { topology } = rig;
-  const others = [...topology.services, ...topology.switches, ...recoveryHostsOf(topology)];
-  const pool = rig instanceof RealPool ? rig.poolStatus() : undefined;
+  const others = [...topology.services, ...topology.switches, ...(topology.others ?? [])];
+  const pool = rig.capacity?.();
   return {
     ...(pool === undefined ? {} : { pool }),
     name,
-    level: levelOf(rig.vm),
-    vm: rig.vm,
+    level: levelOf(vmName(0)),
+    vm: rig.serviceName ?? vmName(0),
     vms: (context.level === 0 ? [] : vmsInTopology(topology)).map((vm) =>
       vmStatusOf(onVm(rig, vm), vm, levelOf(vm), pool),
     ),
@@ -43,6 +43,6 @@ function clusterStatusOf(context: LiveContext): ClusterStatus {
     others: others.map((process) => ({ name: process, alive: rig.alive(process) })),
     clients: rig.clients(),
     faults: faults.list(),
-    runDir: rig.runDir,
+    runDir: rig.real.runDir,
   };
 }

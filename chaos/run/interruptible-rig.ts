@@ -27,32 +27,36 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     finish: (deadline) => wait(() => workload.finish(deadline)),
   });
   const waits = isSimulated(rig.bed) ? slicedWaits(rig, signal) : rig;
-  const members = new Map<PropertyKey, unknown>(
-    Object.entries({
-      until: (at) => wait(() => waits.until(at)),
-      waitFor: (condition, deadline) => wait(() => waits.waitFor(condition, deadline)),
-      startWorkload: async (spec) => guarded(await finish(() => rig.startWorkload(spec))),
-    } satisfies Partial<Rig>),
-  );
-  // A proxy passes on whatever capabilities the system has.
-  return new Proxy(rig, {
-    get(_rig, name) {
-      const known = members.get(name);
-      if (known !== undefined) return known;
-      const member: unknown = Reflect.get(rig, name);
-      if (typeof member !== "function") return member;
-      const call = member.bind(rig) as (...args: unknown[]) => Promise<unknown>;
-      const checked: typeof call = (...args) => finish(() => call(...args));
-      return members.set(name, REFUSED.has(name) ? checked : call).get(name);
-    },
+  const members: Readonly<Partial<Record<Refused, Call>>> = rig;
+  const refusing = REFUSED.flatMap((name) => {
+    const call = members[name];
+    return call === undefined ? [] : [[name, (...args: never) => finish(() => call(...args))]];
   });
+  return {
+    ...rig,
+    ...(Object.fromEntries(refusing) as Partial<Pick<Rig, Refused & keyof Rig>>),
+    until: (at) => wait(() => waits.until(at)),
+    waitFor: (condition, deadline) => wait(() => waits.waitFor(condition, deadline)),
+    startWorkload: async (spec) => guarded(await finish(() => rig.startWorkload(spec))),
+  };
 }
 
 /** Calls that are refused after an interruption. Those that observe or heal stay allowed. */
-const REFUSED: ReadonlySet<PropertyKey> = new Set<keyof PairRig>([
-  ...(["kill", "start", "pause", "cut", "delay", "quiesce"] as const),
-  ...(["saveDisk", "replaceDisk", "rotDisk", "operator", "command"] as const),
-]);
+const REFUSED = [
+  "kill",
+  "start",
+  "pause",
+  "cut",
+  "delay",
+  "quiesce",
+  "saveDisk",
+  "replaceDisk",
+  "rotDisk",
+  "operator",
+  "command",
+] as const satisfies readonly (keyof PairRig)[];
+type Refused = (typeof REFUSED)[number];
+type Call = (...args: never) => Promise<unknown>;
 
 /** Real time that a simulation may run before it yields. */
 const SLICE_MS = 50;

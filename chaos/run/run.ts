@@ -140,7 +140,11 @@ async function perform(plan: Plan, record: RunRecord, options: RunOptions): Prom
 
 function coveredBy(rig: Rig | null): Covered {
   if (rig === null) return { us: 0, steps: 0, marks: {} };
-  return { us: rig.now(), steps: rig.steps ?? 0, marks: Object.fromEntries(rig.marks ?? []) };
+  return {
+    us: rig.now(),
+    steps: rig.simulator?.steps() ?? 0,
+    marks: Object.fromEntries(rig.marks ?? []),
+  };
 }
 
 /** Returns the verdict from before the handover, or null if there was no handover. */

@@ -2,8 +2,10 @@
  * The requests that other commands send to a live cluster's process, as JSON over HTTP on the
  * cluster's own address.
  */
+
 import type { Micros } from "../record/types.ts";
 import type { HostView } from "../rig/rig.ts";
+import type { Capacity } from "../rig/system.ts";
 import type { DrStatus } from "../systems/pair/dr/dr-status.ts";
 
 /** A request's name and its arguments. `chaos/live/requests.ts` defines them. */
@@ -52,17 +54,7 @@ export interface VmStatus {
   readonly hosts: readonly HostView[];
 }
 
-export interface PoolStatus {
-  /** Simultaneous host failures, by the planner. Negative if a VM with a reservation cannot run. */
-  readonly tolerates: number;
-  readonly required: number;
-  readonly hostMemoryMiB: number;
-  readonly vms: readonly {
-    readonly vm: string;
-    readonly priority: string;
-    readonly memoryMiB: number;
-  }[];
-}
+export type PoolStatus = Capacity;
 
 export interface ClusterStatus {
   /** Present for a cluster with a recovery site. */

@@ -1,24 +1,51 @@
 /**
- * A test bed: the clock, processes, network and disks that a system runs on. Calls are awaited one
- * at a time. Those that inject a fault return the run clock immediately before it.
+ * A test bed: the clock, processes and network that a system runs on. It knows nodes and links
+ * only by the names that the system gives them. Calls are awaited one at a time. Those that inject
+ * a fault return the run clock immediately before it.
  */
+
 import type { ClockError, ClockFault } from "../../node/core/faults/hardware.ts";
 import type { DiskFault as PortFault } from "../../node/ports/disk.ts";
+import type { Endpoint } from "../../node/ports/process-file.ts";
 import type { BedName } from "../record/beds.ts";
 import type { EventName, Micros, RunEvent } from "../record/types.ts";
+import type { Geography } from "./spec.ts";
 
 export interface Bed extends Clock, Processes, Network {
   readonly bed: BedName;
-  /** Simulator steps so far. */
-  readonly steps?: number;
+  /** Present where time is virtual. */
+  readonly simulator?: Simulator | undefined;
+  /** Present where the nodes are real processes. */
+  readonly real?: RealFacilities | undefined;
   /** How often each coverage point was reached, where the bed counts them. */
-  readonly marks?: ReadonlyMap<string, number>;
+  readonly marks?: ReadonlyMap<string, number> | undefined;
   /** Everything reported so far, ordered by `at` within a source. */
   events(): readonly RunEvent[];
   /** Adds an event of source `harness`, stamped now. */
   report(what: EventName, fields: Readonly<Record<string, unknown>>): void;
   /** Stops everything and names what it could not stop. Idempotent. */
   teardown(): Promise<readonly string[]>;
+}
+
+export interface Simulator {
+  /** Steps so far. */
+  steps(): number;
+  /** `isOver` is asked before anything happens at `next`. Once it is true, time stops. */
+  stopWhen(isOver: (next: Micros) => boolean): void;
+}
+
+/** What a live cluster needs of its bed. */
+export interface RealFacilities {
+  readonly runDir: string;
+  /** Readable only by its owner. Removed when the run ends, even if the harness is killed. */
+  readonly privateDir: string;
+  /** The cluster number, which decides the addresses. */
+  readonly number: number;
+  /** The endpoint that is reserved for a live cluster's control server. */
+  readonly control: Endpoint;
+  geography(): Geography;
+  /** Gives every link the delay of a new distance. Active faults stay on top of it. */
+  move(geography: Geography): Promise<void>;
 }
 
 /** A virtual clock moves only inside `until` and `waitFor`. */
@@ -62,8 +89,8 @@ interface Network {
   undelay(links: readonly string[]): Promise<void>;
   /** Frames or probes that added delays of this link have held back. */
   delayed(link: string): number;
-  /** Measures round trips through a link's proxy, in milliseconds. Absent without a proxy. */
-  roundTrips?(link: string, count: number): Promise<readonly number[]>;
+  /** Measures round trips over a link, in milliseconds. */
+  roundTrips(link: string, count: number): Promise<readonly number[]>;
 }
 
 /** One disk per host, in Faultline's format. */

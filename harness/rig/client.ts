@@ -1,10 +1,14 @@
 /** The clients of a run. Their operations are the history that the checkers read. */
+
 import type { HistoryLine, Micros } from "../record/types.ts";
+import type { Connection, ConnectionEvents } from "./connection.ts";
 import type { SiteName } from "./spec.ts";
 
 export interface Client {
   /** A run has one workload. */
   startWorkload(spec: WorkloadSpec): Promise<Workload>;
+  /** Connects from a site, within the harness process. The history does not record its traffic. */
+  connect(site: SiteName, events?: ConnectionEvents): Connection;
   /** Absent where the history goes straight to the run folder. */
   readonly history?: readonly HistoryLine[];
   /** Absent where the bed has no addresses. Default: those of the first VM. */

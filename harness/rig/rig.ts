@@ -2,7 +2,7 @@
  * A rig is a system under test on a test bed, with clients. Faults and the runner use nothing else,
  * so one plan runs on every bed and against every system that has the capabilities it needs.
  */
-import type { Bed, Disks, Hardware, SavedDisk } from "./bed.ts";
+import type { Bed, Disks, Hardware, RealFacilities, SavedDisk } from "./bed.ts";
 import type { Client } from "./client.ts";
 import type { MachineFaults, PairOperator, System } from "./system.ts";
 
@@ -28,7 +28,53 @@ export type {
   Topology,
 } from "./system.ts";
 
+/**
+ * A plain object whose members never change and do not use `this`. A variant of a rig, such as the
+ * view of one VM, is therefore a copy with some members replaced.
+ */
 export interface Rig extends Bed, System, Client {}
+
+/** A rig of real processes, which can be kept as a live cluster. */
+export type RealRig = Rig & { readonly real: RealFacilities } & Required<Pick<Client, "clients">>;
+
+export function isReal(rig: Rig): rig is RealRig {
+  return rig.real !== undefined && rig.clients !== undefined;
+}
+
+/** Joins a system with the bed that it uses. A member of the system replaces that of the bed. */
+export function createRig<Own extends System & Client & Partial<Bed>>(
+  bed: Bed,
+  system: Own,
+): Rig & Own {
+  const members: Bed = {
+    bed: bed.bed,
+    proxy: bed.proxy,
+    simulator: bed.simulator,
+    real: bed.real,
+    marks: bed.marks,
+    events: () => bed.events(),
+    report: (what, fields) => bed.report(what, fields),
+    teardown: () => bed.teardown(),
+    now: () => bed.now(),
+    until: (at) => bed.until(at),
+    waitFor: (condition, deadline) => bed.waitFor(condition, deadline),
+    kill: (...processes) => bed.kill(...processes),
+    alive: (process) => bed.alive(process),
+    start: (process) => bed.start(process),
+    pause: (process) => bed.pause(process),
+    resume: (process) => bed.resume(process),
+    isPaused: (process) => bed.isPaused(process),
+    exits: () => bed.exits(),
+    cut: (links, kind, direction) => bed.cut(links, kind, direction),
+    mend: (links) => bed.mend(links),
+    stopped: (link) => bed.stopped(link),
+    delay: (links, by, direction) => bed.delay(links, by, direction),
+    undelay: (links) => bed.undelay(links),
+    delayed: (link) => bed.delayed(link),
+    roundTrips: (link, count) => bed.roundTrips(link, count),
+  };
+  return { ...members, ...system };
+}
 
 /** What a fault, checker or step may need beyond processes, links and a history. */
 export const CAPABILITIES = {

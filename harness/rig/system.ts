@@ -5,6 +5,10 @@ import type { Geography, SiteName } from "./spec.ts";
 
 export interface System {
   readonly topology: Topology;
+  /** What a live cluster's status calls the service. Default: the name of the first VM. */
+  readonly serviceName?: string;
+  /** The protection level that each VM started with. */
+  readonly vmLevels?: Readonly<Record<string, number>>;
   /** `vm` defaults to the first VM, here and in `resolve`. `onVm` fills it in. */
   hosts(vm?: string): readonly HostView[];
   /** Resolves a target word now. Throws BAD_SCENARIO for a name that does not exist. */
@@ -13,6 +17,10 @@ export interface System {
   isRedundant(vm?: string): boolean;
   /** The `machines` of one of several VMs. */
   machinesOf?(vm: string): MachineFaults;
+  /** A host's internal state, which `replay --until` prints. */
+  inspect?(host: string): HostDetails;
+  /** Present in a system that places VMs on hosts with spare memory. */
+  capacity?(): Capacity;
   /** Whether clients got a reply after `at`. Absent where a serving system always replies. */
   hasRepliedSince?(at: Micros): boolean;
   /** Stops accepting work and writes out what is queued, so that stored data can be inspected. */
@@ -26,6 +34,20 @@ export interface System {
   audit?(name: string): Promise<void>;
   /** Starts one of the definition's `operators`. Null for any other command. */
   command?(step: CommandStep): Promise<Command | null>;
+}
+
+export type HostDetails = Readonly<Record<string, string | number | boolean | null>>;
+
+export interface Capacity {
+  /** Simultaneous host failures, by the planner. Negative if a VM with a reservation cannot run. */
+  readonly tolerates: number;
+  readonly required: number;
+  readonly hostMemoryMiB: number;
+  readonly vms: readonly {
+    readonly vm: string;
+    readonly priority: string;
+    readonly memoryMiB: number;
+  }[];
 }
 
 /** An operator step of a plan. `on` may be a target word. */
@@ -63,6 +85,8 @@ export interface Topology {
   readonly hosts: readonly string[];
   readonly services: readonly string[];
   readonly switches: readonly string[];
+  /** Further nodes that only their name targets, such as the host of a recovery site. */
+  readonly others?: readonly string[];
   /** Absent unless there are several. */
   readonly vms?: readonly string[];
   readonly quorumSite?: Geography["quorumSite"];

@@ -1,5 +1,7 @@
 /** Resolves a plan's symbolic targets, in every bed. */
+
 import { HarnessError } from "../support/errors.ts";
+import type { Bed } from "./bed.ts";
 import type { TargetWord, Topology } from "./rig.ts";
 
 export interface TargetContext {
@@ -8,8 +10,38 @@ export interface TargetContext {
   readonly active: string | null;
   /** The plan's own stream. */
   readonly random: { below(limit: number): number };
-  /** Validates a process name and returns it. */
-  readonly named: (name: string) => string;
+  /** Validates a process name and returns it. Default: accepts the topology's nodes. */
+  readonly named?: (name: string) => string;
+}
+
+/** Every node of a system. */
+export function nodesOf(topology: Omit<Topology, "links">): readonly string[] {
+  const { hosts, services, switches, others = [] } = topology;
+  return [...hosts, ...services, ...switches, ...others];
+}
+
+/** @throws HarnessError BAD_SCENARIO if `name` is not among `known` */
+function requireProcess(name: string, known: readonly string[]): string {
+  if (known.includes(name)) return name;
+  throw noProcess(name, known);
+}
+
+export function noProcess(name: string, known: Iterable<string>): HarnessError {
+  return new HarnessError("BAD_SCENARIO", `there is no process "${name}"`, {
+    hint: `Use ${[...known].join(", ")}, or a word like "active".`,
+  });
+}
+
+/** @throws HarnessError BAD_SCENARIO for a dead process */
+export function requireAlive(bed: Pick<Bed, "alive">, name: string): void {
+  if (bed.alive(name)) return;
+  throw new HarnessError("BAD_SCENARIO", `${name} is dead`, { hint: "Start it first." });
+}
+
+export function noHost(name: string, { hosts }: Pick<Topology, "hosts">): HarnessError {
+  return new HarnessError("BAD_SCENARIO", `${name} is no host`, {
+    hint: `Use ${hosts.join(", ")}, or a word like "active".`,
+  });
 }
 
 /** @throws HarnessError BAD_SCENARIO if the target does not currently exist */
@@ -38,6 +70,6 @@ export function resolveTarget(target: TargetWord, context: TargetContext): strin
     case "random":
       return known(hosts[random.below(hosts.length)]);
     default:
-      return named(target);
+      return named?.(target) ?? requireProcess(target, nodesOf(topology));
   }
 }

@@ -3,9 +3,11 @@
  * arrive in order. An unanswered command times out, but the connection stays open: sessions are
  * idle during a takeover, which may outlast the deadline.
  */
+
 import { connect, type Socket } from "node:net";
+import type { Answer, Connection, ConnectionEvents } from "../rig/connection.ts";
 import { BAD_REPLY } from "./choice.ts";
-import { createReplyDecoder, encodeCommand, type Reply, type ReplyDecoder } from "./resp.ts";
+import { createReplyDecoder, encodeCommand, type ReplyDecoder } from "./resp.ts";
 
 export interface Target {
   /** IP address or host name. */
@@ -13,23 +15,7 @@ export interface Target {
   readonly port: number;
 }
 
-export type Answer =
-  | { readonly kind: "reply"; readonly reply: Reply }
-  /** The command may have run, or may still run. */
-  | { readonly kind: "lost"; readonly error: string };
-
-export interface Connection {
-  isOpen(): boolean;
-  /** @param done called once, asynchronously; with `lost` if the connection is not open */
-  send(words: readonly string[], done: (answer: Answer) => void): void;
-  /** Closes permanently. In-flight commands end immediately as lost. */
-  close(): void;
-}
-
-export interface ConnectionEvents {
-  /** Called after each successful connect. */
-  opened?(): void;
-}
+export type { Answer, Connection, ConnectionEvents };
 
 const DEADLINE_MS = 2_000;
 const RECONNECT_MS = 5;

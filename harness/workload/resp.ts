@@ -2,15 +2,11 @@
  * The client subset of RESP2. Text is latin1, one character per byte, so arbitrary bytes pass
  * through unchanged.
  */
-import type { Parsed } from "../record/parse.ts";
 
-export type Reply =
-  | { readonly kind: "simple"; readonly text: string }
-  | { readonly kind: "error"; readonly text: string }
-  | { readonly kind: "integer"; readonly value: number }
-  /** Null: no such key. */
-  | { readonly kind: "bulk"; readonly text: string | null }
-  | { readonly kind: "array"; readonly items: readonly Reply[] | null };
+import type { Parsed } from "../record/parse.ts";
+import type { Reply } from "../rig/connection.ts";
+
+export type { Reply };
 
 export interface ReplyDecoder {
   /**

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import type { RunEvent } from "../../harness/record/types.ts";
-import { startLocal } from "../../harness/systems/pair/real/start-local.ts";
+import { startLocal } from "../../harness/systems/pair/real/start-real.ts";
 import type { Bench } from "./bench.ts";
 import { memoryRow, pidOf, residentMib } from "./memory.ts";
 import { REFERENCE, referenceLoad, untilRedundant } from "./pair.ts";

@@ -10,7 +10,7 @@ import { percentile } from "../../harness/check/stats.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { PairRig } from "../../harness/rig/rig.ts";
-import { startLocal } from "../../harness/systems/pair/real/start-local.ts";
+import { startLocal } from "../../harness/systems/pair/real/start-real.ts";
 import type { Bench } from "./bench.ts";
 import { REFERENCE, referenceLoad, resyncSince, untilRedundant } from "./pair.ts";
 import { figure, type Row } from "./row.ts";

@@ -18,7 +18,7 @@ import { readHistory } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { CheckResult, Divergence, Recovery, RunEvent } from "../../harness/record/types.ts";
 import type { PairRig, Workload } from "../../harness/rig/rig.ts";
-import { startLocal } from "../../harness/systems/pair/real/start-local.ts";
+import { startLocal } from "../../harness/systems/pair/real/start-real.ts";
 import { spanOf } from "../../reports/batch.ts";
 import type { Bench } from "./bench.ts";
 import { interruptionRows, resolutionOf } from "./interruption.ts";

@@ -5,7 +5,7 @@ import { median } from "simple-statistics";
 import { loadSweep } from "../../chaos/experiments/limits/folder.ts";
 import { objectivesOf } from "../../chaos/experiments/limits/settings.ts";
 import { packageRoot } from "../../harness/support/package-paths.ts";
-import { startLocal } from "../../harness/systems/pair/real/start-local.ts";
+import { startLocal } from "../../harness/systems/pair/real/start-real.ts";
 import { type Curve, findingsOf, type Point } from "../../reports/limits/curves.ts";
 import type { Bench } from "./bench.ts";
 import { REFERENCE, untilRedundant } from "./pair.ts";

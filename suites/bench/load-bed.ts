@@ -30,7 +30,7 @@ export async function startLoadBed(
   program: LoadProgram,
   root: string = packageRoot(),
 ): Promise<LoadBed> {
-  type Local = typeof import("../../harness/systems/pair/real/start-local.ts");
+  type Local = typeof import("../../harness/systems/pair/real/start-real.ts");
   // Released builds have the beds directly below `harness`.
   const beds = existsSync(join(root, "dist/harness/bed")) ? "dist/harness/bed" : "dist/harness";
   const local = pathToFileURL(join(root, beds, "local/start-local.js"));

@@ -15,7 +15,7 @@ import { findProxy, locateProxy, type ProxySource } from "../../harness/bed/prox
 import { spawnProxy } from "../../harness/bed/proxy/proxy-server.ts";
 import { percentile } from "../../harness/check/stats.ts";
 import type { PairRig } from "../../harness/rig/rig.ts";
-import { startLocal } from "../../harness/systems/pair/real/start-local.ts";
+import { startLocal } from "../../harness/systems/pair/real/start-real.ts";
 import type { Bench } from "./bench.ts";
 import { REFERENCE, referenceLoad, untilRedundant } from "./pair.ts";
 import { fact, figure, type Row } from "./row.ts";
@@ -28,7 +28,7 @@ const SETTLE_US = 700_000;
 const FINISH_WITHIN_US = 30_000_000;
 /** For an answer of the VM, or of the proxy. Unit: milliseconds. */
 const ANSWER_WITHIN = 10_000;
-const NOBODY = { hosts: [], services: [], switches: [], vms: [] };
+const NOBODY = { hosts: [], services: [], switches: [], vms: [], routes: [] };
 const ADDED_MAX = { near: 0.6, far: 1 } as const;
 
 /** Medians of one window. Unit: milliseconds. */

@@ -121,3 +121,20 @@ function diskOf(host: string, bytes: Buffer): DiskSource {
     close: () => undefined,
   };
 }
+
+const noNetwork = (): never => {
+  throw new Error("the fake rig has no network");
+};
+export const NO_NETWORK = { roundTrips: noNetwork, connect: noNetwork };
+
+/** A plain copy of an instance, as a rig must be. */
+export function withBoundMethods<Instance extends object>(
+  instance: Instance,
+): Pick<Instance, keyof Instance> {
+  const prototype: Record<string, () => unknown> = Object.getPrototypeOf(instance);
+  const methods = Object.getOwnPropertyNames(prototype).map((name) => [
+    name,
+    prototype[name]?.bind(instance),
+  ]);
+  return { ...instance, ...Object.fromEntries(methods) };
+}

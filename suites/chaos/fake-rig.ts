@@ -24,7 +24,15 @@ import type {
 import { HarnessError } from "../../harness/support/errors.ts";
 import { isRedundant } from "../../harness/systems/pair/pair-state.ts";
 import { type FakeLoad, startFakeLoad } from "./fake-load.ts";
-import { disksOf, HOSTS, LINKS, NO_HARDWARE, type Wrongs } from "./fake-parts.ts";
+import {
+  disksOf,
+  HOSTS,
+  LINKS,
+  NO_HARDWARE,
+  NO_NETWORK,
+  type Wrongs,
+  withBoundMethods,
+} from "./fake-parts.ts";
 
 export interface FakeRig extends PairRig {
   /** Calls in their order, with what they were given. */
@@ -37,7 +45,7 @@ const TAKEOVER = 200_000;
 const REJOIN = 300_000;
 const WRITE = 1_000;
 
-class Bed implements FakeRig {
+class Bed implements Omit<FakeRig, keyof typeof NO_NETWORK> {
   readonly bed = "sim";
   readonly proxy = "none (fake)";
   readonly topology = { hosts: ["a", "b"], services: ["q1"], switches: ["s1"], links: LINKS };
@@ -398,5 +406,5 @@ class Bed implements FakeRig {
 }
 
 export function createFakeRig(preferred: string, runDir: string, wrongs: Wrongs): FakeRig {
-  return new Bed(preferred, runDir, wrongs);
+  return { ...withBoundMethods(new Bed(preferred, runDir, wrongs)), ...NO_NETWORK };
 }

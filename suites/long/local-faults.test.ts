@@ -7,7 +7,7 @@ import t from "tap";
 import { inject } from "../../chaos/faults/registry.ts";
 import { isStopped } from "../../harness/bed/process/is-stopped.ts";
 import { findProxy } from "../../harness/bed/proxy/find-proxy.ts";
-import { startLocal } from "../../harness/systems/pair/real/start-local.ts";
+import { startLocal } from "../../harness/systems/pair/real/start-real.ts";
 import { eventually } from "../e2e/local/echo.ts";
 import {
   isOver,

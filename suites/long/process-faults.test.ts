@@ -9,7 +9,7 @@ import t from "tap";
 import { listeningIn } from "../../harness/bed/local/leftovers.ts";
 import { findProxy } from "../../harness/bed/proxy/find-proxy.ts";
 import type { PairRig } from "../../harness/rig/rig.ts";
-import { startLocal } from "../../harness/systems/pair/real/start-local.ts";
+import { startLocal } from "../../harness/systems/pair/real/start-real.ts";
 import {
   clusterOf,
   isOver,

@@ -1,7 +1,7 @@
 /** Simulates a plan without writing a record, and gives access to the simulator. */
 
-import { SimBed } from "../../../harness/bed/sim/sim-bed.ts";
 import type { Micros } from "../../../harness/record/types.ts";
+import type { Rig } from "../../../harness/rig/rig.ts";
 import { startSystem } from "../../../harness/systems/registry.ts";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Plan } from "../../plan/plan.ts";
@@ -12,15 +12,15 @@ import type { RunPlan } from "../batch/plan-runs.ts";
 export async function simulate(
   plan: Plan,
   runPlan: RunPlan,
-  isOver: (rig: SimBed, next: Micros) => boolean,
-): Promise<RunOutcome & { readonly rig: SimBed | null }> {
+  isOver: (rig: Rig, next: Micros) => boolean,
+): Promise<RunOutcome & { readonly rig: Rig | null }> {
   const { probePeriodMs } = plan.workload;
-  let rig: SimBed | null = null;
+  let rig: Rig | null = null;
   const outcome = await runPlan(plan, {
     async startBed(spec, { scenario }) {
       const bed = await startSystem("sim", spec, { runDir: "", scenario, probePeriodMs, env: {} });
-      invariant(bed instanceof SimBed, "every simulated system runs on the simulated bed");
-      bed.isOver = (next) => isOver(bed, next);
+      invariant(bed.simulator !== undefined, "the simulated bed has a simulator");
+      bed.simulator.stopWhen((next) => isOver(bed, next));
       rig = bed;
       return rig;
     },

@@ -1,13 +1,12 @@
 /** Replays a simulated run up to an event or a time and captures the hosts' state. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { SimBed } from "../../../harness/bed/sim/sim-bed.ts";
 import { differenceOf } from "../../../harness/record/first-difference.ts";
 import { encodeEvent } from "../../../harness/record/json.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
+import type { Rig } from "../../../harness/rig/rig.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { SimRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunPlan } from "../batch/plan-runs.ts";
 import { simulate } from "./simulate.ts";
@@ -51,26 +50,14 @@ export async function runTo(
 }
 
 /** Teardown events are logged after the last step. */
-function endOf(rig: SimBed | null, stop: StopPoint): Snapshot | null {
+function endOf(rig: Rig | null, stop: StopPoint): Snapshot | null {
   if (rig === null || stop.kind === "instant") return null;
   return rig.events().length >= stop.number ? takeSnapshot(rig) : null;
 }
 
-function takeSnapshot(rig: SimBed): Snapshot {
-  const hosts = rig.hosts().map(({ host, alive, runs, derived: state }): HostState => {
-    if (!(rig instanceof SimRig)) return { host, alive, derived: state, running: runs };
-    const core = rig.peek(host);
-    if (core === null) return { host, alive };
-    const { right, copy, derived, running, leaseUntil, session, durable, completed, barred } = core;
-    const { page, commitsUnderWay } = core;
-    return {
-      ...{ host, alive, derived, right, copy, running, announced: runs },
-      rightOnDisk: page.right,
-      leaseUntilMs: leaseUntil,
-      session: session?.id ?? null,
-      peerRight: session?.peerRight ?? null,
-      ...{ durable, completed, commitsUnderWay, barred },
-    };
+function takeSnapshot(rig: Rig): Snapshot {
+  const hosts = rig.hosts().map(({ host, alive, runs, derived }): HostState => {
+    return { host, alive, ...(rig.inspect?.(host) ?? { derived, running: runs }) };
   });
   return { at: rig.now(), events: [...rig.events()], hosts };
 }

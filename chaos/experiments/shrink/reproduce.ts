@@ -1,8 +1,8 @@
 /** Tests whether a smaller plan still fails for the same reason. */
 
 import { setImmediate } from "node:timers/promises";
-import type { SimBed } from "../../../harness/bed/sim/sim-bed.ts";
 import type { Micros } from "../../../harness/record/types.ts";
+import type { Rig } from "../../../harness/rig/rig.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunPlan } from "../batch/plan-runs.ts";
 import { isSameReason, reasonOf } from "../replay/reason.ts";
@@ -23,7 +23,7 @@ export function failsFor(
   const isRule = reason.some((word) => word.startsWith("invariants: "));
   let latestUs = Number.POSITIVE_INFINITY;
   return async (plan) => {
-    const isOver = (_rig: SimBed, next: Micros): boolean => {
+    const isOver = (_rig: Rig, next: Micros): boolean => {
       if (next <= latestUs) return false;
       throw new TookTooLong("the rule would have been broken by now");
     };
@@ -41,9 +41,9 @@ class TookTooLong extends Error {
 }
 
 /** When each step was injected. Steps after a violation do not count. */
-function takenIn(rig: SimBed | null, steps: number): Failure["takenAtMs"] {
+function takenIn(rig: Rig | null, steps: number): Failure["takenAtMs"] {
   const start = rig?.history
-    .filter((line) => line.type === "phase")
+    ?.filter((line) => line.type === "phase")
     .find(({ phase }) => phase === "fault")?.at;
   const events = rig?.events() ?? [];
   const end = events.findIndex(({ source }) => source === "invariant");

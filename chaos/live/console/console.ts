@@ -26,7 +26,7 @@ export async function startConsole(
   const isContainer = usesContainers(service.rig.bed);
   const earlier = earlierUrl === null ? null : new URL(earlierUrl);
   const token =
-    earlier?.hash.split("=")[1] ?? tokenIn(isContainer ? STATE : service.rig.privateDir);
+    earlier?.hash.split("=")[1] ?? tokenIn(isContainer ? STATE : service.rig.real.privateDir);
   const endpoint = isContainer
     ? IN_CONTAINER
     : { address: "127.0.0.1", port: Number(earlier?.port ?? port) };

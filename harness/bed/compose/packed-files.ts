@@ -2,7 +2,7 @@
 import { closeSync, ftruncateSync, openSync, readdirSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { makeFolder } from "../../record/make-folder.ts";
-import { openFileDisk } from "../../systems/vm/real/file-disk.ts";
+import { openFileDisk } from "../local/file-disk.ts";
 
 export interface PackedFile {
   /** Relative to the run folder. */

@@ -1,15 +1,15 @@
 /** Cuts and delays links through the proxy, and probes them to prove the effect. */
 
 import type { Micros } from "../../record/types.ts";
-import type { CutKind, Direction, Geography, LinkDelay } from "../../rig/rig.ts";
+import type { CutKind, Direction, Geography, LinkDelay, Topology } from "../../rig/rig.ts";
 import { distanceOf } from "../../rig/sites.ts";
 import { HarnessError } from "../../support/errors.ts";
-import type { LinkPlan } from "./address-plan.ts";
+import type { ProxyLink, ProxyLinks } from "../proxy/proxy-links.ts";
+import type { AddressPlan, LinkPlan } from "./address-plan.ts";
 import { type CutWatch, watchCut } from "./cut-watch.ts";
 import { type DelayWatch, watchDelay } from "./delay-watch.ts";
 import { proxyNameOf } from "./link-names.ts";
 import { probeLink } from "./link-probe.ts";
-import type { LocalRun } from "./local-run.ts";
 import { measureRoundTrips } from "./round-trips.ts";
 
 /** Ten round trips through a proxy take 5 ms. */
@@ -32,21 +32,34 @@ interface LinkState {
   delayed: number;
 }
 
+interface LinkHost {
+  proxy(): ProxyLinks;
+  now(): Micros;
+  /** Re-evaluates the bed's waits. */
+  wake(): void;
+}
+
 /** Implements the link methods of the bed. */
 export class LocalLinks {
-  readonly #run: LocalRun;
+  readonly #bed: LinkHost;
+  readonly #topology: Topology;
   readonly #links: ReadonlyMap<string, LinkState>;
   #geography: Geography;
 
-  constructor(run: LocalRun) {
-    this.#geography = run.spec;
-    this.#run = run;
+  constructor({ links, topology }: AddressPlan, geography: Geography, bed: LinkHost) {
+    this.#geography = geography;
+    this.#topology = topology;
+    this.#bed = bed;
     this.#links = new Map(
-      run.plan.links.map((plan) => [
-        plan.id,
-        newState(plan, distanceOf(plan, run.plan.topology, run.spec)),
-      ]),
+      links.map((plan) => [plan.id, newState(plan, distanceOf(plan, topology, geography))]),
     );
+  }
+
+  /** The links as the proxy must create them. */
+  planned(): readonly ProxyLink[] {
+    return [...this.#links.values()].map(({ plan, ownMs: delayMs }) => {
+      return { name: proxyNameOf(plan), listen: plan.listen, upstream: plan.upstream, delayMs };
+    });
   }
 
   get geography(): Geography {
@@ -58,13 +71,12 @@ export class LocalLinks {
     this.#geography = geography;
     for (const state of this.#links.values()) {
       const before = state.ownMs;
-      state.ownMs = distanceOf(state.plan, this.#run.plan.topology, geography);
+      state.ownMs = distanceOf(state.plan, this.#topology, geography);
       if (state.ownMs !== before) await this.#applyDelay(state);
     }
   }
 
   async cut(links: readonly string[], kind: CutKind, direction: Direction): Promise<Micros> {
-    this.#run.throwIfBroken();
     if (kind === "refuse" && direction !== "both") {
       throw new HarnessError("BAD_SCENARIO", `a refused link has no direction: ${direction}`, {
         hint: 'Cut "both", or use "blackhole" or "jam".',
@@ -72,9 +84,9 @@ export class LocalLinks {
     }
     const states = links.map((id) => this.#link(id));
     await Promise.all(states.map((state) => this.#probeWhole(state)));
-    const at = this.#run.clock.now();
+    const at = this.#bed.now();
     await Promise.all(
-      states.map(({ plan }) => this.#run.proxy.links.cut(proxyNameOf(plan), kind, direction)),
+      states.map(({ plan }) => this.#bed.proxy().cut(proxyNameOf(plan), kind, direction)),
     );
     for (const state of states) {
       endWatch(state);
@@ -82,7 +94,7 @@ export class LocalLinks {
       state.watch = watchCut(
         state.plan.listen,
         { kind, direction },
-        { silentAfterMs: this.#silentAfterMs(state), onStopped: () => this.#run.log.wake() },
+        { silentAfterMs: this.#silentAfterMs(state), onStopped: () => this.#bed.wake() },
       );
     }
     return at;
@@ -91,7 +103,7 @@ export class LocalLinks {
   async mend(links: readonly string[]): Promise<void> {
     const states = links.map((id) => this.#link(id));
     for (const state of states) endWatch(state);
-    await Promise.all(states.map(({ plan }) => this.#run.proxy.links.mend(proxyNameOf(plan))));
+    await Promise.all(states.map(({ plan }) => this.#bed.proxy().mend(proxyNameOf(plan))));
   }
 
   stopped(link: string): number {
@@ -100,12 +112,11 @@ export class LocalLinks {
   }
 
   async delay(links: readonly string[], by: LinkDelay, direction: Direction): Promise<Micros> {
-    this.#run.throwIfBroken();
     const states = links.map((id) => this.#link(id));
     // A long delay may be healed before any probe returns. Silence then proves it, as for a cut.
     const isLong = leastOf(by) > SILENT_AFTER_MS;
     if (isLong) await Promise.all(states.map((state) => this.#probeWhole(state)));
-    const at = this.#run.clock.now();
+    const at = this.#bed.now();
     for (const state of states) {
       if (direction !== "backward") state.forward = by;
       if (direction !== "forward") state.backward = by;
@@ -120,7 +131,7 @@ export class LocalLinks {
         silentAfterMs: isSilenceProof
           ? SILENT_AFTER_MS + 2 * state.ownMs
           : this.#silentAfterMs(state),
-        onHeld: () => this.#run.log.wake(),
+        onHeld: () => this.#bed.wake(),
       });
     }
     return at;
@@ -176,7 +187,7 @@ export class LocalLinks {
 
   #applyDelay({ plan, ownMs, forward, backward }: LinkState): Promise<void> {
     const withOwn = (by: LinkDelay): LinkDelay => ({ ...by, latencyMs: ownMs + by.latencyMs });
-    return this.#run.proxy.links.delay(proxyNameOf(plan), withOwn(forward), withOwn(backward));
+    return this.#bed.proxy().delay(proxyNameOf(plan), withOwn(forward), withOwn(backward));
   }
 }
 

@@ -9,10 +9,17 @@ import { BLOCK_SIZE, SECTOR_SIZE } from "../../../node/core/units.ts";
 import type { RawDisk } from "../../../node/ports/disk.ts";
 import type { Micros } from "../../record/types.ts";
 import type { DiskSource } from "../../rig/rig.ts";
-import type { LandedRange } from "../../systems/pair/invariants/watch.ts";
 import type { SimClock } from "./clock.ts";
 import type { Draws } from "./draws.ts";
 import { createBytes, type SparseBytes } from "./sparse-bytes.ts";
+
+/** Bytes that have become durable. */
+export interface LandedRange {
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+  /** All bytes of the write, if this range is only some of its sectors. */
+  readonly partOf?: Uint8Array;
+}
 
 export interface SimDisk extends RawDisk {
   /** Only what a power failure now would surely leave. */

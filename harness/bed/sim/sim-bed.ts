@@ -4,41 +4,17 @@ import { RUN_FILES } from "../../record/run-folder.ts";
 import type { EventName, HistoryLine, Micros, RunEvent } from "../../record/types.ts";
 import { RECORD_SCHEMA } from "../../record/types.ts";
 import { openHistory } from "../../record/writer.ts";
-import type {
-  CutKind,
-  Direction,
-  HostView,
-  LinkDelay,
-  ProcessExit,
-  Rig,
-  TargetWord,
-  Topology,
-  Workload,
-  WorkloadSpec,
-} from "../../rig/rig.ts";
-import { resolveTarget } from "../../rig/targets.ts";
+import type { Bed, Simulator } from "../../rig/bed.ts";
+import type { CutKind, Direction, LinkDelay, ProcessExit } from "../../rig/rig.ts";
+import { noProcess, requireAlive } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
-import type { SimSwitch } from "../../systems/vm/sim/sim-switch.ts";
-import { startSimWorkload } from "../../systems/vm/sim/sim-workload.ts";
-import { switchesOf } from "../../workload/places.ts";
-import type { Draws } from "./draws.ts";
 import type { AnyLink } from "./link.ts";
-import { drawsOf, millis, type SimProcess, type World } from "./world.ts";
+import { createWorld, millis, type SimProcess, type World, type WorldOptions } from "./world.ts";
 
-export interface SimNodes {
-  readonly topology: Topology;
-  readonly processes: ReadonlyMap<string, SimProcess>;
-  readonly links: ReadonlyMap<string, AnyLink>;
-  /** What clients connect to, by the names in `topology.switches`. */
-  readonly switches: ReadonlyMap<string, SimSwitch>;
-}
-
-export interface SimBedOptions {
+export interface SimBedOptions extends WorldOptions {
   readonly scenario: string;
   /** Where the teardown writes the history. Null or empty: nowhere. */
   readonly runDir: string | null;
-  /** Default 10. */
-  readonly probePeriodMs?: number;
 }
 
 const QUIESCE_MAX_US = millis(20_000);
@@ -48,50 +24,62 @@ const QUIET_US = millis(20);
 const STEPS_MAX = 200_000_000;
 
 /** Virtual time moves only inside these calls, and nothing depends on real time. */
-export abstract class SimBed implements Rig {
+export class SimBed implements Bed {
   readonly bed = "sim";
   readonly proxy = "none (sim)";
-  readonly topology: Topology;
-  readonly exited: ProcessExit[] = [];
+  readonly world: World;
+  readonly simulator: Simulator = {
+    steps: () => this.#steps,
+    stopWhen: (isOver) => {
+      this.#isOver = isOver;
+    },
+  };
   /** Set when an invariant is violated. Time stops from then on. */
   isStopped = false;
-  steps = 0;
-  /** How long all processes must be idle before `quiesce` returns. */
-  protected quietUs = QUIET_US;
-  /** Asked before anything happens at `next`. Once it is true, time stops. */
-  isOver: ((next: Micros) => boolean) | null = null;
-  protected inFlightWrites: () => number = () => 0;
-  readonly #world: World;
-  readonly #cluster: SimNodes;
-  readonly #options: SimBedOptions;
-  readonly #targets: Draws;
+  readonly #processes = new Map<string, SimProcess>();
+  readonly #links = new Map<string, AnyLink>();
+  readonly #exits: ProcessExit[] = [];
+  readonly #runDir: string | null;
   /** Restarts by process. */
   readonly #lives = new Map<string, number>();
+  #isOver: ((next: Micros) => boolean) | null = null;
+  #steps = 0;
   #isTornDown = false;
-  #workloads = 0;
 
-  constructor(world: World, cluster: SimNodes, options: SimBedOptions) {
-    this.#world = world;
-    this.#cluster = cluster;
-    this.#options = options;
-    this.topology = cluster.topology;
-    this.#targets = drawsOf(world, "targets");
-    const { scenario } = options;
-    world.log.record({ type: "header", schema: RECORD_SCHEMA, scenario, seed: world.seed });
+  constructor(options: SimBedOptions) {
+    const { scenario, seed } = options;
+    this.#runDir = options.runDir;
+    this.world = createWorld(options, (name, status) => this.endedByItself(name, status));
+    this.world.log.record({ type: "header", schema: RECORD_SCHEMA, scenario, seed });
   }
 
-  abstract isRedundant(vm?: string): boolean;
+  /** Takes a system's nodes and links, and starts the nodes in their order. */
+  bringUp(processes: readonly SimProcess[], links: readonly AnyLink[]): void {
+    for (const link of links) this.#links.set(link.id, link);
+    for (const process of processes) this.#processes.set(process.name, process);
+    for (const process of processes) process.start();
+  }
+
+  /** A process has begun to accept and dial connections. */
+  ready(name: string): void {
+    for (const link of this.#links.values()) link.ready(name);
+  }
+
+  /** Processes that stood still read their connections again. */
+  resumed(...names: readonly string[]): void {
+    for (const link of this.#links.values()) for (const name of names) link.resumed(name);
+  }
 
   get history(): readonly HistoryLine[] {
-    return this.#world.log.history;
+    return this.world.log.history;
   }
 
   get marks(): ReadonlyMap<string, number> {
-    return this.#world.log.marks;
+    return this.world.log.marks;
   }
 
   now(): Micros {
-    return this.#world.clock.now();
+    return this.world.clock.now();
   }
 
   async until(at: Micros): Promise<void> {
@@ -102,25 +90,12 @@ export abstract class SimBed implements Rig {
     return this.runUntil(condition, deadline);
   }
 
-  hosts(vm?: string): readonly HostView[] {
-    return this.#world.log.views.views((host) => this.alive(host), vm);
-  }
-
-  resolve(target: TargetWord, vm?: string): string {
-    return resolveTarget(target, {
-      topology: this.topology,
-      active: this.#world.log.views.active((host) => this.alive(host), vm),
-      random: this.#targets,
-      named: (name) => this.#process(name).name,
-    });
-  }
-
   events(): readonly RunEvent[] {
-    return this.#world.log.events;
+    return this.world.log.events;
   }
 
   report(what: EventName, fields: Readonly<Record<string, unknown>>): void {
-    this.#world.log.report("harness", what, fields);
+    this.world.log.report("harness", what, fields);
   }
 
   async kill(...names: readonly string[]): Promise<Micros> {
@@ -141,10 +116,10 @@ export abstract class SimBed implements Rig {
   /** Called once per incarnation. */
   #ended(name: string, how: Omit<ProcessExit, "process">): void {
     const life = this.#lives.get(name) ?? 0;
-    if (this.exited.filter(({ process }) => process === name).length > life) return;
+    if (this.#exits.filter(({ process }) => process === name).length > life) return;
     const exit: ProcessExit = { process: name, ...how };
-    this.exited.push(exit);
-    for (const link of this.#cluster.links.values()) link.died(name);
+    this.#exits.push(exit);
+    for (const link of this.#links.values()) link.died(name);
     this.report("exit", { ...exit });
   }
 
@@ -153,16 +128,16 @@ export abstract class SimBed implements Rig {
     const at = this.now();
     if (process.isAlive()) return at;
     this.#lives.set(name, (this.#lives.get(name) ?? 0) + 1);
-    this.#world.log.views.begin(name);
     process.start();
     return at;
   }
 
   async pause(name: string): Promise<Micros> {
     const process = this.#process(name);
-    if (process.pause === undefined || !process.isAlive()) {
-      const why = process.isAlive() ? "cannot be paused" : "is dead";
-      throw new HarnessError("BAD_SCENARIO", `${name} ${why}`, { hint: "Name a running host." });
+    requireAlive(this, name);
+    if (process.pause === undefined) {
+      const hint = "Name a running host.";
+      throw new HarnessError("BAD_SCENARIO", `${name} cannot be paused`, { hint });
     }
     process.pause();
     return this.now();
@@ -171,11 +146,11 @@ export abstract class SimBed implements Rig {
   async resume(name: string): Promise<void> {
     if (!this.isPaused(name)) return;
     this.#process(name).resume?.();
-    for (const link of this.#cluster.links.values()) link.resumed(name);
+    this.resumed(name);
   }
 
   isPaused(name: string): boolean {
-    return this.#cluster.processes.get(name)?.isPaused?.() ?? false;
+    return this.#processes.get(name)?.isPaused?.() ?? false;
   }
 
   alive(name: string): boolean {
@@ -215,48 +190,35 @@ export abstract class SimBed implements Rig {
     return this.#link(link).delayed();
   }
 
-  async startWorkload(spec: WorkloadSpec): Promise<Workload> {
-    this.#workloads += 1;
-    invariant(this.#workloads === 1, "a run has one workload: it has one history");
-    const targets = switchesOf(spec, this.topology).flatMap((site) => {
-      const target = this.#cluster.switches.get(site);
-      invariant(target !== undefined, "every site has its switch");
-      return (this.topology.vms ?? [undefined]).map((vm) => ({ site, vm, target }));
-    });
-    const workload = startSimWorkload(this.#world, {
-      spec,
-      targets,
-      runUntil: (condition, deadline) => this.runUntil(condition, deadline),
-      probePeriodUs: millis(this.#options.probePeriodMs ?? 10),
-    });
-    this.inFlightWrites = () => workload.inFlightWrites();
-    return workload;
+  async roundTrips(link: string, count: number): Promise<readonly number[]> {
+    return Array.from({ length: count }, () => this.#link(link).roundTrip() / 1_000);
   }
 
-  async quiesce(): Promise<void> {
-    const processes = [...this.#cluster.processes.values()].filter((process) => process.isAlive());
+  /** Returns once all processes have been idle for a while, and for `inFlightUs` more. */
+  async quiesce(inFlightUs: Micros): Promise<void> {
+    const processes = [...this.#processes.values()].filter((process) => process.isAlive());
     for (const process of processes) process.quiesce();
     let busyAt = this.now();
     const areQuiet = (): boolean => {
       if (!processes.every((process) => process.isQuiet())) busyAt = this.now();
-      return this.now() - busyAt >= this.quietUs;
+      return this.now() - busyAt >= QUIET_US + inFlightUs;
     };
     const isDone = this.runUntil(areQuiet, this.now() + QUIESCE_MAX_US);
     if (!isDone && !this.isStopped) this.report("not-quiet", { withinUs: QUIESCE_MAX_US });
   }
 
   async release(): Promise<void> {
-    for (const process of this.#cluster.processes.values()) process.release?.();
+    for (const process of this.#processes.values()) process.release?.();
   }
 
   exits(): readonly ProcessExit[] {
-    return this.exited;
+    return this.#exits;
   }
 
   async teardown(): Promise<readonly string[]> {
     if (this.#isTornDown) return [];
     this.#isTornDown = true;
-    const { runDir } = this.#options;
+    const runDir = this.#runDir;
     if (runDir === null || runDir === "") return [];
     const history = openHistory(join(runDir, RUN_FILES.history));
     for (const line of this.history) history.write(line);
@@ -264,9 +226,10 @@ export abstract class SimBed implements Rig {
     return [];
   }
 
-  protected runUntil(condition: () => boolean, deadline: Micros): boolean {
-    const { clock } = this.#world;
-    const { isOver } = this;
+  /** As `waitFor`, without yielding to the event loop. */
+  runUntil(condition: () => boolean, deadline: Micros): boolean {
+    const { clock } = this.world;
+    const isOver = this.#isOver;
     for (let count = 0; ; count += 1) {
       const due = Math.min(clock.next() ?? deadline, deadline);
       if (isOver?.(due) === true) this.isStopped = true;
@@ -279,23 +242,20 @@ export abstract class SimBed implements Rig {
       }
       invariant(count < STEPS_MAX, "a run comes to its deadline");
       clock.step();
-      this.steps += 1;
+      this.#steps += 1;
     }
   }
 
   #process(name: string): SimProcess {
-    const process = this.#cluster.processes.get(name);
+    const process = this.#processes.get(name);
     if (process !== undefined) return process;
-    const names = [...this.#cluster.processes.keys()].join(", ");
-    throw new HarnessError("BAD_SCENARIO", `there is no process "${name}"`, {
-      hint: `Use ${names}, or a word like "active".`,
-    });
+    throw noProcess(name, this.#processes.keys());
   }
 
   #link(id: string): AnyLink {
-    const link = this.#cluster.links.get(id);
+    const link = this.#links.get(id);
     if (link !== undefined) return link;
-    const names = [...this.#cluster.links.keys()].join(", ");
+    const names = [...this.#links.keys()].join(", ");
     throw new HarnessError("BAD_SCENARIO", `there is no link "${id}"`, { hint: `Use ${names}.` });
   }
 }

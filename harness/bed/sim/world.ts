@@ -1,9 +1,12 @@
 /** The context shared by all simulated components. */
+
+import { setFlagsFromString } from "node:v8";
+import { EXIT } from "../../../node/wire/control.ts";
 import type { Micros } from "../../record/types.ts";
-import type { SimClock } from "./clock.ts";
+import { createClock, type SimClock } from "./clock.ts";
 import { type Draws, forkDraws } from "./draws.ts";
 import type { Parcel } from "./lane.ts";
-import type { RunLog } from "./run-log.ts";
+import { createRunLog, type RunLog } from "./run-log.ts";
 
 export interface World {
   readonly seed: number;
@@ -17,7 +20,58 @@ export interface World {
   guarded(process: string, act: () => void): void;
 }
 
-/** Whatever can be killed. */
+export interface WorldOptions {
+  readonly seed: number;
+  /**
+   * Passes frames through the wire codecs. This is slower and must not change the record. Default:
+   * in one random run of eight.
+   */
+  readonly isEncoded?: boolean | undefined;
+}
+
+const ENCODED_PER_MILLE = 125;
+
+/**
+ * Applies to the whole process. A run spreads its time over many functions, and at V8's default
+ * limit (920) inlining them costs more than it saves.
+ */
+const INLINE_LESS = "--max-inlined-bytecode-size-cumulative=350";
+
+/** `exit` ends a process that has thrown. */
+export function createWorld(
+  { seed, isEncoded }: WorldOptions,
+  exit: (process: string, status: number) => void,
+): World {
+  setFlagsFromString(INLINE_LESS);
+  const clock = createClock(forkDraws(seed, "ties"));
+  const log = createRunLog(clock);
+  return {
+    seed,
+    clock,
+    log,
+    cluster: `c-${forkDraws(seed, "cluster").id()}`,
+    vm: "vm1",
+    isEncoded: isEncoded ?? forkDraws(seed, "codecs").chance(ENCODED_PER_MILLE),
+    guarded(process, act) {
+      try {
+        act();
+      } catch (error: unknown) {
+        const why = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+        log.report("harness", "threw", { process, why, stack: stackOf(error) });
+        exit(process, EXIT.invariant);
+      }
+    },
+  };
+}
+
+/** Stack frames without absolute paths, so that records match across machines. */
+function stackOf(error: unknown): readonly string[] {
+  if (!(error instanceof Error)) return [];
+  const frames = (error.stack ?? "").split("\n").slice(1, 8);
+  return frames.map((frame) => frame.replace(/^.*?((?:node|harness)\/[a-z].*?)\)?$/, "$1").trim());
+}
+
+/** A node of the simulation. */
 export interface SimProcess {
   readonly name: string;
   readonly source: string;

@@ -1,18 +1,29 @@
 /** An adapter's system on the local bed. */
+
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { invariant } from "../../../node/core/invariant.ts";
-import { LocalBed } from "../../bed/local/local-bed.ts";
-import type { LocalRun } from "../../bed/local/local-run.ts";
+import type { Launcher, RealBed } from "../../bed/local/real-bed.ts";
 import { lastLines } from "../../bed/process/child.ts";
 import { pause } from "../../bed/process/deadline.ts";
 import { RUN_FILES } from "../../record/run-folder.ts";
 import { type Micros, RECORD_SCHEMA } from "../../record/types.ts";
 import { openHistory } from "../../record/writer.ts";
-import type { ClientAddress, HostView, Workload, WorkloadSpec } from "../../rig/rig.ts";
+import type { StartContext } from "../../rig/definition.ts";
+import {
+  type ClientAddress,
+  type ClusterSpec,
+  createRig,
+  type HostView,
+  type Rig,
+  type Workload,
+  type WorkloadSpec,
+} from "../../rig/rig.ts";
+import { resolveTarget } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { ConnectionEvents } from "../../workload/connection.ts";
+import { forkRandom } from "../../workload/forked-random.ts";
 import type { Adapter, AdapterNode, AdapterOptions, Driver, NodeClient, Role } from "./adapter.ts";
 import { NodeNetwork } from "./network.ts";
 import { adapterError, createNodes, inFolder } from "./nodes.ts";
@@ -22,6 +33,7 @@ import { pingLink } from "./round-trips.ts";
 import { discard, inTime, Session } from "./session.ts";
 import { RegisterLoad } from "./workload.ts";
 
+const READY_MS = 60_000;
 /** Between two role checks of a node. Clients find a new primary up to this much later. */
 const POLL_MS = 25;
 /** Sampling connections delays the clients, so it repeats only during their warm-up. */
@@ -30,14 +42,16 @@ const SAMPLE_EVERY_MS = 100;
 const STALLED_US = 750_000;
 const ROLES: readonly unknown[] = ["primary", "standby", "waiting"] satisfies Role[];
 
-interface Settings {
+interface Settings extends Pick<StartContext, "scenario" | "env"> {
+  readonly spec: ClusterSpec;
   readonly adapter: Adapter;
   readonly version: string | undefined;
   readonly dataDir: string;
   readonly probePeriodMs: number;
 }
 
-export class AdapterRig extends LocalBed {
+export class AdapterSystem implements Launcher {
+  readonly #bed: RealBed;
   readonly #settings: Settings;
   readonly #nodes: readonly AdapterNode[];
   readonly #network: NodeNetwork;
@@ -50,93 +64,118 @@ export class AdapterRig extends LocalBed {
   #wasRedundant = false;
   #isEnding = false;
 
-  constructor(run: LocalRun, settings: Settings) {
-    super(run);
+  constructor(bed: RealBed, settings: Settings) {
+    this.#bed = bed;
     this.#settings = settings;
-    this.#nodes = createNodes(run.plan, settings.dataDir);
-    this.#network = new NodeNetwork(run, this.#nodes);
-    mkdirSync(run.privateDir, { recursive: true, mode: 0o700 });
+    this.#nodes = createNodes(bed.plan, settings.dataDir);
+    this.#network = new NodeNetwork(bed, this.#nodes);
+    mkdirSync(bed.real.privateDir, { recursive: true, mode: 0o700 });
   }
 
-  async bringUp(signal: AbortSignal | undefined): Promise<void> {
+  /** Call it once the bed is up, when the proxy's name is known. */
+  toRig(): Rig {
+    const { adapter, spec } = this.#settings;
+    const { topology } = this.#bed.plan;
+    const random = forkRandom(spec.seed, "targets");
+    return createRig(this.#bed, {
+      topology,
+      serviceName: adapter.name,
+      hosts: () => this.#hosts(),
+      resolve: (target: string) =>
+        resolveTarget(target, { topology, active: this.#active(), random }),
+      isRedundant: () => this.#isRedundant(),
+      hasRepliedSince: (at: Micros) => this.#hasRepliedSince(at),
+      // Nothing reads a server's files, so it need not stand still.
+      quiesce: async () => this.#bed.throwIfBroken(),
+      release: async () => this.#bed.throwIfBroken(),
+      audit: () => this.#network.report(),
+      clients: () => this.#clients(),
+      connect: (_site: string, events?: ConnectionEvents) => this.#connect(events),
+      startWorkload: (load: WorkloadSpec) => this.#startWorkload(load),
+      roundTrips: (link: string, count: number) => this.#roundTrips(link, count),
+      teardown: () => this.teardown(),
+    });
+  }
+
+  async prepare(): Promise<void> {
     const { adapter } = this.#settings;
-    await this.#network.listen([...adapter.ports, ...this.clients().map(({ port }) => port)]);
-    const driver = await adapter.open({
-      options: this.run.spec.options as AdapterOptions,
+    await this.#network.listen([...adapter.ports, ...this.#clients().map(({ port }) => port)]);
+    this.#opened = await adapter.open({
+      options: this.#settings.spec.options as AdapterOptions,
       version: this.#settings.version,
       nodes: this.#nodes,
       node: (name) => this.#node(name),
       restart: async (name) => {
         if (this.#isEnding || !this.#isRunning(name)) return;
-        await this.kill(name);
-        await this.start(name);
+        await this.#bed.kill(name);
+        await this.#bed.start(name);
       },
     });
-    this.#opened = driver;
-    for (const node of this.#nodes) await this.#spawn(node);
+  }
+
+  /** A node counts as ready once `untilRedundant` sees its role. */
+  start(name: string): Promise<void> {
+    return this.#spawn(this.#node(name));
+  }
+
+  async restart(name: string): Promise<void> {
+    this.#roles.take(name, null);
+    await this.start(name).catch((error: unknown) => {
+      throw adapterError(this.#settings.adapter, error);
+    });
+    this.#bed.report("started", { process: name, life: this.#bed.processes.lives(name) });
+  }
+
+  async untilRedundant(signal: AbortSignal | undefined): Promise<void> {
+    const driver = this.#driver;
     for (const node of this.#nodes) void this.#watch(node);
     void this.#repeat("sampling", SAMPLE_EVERY_MS, async () => {
       if (this.#load?.isWarmingUp === true) await this.#network.sample();
     });
     void this.#repeat("supervise", POLL_MS, async () => driver.supervise?.());
     const setUp = (): Promise<void> => inTime(async () => driver.setUp?.());
-    while (!(this.isRedundant() && (await this.#attempt("setUp", setUp)))) {
+    while (!(this.#isRedundant() && (await this.#attempt("setUp", setUp)))) {
       signal?.throwIfAborted();
       this.#throwIfStartFailed();
-      await this.until(this.now() + POLL_MS * 1_000);
+      await this.#bed.until(this.#bed.now() + POLL_MS * 1_000);
     }
     // Lets the role checks see what the set-up has changed.
     await pause(4 * POLL_MS);
   }
 
-  override get vm(): string {
-    return this.#settings.adapter.name;
-  }
-
-  isRedundant(): boolean {
+  #isRedundant(): boolean {
     const { primary } = this.#roles;
     const isReady = ({ name }: AdapterNode): boolean =>
       this.#roles.of(name) === (name === primary ? "primary" : "standby") && this.#isRunning(name);
     return primary !== null && this.#nodes.every(isReady);
   }
 
-  override hosts(): readonly HostView[] {
-    const isStalled = !this.hasRepliedSince(this.now() - STALLED_US);
-    return this.topology.hosts.map((host) => {
-      const alive = this.alive(host);
+  #hosts(): readonly HostView[] {
+    const isStalled = !this.#hasRepliedSince(this.#bed.now() - STALLED_US);
+    return this.#bed.plan.topology.hosts.map((host) => {
+      const alive = this.#bed.alive(host);
       const derived = alive ? this.#roles.of(host) : null;
       const runs = host === this.#roles.primary && derived === "primary";
       return { host, alive, derived, right: null, runs, suspended: runs && isStalled };
     });
   }
 
-  protected override active(): string | null {
+  #active(): string | null {
     const { primary } = this.#roles;
-    return primary !== null && this.alive(primary) ? primary : null;
+    return primary !== null && this.#bed.alive(primary) ? primary : null;
   }
 
-  override hasRepliedSince(at: Micros): boolean {
+  #hasRepliedSince(at: Micros): boolean {
     return this.#load === null || this.#load.lastAckAt > at;
   }
 
-  override clients(): readonly ClientAddress[] {
+  #clients(): readonly ClientAddress[] {
     const { nodes, ports, clientPort: port = ports[0] ?? 0 } = this.#settings.adapter;
     return nodes.map((site) => ({ site, address: this.#node(site).address, port }));
   }
 
-  override async start(name: string): Promise<Micros> {
-    const at = this.now();
-    if (this.alive(name)) return at;
-    this.#roles.take(name, null);
-    await this.#spawn(this.#node(name)).catch((error: unknown) => {
-      throw adapterError(this.#settings.adapter, error);
-    });
-    this.report("started", { process: name, life: this.run.lives(name) });
-    return at;
-  }
-
-  override async roundTrips(id: string, count: number): Promise<readonly number[]> {
-    const link = this.run.plan.links.find((it) => it.id === id);
+  async #roundTrips(id: string, count: number): Promise<readonly number[]> {
+    const link = this.#bed.plan.links.find((it) => it.id === id);
     invariant(link !== undefined, "round trips are measured on a link of the cluster");
     const samples: number[] = [];
     while (samples.length < count) samples.push(await pingLink(link.listen));
@@ -144,7 +183,7 @@ export class AdapterRig extends LocalBed {
   }
 
   /** Without `node`, the connection follows the primary. */
-  connect(events: ConnectionEvents = {}, node?: string): Session {
+  #connect(events: ConnectionEvents = {}, node?: string): Session {
     const onMisuse = (message: string): void => this.#fail(message);
     const session = new Session({ ...events, driver: this.#driver, onMisuse });
     if (node === undefined) this.#followers.push(session);
@@ -152,38 +191,38 @@ export class AdapterRig extends LocalBed {
     return session;
   }
 
-  override async startWorkload(spec: WorkloadSpec): Promise<Workload> {
-    const { adapter, probePeriodMs } = this.#settings;
-    const { runDir, scenario, readyMs } = this.run;
-    const probe = this.connect();
-    await this.waitFor(() => probe.isOpen(), this.now() + readyMs * 1_000);
+  async #startWorkload(spec: WorkloadSpec): Promise<Workload> {
+    const { adapter, probePeriodMs, scenario } = this.#settings;
+    const { runDir } = this.#bed.real;
+    const probe = this.#connect();
+    await this.#bed.waitFor(() => probe.isOpen(), this.#bed.now() + READY_MS * 1_000);
     const history = openHistory(join(runDir, RUN_FILES.history));
     history.write({ type: "header", schema: RECORD_SCHEMA, scenario, seed: spec.seed });
     const length = spec.kind === "reference" ? spec.clients : 0;
     const clients = Array.from({ length }, (_, index) => {
       // A writer and a reader for each node in turn.
       const node = adapter.nodes[Math.floor(index / 2) % adapter.nodes.length];
-      return this.connect({}, adapter.servedBy === "any" ? node : undefined);
+      return this.#connect({}, adapter.servedBy === "any" ? node : undefined);
     });
     this.#load = new RegisterLoad({
-      ...{ spec, probePeriodMs, history, probe, clients },
-      now: () => this.now(),
-      onError: (error) => this.run.breakBy(error),
+      spec,
+      probePeriodMs,
+      history,
+      probe,
+      clients,
+      now: () => this.#bed.now(),
+      onError: (error) => this.#bed.breakBy(error),
     });
     return this.#load;
   }
 
-  audit(): Promise<void> {
-    return this.#network.report();
-  }
-
-  override async teardown(): Promise<readonly string[]> {
-    if (this.#isEnding) return super.teardown();
+  async teardown(): Promise<readonly string[]> {
+    if (this.#isEnding) return this.#bed.teardown();
     this.#isEnding = true;
     this.#load?.close();
     for (const session of this.#followers) session.close();
     this.#network.close();
-    const left = await super.teardown();
+    const left = await this.#bed.teardown();
     const isClosed = await this.#attempt("close", () =>
       inTime(async () => this.#opened?.close?.()),
     );
@@ -203,41 +242,40 @@ export class AdapterRig extends LocalBed {
   }
 
   #isRunning(name: string): boolean {
-    return this.alive(name) && !this.isPaused(name);
+    return this.#bed.alive(name) && !this.#bed.isPaused(name);
   }
 
   #fail(message: string): void {
-    this.run.breakBy(adapterError(this.#settings.adapter, message));
+    this.#bed.breakBy(adapterError(this.#settings.adapter, message));
   }
 
   async #spawn(node: AdapterNode): Promise<void> {
     const { adapter } = this.#settings;
-    const child = await this.run.supervisor.spawn({
+    await this.#bed.processes.spawn({
       name: node.name,
       command: inFolder(this.#driver.command(node), node, adapter),
       // Variables such as PGHOST or ETCD_DATA_DIR could point a node at the user's real data.
-      env: { PATH: pathOf(adapter, this.run.env), HOME: node.dir },
-      stderrFile: join(this.run.runDir, `${node.name}.stderr`),
+      env: { PATH: pathOf(adapter, this.#settings.env), HOME: node.dir },
+      stderrFile: join(this.#bed.real.runDir, `${node.name}.stderr`),
     });
-    this.run.adopt(child);
   }
 
   #throwIfStartFailed(): void {
-    const exit = this.exits().find(({ expected }) => !expected);
+    const exit = this.#bed.exits().find(({ expected }) => !expected);
     if (exit !== undefined) {
-      const { name, stderrFile } = this.run.child(exit.process);
+      const { name, stderrFile } = this.#bed.processes.child(exit.process);
       const how = exit.signal ?? `status ${exit.status}`;
       const message = `${name} exited with ${how} during startup: ${lastLines(stderrFile)}`;
       throw new HarnessError("PROCESS_EXITED", message, { hint: `Read ${stderrFile}.` });
     }
-    if (this.now() < this.run.readyMs * 1_000) return;
+    if (this.#bed.now() < READY_MS * 1_000) return;
     const states = [
       ...this.#nodes.map(({ name }) => `${name} ${this.#roles.of(name) ?? "silent"}`),
       ...[...this.#errors].map(([source, error]) => `${source}: ${error}`),
     ];
-    const message = `not redundant within ${this.run.readyMs} ms: ${states.join("; ")}`;
+    const message = `not redundant within ${READY_MS} ms: ${states.join("; ")}`;
     throw new HarnessError("PROCESS_NOT_READY", message, {
-      hint: `One node must be primary and all others standby. Read their logs in ${this.runDir}.`,
+      hint: `One node must be primary and all others standby. Read their logs in ${this.#bed.real.runDir}.`,
     });
   }
 
@@ -273,7 +311,7 @@ export class AdapterRig extends LocalBed {
     await this.#repeat(node.name, POLL_MS, async () => {
       let role: Role | null = null;
       try {
-        if (this.alive(node.name)) role = await inTime(ask);
+        if (this.#bed.alive(node.name)) role = await inTime(ask);
       } finally {
         if (role === null) disconnect();
         if (!this.#isEnding) this.#takeRole(node, role);
@@ -286,16 +324,16 @@ export class AdapterRig extends LocalBed {
     const { name } = node;
     const [before, primary] = [this.#roles.of(name), this.#roles.primary];
     this.#roles.take(name, role);
-    if (role !== before && this.alive(name) && this.topology.hosts.includes(name)) {
+    if (role !== before && this.#bed.alive(name) && this.#bed.plan.topology.hosts.includes(name)) {
       const derived = role ?? "waiting";
-      this.run.log.add({ at: this.now(), source: `host ${name}`, what: "state", derived });
+      this.#bed.log.add({ at: this.#bed.now(), source: `host ${name}`, what: "state", derived });
     }
     if (this.#roles.primary !== primary) {
-      this.report("promoted", { host: name });
+      this.#bed.report("promoted", { host: name });
       for (const session of this.#followers) session.moveTo(node);
     }
-    const isRedundant = this.isRedundant();
-    if (isRedundant !== this.#wasRedundant) this.report("redundancy", { isRedundant });
+    const isRedundant = this.#isRedundant();
+    if (isRedundant !== this.#wasRedundant) this.#bed.report("redundancy", { isRedundant });
     if (isRedundant && !this.#wasRedundant)
       void this.#attempt("sampling", () => this.#network.sample());
     this.#wasRedundant = isRedundant;

@@ -1,7 +1,7 @@
 /** Makes a system definition of an adapter. */
 import { parse } from "node:path";
 import * as v from "valibot";
-import { planAddresses } from "../../bed/local/address-plan.ts";
+import { topologyOf } from "../../bed/local/address-plan.ts";
 import { checkProxied } from "../../check/proxied.ts";
 import type {
   Contender,
@@ -38,7 +38,7 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
     options: Object.fromEntries(
       Object.entries(options).map(([key, it]) => [key, schemaOf(key, it)]),
     ),
-    topology: (spec) => planAddresses(1, membersOfAdapter(adapter, spec)).topology,
+    topology: (spec) => topologyOf(membersOfAdapter(adapter, spec)),
     start: {
       local: async (spec, context) =>
         (await import("./start.ts")).startAdapter(adapter, spec, {

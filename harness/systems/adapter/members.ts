@@ -3,6 +3,9 @@ import type { Members, Route } from "../../bed/local/address-plan.ts";
 import type { Geography } from "../../rig/rig.ts";
 import type { Adapter } from "./adapter.ts";
 
+/** The one network of an adapter's nodes. */
+export const NETWORK = 4;
+
 export function membersOfAdapter(adapter: Adapter, geography: Geography): Members {
   const { nodes, witnesses = [], ports } = adapter;
   const { linkDelayMs, quorumRtt = 2 * linkDelayMs } = geography;
@@ -18,7 +21,7 @@ export function membersOfAdapter(adapter: Adapter, geography: Geography): Member
     const delayMs = [linkDelayMs, quorumRtt / 2][endsAtThirdSite] ?? 0;
     return ports.map((port): Route => {
       const channel = ports.length === 1 ? "peer" : `peer${port}`;
-      return { dialler, listener, channel, nic: "business", port, delayMs };
+      return { dialler, listener, channel, network: NETWORK, port, delayMs };
     });
   });
   return { hosts: nodes, services: witnesses, switches: [], vms: [], sites, routes };

@@ -7,7 +7,7 @@
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
-import type { LocalRun } from "../../bed/local/local-run.ts";
+import type { RealBed } from "../../bed/local/real-bed.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { AdapterNode } from "./adapter.ts";
 import { type NodeSocket, socketsOf } from "./sockets.ts";
@@ -16,7 +16,7 @@ import { type NodeSocket, socketsOf } from "./sockets.ts";
 const LOOKUPS_MAX = 3;
 
 export class NodeNetwork {
-  readonly #run: LocalRun;
+  readonly #bed: RealBed;
   readonly #nodes: readonly AdapterNode[];
   readonly #servers: Server[] = [];
   readonly #relayed = new Set<Socket>();
@@ -24,8 +24,8 @@ export class NodeNetwork {
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<readonly NodeSocket[]> | null = null;
 
-  constructor(run: LocalRun, nodes: readonly AdapterNode[]) {
-    this.#run = run;
+  constructor(bed: RealBed, nodes: readonly AdapterNode[]) {
+    this.#bed = bed;
     this.#nodes = nodes;
   }
 
@@ -34,7 +34,7 @@ export class NodeNetwork {
     for (const node of this.#nodes) {
       for (const port of new Set(ports)) {
         const server = createServer({ noDelay: true }, (socket) => {
-          this.#relay(socket, node, port).catch((error: unknown) => this.#run.breakBy(error));
+          this.#relay(socket, node, port).catch((error: unknown) => this.#bed.breakBy(error));
         });
         this.#servers.push(server.listen(port, node.advertised));
         await once(server, "listening").catch((cause: unknown) => {
@@ -49,8 +49,8 @@ export class NodeNetwork {
   sample(): Promise<readonly NodeSocket[]> {
     this.#next ??= this.#running.then(async () => {
       this.#next = null;
-      const started = this.#nodes.filter(({ name }) => this.#run.lives(name) > 0);
-      const sockets = await socketsOf(started.map(({ name }) => this.#run.child(name)));
+      const started = this.#nodes.filter(({ name }) => this.#bed.processes.lives(name) > 0);
+      const sockets = await socketsOf(started.map(({ name }) => this.#bed.processes.child(name)));
       this.#classify(sockets);
       return sockets;
     });
@@ -62,7 +62,7 @@ export class NodeNetwork {
   async report(): Promise<void> {
     await this.sample();
     const { samples, proxied, direct } = this.#seen;
-    this.#run.report("connections", { samples, proxied: proxied.size, direct: [...direct] });
+    this.#bed.report("connections", { samples, proxied: proxied.size, direct: [...direct] });
   }
 
   close(): void {
@@ -77,7 +77,7 @@ export class NodeNetwork {
     for (const { node, local, remote } of sockets) {
       const peer = owners.get(`${remote} ${local}`) ?? node;
       if (node < peer) direct.add(`${node} with ${peer}`);
-      const link = this.#run.plan.links.find(({ listen }) => remote === textOf(listen));
+      const link = this.#bed.plan.links.find(({ listen }) => remote === textOf(listen));
       if (link?.dialler === node) proxied.add(`${local} ${remote}`);
       else if (link !== undefined) direct.add(`${node} on the link ${link.id}`);
     }
@@ -96,7 +96,10 @@ export class NodeNetwork {
 
   async #route(socket: Socket, node: AdapterNode, port: number): Promise<Endpoint | undefined> {
     // Peers redial a dead node many times a second, and a lookup is not cheap.
-    if (this.#run.lives(node.name) === 0 || this.#run.child(node.name).exit() !== null)
+    if (
+      this.#bed.processes.lives(node.name) === 0 ||
+      this.#bed.processes.child(node.name).exit() !== null
+    )
       return undefined;
     const [from, to] = [
       `${socket.remoteAddress}:${socket.remotePort}`,
@@ -109,7 +112,7 @@ export class NodeNetwork {
       )?.node;
     }
     if (owner === node.name) return { address: node.address, port };
-    const link = this.#run.plan.links.find(
+    const link = this.#bed.plan.links.find(
       ({ dialler, listener, listen }) =>
         dialler === owner && listener === node.name && listen.port === port,
     );

@@ -1,13 +1,15 @@
 /** The addresses, folders and command lines of an adapter's nodes. */
+
 import { chmodSync, lchownSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { AddressPlan } from "../../bed/local/address-plan.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { Adapter, AdapterNode } from "./adapter.ts";
+import { NETWORK } from "./members.ts";
 
 const NOBODY = 65_534;
-/** Third byte of a node's own address, which is the plan's business network, and of its relay's. */
-const SUBNET = { own: 4, advertised: 5 } as const;
+/** Third byte of a node's own address, and of its relay's. */
+const SUBNET = { own: NETWORK, advertised: 5 } as const;
 
 export function adapterError(adapter: Adapter, cause: unknown): HarnessError {
   if (cause instanceof HarnessError) return cause;

@@ -1,26 +1,22 @@
 /** The protected pair: Levels 2 and 3. */
 
-import { membersOf, planAddresses } from "../../bed/local/address-plan.ts";
+import { topologyOf } from "../../bed/local/address-plan.ts";
 import type { SystemDefinition } from "../../rig/definition.ts";
 import { timingOf } from "../../rig/sites.ts";
-import { guestOf } from "./guests/registry.ts";
+import { pairMembersOf } from "./members.ts";
 
 export const pair: SystemDefinition = {
   name: "pair",
   summary: "two hosts with a mirrored disk (Level 2) or in lockstep (Level 3)",
   capabilities: ["vm", "pair", "disks", "machines", "hardware"],
   options: {},
-  topology: (spec) => planAddresses(1, membersOf(spec)).topology,
+  topology: (spec) => topologyOf(pairMembersOf(spec)),
   start: {
-    async local(spec, { hostCommand: host, ...context }) {
-      const { startLocal } = await import("./real/start-local.ts");
-      const commands =
-        host === undefined ? {} : { commands: { host }, guest: guestOf(spec).wasm() };
-      return startLocal(spec, { ...context, ...commands });
-    },
     sim: async (spec, context) => (await import("./sim/start-sim.ts")).startSim(spec, context),
+    local: async (spec, context) =>
+      (await import("./real/start-real.ts")).startLocal(spec, context),
     compose: async (spec, context) =>
-      (await import("./real/start-compose.ts")).startCompose(spec, context),
+      (await import("./real/start-real.ts")).startCompose(spec, context),
   },
   contenders: {
     level2: (step) => ({ level: 2, steps: [step] }),

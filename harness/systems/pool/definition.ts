@@ -1,6 +1,6 @@
 /** The pool: Level 1. */
 import { POOL_TICK, poolTiming } from "../../../node/core/pool/timing.ts";
-import { planAddresses } from "../../bed/local/address-plan.ts";
+import { topologyOf } from "../../bed/local/address-plan.ts";
 import { checkFencing, checkOneInstance } from "../../check/pool/exclusion.ts";
 import { checkPoolLiveness, poolOutages } from "../../check/pool/liveness.ts";
 import { bootsIn, poolPeriods } from "../../check/pool/periods.ts";
@@ -20,12 +20,13 @@ export const pool: SystemDefinition = {
   capabilities: ["vm"],
   options: poolOptions,
   validate: validatePool,
-  topology: (spec) => planAddresses(1, poolMembersOf(spec)).topology,
+  topology: (spec) => topologyOf(poolMembersOf(spec)),
   start: {
-    local: async (spec, context) => (await import("./real-pool.ts")).startLocalPool(spec, context),
     sim: async (spec, context) => (await import("./sim-pool.ts")).startSimPool(spec, context),
+    local: async (spec, context) =>
+      (await import("./real-pool.ts")).startRealPool("local", spec, context),
     compose: async (spec, context) =>
-      (await import("./real-pool.ts")).startComposePool(spec, context),
+      (await import("./real-pool.ts")).startRealPool("compose", spec, context),
   },
   check,
   randomScenario,

@@ -20,10 +20,10 @@ import { createStore } from "../../../node/core/disk/store.ts";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { BootBlock } from "../../../node/core/machine/entry.ts";
 import { STORAGE } from "../../../node/core/pool/contract.ts";
+import { openFileDisk } from "../../bed/local/file-disk.ts";
 import { vmName } from "../../record/by-vm.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
-import { openFileDisk } from "../vm/real/file-disk.ts";
 import { storedClusterId, storedFilesIn } from "../vm/real/stored-data.ts";
 
 interface Copy {

@@ -1,4 +1,5 @@
 /** The options of a pool, and the configuration and processes that follow from them. */
+
 import * as v from "valibot";
 import { type PoolConfig, STORAGE } from "../../../node/core/pool/contract.ts";
 import {
@@ -8,12 +9,13 @@ import {
   PRIORITIES,
 } from "../../../node/core/pool/planner.ts";
 import { defaultPoolTimeout } from "../../../node/core/pool/timing.ts";
-import { type Members, membersOf, type Route, routesOf } from "../../bed/local/address-plan.ts";
+import type { Members } from "../../bed/local/address-plan.ts";
 import { vmName } from "../../record/by-vm.ts";
 import type { ClusterSpec, SiteName } from "../../rig/rig.ts";
 import { assumedDistance } from "../../rig/sites.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { wholeNumber } from "../../support/input/quantities.ts";
+import { pairsOf, route, routesBetween, switchesIn } from "../vm/routes.ts";
 import { vmNamesOf } from "../vm/vms.ts";
 
 export const PAGES_PER_MIB = 16;
@@ -112,12 +114,13 @@ function requireCapacity(spec: ClusterSpec): void {
 export function poolMembersOf(spec: ClusterSpec): Members {
   const config = poolConfigOf(spec);
   const hosts = config.hosts.map(({ host }) => host);
-  const { switches } = membersOf(spec);
+  const switches = switchesIn(spec);
   const members = { hosts, services: [STORAGE], switches, vms: config.vms.map(({ vm }) => vm) };
-  const routes = routesOf(members).flatMap((route): readonly Route[] => {
-    if (route.listener === STORAGE) return [{ ...route, channel: "storage" }];
-    return route.channel === "mgmt" || route.channel === "lan" ? [route] : [];
-  });
+  const routes = [
+    ...pairsOf(hosts).map(([lower, higher]) => route(higher, lower, "mgmt")),
+    ...routesBetween(hosts, [STORAGE], "storage"),
+    ...routesBetween(hosts, switches, "lan"),
+  ];
   const sites = Object.fromEntries<SiteName>([
     [STORAGE, "a"],
     ...hosts.map((host, index) => [host, index % 2 === 0 ? "a" : "b"] as const),

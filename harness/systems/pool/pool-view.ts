@@ -1,24 +1,28 @@
 /** The state of a pool, according to its hosts. Each event is read once. */
+
 import { STORAGE } from "../../../node/core/pool/contract.ts";
 import type { RunEvent } from "../../record/types.ts";
-import type { Rig } from "../../rig/rig.ts";
+import type { Bed } from "../../rig/bed.ts";
+import type { System } from "../../rig/system.ts";
 import { vmsInTopology } from "../vm/vm-view.ts";
 
 export class PoolView {
-  readonly #rig: Rig;
+  readonly #bed: Bed;
+  readonly #system: Pick<System, "topology" | "hosts">;
   #plan: RunEvent | null = null;
   #seen = 0;
 
-  constructor(rig: Rig) {
-    this.#rig = rig;
+  constructor(bed: Bed, system: Pick<System, "topology" | "hosts">) {
+    this.#bed = bed;
+    this.#system = system;
   }
 
   /** Every host is a member and every VM runs. */
   isWhole(): boolean {
-    const { topology } = this.#rig;
+    const { topology } = this.#system;
     const planned = this.#latestPlan()?.["members"];
     if (!Array.isArray(planned) || planned.length < topology.hosts.length) return false;
-    const isRunning = (vm: string): boolean => this.#rig.hosts(vm).some(({ runs }) => runs);
+    const isRunning = (vm: string): boolean => this.#system.hosts(vm).some(({ runs }) => runs);
     return this.#members() === planned.length && vmsInTopology(topology).every(isRunning);
   }
 
@@ -28,14 +32,15 @@ export class PoolView {
   }
 
   #members(): number {
-    const rig = this.#rig;
-    if (!rig.alive(STORAGE)) return 0;
-    return rig.hosts().filter(({ host, derived }) => derived === "member" && !rig.isPaused(host))
-      .length;
+    const bed = this.#bed;
+    if (!bed.alive(STORAGE)) return 0;
+    return this.#system
+      .hosts()
+      .filter(({ host, derived }) => derived === "member" && !bed.isPaused(host)).length;
   }
 
   #latestPlan(): RunEvent | null {
-    const events = this.#rig.events();
+    const events = this.#bed.events();
     for (; this.#seen < events.length; this.#seen += 1) {
       const event = events[this.#seen];
       if (event?.what === "pool" && event.at >= (this.#plan?.at ?? event.at)) this.#plan = event;

@@ -1,76 +1,60 @@
 /** A pool of real processes, on this machine or in containers. */
-import { join } from "node:path";
 import { STORAGE } from "../../../node/core/pool/contract.ts";
 import type { PoolFile, PoolLink } from "../../../node/ports/process-file.ts";
-import { requireContainers } from "../../bed/compose/layout.ts";
-import { LocalBed } from "../../bed/local/local-bed.ts";
-import type { PoolStatus } from "../../cluster/control.ts";
+import type { RealBedName } from "../../bed/registry.ts";
+import { usesContainers } from "../../record/beds.ts";
 import type { StartContext } from "../../rig/definition.ts";
-import type { ClusterSpec } from "../../rig/rig.ts";
+import { type ClusterSpec, createRig, type Rig } from "../../rig/rig.ts";
+import type { Capacity } from "../../rig/system.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
-import { startComposeRun } from "../pair/real/start-compose.ts";
-import { type Deployment, startLocalRun } from "../pair/real/start-local.ts";
-import {
-  diskFileOf,
-  type FileBase,
-  type RunFilesOptions,
-  writeRunFiles,
-} from "../vm/real/run-files.ts";
+import { realSystemOf } from "../vm/real/real-system.ts";
+import { diskFileOf, type FileBase, type FileContext } from "../vm/real/run-files.ts";
+import { startNodes } from "../vm/real/start-nodes.ts";
 import { optionsOf, PAGES_PER_MIB, poolConfigOf, poolMembersOf } from "./options.ts";
 import { PoolView } from "./pool-view.ts";
 
-export class RealPool extends LocalBed {
-  readonly #view = new PoolView(this);
-
-  isRedundant(): boolean {
-    return this.#view.isWhole();
-  }
-
-  poolStatus(): PoolStatus {
-    const { tolerate: required, hostMemoryMiB } = optionsOf(this.run.spec);
-    const vms = poolConfigOf(this.run.spec).vms.map(({ vm, priority, memoryPages }) => {
-      return { vm, priority, memoryMiB: memoryPages / PAGES_PER_MIB };
-    });
-    return { tolerates: this.#view.tolerates(), required, hostMemoryMiB, vms };
-  }
-}
-
-export async function startLocalPool(spec: ClusterSpec, context: StartContext): Promise<RealPool> {
+export async function startRealPool(
+  bedName: RealBedName,
+  spec: ClusterSpec,
+  context: StartContext,
+): Promise<Rig> {
   if (context.hostCommand !== undefined) {
     const hint = "Leave --host-command out.";
     throw new HarnessError("BAD_SCENARIO", "only a pair's host program can be replaced", { hint });
   }
-  return new RealPool(await startLocalRun(spec, { ...context, deployment: deploymentOf(spec) }));
+  const deployment = { members: poolMembersOf(spec), diskOwners: [STORAGE], fileOf: poolFile };
+  const nodes = await startNodes(bedName, spec, deployment, context);
+  const system = realSystemOf(nodes, { ...context, seed: spec.seed });
+  const view = new PoolView(nodes.bed, system);
+  // An earlier controller may have ended in the middle of an audit.
+  if (usesContainers(bedName)) {
+    await system.release().catch(async (error: unknown) => {
+      await nodes.bed.teardown();
+      throw error;
+    });
+  }
+  return createRig(nodes.bed, {
+    ...system,
+    isRedundant: () => view.isWhole(),
+    capacity: () => capacityOf(spec, view.tolerates()),
+  });
 }
 
-export async function startComposePool(
-  spec: ClusterSpec,
-  context: StartContext,
-): Promise<RealPool> {
-  const deployment = deploymentOf(spec);
-  requireContainers(deployment.members.hosts);
-  return new RealPool(await startComposeRun(spec, { ...context, deployment }));
-}
-
-function deploymentOf(spec: ClusterSpec): Deployment {
-  return {
-    members: poolMembersOf(spec),
-    writeFiles: (options) =>
-      writeRunFiles({
-        ...options,
-        diskOwners: [STORAGE],
-        fileOf: (name, base) => poolFile(name, base, options),
-      }),
-  };
+function capacityOf(spec: ClusterSpec, tolerates: number): Capacity {
+  const { tolerate: required, hostMemoryMiB } = optionsOf(spec);
+  const vms = poolConfigOf(spec).vms.map(({ vm, priority, memoryPages }) => {
+    return { vm, priority, memoryMiB: memoryPages / PAGES_PER_MIB };
+  });
+  return { tolerates, required, hostMemoryMiB, vms };
 }
 
 function poolFile(
   name: string,
   base: FileBase,
-  { spec, plan, guest, dataDirOf }: RunFilesOptions,
+  { spec, plan, guest, files }: FileContext,
 ): PoolFile {
-  const first = join(dataDirOf(STORAGE), `${STORAGE}.disk`);
+  const first = files.disks.get(STORAGE) ?? "";
   return {
     ...base,
     role: "pool",

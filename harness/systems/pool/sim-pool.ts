@@ -1,38 +1,33 @@
 /** A pool in the simulator. */
+
 import { invariant } from "../../../node/core/invariant.ts";
 import type { PoolMessage } from "../../../node/core/pool/messages.ts";
 import { poolTiming } from "../../../node/core/pool/timing.ts";
 import { encodePoolMessage, parsePoolMessage } from "../../../node/wire/pool.ts";
-import { planAddresses } from "../../bed/local/address-plan.ts";
+import { topologyOf } from "../../bed/local/address-plan.ts";
 import type { AnyLink, SimLink } from "../../bed/sim/link.ts";
-import { SimBed, type SimBedOptions } from "../../bed/sim/sim-bed.ts";
-import { parcelOf, type SimProcess, type World } from "../../bed/sim/world.ts";
-import type { ClusterSpec } from "../../rig/rig.ts";
-import { joinSwitch, linkMaker } from "../pair/sim/cluster.ts";
-import { createWorld } from "../pair/sim/start-sim.ts";
+import { SimBed } from "../../bed/sim/sim-bed.ts";
+import { parcelOf, type World } from "../../bed/sim/world.ts";
+import type { StartContext } from "../../rig/definition.ts";
+import { type ClusterSpec, createRig, type Rig } from "../../rig/rig.ts";
+import { joinSwitch, linkMaker } from "../vm/sim/links.ts";
 import { createSimSwitch } from "../vm/sim/sim-switch.ts";
+import { simSystemOf } from "../vm/sim/sim-system.ts";
 import { poolConfigOf, poolMembersOf } from "./options.ts";
 import { PoolView } from "./pool-view.ts";
 import { SimPoolProcess } from "./sim-process.ts";
 
 const CODEC = { encode: encodePoolMessage, parse: parsePoolMessage };
 
-class SimPool extends SimBed {
-  readonly #view = new PoolView(this);
-
-  isRedundant(): boolean {
-    return this.#view.isWhole();
-  }
-}
-
-export function startSimPool(spec: ClusterSpec, options: SimBedOptions): SimBed {
+export function startSimPool(spec: ClusterSpec, context: StartContext): Rig {
   const config = poolConfigOf(spec);
-  const { topology, vms } = planAddresses(1, poolMembersOf(spec));
-  const world = createWorld(spec, { hosts: topology.hosts, vms, bed: () => bed });
-  const links = new Map<string, AnyLink>();
-  const ready = (name: string) => (): void => {
-    for (const link of links.values()) link.ready(name);
-  };
+  const members = poolMembersOf(spec);
+  const { vms } = members;
+  const topology = topologyOf(members);
+  const bed = new SimBed({ ...context, seed: spec.seed });
+  const { world } = bed;
+  const links: AnyLink[] = [];
+  const ready = (name: string) => (): void => bed.ready(name);
   const nodes = new Map(
     [...topology.hosts, ...topology.services].map((name) => {
       const source = `${topology.roles?.[name] ?? "host"} ${name}`;
@@ -51,13 +46,13 @@ export function startSimPool(spec: ClusterSpec, options: SimBedOptions): SimBed 
     const [dialler, peer] = [nodes.get(name.dialler), nodes.get(name.listener)];
     const lan = switches.get(name.listener);
     invariant(dialler !== undefined, "only hosts dial");
-    if (lan !== undefined) links.set(name.id, joinSwitch(world, makeLink(name), { dialler, lan }));
-    if (peer !== undefined) links.set(name.id, joinPeers(world, makeLink(name), dialler, peer));
+    if (lan !== undefined) links.push(joinSwitch(world, makeLink(name), { dialler, lan }));
+    if (peer !== undefined) links.push(joinPeers(world, makeLink(name), dialler, peer));
   }
-  const processes = new Map<string, SimProcess>([...nodes, ...switches]);
-  const bed: SimBed = new SimPool(world, { topology, processes, links, switches }, options);
-  for (const process of processes.values()) process.start();
-  return bed;
+  const system = simSystemOf(bed, { topology, switches, probePeriodMs: context.probePeriodMs });
+  const view = new PoolView(bed, system);
+  bed.bringUp([...nodes.values(), ...switches.values()], links);
+  return createRig(bed, { ...system, isRedundant: () => view.isWhole() });
 }
 
 function joinPeers(

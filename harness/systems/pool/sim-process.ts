@@ -22,9 +22,9 @@ import { drawHostClock, type HostClock, onRunClock } from "../../bed/sim/host-cl
 import type { LinkEnd } from "../../bed/sim/link.ts";
 import { drawsOf, millis, reportStart, type SimProcess, type World } from "../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
-import type { Outlet } from "../pair/sim/sim-host.ts";
-import { builtFactory } from "../pair/sim/start-sim.ts";
 import { type CommitQueue, createCommitQueue } from "../vm/sim/commit-queue.ts";
+import { builtFactory } from "../vm/sim/guest.ts";
+import type { Outlet } from "../vm/sim/links.ts";
 import { createMachineRoom, type MachineRoom } from "../vm/sim/machine-room.ts";
 
 interface Options {

@@ -50,7 +50,7 @@ export function vmOfView(rig: Rig): string | undefined {
 }
 
 function createView(rig: Rig, vm: string): Rig {
-  // The proxy offers only those of these members that the rig has.
+  // Those members of a pair that the rig lacks are left out below.
   const pair = rig as PairRig;
   const narrowed = {
     events: followVm(() => rig.events(), vm),
@@ -59,21 +59,16 @@ function createView(rig: Rig, vm: string): Rig {
     resolve: (target) => rig.resolve(target, vm),
     isRedundant: () => rig.isRedundant(vm),
     clients: () => rig.clients?.(vm) ?? [],
+    machines: rig.machinesOf?.(vm) ?? pair.machines,
     operator: (host, command) => pair.operator(host, command, vm),
     disks: () => pair.disks(vm),
     replaceDisk: (host, by) => pair.replaceDisk(host, by, vm),
     rotDisk: (host, offsets) => pair.rotDisk(host, offsets, vm),
   } satisfies Partial<PairRig>;
-  const own = new Map<PropertyKey, unknown>(Object.entries(narrowed));
-  own.set("machines", rig.machinesOf?.(vm));
-  const view = new Proxy(rig, {
-    get(_rig, name) {
-      const member: unknown = Reflect.get(rig, name);
-      if (member === undefined) return undefined;
-      if (typeof member === "function" && !own.has(name)) own.set(name, member.bind(rig));
-      return own.get(name) ?? member;
-    },
-  });
+  const view = {
+    ...rig,
+    ...Object.fromEntries(Object.entries(narrowed).filter(([it]) => it in rig)),
+  };
   origins.set(view, { rig, vm });
   return view;
 }

@@ -3,6 +3,7 @@
  * runs that died.
  * Method: whatever would be in the way of other runs on this machine happens in a network namespace of its own.
  */
+
 import { existsSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
@@ -14,7 +15,8 @@ import { spawnChild } from "../../../harness/bed/process/child.ts";
 import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import { createProxyLinks } from "../../../harness/bed/proxy/proxy-links.ts";
 import { spawnProxy } from "../../../harness/bed/proxy/proxy-server.ts";
-import { startLocal } from "../../../harness/systems/pair/real/start-local.ts";
+import { pairMembersOf } from "../../../harness/systems/pair/members.ts";
+import { startLocal } from "../../../harness/systems/pair/real/start-real.ts";
 import { eventually } from "./echo.ts";
 import { clusterOf, FIXTURES, isOver, optionsOf, SPEC } from "./fake-bed.ts";
 
@@ -22,7 +24,7 @@ import { clusterOf, FIXTURES, isOver, optionsOf, SPEC } from "./fake-bed.ts";
 t.setTimeout(240_000);
 const REAL = await findProxy({ env: process.env, onProgress: (line) => t.comment(line) });
 
-const MEMBERS = { hosts: ["a", "b"], services: [], switches: [], vms: [] };
+const MEMBERS = pairMembersOf({ quorum: "none", switches: "one" });
 const { NODE_OPTIONS: _hooks, ...ENV } = process.env;
 
 function inOwnNetwork(...command: readonly string[]) {
@@ -110,13 +112,13 @@ await t.test("what a killed run left in a shared proxy is removed by the next on
   const dead = clusterOf(runDir);
   harness.kill();
   await harness.ended;
-  t.same(await clusters(), new Set([living.number, dead]), "its proxies outlive it");
+  t.same(await clusters(), new Set([living.real.number, dead]), "its proxies outlive it");
   const isPrivateGone = (): boolean => !existsSync(join(runDir, ".private"));
   t.ok(await eventually(isPrivateGone), "its secret does not");
 
   const next = await startLocal(SPEC, { ...optionsOf(join(t.testdirName, "two")), env });
   t.teardown(() => next.teardown());
-  t.same(await clusters(), new Set([living.number, next.number]));
+  t.same(await clusters(), new Set([living.real.number, next.real.number]));
   t.same([...(await next.teardown()), ...(await living.teardown())], [], "both end whole");
   t.same(await clusters(), new Set());
 });

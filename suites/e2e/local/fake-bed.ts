@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Test } from "tap";
 import type { ClusterSpec, PairRig } from "../../../harness/rig/rig.ts";
-import { type LocalOptions, startLocal } from "../../../harness/systems/pair/real/start-local.ts";
+import { type LocalOptions, startLocal } from "../../../harness/systems/pair/real/start-real.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 import { eventually } from "./echo.ts";
 

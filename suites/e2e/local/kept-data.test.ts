@@ -5,13 +5,13 @@ import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
-import { membersOf } from "../../../harness/bed/local/address-plan.ts";
 import { reserveClusterNumber } from "../../../harness/bed/local/cluster-number.ts";
+import { requireLinux } from "../../../harness/bed/local/open.ts";
 import { type ClusterFile, readClusters } from "../../../harness/cluster/cluster-file.ts";
 import { askCluster } from "../../../harness/cluster/control-client.ts";
 import { startControlServer } from "../../../harness/cluster/control-server.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
-import { requireLinux } from "../../../harness/systems/pair/real/start-local.ts";
+import { pairMembersOf } from "../../../harness/systems/pair/members.ts";
 import { inShell } from "../../chaos/cli/here.ts";
 import { askGuest } from "../../support/guest.ts";
 
@@ -73,7 +73,7 @@ await t.test("data survives a restart, and no refusal touches it", async (t) => 
 });
 
 await t.test("a cluster takes another client port where 6379 is in use", async (t) => {
-  const members = membersOf({ quorum: "one", switches: "one" });
+  const members = pairMembersOf({ quorum: "one", switches: "one" });
   const first = await reserveClusterNumber(members, 77);
   const [client] = first.plan.clients.values();
   if (client?.port === 6_379) t.teardown((await listen(client.address, client.port)).close);

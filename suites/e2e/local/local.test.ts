@@ -11,7 +11,7 @@ import { type Child, spawnChild } from "../../../harness/bed/process/child.ts";
 import { readLines } from "../../../harness/bed/process/lines.ts";
 import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import type { Rig, WorkloadSpec } from "../../../harness/rig/rig.ts";
-import { startLocal } from "../../../harness/systems/pair/real/start-local.ts";
+import { startLocal } from "../../../harness/systems/pair/real/start-real.ts";
 import { eventually } from "./echo.ts";
 import {
   clusterOf,

@@ -11,7 +11,7 @@ import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
-import { startLocal } from "../../../harness/systems/pair/real/start-local.ts";
+import { startLocal } from "../../../harness/systems/pair/real/start-real.ts";
 
 const MS = 1_000;
 const { NODE_OPTIONS: _hooks, ...env } = process.env;

@@ -9,13 +9,14 @@ import { proxyNameOf } from "../../../harness/bed/local/link-names.ts";
 import { findProxy, type ProxySource } from "../../../harness/bed/proxy/find-proxy.ts";
 import type { ProxyLinks } from "../../../harness/bed/proxy/proxy-links.ts";
 import { type SpawnedProxy, spawnProxy } from "../../../harness/bed/proxy/proxy-server.ts";
+import { pairMembersOf } from "../../../harness/systems/pair/members.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { type Client, type EchoServer, eventually, openClient, startEcho } from "../local/echo.ts";
 
 // The first run ever builds the server.
 t.setTimeout(240_000);
 
-export const MEMBERS = { hosts: ["a", "b"], services: ["q1"], switches: ["s1"], vms: ["vm1"] };
+export const MEMBERS = pairMembersOf({ quorum: "one", switches: "one" });
 export const LOOK_MS = 100;
 export const REAL = await findProxy({ env: process.env, onProgress: (line) => t.comment(line) });
 const EMBEDDED = await findProxy({ env: { FAULTLINE_TOXIPROXY: "embedded" } });

@@ -2,6 +2,7 @@
  * Goal: the embedded proxy answers and acts like Toxiproxy, as far as the client and this project use it; docs/reference/toxiproxy.md lists the rest.
  * Method: every assertion runs against both servers, through the unmodified toxiproxy-node-client, and by plain HTTP where that hides the answer.
  */
+
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { type Proxy as ApiProxy, Toxiproxy } from "toxiproxy-node-client";
@@ -11,12 +12,13 @@ import { proxyPrefix } from "../../../harness/bed/local/link-names.ts";
 import { findProxy, type ProxySource } from "../../../harness/bed/proxy/find-proxy.ts";
 import { createProxyLinks } from "../../../harness/bed/proxy/proxy-links.ts";
 import { spawnProxy } from "../../../harness/bed/proxy/proxy-server.ts";
+import { pairMembersOf } from "../../../harness/systems/pair/members.ts";
 import { type Client, type EchoServer, eventually, openClient, startEcho } from "../local/echo.ts";
 
 // The first run ever builds the server.
 t.setTimeout(240_000);
 
-const MEMBERS = { hosts: ["a", "b"], services: [], switches: [], vms: [] };
+const MEMBERS = pairMembersOf({ quorum: "none", switches: "one" });
 const SOURCES: readonly (readonly [string, ProxySource])[] = [
   ["toxiproxy", await findProxy({ env: process.env, onProgress: (line) => t.comment(line) })],
   ["embedded", await findProxy({ env: { FAULTLINE_TOXIPROXY: "embedded" } })],

@@ -1,7 +1,8 @@
 import t from "tap";
 import { boundEndpoints, planAddresses } from "../../../harness/bed/local/address-plan.ts";
+import { pairMembersOf } from "../../../harness/systems/pair/members.ts";
 
-const MEMBERS = { hosts: ["a", "b"], services: ["q1"], switches: ["s1"], vms: ["vm1"] };
+const MEMBERS = pairMembersOf({ quorum: "one", switches: "one" });
 
 await t.test("the plan gives every listener and proxy an address of its own", (t) => {
   const { links, topology, control, clients } = planAddresses(7, MEMBERS);
@@ -25,7 +26,7 @@ await t.test("the plan gives every listener and proxy an address of its own", (t
 
 await t.test("a second site and service add addresses and move none", (t) => {
   const one = planAddresses(7, MEMBERS);
-  const two = planAddresses(7, { ...MEMBERS, services: ["q1", "q2"], switches: ["s1", "s2"] });
+  const two = planAddresses(7, pairMembersOf({ quorum: "two", switches: "two" }));
   const more = ["a>q2/quorum", "b>q2/quorum", "a>s2/lan", "b>s2/lan", "s1>s2/trunk"];
   const ids = two.topology.links.map(({ id }) => id);
   t.same(new Set(ids), new Set([...one.topology.links.map(({ id }) => id), ...more]));

@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { flipBits } from "../../../harness/systems/vm/real/file-disk.ts";
+import { flipBits } from "../../../harness/bed/local/file-disk.ts";
 
 const OFFSET = 3;
 

@@ -23,7 +23,13 @@ const BLOCK_BYTES = 4_096;
 const ROUND_TRIPS = 300;
 const LOOP_MS = 1_000;
 const TICK_MS = 5;
-const MEMBERS = { hosts: ["a", "b"], services: [], switches: [], vms: [] };
+const MEMBERS = {
+  hosts: ["a", "b"],
+  services: [],
+  switches: [],
+  vms: [],
+  routes: [{ dialler: "a", listener: "b", channel: "echo", network: 1, port: 7002 }],
+};
 
 /** A write of 4 KiB and its fdatasync, in the folder where runs keep their disks. */
 export async function measureFlush(folder: string): Promise<Times> {

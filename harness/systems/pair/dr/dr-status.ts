@@ -76,9 +76,10 @@ function takeFrom(host: string, state: Folded, event: RunEvent): Folded {
 
 export function drStatusOf(rig: {
   events(): readonly RunEvent[];
-  readonly unloggedLag?: RunEvent | null;
+  /** A live cluster keeps the latest lag report out of its log. */
+  unloggedLag?(): RunEvent | null;
 }): DrStatus {
-  const { unloggedLag = null } = rig;
+  const unloggedLag = rig.unloggedLag?.() ?? null;
   const state = unloggedLag === null ? fold(rig) : take(fold(rig), unloggedLag);
   const { epoch, link, lagMs, saved } = state;
   const roleOf = (holder: Holder | null): string =>

@@ -3,6 +3,7 @@
 import type { VmBoot } from "../../../../node/core/identity.ts";
 import type { MachineResult } from "../../../../node/core/machine/entry.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
+import type { LandedRange } from "../../../bed/sim/disk.ts";
 
 export interface Watch {
   /** Before the effect is performed. */
@@ -23,12 +24,7 @@ export interface Watch {
   recorded(service: string): void;
 }
 
-export interface LandedRange {
-  readonly offset: number;
-  readonly bytes: Uint8Array;
-  /** All bytes of the write, if this range is only some of its sectors. */
-  readonly partOf?: Uint8Array;
-}
+export type { LandedRange };
 
 const ignore = (): void => undefined;
 

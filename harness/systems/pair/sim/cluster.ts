@@ -9,32 +9,29 @@ import type {
   QuorumFrame,
   QuorumRequest,
 } from "../../../../node/core/quorum/messages.ts";
-import type { FromSwitch, ToSwitch, TrunkFrame } from "../../../../node/core/switch/frames.ts";
+import type { TrunkFrame } from "../../../../node/core/switch/frames.ts";
 import type { Timing } from "../../../../node/core/timing.ts";
 import { ABI_VERSION } from "../../../../node/machine/abi.ts";
 import type { MachineFactory } from "../../../../node/ports/machine.ts";
 import { encodePeerFrame, parsePeerFrame } from "../../../../node/wire/peer.ts";
 import { encodeQuorumRequest, parseQuorumRequest } from "../../../../node/wire/quorum.ts";
-import { encodeToSwitch, parseToSwitch } from "../../../../node/wire/switch.ts";
-import { type AnyLink, createLink, type LinkEnd, type SimLink } from "../../../bed/sim/link.ts";
-import {
-  drawsOf,
-  millis,
-  parcelOf,
-  parcelOfBytes,
-  type SimProcess,
-  sizeOfAll,
-  type World,
-} from "../../../bed/sim/world.ts";
+import { topologyOf } from "../../../bed/local/address-plan.ts";
+import type { AnyLink, SimLink } from "../../../bed/sim/link.ts";
+import type { SimBed } from "../../../bed/sim/sim-bed.ts";
+import { parcelOf, type SimProcess, type World } from "../../../bed/sim/world.ts";
+import { vmName } from "../../../record/by-vm.ts";
 import type { ClusterSpec, LinkName, Topology } from "../../../rig/rig.ts";
-import { distanceOf, timingOf } from "../../../rig/sites.ts";
+import { timingOf } from "../../../rig/sites.ts";
+import { noHost } from "../../../rig/targets.ts";
+import { joinSwitch, type LinkMaker, linkMaker, type Outlet } from "../../vm/sim/links.ts";
 import { createSimSwitch, type SimSwitch, type TrunkLink } from "../../vm/sim/sim-switch.ts";
-import { type Vm, vmNamesOf, vmsOf } from "../../vm/vms.ts";
-import { drConfigOf, drLinksOf, recoveryHostsOf, volumesOf } from "../dr/dr-site.ts";
+import { type Vm, vmNamesOf, vmsOf, volumesOf } from "../../vm/vms.ts";
+import { drConfigOf, recoveryHostsOf } from "../dr/dr-site.ts";
 import { UNWATCHED, type Watch } from "../invariants/watch.ts";
+import { HOSTS, pairMembersOf } from "../members.ts";
 import type { MakeCore } from "./core.ts";
 import { groupHosts, groupLinks, type HostGroup, worldOfVm } from "./host-group.ts";
-import { createSimHost, type Outlet, type SimHost } from "./sim-host.ts";
+import { createSimHost, type SimHost } from "./sim-host.ts";
 import { createSimQuorum, type SimQuorum } from "./sim-quorum.ts";
 import { joinWan } from "./sim-wan.ts";
 
@@ -66,19 +63,13 @@ export interface ClusterOptions {
   readonly exited: (process: string, status: number) => void;
 }
 
-const HOSTS = ["a", "b"] as const;
-const ALINKS = ["alink0", "alink1"] as const;
-const SERVICES = { none: [], one: ["q1"], two: ["q1", "q2"] } as const;
-const SWITCHES = { one: ["s1"], two: ["s1", "s2"] } as const;
-
-export function buildCluster(world: World, options: ClusterOptions): Cluster {
+export function buildCluster(bed: SimBed, options: ClusterOptions): Cluster {
+  const { world } = bed;
   const { spec } = options;
-  const topology = topologyOf(spec);
+  const topology = topologyOf(pairMembersOf(spec));
   const timing = timingOf(spec);
   const links = new Map<string, AnyLink>();
-  const ready = (name: string): void => {
-    for (const link of links.values()) link.ready(name);
-  };
+  const ready = (name: string): void => bed.ready(name);
   const vms = buildVms(world, { ...options, topology, timing, ready });
   const hosts = new Map(
     [...HOSTS, ...recoveryHostsOf(topology)].map((name) => [name, groupHosts(vmsOn(name, vms))]),
@@ -118,6 +109,13 @@ export function buildCluster(world: World, options: ClusterOptions): Cluster {
   };
 }
 
+/** One VM's part of a host. @throws HarnessError BAD_SCENARIO if there is no such host */
+export function hostOf({ vms, topology }: Cluster, name: string, vm: string = vmName(0)): SimHost {
+  const host = vms.find(({ world }) => world.vm === vm)?.hosts.get(name);
+  if (host === undefined) throw noHost(name, topology);
+  return host;
+}
+
 function buildVms(
   shared: World,
   options: ClusterOptions &
@@ -139,7 +137,11 @@ function buildVms(
         reservations: reserved.get(name),
       };
       const host = createSimHost(world, {
-        ...{ config, factory, makeCore, watch: isPaired ? watch : UNWATCHED, machines: spec },
+        config,
+        factory,
+        makeCore,
+        watch: isPaired ? watch : UNWATCHED,
+        machines: spec,
         ready() {
           // A host connects once it has opened the files of all its VMs.
           if (vms.every((each) => each.hosts.get(name)?.core() !== null)) options.ready(name);
@@ -162,36 +164,6 @@ function vmsOn(name: string, vms: readonly SimVm[]): ReadonlyMap<string, SimHost
       return host === undefined ? [] : [[world.vm, host] as const];
     }),
   );
-}
-
-function topologyOf(spec: ClusterSpec): Topology {
-  const { quorum, switches: count, quorumSite } = spec;
-  const vms = vmNamesOf(spec);
-  const services = SERVICES[quorum];
-  const switches = SWITCHES[count];
-  const [lower, higher] = HOSTS;
-  const [first, second] = switches;
-  const link = (dialler: string, listener: string, channel: string): LinkName => ({
-    id: `${dialler}>${listener}/${channel}`,
-    dialler,
-    listener,
-    channel,
-  });
-  return {
-    hosts: HOSTS,
-    services,
-    switches,
-    quorumSite,
-    ...(vms.length > 1 ? { vms } : {}),
-    links: [
-      ...ALINKS.map((channel) => link(lower, higher, channel)),
-      link(higher, lower, "mgmt"),
-      ...HOSTS.flatMap((host) => services.map((service) => link(host, service, "quorum"))),
-      ...HOSTS.flatMap((host) => switches.map((name) => link(host, name, "lan"))),
-      ...(second === undefined ? [] : [link(first, second, "trunk")]),
-      ...drLinksOf(spec, { hosts: HOSTS, switches }),
-    ],
-  };
 }
 
 /** Both hosts of a simulated pair execute the same guest in the same process. */
@@ -278,38 +250,6 @@ function join(
   return trunk;
 }
 
-type LinkMaker = <Forward, Backward>(
-  name: LinkName,
-  drawnFrom?: World,
-) => SimLink<Forward, Backward>;
-
-export function linkMaker(
-  world: World,
-  by: {
-    readonly spec: ClusterSpec;
-    readonly topology: Topology;
-    readonly timing: Pick<Timing, "redial">;
-  },
-): LinkMaker {
-  const { spec, topology, timing } = by;
-  let conns = 0;
-  const nextConn = (): number => {
-    conns += 1;
-    return conns;
-  };
-  return ({ id, dialler, listener, ...rest }, drawnFrom = world) =>
-    createLink({
-      id,
-      dialler,
-      listener,
-      clock: world.clock,
-      draws: drawsOf(drawnFrom, `link ${id}`),
-      delayUs: millis(distanceOf({ dialler, listener, ...rest }, topology, spec)),
-      redialUs: millis(timing.redial),
-      nextConn,
-    });
-}
-
 function joinHosts(
   { world, hosts }: SimVm,
   link: SimLink<PeerFrame, PeerFrame>,
@@ -343,28 +283,5 @@ function joinService(
   };
   const end = by.service.attach(by.dialler.name, link);
   link.attach(by.dialler.attachService(by.service.name, outlet), end);
-  return link;
-}
-
-export function joinSwitch(
-  world: World,
-  link: SimLink<ToSwitch, FromSwitch>,
-  by: { readonly dialler: Pick<HostGroup, "name" | "attachSwitch">; readonly lan: SimSwitch },
-): AnyLink {
-  const outlet: Outlet<ToSwitch> = {
-    send(conn, frame) {
-      if (!world.isEncoded) {
-        link.sendForward(conn, { open: () => frame, size: () => sizeOfAll(encodeToSwitch(frame)) });
-        return;
-      }
-      // Data above the limit of one frame is cut into several.
-      for (const bytes of encodeToSwitch(frame)) {
-        link.sendForward(conn, parcelOfBytes(bytes, parseToSwitch));
-      }
-    },
-    close: (conn) => link.close("dialler", conn),
-  };
-  const end: LinkEnd<ToSwitch> = by.lan.attach(by.dialler.name, link);
-  link.attach(by.dialler.attachSwitch(by.lan.name, outlet), end);
   return link;
 }

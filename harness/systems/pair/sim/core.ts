@@ -11,15 +11,14 @@ import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
 import type { Instant } from "../../../../node/core/units.ts";
 import type { HostClock } from "../../../bed/sim/host-clock.ts";
 import type { Micros } from "../../../record/types.ts";
+import type { HostInput } from "../../vm/sim/host-input.ts";
 
 export interface Core {
   step(event: HostEvent): readonly HostEffect[];
   peek(): HostPeek;
 }
 
-type WithoutTime<Event> = Event extends unknown ? Omit<Event, "now" | "wallMs"> : never;
-/** An event before the host's clocks were read for it. */
-export type HostInput = WithoutTime<HostEvent>;
+export type { HostInput };
 
 /** Stamps the event in place, because copying it would cost more than many steps do. */
 export function stepAt(

@@ -16,17 +16,20 @@ export interface HostGroup
 export function groupHosts(members: ReadonlyMap<string, SimHost>): HostGroup {
   const all = [...members.values()];
   const first = firstOf(all);
-  if (all.length === 1) return first;
   const each = forEachOf(all);
   return {
     name: first.name,
     source: first.source,
-    isAlive: () => all.every((host) => host.isAlive()),
+    // The simulator asks after every step, so one VM gets the short way.
+    isAlive: all.length === 1 ? () => first.isAlive() : () => all.every((host) => host.isAlive()),
     isQuiet: () => all.every((host) => host.isQuiet()),
     is: (as) => first.is(as),
     start: () => each((host) => host.start()),
     kill: () => each((host) => host.kill()),
     quiesce: () => each((host) => host.quiesce()),
+    pause: () => each((host) => host.hold("paused")),
+    resume: () => each((host) => host.end("paused")),
+    isPaused: () => first.is("paused"),
     armKill: (condition) => each((host) => host.armKill(condition)),
     hold: (as) => each((host) => host.hold(as)),
     end: (as) => each((host) => host.end(as)),
@@ -41,6 +44,7 @@ function sharedEnd<Frame extends { readonly vm: string }>(
 ): LinkEnd<Frame> {
   const ends = new Map([...members].map(([vm, host]) => [vm, attach(host)]));
   const all = [...ends.values()];
+  if (all.length === 1) return firstOf(all);
   const each = forEachOf(all);
   return {
     isAlive: () => all.every((end) => end.isAlive()),

@@ -1,4 +1,5 @@
 /** A host core with simulated links, disk and machine. A step's effects start in order, at once. */
+
 import { crc32 } from "node:zlib";
 import type { DiskContents } from "../../../../node/core/disk/ops.ts";
 import { createStore } from "../../../../node/core/disk/store.ts";
@@ -32,18 +33,13 @@ import {
 } from "../../../bed/sim/world.ts";
 import { RECOVERY_SOURCE } from "../../../record/dr.ts";
 import type { ClusterSpec, DiskSource } from "../../../rig/rig.ts";
+import type { Outlet } from "../../vm/sim/links.ts";
 import { createMachineRoom, type MachineRoom } from "../../vm/sim/machine-room.ts";
 import type { Watch } from "../invariants/watch.ts";
 import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createHostDisk, type HostDisk } from "./host-disk.ts";
 import { type Hearer, pathEnd, serviceEnd, switchEnd } from "./host-ends.ts";
 import { SimWan } from "./sim-wan.ts";
-
-/** The sending side of one link. */
-export interface Outlet<Out> {
-  send(conn: number, frame: Out): void;
-  close(conn: number): void;
-}
 
 export interface SimHostOptions {
   readonly config: HostConfig;

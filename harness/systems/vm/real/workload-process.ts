@@ -6,12 +6,12 @@ import type { RunClock } from "../../../bed/local/run-clock.ts";
 import { type Child, lastLines, spawnChild } from "../../../bed/process/child.ts";
 import { within } from "../../../bed/process/deadline.ts";
 import { readLines } from "../../../bed/process/lines.ts";
+import { nameOfExit } from "../../../bed/process/ready.ts";
 import { RUN_FILES } from "../../../record/run-folder.ts";
 import { WORKLOAD_PROCESS, type Workload, type WorkloadSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import type { SiteTarget } from "../../../workload/places.ts";
 import { parseWith } from "./control-messages.ts";
-import { nameOfExit } from "./ready.ts";
 
 /** From the spawn to the guest's first answer. */
 const READY_DEADLINE_MS = 10_000;

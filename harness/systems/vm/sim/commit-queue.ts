@@ -9,7 +9,7 @@ import type { Lba } from "../../../../node/core/units.ts";
 import type { SimDisk } from "../../../bed/sim/disk.ts";
 import type { Draws } from "../../../bed/sim/draws.ts";
 import type { World } from "../../../bed/sim/world.ts";
-import type { HostInput } from "../../pair/sim/core.ts";
+import type { HostInput } from "./host-input.ts";
 
 export interface CommitQueue {
   commit(token: number, ops: readonly DiskOp[]): void;

@@ -5,7 +5,7 @@ import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts
 import type { Machine, MachineFactory } from "../../../../node/ports/machine.ts";
 import type { Draws } from "../../../bed/sim/draws.ts";
 import { millis, type World } from "../../../bed/sim/world.ts";
-import type { HostInput } from "../../pair/sim/core.ts";
+import type { HostInput } from "./host-input.ts";
 
 type MachineWish = Extract<HostEffect, { readonly kind: `machine-${string}` }>;
 type MachineNews = Extract<HostInput, { readonly kind: `machine-${string}` }>;

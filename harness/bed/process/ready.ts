@@ -1,9 +1,9 @@
-import { EXIT } from "../../../../node/wire/control.ts";
-import { type Child, lastLines } from "../../../bed/process/child.ts";
-import { within } from "../../../bed/process/deadline.ts";
-import { LINE_BYTES_MAX, readLines } from "../../../bed/process/lines.ts";
-import type { ProcessExit } from "../../../rig/rig.ts";
-import { HarnessError } from "../../../support/errors.ts";
+import { EXIT } from "../../../node/wire/control.ts";
+import type { ProcessExit } from "../../rig/rig.ts";
+import { HarnessError } from "../../support/errors.ts";
+import { type Child, lastLines } from "./child.ts";
+import { within } from "./deadline.ts";
+import { LINE_BYTES_MAX, readLines } from "./lines.ts";
 
 const READY_LINE = /^ready \{.*\}$/;
 

@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
-import type { DiskSource } from "../../../rig/rig.ts";
-import { HarnessError, messageOf } from "../../../support/errors.ts";
+import type { DiskSource } from "../../rig/rig.ts";
+import { HarnessError, messageOf } from "../../support/errors.ts";
 
 /**
  * A host's disk file, read for the audit.

@@ -1,0 +1,101 @@
+/** Opens the bed `local`: child processes and Toxiproxy on loopback addresses. */
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { HarnessError, messageOf } from "../../support/errors.ts";
+import type { Supervisor } from "../process/supervisor.ts";
+import { findProxy, type ProxySource } from "../proxy/find-proxy.ts";
+import { spawnProxy } from "../proxy/proxy-server.ts";
+import type { ProbeTarget } from "./link-probe.ts";
+import { localSupervisor } from "./local-supervisor.ts";
+import { reserveProxiedNumber } from "./proxied-number.ts";
+import { type BedSetup, type Launcher, RealBed } from "./real-bed.ts";
+
+export interface LocalSetup extends BedSetup {
+  /** Changes how nodes are started and signalled. */
+  readonly supervise?: (base: Supervisor) => Supervisor;
+  /** The bytes that probe a link. Default: a WebSocket upgrade. */
+  readonly ping?: ProbeTarget["ping"];
+  /** The folder to remove if the harness is killed. Default: the bed's private folder. */
+  readonly trash?: string;
+  /** Nodes start only once their links exist. Default: at once, and they redial. */
+  readonly waitsForLinks?: boolean;
+}
+
+/**
+ * Finds the proxy and reserves the addresses. Nothing runs until `bringUp`.
+ * @throws HarnessError (docs/reference/errors.md), or the signal's reason
+ */
+export async function openLocalBed(setup: LocalSetup): Promise<RealBed> {
+  const { runDir, env, signal, ping, onProgress = () => undefined } = setup;
+  const { dataDir = join(runDir, "disks"), supervise = (base) => base } = setup;
+  requireLinux();
+  const cache = setup.cacheDir === undefined ? {} : { cacheDir: setup.cacheDir };
+  const source = await findProxy({ env, onProgress, signal, ...cache });
+  makeFolder(runDir);
+  const number = await reserveProxiedNumber(source, setup.members, setup.port, setup.number);
+  const links = number.plan.links.map((link) =>
+    ping === undefined ? link : { ...link, listen: { ...link.listen, ping } },
+  );
+  return new RealBed(
+    {
+      plan: { ...number.plan, links },
+      supervisor: supervise(localSupervisor(number, env)),
+      dataDirOf: () => dataDir,
+      logFileOf: (node) => join(runDir, `${node}.log`),
+      bringUp: (bed, launcher) => bringUp(bed, launcher, source, setup),
+    },
+    setup,
+  );
+}
+
+/** @throws HarnessError NO_CLUSTER_NUMBER */
+export function requireLinux(platform: string = process.platform): void {
+  if (platform === "linux") return;
+  throw new HarnessError("NO_CLUSTER_NUMBER", `bed local needs Linux, and this is ${platform}`, {
+    hint: "Use --bed compose (Docker) or --bed sim. In place of `up`, run docker compose up.",
+  });
+}
+
+async function bringUp(
+  bed: RealBed,
+  launcher: Launcher,
+  source: ProxySource,
+  setup: LocalSetup,
+): Promise<void> {
+  // The proxy's guard removes the secret if the harness is killed, so it starts first.
+  const starting = [startLinks(bed, source, setup)];
+  try {
+    if (setup.waitsForLinks === true) await Promise.all(starting);
+    await launcher.prepare?.();
+    starting.push(...[...bed.plan.control.keys()].map((name) => launcher.start(name)));
+    await Promise.all(starting);
+  } catch (error: unknown) {
+    // The bed must adopt the processes that are still starting, so that its teardown ends them.
+    void bed.teardown();
+    await Promise.allSettled(starting);
+    throw error;
+  }
+}
+
+async function startLinks(bed: RealBed, source: ProxySource, setup: LocalSetup): Promise<void> {
+  const proxy = await spawnProxy(source, {
+    api: bed.plan.proxyApi,
+    logFile: join(setup.runDir, "toxiproxy.log"),
+    trash: setup.trash ?? bed.real.privateDir,
+    env: setup.env,
+  });
+  bed.useProxy(proxy);
+  bed.proxy = await proxy.ready();
+  await proxy.links.create(bed.links.planned());
+}
+
+function makeFolder(runDir: string): void {
+  try {
+    mkdirSync(runDir, { recursive: true });
+  } catch (cause: unknown) {
+    throw new HarnessError("RUN_FOLDER", `cannot make ${runDir}: ${messageOf(cause)}`, {
+      hint: "Name a writable folder with --out.",
+      cause,
+    });
+  }
+}

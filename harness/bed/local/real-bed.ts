@@ -1,0 +1,288 @@
+/** A bed of real processes whose links run through a proxy. A `Platform` says where they run. */
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { invariant } from "../../../node/core/invariant.ts";
+import { asRunEvent } from "../../record/events.ts";
+import type { EventName, Micros, RunEvent } from "../../record/types.ts";
+import type { Bed, RealFacilities } from "../../rig/bed.ts";
+import type { CutKind, Direction, Geography, LinkDelay, ProcessExit } from "../../rig/rig.ts";
+import { requireAlive } from "../../rig/targets.ts";
+import { HarnessError } from "../../support/errors.ts";
+import { lastLines } from "../process/child.ts";
+import { nameOfExit } from "../process/ready.ts";
+import type { Supervisor } from "../process/supervisor.ts";
+import type { SpawnedProxy } from "../proxy/proxy-server.ts";
+import type { AddressPlan, Members } from "./address-plan.ts";
+import { createEventLog, type EventLog } from "./event-log.ts";
+import { findLeftovers } from "./leftovers.ts";
+import { LocalLinks } from "./local-links.ts";
+import { ProcessTable } from "./process-table.ts";
+import { type RunClock, startRunClock } from "./run-clock.ts";
+
+/** Poll interval for conditions that change without an event. */
+const POLL_MS = 5;
+
+/** What a system tells a bed to open it. */
+export interface BedSetup {
+  readonly members: Members;
+  readonly geography: Geography;
+  /** Folder of the run's record; made if missing. One run, one folder. */
+  readonly runDir: string;
+  /** Locates Toxiproxy and is passed to the processes. */
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** The cluster stays up for a user. Default false. */
+  readonly isKept?: boolean | undefined;
+  /** Where Toxiproxy is cached. Default: `$XDG_CACHE_HOME/faultline`, else `~/.cache/faultline`. */
+  readonly cacheDir?: string;
+  /** Folder of the nodes' data, which is reused. Default: `disks` in `runDir`. */
+  readonly dataDir?: string | undefined;
+  /** Clients connect to this port of 127.0.0.1; those of site b to the next one. */
+  readonly port?: number | undefined;
+  /** The cluster number to try first. Default: a random one. */
+  readonly number?: number | undefined;
+  /** Receives progress lines, without the newline. */
+  readonly onProgress?: (line: string) => void;
+  /** Aborts finding or building the proxy. Later stages run to completion. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** How a system starts its nodes. */
+export interface Launcher {
+  /** Called once before any node starts, for example to write the files that they read. */
+  prepare?(): Promise<void>;
+  /** Resolves when the node is ready. */
+  start(name: string): Promise<void>;
+  /** Resolves when the process exists. The event `started` follows once it is ready. */
+  restart(name: string): Promise<void>;
+}
+
+/** What differs between this machine and containers. */
+export interface Platform {
+  readonly plan: AddressPlan;
+  readonly supervisor: Supervisor;
+  /** Where the nodes find their configuration. Default: the bed's private folder. */
+  readonly configDir?: string;
+  dataDirOf(node: string): string;
+  logFileOf(node: string): string;
+  /** Starts the proxy, the links and every node. */
+  bringUp(bed: RealBed, launcher: Launcher): Promise<void>;
+}
+
+export class RealBed implements Bed {
+  readonly bed: Supervisor["bed"];
+  readonly real: RealFacilities;
+  readonly platform: Platform;
+  readonly plan: AddressPlan;
+  readonly processes: ProcessTable;
+  readonly links: LocalLinks;
+  readonly clock: RunClock = startRunClock();
+  readonly log: EventLog = createEventLog();
+  /** The proxy's name in records; empty until it responds. */
+  proxy = "";
+  readonly #closers: (() => void)[] = [];
+  #launcher: Launcher | null = null;
+  #server: SpawnedProxy | null = null;
+  #broken: Error | null = null;
+  #ending: Promise<readonly string[]> | null = null;
+
+  constructor(platform: Platform, { runDir, geography }: BedSetup) {
+    const { plan, supervisor } = platform;
+    this.bed = supervisor.bed;
+    this.platform = platform;
+    this.plan = plan;
+    this.processes = new ProcessTable(supervisor, (exit) => this.report("exit", { ...exit }));
+    this.links = new LocalLinks(plan, geography, {
+      proxy: () => {
+        invariant(this.#server !== null, "the proxy is started before it is used");
+        return this.#server.links;
+      },
+      now: () => this.now(),
+      wake: () => this.log.wake(),
+    });
+    this.real = {
+      runDir,
+      privateDir: join(runDir, ".private"),
+      number: plan.number,
+      control: plan.clusterControl,
+      geography: () => this.links.geography,
+      move: (to) => this.links.move(to),
+    };
+    process.once("exit", this.#killAll);
+  }
+
+  /** Starts everything. If it throws, it leaves nothing running. */
+  async bringUp(launcher: Launcher): Promise<void> {
+    this.#launcher = launcher;
+    try {
+      await this.platform.bringUp(this, launcher);
+    } catch (error: unknown) {
+      await this.teardown();
+      throw error;
+    }
+  }
+
+  /** Takes ownership of the proxy. If it exits before the teardown, the run is broken. */
+  useProxy(proxy: SpawnedProxy): void {
+    this.#server = proxy;
+    const server = proxy.process;
+    if (server === null) return;
+    void server.ended.then((exit) => {
+      const message = `toxiproxy ended with ${nameOfExit(exit)}: ${lastLines(server.stderrFile, 1)}`;
+      this.breakBy(
+        new HarnessError("PROXY_FAILED", message, { hint: `Read ${server.stderrFile}.` }),
+      );
+    });
+  }
+
+  /** Calls `close` once the teardown has ended the processes, or at once if it has begun. */
+  closeAtEnd(close: () => void): void {
+    if (this.#ending === null) this.#closers.push(close);
+    else close();
+  }
+
+  /** Every wait and every fault throws this error from now on. */
+  breakBy(error: unknown): void {
+    if (this.#ending !== null) return;
+    this.#broken ??= error instanceof Error ? error : new Error(String(error));
+    this.log.wake();
+  }
+
+  throwIfBroken(): void {
+    if (this.#broken !== null) throw this.#broken;
+  }
+
+  now(): Micros {
+    return this.clock.now();
+  }
+
+  async until(at: Micros): Promise<void> {
+    for (let left = at - this.now(); left > 0; left = at - this.now()) {
+      this.throwIfBroken();
+      await this.log.next(Math.ceil(left / 1_000));
+    }
+  }
+
+  async waitFor(condition: () => boolean, deadline: Micros): Promise<boolean> {
+    for (;;) {
+      this.throwIfBroken();
+      if (condition()) return true;
+      const left = deadline - this.now();
+      if (left <= 0) return false;
+      await this.log.next(Math.min(POLL_MS, Math.ceil(left / 1_000)));
+    }
+  }
+
+  events(): readonly RunEvent[] {
+    return this.log.events;
+  }
+
+  report(what: EventName, fields: Readonly<Record<string, unknown>>): void {
+    this.log.add(asRunEvent({ ...fields, at: this.now(), source: "harness", what }));
+  }
+
+  kill(...names: readonly string[]): Promise<Micros> {
+    return this.#timed((onBegin) => this.processes.kill(names, onBegin));
+  }
+
+  alive(name: string): boolean {
+    return this.processes.child(name).exit() === null;
+  }
+
+  async start(name: string): Promise<Micros> {
+    this.throwIfBroken();
+    const at = this.now();
+    if (!this.alive(name)) await this.#launcher?.restart(name);
+    return at;
+  }
+
+  async pause(name: string): Promise<Micros> {
+    this.throwIfBroken();
+    requireAlive(this, name);
+    return this.#timed((onBegin) => this.processes.pause(name, onBegin));
+  }
+
+  resume(name: string): Promise<void> {
+    return this.processes.resume(name);
+  }
+
+  isPaused(name: string): boolean {
+    return this.processes.isPaused(name);
+  }
+
+  exits(): readonly ProcessExit[] {
+    return this.processes.exits;
+  }
+
+  async cut(links: readonly string[], kind: CutKind, direction: Direction): Promise<Micros> {
+    this.throwIfBroken();
+    return this.links.cut(links, kind, direction);
+  }
+
+  mend(links: readonly string[]): Promise<void> {
+    return this.links.mend(links);
+  }
+
+  stopped(link: string): number {
+    return this.links.stopped(link);
+  }
+
+  async delay(links: readonly string[], by: LinkDelay, direction: Direction): Promise<Micros> {
+    this.throwIfBroken();
+    return this.links.delay(links, by, direction);
+  }
+
+  undelay(links: readonly string[]): Promise<void> {
+    return this.links.undelay(links);
+  }
+
+  delayed(link: string): number {
+    return this.links.delayed(link);
+  }
+
+  roundTrips(link: string, count: number): Promise<readonly number[]> {
+    return this.links.roundTrips(link, count);
+  }
+
+  /** Idempotent, and safe at any stage of startup. Runs every step, whatever the others find. */
+  async teardown(): Promise<readonly string[]> {
+    const isAgain = this.#ending !== null;
+    this.#ending ??= this.#end();
+    const left = await this.#ending;
+    // A proxy or process that was still starting may have been adopted since the first call.
+    if (isAgain) await this.#server?.stop();
+    await this.processes.whenEnded();
+    return left;
+  }
+
+  async #end(): Promise<readonly string[]> {
+    this.links.close();
+    await this.processes.close();
+    const processes = this.processes.all();
+    for (const close of this.#closers) close();
+    const failures = (await this.#server?.stop()) ?? [];
+    const inUse = await this.platform.supervisor.release();
+    this.#removePrivate();
+    process.off("exit", this.#killAll);
+    return [...failures, ...findLeftovers({ processes, paths: [this.real.privateDir] }), ...inUse];
+  }
+
+  /** Last resort when the harness exits without a teardown. Must be synchronous. */
+  readonly #killAll = (): void => {
+    this.processes.killAll();
+    this.#server?.process?.kill();
+    this.#removePrivate();
+  };
+
+  #removePrivate(): void {
+    rmSync(this.real.privateDir, { recursive: true, force: true });
+  }
+
+  /** The run clock when `act` calls `onBegin`, or when it ends if it never does. */
+  async #timed(act: (onBegin: () => void) => Promise<void>): Promise<Micros> {
+    let at: Micros | undefined;
+    await act(() => {
+      at = this.now();
+    });
+    return at ?? this.now();
+  }
+}

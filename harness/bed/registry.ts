@@ -1,0 +1,13 @@
+/**
+ * Opens the beds of real processes by name. Each is imported when it is first used. The names and
+ * traits of all beds are in record/beds.ts, because records and reports need them too.
+ */
+import type { BedName } from "../record/beds.ts";
+import type { BedSetup, RealBed } from "./local/real-bed.ts";
+
+export type RealBedName = Exclude<BedName, "sim">;
+
+export const REAL_BEDS: Readonly<Record<RealBedName, (setup: BedSetup) => Promise<RealBed>>> = {
+  local: async (setup) => (await import("./local/open.ts")).openLocalBed(setup),
+  compose: async (setup) => (await import("./compose/open.ts")).openComposeBed(setup),
+};

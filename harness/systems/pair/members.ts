@@ -1,0 +1,42 @@
+/** The nodes and links of a pair, on every bed. */
+import type { Members, Route } from "../../bed/local/address-plan.ts";
+import { RECOVERY_HOST } from "../../record/dr.ts";
+import type { ClusterSpec } from "../../rig/rig.ts";
+import { pairsOf, route, routesBetween, switchesIn } from "../vm/routes.ts";
+import { vmNamesOf } from "../vm/vms.ts";
+
+export const HOSTS = ["a", "b"] as const;
+const SERVICES = { none: [], one: ["q1"], two: ["q1", "q2"] } as const;
+
+export function pairMembersOf(
+  spec: Pick<ClusterSpec, "dr" | "quorum" | "quorumSite" | "switches" | "vms">,
+): Members {
+  const { dr, quorumSite } = spec;
+  const services = SERVICES[spec.quorum];
+  const switches = switchesIn(spec);
+  const routes = [
+    route("a", "b", "alink0"),
+    route("a", "b", "alink1"),
+    // The opposite direction, so that each host can detect a dead peer by dialling it.
+    route("b", "a", "mgmt"),
+    ...routesBetween(HOSTS, services, "quorum"),
+    ...routesBetween(HOSTS, switches, "lan"),
+    ...pairsOf(switches).map(([first, second]) => route(first, second, "trunk")),
+  ];
+  const pair = { hosts: HOSTS, services, switches, quorumSite, vms: vmNamesOf(spec), routes };
+  if (dr === undefined) return pair;
+  return {
+    ...pair,
+    others: [RECOVERY_HOST],
+    roles: { [RECOVERY_HOST]: "site" },
+    routes: [...routes, ...recoveryRoutes(dr, switches)],
+  };
+}
+
+/** The switches stand for a global address, so the WAN's delay does not apply to clients. */
+function recoveryRoutes(rttMs: number, switches: readonly string[]): readonly Route[] {
+  return [
+    ...HOSTS.map((host) => ({ ...route(host, RECOVERY_HOST, "wan"), delayMs: rttMs / 2 })),
+    ...switches.map((name) => ({ ...route(RECOVERY_HOST, name, "lan"), delayMs: 0 })),
+  ];
+}

@@ -1,0 +1,93 @@
+/** The configuration files of a pair's hosts and quorum services. */
+import { guestOf } from "../guests/registry.ts";
+import { invariant } from "../../../../node/core/invariant.ts";
+import type { HostFile, ProcessFile, QuorumFile } from "../../../../node/ports/process-file.ts";
+import type { LinkPlan } from "../../../bed/local/address-plan.ts";
+import type { ClusterSpec } from "../../../rig/rig.ts";
+import { timingOf } from "../../../rig/sites.ts";
+import { forkRandom } from "../../../workload/forked-random.ts";
+import { diskFileOf, type FileBase, type FileContext, listenOf } from "../../vm/real/run-files.ts";
+import { vmsOf, volumesOf } from "../../vm/vms.ts";
+import { drConfigOf } from "../dr/dr-site.ts";
+
+const SEEDS = 2 ** 30;
+
+export function pairFileOf(name: string, base: FileBase, context: FileContext): ProcessFile {
+  const isService = context.plan.topology.services.includes(name);
+  return isService ? quorumFile(name, base, context) : hostFile(name, base, context);
+}
+
+function hostFile(
+  name: string,
+  base: FileBase,
+  { spec, plan, guest, files }: FileContext,
+): HostFile {
+  const [lower = "", higher = ""] = plan.topology.hosts.includes(name)
+    ? plan.topology.hosts
+    : [name, vmsOf(spec)[0]?.preferred];
+  const diskFile = files.disks.get(name);
+  invariant(diskFile !== undefined, "every host has a disk");
+  const dials = (channel: string): readonly LinkPlan[] =>
+    plan.links.filter((link) => link.dialler === name && link.channel === channel);
+  return {
+    ...base,
+    role: "host",
+    host: name,
+    diskFile,
+    destageSeed: forkRandom(spec.seed, `destage ${name}`).below(SEEDS),
+    timing: timingOf(spec),
+    hardware: spec.hardware?.[name],
+    vms: vmsOf(spec).map((vm) => ({
+      ...vm,
+      diskFile: diskFileOf(diskFile, vm.vm),
+      hosts: [lower, higher],
+      volumes: volumesOf(spec),
+      guest,
+      guestName: spec.guest === undefined ? undefined : guestOf(spec).name,
+      memoryPages: spec.memoryPages,
+      protect: vm.preferred,
+      peerLoss: spec.peerLoss,
+      policy: spec.policy,
+      release: spec.release,
+      mismatch: spec.mismatch,
+      bootDelayMs: spec.bootDelayMs,
+    })),
+    paths: pathsOf(name, plan.links),
+    dr: wanOf(name, spec, plan.links),
+    services: dials("quorum").map(({ listener, listen }) => ({ id: listener, dial: listen })),
+    switches: dials("lan").map(({ listener, listen }) => ({ id: listener, dial: listen })),
+  };
+}
+
+function wanOf(name: string, spec: ClusterSpec, links: readonly LinkPlan[]): HostFile["dr"] {
+  const { dr } = drConfigOf(spec, name);
+  const link = links.find((it) => it.channel === "wan" && [it.dialler, it.listener].includes(name));
+  if (dr === undefined || link === undefined) return undefined;
+  const endpoint = link.dialler === name ? link.listen : link.upstream;
+  return { ...dr, recoveryHost: link.listener, endpoint };
+}
+
+function pathsOf(name: string, links: readonly LinkPlan[]): HostFile["paths"] {
+  return links
+    .filter(({ channel }) => channel.startsWith("alink") || channel === "mgmt")
+    .filter(({ dialler, listener }) => dialler === name || listener === name)
+    .map(({ channel, dialler, listener, listen, upstream, from }) => {
+      const role = channel === "mgmt" ? "mgmt" : "alink";
+      return dialler === name
+        ? { id: channel, role, peer: listener, listen: null, dial: listen, from }
+        : { id: channel, role, peer: dialler, listen: upstream, dial: null, from: null };
+    });
+}
+
+function quorumFile(name: string, base: FileBase, { spec, plan, files }: FileContext): QuorumFile {
+  const storeFile = files.stores.get(name);
+  invariant(storeFile !== undefined, "every quorum service has a store");
+  return {
+    ...base,
+    role: "quorum",
+    service: name,
+    storeFile,
+    confirmAfterRestart: spec.confirmAfterRestart,
+    listen: listenOf(name, "quorum", plan),
+  };
+}

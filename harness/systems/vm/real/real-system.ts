@@ -1,0 +1,94 @@
+/** What every system of real Faultline nodes provides, whatever protects its VMs. */
+import { invariant } from "../../../../node/core/invariant.ts";
+import { concerns } from "../../../record/by-vm.ts";
+import type { Client } from "../../../rig/client.ts";
+import type { ClientAddress, Workload, WorkloadSpec } from "../../../rig/rig.ts";
+import type { System } from "../../../rig/system.ts";
+import { createConnection } from "../../../workload/connection.ts";
+import { forkRandom } from "../../../workload/forked-random.ts";
+import { switchesOf } from "../../../workload/places.ts";
+import { placementOf } from "../placement.ts";
+import type { Nodes } from "./nodes.ts";
+import type { RealOptions } from "./start-nodes.ts";
+import { startWorkloadProcess } from "./workload-process.ts";
+
+const QUIESCE_DEADLINE_MS = 5_000;
+
+type RealSystem = Omit<System, "isRedundant"> & Client & Required<Pick<Client, "clients">>;
+type Run = Pick<RealOptions, "scenario" | "env"> & { readonly seed: number };
+
+export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
+  const { bed } = nodes;
+  const { topology, vms } = bed.plan;
+  const hosts = [...topology.hosts, ...(topology.others ?? [])];
+  const helpers = [...topology.services, ...topology.switches];
+  const clients = (vm: string | undefined = vms[0]): readonly ClientAddress[] =>
+    [...bed.plan.clients]
+      .filter(([key]) => key.endsWith(`/${vm}`))
+      .map(([key, at]) => ({ site: key.split("/")[0] ?? "", ...at }));
+  let hasWorkload = false;
+  return {
+    ...placementOf(bed, topology, nodes.views, forkRandom(run.seed, "targets")),
+    clients,
+    hasRepliedSince: (at) =>
+      vms.every((vm) => {
+        const last = bed.events().findLast((it) => it.what === "outputs" && concerns(it, vm));
+        return last !== undefined && Number(last["lastAtUs"]) > at;
+      }),
+    async quiesce() {
+      // Hosts first, so that their last messages reach the others.
+      await askAll(nodes, hosts, "quiesce");
+      await askAll(nodes, helpers, "quiesce");
+    },
+    async release() {
+      await askAll(nodes, helpers, "release");
+      await askAll(nodes, hosts, "release");
+    },
+    connect(site, events) {
+      const target = clients()[site === "a" ? 0 : 1];
+      invariant(target !== undefined, "the site has a switch");
+      return createConnection(target, events);
+    },
+    async startWorkload(spec) {
+      bed.throwIfBroken();
+      invariant(!hasWorkload, "a run has one workload: it has one history");
+      hasWorkload = true;
+      return startClients(nodes, run, spec);
+    },
+  };
+}
+
+async function askAll(
+  nodes: Nodes,
+  names: readonly string[],
+  kind: "quiesce" | "release",
+): Promise<void> {
+  const { bed } = nodes;
+  bed.throwIfBroken();
+  // A paused process would not reply until it resumes.
+  const running = names.filter((name) => bed.alive(name) && !bed.isPaused(name));
+  await Promise.all(running.map((name) => nodes.ask(name, { kind }, QUIESCE_DEADLINE_MS)));
+}
+
+function startClients({ bed, options }: Nodes, run: Run, spec: WorkloadSpec): Promise<Workload> {
+  const { plan } = bed;
+  const targets = switchesOf(spec, plan.topology).flatMap((site) =>
+    plan.vms.map((vm) => {
+      const target = plan.clients.get(`${site}/${vm}`);
+      invariant(target !== undefined, "a VM has an address at every site");
+      return plan.vms.length > 1 ? { site, vm, target } : { site, target };
+    }),
+  );
+  return startWorkloadProcess({
+    command: options.commands.workload,
+    env: run.env,
+    spec,
+    targets,
+    runDir: bed.real.runDir,
+    clock: bed.clock,
+    scenario: run.scenario,
+    seed: run.seed,
+    onSpawn: (child) => bed.processes.adopt(child),
+    onChange: () => bed.log.wake(),
+  });
+}

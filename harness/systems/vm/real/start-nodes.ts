@@ -1,0 +1,84 @@
+/** Starts a system of Faultline's own node programs, on this machine or in containers. */
+import { guestOf } from "../../pair/guests/registry.ts";
+import type { Members } from "../../../bed/local/address-plan.ts";
+import type { BedSetup } from "../../../bed/local/real-bed.ts";
+import { REAL_BEDS, type RealBedName } from "../../../bed/registry.ts";
+import { usesContainers } from "../../../record/beds.ts";
+import type { EventName } from "../../../record/types.ts";
+import type { ClusterSpec } from "../../../rig/rig.ts";
+import { builtFile } from "../../../support/package-paths.ts";
+import { type Commands, Nodes } from "./nodes.ts";
+import { type NodeFiles, writeRunFiles } from "./run-files.ts";
+
+/** The nodes of a system, and the files that they are started with. */
+export interface Deployment extends NodeFiles {
+  readonly members: Members;
+  /** A periodic event. A live cluster logs only the last of consecutive ones. */
+  readonly periodic?: EventName;
+}
+
+export interface RealOptions extends Omit<BedSetup, "members" | "geography"> {
+  /** Name of the scenario, for the history's header. */
+  readonly scenario: string;
+  /** Programs in place of the built ones. */
+  readonly commands?: Partial<Commands>;
+  /** The guest's `.wasm`. Default: the built one, or none for a custom host program. */
+  readonly guest?: string;
+  /** Deadline from spawn to the ready line. Default 5,000, and more for a large volume. */
+  readonly readyMs?: number;
+}
+
+const READY_MS = 5_000;
+const READY_IN_CONTAINER_MS = 30_000;
+/** A host killed during a resync rewrites its whole copy at startup. Allows for a slow disk. */
+const READY_MS_A_BLOCK = 0.25;
+
+/**
+ * Resolves when all nodes are ready and attached. On failure it stops everything it started.
+ * @throws HarnessError (docs/reference/errors.md), or the signal's reason
+ */
+export async function startNodes(
+  bedName: RealBedName,
+  spec: ClusterSpec,
+  deployment: Deployment,
+  options: RealOptions,
+): Promise<Nodes> {
+  const { members, periodic } = deployment;
+  const { isKept = false, onProgress } = options;
+  const commands = commandsOf(options.commands ?? {});
+  const guest = options.guest ?? (options.commands?.host === undefined ? guestOf(spec).wasm() : "");
+  const bed = await REAL_BEDS[bedName]({ ...options, members, geography: spec });
+  const isInContainers = usesContainers(bedName);
+  const blocks = spec.volumeBlocks * (spec.vms?.length ?? 1);
+  const {
+    readyMs = isInContainers ? READY_IN_CONTAINER_MS : READY_MS + READY_MS_A_BLOCK * blocks,
+  } = options;
+  const writeFiles = () => writeRunFiles(bed, deployment, { spec, guest });
+  const nodes = new Nodes(bed, { commands, writeFiles, readyMs, isKept, periodic });
+  const cluster = `cluster ${bed.plan.number}`;
+  if (!isInContainers) onProgress?.(`${cluster}: starting`);
+  await bed.bringUp(nodes);
+  onProgress?.(
+    isInContainers
+      ? `containers are up, linked through ${bed.proxy}`
+      : `${cluster}: up in ${(bed.now() / 1_000_000).toFixed(2)} s through ${bed.proxy}`,
+  );
+  return nodes;
+}
+
+/**
+ * A small young generation shortens collections, and a killed process has less memory to free
+ * before its sockets close. Code is compiled eagerly and kept, so that a takeover does not wait for
+ * the compiler.
+ */
+const V8_FLAGS = ["--max-semi-space-size=2", "--no-lazy", "--no-flush-bytecode"] as const;
+
+function commandsOf(given: Partial<Commands>): Commands {
+  const own = (path: string): readonly string[] => [process.execPath, ...V8_FLAGS, builtFile(path)];
+  return {
+    host: given.host ?? own("bin/host.js"),
+    quorum: given.quorum ?? own("bin/host.js"),
+    switch: given.switch ?? own("bin/host.js"),
+    workload: given.workload ?? own("bin/workload.js"),
+  };
+}
