@@ -1,7 +1,7 @@
 /** What the package gives to somebody's own suites: docs/guides/suites.md. */
 
-import { loadGuest } from "../harness/systems/pair/guests/registry.ts";
 import { loadSystem } from "../harness/systems/registry.ts";
+import { loadGuest } from "../harness/systems/vm/guests/registry.ts";
 import { type Cluster, openCluster } from "./run/suite/cluster.ts";
 import type { ClusterOptions } from "./run/suite/options.ts";
 

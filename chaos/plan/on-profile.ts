@@ -1,5 +1,5 @@
 /** Applies `--guest` and `--workload` to a random plan. Its faults stay the same. */
-import { guestOf } from "../../harness/systems/pair/guests/registry.ts";
+import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import type { WorkloadName } from "./choices.ts";
 import { completePlan, type Plan, sharedByVms } from "./plan.ts";
 import { parseGuest } from "./system.ts";

@@ -1,8 +1,8 @@
 /** Applies `--system`, `--option` and `--guest` to a scenario. */
 
 import { HarnessError } from "../../harness/support/errors.ts";
-import { guestOf } from "../../harness/systems/pair/guests/registry.ts";
 import { bedsOf, systemOf } from "../../harness/systems/registry.ts";
+import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { refusalsOf, type Scenario } from "./scenario.ts";
 import { defaultChecks, type SystemChoice } from "./system.ts";
 

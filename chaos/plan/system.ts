@@ -4,12 +4,12 @@ import * as v from "valibot";
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { isForeign, requireLoaded, SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
 import {
   type GuestChoice,
   guestOf,
   requireGuestLoaded,
-} from "../../harness/systems/pair/guests/registry.ts";
-import { isForeign, requireLoaded, SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
+} from "../../harness/systems/vm/guests/registry.ts";
 import { needsOfFault } from "../faults/registry.ts";
 import { CHECKS, type CheckName } from "./choices.ts";
 import type { Expectations } from "./expectations-schema.ts";

@@ -9,10 +9,10 @@ import { defineSystem, recordedSystem } from "./adapter/definition.ts";
 import { importAdapter } from "./adapter/load.ts";
 import { etcd } from "./etcd.ts";
 import { pair } from "./pair/definition.ts";
-import { requireGuestBed, requireGuestLoaded } from "./pair/guests/registry.ts";
 import { pool } from "./pool/definition.ts";
 import { postgres } from "./postgres/postgres.ts";
 import { redisSentinel } from "./redis-sentinel.ts";
+import { requireGuestBed, requireGuestLoaded } from "./vm/guests/registry.ts";
 
 export const SYSTEMS: readonly SystemDefinition[] = [
   pair,

@@ -2,8 +2,8 @@
 
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { loadGuest } from "../../../harness/systems/pair/guests/registry.ts";
 import { isForeign, loadSystem } from "../../../harness/systems/registry.ts";
+import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { startConsole } from "../../live/console/console.ts";
 import { type UpOptions, withCluster } from "../../live/up.ts";
 import { progressTo } from "../shared/progress.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
-import { loadGuest } from "../../../harness/systems/pair/guests/registry.ts";
+import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { worstVerdict } from "../../../reports/batch.ts";
 import { renderCompareText } from "../../../reports/compare/text.ts";
 import {

@@ -4,8 +4,8 @@ import type { CampaignFailure } from "../../../harness/record/campaign-file.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { isGuestFile, loadGuest } from "../../../harness/systems/pair/guests/registry.ts";
 import { listedMarks } from "../../../harness/systems/pair/sim/marks.ts";
+import { isGuestFile, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { renderCampaign, summarizeCampaign } from "../../../reports/campaign.ts";
 import {
   type CampaignRequest,

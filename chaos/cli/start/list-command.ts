@@ -1,5 +1,5 @@
-import { GUESTS } from "../../../harness/systems/pair/guests/registry.ts";
 import { SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
+import { GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
 import { wrap } from "../../../reports/screen.ts";
 import { describeFaults } from "../../faults/registry.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";

@@ -3,7 +3,7 @@
 import { join, resolve } from "node:path";
 import type { CampaignState } from "../../../harness/record/campaign-file.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
-import { guestOf } from "../../../harness/systems/pair/guests/registry.ts";
+import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import type { WorkloadName } from "../../plan/choices.ts";

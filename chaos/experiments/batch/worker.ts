@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { workerData } from "piscina";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { loadGuest } from "../../../harness/systems/pair/guests/registry.ts";
+import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import type { JobAnswer, JobRequest, JobSetting } from "./jobs.ts";
 import { prepareRuns, type ScenarioRuns } from "./scenario-runs.ts";
 

@@ -3,7 +3,6 @@
 import type { Contender } from "../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { requireGuestBed } from "../../../harness/systems/pair/guests/registry.ts";
 import {
   bedsOf,
   isAdapterFile,
@@ -12,6 +11,7 @@ import {
   SYSTEMS,
   systemOf,
 } from "../../../harness/systems/registry.ts";
+import { requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import type { BedName } from "../../plan/choices.ts";
 import { didYouMean } from "../../plan/nearest.ts";
 import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";

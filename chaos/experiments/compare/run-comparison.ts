@@ -8,8 +8,8 @@ import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { isGuestFile } from "../../../harness/systems/pair/guests/registry.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { isGuestFile } from "../../../harness/systems/vm/guests/registry.ts";
 import {
   type ComparedSystem,
   type SystemComparison,

@@ -4,8 +4,8 @@ import { KM_PER_MILE, ROUTE_FACTOR, rttOfMiles } from "../../../harness/record/f
 import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { guestOf } from "../../../harness/systems/pair/guests/registry.ts";
 import { isForeign, systemOf } from "../../../harness/systems/registry.ts";
+import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import {
   type Objective,
   parseObjective,

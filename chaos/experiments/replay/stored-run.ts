@@ -10,7 +10,7 @@ import {
   guestOf,
   loadGuest,
   requireGuestLoaded,
-} from "../../../harness/systems/pair/guests/registry.ts";
+} from "../../../harness/systems/vm/guests/registry.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
 import { planIn } from "../../run/verdict/recheck.ts";

@@ -4,7 +4,7 @@ import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
-import { isGuestFile } from "../../../harness/systems/pair/guests/registry.ts";
+import { isGuestFile } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadScenario } from "../../plan/catalogue.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
 import { NAME_MAX } from "../../plan/scenario.ts";

@@ -5,8 +5,8 @@ import { guardChecker } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
 import type { SystemRecord } from "../../../harness/rig/definition.ts";
-import { guestOf } from "../../../harness/systems/pair/guests/registry.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { Evidence } from "./evidence.ts";
 

@@ -1,11 +1,12 @@
 /** The configuration files of a pair's hosts and quorum services. */
-import { guestOf } from "../guests/registry.ts";
+
 import { invariant } from "../../../../node/core/invariant.ts";
 import type { HostFile, ProcessFile, QuorumFile } from "../../../../node/ports/process-file.ts";
 import type { LinkPlan } from "../../../bed/local/address-plan.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { timingOf } from "../../../rig/sites.ts";
 import { forkRandom } from "../../../workload/forked-random.ts";
+import { guestOf } from "../../vm/guests/registry.ts";
 import { diskFileOf, type FileBase, type FileContext, listenOf } from "../../vm/real/run-files.ts";
 import { vmsOf, volumesOf } from "../../vm/vms.ts";
 import { drConfigOf } from "../dr/dr-site.ts";

@@ -1,9 +1,9 @@
 /** Starts a pair of real processes. It may not be duplex yet when the start resolves. */
-import { guestOf } from "../guests/registry.ts";
+
 import type { RealBedName } from "../../../bed/registry.ts";
 import type { StartContext } from "../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
-import { builtFile } from "../../../support/package-paths.ts";
+import { guestOf } from "../../vm/guests/registry.ts";
 import type { Nodes } from "../../vm/real/nodes.ts";
 import { type RealOptions, startNodes } from "../../vm/real/start-nodes.ts";
 import { pairMembersOf } from "../members.ts";

@@ -1,4 +1,3 @@
-import { claimForGuest } from "./stored-guest.ts";
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,6 +10,7 @@ import { makeFolder } from "../../../record/make-folder.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
 import { refuseOtherDr, refuseOtherLevel, requireAccess, storedClusterId } from "./stored-data.ts";
+import { claimForGuest } from "./stored-guest.ts";
 
 const SECRET_BYTES = 16;
 const OWNER_ONLY = 0o600;

@@ -1,5 +1,5 @@
 /** Starts a system of Faultline's own node programs, on this machine or in containers. */
-import { guestOf } from "../../pair/guests/registry.ts";
+
 import type { Members } from "../../../bed/local/address-plan.ts";
 import type { BedSetup } from "../../../bed/local/real-bed.ts";
 import { REAL_BEDS, type RealBedName } from "../../../bed/registry.ts";
@@ -7,6 +7,7 @@ import { usesContainers } from "../../../record/beds.ts";
 import type { EventName } from "../../../record/types.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { builtFile } from "../../../support/package-paths.ts";
+import { guestOf } from "../guests/registry.ts";
 import { type Commands, Nodes } from "./nodes.ts";
 import { type NodeFiles, writeRunFiles } from "./run-files.ts";
 

@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
-import { type GuestChoice, guestOf } from "../../pair/guests/registry.ts";
+import { type GuestChoice, guestOf } from "../guests/registry.ts";
 
 const GUEST_FILE = "guest";
 

@@ -1,10 +1,10 @@
 /** The guest of simulated hosts. */
-import { guestOf } from "../../pair/guests/registry.ts";
+
 import { readFileSync } from "node:fs";
 import { createMachineFactory } from "../../../../node/machine/machine.ts";
 import type { MachineFactory } from "../../../../node/ports/machine.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
-import { builtFile } from "../../../support/package-paths.ts";
+import { guestOf } from "../guests/registry.ts";
 import { volumesOf } from "../vms.ts";
 
 let compiled: { readonly key: string; readonly factory: MachineFactory } | null = null;
