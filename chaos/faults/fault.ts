@@ -62,6 +62,8 @@ export interface ActiveFault {
   readonly parts?: readonly HealPart[];
   /** Time from the fault instant to the heal. Overrides the step's `forMs`. */
   readonly healAfterMs?: number;
+  /** A process that `heal` does not restart. */
+  readonly leavesDown?: string;
   /**
    * Whether the fault has run its course, with or without effect. Absent if it never does so by
    * itself, or does so immediately.

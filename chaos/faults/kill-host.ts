@@ -24,6 +24,6 @@ export const killHost: Fault<KillHostSpec> = {
     const target = resolveAnyHost(on, rig);
     const { at, proof } = await killProcesses([target], rig);
     killForGood(target, rig);
-    return { target, at, heal: () => Promise.resolve(), proof };
+    return { target, at, leavesDown: target, heal: () => Promise.resolve(), proof };
   },
 };

@@ -1,7 +1,6 @@
 /** Every request that a live cluster serves, by name. The CLI and the web console both use them. */
 import * as v from "valibot";
 import { usesContainers } from "../../harness/record/beds.ts";
-import type { CheckResult } from "../../harness/record/types.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { checkDisks } from "../run/compare-disks.ts";
 import type { LiveContext } from "./context.ts";
@@ -26,23 +25,13 @@ export const REQUESTS = {
   "restart-at-level": restartAtLevel,
   distance,
   console: defineRequest(NO_ARGS, ({ consoleUrl }) => consoleUrl),
-  audit: defineRequest(NO_ARGS, (context) => context.exclusive(() => audit(context))),
+  audit: defineRequest(NO_ARGS, (context) => context.exclusive(() => checkDisks(context.rig))),
   down: defineRequest(NO_ARGS, down),
 };
 
 export type Op = keyof typeof REQUESTS;
 export type ArgsOf<Name extends Op> = v.InferInput<(typeof REQUESTS)[Name]["args"]>;
 export type AnswerOf<Name extends Op> = Awaited<ReturnType<(typeof REQUESTS)[Name]["handle"]>>;
-
-/** Compares the disks. The hosts accept no work meanwhile. */
-async function audit({ rig }: LiveContext): Promise<CheckResult> {
-  try {
-    await rig.quiesce();
-    return checkDisks(rig);
-  } finally {
-    await rig.release();
-  }
-}
 
 function down(context: LiveContext): null {
   if (usesContainers(context.rig.bed)) {

@@ -8,7 +8,7 @@ import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { type SavedDisk, saveDisks } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
 import { HandFaults } from "../run/timeline/by-hand.ts";
-import type { OpenFault } from "../run/timeline/timeline.ts";
+import type { Injection } from "../run/timeline/injections.ts";
 import type { LiveContext } from "./context.ts";
 import { unknownRequest } from "./request.ts";
 import { type Op, REQUESTS } from "./requests.ts";
@@ -22,7 +22,7 @@ export interface ServiceOptions {
   readonly planRestart?: LiveContext["planRestart"];
   readonly routeFactor?: number;
   /** Faults that a run left active. `heal` ends them too. */
-  readonly open?: readonly OpenFault[];
+  readonly open?: readonly Injection[];
   /** Receives errors that no request is waiting for, such as that of a timed heal. */
   readonly onError: (message: string) => void;
 }

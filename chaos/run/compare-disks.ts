@@ -57,8 +57,17 @@ export async function recordAudit(rig: Rig, by: Parameters<typeof compareDisks>[
   }
 }
 
-/** Looks for undetected differences in the disks of every VM. */
-export function checkDisks(rig: Rig): CheckResult {
+/** Pauses the hosts and looks for undetected differences in the disks of every VM. */
+export async function checkDisks(rig: Rig): Promise<CheckResult> {
+  try {
+    await rig.quiesce();
+    return compareEachVm(rig);
+  } finally {
+    await rig.release();
+  }
+}
+
+function compareEachVm(rig: Rig): CheckResult {
   const by = { name: "divergence", mustBeEqual: false };
   const vms = eachVm(rig);
   if (vms.length === 1) return compareDisks(rig, by).check;

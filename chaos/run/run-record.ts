@@ -17,6 +17,8 @@ export interface RunRecord {
   add(event: RunEvent): void;
   /** Everything written so far. */
   events(): readonly RunEvent[];
+  /** Replaces `plan.json`, for a run whose steps were not known at its start. */
+  rewritePlan(plan: Plan): void;
   /** Writes what is left of the events, and the verdict. */
   close(verdict: VerdictDocument, facts: Readonly<Record<string, unknown>>): void;
 }
@@ -26,16 +28,22 @@ export interface RunRecord {
  *
  * @throws HarnessError RUN_FOLDER
  */
-export function openRunRecord(options: {
-  readonly root: string;
+export function openRunRecord(options: RecordOptions & { readonly root: string }): RunRecord {
+  const { root, startedAt, plan } = options;
+  const { scenario, seed } = plan;
+  return recordIn(createRunFolder({ root, startedAt, scenario, seed }).path, options);
+}
+
+interface RecordOptions {
   readonly startedAt: Date;
   readonly plan: Plan;
   /** Machine details, stored only in `environment.json`. */
   readonly environment: Readonly<Record<string, unknown>>;
-}): RunRecord {
-  const { root, startedAt, plan, environment } = options;
-  const { scenario, seed } = plan;
-  const { path: folder } = createRunFolder({ root, startedAt, scenario, seed });
+}
+
+/** As `openRunRecord`, in an existing folder. */
+export function recordIn(folder: string, options: RecordOptions): RunRecord {
+  const { startedAt, plan, environment } = options;
   const facts = { schema: plan.schema, startedAt: startedAt.toISOString(), ...environment };
   const write = (name: string, document: unknown): void =>
     writeDocument(join(folder, name), document, !isSimulated(plan.bed));
@@ -49,6 +57,7 @@ export function openRunRecord(options: {
     follow: (events) => copied.follow(events),
     add: (event) => copied.add(event),
     events: () => copied.events(),
+    rewritePlan: (revised) => write(RUN_FILES.plan, revised),
     close(verdict, more) {
       copied.close();
       writer.close();
@@ -72,6 +81,7 @@ export function unwrittenRecord(): RunRecord {
       added.push(event);
     },
     events: () => (added.length === 0 ? source() : [...source(), ...added]),
+    rewritePlan: () => undefined,
     close: () => undefined,
   };
 }

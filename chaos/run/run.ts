@@ -1,28 +1,18 @@
 /**
- * One run: plan → bed → load → faults → convergence → final reads → disk audit → teardown →
- * verdict. After any error, the bed is still torn down and a verdict is written.
+ * Runs a plan from start to verdict. After any error, the bed is still torn down and a verdict is
+ * written.
  */
-import { existsSync, statfsSync } from "node:fs";
-import { isSimulated } from "../../harness/record/beds.ts";
-import { readHistory } from "../../harness/record/reader.ts";
-import type { HistoryLine, Micros, VerdictDocument } from "../../harness/record/types.ts";
+import type { Micros, VerdictDocument } from "../../harness/record/types.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
-import { has } from "../../harness/rig/rig.ts";
-import { HarnessError } from "../../harness/support/errors.ts";
-import { isSilentOnDisk } from "../faults/fault.ts";
+import { messageOf } from "../../harness/support/errors.ts";
 import type { Plan } from "../plan/plan.ts";
-import { recordAudit } from "./compare-disks.ts";
-import { Interrupted, interruptibleRig } from "./interruptible-rig.ts";
+import { conclude, type EndedRun } from "./conclude.ts";
+import { Interrupted } from "./interruptible-rig.ts";
 import { openRunRecord, type RunRecord, unwrittenRecord } from "./run-record.ts";
-import { describeHosts, waitForConvergence } from "./timeline/converge.ts";
-import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
-import { createTimeline, type OpenFault, type Timeline } from "./timeline/timeline.ts";
-import { evidenceOf, HANDED_OVER } from "./verdict/evidence.ts";
-import { isSplitExpected, judge, judgeUnfinished, NOTHING_JUDGED } from "./verdict/judge.ts";
-import { identityOf } from "./verdict/system.ts";
-
-/** Less than this left in a run's file system may have failed any write of the run. Unit: bytes. */
-const SPACE_LEFT_MIN = 256 * 1024;
+import { RunSession } from "./session.ts";
+import type { Injection } from "./timeline/injections.ts";
+import { takeSteps } from "./timeline/timeline.ts";
+import { HANDED_OVER } from "./verdict/evidence.ts";
 
 /** Starts the plan's bed, which writes `history.ndjson` and logs into the existing run folder. */
 export type StartBed = (
@@ -62,7 +52,7 @@ export interface RunOptions {
 /** The state of a failed run when its cluster is handed over. */
 export interface LeftBehind {
   readonly verdict: VerdictDocument;
-  readonly faults: readonly OpenFault[];
+  readonly faults: readonly Injection[];
 }
 
 export interface RunOutcome {
@@ -91,51 +81,45 @@ export async function runScenario(plan: Plan, options: RunOptions): Promise<RunO
       ? unwrittenRecord()
       : openRunRecord({ root, startedAt, plan, environment });
   const began = performance.now();
-  const run = await perform(plan, record, options);
-  const kept = await handOver(plan, { run, record, options });
-  const leftover = await endOf(run);
-  if (kept !== null && leftover !== null) options.onProgress(messageOf(leftover));
-  const ended = { ...run, failure: run.failure ?? leftover };
-  const verdict = kept ?? conclude(plan, { run: ended, record, options });
+  const { session, failure } = await perform(plan, record, options);
+  const rig = session?.unguardedRig ?? null;
+  const replay = options.replayOf(record.folder);
+  const run = { plan, record, rig, failure, commit: options.commit, replay };
+  const kept = session === null ? null : await handOver(session, run, options);
+  const leftover = await session?.stop().catch((error: unknown) => error);
+  if (kept !== null && leftover !== undefined) options.onProgress(messageOf(leftover));
+  const verdict = kept ?? conclude({ ...run, failure: failure ?? leftover });
   record.close(verdict, { tookMs: Math.round(performance.now() - began) });
   return {
     verdict,
     folder: record.folder,
-    isInterrupted: run.failure instanceof Interrupted,
-    covered: coveredBy(run.rig),
+    isInterrupted: failure instanceof Interrupted,
+    covered: coveredBy(rig),
   };
 }
 
-/** The result of a complete or partial run. */
-interface Performed {
-  readonly rig: Rig | null;
-  readonly timeline: Timeline | null;
-  /** The run reached its audit. */
-  readonly isFinished: boolean;
-  /** The error that stopped the run or its teardown. */
-  readonly failure: unknown;
-}
-
-async function perform(plan: Plan, record: RunRecord, options: RunOptions): Promise<Performed> {
-  const { onProgress, startBed, signal } = options;
-  let rig: Rig | null = null;
-  let timeline: Timeline | null = null;
-  let isFinished = false;
-  let failure: unknown = null;
+async function perform(
+  plan: Plan,
+  record: RunRecord,
+  { onProgress, startBed, signal }: RunOptions,
+): Promise<{ readonly session: RunSession | null; readonly failure: unknown }> {
+  let session: RunSession | null = null;
   try {
-    const { folder: runDir } = record;
-    const { scenario, topology } = plan;
-    rig = await startBed(topology, { runDir, scenario, plan, onProgress, signal });
-    record.follow(rig.events.bind(rig));
-    const driven = signal === undefined ? rig : interruptibleRig(rig, signal);
-    timeline = createTimeline(driven, plan, onProgress);
-    await drive(plan, { rig: driven, timeline, onProgress });
-    isFinished = true;
+    const start = { runDir: record.folder, scenario: plan.scenario, plan, onProgress, signal };
+    const rig = await startBed(plan.topology, start);
+    session = new RunSession(rig, { plan, record, onProgress, signal });
+    await session.untilRedundant();
+    const workload = await session.startLoad();
+    await takeSteps(session, workload);
+    await session.finish();
+    return { session, failure: null };
   } catch (error: unknown) {
-    const isCutOff = rig === null && signal?.aborted === true;
-    failure = isCutOff ? new Interrupted("interrupted", { cause: error }) : error;
+    const isCutOff = session === null && signal?.aborted === true;
+    return {
+      session,
+      failure: isCutOff ? new Interrupted("interrupted", { cause: error }) : error,
+    };
   }
-  return { rig, timeline, isFinished, failure };
 }
 
 function coveredBy(rig: Rig | null): Covered {
@@ -148,242 +132,23 @@ function coveredBy(rig: Rig | null): Covered {
 }
 
 /** Returns the verdict from before the handover, or null if there was no handover. */
-async function handOver(plan: Plan, of: Concluded): Promise<VerdictDocument | null> {
-  const { rig, timeline, failure } = of.run;
-  const { keep, onProgress } = of.options;
-  if (rig === null || keep === undefined || failure instanceof Interrupted) return null;
+async function handOver(
+  { unguardedRig: rig, injections }: RunSession,
+  run: EndedRun,
+  { keep, onProgress }: RunOptions,
+): Promise<VerdictDocument | null> {
+  if (keep === undefined || run.failure instanceof Interrupted) return null;
   let verdict: VerdictDocument;
   try {
-    verdict = conclude(plan, of);
+    verdict = conclude(run);
   } catch {
-    // The record cannot be written: the same is found when everything is ended.
+    // The record cannot be written. The same error recurs after the teardown.
     return null;
   }
   if (verdict.verdict === "pass") return null;
   rig.report(HANDED_OVER, {});
-  const left = { verdict, faults: timeline?.open() ?? [] };
+  const left = { verdict, faults: injections.open() };
   // An error here must not prevent the teardown.
   await keep(rig, left).catch((error: unknown) => onProgress(messageOf(error)));
   return verdict;
-}
-
-async function drive(
-  plan: Plan,
-  run: {
-    readonly rig: Rig;
-    readonly timeline: Timeline;
-    readonly onProgress: (line: string) => void;
-  },
-): Promise<void> {
-  const { rig, timeline, onProgress } = run;
-  await untilRedundant(rig, plan);
-  onProgress(`redundant after ${seconds(rig.now())} s`);
-  const { spec, probePeriodMs } = plan.workload;
-  const workload = await rig.startWorkload({ ...spec, probePeriodMs });
-  onProgress(`load: ${plan.workload.name}, ${describeLoad(plan)}`);
-  await rig.until(rig.now() + spec.warmUpMs * 1_000);
-  await workload.phase("calm");
-  await rig.until(rig.now() + spec.calmMs * 1_000);
-  await workload.phase("fault");
-  await timeline.run(workload, () => rig.isRedundant());
-  const hasConverged = await untilConverged(plan, { rig, timeline, onProgress });
-  // A resync that is still running fails `convergence`; its backlog is not divergence.
-  const mustBeEqual = hasConverged && isEqualityOwed(plan);
-  // If the pair reports redundancy, only a fault it cannot detect excuses a difference.
-  const isWhole =
-    (plan.swarm || timeline.injected().length > 0) &&
-    rig.isRedundant() &&
-    !timeline.open().some(({ fault }) => isSilentOnDisk(fault));
-  const split = { isSplitExpected: isSplitExpected(plan) };
-  // The clients wait meanwhile; nothing is measured any more.
-  await recordAudit(rig, { ...split, name: "divergence", mustBeEqual: mustBeEqual || isWhole });
-  await rig.release();
-  onProgress("reading back");
-  await timeline.healAll();
-  await workload.finish(rig.now() + finalReadsUs(plan.topology));
-  if (has(rig, "disks")) onProgress("comparing the disks");
-  await recordAudit(rig, { ...split, name: "divergence-at-end", mustBeEqual });
-}
-
-/** Whether the pair converged. False also if no fault was injected. */
-async function untilConverged(
-  plan: Plan,
-  run: {
-    readonly rig: Rig;
-    readonly timeline: Timeline;
-    readonly onProgress: (line: string) => void;
-  },
-): Promise<boolean> {
-  const { rig, timeline, onProgress } = run;
-  const injected = timeline.injected();
-  if (injected.length === 0 && !plan.swarm) {
-    rig.report("not-redundant", { hosts: describeHosts(rig) });
-    onProgress("no fault injected: the pair is not redundant");
-    return false;
-  }
-  const last = Math.max(rig.now(), ...injected.map(({ at }) => at));
-  const convergedAt = await waitForConvergence(rig, plan, last + patienceUs(plan));
-  if (convergedAt !== null) await untilAnswering(rig, convergedAt);
-  const reached = convergedAt === null ? "not-converged" : "converged";
-  const found = { converge: plan.converge, hosts: describeHosts(rig) };
-  rig.report(reached, convergedAt === null ? found : { ...found, convergedAtUs: convergedAt });
-  onProgress(convergedAt === null ? "the cluster did not converge in time" : "converged");
-  return convergedAt !== null;
-}
-
-const ANSWERING_WITHIN_US = 2_000_000;
-/** A span of consecutive replies. A client that sends again has read the previous reply. */
-const ANSWERING_FOR_US = 20_000;
-
-/**
- * Ends the measurement on a reply if possible. On a busy machine, a scheduling stall at the end
- * would look like a service that never returned.
- */
-async function untilAnswering(rig: Rig, since: Micros): Promise<void> {
-  const isAnswering = (): boolean => rig.hasRepliedSince?.(since + ANSWERING_FOR_US) ?? true;
-  await rig.waitFor(isAnswering, rig.now() + ANSWERING_WITHIN_US);
-}
-
-async function untilRedundant(rig: Rig, plan: Plan): Promise<void> {
-  const { topology } = plan;
-  const withinMs = redundantWithinMs(topology);
-  const deadline = rig.now() + withinMs * 1_000;
-  if (await rig.waitFor(() => rig.isRedundant(), deadline)) return;
-  throw new HarnessError(
-    "NO_CONVERGENCE",
-    `the pair was not redundant within ${withinMs} ms of its start: ${describeHosts(rig)}`,
-    { hint: "Read the hosts' logs in the run folder; the last alert gives the cause." },
-  );
-}
-
-/** Where the pair is redundant again, its disks are equal. */
-function isEqualityOwed({ converge }: Plan): boolean {
-  return converge !== "service" && converge !== "safety-only";
-}
-
-/** Heals and ends everything. Returns what could not be ended, as an error; null in a good run. */
-async function endOf({ rig, timeline, isFinished }: Performed): Promise<unknown> {
-  if (rig === null) return null;
-  try {
-    // A run that ended early may have left links cut on a proxy that outlives it.
-    if (!isFinished) await timeline?.healAll();
-  } catch {
-    // Healing failed. The teardown reports what is left.
-  }
-  rig.report("teardown", {});
-  try {
-    const left = await rig.teardown();
-    if (left.length === 0) return null;
-    return new HarnessError("LEFTOVERS", `still running: ${left.join("; ")}`, {
-      hint: "Stop these processes manually before the next run.",
-    });
-  } catch (error: unknown) {
-    return error;
-  }
-}
-
-interface Concluded {
-  readonly run: Performed;
-  readonly record: RunRecord;
-  readonly options: RunOptions;
-}
-
-function conclude(plan: Plan, { run, record, options }: Concluded): VerdictDocument {
-  const history = historyOf(run.rig, record);
-  const failure = run.failure ?? history.failure;
-  const { bed } = plan;
-  const head = {
-    ...identityOf(plan),
-    proxy: run.rig?.proxy ?? "none (not started)",
-    commit: options.commit,
-    replay: options.replayOf(record.folder),
-  };
-  if (isRuleOfCore(failure, plan)) {
-    const at = run.rig?.now() ?? 0;
-    const detail = "an assertion failed in the simulated process";
-    record.add({ at, source: "invariant", what: "violation", name: failure.message, detail });
-  }
-  const stuck = stuckAtStart(failure, plan);
-  if (stuck !== null)
-    record.add({ at: run.rig?.now() ?? 0, source: "harness", what: "never-served", why: stuck });
-  const broken = (why: unknown): VerdictDocument => {
-    return { ...head, ...NOTHING_JUDGED, verdict: "broken", broken: describeFailure(why) };
-  };
-  const full = isSimulated(bed) ? null : spaceFailure(record.folder);
-  if (run.isFinished && failure === null) {
-    const judged = judge(evidenceOf(plan, history.lines, record.events()));
-    if (judged.verdict !== "pass" && full !== null) return broken(full);
-    return { ...head, ...judged, broken: null };
-  }
-  if (failure instanceof Interrupted) {
-    const why = "the run was interrupted";
-    const check = { name: "run", verdict: "unknown", why } as const;
-    return { ...head, ...NOTHING_JUDGED, verdict: "unknown", checks: [check], broken: null };
-  }
-  if (full !== null) return broken(full);
-  const failed = judgeUnfinished(record.events());
-  if (failed !== null) return { ...head, ...failed, broken: null };
-  return broken(failure);
-}
-
-/** Reports a full run folder, which makes process failures meaningless. Null if there is space. */
-function spaceFailure(folder: string): HarnessError | null {
-  const { bavail, bsize } = statfsSync(folder);
-  const left = bavail * bsize;
-  if (left >= SPACE_LEFT_MIN) return null;
-  const why = `${folder}: its file system has ${left} bytes left, which may have failed the run`;
-  return new HarnessError("RUN_FOLDER", why, {
-    hint: "Free some space, or choose another file system with --out.",
-  });
-}
-
-/** A simulated core runs in this process. Its violations are findings, not harness errors. */
-function isRuleOfCore(failure: unknown, { bed }: Plan): failure is Error {
-  return isSimulated(bed) && failure instanceof Error && failure.name === "InvariantViolation";
-}
-
-/** In the simulator, a failure to become redundant or to serve is never the harness's fault. */
-function stuckAtStart(failure: unknown, { bed }: Plan): string | null {
-  const isStuck =
-    failure instanceof HarnessError &&
-    (failure.code === "NO_CONVERGENCE" || failure.code === "WORKLOAD_FAILED");
-  return isSimulated(bed) && isStuck ? failure.message : null;
-}
-
-/** The history is complete after the clients finish or the bed is torn down. */
-function historyOf(
-  rig: Rig | null,
-  { historyPath }: RunRecord,
-): { readonly lines: readonly HistoryLine[]; readonly failure: unknown } {
-  if (rig?.history !== undefined) return { lines: rig.history, failure: null };
-  if (!existsSync(historyPath)) return { lines: [], failure: null };
-  try {
-    return { lines: readHistory(historyPath).lines, failure: null };
-  } catch (failure: unknown) {
-    return { lines: [], failure };
-  }
-}
-
-function describeFailure(failure: unknown): VerdictDocument["broken"] {
-  if (failure instanceof HarnessError) {
-    const { code, message, hint } = failure;
-    return { code, message, hint };
-  }
-  const message = failure instanceof Error ? (failure.stack ?? failure.message) : String(failure);
-  return { code: "INTERNAL", message, hint: "This is a bug in Faultline. Please report it." };
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
-function describeLoad({ workload }: Plan): string {
-  const { kind, clients } = workload.spec;
-  return kind === "reference"
-    ? `the probe and ${clients} client${clients === 1 ? "" : "s"}`
-    : "the probe only";
-}
-
-function seconds(us: Micros): string {
-  return (us / 1_000_000).toFixed(2);
 }

@@ -1,50 +1,36 @@
 /** The cluster that users' suites control. It gets the same checks as a scenario run. */
 
-import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
-import { readHistory } from "../../../harness/record/reader.ts";
-import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type {
   CheckResult,
   Micros,
   RunEvent,
   VerdictDocument,
 } from "../../../harness/record/types.ts";
-import { writeDocument } from "../../../harness/record/writer.ts";
-import type {
-  ClientAddress,
-  HostView,
-  Rig,
-  SavedDisk,
-  Workload,
-} from "../../../harness/rig/rig.ts";
-import { has, saveDisks } from "../../../harness/rig/rig.ts";
+import type { ClientAddress, HostView, Rig, SavedDisk } from "../../../harness/rig/rig.ts";
+import { saveDisks } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { duration } from "../../../harness/support/input/quantities.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { vmsInTopology } from "../../../harness/systems/vm/vm-view.ts";
-import { type ActiveFault, isSilentOnDisk, type Proof } from "../../faults/fault.ts";
-import { inject } from "../../faults/registry.ts";
+import { isSilentOnDisk, type Proof } from "../../faults/fault.ts";
 import type { WorkloadName } from "../../plan/choices.ts";
-import { type Plan, sharedByVms } from "../../plan/plan.ts";
+import { sharedByVms } from "../../plan/plan.ts";
 import { parseOptions } from "../../plan/problems.ts";
 import {
   type HandFault,
   type HandOperator,
   handFaultSchema,
   handOperatorSchema,
-  type PlanStep,
+  nameOfStep,
 } from "../../plan/steps.ts";
 import { bedStarter } from "../beds.ts";
-import { checkDisks, recordAudit } from "../compare-disks.ts";
-import { openRunRecord, type RunRecord } from "../run-record.ts";
-import { describeHosts, isServed, waitForConvergence } from "../timeline/converge.ts";
-import { commandHost } from "../timeline/operate.ts";
-import { finalReadsUs, patienceUs, redundantWithinMs } from "../timeline/spans.ts";
-import { evidenceOf } from "../verdict/evidence.ts";
-import { judge, NOTHING_JUDGED } from "../verdict/judge.ts";
-import { identityOf } from "../verdict/system.ts";
+import { checkDisks } from "../compare-disks.ts";
+import { openRunRecord } from "../run-record.ts";
+import { ScriptedSession } from "../scripted-session.ts";
+import { stepOf } from "../timeline/by-hand.ts";
+import { describeHosts, isServed } from "../timeline/converge.ts";
 import { type ClusterOptions, loadOf, OUT_VARIABLE, planOf, SUITE_REPLAY } from "./options.ts";
 
 const HINT = "See docs/guides/suites.md.";
@@ -126,8 +112,10 @@ export async function openCluster(options: ClusterOptions, env: Env): Promise<Cl
   const { hostCommand, onProgress = () => undefined } = options;
   const run = { runDir: record.folder, scenario: plan.scenario, plan, onProgress };
   const rig = await bedStarter(plan.bed, { env, hostCommand })(plan.topology, run);
-  record.follow(() => rig.events());
-  const cluster = new SuiteCluster(rig, record, plan, commitOf(root));
+  const origin = { commit: commitOf(root), replay: SUITE_REPLAY };
+  const cluster = new SuiteCluster(
+    new ScriptedSession(rig, { plan, record, onProgress, ...origin }),
+  );
   try {
     await cluster.begin();
     return cluster;
@@ -140,30 +128,20 @@ export async function openCluster(options: ClusterOptions, env: Env): Promise<Cl
 class SuiteCluster implements Cluster {
   readonly folder: string;
   readonly clients: Cluster["clients"];
+  readonly #session: ScriptedSession;
   readonly #rig: Rig;
-  readonly #record: RunRecord;
-  readonly #commit: string;
-  readonly #steps: PlanStep[] = [];
   readonly #images: SavedDisk[] = [];
-  readonly #healing: { readonly fault: string; readonly heal: () => Promise<void> }[] = [];
-  /** Scheduled actions of faults that have a duration. */
-  #due: { readonly at: Micros; readonly act: () => Promise<void> }[] = [];
-  #plan: Plan;
-  #workload: Workload | null = null;
-  #isEnded = false;
 
-  constructor(rig: Rig, record: RunRecord, plan: Plan, commit: string) {
-    this.folder = record.folder;
-    this.clients = rig.clients?.() ?? [];
-    this.#rig = rig;
-    this.#record = record;
-    this.#plan = plan;
-    this.#commit = commit;
+  constructor(session: ScriptedSession) {
+    this.folder = session.record.folder;
+    this.clients = session.rig.clients?.() ?? [];
+    this.#session = session;
+    this.#rig = session.rig;
   }
 
-  /** Once the pair is redundant its disks are kept, for `old-disk`. */
+  /** Saves the disks for `old-disk` once the cluster is redundant. */
   async begin(): Promise<void> {
-    await this.waitFor("redundant", redundantWithinMs(this.#plan.topology));
+    await this.#session.untilRedundant();
     this.#images.push(...(await saveDisks(this.#rig)));
   }
 
@@ -187,34 +165,13 @@ class SuiteCluster implements Cluster {
   }
 
   async load(name: WorkloadName = "reference"): Promise<void> {
-    const { bed, seed } = this.#plan;
-    const workload = sharedByVms(
-      loadOf(name, { system: this.#plan.topology.system, bed, seed }),
-      this.#plan.topology,
-    );
-    this.#plan = { ...this.#plan, workload };
-    this.#workload = await this.#rig.startWorkload(workload.spec);
-    await this.run(workload.spec.warmUpMs);
-    await this.#workload.phase("calm");
-    await this.run(workload.spec.calmMs);
-    await this.#workload.phase("fault");
+    const { bed, seed, topology } = this.#session.plan;
+    const workload = loadOf(name, { system: topology.system, bed, seed });
+    await this.#session.startLoad(sharedByVms(workload, topology));
   }
 
   async run(ms: number | string): Promise<void> {
-    const until = this.#rig.now() + parseOptions(SPAN, ms, HINT) * 1_000;
-    await this.#advance(() => false, until);
-  }
-
-  /** Heals what is due meanwhile. @returns whether it became so before the deadline */
-  async #advance(condition: () => boolean, deadline: Micros): Promise<boolean> {
-    for (;;) {
-      const next = this.#due.reduce((least, { at }) => Math.min(least, at), deadline);
-      if (await this.#rig.waitFor(condition, next)) return true;
-      const due = this.#due.filter(({ at }) => at <= next);
-      if (due.length === 0) return false;
-      this.#due = this.#due.filter(({ at }) => at > next);
-      for (const { act } of due.toSorted((one, other) => one.at - other.at)) await act();
-    }
+    await this.#session.injections.until(this.#rig.now() + parseOptions(SPAN, ms, HINT) * 1_000);
   }
 
   async waitFor(
@@ -227,7 +184,8 @@ class SuiteCluster implements Cluster {
       served: () => isServed(this.#rig),
     };
     const condition = typeof what === "function" ? what : isSo[what];
-    if (await this.#advance(condition, this.#rig.now() + withinMs * 1_000)) return;
+    if (await this.#session.injections.waitFor(condition, this.#rig.now() + withinMs * 1_000))
+      return;
     const wanted = typeof what === "function" ? "in the awaited state" : what;
     const said = describeHosts(this.#rig);
     throw new HarnessError("NO_CONVERGENCE", `not ${wanted} within ${withinMs} ms: ${said}`, {
@@ -236,135 +194,43 @@ class SuiteCluster implements Cluster {
   }
 
   async inject(fault: HandFault): Promise<Injected> {
-    const { forMs: span, ...spec } = parseOptions(handFaultSchema, fault, HINT);
-    // The schema defaults to 0, but a fault without a duration lasts until it is healed.
-    const forMs = fault.forMs === undefined ? null : (span ?? null);
-    const step = {
-      ...spec,
-      forMs: forMs ?? 0,
-      atMs: this.#elapsedMs(),
-      when: null,
-      intoWriteUs: null,
-    };
-    // The same fields under the plan's names; which of them a fault takes was just checked.
-    const active = await inject(step as Parameters<typeof inject>[0], this.#rig, {
-      images: this.#images,
-    });
-    const injected = this.#note(step as PlanStep, spec.fault, active);
-    if (forMs === null) return injected;
-    const after = (ms: number): Micros => active.at + ms * 1_000;
-    for (const part of active.parts ?? [])
-      this.#due.push({ at: after(part.afterMs), act: () => part.heal() });
-    this.#due.push({ at: after(active.healAfterMs ?? forMs), act: () => injected.heal() });
-    return injected;
+    const { injections } = this.#session;
+    const step = stepOf(parseOptions(handFaultSchema, fault, HINT), this.#session.elapsedMs());
+    const isTimed = fault.forMs !== undefined;
+    const injection = await injections.inject(step, { images: this.#images, isTimed });
+    const { target, at, active } = injection;
+    return { target, at, proof: () => active.proof(), heal: () => injections.heal(injection) };
   }
 
   async operate(command: HandOperator): Promise<Proof> {
-    const step = {
-      ...parseOptions(handOperatorSchema, command, HINT),
-      atMs: this.#elapsedMs(),
+    const { injections, plan } = this.#session;
+    const fields = parseOptions(handOperatorSchema, command, HINT);
+    const sent = await injections.inject({
+      ...fields,
+      atMs: this.#session.elapsedMs(),
       when: null,
-    };
-    const active = await commandHost(step, this.#rig);
-    const noted = this.#note(step, step.operator, active);
-    const deadline = this.#rig.now() + ANSWER_WITHIN_US + 1_000 * this.#plan.topology.bootDelayMs;
-    await this.#rig.waitFor(() => active.isSettled?.() ?? true, deadline);
-    await noted.heal();
-    return active.proof();
+    });
+    const deadline = this.#rig.now() + ANSWER_WITHIN_US + 1_000 * plan.topology.bootDelayMs;
+    await injections.waitFor(() => sent.active.isSettled?.() ?? true, deadline);
+    await injections.heal(sent);
+    return sent.active.proof();
   }
 
-  async audit(): Promise<CheckResult> {
-    try {
-      await this.#rig.quiesce();
-      return checkDisks(this.#rig);
-    } finally {
-      await this.#rig.release();
-    }
+  audit(): Promise<CheckResult> {
+    return checkDisks(this.#rig);
   }
 
   async finish(converge: "redundant" | "served" = "redundant"): Promise<Verdict> {
-    this.#plan = {
-      ...this.#plan,
-      steps: this.#steps,
-      converge: converge === "served" ? "service" : this.#redundantWord(),
-    };
-    const rig = this.#rig;
-    await this.#advance(() => this.#due.length === 0, Number.MAX_SAFE_INTEGER);
-    // Silent disk damage cannot be repaired until the host reads the disk again.
-    for (const { fault, heal } of this.#healing) if (isSilentOnDisk(fault)) await heal();
-    const deadline = rig.now() + patienceUs(this.#plan);
-    const convergedAt = await waitForConvergence(rig, this.#plan, deadline);
-    const found = { converge: this.#plan.converge, hosts: describeHosts(rig) };
-    if (convergedAt === null) rig.report("not-converged", found);
-    else rig.report("converged", { ...found, convergedAtUs: convergedAt });
-    const mustBeEqual = convergedAt !== null && converge !== "served";
-    await recordAudit(rig, { name: "divergence", mustBeEqual });
-    await rig.release();
-    for (const { heal } of this.#healing) await heal();
-    await this.#workload?.finish(rig.now() + finalReadsUs(this.#plan.topology));
-    await recordAudit(rig, { name: "divergence-at-end", mustBeEqual });
-    await this.#end();
-    return this.#judge();
+    const { injections } = this.#session;
+    await injections.untilHealed();
+    // Silent disk damage cannot be repaired until the heal makes the host read its disk again.
+    for (const injection of injections.all) {
+      if (isSilentOnDisk(nameOfStep(injection.step))) await injections.heal(injection);
+    }
+    return { ...(await this.#session.judge(converge)), folder: this.folder };
   }
 
-  async close(): Promise<void> {
-    if (this.#isEnded) return;
-    await this.#end();
-    this.#record.close(this.#documentOf({ ...NOTHING_JUDGED, verdict: "unknown" }), {});
-  }
-
-  async #end(): Promise<void> {
-    this.#isEnded = true;
-    this.#rig.report("teardown", {});
-    const left = await this.#rig.teardown();
-    if (left.length === 0) return;
-    throw new HarnessError("LEFTOVERS", `still running: ${left.join("; ")}`, {
-      hint: "Stop these processes manually before the next run.",
-    });
-  }
-
-  #judge(): Verdict {
-    writeDocument(join(this.folder, RUN_FILES.plan), this.#plan);
-    const { historyPath } = this.#record;
-    // Without load there were no clients.
-    const lines =
-      this.#rig.history ?? (existsSync(historyPath) ? readHistory(historyPath).lines : []);
-    const judged = judge(evidenceOf(this.#plan, lines, this.#record.events()));
-    const document = this.#documentOf(judged);
-    this.#record.close(document, {});
-    return { ...document, folder: this.folder };
-  }
-
-  #documentOf(judged: ReturnType<typeof judge>): VerdictDocument {
-    const head = { ...identityOf(this.#plan), proxy: this.#rig.proxy };
-    const replay = SUITE_REPLAY;
-    return { ...head, commit: this.#commit, replay, ...judged, broken: null };
-  }
-
-  #note(step: PlanStep, name: string, active: ActiveFault): Injected {
-    const { target, at } = active;
-    const number = this.#steps.push(step);
-    const head = { fault: name, target, atInjectUs: at, step: number };
-    this.#rig.report("fault", { ...head, state: "injected" });
-    let isHealed = false;
-    const heal = async (): Promise<void> => {
-      if (isHealed) return;
-      isHealed = true;
-      this.#rig.report("proof", { ...head, ...active.proof() });
-      await active.heal();
-      this.#rig.report("fault", { ...head, state: "healed" });
-    };
-    this.#healing.push({ fault: name, heal });
-    return { target, at, proof: () => active.proof(), heal };
-  }
-
-  #redundantWord(): Plan["converge"] {
-    if (!has(this.#rig, "pair")) return "redundant";
-    const { quorum, peerLoss } = this.#plan.topology;
-    return quorum === "none" && peerLoss === "preferred" ? "pre-elected" : "duplex";
-  }
-
-  #elapsedMs(): number {
-    return Math.round(this.#rig.now() / 1_000);
+  close(): Promise<void> {
+    return this.#session.abandon();
   }
 }

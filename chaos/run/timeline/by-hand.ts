@@ -3,26 +3,20 @@ import * as v from "valibot";
 import type { FaultView } from "../../../harness/cluster/control.ts";
 import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import type { ActiveFault } from "../../faults/fault.ts";
-import { describeFaults, inject } from "../../faults/registry.ts";
+import { describeFaults } from "../../faults/registry.ts";
 import { problemsOf } from "../../plan/problems.ts";
-import { handFaultSchema, handOperatorSchema } from "../../plan/steps.ts";
+import {
+  handFaultSchema,
+  handOperatorSchema,
+  isFaultStep,
+  nameOfStep,
+  type PlanStep,
+} from "../../plan/steps.ts";
+import { type Injection, Injections } from "./injections.ts";
 import { commandHost, untilAccepted } from "./operate.ts";
-import type { OpenFault } from "./timeline.ts";
 
 /** From a command to its answer; those that move a VM take a boot. */
 const SETTLED_WITHIN_US = 10_000_000;
-
-interface Injected {
-  readonly id: number;
-  readonly fault: string;
-  readonly forMs: number | null;
-  readonly active: ActiveFault;
-  isHealed: boolean;
-  /** Set once the fault is healed. */
-  proof: FaultView["proof"];
-  timers: NodeJS.Timeout[];
-}
 
 /** Fields that a fault takes, in the order of its schema; `forMs` and `vm` aside. */
 export function faultFields(fault: string): readonly string[] {
@@ -32,27 +26,37 @@ export function faultFields(fault: string): readonly string[] {
   );
 }
 
+/** The plan's form of a fault that is injected now, as opposed to at a planned time. */
+export function stepOf(fault: v.InferOutput<typeof handFaultSchema>, atMs: number): PlanStep {
+  return { ...fault, forMs: fault.forMs ?? 0, atMs, when: null, intoWriteUs: null };
+}
+
 /** Calls must not overlap: a rig has one flow of control. */
 export class HandFaults {
   readonly #rig: Rig;
+  readonly #injections: Injections;
   readonly #images: readonly SavedDisk[];
-  /** Runs a timer's action when no other call is in progress. */
+  /** Runs the timer's action when no other call is in progress. */
   readonly #whenFree: (act: () => Promise<void>) => void;
-  readonly #injected: Injected[] = [];
+  /** The faults that heal by themselves. */
+  readonly #timed = new Set<Injection>();
+  #timer: NodeJS.Timeout | undefined;
+  #isClosed = false;
 
   /**
-   * @param images of the hosts' disks, for `old-disk`
-   * @param open what was broken before, by a scenario: it is healed like the others
+   * @param by.images snapshots of the hosts' disks, for `old-disk`
+   * @param by.open faults that a scenario left active
    */
   constructor(
     rig: Rig,
-    by: { readonly images: readonly SavedDisk[]; readonly open: readonly OpenFault[] },
+    by: { readonly images: readonly SavedDisk[]; readonly open: readonly Injection[] },
     whenFree: (act: () => Promise<void>) => void,
   ) {
     this.#rig = rig;
+    this.#injections = new Injections(rig, { restartsKilled: true });
     this.#images = by.images;
     this.#whenFree = whenFree;
-    for (const { fault, active } of by.open) this.#add(fault, null, active);
+    for (const injection of by.open) this.#injections.adopt(injection);
   }
 
   /** @throws HarnessError BAD_SCENARIO for an unknown fault, field or target */
@@ -60,22 +64,12 @@ export class HandFaults {
     fields: Readonly<Record<string, unknown>>,
     forMs: number | null,
   ): Promise<FaultView> {
-    const spec = read(handFaultSchema, fields, forMs);
-    const active = await inject(spec, this.#rig, { images: this.#images });
-    const healAfterMs = active.healAfterMs ?? forMs;
-    const injected = this.#add(spec.fault, healAfterMs, active);
-    const { target, at } = active;
-    const head = { fault: spec.fault, target, atInjectUs: at, step: injected.id };
-    this.#rig.report("fault", { ...head, state: "injected" });
-    if (forMs !== null) {
-      for (const part of active.parts ?? []) {
-        this.#later(injected, part.afterMs, () => part.heal());
-      }
-    }
-    if (healAfterMs !== null && forMs !== null) {
-      this.#later(injected, healAfterMs, () => this.#heal(injected));
-    }
-    return viewOf(injected);
+    const step = stepOf(read(handFaultSchema, fields, forMs), 0);
+    const isTimed = forMs !== null;
+    const injection = await this.#injections.inject(step, { images: this.#images, isTimed });
+    if (isTimed) this.#timed.add(injection);
+    this.#setTimer();
+    return this.#viewOf(injection);
   }
 
   /**
@@ -83,15 +77,17 @@ export class HandFaults {
    * @throws HarnessError BAD_SCENARIO for an unknown id
    */
   async heal(id: number | null): Promise<readonly FaultView[]> {
-    const meant = this.#injected.filter((it) => (id === null ? !it.isHealed : it.id === id));
+    const meant = this.#injections.all.filter((it) =>
+      id === null ? !it.isHealed : it.number === id,
+    );
     if (id !== null && meant.length === 0) {
       throw new HarnessError("BAD_SCENARIO", `no fault has the number ${id}`, {
         hint: "faultline status lists them.",
       });
     }
-    // The newest first, as they lie upon each other.
-    for (const injected of meant.toReversed()) await this.#heal(injected);
-    return meant.map(viewOf);
+    // Undo in reverse order, because a later fault may build on an earlier one.
+    for (const injection of meant.toReversed()) await this.#injections.heal(injection);
+    return meant.map((injection) => this.#viewOf(injection));
   }
 
   /**
@@ -119,57 +115,36 @@ export class HandFaults {
   }
 
   list(): readonly FaultView[] {
-    return this.#injected.map(viewOf);
+    return this.#injections.all.map((injection) => this.#viewOf(injection));
   }
 
-  /** No timer fires any more. */
+  /** Cancels the scheduled heals. */
   close(): void {
-    for (const { timers } of this.#injected) for (const timer of timers) clearTimeout(timer);
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
   }
 
-  #add(fault: string, forMs: number | null, active: ActiveFault): Injected {
-    const id = this.#injected.length + 1;
-    const injected = { id, fault, forMs, active, isHealed: false, proof: null, timers: [] };
-    this.#injected.push(injected);
-    return injected;
+  #setTimer(): void {
+    clearTimeout(this.#timer);
+    const due = this.#injections.nextDue();
+    if (due === null || this.#isClosed) return;
+    const heal = (): Promise<void> => this.#injections.healDue().finally(() => this.#setTimer());
+    this.#timer = setTimeout(this.#whenFree, Math.max(0, (due - this.#rig.now()) / 1_000), heal);
   }
 
-  #later(injected: Injected, afterMs: number, act: () => Promise<void>): void {
-    const timer = setTimeout(() => {
-      this.#whenFree(async () => {
-        if (!injected.isHealed) await act();
-      });
-    }, afterMs);
-    injected.timers.push(timer);
+  #viewOf(injection: Injection): FaultView {
+    const { number, step, target, at, active, isHealed, proof } = injection;
+    const isTimed = this.#timed.has(injection) && isFaultStep(step);
+    return {
+      id: number,
+      fault: nameOfStep(step),
+      target,
+      at,
+      state: isHealed ? "healed" : "active",
+      forMs: isTimed ? (active.healAfterMs ?? step.forMs) : null,
+      proof: proof ?? active.proof(),
+    };
   }
-
-  async #heal(injected: Injected): Promise<void> {
-    if (injected.isHealed) return;
-    const { id, fault, active, timers } = injected;
-    for (const timer of timers) clearTimeout(timer);
-    injected.isHealed = true;
-    injected.proof = active.proof();
-    await active.heal();
-    // Plans use `restart-host` for this, but a user who heals a kill expects the host back.
-    if (fault === "kill-host") await this.#rig.start(active.target);
-    const { target, at } = active;
-    const head = { fault, target, atInjectUs: at, step: id };
-    this.#rig.report("proof", { ...head, ...injected.proof });
-    this.#rig.report("fault", { ...head, state: "healed" });
-  }
-}
-
-function viewOf({ id, fault, forMs, active, isHealed, proof }: Injected): FaultView {
-  const { target, at } = active;
-  return {
-    id,
-    fault,
-    target,
-    at,
-    state: isHealed ? "healed" : "active",
-    forMs,
-    proof: isHealed ? proof : active.proof(),
-  };
 }
 
 function read<Schema extends v.GenericSchema>(

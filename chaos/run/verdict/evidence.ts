@@ -5,7 +5,8 @@ import type { HistoryLine, Micros, RunEvent } from "../../../harness/record/type
 import type { ProcessExit } from "../../../harness/rig/rig.ts";
 import type { Proof } from "../../faults/fault.ts";
 import type { Plan } from "../../plan/plan.ts";
-import type { InjectedFault, MissedStep } from "../timeline/timeline.ts";
+import type { InjectedFault } from "../timeline/injections.ts";
+import type { MissedStep } from "../timeline/timeline.ts";
 
 /** After this event the user controls the cluster, and nothing counts for the run. */
 export const HANDED_OVER = "handed-over";

@@ -1,0 +1,106 @@
+/** The verdict of a run, however it ended. */
+import { existsSync, statfsSync } from "node:fs";
+import { isSimulated } from "../../harness/record/beds.ts";
+import { readHistory } from "../../harness/record/reader.ts";
+import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
+import type { Rig } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import type { Plan } from "../plan/plan.ts";
+import { Interrupted } from "./interruptible-rig.ts";
+import type { RunRecord } from "./run-record.ts";
+import { evidenceOf } from "./verdict/evidence.ts";
+import { judge, judgeUnfinished, NOTHING_JUDGED } from "./verdict/judge.ts";
+import { identityOf } from "./verdict/system.ts";
+
+/** Less than this left in a run's file system may have failed any write of the run. Unit: bytes. */
+const SPACE_LEFT_MIN = 256 * 1024;
+
+export interface EndedRun extends Pick<VerdictDocument, "commit" | "replay"> {
+  readonly plan: Plan;
+  readonly record: RunRecord;
+  /** Null if the bed did not start. */
+  readonly rig: Rig | null;
+  /** The error that stopped the run or its teardown. Null for a complete run. */
+  readonly failure: unknown;
+}
+
+export function conclude(run: EndedRun): VerdictDocument {
+  const { plan, record, rig, commit, replay } = run;
+  const history = historyOf(rig, record);
+  const failure = run.failure ?? history.failure;
+  const { bed } = plan;
+  const head = { ...identityOf(plan), proxy: rig?.proxy ?? "none (not started)", commit, replay };
+  if (isRuleOfCore(failure, plan)) {
+    const at = rig?.now() ?? 0;
+    const detail = "an assertion failed in the simulated process";
+    record.add({ at, source: "invariant", what: "violation", name: failure.message, detail });
+  }
+  const stuck = stuckAtStart(failure, plan);
+  if (stuck !== null)
+    record.add({ at: rig?.now() ?? 0, source: "harness", what: "never-served", why: stuck });
+  const broken = (why: unknown): VerdictDocument => {
+    return { ...head, ...NOTHING_JUDGED, verdict: "broken", broken: describeFailure(why) };
+  };
+  const full = isSimulated(bed) ? null : spaceFailure(record.folder);
+  if (failure === null) {
+    const judged = judge(evidenceOf(plan, history.lines, record.events()));
+    if (judged.verdict !== "pass" && full !== null) return broken(full);
+    return { ...head, ...judged, broken: null };
+  }
+  if (failure instanceof Interrupted) {
+    const why = "the run was interrupted";
+    const check = { name: "run", verdict: "unknown", why } as const;
+    return { ...head, ...NOTHING_JUDGED, verdict: "unknown", checks: [check], broken: null };
+  }
+  if (full !== null) return broken(full);
+  const failed = judgeUnfinished(record.events());
+  if (failed !== null) return { ...head, ...failed, broken: null };
+  return broken(failure);
+}
+
+/** Reports a full run folder, which makes process failures meaningless. Null if there is space. */
+function spaceFailure(folder: string): HarnessError | null {
+  const { bavail, bsize } = statfsSync(folder);
+  const left = bavail * bsize;
+  if (left >= SPACE_LEFT_MIN) return null;
+  const why = `${folder}: its file system has ${left} bytes left, which may have failed the run`;
+  return new HarnessError("RUN_FOLDER", why, {
+    hint: "Free some space, or choose another file system with --out.",
+  });
+}
+
+/** A simulated core runs in this process. Its violations are findings, not harness errors. */
+function isRuleOfCore(failure: unknown, { bed }: Plan): failure is Error {
+  return isSimulated(bed) && failure instanceof Error && failure.name === "InvariantViolation";
+}
+
+/** In the simulator, a failure to become redundant or to serve is never the harness's fault. */
+function stuckAtStart(failure: unknown, { bed }: Plan): string | null {
+  const isStuck =
+    failure instanceof HarnessError &&
+    (failure.code === "NO_CONVERGENCE" || failure.code === "WORKLOAD_FAILED");
+  return isSimulated(bed) && isStuck ? failure.message : null;
+}
+
+/** The history is complete after the clients finish or the bed is torn down. */
+function historyOf(
+  rig: Rig | null,
+  { historyPath }: RunRecord,
+): { readonly lines: readonly HistoryLine[]; readonly failure: unknown } {
+  if (rig?.history !== undefined) return { lines: rig.history, failure: null };
+  if (!existsSync(historyPath)) return { lines: [], failure: null };
+  try {
+    return { lines: readHistory(historyPath).lines, failure: null };
+  } catch (failure: unknown) {
+    return { lines: [], failure };
+  }
+}
+
+function describeFailure(failure: unknown): VerdictDocument["broken"] {
+  if (failure instanceof HarnessError) {
+    const { code, message, hint } = failure;
+    return { code, message, hint };
+  }
+  const message = failure instanceof Error ? (failure.stack ?? failure.message) : String(failure);
+  return { code: "INTERNAL", message, hint: "This is a bug in Faultline. Please report it." };
+}

@@ -1,0 +1,79 @@
+/**
+ * A run whose faults are chosen by code, as in a suite or a sweep. Its plan is completed with the
+ * steps that were taken, so that its record can be checked again like a scenario's.
+ */
+import type { VerdictDocument } from "../../harness/record/types.ts";
+import { has, type Rig } from "../../harness/rig/rig.ts";
+import type { Plan } from "../plan/plan.ts";
+import { conclude } from "./conclude.ts";
+import { Interrupted } from "./interruptible-rig.ts";
+import { RunSession, type SessionOptions } from "./session.ts";
+
+type Origin = Pick<VerdictDocument, "commit" | "replay">;
+
+export class ScriptedSession extends RunSession {
+  readonly #origin: Origin;
+  #isEnded = false;
+
+  constructor(rig: Rig, { commit, replay, ...options }: SessionOptions & Origin) {
+    super(rig, options);
+    this.#origin = { commit, replay };
+  }
+
+  /** The `atMs` of a step that is taken now. */
+  elapsedMs(): number {
+    return Math.round(this.rig.now() / 1_000);
+  }
+
+  /**
+   * Finishes the run once the cluster is in this state, stops it and stores the verdict.
+   * @throws HarnessError LEFTOVERS
+   */
+  async judge(state: "redundant" | "served"): Promise<VerdictDocument> {
+    this.#completePlan(state === "served" ? "service" : this.#redundantState());
+    await this.finish();
+    return this.#end(null);
+  }
+
+  /**
+   * Stops the cluster without checking it. Does nothing after `judge`.
+   * @param failure why the run cannot go on, for its stored verdict
+   * @throws HarnessError LEFTOVERS
+   */
+  async abandon(failure: unknown = new Interrupted("interrupted")): Promise<void> {
+    if (this.#isEnded) return;
+    try {
+      this.#completePlan(this.plan.converge);
+    } finally {
+      await this.#end(failure);
+    }
+  }
+
+  async #end(failure: unknown): Promise<VerdictDocument> {
+    this.#isEnded = true;
+    const { plan, record, unguardedRig: rig } = this;
+    const store = (cause: unknown): VerdictDocument => {
+      const verdict = conclude({ ...this.#origin, plan, record, rig, failure: cause });
+      record.close(verdict, {});
+      return verdict;
+    };
+    try {
+      await this.stop();
+    } catch (error: unknown) {
+      store(failure ?? error);
+      throw error;
+    }
+    return store(failure);
+  }
+
+  #completePlan(converge: Plan["converge"]): void {
+    this.plan = { ...this.plan, steps: this.injections.all.map(({ step }) => step), converge };
+    this.record.rewritePlan(this.plan);
+  }
+
+  #redundantState(): Plan["converge"] {
+    if (!has(this.rig, "pair")) return "redundant";
+    const { quorum, peerLoss } = this.plan.topology;
+    return quorum === "none" && peerLoss === "preferred" ? "pre-elected" : "duplex";
+  }
+}

@@ -1,0 +1,169 @@
+/**
+ * The run procedure that scenarios, suites and sweeps share:
+ * redundancy → load → faults → convergence → disk audit → heal → read-back → disk audit → teardown.
+ * They differ only in who chooses the faults. `conclude` then checks the record.
+ */
+import type { Micros } from "../../harness/record/types.ts";
+import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { isSilentOnDisk } from "../faults/fault.ts";
+import type { Plan } from "../plan/plan.ts";
+import { nameOfStep } from "../plan/steps.ts";
+import { recordAudit } from "./compare-disks.ts";
+import { interruptibleRig } from "./interruptible-rig.ts";
+import type { RunRecord } from "./run-record.ts";
+import { describeHosts, waitForConvergence } from "./timeline/converge.ts";
+import { Injections } from "./timeline/injections.ts";
+import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
+import { isSplitExpected } from "./verdict/judge.ts";
+
+const ANSWERING_WITHIN_US = 2_000_000;
+/** A span of consecutive replies. A client that sends again has read the previous reply. */
+const ANSWERING_FOR_US = 20_000;
+
+export interface SessionOptions {
+  readonly plan: Plan;
+  readonly record: RunRecord;
+  /** Receives progress lines, without the newline. */
+  readonly onProgress?: (line: string) => void;
+  /** Once this is aborted, the session's calls reject with `Interrupted`. `stop` still works. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export class RunSession {
+  plan: Plan;
+  readonly record: RunRecord;
+  readonly rig: Rig;
+  /** The same cluster, unaffected by `signal`. */
+  readonly unguardedRig: Rig;
+  readonly injections: Injections;
+  readonly onProgress: (line: string) => void;
+  #workload: Workload | null = null;
+
+  /** Takes over a started rig. The caller must `stop` the session. */
+  constructor(rig: Rig, { plan, record, onProgress = () => undefined, signal }: SessionOptions) {
+    this.plan = plan;
+    this.record = record;
+    this.unguardedRig = rig;
+    this.rig = signal === undefined ? rig : interruptibleRig(rig, signal);
+    this.injections = new Injections(this.rig);
+    this.onProgress = onProgress;
+    record.follow(() => rig.events());
+  }
+
+  /** @throws HarnessError NO_CONVERGENCE */
+  async untilRedundant(): Promise<void> {
+    const { rig } = this;
+    const withinMs = redundantWithinMs(this.plan.topology);
+    if (!(await rig.waitFor(() => rig.isRedundant(), rig.now() + withinMs * 1_000))) {
+      throw new HarnessError(
+        "NO_CONVERGENCE",
+        `the pair was not redundant within ${withinMs} ms of its start: ${describeHosts(rig)}`,
+        { hint: "Read the hosts' logs in the run folder; the last alert gives the cause." },
+      );
+    }
+    this.onProgress(`redundant after ${(rig.now() / 1_000_000).toFixed(2)} s`);
+  }
+
+  /** Starts the clients and returns after their warm-up and baseline. */
+  async startLoad(load: Plan["workload"] = this.plan.workload): Promise<Workload> {
+    const { rig, injections } = this;
+    const { spec, probePeriodMs } = load;
+    this.plan = { ...this.plan, workload: load };
+    const workload = await rig.startWorkload({ ...spec, probePeriodMs });
+    this.#workload = workload;
+    this.onProgress(`load: ${load.name}, ${describeLoad(load)}`);
+    await injections.until(rig.now() + spec.warmUpMs * 1_000);
+    await workload.phase("calm");
+    await injections.until(rig.now() + spec.calmMs * 1_000);
+    await workload.phase("fault");
+    return workload;
+  }
+
+  /** Ends the fault phase and collects the evidence for the verdict. The cluster keeps running. */
+  async finish(): Promise<void> {
+    const { rig, plan, injections, onProgress } = this;
+    await this.#untilSettled();
+    const hasFaultPhase = plan.swarm || plan.steps.length === 0 || injections.all.length > 0;
+    if (!hasFaultPhase) {
+      rig.report("not-redundant", { hosts: describeHosts(rig) });
+      onProgress("no fault injected: the pair is not redundant");
+    }
+    const hasConverged = hasFaultPhase && (await this.#converge());
+    // A resync that is still running fails `convergence`; its backlog is not divergence.
+    const mustBeEqual =
+      hasConverged && plan.converge !== "service" && plan.converge !== "safety-only";
+    // If the pair reports redundancy, only a fault it cannot detect excuses a difference.
+    const claimsEqual =
+      hasFaultPhase &&
+      rig.isRedundant() &&
+      !injections.open().some(({ step }) => isSilentOnDisk(nameOfStep(step)));
+    const split = { isSplitExpected: isSplitExpected(plan) };
+    // The clients wait meanwhile; nothing is measured any more.
+    await recordAudit(rig, {
+      ...split,
+      name: "divergence",
+      mustBeEqual: mustBeEqual || claimsEqual,
+    });
+    await rig.release();
+    onProgress("reading back");
+    await injections.healAll();
+    await this.#workload?.finish(rig.now() + finalReadsUs(plan.topology));
+    if (has(rig, "disks")) onProgress("comparing the disks");
+    await recordAudit(rig, { ...split, name: "divergence-at-end", mustBeEqual });
+  }
+
+  /**
+   * Heals what is left and tears the cluster down.
+   * @throws HarnessError LEFTOVERS
+   */
+  async stop(): Promise<void> {
+    // A run that ended early may have left links cut on a proxy that outlives it. If healing
+    // fails, the teardown reports what is left.
+    await this.injections.healAll().catch(() => undefined);
+    this.unguardedRig.report("teardown", {});
+    const left = await this.unguardedRig.teardown();
+    if (left.length === 0) return;
+    throw new HarnessError("LEFTOVERS", `still running: ${left.join("; ")}`, {
+      hint: "Stop these processes manually before the next run.",
+    });
+  }
+
+  /** Waits for the scheduled heals, and for commands and faults that take time to have effect. */
+  async #untilSettled(): Promise<void> {
+    const { rig, plan, injections } = this;
+    await injections.untilHealed();
+    // A random step is not required to take effect.
+    if (plan.swarm) return;
+    const isSettled = (): boolean =>
+      injections.all.every(({ active }) => active.isSettled?.() ?? true);
+    await injections.waitFor(isSettled, rig.now() + patienceUs(plan));
+  }
+
+  async #converge(): Promise<boolean> {
+    const { rig, plan } = this;
+    const last = Math.max(rig.now(), ...this.injections.all.map(({ at }) => at));
+    const convergedAt = await waitForConvergence(rig, plan, last + patienceUs(plan));
+    if (convergedAt !== null && this.#workload !== null) await untilAnswering(rig, convergedAt);
+    const found = { converge: plan.converge, hosts: describeHosts(rig) };
+    if (convergedAt === null) rig.report("not-converged", found);
+    else rig.report("converged", { ...found, convergedAtUs: convergedAt });
+    this.onProgress(convergedAt === null ? "the cluster did not converge in time" : "converged");
+    return convergedAt !== null;
+  }
+}
+
+/**
+ * Ends the measurement on a reply if possible. On a busy machine, a scheduling stall at the end
+ * would look like a service that never returned.
+ */
+async function untilAnswering(rig: Rig, since: Micros): Promise<void> {
+  const isAnswering = (): boolean => rig.hasRepliedSince?.(since + ANSWERING_FOR_US) ?? true;
+  await rig.waitFor(isAnswering, rig.now() + ANSWERING_WITHIN_US);
+}
+
+function describeLoad({ spec: { kind, clients } }: Plan["workload"]): string {
+  return kind === "reference"
+    ? `the probe and ${clients} client${clients === 1 ? "" : "s"}`
+    : "the probe only";
+}

@@ -1,0 +1,172 @@
+/**
+ * The faults and commands of one cluster. Scenarios, suites, sweeps and live clusters all inject,
+ * prove and heal through this class, and nothing else records those events.
+ */
+import type { Micros } from "../../../harness/record/types.ts";
+import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
+import type { ActiveFault, Proof } from "../../faults/fault.ts";
+import { inject } from "../../faults/registry.ts";
+import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
+import { commandHost } from "./operate.ts";
+
+/** A step that was taken: a fault that was injected, or a command that was sent. */
+export interface InjectedFault {
+  readonly step: PlanStep;
+  readonly target: string;
+  readonly at: Micros;
+  /** Null until the fault is healed. */
+  readonly proof: Proof | null;
+}
+
+export interface Injection extends InjectedFault {
+  /** The step number, from 1. */
+  readonly number: number;
+  readonly active: ActiveFault;
+  readonly isHealed: boolean;
+}
+
+export interface InjectOptions {
+  /** Default: one more than the steps so far. */
+  readonly number?: number;
+  /** Snapshots for the faults that restore one. */
+  readonly images?: readonly SavedDisk[];
+  /** False schedules no heal, whatever the step's durations are. Default true. */
+  readonly isTimed?: boolean;
+}
+
+interface Entry extends Injection {
+  /** Scheduled heals, in order. */
+  due: { readonly at: Micros; readonly act: () => Promise<void> }[];
+  proof: Proof | null;
+  isHealed: boolean;
+}
+
+/** Calls must not overlap: a rig has one flow of control. */
+export class Injections {
+  readonly #rig: Rig;
+  readonly #restartsKilled: boolean;
+  readonly #entries: Entry[] = [];
+
+  /**
+   * @param options.restartsKilled A heal also restarts a process that the fault ended for good.
+   * Plans use `restart-host` for this, but a user who heals a kill expects the host back.
+   */
+  constructor(rig: Rig, { restartsKilled = false } = {}) {
+    this.#rig = rig;
+    this.#restartsKilled = restartsKilled;
+  }
+
+  get all(): readonly Injection[] {
+    return this.#entries;
+  }
+
+  /** Unhealed faults, and those whose process stays down after the heal. */
+  open(): readonly Injection[] {
+    return this.#entries.filter(({ step, active, isHealed }) => {
+      const isDown = active.leavesDown !== undefined && !this.#rig.alive(active.leavesDown);
+      return isFaultStep(step) && (!isHealed || isDown);
+    });
+  }
+
+  /** @throws HarnessError BAD_SCENARIO for a target that does not exist */
+  async inject(step: PlanStep, options: InjectOptions = {}): Promise<Injection> {
+    const { number, images = [], isTimed = true } = options;
+    const active = isFaultStep(step)
+      ? await inject(step, this.#rig, { images })
+      : await commandHost(step, this.#rig);
+    const entry = this.#add(step, active, number);
+    if (isTimed) entry.due = this.#scheduleOf(entry);
+    this.#rig.report("fault", { ...fieldsOf(entry), state: "injected" });
+    return entry;
+  }
+
+  /** Takes over a fault that an earlier run on this cluster left open. */
+  adopt({ step, active }: Injection): void {
+    this.#add(step, active);
+  }
+
+  /** Records the proof, then heals. Idempotent. */
+  async heal(injection: Injection): Promise<void> {
+    const entry = this.#entries.find((one) => one === injection);
+    if (entry === undefined || entry.isHealed) return;
+    entry.isHealed = true;
+    entry.due = [];
+    entry.proof = entry.active.proof();
+    const { hasBitten, why } = entry.proof;
+    this.#rig.report("proof", { ...fieldsOf(entry), hasBitten, why });
+    await entry.active.heal();
+    const { leavesDown } = entry.active;
+    if (this.#restartsKilled && leavesDown !== undefined) await this.#rig.start(leavesDown);
+    this.#rig.report("fault", { ...fieldsOf(entry), state: "healed" });
+  }
+
+  async healAll(): Promise<void> {
+    for (const entry of this.#entries) await this.heal(entry);
+  }
+
+  /** When the next scheduled heal is due; null if there is none. */
+  nextDue(): Micros | null {
+    const instants = this.#entries.flatMap(({ due }) => due[0]?.at ?? []);
+    return instants.length === 0 ? null : Math.min(...instants);
+  }
+
+  /** Runs each fault's next scheduled heal, if it is due. */
+  async healDue(): Promise<void> {
+    for (const entry of this.#entries) {
+      const next = entry.due[0];
+      if (next === undefined || next.at > this.#rig.now()) continue;
+      entry.due = entry.due.slice(1);
+      await next.act();
+    }
+  }
+
+  /** Waits for the condition and runs heals as they fall due. False if the deadline came first. */
+  async waitFor(condition: () => boolean, deadline: Micros): Promise<boolean> {
+    const rig = this.#rig;
+    for (;;) {
+      const first = this.nextDue() ?? Number.POSITIVE_INFINITY;
+      const until = Math.min(deadline, first);
+      if (await rig.waitFor(condition, until)) return true;
+      // Simulated time stops at an invariant violation.
+      if (rig.now() < until) {
+        for (const entry of this.#entries) entry.due = [];
+        return false;
+      }
+      await this.healDue();
+      if (deadline < first) return false;
+      if (deadline === first) return condition();
+    }
+  }
+
+  async until(at: Micros): Promise<void> {
+    await this.waitFor(() => false, at);
+  }
+
+  /** Waits until every scheduled heal has run. */
+  async untilHealed(): Promise<void> {
+    for (let due = this.nextDue(); due !== null; due = this.nextDue()) {
+      await this.waitFor(() => this.nextDue() === null, due);
+    }
+  }
+
+  #add(step: PlanStep, active: ActiveFault, number = this.#entries.length + 1): Entry {
+    const { target, at } = active;
+    const entry = { step, number, target, at, active, due: [], proof: null, isHealed: false };
+    this.#entries.push(entry);
+    return entry;
+  }
+
+  #scheduleOf(entry: Entry): Entry["due"] {
+    const { step, at, active } = entry;
+    const lastMs = active.healAfterMs ?? (isFaultStep(step) ? step.forMs : null);
+    const last = lastMs === null ? [] : [{ afterMs: lastMs, heal: () => this.heal(entry) }];
+    return [...(active.parts ?? []), ...last].map((part) => ({
+      at: at + part.afterMs * 1_000,
+      act: () => part.heal(),
+    }));
+  }
+}
+
+function fieldsOf({ step, target, number, at }: Injection): Readonly<Record<string, unknown>> {
+  return { fault: nameOfStep(step), target, step: number, atInjectUs: at };
+}
