@@ -91,6 +91,13 @@ await t.test("peer-current accepts a write in progress that equals an old versio
   t.match(peerCurrent([host], ledger, COMPLETED, [X]), /holds version 1 .* version 2 is complete/);
 });
 
+await t.test("without its intent bit, such a block counts as the old version", async (t) => {
+  const { host, disk, persist } = tornHost();
+  disk.powerOff();
+  persist({ op: "intents", volume: 0, set: [], clear: [0] });
+  t.match(peerCurrent([host], ledgerOfThree(), COMPLETED, [X]), /holds version 1/);
+});
+
 await t.test("such a block may survive a power failure, and be booted", async (t) => {
   const { host, disk, persist } = tornHost();
   const ledger = ledgerOfThree();

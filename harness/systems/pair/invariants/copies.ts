@@ -5,20 +5,18 @@
  */
 
 import { BLOCKS_PER_EXTENT } from "../../../../node/core/units.ts";
-import { type BlockKey, type DiskImage, type Landing, nameOfKey } from "./disk-image.ts";
+import { type BlockKey, type Landing, nameOfKey } from "./disk-image.ts";
 import type { BootLedger, GuestVersion, Ledger } from "./ledger.ts";
 import { UNKNOWN_VERSION } from "./ledger.ts";
 import { type Finding, type HostLook, isSomebodySole, rightIn } from "./look.ts";
 
 /** The block's version on this disk. A torn block counts as the newest at the time it tore. */
 export function versionAt({ image }: HostLook, ledger: Ledger, key: BlockKey): number {
-  const version = wholeVersion(image, ledger, key);
-  if (version === UNKNOWN_VERSION && image.hasIntent(key)) return Number.MAX_SAFE_INTEGER;
-  return Math.max(version, ledger.tornAs(key, image.sum(key)));
-}
-
-function wholeVersion(image: DiskImage, ledger: Ledger, key: BlockKey): number {
-  return image.isTorn(key) ? UNKNOWN_VERSION : ledger.versionOf(key, image.sum(key));
+  const sum = image.sum(key);
+  const version = ledger.versionOf(key, sum);
+  const isTorn = version === UNKNOWN_VERSION || image.isTorn(key);
+  if (isTorn && image.hasIntent(key)) return Number.MAX_SAFE_INTEGER;
+  return Math.max(version, ledger.tornAs(key, sum));
 }
 
 /**
@@ -34,7 +32,7 @@ export function learnTorn(
   for (const key of keys) {
     const sum = image.sum(key);
     if (sum === null || !image.hasIntent(key)) continue;
-    if (wholeVersion(image, ledger, key) === UNKNOWN_VERSION) ledger.tear(key, sum);
+    if (image.isTorn(key) || ledger.versionOf(key, sum) === UNKNOWN_VERSION) ledger.tear(key, sum);
   }
 }
 
