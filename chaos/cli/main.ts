@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { watchLauncher } from "../../harness/bed/process/launcher.ts";
 import { packageRoot } from "../../harness/support/package-paths.ts";
-import type { Screen } from "../../reports/screen.ts";
+import type { Screen } from "../../reports/support/screen.ts";
 import { runProgram } from "./program.ts";
 import { reportFailure } from "./shared/failure.ts";
 import { type Shell, STATUS } from "./shared/shell.ts";

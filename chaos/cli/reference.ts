@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { HARNESS_ERRORS } from "../../harness/support/errors.ts";
-import { errorTable, faultTable, withTable } from "../../reports/reference.ts";
+import { errorTable, faultTable, withTable } from "../../reports/text/reference.ts";
 import { describeFaults } from "../faults/registry.ts";
 import { faultFields } from "../run/timeline/by-hand.ts";
 

@@ -1,7 +1,7 @@
 /** Flattens results into test cases, so that all reporters and the exit status agree. */
 import type { CampaignState } from "../../harness/record/campaign-file.ts";
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
-import { reasonsOf, worstVerdict } from "../batch.ts";
+import { reasonsOf, worstVerdict } from "../model/batch.ts";
 import type { Results, RunEntry, RunSummary, TestCase } from "./summary.ts";
 
 const NOTHING_COMPARED = "no passing run has a baseline run of the same scenario, bed and seed";

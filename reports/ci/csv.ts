@@ -1,7 +1,5 @@
 /** CSV with one row for each test case. An empty figure was not measured. */
 import type { VerdictDocument } from "../../harness/record/types.ts";
-import { casesOf } from "./cases.ts";
-import { csvField } from "./escape.ts";
 import {
   caveatsOf,
   downtimeMs,
@@ -9,7 +7,9 @@ import {
   lostWrites,
   redundancyMs,
   writeMs,
-} from "./figures.ts";
+} from "../model/figures.ts";
+import { csvField } from "../support/escape.ts";
+import { casesOf } from "./cases.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
 type Column = (test: TestCase) => string | number | null | undefined;

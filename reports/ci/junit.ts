@@ -1,7 +1,8 @@
 /** JUnit XML with one `testsuite` for each scenario or tap file. */
+
+import { caveatsOf, downtimeMs, formatMs, groupBy } from "../model/figures.ts";
+import { xmlText } from "../support/escape.ts";
 import { casesOf } from "./cases.ts";
-import { xmlText } from "./escape.ts";
-import { caveatsOf, downtimeMs, formatMs, groupBy } from "./figures.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
 const ELEMENT = {

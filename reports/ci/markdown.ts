@@ -1,6 +1,7 @@
 /** GitHub-flavoured Markdown, for a job's step summary. */
+
+import { markdownText, plainText } from "../support/escape.ts";
 import { casesOf, isTrouble } from "./cases.ts";
-import { markdownText, plainText } from "./escape.ts";
 import { headline, overviewNotes, overviewTable, TEXT_COLUMNS } from "./overview.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 

@@ -1,8 +1,15 @@
 /** The headline, table and notes that the terminal and the Markdown summary share. */
 import type { VerdictDocument } from "../../harness/record/types.ts";
-import { worstVerdict } from "../batch.ts";
+import { worstVerdict } from "../model/batch.ts";
+import {
+  downtimeMs,
+  formatMs,
+  groupBy,
+  largest,
+  lostWrites,
+  redundancyMs,
+} from "../model/figures.ts";
 import { casesOf } from "./cases.ts";
-import { downtimeMs, formatMs, groupBy, largest, lostWrites, redundancyMs } from "./figures.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
 const HEADER = ["result", "scenario", "passed", "downtime", "redundant", "lost"];

@@ -1,7 +1,7 @@
 /** Flat TAP version 14 with YAML diagnostics for each case that did not pass. */
 import { stringify } from "yaml";
+import { plainText, tapText } from "../support/escape.ts";
 import { casesOf } from "./cases.ts";
-import { plainText, tapText } from "./escape.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
 export function renderTap(summary: RunSummary): string {

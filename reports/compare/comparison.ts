@@ -1,6 +1,6 @@
 /** The result of `faultline compare`, and the table that all its formats show. */
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import { downtimeMs } from "../ci/figures.ts";
+import { downtimeMs } from "../model/figures.ts";
 import { counted, whole } from "../model/format.ts";
 
 export const MEASURES = [

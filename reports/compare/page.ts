@@ -1,10 +1,10 @@
 /** A comparison as an SVG chart and as an HTML page. Bars are medians, and dots are runs. */
 import * as Plot from "@observablehq/plot";
-import { plainText } from "../ci/escape.ts";
 import { chart, svg } from "../html/chart.ts";
 import { page } from "../html/page.ts";
 import { callout, header, note, section, table } from "../html/parts.ts";
 import { clipped } from "../model/format.ts";
+import { plainText } from "../support/escape.ts";
 import {
   figure,
   LEGEND,

@@ -1,6 +1,6 @@
 /** A comparison for the terminal and as Markdown. */
-import { markdownText, plainText } from "../ci/escape.ts";
-import { painter, type Screen, wrap } from "../screen.ts";
+import { markdownText, plainText } from "../support/escape.ts";
+import { painter, type Screen, wrap } from "../support/screen.ts";
 import {
   LEGEND,
   type SystemComparison,

@@ -1,8 +1,8 @@
 /** The overview of many runs, followed by the pages that it links to. */
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import { downtimeMs, formatMs } from "../ci/figures.ts";
 import type { ScenarioNote } from "../ci/summary.ts";
 import type { ReportedRun } from "../model/details.ts";
+import { downtimeMs, formatMs } from "../model/figures.ts";
 import { clipped, counted, whole } from "../model/format.ts";
 import { matrixOf } from "../model/matrix.ts";
 import { summaryView } from "../model/summary.ts";

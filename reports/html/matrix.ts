@@ -1,7 +1,7 @@
 /** The fault × level table of a many-run report. */
 import * as Plot from "@observablehq/plot";
 import type { VerdictDocument } from "../../harness/record/types.ts";
-import { formatMs, groupBy, largest } from "../ci/figures.ts";
+import { formatMs, groupBy, largest } from "../model/figures.ts";
 import { whole } from "../model/format.ts";
 import type { Matrix, MatrixCell } from "../model/matrix.ts";
 import { caveatsOf } from "../model/totals.ts";

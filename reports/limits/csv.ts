@@ -1,6 +1,6 @@
 /** A sweep as CSV, one row per point. An empty figure was not measured. */
 import { KM_PER_MILE } from "../../harness/record/fibre.ts";
-import { csvField } from "../ci/escape.ts";
+import { csvField } from "../support/escape.ts";
 import type { Findings, Point } from "./curves.ts";
 
 const COLUMNS: Readonly<Record<string, (point: Point) => string | number | null>> = {

@@ -1,6 +1,6 @@
 /** A sweep in the terminal: the answer, then a table per level. */
-import { plainText } from "../ci/escape.ts";
-import { painter, type Screen, wrap } from "../screen.ts";
+import { plainText } from "../support/escape.ts";
+import { painter, type Screen, wrap } from "../support/screen.ts";
 import { answerOf, describeFit, describeSetup, warningsOf } from "./answer.ts";
 import { columnsOf, LEGEND } from "./columns.ts";
 import type { Findings, Point } from "./curves.ts";

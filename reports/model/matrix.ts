@@ -1,8 +1,8 @@
 /** Groups many runs by fault and protection level. */
 import { type Summary, summarize } from "../../harness/check/stats.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import { worstVerdict } from "../batch.ts";
-import { downtimeMs, groupBy } from "../ci/figures.ts";
+import { worstVerdict } from "./batch.ts";
+import { downtimeMs, groupBy } from "./figures.ts";
 
 export interface MatrixCell {
   readonly verdict: Verdict;

@@ -3,7 +3,7 @@
 import { EXPECTED_VIOLATION } from "../../harness/check/verdict.ts";
 import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
-import { longestOf } from "../batch.ts";
+import { longestOf } from "./batch.ts";
 import { drFacts } from "./dr.ts";
 import { type Fact, optional, unknown } from "./fact.ts";
 import { counted, instant, labelOfKey, ms, whole } from "./format.ts";

@@ -1,9 +1,9 @@
 /** The headline figures of many runs, and the order in which to show the runs. */
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import { isJudged } from "../batch.ts";
-import { downtimeMs, formatMs, groupBy, largest } from "../ci/figures.ts";
+import { isJudged } from "./batch.ts";
 import type { ReportedRun } from "./details.ts";
 import { type Fact, unknown } from "./fact.ts";
+import { downtimeMs, formatMs, groupBy, largest } from "./figures.ts";
 import { counted, whole } from "./format.ts";
 
 const RANK: Readonly<Record<Verdict, number>> = { fail: 0, broken: 1, unknown: 2, pass: 3 };

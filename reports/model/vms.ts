@@ -1,6 +1,6 @@
 /** What a report adds for a run with several VMs. */
 import type { Recovery, VerdictDocument } from "../../harness/record/types.ts";
-import { longestOf } from "../batch.ts";
+import { longestOf } from "./batch.ts";
 import type { Fact } from "./fact.ts";
 import { ms, whole } from "./format.ts";
 

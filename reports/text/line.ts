@@ -1,9 +1,9 @@
 /** The result of one run on a terminal. */
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import { plainText } from "../ci/escape.ts";
 import { type Fact, factText } from "../model/fact.ts";
 import { type SummaryView, summaryView } from "../model/summary.ts";
-import { painter, type Screen, wrap } from "../screen.ts";
+import { plainText } from "../support/escape.ts";
+import { painter, type Screen, wrap } from "../support/screen.ts";
 
 const COLOURS = {
   pass: "green",

@@ -1,5 +1,5 @@
 /** Renders a trace as a fixed-column table with one line per event. */
-import { type Paint, painter, type Screen, wrap } from "../screen.ts";
+import { type Paint, painter, type Screen, wrap } from "../support/screen.ts";
 import { HOST_STATES, type HostState, hasPointerColumns, type PointerCell } from "./columns.ts";
 import { BLOCK_LIMITS } from "./filter.ts";
 import { type Head, headOf } from "./head.ts";

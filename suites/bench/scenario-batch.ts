@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Recovery, VerdictDocument } from "../../harness/record/types.ts";
-import { type BatchSummary, longestOf } from "../../reports/batch.ts";
+import { type BatchSummary, longestOf } from "../../reports/model/batch.ts";
 
 export interface Batch extends BatchSummary {
   readonly verdicts: readonly VerdictDocument[];

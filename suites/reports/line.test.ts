@@ -5,8 +5,8 @@
 import { execFileSync } from "node:child_process";
 import t from "tap";
 import type { VerdictDocument } from "../../harness/record/types.ts";
-import { type BatchResult, renderBatch, summarizeBatch } from "../../reports/batch.ts";
-import { type Screen, wrap } from "../../reports/screen.ts";
+import { type BatchResult, renderBatch, summarizeBatch } from "../../reports/model/batch.ts";
+import { type Screen, wrap } from "../../reports/support/screen.ts";
 import { renderVerdict } from "../../reports/text/line.ts";
 
 const PLAIN: Screen = { width: 80, colour: false, isTty: false };

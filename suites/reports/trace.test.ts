@@ -6,7 +6,7 @@
 import t from "tap";
 import { asRunEvent } from "../../harness/record/events.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
-import type { Screen } from "../../reports/screen.ts";
+import type { Screen } from "../../reports/support/screen.ts";
 import { HOST_STATES } from "../../reports/trace/columns.ts";
 import { renderTraceJson } from "../../reports/trace/document.ts";
 import { TRACE_LEGEND } from "../../reports/trace/legend.ts";

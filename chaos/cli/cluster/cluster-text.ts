@@ -2,7 +2,7 @@
 
 import type { ClusterStatus, FaultView } from "../../../harness/cluster/control.ts";
 import { FAULTLINE, quoted } from "../../../harness/support/command-line.ts";
-import { painter, type Screen, wrap } from "../../../reports/screen.ts";
+import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
 import { OUT_FOLDER } from "../shared/values.ts";
 import { drLines } from "./dr-text.ts";
 import { healthLines } from "./health-text.ts";

@@ -1,7 +1,7 @@
 /** `fault` and `heal` on a live cluster. */
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
-import { wrap } from "../../../reports/screen.ts";
+import { wrap } from "../../../reports/support/screen.ts";
 import { describeFaults } from "../../faults/registry.ts";
 import { faultFields } from "../../run/timeline/by-hand.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";

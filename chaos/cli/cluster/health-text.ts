@@ -1,6 +1,6 @@
 /** Component health and alerts, as `status` prints them. */
 import type { HostHealth, VmStatus } from "../../../harness/cluster/control.ts";
-import { painter, type Screen, wrap } from "../../../reports/screen.ts";
+import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
 
 type Finding = HostHealth["components"][number] & { readonly host: string; readonly vm: string };
 

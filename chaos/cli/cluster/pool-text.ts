@@ -1,6 +1,6 @@
 /** The Level 1 part of a cluster's status. */
 import type { ClusterStatus, PoolStatus } from "../../../harness/cluster/control.ts";
-import type { painter } from "../../../reports/screen.ts";
+import type { painter } from "../../../reports/support/screen.ts";
 
 export function poolLines(
   { vms = [] }: ClusterStatus,

@@ -7,7 +7,7 @@ import { canonicalJson } from "../../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import type { Screen } from "../../../reports/screen.ts";
+import type { Screen } from "../../../reports/support/screen.ts";
 import { renderVerdict } from "../../../reports/text/line.ts";
 import { checkPath, nameOf } from "../../experiments/replay/check-path.ts";
 import type { Recheck } from "../../run/verdict/recheck.ts";

@@ -8,7 +8,7 @@ import { commitOf } from "../../../harness/record/origin.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { loadSystem, requireLoaded } from "../../../harness/systems/registry.ts";
-import { painter } from "../../../reports/screen.ts";
+import { painter } from "../../../reports/support/screen.ts";
 import { renderVerdict } from "../../../reports/text/line.ts";
 import { planRunner } from "../../experiments/batch/plan-runs.ts";
 import {

@@ -6,10 +6,10 @@ import { makeFolder } from "../../../harness/record/make-folder.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { worstVerdict } from "../../../reports/batch.ts";
-import { plainText } from "../../../reports/ci/escape.ts";
 import { renderReport } from "../../../reports/html/report.ts";
+import { worstVerdict } from "../../../reports/model/batch.ts";
 import { findRunFolders, readRuns } from "../../../reports/model/stored-runs.ts";
+import { plainText } from "../../../reports/support/escape.ts";
 import { batchFindings } from "../../experiments/batch/summary-file.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 

@@ -4,7 +4,7 @@ import { counted } from "../../../harness/check/wording.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
-import { painter } from "../../../reports/screen.ts";
+import { painter } from "../../../reports/support/screen.ts";
 import { type ShrunkRun, shrinkRun } from "../../experiments/shrink/shrink-run.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import { progressTo } from "../shared/progress.ts";

@@ -5,8 +5,8 @@ import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
-import { worstVerdict } from "../../../reports/batch.ts";
 import { renderCompareText } from "../../../reports/compare/text.ts";
+import { worstVerdict } from "../../../reports/model/batch.ts";
 import {
   COMPARE_FILES,
   type CompareRequest,

@@ -2,7 +2,7 @@
 
 import type { Verdict } from "../../../harness/record/types.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
-import { painter, type Screen } from "../../../reports/screen.ts";
+import { painter, type Screen } from "../../../reports/support/screen.ts";
 import { row } from "./rows.ts";
 
 export type Row = readonly [label: string, text: string];

@@ -1,4 +1,4 @@
-import { painter, wrap } from "../../../reports/screen.ts";
+import { painter, wrap } from "../../../reports/support/screen.ts";
 import type { Shell } from "./shell.ts";
 
 /** Prints lines with the elapsed time on stderr, leaving stdout to the result. */

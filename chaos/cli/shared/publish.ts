@@ -3,7 +3,7 @@
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
-import { renderSummary } from "../../../reports/ci/text.ts";
+import { renderSummary } from "../../../reports/text/results.ts";
 import { type ReportFile, writeReports } from "../../experiments/batch/reporters.ts";
 import { encodeSummary } from "../../experiments/batch/summary-file.ts";
 import { type Shell, STATUS } from "./shell.ts";

@@ -1,4 +1,4 @@
-import { type Screen, wrap } from "../../../reports/screen.ts";
+import { type Screen, wrap } from "../../../reports/support/screen.ts";
 
 const INDENT = "  ";
 const LABEL_WIDTH = 14;

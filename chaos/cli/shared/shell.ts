@@ -1,5 +1,5 @@
 /** The process context that `main.ts` passes to commands. */
-import type { Screen } from "../../../reports/screen.ts";
+import type { Screen } from "../../../reports/support/screen.ts";
 
 export interface Shell {
   readonly env: Readonly<Record<string, string | undefined>>;

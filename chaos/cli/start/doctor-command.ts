@@ -2,7 +2,7 @@
 
 import { resolve } from "node:path";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
-import { painter, wrap } from "../../../reports/screen.ts";
+import { painter, wrap } from "../../../reports/support/screen.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 import { diagnose, type Finding } from "./doctor/diagnose.ts";
 

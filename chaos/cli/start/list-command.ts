@@ -1,6 +1,6 @@
 import { SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
-import { wrap } from "../../../reports/screen.ts";
+import { wrap } from "../../../reports/support/screen.ts";
 import { describeFaults } from "../../faults/registry.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";

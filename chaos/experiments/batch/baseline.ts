@@ -1,6 +1,7 @@
 /** Finds the scenarios that became slower than a baseline by more than run-to-run noise. */
 import { median, medianAbsoluteDeviation } from "simple-statistics";
 import { isSimulated } from "../../../harness/record/beds.ts";
+import type { Comparison, Regression, Results, RunEntry } from "../../../reports/ci/summary.ts";
 import {
   downtimeMs,
   faultWriteMs,
@@ -8,8 +9,7 @@ import {
   groupBy,
   redundancyMs,
   writeMs,
-} from "../../../reports/ci/figures.ts";
-import type { Comparison, Regression, Results, RunEntry } from "../../../reports/ci/summary.ts";
+} from "../../../reports/model/figures.ts";
 
 export type Baseline = Pick<Results, "commit" | "runs">;
 

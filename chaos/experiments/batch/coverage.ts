@@ -1,7 +1,7 @@
 /** Checks the coverage of a `sim` campaign over all its shards. */
 import { listedMarks } from "../../../harness/systems/pair/sim/marks.ts";
-import { needsFullCoverage } from "../../../reports/campaign.ts";
 import type { Results } from "../../../reports/ci/summary.ts";
+import { needsFullCoverage } from "../../../reports/model/campaign.ts";
 
 export function coverageProblems(campaign: Results["campaign"]): readonly string[] {
   const first = campaign?.parts[0];

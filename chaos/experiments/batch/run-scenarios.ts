@@ -2,7 +2,7 @@
 import { randomInt } from "node:crypto";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { Comparison, RunEntry, RunSummary } from "../../../reports/ci/summary.ts";
-import { describeRun } from "../../../reports/ci/text.ts";
+import { describeRun } from "../../../reports/text/results.ts";
 import type { RunOptions } from "../../run/run.ts";
 import { compareWithBaseline } from "./baseline.ts";
 import { planBatch } from "./plan-batch.ts";

@@ -7,8 +7,8 @@ import { canonicalJson } from "../../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { MIB, readTextSync } from "../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { plainText } from "../../../reports/ci/escape.ts";
 import type { Regression, RunSummary, Shard } from "../../../reports/ci/summary.ts";
+import { plainText } from "../../../reports/support/escape.ts";
 
 export const SHARD_FILE = /^summary-\d+-of-\d+\.json$/;
 

@@ -1,14 +1,14 @@
 import fc from "fast-check";
 import t from "tap";
 import { casesFromTap } from "../../../chaos/experiments/batch/tap-results.ts";
-import { renderBatch, summarizeBatch } from "../../../reports/batch.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import { renderCsv } from "../../../reports/ci/csv.ts";
 import { renderJunit } from "../../../reports/ci/junit.ts";
 import { renderMarkdown } from "../../../reports/ci/markdown.ts";
 import type { RunEntry, RunSummary } from "../../../reports/ci/summary.ts";
 import { renderTap } from "../../../reports/ci/tap.ts";
-import { renderSummary } from "../../../reports/ci/text.ts";
+import { renderBatch, summarizeBatch } from "../../../reports/model/batch.ts";
+import { renderSummary } from "../../../reports/text/results.ts";
 import { entry } from "./entries.ts";
 
 const SCREEN = { width: 80, colour: false, isTty: false };

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
 import { readCampaign } from "../../../harness/record/campaign-file.ts";
-import type { CampaignSummary } from "../../../reports/campaign.ts";
+import type { CampaignSummary } from "../../../reports/model/campaign.ts";
 import { eventually } from "../../e2e/local/echo.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");

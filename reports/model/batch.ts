@@ -1,13 +1,13 @@
 /** The summary of many seeds of one scenario. */
-import { type Summary, summarize } from "../harness/check/stats.ts";
+import { type Summary, summarize } from "../../harness/check/stats.ts";
 import {
   RECORD_SCHEMA,
   type Recovery,
   type Stages,
   type Verdict,
   type VerdictDocument,
-} from "../harness/record/types.ts";
-import { painter, type Screen, wrap } from "./screen.ts";
+} from "../../harness/record/types.ts";
+import { painter, type Screen, wrap } from "../support/screen.ts";
 
 export interface BatchResult {
   readonly verdict: VerdictDocument;

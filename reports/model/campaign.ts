@@ -1,7 +1,7 @@
 /** What a campaign of random plans came to. */
-import type { CampaignFailure, CampaignState } from "../harness/record/campaign-file.ts";
-import { RECORD_SCHEMA, type Verdict } from "../harness/record/types.ts";
-import { painter, type Screen, wrap } from "./screen.ts";
+import type { CampaignFailure, CampaignState } from "../../harness/record/campaign-file.ts";
+import { RECORD_SCHEMA, type Verdict } from "../../harness/record/types.ts";
+import { painter, type Screen, wrap } from "../support/screen.ts";
 
 /** What `sim --json` prints. */
 export interface CampaignSummary {

@@ -1,12 +1,18 @@
 /** The summary of many runs on a terminal. */
 
-import { reasonsOf } from "../batch.ts";
-import { painter, type Screen, wrap } from "../screen.ts";
-import { batchCases, casesOf, isTrouble } from "./cases.ts";
-import { plainText } from "./escape.ts";
-import { downtimeMs, formatMs } from "./figures.ts";
-import { baselineNotes, headline, overviewNotes, overviewTable, TEXT_COLUMNS } from "./overview.ts";
-import type { RunEntry, RunSummary, TestCase } from "./summary.ts";
+import { batchCases, casesOf, isTrouble } from "../ci/cases.ts";
+import {
+  baselineNotes,
+  headline,
+  overviewNotes,
+  overviewTable,
+  TEXT_COLUMNS,
+} from "../ci/overview.ts";
+import type { RunEntry, RunSummary, TestCase } from "../ci/summary.ts";
+import { reasonsOf } from "../model/batch.ts";
+import { downtimeMs, formatMs } from "../model/figures.ts";
+import { plainText } from "../support/escape.ts";
+import { painter, type Screen, wrap } from "../support/screen.ts";
 
 const FAILURES_MAX = 10;
 

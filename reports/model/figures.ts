@@ -1,6 +1,6 @@
 /** The figures of one run that summaries show and baselines compare. Null means not measured. */
 import type { VerdictDocument } from "../../harness/record/types.ts";
-import { isJudged, longestOf, spanOf } from "../batch.ts";
+import { isJudged, longestOf, spanOf } from "./batch.ts";
 
 /** The longest downtime at any site. Infinite if the service did not return. */
 export function downtimeMs({ recovery }: VerdictDocument): number | null {
