@@ -12,5 +12,5 @@ steps:
     forMs: 3000
 converge: redundant
 expect:
-  boots: 1
+  boots: 0
   intendedOutage: Level 1 keeps one copy of the data, so the VM is down while the storage is

@@ -29,13 +29,17 @@ export function checkOneInstance(events: readonly RunEvent[]): CheckResult {
 }
 
 /**
- * An instance ends when its host stops it or dies. A host that hangs executes nothing, so a hang
- * directly before that end does not count. Input that the switch saw answered always counts.
+ * An instance ends when its host stops it, dies, or suspends it and never resumes it. A host that
+ * hangs executes nothing, so a hang directly before that end does not count. Input that the switch
+ * saw answered always counts.
  */
 function instanceOf(booting: RunEvent, events: readonly RunEvent[]): Instance {
   const host = nameOf(booting.source, "host") ?? booting.source;
   const own = events.filter((event) => event["boot"] === booting["boot"]);
-  const stop = own.find((event) => event.what === "vm" && event.state === "stopped");
+  const changes = own.filter(({ what }) => what === "vm");
+  const stop = changes
+    .slice(changes.findLastIndex(({ state }) => state === "resumed") + 1)
+    .find(({ state }) => state === "stopped" || state === "suspended");
   const end = stop === undefined ? lastRunOf(host, booting.at, events) : stop.at - stallOf(stop);
   const to = own
     .filter(({ what }) => what === "outputs")

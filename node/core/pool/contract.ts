@@ -70,7 +70,7 @@ export type PoolEffect =
   | DiskRequest
   | MachineRequest;
 
-export type MemberState = "starting" | "member" | "fenced";
+export type MemberState = "starting" | "member" | "suspended" | "fenced";
 
 /** Events for the run's record (docs/reference/record.md). */
 export type PoolNote =

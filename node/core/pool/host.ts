@@ -30,6 +30,8 @@ export class PoolHost implements PoolCore {
   /** The claim that awaits its grant. */
   #claim: Claim | null = null;
   #state: MemberState = "starting";
+  /** While suspended: the members before the storage fell silent, and when to stop waiting. */
+  #outage: { readonly members: readonly HostId[]; readonly until: Instant } | null = null;
   #nextHeartbeat: Instant = Number.NEGATIVE_INFINITY;
   #sinceLastStep: Milliseconds = 0;
 
@@ -60,7 +62,7 @@ export class PoolHost implements PoolCore {
     this.#handle(event);
     for (const [vm, instance] of this.#instances) {
       if (instance.hasTrapped) this.#stop(vm, "the guest trapped");
-      else instance.advance();
+      else if (this.#outage === null) instance.advance();
     }
     if (now >= this.#nextHeartbeat) this.#sendHeartbeats();
     return this.#context.effects.splice(0);
@@ -83,7 +85,9 @@ export class PoolHost implements PoolCore {
   }
 
   #receive(peer: string, message: PoolMessage): void {
-    if (peer !== STORAGE) this.#membership.heartbeatFrom(peer, this.#context.now);
+    if (message.kind === "heartbeat")
+      this.#membership.heartbeatFrom(peer, message.hearsStorage, this.#context.now);
+    else if (peer !== STORAGE) return;
     else if (message.kind === "done") this.#instances.get(message.vm)?.storageReplied(message);
     else if (message.kind === "state") this.#takeState(message);
   }
@@ -110,7 +114,7 @@ export class PoolHost implements PoolCore {
       if (!sameToken(token, current)) this.#stop(vm, "its token was revoked");
     }
     if (this.#membership.fenceReason(now) !== null) return;
-    if (this.#state !== "member") this.#become("member", "in the largest partition");
+    if (this.#state !== "member") this.#join();
     this.#settleClaim(state);
     const vm = this.#restarts.due(state.vms, this.#membership.members, now);
     if (vm === null || this.#claim !== null) return;
@@ -129,16 +133,45 @@ export class PoolHost implements PoolCore {
   }
 
   #fenceIfDue(): void {
-    const why = this.#state === "member" ? this.#membership.fenceReason(this.#context.now) : null;
+    if (this.#state === "starting" || this.#state === "fenced") return;
+    const why = this.#membership.fenceReason(this.#context.now);
     if (why === null) return;
-    for (const vm of this.#instances.keys()) this.#stop(vm, `fenced: ${why}`);
     this.#claim = null;
     this.#restarts.reset();
+    if (this.#waitsForStorage()) return;
+    for (const vm of this.#instances.keys()) this.#stop(vm, `fenced: ${why}`);
+    this.#outage = null;
     this.#become("fenced", why);
   }
 
+  /** HA8: suspends the VMs while no member reaches the storage. Stopping them would gain nothing. */
+  #waitsForStorage(): boolean {
+    const { now } = this.#context;
+    const members = this.#outage?.members ?? this.#membership.members;
+    if (!this.#membership.isStorageLostBy(members, now)) return now < (this.#outage?.until ?? now);
+    if (this.#outage === null) {
+      const why = "no host reaches the storage";
+      for (const instance of this.#instances.values()) instance.suspend(why, this.#stalledMs());
+      this.#become("suspended", why);
+    }
+    // Hosts regain the storage a few heartbeats apart.
+    this.#outage = { members, until: now + this.#timing.timeout };
+    return true;
+  }
+
+  /** The storage has just confirmed the tokens of all remaining instances. */
+  #join(): void {
+    for (const instance of this.#instances.values()) instance.resume();
+    this.#outage = null;
+    this.#become("member", "in the largest partition");
+  }
+
+  #stalledMs(): Milliseconds {
+    return Math.floor(this.#sinceLastStep);
+  }
+
   #stop(vm: VmId, why: string): void {
-    this.#instances.get(vm)?.stop(why, Math.floor(this.#sinceLastStep));
+    this.#instances.get(vm)?.stop(why, this.#stalledMs());
     this.#instances.delete(vm);
     // A heartbeat without the claim releases the lease, so the restart need not wait for it.
     this.#nextHeartbeat = this.#context.now;
@@ -157,8 +190,9 @@ export class PoolHost implements PoolCore {
     const peers = this.#membership.peers(now);
     const message = { kind: "storage-heartbeat", sentAt: now, hasLease, peers, claims } as const;
     effects.push({ kind: "send", peer: STORAGE, message });
+    const hearsStorage = this.#membership.hearsStorage(now);
     for (const peer of this.#peers)
-      effects.push({ kind: "send", peer, message: { kind: "heartbeat" } });
+      effects.push({ kind: "send", peer, message: { kind: "heartbeat", hearsStorage } });
   }
 
   #become(derived: MemberState, why: string): void {

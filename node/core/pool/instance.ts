@@ -83,6 +83,15 @@ export class Instance {
     if (input.length > 0) runEntries(host, vm, appendEntries(host, vm, input));
   }
 
+  /** Reports that the host has stopped calling `advance`. */
+  suspend(why: string, stalledMs: Milliseconds): void {
+    this.#note({ what: "vm", state: "suspended", boot: this.token.id, why, stalledMs });
+  }
+
+  resume(): void {
+    this.#note({ what: "vm", state: "resumed", boot: this.token.id, why: "the storage is back" });
+  }
+
   stop(why: string, stalledMs: Milliseconds): void {
     this.#host.out.push({ kind: "machine-stop" });
     if (this.#vm !== null) withdraw(this.#host, this.#vm, false);

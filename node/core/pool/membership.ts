@@ -10,7 +10,8 @@ export class Membership {
   members: readonly HostId[] = [];
   readonly #host: HostId;
   readonly #timing: PoolTiming;
-  readonly #heardAt = new Map<HostId, Instant>();
+  readonly #heard = new Map<HostId, { readonly at: Instant; readonly hearsStorage: boolean }>();
+  #stateAt: Instant = Number.NEGATIVE_INFINITY;
   #leasedUntil: Instant = Number.NEGATIVE_INFINITY;
   #outsideSince: Instant | null = Number.NEGATIVE_INFINITY;
 
@@ -19,14 +20,14 @@ export class Membership {
     this.#timing = timing;
   }
 
-  heartbeatFrom(peer: HostId, now: Instant): void {
-    this.#heardAt.set(peer, now);
+  heartbeatFrom(peer: HostId, hearsStorage: boolean, now: Instant): void {
+    this.#heard.set(peer, { at: now, hearsStorage });
   }
 
   /** The hosts whose network heartbeats arrive. */
   peers(now: Instant): readonly HostId[] {
-    return [...this.#heardAt]
-      .filter(([, at]) => now - at < this.#timing.timeout)
+    return [...this.#heard]
+      .filter(([, { at }]) => now - at < this.#timing.timeout)
       .map(([peer]) => peer);
   }
 
@@ -35,12 +36,28 @@ export class Membership {
     if (!this.hasLease(now)) this.#outsideSince = Number.NEGATIVE_INFINITY;
     // The lease counts from the request. A reply that was delayed must not extend it.
     this.#leasedUntil = state.sentAt + this.#timing.timeout;
+    this.#stateAt = now;
     this.members = survivors(state);
     this.#outsideSince = this.members.includes(this.#host) ? null : (this.#outsideSince ?? now);
   }
 
   hasLease(now: Instant): boolean {
     return now < this.#leasedUntil;
+  }
+
+  /** This turns false well before the lease expires, so that the peers learn of it in time. */
+  hearsStorage(now: Instant): boolean {
+    return now - this.#stateAt < this.#timing.timeout / 2;
+  }
+
+  /** HA8: all of `hosts` are reachable and have lost the storage, so none can restart a VM. */
+  isStorageLostBy(hosts: readonly HostId[], now: Instant): boolean {
+    const peers = this.peers(now);
+    return hosts.every((host) =>
+      host === this.#host
+        ? !this.hearsStorage(now)
+        : peers.includes(host) && this.#heard.get(host)?.hearsStorage === false,
+    );
   }
 
   /** Why the host must fence itself, or null if it may run VMs. */

@@ -66,7 +66,8 @@ export type Write = Access & { readonly kind: "write"; readonly blocks: readonly
 export type Done = Access & { readonly kind: "done"; readonly blocks: readonly ReadBlock[] };
 
 export type PoolMessage =
-  | { readonly kind: "heartbeat" }
+  /** Between hosts. `hearsStorage`: the storage has replied to the sender recently. */
+  | { readonly kind: "heartbeat"; readonly hearsStorage: boolean }
   | StorageHeartbeat
   | PoolState
   | Read

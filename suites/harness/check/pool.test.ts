@@ -35,6 +35,11 @@ await t.test("one-instance: a VM must have stopped before it boots elsewhere", a
   t.equal(verdict(stop(2_000, 1_500), lateInput), "fail", "the switch contradicts that");
   t.equal(verdict(...fault("pause-host", "a", 100, 3_000), exit(2_000)), "pass");
   t.equal(verdict(...fault("pause-host", "a", 100, 1_500), exit(2_000)), "fail");
+  const change = (ms: number, state: string) =>
+    event(ms, "host a", "vm", { state, boot: "a", stalledMs: 0 });
+  t.equal(verdict(change(900, "suspended"), stop(2_000, 0)), "pass", "it never ran again");
+  t.equal(verdict(change(900, "suspended"), change(1_200, "resumed"), stop(2_000, 0)), "fail");
+  t.equal(verdict(change(900, "suspended"), lateInput), "fail", "it answered while suspended");
   t.equal(checkOneInstance([boot(0, "a"), boot(1, "b", "vm2")]).verdict, "pass");
   t.equal(checkOneInstance([]).verdict, "unknown");
 });

@@ -94,7 +94,7 @@ await t.test("brief faults and the loss of another host restart nothing", async 
   t.same(boots(cluster), ["vm1 on host a"]);
   await cluster.inject({ fault: "kill-storage" });
   await cluster.run(650);
-  t.same(fenced(cluster), ["a"], "but without its storage the pool stops");
+  t.match(cluster.hosts()[0], { derived: "suspended" }, "without its storage the pool waits");
 });
 
 await t.test("invalid pools and unsupported faults are refused by name", async (t) => {
