@@ -6,7 +6,7 @@ const SLOW = [
   /^e2e\/(?!cli\/local\.)/,
   /^chaos\/(compare|dr|limits|shrink|random|vms)\//,
   /^chaos\/cli\/(baseline-guards|cli|sim)\./,
-  /^chaos\/(batch\/commands|grey-links|scenarios|faults\/hardware-faults|verdict\/gates)\./,
+  /^chaos\/(batch\/commands|grey-links|partial-outages|scenarios|faults\/hardware-faults|verdict\/gates)\./,
   /^harness\/(adapter|systems)\//,
   /^reports\/(browser|limits\/page)\./,
   /^(gates\/gates|node\/machine\/build-gate|mutants\/few)\./,

@@ -104,6 +104,7 @@ export const HOST_MARKS = [
   "silent-blocks",
   "silent-divergence",
   "silent-path",
+  "slow-path-left",
   "standby-behind",
   "standby-slow",
   "step-timeout-cede",

@@ -210,7 +210,7 @@ const wrongJson: readonly (readonly [why: string, bytes: Uint8Array])[] = [
     "a list too long",
     json(FRAME_TYPE.peer, {
       ...PEER,
-      body: { kind: "beat", seq: 1, vmBoot: BOOT, seen: Array(17).fill("q") },
+      body: { kind: "beat", seq: 1, vmBoot: BOOT, seen: Array(17).fill("q"), favoursPeer: false },
     }),
   ],
   ["data in JSON", json(FRAME_TYPE.toSwitch, { ...RACK, kind: "data" })],

@@ -187,7 +187,13 @@ const aboutGen = fc
 
 const peerBody: fc.Arbitrary<PeerBody> = fc.oneof(
   record({ kind: is("hello"), nonce: id, answers: orNull(id), view }),
-  record({ kind: is("beat"), seq: count, vmBoot: orNull(boot), seen: names }),
+  record({
+    kind: is("beat"),
+    seq: count,
+    vmBoot: orNull(boot),
+    seen: names,
+    favoursPeer: fc.boolean(),
+  }),
   record({
     kind: is("beat-ok"),
     seq: count,

@@ -10,7 +10,7 @@ import { drawId, mark } from "../../vm/host.ts";
 import type { PeerBody } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { isLower, sendStream } from "../session/send.ts";
-import { ask, seenServices, unseenUntilLost } from "../session/services.ts";
+import { ask, favoursPeer, seenServices, unseenUntilLost } from "../session/services.ts";
 import { persistPage, persistTwice } from "../state/commits.ts";
 import { isHalted, isRightChanging, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -56,13 +56,14 @@ export function armIfDue(host: HostState): void {
 
 /**
  * Without a quorum service, the election moves by arming briefly and disarming again. That is
- * needed when the peer has the better copy or runs the VM, when this host leaves, and when a switch
- * requires a higher generation.
+ * needed when the peer has the better copy, runs the VM or is favoured (P32), when this host leaves,
+ * and when a switch requires a higher generation.
  */
 function isPassing(host: HostState, session: OpenSession): boolean {
   if (resyncSourceOf(session) !== null || session.isLeaveSent) return true;
   if (host.claim.mustRearm && host.config.services.length === 0) return true;
-  return host.vm.kind === "none" && session.peerBoot !== null;
+  if (host.vm.kind !== "none") return favoursPeer(host, session);
+  return session.peerBoot !== null && !session.isFavoured;
 }
 
 /** Arms without a quorum service. See `isElectedInPassing`. */
@@ -215,7 +216,8 @@ function isAsker(host: HostState, session: OpenSession): boolean {
   if (equaliser !== null) return equaliser === host.config.host;
   if (session.isLeaving) return true;
   if (session.isLeaveSent) return false;
-  return host.vm.kind !== "none" || (session.peerBoot === null && isLower(host));
+  if (host.vm.kind !== "none") return !favoursPeer(host, session);
+  return session.peerBoot === null ? isLower(host) : session.isFavoured;
 }
 
 /** Another service arbitrates, and the preferred one has been seen by both for `quorumBack`. */
@@ -249,12 +251,12 @@ export function takeCede(
     return;
   }
   const isMeant = rightOf(host) === "open" && from === host.page.gen?.id;
-  const isRunner = host.vm.kind !== "none";
+  const keepsElection = host.vm.kind !== "none" && !session.hasFavouredPeer;
   const isCrossing = session.step?.kind === "cede";
-  // When requests cross, the higher host's wins, since it asks only while it runs the VM.
-  if (!isMeant || isRunner || (isCrossing && !isLower(host))) {
+  // When requests cross, the higher host's wins, so that only one host cedes.
+  if (!isMeant || keepsElection || (isCrossing && !isLower(host))) {
     mark(host, "cede-ignored");
-    if (isMeant && isRunner) {
+    if (isMeant && keepsElection) {
       // The active host asks instead. It cedes after all if the VM moves away first.
       host.claim.requireRearm();
       session.heldCede = { gen: body.gen, from };

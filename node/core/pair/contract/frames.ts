@@ -153,6 +153,8 @@ export type PeerBody =
       readonly seq: number;
       readonly vmBoot: VmBoot | null;
       readonly seen: readonly ServiceId[];
+      /** The sender wants the receiver to be the elected host (P32). */
+      readonly favoursPeer: boolean;
     }
   /** `promised` false: the frame proves life only and grants no lease. */
   | {

@@ -90,7 +90,8 @@ export function openIfDue(host: HostState): void {
   if (host.session.kind !== "none" || !isLower(host) || host.claim.pending !== null) return;
   if (host.now < host.handshake.dueAt || !isReadyForHello(host)) return;
   const up = host.paths.filter(isUpAlink);
-  const path = up[host.handshake.timeouts % up.length];
+  const { preferredPath, timeouts } = host.handshake;
+  const path = up.find(({ config }) => config.id === preferredPath) ?? up[timeouts % up.length];
   if (path === undefined || path.conn === null) return;
   const nonce = drawId(host);
   const view = viewOf(host);
@@ -114,10 +115,10 @@ export function openIfDue(host: HostState): void {
  * must go out between two suspicions.
  */
 function helloTimeout(host: HostState): number {
-  // The VM waits until the peer is standalone, so retry quickly.
-  if (!host.disk.isGood) return host.config.timing.redial;
-  const { claimRetry, silence, stepTimeout } = host.config.timing;
-  return Math.max(claimRetry, silence / 2, Math.min(2 * host.handshake.roundTrip, stepTimeout));
+  const { claimRetry, redial, silence, stepTimeout } = host.config.timing;
+  // Without a disk the VM waits until the peer is standalone, so retry quickly.
+  const least = host.disk.isGood ? Math.max(claimRetry, silence / 2) : redial;
+  return Math.max(least, Math.min(2 * host.handshake.roundTrip, stepTimeout));
 }
 
 /** A late reply shows that the peer is alive and the link slow. The next hello waits longer. */
@@ -243,6 +244,8 @@ function openSession(
     peerIntentsEmpty: intents.length === 0,
     peerBeat: 0,
     peerSeen: seen,
+    isFavoured: false,
+    hasFavouredPeer: false,
     peerLanSilentFor: null,
     unlike: unlikeness(hello.mine.machine, hello.view.machine),
     isUnlikeReported: false,

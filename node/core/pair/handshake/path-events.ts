@@ -15,6 +15,7 @@ export function pathUp(host: HostState, id: PathId, conn: number): void {
   if (path === undefined) return;
   if (path.conn !== null) pathDown(host, id, path.conn);
   path.conn = conn;
+  path.roundTrip = null;
   path.silentFor = 0;
   path.isRefused = false;
   if (path.config.role !== "alink" || host.session.kind !== "none") return;

@@ -65,7 +65,7 @@ type Takers = {
 const TAKERS: Takers = {
   opened: () => undefined,
   beat: (host, body, { session, path }) => takeBeat(host, session, path, body),
-  "beat-ok": (host, body, { session }) => takeBeatOk(host, session, body),
+  "beat-ok": (host, body, { session, path }) => takeBeatOk(host, session, path, body),
   write: (host, body) => takeMirrored(host, body),
   wrote: (host, body) => takeWrote(host, body),
   "clean-to": (host, { number }) => forgetClean(host, number),
@@ -112,7 +112,11 @@ const TAKERS: Takers = {
   leave: (_, __, { session }) => {
     session.isLeaving = true;
   },
-  bye: (host, { reason }, { session, from }) => takeBye(host, session, reason, from),
+  bye: (host, { reason }, { session, path, from }) => {
+    // The peer leaves a slow A-link by saying so on the faster one (P33).
+    if (path.config.id !== session.path) host.handshake.prefer(path.config.id);
+    takeBye(host, session, reason, from);
+  },
 };
 
 function fetchFor(

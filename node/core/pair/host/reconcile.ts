@@ -37,6 +37,7 @@ import { copyIfDue, mergeIfDue } from "../resync/source.ts";
 import { sendChecksumsIfDue, sendCopiedIfDue, stepDownIfDue } from "../resync/target.ts";
 import { endBackOffIfDue } from "../session/close.ts";
 import { beatIfDue } from "../session/heartbeats.ts";
+import { leaveSlowPathIfDue } from "../session/slow-path.ts";
 import type { HostState } from "../state/host-state.ts";
 import { startRoundIfDue } from "../storage/writer.ts";
 import { noteDerived } from "./derived-state.ts";
@@ -63,6 +64,7 @@ function detectFailures(host: HostState): void {
   if (host.isStarted) partIfDue(host);
   suspectIfDue(host);
   giveUpSilentPaths(host);
+  leaveSlowPathIfDue(host);
 }
 
 /**

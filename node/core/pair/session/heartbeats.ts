@@ -10,7 +10,7 @@ import type { OpenSession, PathState } from "../state/session.ts";
 import { forgetBoot } from "../storage/writer.ts";
 import { closeSession } from "./close.ts";
 import { isLower, isPeerRunning, sendLoose } from "./send.ts";
-import { seenServices } from "./services.ts";
+import { favoursPeer, seenServices } from "./services.ts";
 
 /**
  * Heartbeats go out from the active host, or while none runs from the host whose turn it is to
@@ -30,7 +30,15 @@ export function beatIfDue(host: HostState): void {
 export function beatNow(host: HostState, session: OpenSession): void {
   const seq = host.lease.beat(host.now);
   const vmBoot = host.vm.kind === "running" ? host.vm.vmBoot : null;
-  const body: PeerBody = { kind: "beat", seq, vmBoot, seen: seenServices(host) };
+  const seen = seenServices(host);
+  const body = {
+    kind: "beat",
+    seq,
+    vmBoot,
+    seen,
+    favoursPeer: favoursPeer(host, session),
+  } as const;
+  session.hasFavouredPeer ||= body.favoursPeer;
   for (const path of host.paths) sendLoose(host, path, session.id, body);
 }
 
@@ -66,6 +74,7 @@ export function takeBeat(
 function takeNews(host: HostState, session: OpenSession, beat: PeerBody & { kind: "beat" }): void {
   session.peerBeat = beat.seq;
   session.peerSeen = beat.seen;
+  session.isFavoured = beat.favoursPeer;
   session.peerBoot = beat.vmBoot;
   if (beat.vmBoot !== null && isFollowing(session)) followBoot(host, beat.vmBoot);
 }
@@ -112,6 +121,7 @@ export function followBoot(host: HostState, vmBoot: VmBoot): void {
 export function takeBeatOk(
   host: HostState,
   session: OpenSession,
+  path: PathState,
   answer: PeerBody & { kind: "beat-ok" },
 ): void {
   session.peerSeen = answer.seen;
@@ -122,7 +132,7 @@ export function takeBeatOk(
     mark(host, "beat-ok-late");
     return;
   }
-
+  path.roundTrip = host.now - sentAt;
   if (answer.gen?.id === session.peerGenNow?.id) session.peerRight = answer.right;
   if (!answer.promised || !mayBelieve(host, session, answer)) return;
   host.lease.extend(sentAt);

@@ -5,7 +5,7 @@ import type { ServiceId } from "../../identity.ts";
 import type { QuorumFrame, QuorumRequest, SeenCounter } from "../../quorum/messages.ts";
 import { emit } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { ServiceState } from "../state/session.ts";
+import type { OpenSession, ServiceState } from "../state/session.ts";
 
 export function serviceOf(host: HostState, id: ServiceId): ServiceState | undefined {
   return host.services.find((service) => service.id === id);
@@ -28,6 +28,19 @@ export function seenServices(host: HostState): readonly ServiceId[] {
   return host.services
     .filter(({ record, heardAt }) => record !== null && heardAt !== null && heardAt > since)
     .map(({ id }) => id);
+}
+
+/**
+ * P32: whether the active host wants the standby elected, because only the standby reaches a quorum
+ * service. A host that has ceded depends on its peer, so the peer must be keeping up.
+ */
+export function favoursPeer(host: HostState, session: OpenSession): boolean {
+  const isCutOff =
+    host.vm.kind === "running" && session.peerSeen.length > 0 && seenServices(host).length === 0;
+  // Hosts notice a service's failure or return a few heartbeats apart.
+  if (!host.claim.onlyPeerSees.hasHeld(isCutOff, host.now, unseenUntilLost(host) / 2)) return false;
+  const isLagging = host.replicationLag.laggingFor > host.config.timing.stepTimeout / 2;
+  return host.lease.tooFarSince === null && !isLagging;
 }
 
 /** @returns the number of the request, or null when the service is not connected */

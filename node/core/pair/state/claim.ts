@@ -20,6 +20,8 @@ export class Claim {
   mustRearm = false;
   /** Runs while either host cannot reach the pair's quorum service. */
   readonly serviceLost = new Stopwatch();
+  /** Runs while the peer reaches a quorum service and this host reaches none. */
+  readonly onlyPeerSees = new Stopwatch();
   /** Runs while both hosts reach the preferred service but are registered with the other. */
   readonly preferredBack = new Stopwatch();
 

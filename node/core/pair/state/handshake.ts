@@ -1,6 +1,7 @@
 /** Progress of the handshake that opens a session. The host with the lower name sends first. */
 
 import type { RandomId } from "../../identity.ts";
+import { Stopwatch } from "../../stopwatch.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
 import type { HelloView, PathId } from "../contract/frames.ts";
 import type { OpeningSession } from "./session.ts";
@@ -11,6 +12,9 @@ export interface PendingHello {
   readonly nonce: RandomId;
   readonly view: HelloView;
 }
+
+/** Milliseconds between two moves to a faster A-link. The wait doubles from one to the other. */
+const MOVE_BACK_OFF = { first: 2_000, max: 60_000 } as const;
 
 export class Handshake {
   /**
@@ -25,12 +29,17 @@ export class Handshake {
   isRequired = false;
   /** Hellos that timed out. Each retry takes the next A-link. */
   timeouts = 0;
+  /** The A-link that was found to be faster (P33). It is used until a hello times out. */
+  preferredPath: PathId | null = null;
+  /** Runs while the session's A-link is slower than another. */
+  readonly slowPath = new Stopwatch();
   /** Of the last completed exchange, even one that had timed out. */
   roundTrip: Milliseconds = 0;
   /** Why the last session was refused. The same refusal raises one alert. */
   refusedFor: string | null = null;
   /** The last session showed that the peer cannot serve either, so a boot may be forced. */
   needsOperator = false;
+  #lastMove: { readonly at: Instant; readonly backOff: Milliseconds } | null = null;
   #abandoned: { readonly id: RandomId; readonly since: Instant } | null = null;
   #unconfirmed: { readonly since: Instant; readonly last: Instant } | null = null;
 
@@ -67,6 +76,23 @@ export class Handshake {
     this.pending = null;
   }
 
+  prefer(path: PathId): void {
+    this.preferredPath = path;
+  }
+
+  /** Returns false during the back-off: if the load saturates both links, each looks the slower. */
+  leavePath(to: PathId, now: Instant): boolean {
+    const last = this.#lastMove;
+    if (last !== null && now - last.at < last.backOff) return false;
+    const isRepeated = last !== null && now - last.at < 2 * MOVE_BACK_OFF.max;
+    const backOff = isRepeated
+      ? Math.min(2 * last.backOff, MOVE_BACK_OFF.max)
+      : MOVE_BACK_OFF.first;
+    this.#lastMove = { at: now, backOff };
+    this.prefer(to);
+    return true;
+  }
+
   /** Counts a reply. Returns true once replies have gone unconfirmed for `limit`. */
   replying(now: Instant, limit: Milliseconds): boolean {
     const before = this.#unconfirmed;
@@ -89,6 +115,7 @@ export class Handshake {
 
   timedOut(attempt: OpeningSession): void {
     this.timeouts += 1;
+    this.preferredPath = null;
     this.abandon(attempt);
   }
 

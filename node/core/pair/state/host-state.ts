@@ -134,7 +134,13 @@ export function initialState(config: HostConfig): HostState {
     mismatch: new Mismatch(),
     ...emptyCopy(config),
     session: { kind: "none" },
-    paths: config.paths.map((it) => ({ config: it, conn: null, silentFor: 0, isRefused: false })),
+    paths: config.paths.map((it) => ({
+      config: it,
+      conn: null,
+      silentFor: 0,
+      isRefused: false,
+      roundTrip: null,
+    })),
     services: config.services.map((id) => ({
       id,
       conn: null,

@@ -3,7 +3,7 @@
 import type { Right } from "../../disk/page.ts";
 import type { Generation, HostId, RandomId, ServiceId, VmBoot } from "../../identity.ts";
 import type { QuorumRecord } from "../../quorum/messages.ts";
-import type { Instant } from "../../units.ts";
+import type { Instant, Milliseconds } from "../../units.ts";
 import type { PathConfig } from "../contract/contract.ts";
 import type { HelloView, Level, PathId, PeerBody } from "../contract/frames.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
@@ -18,6 +18,8 @@ export interface PathState {
   silentFor: number;
   /** A redial failed since the path went down. */
   isRefused: boolean;
+  /** Of the last heartbeat that was answered on this connection. */
+  roundTrip: Milliseconds | null;
 }
 
 export interface ServiceState {
@@ -93,6 +95,10 @@ export interface OpenSession {
   /** Highest number of a heartbeat of the peer; 0: none was received. */
   peerBeat: number;
   peerSeen: readonly ServiceId[];
+  /** The peer's newest heartbeat asks this host to be the elected one (P32). */
+  isFavoured: boolean;
+  /** This host has asked that of the peer in this session, and so must accept its `cede`. */
+  hasFavouredPeer: boolean;
   /** The peer's `Lan.silentFor`, once reported. */
   peerLanSilentFor: number | null;
   /** Why the hosts' machines cannot follow one log; null: they can. */

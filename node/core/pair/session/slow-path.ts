@@ -1,0 +1,50 @@
+/** P33: a session leaves a slow A-link for a faster one. */
+
+import { mark } from "../../vm/host.ts";
+import { note } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { OpenSession, PathState } from "../state/session.ts";
+import { closeSession } from "./close.ts";
+import { isUpAlink, pathOf } from "./paths.ts";
+import { sendLoose } from "./send.ts";
+
+/** Of `stepTimeout`: how long the session's link must stay the slower one. */
+const SLOW_SHARE = 0.25;
+
+/** Runs on the active host, whose heartbeats measure every path. */
+export function leaveSlowPathIfDue(host: HostState): void {
+  const { session, handshake, now, config } = host;
+  const faster =
+    session.kind === "open" && mayLeave(host, session) ? fasterPath(host, session) : null;
+  const isDue = handshake.slowPath.hasHeld(
+    faster !== null,
+    now,
+    SLOW_SHARE * config.timing.stepTimeout,
+  );
+  if (!isDue || faster === null || session.kind !== "open") return;
+  // If both links are degraded, the next handshake could take longer than the lease.
+  if ((faster.roundTrip ?? 0) > config.timing.redial / 2) return;
+  if (!handshake.leavePath(faster.config.id, now)) return;
+  const why = `${session.path} is slower than ${faster.config.id}`;
+  mark(host, "slow-path-left");
+  note(host, { what: "alert", code: "link-slow", detail: `${why}: moving replication there` });
+  // On the slow link this would queue behind the backlog, while the lease runs out.
+  sendLoose(host, faster, session.id, { kind: "bye", reason: why });
+  closeSession(host, why);
+  handshake.schedule(now);
+}
+
+/** A copy queues on its link by design (P31), and a new session would restart it. */
+function mayLeave({ vm, move }: HostState, session: OpenSession): boolean {
+  if (vm.kind !== "running" || (vm.lock !== null && vm.lock.phase !== "on")) return false;
+  return session.resync === null && session.step === null && move.handover === null;
+}
+
+function fasterPath(host: HostState, session: OpenSession): PathState | null {
+  const own = pathOf(host, session.path)?.roundTrip ?? 0;
+  const { beat } = host.config.timing;
+  if (own <= beat) return null;
+  const isFaster = (path: PathState): boolean =>
+    isUpAlink(path) && 2 * Math.max(path.roundTrip ?? own, path.silentFor - beat) + beat < own;
+  return host.paths.find(isFaster) ?? null;
+}
