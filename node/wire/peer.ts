@@ -119,6 +119,8 @@ const helloView = shape<HelloView>({
   digests: listOf(uint32, EXTENTS_MAX),
   diskGood: flag,
   rotten: extentLists,
+  torn: count,
+  filled: count,
   protect: flag,
   seen,
   doubts: flag,

@@ -42,6 +42,9 @@ type FoundLayout =
   /** `isFresh`: formatted just now. */
   { readonly ok: true; readonly layout: VmLayout; readonly isFresh: boolean } | Unusable;
 
+const REPLACE_HINT =
+  "Move this disk file away and start the host again: it then copies the disk of its peer.";
+
 export function findLayout(medium: Medium, identity: DiskIdentity): FoundLayout {
   const first = medium.raw.read(0, SUPERBLOCK_SIZE);
   if (isBlank(first)) return { ok: true, layout: format(medium, identity), isFresh: true };
@@ -50,7 +53,8 @@ export function findLayout(medium: Medium, identity: DiskIdentity): FoundLayout 
     if (isUntouched(medium, identity)) {
       return { ok: true, layout: format(medium, identity), isFresh: true };
     }
-    return { ok: false, code: "BAD_SUPERBLOCK", why: "its magic, length or checksum is wrong" };
+    const why = `its magic, length or checksum is wrong. ${REPLACE_HINT}`;
+    return { ok: false, code: "BAD_SUPERBLOCK", why };
   }
   const parsed = parseSuperblock(slot.json);
   if (!parsed.ok) return { ok: false, code: "BAD_SUPERBLOCK", why: parsed.why };

@@ -51,9 +51,14 @@ export interface DiskContents {
    * Blocks that fail their checksum where a power failure may have torn a write: in extents whose
    * intent bit is set, and anywhere in a resync target.
    */
-  readonly torn: readonly ReadBlock[];
+  readonly torn: readonly RottenBlock[];
   /** All other blocks that fail their checksum, through bit rot or a misdirected write. */
   readonly rotten: readonly RottenBlock[];
+  /**
+   * Checksum entries that were durable and are now empty, as after a truncation. Their blocks read
+   * as valid zeros, and their addresses are unknown.
+   */
+  readonly lostEntries: number;
 }
 
 export interface RottenBlock {

@@ -37,6 +37,7 @@ import {
 } from "./slots.ts";
 import { openSums, type SumTable, sumTableSize } from "./sums.ts";
 import { type VerifiedVolume, verifyVolume } from "./verify.ts";
+import { readCount, WrittenCount } from "./written-count.ts";
 
 export type { DiskBytes } from "./format.ts";
 
@@ -92,6 +93,7 @@ interface OpenDisk {
   /** Reusable buffer for writing the applied record. */
   readonly appliedSector: Uint8Array;
   readonly volumes: ReadonlyMap<VolumeId, OpenVolume>;
+  readonly count: WrittenCount;
 }
 
 interface OpenVolume {
@@ -170,8 +172,10 @@ function load(
   const volumes = new Map(
     layout.volumes.map((volume) => [volume.volume, openVolume(medium, volume)]),
   );
+  const written = countWritten(volumes);
   const disk: OpenDisk = {
     layout,
+    count: new WrittenCount(crc32, written),
     pageSequence: slot?.sequence ?? 0,
     appliedSequence: applied?.sequence ?? 0,
     appliedSector: new Uint8Array(SECTOR_SIZE),
@@ -190,8 +194,24 @@ function load(
     sums: new Map(Array.from(verified, ([id, { sums }]) => [id, sums])),
     torn: Array.from(verified.values()).flatMap(({ torn }) => torn),
     rotten: Array.from(verified.values()).flatMap(({ rotten }) => rotten),
+    lostEntries: Math.max(0, recordedCount(medium, layout, applied?.number ?? 0) - written),
   };
   return { disk, contents };
+}
+
+function countWritten(volumes: OpenDisk["volumes"]): number {
+  let count = 0;
+  for (const { sums } of volumes.values()) count += sums.countWritten();
+  return count;
+}
+
+/** Older releases recorded no count. On their disks, an applied write implies one entry. */
+function recordedCount({ raw, crc32 }: Medium, layout: VmLayout, applied: number): number {
+  return Math.max(
+    Math.min(applied, 1),
+    ...layout.page.map((at) => readCount(crc32, "page", raw.read(at, SECTOR_SIZE))),
+    ...layout.applied.map((at) => readCount(crc32, "applied", raw.read(at, SECTOR_SIZE))),
+  );
 }
 
 /**
@@ -291,6 +311,7 @@ function writeApplied({ raw, crc32 }: Medium, disk: OpenDisk, op: OpOf<"applied"
   const { boot, number } = op;
   const { appliedSequence: sequence, appliedSector } = disk;
   const bytes = encodeApplied(crc32, { sequence, boot, number }, appliedSector);
+  disk.count.stamp("applied", bytes, countWritten(disk.volumes));
   raw.write(turnOf(disk.layout.applied, disk.appliedSequence), bytes);
 }
 
@@ -299,6 +320,7 @@ function writePage({ raw, crc32 }: Medium, disk: OpenDisk, page: Page): void {
   disk.pageSequence += 1;
   const slot = { sequence: disk.pageSequence, json: JSON.stringify(page) };
   const bytes = encodeSlot(crc32, PAGE_MAGIC, slot, disk.layout.pageSize);
+  disk.count.stamp("page", bytes, countWritten(disk.volumes));
   raw.write(turnOf(disk.layout.page, disk.pageSequence), bytes);
 }
 

@@ -21,6 +21,8 @@ const summedBytes = entryBytes.subarray(0, SUMMED_SIZE);
 /** One volume's table, held in memory in full: 4 KiB per MiB of volume. */
 export interface SumTable {
   set(lba: Lba, sum: number): void;
+  /** The number of entries that are not empty. It never decreases. */
+  countWritten(): number;
   /** Sectors changed since the last call, ascending. */
   takeTouched(): readonly TouchedSector[];
 }
@@ -43,10 +45,20 @@ export function openSums(
 ): SumTable {
   const touched = new Set<number>();
   const view = viewOf(stored);
+  const isEmptyAt = (at: number): boolean =>
+    (view.getUint32(at) |
+      view.getUint32(at + 4) |
+      view.getUint32(at + 8) |
+      view.getUint32(at + SUMMED_SIZE)) ===
+    0;
+  let written = 0;
+  for (let lba = 0; lba < of.blocks; lba += 1) if (!isEmptyAt(lba * SUM_SIZE)) written += 1;
   return {
+    countWritten: () => written,
     set: (lba, sum) => {
       invariant(Number.isInteger(lba) && lba >= 0 && lba < of.blocks, "a block lies in its volume");
       const at = lba * SUM_SIZE;
+      if (isEmptyAt(at)) written += 1;
       view.setUint32(at, sum, true);
       view.setUint32(at + 4, lba, true);
       view.setUint16(at + 8, of.volume, true);

@@ -5,7 +5,7 @@
 import { sumOfBlock } from "../block-sum.ts";
 import { BLOCK_SIZE, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
 import type { VolumeLayout } from "./layout.ts";
-import type { ReadBlock, RottenBlock } from "./ops.ts";
+import type { RottenBlock } from "./ops.ts";
 import type { Crc32 } from "./slots.ts";
 import { eachWritten, sumTableSize } from "./sums.ts";
 
@@ -13,7 +13,7 @@ export interface VerifiedVolume {
   /** By address. */
   readonly sums: Uint32Array;
   /** Suspect blocks whose entry does not match their bytes. */
-  readonly torn: readonly ReadBlock[];
+  readonly torn: readonly RottenBlock[];
   /** All other blocks whose entry does not match. */
   readonly rotten: readonly RottenBlock[];
 }
@@ -28,7 +28,7 @@ export function verifyVolume(
   const { volume, blocks } = layout;
   const table = read(layout.sums, sumTableSize(blocks));
   const sums = new Uint32Array(blocks).fill(ZERO_BLOCK_SUM);
-  const torn: ReadBlock[] = [];
+  const torn: RottenBlock[] = [];
   const rotten: RottenBlock[] = [];
   eachWritten(crc32, table, layout, (lba, entry) => {
     const bytes = read(layout.data + BLOCK_SIZE * lba, BLOCK_SIZE);
@@ -36,11 +36,8 @@ export function verifyVolume(
     sums[lba] = sum;
     const isWhole = entry.kind === "written" && entry.sum === sum;
     if (isWhole) return;
-    if (isSuspect(lba)) torn.push({ volume, lba, data: bytes, sum });
-    else {
-      const told = entry.kind === "written" ? entry.sum : null;
-      rotten.push({ volume, lba, sum: told, data: bytes });
-    }
+    const stored = entry.kind === "written" ? entry.sum : null;
+    (isSuspect(lba) ? torn : rotten).push({ volume, lba, sum: stored, data: bytes });
   });
   return { sums, torn, rotten };
 }

@@ -103,6 +103,8 @@ const view = record<HelloView>({
   digests: fc.array(uint32, { maxLength: 300 }),
   diskGood: fc.boolean(),
   rotten: extentLists,
+  torn: count,
+  filled: count,
   protect: fc.boolean(),
   seen: names,
   doubts: fc.boolean(),

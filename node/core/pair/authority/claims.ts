@@ -40,6 +40,11 @@ export function numberedAbove(
   return { ...gen, n: Math.max(gen.n, ...known.map((it) => (it?.n ?? 0) + 1)) };
 }
 
+/** This copy may be corrupt. As the source of a resync it would overwrite the peer's good blocks. */
+export function needsPeerCopy({ corrupt: { torn }, mismatch }: HostState): boolean {
+  return torn.count > 0 && !torn.isBestCopy && mismatch.choice !== "own";
+}
+
 function mayGoStandalone(host: HostState): boolean {
   return (
     host.session.kind === "none" &&
@@ -53,6 +58,7 @@ function mayGoStandalone(host: HostState): boolean {
     (!isHalted(host) || host.mismatch.choice === "own") &&
     !isRightChanging(host) &&
     copyOf(host) === "in-sync" &&
+    !needsPeerCopy(host) &&
     (host.vm.kind === "running" ||
       host.suspicion.isGone ||
       host.shadow !== null ||

@@ -86,6 +86,10 @@ export interface HelloView {
   readonly diskGood: boolean;
   /** Extents with a corrupt block that a torn write cannot explain. */
   readonly rotten: readonly ExtentList[];
+  /** The number of blocks that fail their checksum and may be torn writes. */
+  readonly torn: number;
+  /** The number of blocks that hold anything but zeros. */
+  readonly filled: number;
   /** `protect` was asked for on this host. */
   readonly protect: boolean;
   /** Services this host is connected to and whose record it has. */

@@ -57,6 +57,8 @@ function viewOf(host: HostState): HelloView {
     digests: host.checksums.digests(),
     diskGood: host.disk.isGood,
     rotten: host.corrupt.extents(),
+    torn: host.corrupt.torn.count,
+    filled: host.checksums.countFilled(),
     protect: host.config.protect,
     seen: seenServices(host),
     mustRearm: host.claim.mustRearm,

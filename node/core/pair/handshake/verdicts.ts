@@ -37,6 +37,8 @@ export function enterVerdict(
     session.verdict.kind === "refuse",
     isSurvivor || isLeftToOperator(session),
   );
+  const isSource = session.verdict.kind === "par" && session.verdict.equalise === host.config.host;
+  host.corrupt.torn.isBestCopy = isSurvivor || isSource;
   expireResolve(host, session);
   const isTarget = session.verdict.kind === "resync" && session.verdict.source === peer.host;
   host.protection.peerMet(isTarget && peer.page.protection === UNPROTECTED);

@@ -1,6 +1,7 @@
 /** Assesses each component from the traffic that exercises it all the time. */
 
 import type { Milliseconds } from "../../units.ts";
+import { needsPeerCopy } from "../authority/claims.ts";
 import type { Problem } from "../contract/health.ts";
 import { unlikePeer } from "../lockstep/join.ts";
 import { isPeerSilent } from "../session/paths.ts";
@@ -84,6 +85,8 @@ function redundancyProblem(host: HostState): Problem | null {
       host.handshake.needsOperator && host.disk.isGood ? "needs-operator" : "not-redundant";
     return failed(code, `this host cannot serve: ${host.handshake.refusedFor ?? barred.why}`);
   }
+  if (host.page.copy === "in-sync" && needsPeerCopy(host) && isPeerSilent(host))
+    return failed("needs-operator", `this copy may be corrupt: start ${peer}, or run force-boot`);
   // The recovery host has no peer by design.
   if (host.config.dr?.site === "recovery") return null;
   switch (host.derived) {

@@ -20,6 +20,7 @@ import { takeMirrored, takeWrote } from "../mirror/mirror.ts";
 import { takePair, takePaired } from "../resync/pairing.ts";
 import { takeCopied, takeReady, takeSums } from "../resync/source.ts";
 import { takeCopy, takeMerged, takeSumsNext } from "../resync/target.ts";
+import { repairTorn } from "../resync/torn.ts";
 import { takeBeat, takeBeatOk } from "../session/heartbeats.ts";
 import { pathOf } from "../session/paths.ts";
 import { expectRead } from "../state/commits.ts";
@@ -85,6 +86,7 @@ const TAKERS: Takers = {
   mapped: (host, body, { session }) => takeMapped(host, session, body),
   fetch: (host, body, { session }) => fetchFor(host, session, body),
   fetched: (host, { volume, lba, block }) => {
+    repairTorn(host, volume, lba, block);
     takeFetched(host, volume, lba, block);
     repairScrubbed(host, volume, block);
   },

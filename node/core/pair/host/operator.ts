@@ -15,6 +15,7 @@ import { unlikePeer } from "../lockstep/join.ts";
 import { choose } from "../lockstep/mismatch.ts";
 import { placeInPast } from "../reconnect/stale-snapshot.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
+import { sealTorn } from "../resync/torn.ts";
 import { closeSession } from "../session/close.ts";
 import { endMove } from "../session/end-lockstep.ts";
 import { mayIntake } from "../session/heartbeats.ts";
@@ -261,7 +262,7 @@ function force(host: HostState, command: OperatorCommand & { op: "force-boot" })
   const gen = numberedAbove({ ...next, n: next.n + UNKNOWN_MAX }, [pageNext.peer?.gen, ...records]);
   const joint = pageNext.gen?.kind === "joint" ? pageNext.gen : null;
   const parent = pageNext.parent?.kind === "joint" ? pageNext.parent : null;
-  const ops = [...markIntentsDirty(host), ...sealBadBlocks(host)];
+  const ops = [...markIntentsDirty(host), ...sealBadBlocks(host), ...sealTorn(host)];
   note(host, {
     what: "alert",
     code: isDamaged ? "forced-damaged" : "forced",

@@ -35,6 +35,7 @@ import { executeIfDue } from "../lockstep/standby.ts";
 import { pairIfDue, takeHeldPair } from "../resync/pairing.ts";
 import { copyIfDue, mergeIfDue } from "../resync/source.ts";
 import { sendChecksumsIfDue, sendCopiedIfDue, stepDownIfDue } from "../resync/target.ts";
+import { resolveTornIfDue } from "../resync/torn.ts";
 import { endBackOffIfDue } from "../session/close.ts";
 import { beatIfDue } from "../session/heartbeats.ts";
 import { leaveSlowPathIfDue } from "../session/slow-path.ts";
@@ -84,6 +85,7 @@ function connectOrClaim(host: HostState): void {
 
 /** In protocol order, so that one step can pass several phases. */
 function resync(host: HostState): void {
+  resolveTornIfDue(host);
   stepDownIfDue(host);
   mergeIfDue(host);
   copyIfDue(host);

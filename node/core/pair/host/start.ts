@@ -1,9 +1,11 @@
 /** Loads what the host finds on its disk. */
 
-import type { DiskContents, DiskOp } from "../../disk/ops.ts";
-import { blankPage, type Page } from "../../disk/page.ts";
+import type { DiskContents } from "../../disk/ops.ts";
+import { blankPage, type Page, UNPROTECTED, withoutProtection } from "../../disk/page.ts";
+import { isBlank } from "../../disk/slots.ts";
 import { drawId, mark } from "../../vm/host.ts";
 import type { HostEvent } from "../contract/contract.ts";
+import { sealTorn } from "../resync/torn.ts";
 import { heard } from "../session/paths.ts";
 import { persistStart } from "../state/commits.ts";
 import { isHalted, note } from "../state/context.ts";
@@ -25,7 +27,8 @@ export function start(host: HostState, event: HostEvent & { kind: "start" }): vo
     mark(host, "both-pages-bad");
     note(host, { what: "alert", code: "quarantine", detail: "both metadata pages are unreadable" });
   }
-  const found: Page = disk.page ?? { ...blankPage(identity), copy: "inconsistent" };
+  const stored: Page = disk.page ?? { ...blankPage(identity), copy: "inconsistent" };
+  const found = disk.lostEntries > 0 ? quarantine(host, stored, disk.lostEntries) : stored;
   host.protection.resume(found);
   loadCopy(host, disk);
   // Until the hosts meet, assume that the restart may have damaged this copy.
@@ -38,16 +41,48 @@ export function start(host: HostState, event: HostEvent & { kind: "start" }): vo
     lastStartId: found.startId,
   };
 
-  if (disk.torn.length > 0) mark(host, "torn-blocks-sealed");
-  // A torn write was never acknowledged. Accept the block and correct its checksum.
-  const ops: DiskOp[] = disk.torn.map((block) => ({ op: "block", ...block }));
+  // An inconsistent copy is never a source, and a host without a peer has nothing to compare with.
+  const hasNoPeer = config.dr?.site === "recovery" || found.protection === UNPROTECTED;
+  const isSealed = found.copy === "inconsistent" || (hasNoPeer && !host.corrupt.torn.isErased);
+  const ops = isSealed ? [...sealTorn(host)] : [];
+  if (found.copy !== "inconsistent") alertBadBlocks(host, disk, found);
   if (found.right === "sole") ops.push(...markIntentsDirty(host));
   persistStart(host, found, page, ops);
+}
+
+/** A copy that lost checksum entries cannot tell which blocks it lacks, so it needs a full resync. */
+function quarantine(host: HostState, page: Page, lost: number): Page {
+  const detail = `the disk is truncated or damaged and lacks at least ${lost} blocks: start host ${host.config.peer} to resync it, or run force-boot --damaged`;
+  note(host, { what: "alert", code: "quarantine", detail });
+  return {
+    ...withoutProtection(page),
+    right: "none",
+    copy: "inconsistent",
+    base: null,
+    resyncFrom: null,
+    peer: null,
+    hold: null,
+  };
+}
+
+function alertBadBlocks(host: HostState, { torn, rotten }: DiskContents, { right }: Page): void {
+  const [first = rotten[0]] = torn;
+  if (first === undefined) return;
+  const found = `${torn.length + rotten.length} blocks do not match their checksums, the first is ${first.volume}/${first.lba}`;
+  const next =
+    right === "sole"
+      ? "this copy is the only current one, so acknowledged writes may be lost"
+      : `start host ${host.config.peer} to repair them, or run force-boot if it is lost`;
+  const code = rotten.length > 0 ? "bad-block" : "torn-block";
+  note(host, { what: "alert", code, detail: `${found}: ${next}` });
 }
 
 function loadCopy(host: HostState, disk: DiskContents): void {
   host.checksums.load(disk.sums);
   host.corrupt.load(disk.rotten);
+  host.corrupt.loadTorn(disk.torn);
+  host.corrupt.torn.isErased = disk.rotten.some(({ sum, data }) => sum !== null && isBlank(data));
+  host.corrupt.torn.waitUntil = host.now + host.config.timing.stepTimeout;
   host.intents.load(disk.intents, host.now);
   host.dirty.load(disk.dirty);
   if (disk.applied !== null && disk.applied.boot === disk.page?.vmBoot?.id)

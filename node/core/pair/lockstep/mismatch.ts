@@ -8,7 +8,7 @@ import { mark } from "../../vm/host.ts";
 import type { HelloView, PeerBody } from "../contract/frames.ts";
 import { halt, sendMismatch } from "../mirror/divergence.ts";
 import { differencesOf } from "../reconnect/equality.ts";
-import { hasRestarted, unbroken } from "../reconnect/reconnect.ts";
+import { hasRestarted, unbroken } from "../reconnect/source.ts";
 import { leaveLockstep } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import { persistPage } from "../state/commits.ts";

@@ -6,7 +6,7 @@ import { announceIfDue } from "../../vm/sessions.ts";
 import { mayStayArmed } from "../authority/claims.ts";
 import type { HelloView, LockstepView, PeerBody } from "../contract/frames.ts";
 import { sendMismatch } from "../mirror/divergence.ts";
-import { hasRestarted } from "../reconnect/reconnect.ts";
+import { hasRestarted } from "../reconnect/source.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
 import { dropShadow, endLockstep, endMove } from "../session/end-lockstep.ts";
 import { beatNow } from "../session/heartbeats.ts";

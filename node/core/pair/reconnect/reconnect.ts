@@ -7,6 +7,7 @@ import type { Lineage } from "../../disk/page.ts";
 import { type Generation, type HostId, sameBoot, sameGeneration } from "../../identity.ts";
 import type { ExtentList, HelloView } from "../contract/frames.ts";
 import { countExtents, differencesOf, extentsIn } from "./equality.ts";
+import { hasRestarted, sourceOf } from "./source.ts";
 import { hasLeft, isOldImage, placeInPast, placeOfCopy } from "./stale-snapshot.ts";
 import type { AtPar, Refusal, Row, Verdict } from "./verdict.ts";
 
@@ -282,7 +283,7 @@ function leftBehind(low: HelloView, high: HelloView): Verdict {
   return impossible(low, high);
 }
 
-/** Compares two copies that claim to be in sync (P18). Only `first`, if set, may go standalone. */
+/** Compares two copies that claim to be in sync (P18). `first` is the elected host, if any. */
 function compared(
   low: HelloView,
   high: HelloView,
@@ -295,6 +296,8 @@ function compared(
   const { row, isRearmDue } = by;
   const { inside, outside } = differencesOf(low, high);
   const par = { kind: "par", row, isRearmDue, silent: outside } as const;
+  // Even with equal bytes, a block that fails its checksum must be rewritten.
+  const isTorn = low.torn + high.torn > 0;
   const runner =
     [low, high].find((view) => view.running) ??
     [low, high].find((view) => view.lockstep?.isPasser === true);
@@ -304,38 +307,22 @@ function compared(
     const isBehind = runner.applied < runner.lastWrite;
     const isUntold =
       (inside > 0 && runner.doubts) || ((inside > 0 || isBehind) && hasRestarted(runner, standby));
-    if (outside.length === 0 && !isUntold) return { ...par, equalise: null };
+    if (outside.length === 0 && !isUntold && !isTorn) return { ...par, equalise: null };
     return { ...par, equalise: runner.host };
   }
-  if (inside === 0 && outside.length === 0) return { ...par, equalise: null };
-  const source = by.first ?? sound(low, high) ?? unbroken(low, high) ?? newer(low, high);
+  if (inside === 0 && outside.length === 0 && !isTorn) return { ...par, equalise: null };
+  const source = sourceOf(low, high, by.first);
   if (source !== null) return { ...par, equalise: source.host };
   if (!isRotAlone(outside, low, high)) {
     const count = countExtents(outside);
     return refusal(
       row,
       "silent-divergence",
-      `${count} extents differ and neither copy is known to be correct`,
+      `${count} extents differ and neither copy is known to be correct: run force-boot on the host to keep`,
     );
   }
   // Either copy will do: the differences are unacknowledged writes or corrupt blocks.
   return { ...par, equalise: low.protect === high.protect || low.protect ? low.host : high.host };
-}
-
-/**
- * After a restart the standby may lack even acknowledged writes, for example if its disk was
- * restored. Those are not resent, and can hide in extents whose intent bit is set.
- */
-export function hasRestarted(runner: HelloView, standby: HelloView): boolean {
-  const memory = runner.page.peer;
-  return memory !== null && memory.startId !== standby.page.startId;
-}
-
-/** The only copy without corrupt blocks, and so the only one that can boot by itself. */
-function sound(low: HelloView, high: HelloView): HelloView | null {
-  const isLowRotten = low.rotten.length > 0;
-  if (isLowRotten === high.rotten.length > 0) return null;
-  return isLowRotten ? high : low;
 }
 
 /** Known corrupt blocks explain every difference. They are fetched from the other copy at boot. */
@@ -344,27 +331,6 @@ function isRotAlone(outside: readonly ExtentList[], low: HelloView, high: HelloV
     const rotten = new Set([...extentsIn(low.rotten, volume), ...extentsIn(high.rotten, volume)]);
     return extents.every((extent) => rotten.has(extent));
   });
-}
-
-/**
- * The only host that has not restarted since the last session. The other may have lost flushed data
- * with its power, and its corrupt blocks look like torn writes.
- */
-export function unbroken(low: HelloView, high: HelloView): HelloView | null {
-  // Recorded at the first restart during a mismatch halt.
-  const worn = low.page.hold?.worn ?? high.page.hold?.worn;
-  if (worn !== undefined) return worn === low.host ? high : low;
-  const isLowAnew = hasRestarted(high, low);
-  if (isLowAnew === hasRestarted(low, high)) return null;
-  return isLowAnew ? high : low;
-}
-
-/** The copy of the newer boot, or with more of its writes; null: they cannot be told apart. */
-function newer(low: HelloView, high: HelloView): HelloView | null {
-  const [lowN, highN] = [low.page.vmBoot?.n ?? 0, high.page.vmBoot?.n ?? 0];
-  if (lowN !== highN) return lowN > highN ? low : high;
-  if (low.applied === high.applied) return null;
-  return low.applied > high.applied ? low : high;
 }
 
 function impossible(low: HelloView, high: HelloView): Verdict {

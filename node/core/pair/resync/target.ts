@@ -103,8 +103,8 @@ export function sendChecksumsIfDue(host: HostState): void {
   const { volume, first, count } = run;
   const sums = host.checksums.ofExtents(volume, first, count);
   const block = first * BLOCKS_PER_EXTENT;
-  // Report a wrong checksum for a corrupt table entry, so that the copy rewrites it.
-  for (const { volume: own, lba } of host.corrupt.unproven()) {
+  // Report a wrong checksum where only the table entry may be wrong, so that the copy rewrites it.
+  for (const { volume: own, lba } of [...host.corrupt.unproven(), ...host.corrupt.torn.list()]) {
     const at = lba - block;
     const sum = sums[at];
     if (own === volume && sum !== undefined) sums[at] = ~sum >>> 0;

@@ -46,6 +46,15 @@ export class Checksums {
     return this.#volumes.get(volume)?.sums[lba] ?? ZERO_BLOCK_SUM;
   }
 
+  /** The number of blocks that hold anything but zeros. */
+  countFilled(): number {
+    let count = 0;
+    for (const { sums } of this.#volumes.values()) {
+      for (const sum of sums) if (sum !== ZERO_BLOCK_SUM) count += 1;
+    }
+    return count;
+  }
+
   /** Checksums of the blocks of `count` extents, in order. */
   ofExtents(volume: VolumeId, first: number, count: number): number[] {
     const [from, to] = [first * BLOCKS_PER_EXTENT, (first + count) * BLOCKS_PER_EXTENT];

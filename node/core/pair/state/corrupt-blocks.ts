@@ -6,8 +6,11 @@ import { extentOf, type Lba } from "../../units.ts";
 import type { ExtentList } from "../contract/frames.ts";
 import type { Checksums } from "./checksums.ts";
 import { type BlockKey, blockKey, entryOf, lbaOfKey, volumeOfKey } from "./keys.ts";
+import { TornBlocks } from "./torn-blocks.ts";
 
 export class CorruptBlocks {
+  /** The subset that a power failure could explain. */
+  readonly torn = new TornBlocks();
   readonly #checksums: Readonly<Checksums>;
   /** The checksum that each block should have. */
   readonly #expected = new Map<BlockKey, number>();
@@ -35,11 +38,11 @@ export class CorruptBlocks {
     return this.#expected.get(blockKey(volume, lba)) ?? this.#checksums.of(volume, lba);
   }
 
-  /** Extents in which data, not just a table entry, is corrupt. */
+  /** Extents in which data, not just a table entry, is corrupt and cannot be torn. */
   extents(): readonly ExtentList[] {
     const found = new Map<VolumeId, Set<number>>();
     for (const key of this.#expected.keys()) {
-      if (this.#unproven.has(key)) continue;
+      if (this.#unproven.has(key) || this.torn.has(volumeOfKey(key), lbaOfKey(key))) continue;
       entryOf(found, volumeOfKey(key), () => new Set()).add(extentOf(lbaOfKey(key)));
     }
     return [...found].map(([volume, extents]) => ({
@@ -57,6 +60,14 @@ export class CorruptBlocks {
     }
   }
 
+  loadTorn(found: readonly RottenBlock[]): void {
+    for (const { volume, lba, sum, data } of found) {
+      const sumNow = this.#checksums.of(volume, lba);
+      this.#expected.set(blockKey(volume, lba), sum ?? sumNow);
+      this.torn.add({ volume, lba, sum: sumNow, data });
+    }
+  }
+
   add(volume: VolumeId, lba: Lba): void {
     this.#expected.set(blockKey(volume, lba), this.expectedSum(volume, lba));
   }
@@ -68,6 +79,7 @@ export class CorruptBlocks {
       if (op.op !== "block") continue;
       this.#expected.delete(blockKey(op.volume, op.lba));
       this.#unproven.delete(blockKey(op.volume, op.lba));
+      this.torn.overwrite(op);
     }
   }
 }

@@ -80,7 +80,7 @@ export class IntentLog {
   }
 
   /** A queued write keeps the bit of its extent, because the peer may have it already (P16). */
-  keep(writes: readonly GuestWrite[], now: Instant): void {
+  keep(writes: readonly Pick<GuestWrite, "volume" | "lba" | "number">[], now: Instant): void {
     for (const write of writes) {
       const known = this.#extents.get(write.volume)?.get(extentOf(write.lba));
       if (known !== undefined) touch(known, write, now);
@@ -134,7 +134,7 @@ export class IntentLog {
   }
 }
 
-function touch(intent: Intent, { number }: GuestWrite, now: Instant): void {
+function touch(intent: Intent, { number }: Pick<GuestWrite, "number">, now: Instant): void {
   intent.lastWrite = Math.max(intent.lastWrite, number);
   intent.lastAt = now;
 }

@@ -31,6 +31,8 @@ function clearableTo(host: HostState): number {
 
 /** Extents written within `warmFor` keep their bit. */
 export function clearIdleIntents(host: HostState, warmFor: Milliseconds): void {
+  // Without its bit, a torn block would count as corrupt after the next start.
+  if (host.corrupt.torn.count > 0) return;
   commitAny(host, host.intents.clearIdle(clearableTo(host), warmFor, host.now));
 }
 

@@ -140,8 +140,7 @@ await t.test("a block that the peer holds outlives the force for one that it lac
 });
 
 await t.test("the service is away, and a cold block of the elected host rots", (t) => {
-  // 1. The service is away: `a` is elected, `b` has ceded. 2. Block 3 of `a` rots, and `a` restarts. 3. They meet: `b`'s copy is the sound one and is to stay, but `b` may not go alone, and nobody
-  // can arm the pair. The VM stood still for as long as the service was away, although `a` may go alone and take the block from `b`, its target.
+  // The intact copy is on the host that ceded, so the election moves to it without a service.
   const world = written();
   at(world, 1_500, () => cutService(world));
   runTo(world, 9_990);
@@ -154,8 +153,8 @@ await t.test("the service is away, and a cold block of the elected host rots", (
   at(world, 11_000, () => boot(world, "a"));
   at(world, 11_005, () => openAll(world));
   runTo(world, 20_000);
-  t.match(stand(world, "a"), { running: true, intake: true }, "a serves");
-  t.same(lackedBy(world, "a", owed), [], "with all that was acknowledged");
+  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
+  for (const host of HOSTS) t.same(lackedBy(world, host, owed), [], `all of it is on ${host}`);
   t.end();
 });
 

@@ -30,6 +30,8 @@ export function view(host: string, page: Partial<Page>, extra: Partial<HelloView
     digests: [0],
     diskGood: true,
     rotten: [],
+    torn: 0,
+    filled: 0,
     protect: false,
     seen: [],
     doubts: false,

@@ -54,6 +54,7 @@ export function boot(world: World, name: Host): void {
     kind: "start",
     disk: {
       ...{ page, applied, intents, dirty, sums: new Map([[0, sumsOf(host.disk)]]), torn: [] },
+      lostEntries: 0,
       rotten: [...host.disk.rotten]
         .filter((lba) => intents.get(0)?.has(extentOf(lba)) !== true)
         .map((lba) => ({

@@ -1,0 +1,81 @@
+/**
+ * Resolves blocks that may be torn (docs/protocol/storage.md, "Damage found at start"). *Sealing*
+ * accepts such a block by rewriting its checksum. It is the last resort, because a sealed corrupt
+ * block would be booted and copied over the peer's good one.
+ */
+
+import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
+import type { VolumeId } from "../../identity.ts";
+import { mark } from "../../vm/host.ts";
+import type { CopiedBlock } from "../contract/frames.ts";
+import { mustSendHello } from "../session/paths.ts";
+import { sendStream } from "../session/send.ts";
+import { commit } from "../state/commits.ts";
+import { isStandalone, note } from "../state/context.ts";
+import type { HostState } from "../state/host-state.ts";
+import { blockKey } from "../state/keys.ts";
+import type { OpenSession } from "../state/session.ts";
+
+/** A standalone host asks its peer for each block, and seals those that the peer cannot supply. */
+export function resolveTornIfDue(host: HostState): void {
+  const { session } = host;
+  const { torn } = host.corrupt;
+  // In an erased copy the boot fetches the blocks, and stops if one is missing.
+  if (torn.count === 0 || torn.isErased || !isStandalone(host) || !host.disk.isGood) return;
+  if (session.kind !== "open") {
+    if (session.kind !== "none" || mustSendHello(host) || host.now < torn.waitUntil) return;
+  } else if (session.resync?.side === "source") {
+    if (torn.fetch?.session !== session.id) fetchAll(host, session);
+    if (torn.fetch?.pending.size !== 0) return;
+  }
+  commit(host, sealTorn(host), { kind: "clear" });
+}
+
+function fetchAll(host: HostState, session: OpenSession): void {
+  const { torn } = host.corrupt;
+  const pending = new Set<number>();
+  for (const { volume, lba } of torn.list()) {
+    pending.add(blockKey(volume, lba));
+    sendStream(host, session, { kind: "fetch", volume, lba });
+  }
+  torn.fetch = { session: session.id, pending };
+}
+
+/** Takes the peer's block if it matches the checksum stored here. */
+export function repairTorn(
+  host: HostState,
+  volume: VolumeId,
+  lba: number,
+  block: CopiedBlock | null,
+): void {
+  const { corrupt } = host;
+  const wasAsked = corrupt.torn.fetch?.pending.delete(blockKey(volume, lba)) === true;
+  if (!wasAsked || !corrupt.torn.has(volume, lba)) return;
+  if (block?.sum !== corrupt.expectedSum(volume, lba)) return;
+  mark(host, "block-repaired");
+  commit(host, rewrite(host, [{ volume, ...block }]), { kind: "clear" });
+  note(host, { what: "repaired", volume, lba });
+}
+
+/** Returns the ops that seal every remaining block. */
+export function sealTorn(host: HostState): readonly DiskOp[] {
+  const blocks = host.corrupt.torn.list();
+  if (blocks.length > 0) mark(host, "torn-blocks-sealed");
+  return rewrite(host, blocks);
+}
+
+function rewrite(host: HostState, blocks: readonly ReadBlock[]): readonly DiskOp[] {
+  const { session } = host;
+  // The intent bits must outlast these writes.
+  host.intents.keep(
+    blocks.map(({ volume, lba }) => ({ volume, lba, number: 0 })),
+    host.now,
+  );
+  return blocks.map((block) => {
+    const { volume, lba, sum } = block;
+    host.checksums.set(volume, lba, sum);
+    if (session.kind === "open" && session.resync?.side === "source")
+      session.resync.touch(blockKey(volume, lba));
+    return { op: "block", ...block };
+  });
+}
