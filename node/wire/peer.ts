@@ -120,6 +120,7 @@ const helloView = shape<HelloView>({
   diskGood: flag,
   rotten: extentLists,
   torn: count,
+  mustFetch: flag,
   filled: count,
   protect: flag,
   seen,

@@ -104,6 +104,7 @@ const view = record<HelloView>({
   diskGood: fc.boolean(),
   rotten: extentLists,
   torn: count,
+  mustFetch: fc.boolean(),
   filled: count,
   protect: fc.boolean(),
   seen: names,

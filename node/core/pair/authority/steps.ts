@@ -86,8 +86,8 @@ function servicesSeenByBoth(host: HostState, session: OpenSession): readonly Ser
   );
 }
 
-function resyncSourceOf({ verdict }: OpenSession): HostId | null {
-  return verdict.kind === "par" ? verdict.equalise : null;
+export function resyncSourceOf({ verdict }: OpenSession): HostId | null {
+  return verdict.kind === "par" && verdict.isRepairing !== true ? verdict.equalise : null;
 }
 
 /**

@@ -88,6 +88,8 @@ export interface HelloView {
   readonly rotten: readonly ExtentList[];
   /** The number of blocks that fail their checksum and may be torn writes. */
   readonly torn: number;
+  /** The peer has not yet been asked for those blocks. */
+  readonly mustFetch: boolean;
   /** The number of blocks that hold anything but zeros. */
   readonly filled: number;
   /** `protect` was asked for on this host. */

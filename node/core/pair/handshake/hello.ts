@@ -58,6 +58,7 @@ function viewOf(host: HostState): HelloView {
     diskGood: host.disk.isGood,
     rotten: host.corrupt.extents(),
     torn: host.corrupt.torn.count,
+    mustFetch: host.corrupt.torn.count > 0 && !host.corrupt.torn.wasFetched,
     filled: host.checksums.countFilled(),
     protect: host.config.protect,
     seen: seenServices(host),

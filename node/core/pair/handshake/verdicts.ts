@@ -4,7 +4,7 @@ import { succeed, UNPROTECTED } from "../../disk/page.ts";
 import { extentOf } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
 import { endHold, expireResolve, meetSplitBrain } from "../authority/split-brain.ts";
-import { sendArmed } from "../authority/steps.ts";
+import { resyncSourceOf, sendArmed } from "../authority/steps.ts";
 import type { HelloView } from "../contract/frames.ts";
 import { checkPeerCopy } from "../lockstep/mismatch.ts";
 import { meetInLockstep } from "../lockstep/takeover.ts";
@@ -14,6 +14,7 @@ import type { AtPar, Refusal, Verdict } from "../reconnect/verdict.ts";
 import { protect } from "../resync/pairing.ts";
 import { beginSource, suspect } from "../resync/source.ts";
 import { beginTarget } from "../resync/target.ts";
+import { fetchTorn } from "../resync/torn.ts";
 import { beatNow, followBoot } from "../session/heartbeats.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { commit, persistPage, persistTwice } from "../state/commits.ts";
@@ -37,8 +38,7 @@ export function enterVerdict(
     session.verdict.kind === "refuse",
     isSurvivor || isLeftToOperator(session),
   );
-  const isSource = session.verdict.kind === "par" && session.verdict.equalise === host.config.host;
-  host.corrupt.torn.isBestCopy = isSurvivor || isSource;
+  host.corrupt.torn.isBestCopy = isSurvivor || resyncSourceOf(session) === host.config.host;
   expireResolve(host, session);
   const isTarget = session.verdict.kind === "resync" && session.verdict.source === peer.host;
   host.protection.peerMet(isTarget && peer.page.protection === UNPROTECTED);
@@ -164,6 +164,7 @@ function meetInSync(
   checkPeerCopy(host, mine, peer);
   if (verdict.isRearmDue) host.claim.requireRearm();
   if (verdict.silent.length > 0) suspect(host, verdict.silent);
+  if (verdict.isRepairing === true && mine.mustFetch) fetchTorn(host, session);
   if (verdict.equalise !== null) mark(host, "copies-differ");
   // If the session ends now, the host whose copy is to stay claims first.
   if (verdict.equalise === host.config.peer)

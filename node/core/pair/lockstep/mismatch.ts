@@ -101,7 +101,7 @@ export function meetHalted(
   const { verdict } = session;
   const isMet = isHalted(host) || peer.page.hold?.kind === "mismatch";
   if (verdict.kind !== "par" || !isMet) return false;
-  session.verdict = { ...verdict, equalise: null };
+  session.verdict = { ...verdict, equalise: null, isRepairing: false };
   endChoice(host, null, "the host could not become standalone: try again");
   halt(host);
   host.mismatch.blameRestart(wornOf(host, mine, peer));

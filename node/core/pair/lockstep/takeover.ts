@@ -227,7 +227,7 @@ function favourMemory(
   if (verdict.kind !== "par" || mine.running || peer.running) return false;
   const [heir, other] = mine.lockstep === null ? [peer, mine] : [mine, peer];
   if (heir.lockstep === null || other.lockstep !== null || !isElectable(host, heir)) return false;
-  session.verdict = { ...verdict, equalise: heir.host };
+  session.verdict = { ...verdict, equalise: heir.host, isRepairing: false };
   return true;
 }
 

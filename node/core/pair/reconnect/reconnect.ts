@@ -312,6 +312,8 @@ function compared(
   }
   if (inside === 0 && outside.length === 0 && !isTorn) return { ...par, equalise: null };
   const source = sourceOf(low, high, by.first);
+  if (low.mustFetch || high.mustFetch)
+    return { ...par, silent: [], equalise: (source ?? low).host, isRepairing: true };
   if (source !== null) return { ...par, equalise: source.host };
   if (!isRotAlone(outside, low, high)) {
     const count = countExtents(outside);

@@ -44,6 +44,8 @@ export interface AtPar {
   readonly isRearmDue: boolean;
   /** The copies differ, and this host goes standalone to resync the other. */
   readonly equalise: HostId | null;
+  /** The hosts first repair blocks from each other, then compare their copies in a new session. */
+  readonly isRepairing?: boolean;
   /** Extents that differ although no intent log names them. */
   readonly silent: readonly ExtentList[];
 }

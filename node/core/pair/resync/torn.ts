@@ -8,16 +8,34 @@ import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { VolumeId } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
+import { closeSession } from "../session/close.ts";
 import { mustSendHello } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { commit } from "../state/commits.ts";
-import { isStandalone, note } from "../state/context.ts";
+import { isStandalone, note, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blockKey } from "../state/keys.ts";
 import type { OpenSession } from "../state/session.ts";
 
-/** A standalone host asks its peer for each block, and seals those that the peer cannot supply. */
 export function resolveTornIfDue(host: HostState): void {
+  endRepairIfDue(host);
+  resolveStandaloneIfDue(host);
+}
+
+/** Reconnects once the peer has replied for each block and the repairs are durable. */
+function endRepairIfDue(host: HostState): void {
+  const session = syncedSession(host);
+  const { torn } = host.corrupt;
+  if (session?.verdict.kind !== "par" || session.verdict.isRepairing !== true) return;
+  if (torn.fetch?.session !== session.id || torn.fetch.pending.size > 0) return;
+  if (host.disk.commits.size > 0) return;
+  torn.wasFetched = true;
+  closeSession(host, "the copies are compared again");
+  host.handshake.schedule(host.now);
+}
+
+/** Asks the resync target for each block, and seals those that it cannot supply. */
+function resolveStandaloneIfDue(host: HostState): void {
   const { session } = host;
   const { torn } = host.corrupt;
   // In an erased copy the boot fetches the blocks, and stops if one is missing.
@@ -25,13 +43,13 @@ export function resolveTornIfDue(host: HostState): void {
   if (session.kind !== "open") {
     if (session.kind !== "none" || mustSendHello(host) || host.now < torn.waitUntil) return;
   } else if (session.resync?.side === "source") {
-    if (torn.fetch?.session !== session.id) fetchAll(host, session);
+    if (torn.fetch?.session !== session.id) fetchTorn(host, session);
     if (torn.fetch?.pending.size !== 0) return;
   }
   commit(host, sealTorn(host), { kind: "clear" });
 }
 
-function fetchAll(host: HostState, session: OpenSession): void {
+export function fetchTorn(host: HostState, session: OpenSession): void {
   const { torn } = host.corrupt;
   const pending = new Set<number>();
   for (const { volume, lba } of torn.list()) {

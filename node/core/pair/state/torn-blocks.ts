@@ -11,6 +11,8 @@ import { type BlockKey, blockKey } from "./keys.ts";
 export class TornBlocks {
   /** The handshake found no better copy, so this host may go standalone. */
   isBestCopy = false;
+  /** An in-sync peer was asked for every block. */
+  wasFetched = false;
   /** Other blocks were erased, so these are presumed corrupt too. */
   isErased = false;
   /** A standalone host waits for its peer until then. */

@@ -31,6 +31,7 @@ export function view(host: string, page: Partial<Page>, extra: Partial<HelloView
     diskGood: true,
     rotten: [],
     torn: 0,
+    mustFetch: false,
     filled: 0,
     protect: false,
     seen: [],
