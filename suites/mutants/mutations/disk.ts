@@ -24,8 +24,8 @@ export const DISK_MUTATIONS: readonly Mutation[] = [
       },
       {
         file: "node/core/disk/verify.ts",
-        find: "if (isSuspect(lba)) torn.push",
-        replace: "if (sum < 0) torn.push",
+        find: "(isSuspect(lba) ? torn : rotten).push",
+        replace: "rotten.push",
       },
     ],
   },

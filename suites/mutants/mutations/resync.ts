@@ -2,7 +2,7 @@
 import type { Mutation } from "./mutation.ts";
 
 const PAIRING = "node/core/pair/resync/pairing.ts";
-const RECONNECT = "node/core/pair/reconnect/reconnect.ts";
+const RECONNECT = "node/core/pair/reconnect/source.ts";
 const SOURCE = "node/core/pair/resync/source.ts";
 
 export const RESYNC_MUTATIONS: readonly Mutation[] = [
@@ -149,7 +149,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: RECONNECT,
-        find: "if (inside === 0 && outside.length === 0) return",
+        find: "if (inside === 0 && outside.length === 0 && !isTorn) return",
         replace: "if (outside.length === 0) return",
       },
     ],
