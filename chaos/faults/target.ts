@@ -1,7 +1,6 @@
 import * as v from "valibot";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { recoveryHostsOf } from "../../harness/systems/pair/dr/dr-site.ts";
 import { STORAGE } from "../../node/core/pool/contract.ts";
 
 /** A `TargetWord` or a process name. The harness resolves it at the fault instant. */
@@ -26,7 +25,7 @@ export function resolveService(on: string, rig: Places): string {
 
 /** As `resolveHost`, for the faults that can also hit the recovery host. */
 export function resolveAnyHost(on: string, rig: Places): string {
-  return recoveryHostsOf(rig.topology).includes(on) ? on : resolveHost(on, rig);
+  return rig.topology.others?.includes(on) === true ? on : resolveHost(on, rig);
 }
 
 function resolveAmong(

@@ -14,7 +14,7 @@ import { type ClusterSpec, isReal, type Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { moveDisk } from "../../harness/systems/pool/move-disk.ts";
 import { poolConfigOf } from "../../harness/systems/pool/options.ts";
-import { isForeign, startSystem, systemOf } from "../../harness/systems/registry.ts";
+import { levelOf, startSystem } from "../../harness/systems/registry.ts";
 import { lockDataFolder, storedVmCount } from "../../harness/systems/vm/real/stored-data.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import type { SiteOptions } from "../plan/sites.ts";
@@ -148,7 +148,7 @@ async function runCluster(
   const dataDir = data === undefined ? join(runDir, "disks") : resolve(cwd, data);
   const starting = startSystem(controller ? "compose" : "local", spec, {
     ...bed,
-    dataDir: isForeign(spec) ? data : dataDir,
+    dataDir: data === undefined ? undefined : dataDir,
     port,
     number,
   });
@@ -174,8 +174,8 @@ async function runCluster(
     const service = await ClusterService.open(rig, {
       name,
       folder,
-      level: systemOf(spec).level ?? options.level,
-      planRestart: controller || isForeign(spec) ? undefined : planRestart,
+      level: levelOf(spec),
+      planRestart: controller || levelOf(spec) === 0 ? undefined : planRestart,
       routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),
       onError,
     });

@@ -1,4 +1,5 @@
 /** Loads built-in scenarios by name, and users' scenarios by path. */
+
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -6,6 +7,7 @@ import { HarnessError } from "../../harness/support/errors.ts";
 import { readDataFile } from "./data-file.ts";
 import { nearestNames } from "./nearest.ts";
 import { parseScenario, type Scenario } from "./scenario.ts";
+import { mistakeOf } from "./targets.ts";
 
 const FOLDER = fileURLToPath(new URL("../scenarios/", import.meta.url));
 const ENDING = ".yaml";
@@ -22,9 +24,10 @@ export function scenarioNames(): readonly string[] {
 
 /**
  * @param nameOrPath name of a built-in scenario, or path of a YAML or JSON file
+ * @param system the system that it will run on, if the user named one
  * @throws HarnessError BAD_SCENARIO if it does not exist or is invalid
  */
-export function loadScenario(nameOrPath: string): Scenario {
+export function loadScenario(nameOrPath: string, system?: string): Scenario {
   if (scenarioNames().includes(nameOrPath)) {
     const path = join(FOLDER, `${nameOrPath}${ENDING}`);
     const scenario = parseScenario(readDataFile(path), path);
@@ -36,7 +39,10 @@ export function loadScenario(nameOrPath: string): Scenario {
   if (!existsSync(nameOrPath)) {
     throw unknownScenario(nameOrPath);
   }
-  return parseScenario(readDataFile(nameOrPath, FILE_BYTES_MAX), nameOrPath);
+  const text = readDataFile(nameOrPath, FILE_BYTES_MAX);
+  // A file that is valid as it stands is moved to the system later, so that a batch can skip it.
+  const isValid = system === undefined || mistakeOf(() => parseScenario(text, nameOrPath)) === null;
+  return parseScenario(text, nameOrPath, isValid ? undefined : system);
 }
 
 function unknownScenario(nameOrPath: string): HarnessError {

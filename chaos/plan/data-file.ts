@@ -26,12 +26,14 @@ const SYNTAX_MESSAGES: Partial<Record<ErrorCode, string>> = {
 
 /**
  * @param path for messages
+ * @param defaults for fields that the file leaves out
  * @throws HarnessError BAD_SCENARIO naming file, line and column of each problem
  */
 export function parseDataFile<Schema extends v.GenericSchema>(
   text: string,
   path: string,
   schema: Schema,
+  defaults: object = {},
 ): v.InferOutput<Schema> {
   const lines = new LineCounter();
   const document = parseDocument(withPlainSpace(text), {
@@ -56,7 +58,7 @@ export function parseDataFile<Schema extends v.GenericSchema>(
         : "the file must be a mapping of fields, such as `steps:`";
     throw badFile([`${place(0)}: ${why}`]);
   }
-  const parsed = v.safeParse(schema, contentOf(document, path));
+  const parsed = v.safeParse(schema, { ...defaults, ...contentOf(document, path) });
   if (parsed.success) return parsed.output;
   const problems = problemsOf(schema, parsed.issues);
   throw badFile(problems.map((it) => `${place(offsetOf(document, it.keys))}: ${it.text}`));
@@ -68,7 +70,7 @@ function withPlainSpace(text: string): string {
 }
 
 /** Fails on an undefined alias, or on aliases that expand too far. */
-function contentOf(document: Document, path: string): unknown {
+function contentOf(document: Document, path: string): object {
   try {
     return document.toJS({ maxAliasCount: ALIASES_MAX });
   } catch (error: unknown) {

@@ -1,8 +1,10 @@
 /** The topology field `dr`, and the settings that it cannot be combined with. */
+
 import * as v from "valibot";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration } from "../../harness/support/input/quantities.ts";
+import { hasCapability } from "../../harness/systems/registry.ts";
 
 /** A connection's handshake takes two round trips and must end within a second. */
 export const DR_RTT_MAX_MS = 400;
@@ -24,7 +26,7 @@ export function admitDr(spec: ClusterSpec): void {
 }
 
 function unmetNeed({ system, vms = [], peerLoss, volumeBlocks }: ClusterSpec): string | null {
-  if (system !== undefined) return "a pair at Level 2 or 3";
+  if (!hasCapability({ system }, "pair")) return "a pair at Level 2 or 3";
   if (vms.length > 1) return `a cluster with one VM, not ${vms.length}`;
   if (peerLoss === "continue") return "peerLoss: preferred, because it cannot follow a split brain";
   return volumeBlocks > VOLUME_BLOCKS_MAX ? `volumeBlocks of at most ${VOLUME_BLOCKS_MAX}` : null;

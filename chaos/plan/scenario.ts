@@ -210,10 +210,16 @@ export type Scenario = v.InferOutput<typeof scenarioSchema> & {
 
 /**
  * @param path for messages and the default name
+ * @param system the system of a scenario that names none. Default: the pair
  * @throws HarnessError BAD_SCENARIO with the file, line and column of each problem
  */
-export function parseScenario(text: string, path: string): Scenario {
-  const scenario = parseDataFile(text, path, scenarioSchema);
+export function parseScenario(text: string, path: string, system?: string): Scenario {
+  const scenario = parseDataFile(
+    text,
+    path,
+    scenarioSchema,
+    system === undefined ? {} : { system },
+  );
   const { name = nameOfFile(path), title = name } = scenario;
   return { ...scenario, name, title };
 }

@@ -4,7 +4,7 @@ import * as v from "valibot";
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { isForeign, requireLoaded, SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
+import { hasCapability, requireLoaded, SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
 import {
   type GuestChoice,
   guestOf,
@@ -69,7 +69,7 @@ export function parseSystem({ system, options = {}, guest }: SystemChoice): Syst
  */
 export function parseGuest({ system, guest }: SystemChoice): GuestChoice {
   if (guest === undefined) return {};
-  if (isForeign({ system })) {
+  if (!hasCapability({ system }, "vm")) {
     const message = `${systemOf({ system }).name} has no VM, so it cannot run the guest ${guest}`;
     throw new HarnessError("BAD_SCENARIO", message, { hint: "Give only one of system and guest." });
   }

@@ -4,9 +4,8 @@
  */
 
 import type { ClusterSpec, Topology } from "../../harness/rig/rig.ts";
-import { resolveTarget } from "../../harness/rig/targets.ts";
+import { nodesOf, resolveTarget } from "../../harness/rig/targets.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { recoveryHostsOf } from "../../harness/systems/pair/dr/dr-site.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { resolveLinks } from "../faults/link-target.ts";
 import { requireRecoverySite, resolvePromoted } from "../faults/lose-site.ts";
@@ -90,9 +89,8 @@ function lookups(step: ScenarioStep): readonly Lookup[] {
 
 /** The active host is known only at run time, so any host stands in for it here. */
 function placesOf(topology: Topology): Places {
-  const { hosts, services, switches } = topology;
-  const [active = ""] = hosts;
-  const names = [...hosts, ...services, ...switches, ...recoveryHostsOf(topology)];
+  const [active = ""] = topology.hosts;
+  const names = nodesOf(topology);
   const named = (name: string): string => {
     // These refer to the target of an earlier step.
     if (name === "same" || name === "other") return active;

@@ -2,10 +2,11 @@
 
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
+import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
-import { isForeign, systemOf } from "../../harness/systems/registry.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from "./choices.ts";
@@ -54,9 +55,9 @@ export function clusterSpec(
   topology: v.InferOutput<typeof topologySchema>,
   { seed, level, ...system }: Run,
 ): ClusterSpec {
-  const isOwn = !isForeign(system);
-  if (!isOwn) refuseOwnFields({ ...topology, level }, systemOf(system).name);
-  const preferred = isOwn ? topology.preferred : "a";
+  const definition = systemOf(system);
+  refuseOtherSettings({ ...topology, level }, definition);
+  const preferred = definition.settings?.includes("preferred") === false ? "a" : topology.preferred;
   const random = forkRandom(seed, "plan/preferred").below(2) === 0 ? "a" : "b";
   const spec: ClusterSpec = admitVms({
     ...topology,
@@ -66,7 +67,7 @@ export function clusterSpec(
     preferred: preferred === "any" ? random : preferred,
   });
   admitDr(spec);
-  systemOf(spec).validate?.(spec);
+  definition.validate?.(spec);
   guestOf(spec).validate?.(spec);
   return spec;
 }
@@ -96,14 +97,12 @@ export function parseClusterSpec(options: object, run: Run): ClusterSpec {
   );
 }
 
-/**
- * Of the topology, only distances apply to an adapter's system. Ignoring the rest would mislead.
- */
-function refuseOwnFields(fields: object, name: string): void {
+/** A field that does not apply to the system must keep its default. */
+function refuseOtherSettings(fields: object, { name, settings }: SystemDefinition): void {
+  if (settings === undefined) return;
   const defaults: Record<string, unknown> = { ...v.parse(topologySchema, {}), level: 2 };
   const surplus = Object.entries(fields).filter(([field, value]) => {
-    if (value === undefined || ["switches", "linkDelayMs", "quorumRtt"].includes(field))
-      return false;
+    if (value === undefined || settings.some((it) => it === field)) return false;
     return field === "preferred" ? value === "b" : !isDeepStrictEqual(value, defaults[field]);
   });
   if (surplus.length === 0) return;

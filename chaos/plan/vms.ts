@@ -44,14 +44,9 @@ export const vmEntries = {
 
 /** @throws HarnessError BAD_SCENARIO unless the hosts can start with these VMs */
 export function admitVms(spec: ClusterSpec): ClusterSpec {
-  const why = wrongSystem(spec) ?? overcommit(spec, "a") ?? overcommit(spec, "b") ?? mismatch(spec);
+  const why = overcommit(spec, "a") ?? overcommit(spec, "b") ?? mismatch(spec);
   if (why === null) return spec;
   throw new HarnessError("BAD_SCENARIO", why, { hint: "See docs/guides/vms.md." });
-}
-
-function wrongSystem({ system, vms, hardware }: ClusterSpec): string | null {
-  if (system === undefined || system === "pool" || (vms ?? hardware) === undefined) return null;
-  return `vms and hardware describe a pair, not system ${system}`;
 }
 
 function overcommit(spec: ClusterSpec, host: string): string | null {

@@ -14,6 +14,11 @@ export interface SystemDefinition {
   readonly capabilities: readonly Capability[];
   /** Schema of `options`. It must accept its own output, which plans store. */
   readonly options: v.ObjectEntries;
+  /**
+   * The topology fields that apply to the system. A scenario that sets another is refused, because
+   * ignoring it would mislead. Default: all, subject to `validate`.
+   */
+  readonly settings?: readonly (keyof ClusterSpec)[];
   /** Operator steps that the rig's `command` handles. */
   readonly operators?: readonly string[];
   /** Throws BAD_SCENARIO for a cluster whose options are valid alone but not together. */

@@ -18,7 +18,7 @@ export type {
   SavedDisk,
 } from "./bed.ts";
 export type { ClientAddress, Workload, WorkloadSpec } from "./client.ts";
-export type { ClusterSpec, Geography, SiteName } from "./spec.ts";
+export type { ClusterSpec, Geography, SiteName, SystemSpec } from "./spec.ts";
 export type {
   HostView,
   LinkName,

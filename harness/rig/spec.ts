@@ -21,15 +21,19 @@ export interface Geography {
   readonly lease?: number | undefined;
 }
 
-/** What a bed needs to come up. */
-export interface ClusterSpec extends Geography {
+/** What every system is started with. */
+export interface SystemSpec extends Geography {
   /** A built-in system, or the path of an adapter file. Absent: the pair. */
   readonly system?: string | undefined;
   /** The system's own options, validated by its definition and with defaults filled in. */
   readonly options?: Readonly<Record<string, unknown>> | undefined;
+  readonly seed: number;
+}
+
+/** With the settings of Faultline's own systems. Plans store this, whatever their system. */
+export interface ClusterSpec extends SystemSpec {
   /** A built-in guest, or the path of a guest's file. Absent: the key-value guest. */
   readonly guest?: string | undefined;
-  readonly seed: number;
   /** Round trip to the recovery site in milliseconds. Absent: there is none. */
   readonly dr?: number | undefined;
   /** Quorum services: `q1`, preferred by both hosts, and `q2`. */

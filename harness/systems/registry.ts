@@ -3,7 +3,7 @@
 import { resolve } from "node:path";
 import { BEDS, type BedName } from "../record/beds.ts";
 import type { StartContext, StartSystem, SystemDefinition } from "../rig/definition.ts";
-import type { ClusterSpec, Rig } from "../rig/rig.ts";
+import type { Capability, ClusterSpec, Rig } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
 import { defineSystem, recordedSystem } from "./adapter/definition.ts";
 import { importAdapter } from "./adapter/load.ts";
@@ -40,9 +40,13 @@ export async function loadSystem(system: string, cwd: string): Promise<string> {
   return path;
 }
 
-/** A system that an adapter runs, as opposed to one of Faultline's own. */
-export function isForeign(choice: Pick<ClusterSpec, "system">): boolean {
-  return !systemOf(choice).capabilities.includes("vm");
+export function hasCapability(choice: Pick<ClusterSpec, "system">, need: Capability): boolean {
+  return systemOf(choice).capabilities.includes(need);
+}
+
+/** The protection level that results name. It is 0 for a system that has no levels. */
+export function levelOf(spec: Pick<ClusterSpec, "system" | "level">): number {
+  return systemOf(spec).level ?? spec.level;
 }
 
 /** @throws HarnessError BAD_SCENARIO for an adapter or guest file that the user has not named */

@@ -2,7 +2,7 @@
 
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { isForeign, loadSystem } from "../../../harness/systems/registry.ts";
+import { loadSystem, systemOf } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { startConsole } from "../../live/console/console.ts";
 import { type UpOptions, withCluster } from "../../live/up.ts";
@@ -17,7 +17,7 @@ export async function upCommand(
 ): Promise<number> {
   const port = given.console === true ? 0 : given.console;
   const system = given.system === undefined ? undefined : await loadSystem(given.system, shell.cwd);
-  if (system !== undefined && !isForeign({ system })) {
+  if (system !== undefined && systemOf({ system }).level !== 0) {
     throw new UsageError(
       "up --system is for adapters",
       "Use --level 1 for a pool, and 2 or 3 for a pair.",

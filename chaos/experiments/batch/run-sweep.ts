@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { usesContainers } from "../../../harness/record/beds.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { isForeign, systemOf } from "../../../harness/systems/registry.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
 import type { Sweep } from "../../../reports/limits/sweep.ts";
 import { subjectOf } from "../../../reports/limits/sweep.ts";
@@ -37,12 +37,12 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
     objectives: objectives.map(({ text }) => text),
     rttsMs: sites.map(({ linkDelayMs }) => 2 * linkDelayMs),
     measurements: [],
-    ...(isForeign(system) ? await describeSystem(run) : {}),
+    ...(systemOf(system).level === 0 ? await describeSystem(run) : {}),
   };
   // The levels take turns, so that a change in the machine's speed affects both alike.
   const specs = sites.flatMap((site) =>
     sweep.levels.map((level) => ({
-      ...planOf({ seed: sweep.seed, level: level === 0 ? 2 : level }).topology,
+      ...planOf({ seed: sweep.seed, ...(level === 0 ? {} : { level }) }).topology,
       ...site,
       ...system,
     })),

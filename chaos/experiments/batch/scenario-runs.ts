@@ -154,7 +154,7 @@ function plansOf(
 
 function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario {
   const { system, options, guest } = choice;
-  const scenario = loadScenario(/\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name);
+  const scenario = loadScenario(/\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name, system);
   if ((system ?? options ?? guest) === undefined) return scenario;
   parseSystem({ system: system ?? scenario.system, options });
   try {

@@ -3,7 +3,7 @@ import { readdirSync, statSync } from "node:fs";
 import { join, normalize, resolve } from "node:path";
 import { minimatch } from "minimatch";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { isForeign, SYSTEMS } from "../../../harness/systems/registry.ts";
+import { SYSTEMS } from "../../../harness/systems/registry.ts";
 import { scenarioNames } from "../../plan/catalogue.ts";
 
 const GLOB = /[*?[{]/;
@@ -25,7 +25,7 @@ export function expandPattern(pattern: string, cwd: string): readonly string[] {
 
 /** The scenarios of `--all`. Those that need an external server run only with its `--system`. */
 export function allScenarios(system: string | undefined): readonly string[] {
-  const others = SYSTEMS.filter(({ name }) => name !== system && isForeign({ system: name }));
+  const others = SYSTEMS.filter((it) => it.name !== system && it.installed !== undefined);
   return scenarioNames().filter((it) => !others.some(({ name }) => it.startsWith(`${name}/`)));
 }
 

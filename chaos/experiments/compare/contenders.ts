@@ -5,8 +5,8 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import {
   bedsOf,
+  hasCapability,
   isAdapterFile,
-  isForeign,
   loadSystem,
   SYSTEMS,
   systemOf,
@@ -68,7 +68,10 @@ export async function entrantsOf(
     await system.installed?.(env);
     entrants.push({ name, scenario, file: isAdapterFile(given) ? given : undefined });
   }
-  if (conditions.guest !== undefined && entrants.every(({ scenario }) => isForeign(scenario))) {
+  if (
+    conditions.guest !== undefined &&
+    !entrants.some(({ scenario }) => hasCapability(scenario, "vm"))
+  ) {
     throw new UsageError("--guest needs a system with a VM", "Compare level2 or level3 too.");
   }
   for (const key of Object.keys(conditions.option ?? {})) {
@@ -116,7 +119,7 @@ function scenarioOf({ name, system, contender }: Offer, conditions: Conditions):
   try {
     return scenarioFrom(`compare/${name}`, {
       system,
-      guest: isForeign({ system }) ? undefined : conditions.guest,
+      guest: hasCapability({ system }, "vm") ? conditions.guest : undefined,
       workload: "probe",
       ...fields,
       options: { ...(fields["options"] as object), ...Object.fromEntries(options) },

@@ -10,7 +10,7 @@ import type { ClusterSpec, LinkDelay } from "../../../harness/rig/rig.ts";
 import { has } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { isForeign } from "../../../harness/systems/registry.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
 import { compareDisks } from "../../run/compare-disks.ts";
 import { measureDisaster } from "./disaster.ts";
@@ -38,7 +38,7 @@ const THROUGHPUT = { inFlight: 32, rounds: 20, minMs: 1_000 } as const;
 export async function measurePoint(experiment: Experiment): Promise<Measurement> {
   const { bed, spec } = experiment;
   const point: Measurement = {
-    level: isForeign(spec) ? 0 : spec.level,
+    level: systemOf(spec).level === 0 ? 0 : spec.level,
     setRttMs: spec.dr ?? 2 * spec.linkDelayMs,
     rttBeforeMs: 0,
     rttAfterMs: 0,
@@ -65,7 +65,7 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
     if (!(error instanceof Incomplete)) throw error;
     point.incomplete = error.message;
   }
-  if (isForeign(spec)) {
+  if (!has(bed.rig, "pair")) {
     await bed.rig.audit?.("divergence");
     const { verdict, why } = checkProxied(bed.rig.events());
     if (verdict === "pass") return point;

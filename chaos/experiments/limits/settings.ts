@@ -4,7 +4,7 @@ import { KM_PER_MILE, ROUTE_FACTOR, rttOfMiles } from "../../../harness/record/f
 import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { isForeign, systemOf } from "../../../harness/systems/registry.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import {
   type Objective,
@@ -151,10 +151,10 @@ export function objectivesOf(texts: readonly string[]): readonly Objective[] {
 
 function systemFrom(flags: SweepFlags): SystemChoice {
   const choice = parseSystem({ system: flags.system, options: flags.option, guest: flags.guest });
-  const { name, capabilities } = systemOf(choice);
+  const { name, capabilities, level } = systemOf(choice);
   if (capabilities.includes("pair")) return choice;
   const example = "--system postgres --option promoteAfterMs=500";
-  if (!isForeign(choice)) throw badFlag(`${name} has one site, so no distance to sweep`, example);
+  if (level !== 0) throw badFlag(`${name} has one site, so no distance to sweep`, example);
   const surplus = (["level", ...SITE_FLAGS] as const).find(
     (it) => it !== "quorumRtt" && flags[it] !== undefined,
   );

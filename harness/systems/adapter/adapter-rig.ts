@@ -13,10 +13,10 @@ import { openHistory } from "../../record/writer.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import {
   type ClientAddress,
-  type ClusterSpec,
   createRig,
   type HostView,
   type Rig,
+  type SystemSpec,
   type Workload,
   type WorkloadSpec,
 } from "../../rig/rig.ts";
@@ -43,7 +43,7 @@ const STALLED_US = 750_000;
 const ROLES: readonly unknown[] = ["primary", "standby", "waiting"] satisfies Role[];
 
 interface Settings extends Pick<StartContext, "scenario" | "env"> {
-  readonly spec: ClusterSpec;
+  readonly spec: SystemSpec;
   readonly adapter: Adapter;
   readonly version: string | undefined;
   readonly dataDir: string;

@@ -61,6 +61,7 @@ export function recordedSystem(path: string): SystemDefinition {
     summary: path,
     level: 0,
     capabilities: [],
+    settings: ["switches", "linkDelayMs", "quorumRtt"],
     options: {},
     probePeriodMs: PROBE_PERIOD_MS,
     topology: () => ({ hosts: [], services: [], switches: [], links: [] }),

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openLocalBed, requireLinux } from "../../bed/local/open.ts";
 import type { StartContext } from "../../rig/definition.ts";
-import type { ClusterSpec, Rig } from "../../rig/rig.ts";
+import type { Rig, SystemSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { Adapter } from "./adapter.ts";
 import { AdapterSystem } from "./adapter-rig.ts";
@@ -18,7 +18,7 @@ const TMPFS_MAGIC = 0x0102_1994;
 /** Returns once the cluster is redundant. If it throws, it leaves nothing running. */
 export async function startAdapter(
   adapter: Adapter,
-  spec: ClusterSpec,
+  spec: SystemSpec,
   context: StartContext & { readonly probePeriodMs: number },
 ): Promise<Rig> {
   const { name, ping } = adapter;

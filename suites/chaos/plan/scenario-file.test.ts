@@ -104,3 +104,20 @@ await t.test("init writes a scenario that passes, and keeps existing files", asy
   t.equal(readFileSync(workflow, "utf8"), "mine");
   t.match(await commandHere(cwd, "init", workflow), { status: 4, err: "not a directory" });
 });
+
+await t.test("a file for --system may name that system's nodes, links and options", async (t) => {
+  const pause = (on: string): string => `steps: [{ atMs: 0, fault: pause-host, on: ${on} }]`;
+  const folder = t.testdir({
+    "node.yaml": `options: { electionMs: 700 }\n${pause("c")}`,
+    "link.yaml": "steps: [{ atMs: 0, fault: blackhole-link, on: a>c/peer }]",
+    "wrong.yaml": pause("z"),
+    "quorum.yaml": `topology: { quorum: two }\n${pause("c")}`,
+  });
+  const load = (name: string, system?: string): Scenario =>
+    loadScenario(join(folder, name), system);
+  t.match(load("node.yaml", "etcd"), { system: "etcd", options: { electionMs: 700 } });
+  t.equal(load("link.yaml", "etcd").system, "etcd");
+  t.throws(() => load("link.yaml"), { message: /no process/ });
+  t.throws(() => load("wrong.yaml", "etcd"), { message: /yaml:1:.*"z": use a, b, c,/ });
+  t.throws(() => load("quorum.yaml", "etcd"), { message: /etcd does not support quorum/ });
+});
