@@ -1,6 +1,7 @@
 /** The contract of a checker. See docs/guides/extending.md. */
 import * as v from "valibot";
 import type { CheckResult, RunEvent } from "../record/types.ts";
+import { findingSchema } from "../record/verdict-file.ts";
 import { messageOf } from "../support/errors.ts";
 import { problemsOf, wordSchema } from "../support/user-module.ts";
 import type { AnyOperation } from "./operations.ts";
@@ -22,7 +23,7 @@ export interface CheckerInput {
   readonly options: Readonly<Record<string, unknown>>;
 }
 
-export type Finding = Pick<CheckResult, "verdict" | "why">;
+export type Finding = Pick<CheckResult, "verdict" | "why" | "cycle">;
 
 /** Validates a checker in a user's module. */
 export const checkerSchema = v.strictObject({
@@ -30,11 +31,6 @@ export const checkerSchema = v.strictObject({
   summary: v.optional(v.string()),
   check: v.function(),
 } satisfies Record<keyof Checker, v.GenericSchema>);
-
-const findingSchema = v.object({
-  verdict: v.picklist(["pass", "fail", "unknown"]),
-  why: v.string(),
-});
 
 /** A checker that throws, or returns anything but a finding, gives `unknown`. */
 export function runChecker<Input>(checker: Checker<Input>, input: Input): CheckResult {

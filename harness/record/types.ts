@@ -94,6 +94,16 @@ export interface CheckResult {
   readonly why: string;
   /** The run gave the check nothing to judge. A verdict lists it under `notJudged`. */
   readonly isSkipped?: true;
+  /** The transactions behind a failed isolation check. */
+  readonly cycle?: readonly CycleStep[];
+}
+
+/** A transaction, and why it must precede the next one of its cycle. */
+export interface CycleStep {
+  readonly name: string;
+  readonly detail: string;
+  readonly edge: "ww" | "wr" | "rw";
+  readonly why: string;
 }
 
 export interface Stages {

@@ -5,6 +5,17 @@ import { readDocument } from "./reader.ts";
 import { GATE_NAMES, type VerdictDocument } from "./types.ts";
 
 const text = v.string();
+
+export const findingSchema = v.object({
+  verdict: v.picklist(["pass", "fail", "unknown"]),
+  why: text,
+  cycle: v.exactOptional(
+    v.array(
+      v.object({ name: text, detail: text, edge: v.picklist(["ww", "wr", "rw"]), why: text }),
+    ),
+  ),
+});
+
 const number = v.number();
 const figure = v.nullable(number);
 const percentiles = v.object({ n: number, p50: figure, p95: figure, p99: figure, max: figure });
@@ -80,9 +91,7 @@ const verdict = v.looseObject({
   ),
   proxy: text,
   commit: text,
-  checks: v.array(
-    v.object({ name: text, verdict: v.picklist(["pass", "fail", "unknown"]), why: text }),
-  ),
+  checks: v.array(v.object({ name: text, ...findingSchema.entries })),
   notJudged: v.exactOptional(v.array(v.object({ name: text, why: text }))),
   recovery: v.array(recovery),
   ...outcome,

@@ -10,6 +10,7 @@ import { type SummaryView, summaryView } from "../model/summary.ts";
 import { mostImportant, type Timeline } from "../model/timeline.ts";
 import { blockMaps } from "./block-maps.ts";
 import { conflictSection } from "./conflicts.ts";
+import { cycleSection } from "./cycle.ts";
 import {
   badge,
   callout,
@@ -62,6 +63,7 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
     headline(view),
     command("Replay", view.replay),
     remarks,
+    verdict.checks.map(cycleSection),
     view.vms.length > 0 &&
       section(
         "VMs",

@@ -1,6 +1,9 @@
 /** `faultline check`: prints the verdict of each history or stored run. */
 
-import type { HistoryResult } from "../../../harness/check/history/check-history.ts";
+import type {
+  HistoryOptions,
+  HistoryResult,
+} from "../../../harness/check/history/check-history.ts";
 import { EXIT_STATUS, WORST_FIRST } from "../../../harness/check/verdict.ts";
 import { counted, grouped } from "../../../harness/check/wording.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
@@ -14,10 +17,7 @@ import type { Recheck } from "../../run/verdict/recheck.ts";
 import { headline, type Row, renderRows } from "../shared/findings.ts";
 import type { Shell } from "../shared/shell.ts";
 
-export interface CheckCommandOptions {
-  /** Search time for each history. */
-  readonly budgetMs: number;
-  readonly initial?: string | undefined;
+export interface CheckCommandOptions extends HistoryOptions {
   readonly json: boolean;
 }
 
@@ -32,6 +32,7 @@ export async function checkCommand(
   options: CheckCommandOptions,
   shell: Shell,
 ): Promise<number> {
+  refuseMismatch(options);
   const [only] = paths;
   if (only === undefined || paths.length > 1) return checkSeveral(paths, options, shell);
   const result = await checkPath(only, options, shell);
@@ -39,6 +40,18 @@ export async function checkCommand(
   else if ("format" in result) shell.out(renderHistory(only, result, shell.outScreen));
   else shell.out(renderRun(result, shell.outScreen));
   return EXIT_STATUS[result.verdict];
+}
+
+function refuseMismatch({ model, isolation, initial }: CheckCommandOptions): void {
+  if (isolation !== undefined && model !== "list-append") {
+    throw new UsageError("--isolation is for transactions", "Add --model list-append.");
+  }
+  if (initial === undefined || model === undefined) return;
+  if (model !== "bank")
+    throw new UsageError(`the model ${model} has no --initial`, "Leave it out.");
+  if (!/^-?\d+$/.test(initial)) {
+    throw new UsageError("a bank's --initial is its total", "For example: --initial 100");
+  }
 }
 
 async function checkSeveral(

@@ -1,5 +1,6 @@
 /** Options and help of the commands that read stored files: `check`, `audit` and `trace`. */
-import type { Command } from "@commander-js/extra-typings";
+import { type Command, Option } from "@commander-js/extra-typings";
+import { ISOLATION_LEVELS } from "../../../harness/check/transactions/anomalies.ts";
 import { TRACE_LEGEND } from "../../../reports/trace/legend.ts";
 import type { End } from "../shared/exit-status.ts";
 import { UsageError } from "../shared/failure.ts";
@@ -7,13 +8,13 @@ import type { Shell } from "../shared/shell.ts";
 import { OUT_FOLDER, parseLines, parseSpan } from "../shared/values.ts";
 
 const CHECK_HELP = `
-Reads NDJSON, JSON arrays, Jepsen EDN and Jepsen logs of up to 256 MiB, plain or
+Reads Faultline's JSON and Jepsen's EDN, JSON and logs, up to 256 MiB, plain or
 gzipped (docs/reference/check.md). A truncated history never passes. A run
 folder is checked again and compared with its stored verdict.
 
 Examples:
   faultline check history.ndjson
-  faultline check store/*/latest/history.edn --json
+  faultline check store/*/latest/history.edn --model list-append --json
   faultline check .faultline/runs/latest
 
 Exit status (for several paths, that of the worst result):
@@ -52,13 +53,27 @@ export function addCheck(program: Command, shell: Shell, end: End): void {
     .description("Check recorded histories or stored runs.")
     .argument("<paths...>", "history files, run folders, or - for standard input")
     .option("--budget-ms <ms>", "search time for each history file", parseSpan, 30_000)
-    .option("--initial <value>", "value of each register at the start (default: nil)")
+    .addOption(
+      new Option("--model <name>", "meaning of the operations (default: register)").choices([
+        "register",
+        "bank",
+        "set",
+        "list-append",
+      ] as const),
+    )
+    .addOption(
+      new Option("--isolation <level>", "for list-append (default: serializable)").choices(
+        ISOLATION_LEVELS,
+      ),
+    )
+    .option("--initial <value>", "first value of each register (default: nil), or a bank's total")
     .option("--json", "print JSON; for several paths, one line each", false)
     .addHelpText("after", CHECK_HELP)
     .action(async (paths, options) => {
       shell.exitOnSignal?.();
       const { checkCommand } = await import("./check-command.ts");
-      end(await checkCommand(paths, options, shell));
+      const model = options.model === "register" ? undefined : options.model;
+      end(await checkCommand(paths, { ...options, model }, shell));
     });
 }
 

@@ -1,7 +1,11 @@
 /** Checks a history file, standard input (`-`) or the folder of a recorded run. */
 import { existsSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { checkHistory, type HistoryResult } from "../../../harness/check/history/check-history.ts";
+import {
+  checkHistory,
+  type HistoryOptions,
+  type HistoryResult,
+} from "../../../harness/check/history/check-history.ts";
 import { parseHistory } from "../../../harness/check/history/formats.ts";
 import { maxHistoryBytes } from "../../../harness/check/history/size-limit.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
@@ -12,7 +16,7 @@ import type { Place } from "../batch/types.ts";
 
 export async function checkPath(
   given: string,
-  { budgetMs, initial }: { readonly budgetMs: number; readonly initial?: string | undefined },
+  options: HistoryOptions,
   { cwd, signal }: Place,
 ): Promise<HistoryResult | Recheck> {
   const path = given === "-" ? given : resolve(cwd, given);
@@ -20,13 +24,14 @@ export async function checkPath(
   if (given !== "-" && !existsSync(path)) throw new UsageError(`${given} does not exist`, hint);
   if (given === "-" || !statSync(path).isDirectory()) {
     const text = await readText(path, { maxBytes: maxHistoryBytes(), signal });
-    return checkHistory(parseHistory(text, nameOf(given)), budgetMs, initial);
+    return checkHistory(parseHistory(text, nameOf(given), options.model), options);
   }
   if (!existsSync(join(path, RUN_FILES.plan))) {
     throw new UsageError(`${given} is a folder without ${RUN_FILES.plan}`, hint);
   }
-  if (initial !== undefined) {
-    throw new UsageError(`--initial is for history files, but ${given} is a run`, "Leave it out.");
+  const flag = (["initial", "model"] as const).find((name) => options[name] !== undefined);
+  if (flag !== undefined) {
+    throw new UsageError(`--${flag} is for history files, but ${given} is a run`, "Leave it out.");
   }
   const { recheckRun } = await import("../../run/verdict/recheck.ts");
   return recheckRun(path, given);

@@ -2,13 +2,16 @@
 import type { Truncation } from "../../record/reader.ts";
 import type { CheckResult } from "../../record/types.ts";
 import { UsageError } from "../../support/usage-error.ts";
+import { runChecker } from "../checker.ts";
 import { checkDurability } from "../durability/durability.ts";
 import { judgeLinearizability } from "../linearizability/linearizability.ts";
-import { countOperations } from "../operations.ts";
+import { countOperations, isKeyValue } from "../operations.ts";
+import type { IsolationLevel } from "../transactions/anomalies.ts";
 import { composeVerdict } from "../verdict.ts";
 import { counted } from "../wording.ts";
 import type { History } from "./formats.ts";
 import { hintFor } from "./hints.ts";
+import { MODELS, type ModelName } from "./models.ts";
 
 export interface HistoryResult {
   readonly verdict: CheckResult["verdict"];
@@ -20,17 +23,27 @@ export interface HistoryResult {
   readonly truncated: string | null;
 }
 
-/**
- * @param initial the value of every register before the history begins
- * @throws HarnessError BAD_RECORD in place of a failure that may be due to the history's shape
- */
-export function checkHistory(history: History, budgetMs: number, initial?: string): HistoryResult {
-  const { format, operations, truncated } = history;
-  const hasReadBack = operations.some(({ role }) => role === "readback");
+export interface HistoryOptions {
+  readonly budgetMs: number;
+  /** The value of every register before the history begins, or the total of a bank. */
+  readonly initial?: string | undefined;
+  /** Default: registers, lists and strings. */
+  readonly model?: ModelName | undefined;
+  readonly isolation?: IsolationLevel | undefined;
+}
+
+/** @throws HarnessError BAD_RECORD in place of a failure that may be due to the history's shape */
+export function checkHistory(history: History, options: HistoryOptions): HistoryResult {
+  const { format, truncated } = history;
+  const { budgetMs, initial: total, model, isolation } = options;
+  const operations = history.operations.filter(({ workload }) => workload === model);
+  const input = { operations, events: [], options: { budgetMs, total, isolation } };
+  const isDurabilityChecked = operations.some(({ role }) => role === "readback");
   const cut = truncationCheck("the history", truncated);
   const checks = [
-    checkOrder(history, budgetMs, initial),
-    ...(hasReadBack ? [checkDurability(operations, []).check] : []),
+    ...(model === undefined
+      ? checkKeys(history, options, isDurabilityChecked)
+      : [runChecker(MODELS[model].checker, input)]),
     ...(cut === null ? [] : [cut]),
   ];
   return {
@@ -38,17 +51,32 @@ export function checkHistory(history: History, budgetMs: number, initial?: strin
     format,
     checks,
     operations: countOperations(operations),
-    notJudged: hasReadBack ? [] : ["durability"],
+    notJudged: isDurabilityChecked || model !== undefined ? [] : ["durability"],
     truncated: cut?.why ?? null,
   };
 }
 
-function checkOrder(history: History, budgetMs: number, initial?: string): CheckResult {
-  const { format, operations, doubt } = history;
+function checkKeys(
+  history: History,
+  options: HistoryOptions,
+  hasReadBack: boolean,
+): readonly CheckResult[] {
+  const other = history.operations.find((operation) => !isKeyValue(operation))?.workload;
+  const why = `the operations of the workload ${other} were not checked: use --model, or check the run's folder`;
+  return [
+    checkOrder(history, options),
+    ...(hasReadBack ? [checkDurability(history.operations.filter(isKeyValue), []).check] : []),
+    ...(other === undefined ? [] : [{ name: "completeness", verdict: "unknown", why } as const]),
+  ];
+}
+
+function checkOrder(history: History, { budgetMs, initial }: HistoryOptions): CheckResult {
+  const { format, doubt } = history;
+  const operations = history.operations.filter(isKeyValue);
   if (initial !== undefined && operations.some(({ f }) => f === "list")) {
     throw new UsageError("--initial is for registers, but the history has lists", "Leave it out.");
   }
-  const isJepsen = format === "jepsen-edn" || format === "jepsen-log";
+  const isJepsen = format.startsWith("jepsen");
   const options = { budgetMs, appendsToStrings: isJepsen, initial };
   const { check, violations } = judgeLinearizability(operations, options);
   const hasSuccess = operations.some(({ f, end }) => f !== "ping" && end.kind === "ok");

@@ -15,7 +15,9 @@ const MICRO_FUNCTIONS = ["r", "w", "read", "write", "append", "cas"];
 /** A transaction such as `[[:r 0 nil] [:w 1 2]]`, alone or under a key. */
 export function hasMicroOperations({ value }: Entry): boolean {
   const isMicro = (item: EDNVal): boolean =>
-    Array.isArray(item) && item.length === 3 && MICRO_FUNCTIONS.includes(keywordOf(item[0]) ?? "");
+    Array.isArray(item) &&
+    item.length === 3 &&
+    MICRO_FUNCTIONS.some((f) => f === (keywordOf(item[0]) ?? item[0]));
   const isTransaction = (item: EDNVal | undefined): boolean =>
     Array.isArray(item) && item.length > 0 && item.every(isMicro);
   return isTransaction(value) || (Array.isArray(value) && isTransaction(value[1]));

@@ -145,7 +145,10 @@ function entryOf(value: EDNVal | undefined, name: string, line: number): Entry |
   const fields = fieldsOf(value);
   const process = fields.get("process");
   if (keywordOf(process) !== null) return null;
-  const [type, f] = [keywordOf(fields.get("type")), keywordOf(fields.get("f"))];
+  const type = keywordOf(fields.get("type"));
+  // Transactions are often recorded without a function.
+  const f =
+    !fields.has("f") && Array.isArray(fields.get("value")) ? "txn" : keywordOf(fields.get("f"));
   if (typeof process !== "number" || type === null || f === null) {
     throw badHistory(name, line, "expected a map with a numeric :process, :type and :f");
   }

@@ -3,8 +3,10 @@ import { type EDNVal, toEDNString } from "edn-data";
 import type { OperationName } from "../../record/types.ts";
 import type { Operation, OperationEnd } from "../operations.ts";
 import { badHistory } from "./bad-history.ts";
+import { pairsOf } from "./jepsen-pairs.ts";
 import { doubtAbout, hasMicroOperations, isCollection, type Payload } from "./jepsen-shape.ts";
 import type { Entry } from "./jepsen-syntax.ts";
+import { modelHint } from "./models.ts";
 
 const FUNCTIONS: ReadonlyMap<string, OperationName> = new Map([
   ["read", "read"],
@@ -35,34 +37,16 @@ export interface JepsenHistory {
   readonly doubt: { readonly line: number; readonly why: string } | null;
 }
 
-type OpenOperation = Omit<Operation, "end"> & { end: OperationEnd };
-
 /** @throws HarnessError BAD_RECORD naming the line */
 export function jepsenOperations(entries: readonly Entry[], name: string): JepsenHistory {
   const dialect = dialectOf(entries, name);
-  const operations: Operation[] = [];
-  const open = new Map<number, { readonly entry: Entry; readonly operation: OpenOperation }>();
   let doubt: JepsenHistory["doubt"] = null;
-  for (const [at, entry] of entries.entries()) {
-    const { process, type, f, line } = entry;
-    const pending = open.get(process);
-    if (type === "invoke") {
-      if (pending !== undefined) {
-        const why = `process ${process} has not completed its operation on line ${pending.operation.line}`;
-        throw badHistory(name, line, why);
-      }
-      const operation = invocationOf(entry, at, dialect);
-      operations.push(operation);
-      open.set(process, { entry, operation });
-      continue;
-    }
-    if (pending?.entry.f !== f) {
-      throw badHistory(name, line, `process ${process} completes a :${f} that it did not invoke`);
-    }
-    pending.operation.end = completionOf(entry, at, dialect);
-    if (type === "ok") doubt ??= doubtOf(pending.entry, entry, dialect);
-    open.delete(process);
-  }
+  const operations = pairsOf(entries, name).map(({ entry, at, completion }) => {
+    const operation = invocationOf(entry, at, dialect);
+    if (completion === null) return operation;
+    if (completion.entry.type === "ok") doubt ??= doubtOf(entry, completion.entry, dialect);
+    return { ...operation, end: completionOf(completion.entry, completion.at, dialect) };
+  });
   return { operations, doubt };
 }
 
@@ -102,15 +86,19 @@ function dialectOf(entries: readonly Entry[], name: string): Dialect {
   return { name, hasTuples, hasLists, isEmptyNil, readsScalars };
 }
 
-function invocationOf(entry: Entry, at: number, dialect: Dialect): OpenOperation {
+function invocationOf(entry: Entry, at: number, dialect: Dialect): Operation {
   const { line, process } = entry;
   const f = FUNCTIONS.get(entry.f);
   if (f === undefined) {
     const known = [...FUNCTIONS.keys()].join(", :");
-    throw badHistory(dialect.name, line, `:${entry.f} is not supported, only :${known}`);
+    throw badHistory(
+      dialect.name,
+      line,
+      `:${entry.f} is not supported, only :${known}${modelHint(entry.f)}`,
+    );
   }
   if (hasMicroOperations(entry)) {
-    throw badHistory(dialect.name, line, "transactions of micro-operations are not supported");
+    throw badHistory(dialect.name, line, "micro-operations need --model list-append");
   }
   const [key, argument] = keyAndValue(entry, dialect);
   const change = f === "cas" ? argument : [null, f === "read" || f === "delete" ? null : argument];
@@ -135,9 +123,6 @@ function completionOf(entry: Entry, at: number, dialect: Dialect): OperationEnd 
   const { type, f, line } = entry;
   if (type === "info") return { kind: "info" };
   if (type === "fail") return { kind: "fail", at, error: "failed" };
-  if (type !== "ok") {
-    throw badHistory(dialect.name, line, `expected :invoke, :ok, :fail or :info, got :${type}`);
-  }
   if (FUNCTIONS.get(f) !== "read") return { kind: "ok", at, value: null };
   const [, value] = keyAndValue(entry, dialect);
   if (!dialect.hasLists || value === null)

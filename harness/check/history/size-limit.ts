@@ -29,7 +29,7 @@ export function checkFileSize(path: string): void {
  */
 export function checkOperationCount(text: string, name: string): void {
   const max = Math.floor(heapBytes() / HEAP_PER_OPERATION);
-  const invocation = /:invoke/g;
+  const invocation = /[:"]invoke/g;
   for (let count = 1; invocation.test(text); count += 1) {
     if (count > max) throw new UsageError(`${name} exceeds the limit of ${max} operations`, HINT);
   }

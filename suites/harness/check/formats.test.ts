@@ -11,7 +11,7 @@ import { drawsFrom } from "./generated-history.ts";
 import { toJepsen } from "./jepsen-writer.ts";
 import { nearlyRightHistory } from "./small-history.ts";
 
-const check = (text: string) => checkHistory(parseHistory(text, "h"), 10_000);
+const check = (text: string) => checkHistory(parseHistory(text, "h"), { budgetMs: 10_000 });
 
 function spellings(seed: number): readonly string[] {
   const lines = nearlyRightHistory(seed);
@@ -100,7 +100,7 @@ await t.test("a history in which nothing succeeded is unknown", async (t) => {
 
 await t.test("an initial value is honoured, suggested and not overstretched", async (t) => {
   const from = (initial: string, text: string): string =>
-    checkHistory(parseHistory(text, "h"), 10_000, initial).verdict;
+    checkHistory(parseHistory(text, "h"), { budgetMs: 10_000, initial }).verdict;
   const history = call("read", "nil", "7") + call("cas", "[7 8]") + call("write", "7");
   t.match(check(history), { verdict: "fail", checks: [{ why: /pass --initial 7$/ }] });
   t.same([from("7", history), from("0", history)], ["pass", "fail"]);

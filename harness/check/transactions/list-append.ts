@@ -1,0 +1,90 @@
+/**
+ * Checks transactions that append to lists and read them against an isolation level. The method is
+ * that of Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental
+ * Observations" (VLDB 2020).
+ */
+import type { Checker, Finding } from "../checker.ts";
+import type { AnyOperation } from "../operations.ts";
+import { counted } from "../wording.ts";
+import {
+  ANOMALIES,
+  type Anomaly,
+  type AnomalyName,
+  Examples,
+  ISOLATION_LEVELS,
+  type IsolationLevel,
+  PERMITTED,
+} from "./anomalies.ts";
+import { findCycles } from "./cycles.ts";
+import { dependenciesOf } from "./dependencies.ts";
+import { listsOf, UnsupportedHistory } from "./lists.ts";
+import { versionsOf } from "./versions.ts";
+
+const BUDGET_MS = 60_000;
+
+export const listAppendChecker: Checker = {
+  name: "isolation",
+  summary: "transactions show no anomaly that the isolation level forbids",
+  check({ operations, options: { isolation = "serializable", budgetMs = BUDGET_MS } }) {
+    const level = ISOLATION_LEVELS.find((known) => known === isolation);
+    if (level === undefined) return { verdict: "unknown", why: "the isolation level is unknown" };
+    try {
+      return checkIsolation(operations, level, Number(budgetMs));
+    } catch (error: unknown) {
+      if (!(error instanceof UnsupportedHistory)) throw error;
+      return { verdict: "unknown", why: error.message };
+    }
+  },
+};
+
+export interface Analysis {
+  readonly anomalies: readonly Anomaly[];
+  /** False if the search for G-single ran out of time. */
+  readonly isComplete: boolean;
+  /** Some committed read returned an element. */
+  readonly hasEvidence: boolean;
+}
+
+/** @throws UnsupportedHistory */
+export function analyse(operations: readonly AnyOperation[], budgetMs: number): Analysis {
+  const deadline = performance.now() + budgetMs;
+  const found = new Examples();
+  const lists = listsOf(operations, found).flatMap(
+    (list) => versionsOf(list, { operations, found }) ?? [],
+  );
+  const graph = dependenciesOf(operations, lists, found);
+  const isOutOfTime = (): boolean => performance.now() >= deadline;
+  const isComplete = findCycles(graph, { operations, found, isOutOfTime });
+  return {
+    anomalies: found.list(),
+    isComplete,
+    hasEvidence: lists.some(({ order }) => order.length > 0),
+  };
+}
+
+function checkIsolation(
+  operations: readonly AnyOperation[],
+  level: IsolationLevel,
+  budgetMs: number,
+): Finding {
+  const { anomalies, isComplete, hasEvidence } = analyse(operations, budgetMs);
+  const permitted: readonly AnomalyName[] = PERMITTED[level];
+  const [first, ...others] = anomalies.filter(({ name }) => !permitted.includes(name));
+  const names = (some: readonly Anomaly[]): string => some.map(({ name }) => name).join(", ");
+  if (first !== undefined) {
+    const more = others.length === 0 ? "" : `. Also found: ${names(others)}`;
+    const why = `${first.name} (${ANOMALIES[first.name]}) violates ${level}: ${first.why}${more}`;
+    return { verdict: "fail", why, ...(first.cycle === undefined ? {} : { cycle: first.cycle }) };
+  }
+  if (!isComplete && !permitted.includes("G-single")) {
+    return { verdict: "unknown", why: `the search for cycles took longer than ${budgetMs} ms` };
+  }
+  if (!hasEvidence) return { verdict: "unknown", why: "no transaction read an appended element" };
+  const committed = counted(
+    operations.filter(({ end }) => end.kind === "ok").length,
+    "transaction",
+  );
+  const allowed =
+    anomalies.length === 0 ? "" : `; it permits the ${names(anomalies)} that they show`;
+  return { verdict: "pass", why: `${committed} committed, and ${level} holds${allowed}` };
+}

@@ -1,0 +1,110 @@
+/** Collects the appends and reads of each list from a history of list-append transactions. */
+import type { AnyOperation } from "../operations.ts";
+import type { Examples } from "./anomalies.ts";
+
+export type Element = string | number;
+export type MicroOperation =
+  | readonly ["append", Element, Element]
+  | readonly ["r", Element, readonly Element[] | null];
+
+export interface Append {
+  readonly element: Element;
+  /** Index in the history. */
+  readonly by: number;
+  /** The same transaction's previous append to this list. */
+  readonly previous: Append | null;
+  isFinal: boolean;
+  /** Index in the list's longest read, or -1. */
+  position: number;
+}
+
+export interface Read {
+  readonly by: number;
+  readonly elements: readonly Element[];
+  /** How many of the last elements are the reader's own. */
+  readonly own: number;
+}
+
+export interface List {
+  readonly key: Element;
+  readonly appends: Map<Element, Append>;
+  readonly reads: Read[];
+}
+
+/** The history is not one that the checker can judge. */
+export class UnsupportedHistory extends Error {}
+
+export function nameOf({ op, line }: AnyOperation): string {
+  return line === undefined ? `T${op}` : `T${op} (line ${line})`;
+}
+
+const isElement = (value: unknown): boolean =>
+  typeof value === "number" || typeof value === "string";
+
+function isMicroOperation(item: unknown): item is MicroOperation {
+  if (!Array.isArray(item) || item.length !== 3 || !isElement(item[1])) return false;
+  const value: unknown = item[2];
+  if (item[0] === "append") return isElement(value);
+  return item[0] === "r" && (value === null || (Array.isArray(value) && value.every(isElement)));
+}
+
+/** @throws UnsupportedHistory */
+export function microOperationsOf(operation: AnyOperation): readonly MicroOperation[] {
+  const items: unknown = operation.end.kind === "ok" ? operation.end.value : operation.value;
+  if (Array.isArray(items) && items.every(isMicroOperation)) return items;
+  const shape = '["append", key, element] and ["r", key, list]';
+  throw new UnsupportedHistory(`${nameOf(operation)} is not a list of ${shape}`);
+}
+
+/** @throws UnsupportedHistory */
+export function listsOf(operations: readonly AnyOperation[], found: Examples): readonly List[] {
+  const lists = new Map<Element, List>();
+  const latest = new Map<List, Append>();
+  for (const [by, operation] of operations.entries()) {
+    latest.clear();
+    for (const [f, key, value] of microOperationsOf(operation)) {
+      let list = lists.get(key);
+      if (list === undefined) {
+        list = { key, appends: new Map(), reads: [] };
+        lists.set(key, list);
+      }
+      const previous = latest.get(list) ?? null;
+      if (f === "append") {
+        const append = { element: value, by, previous, isFinal: true, position: -1 };
+        if (previous !== null) previous.isFinal = false;
+        latest.set(list, append);
+        addAppend(list, append, operations);
+      } else if (operation.end.kind === "ok") {
+        const elements = value ?? [];
+        const own = ownSuffix(elements, previous);
+        if (own !== null) list.reads.push({ by, elements, own });
+        else {
+          const why = `${nameOf(operation)} read key ${key} without its own appends at the end`;
+          found.add("corrupt", () => ({ why }));
+        }
+      }
+    }
+  }
+  return [...lists.values()];
+}
+
+/** A client may retry an append that failed. Any other repetition hides who wrote an element. */
+function addAppend(list: List, append: Append, operations: readonly AnyOperation[]): void {
+  const hasFailed = ({ by }: Append): boolean => operations[by]?.end.kind === "fail";
+  const other = list.appends.get(append.element);
+  if (other === undefined || hasFailed(other)) list.appends.set(append.element, append);
+  else if (!hasFailed(append)) {
+    const why = `${append.element} is appended to key ${list.key} twice; elements must be unique`;
+    throw new UnsupportedHistory(why);
+  }
+}
+
+/** The number of the reader's own appends, or null unless the list ends with them. */
+function ownSuffix(elements: readonly Element[], latest: Append | null): number | null {
+  let count = 0;
+  for (let append = latest; append !== null; append = append.previous) {
+    count += 1;
+    if (elements[elements.length - count] !== append.element) return null;
+  }
+  return count;
+}

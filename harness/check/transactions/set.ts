@@ -1,0 +1,47 @@
+/** Checks a set that clients only add to: its last read holds exactly what may have been added. */
+import type { Json } from "../../record/types.ts";
+import type { Checker } from "../checker.ts";
+import type { AnyOperation } from "../operations.ts";
+import { counted, grouped } from "../wording.ts";
+
+const EXAMPLES = 5;
+
+const textOf = (element: Json): string => JSON.stringify(element);
+
+export const setChecker: Checker = {
+  name: "set",
+  summary: "the last read has every acknowledged element, and none that was not added",
+  check({ operations }) {
+    const read = operations.findLast(({ f, end }) => f === "read" && end.kind === "ok");
+    if (read?.end.kind !== "ok") return { verdict: "unknown", why: "the set was never read" };
+    const elements = read.end.value ?? [];
+    if (!Array.isArray(elements)) return { verdict: "unknown", why: "the last read is not a list" };
+    const present = new Set((elements as readonly Json[]).map(textOf));
+    const adds = operations.filter(({ f }) => f === "add");
+    const added = (is: (add: AnyOperation) => boolean): Set<string> =>
+      new Set(adds.filter(is).map(({ value }) => textOf(value)));
+    const required = added(({ end }) => end.kind === "ok" && end.at < read.invokedAt);
+    const possible = added(({ end }) => end.kind !== "fail");
+    const lost = [...required].filter((element) => !present.has(element));
+    const unexpected = [...present].filter((element) => !possible.has(element));
+    const problems = [
+      problem(
+        lost,
+        `of ${grouped(required.size)} acknowledged elements missing from the last read`,
+      ),
+      problem(unexpected, "in the last read whose add failed or was never sent"),
+    ].flat();
+    if (problems.length > 0) return { verdict: "fail", why: problems.join("; ") };
+    if (required.size === 0) {
+      return { verdict: "unknown", why: "no add was acknowledged before the last read" };
+    }
+    const why = `the last read has all of ${counted(required.size, "acknowledged element")}`;
+    return { verdict: "pass", why };
+  },
+};
+
+function problem(elements: readonly string[], what: string): readonly string[] {
+  if (elements.length === 0) return [];
+  const more = elements.length > EXAMPLES ? ", …" : "";
+  return [`${grouped(elements.length)} ${what}: ${elements.slice(0, EXAMPLES).join(", ")}${more}`];
+}

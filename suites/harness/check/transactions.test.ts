@@ -1,0 +1,189 @@
+/** The checkers for transactions: a control for each anomaly, and agreement with brute force. */
+import fc from "fast-check";
+import t from "tap";
+import { checkHistory, type HistoryOptions } from "../../../harness/check/history/check-history.ts";
+import { parseHistory } from "../../../harness/check/history/formats.ts";
+
+type Micro = [string, string, number | number[] | null];
+type Call = readonly [f: string, argument: unknown, end: string, result?: unknown];
+
+/** Sequential calls, in Jepsen's JSON. */
+function check(calls: readonly Call[], options: Partial<HistoryOptions>) {
+  const events = calls.flatMap(([f, value, type, result = value], process) => [
+    { process, type: "invoke", f, value },
+    { process, type, f, value: result },
+  ]);
+  const history = parseHistory(JSON.stringify(events), "h", options.model);
+  return checkHistory(history, { budgetMs: 10_000, ...options }).checks[0];
+}
+
+/** `x+1` appends 1 to x, and `x=12` reads x as [1, 2]. A leading `!` fails and a `?` times out. */
+function transaction(text: string): Call {
+  const micros = [...text.matchAll(/(\w)([+=])(\d*)/g)].map(
+    ([, key = "", f, digits = ""]): Micro =>
+      f === "+" ? ["append", key, Number(digits)] : ["r", key, [...digits].map(Number)],
+  );
+  return ["txn", micros, text.startsWith("!") ? "fail" : text.startsWith("?") ? "info" : "ok"];
+}
+
+const isolated = (history: string, options: Partial<HistoryOptions> = {}) =>
+  check(history.split(";").map(transaction), { model: "list-append", ...options });
+
+const LEVELS = ["read-committed", "snapshot-isolation", "serializable"] as const;
+
+await t.test("each anomaly fails from the level that forbids it", async (t) => {
+  for (const [anomaly, passedLevels, history] of [
+    ["G0", 0, "x+1 y+1;x+2 y+2;x=12 y=21"],
+    ["G1a", 0, "!x+1;x=1"],
+    ["G1b", 0, "x+1 x+2;x=1"],
+    ["G1c", 0, "x+1 y=1;y+1 x=1"],
+    ["corrupt", 0, "x+1;x+2;x=1;x=2"],
+    ["corrupt", 0, "x+1;x=11"],
+    ["corrupt", 0, "x=7"],
+    ["corrupt", 0, "x+1 x="],
+    ["G-single", 1, "x+1 y+1;x=1 y="],
+    ["G-single", 1, "?x+1 y+1;x=1 y="],
+    ["G-single", 1, "x+1;x=1 x+2;x=1 x+3"],
+    ["G2-item", 2, "x= y+1;y= x+1;x=1 y=1"],
+    ["G2-item", 2, "z+1;z=1 x= y+1;y= x+1"],
+    ["", 3, "x+1;?x+2;!x+3;x=1 x+4 x=14;x=14"],
+  ] as const) {
+    for (const [index, isolation] of LEVELS.entries()) {
+      const expected =
+        index < passedLevels
+          ? { verdict: "pass" }
+          : { verdict: "fail", why: new RegExp(`^${anomaly} `) };
+      t.match(isolated(history, { isolation }), expected, `${history} at ${isolation}`);
+    }
+  }
+});
+
+await t.test("a cycle names its steps; nothing to judge is unknown", async (t) => {
+  t.match(
+    isolated("x= y+1;y= x+1")?.cycle?.toSorted((a, b) => a.name.localeCompare(b.name)),
+    [
+      {
+        detail: "read(x) = [], append(y, 1)",
+        edge: "rw",
+        why: "T0 missed T2's append of 1 to key x",
+      },
+      {
+        detail: "read(y) = [], append(x, 1)",
+        edge: "rw",
+        why: "T2 missed T0's append of 1 to key y",
+      },
+    ],
+  );
+  t.match(isolated("x+1;y="), { verdict: "unknown" });
+  t.match(isolated("x+1;x+1;x=11"), { verdict: "unknown", why: "unique" });
+  t.match(check([["txn", [["w", "x", 1]], "ok"]], { model: "list-append" }), {
+    verdict: "unknown",
+  });
+  const late = { isolation: "snapshot-isolation", budgetMs: 0 } as const;
+  t.match(isolated("x= y+1;y= x+1;x=1 y=1", late), { verdict: "unknown", why: "longer than" });
+});
+
+/** Tries every order of the transactions. */
+function isSerializable(rest: readonly Micro[][], state: Record<string, number[]> = {}): boolean {
+  return (
+    rest.length === 0 ||
+    rest.some((micros) => {
+      const next = { ...state };
+      const fits = micros.every(([f, key, value]) => {
+        if (f === "append") next[key] = [...(next[key] ?? []), Number(value)];
+        return f === "append" || String(next[key] ?? []) === String(value);
+      });
+      return (
+        fits &&
+        isSerializable(
+          rest.filter((other) => other !== micros),
+          next,
+        )
+      );
+    })
+  );
+}
+
+await t.test("the verdict for serializability equals that of brute force", async (t) => {
+  const step = fc.record({
+    by: fc.nat(4),
+    key: fc.constantFrom("x", "y"),
+    isRead: fc.boolean(),
+    stale: fc.constantFrom(0, 0, 0, 1, 2),
+  });
+  const seen = { pass: 0, fail: 0 };
+  const property = fc.property(fc.array(step, { minLength: 3, maxLength: 11 }), (steps) => {
+    // The steps run interleaved and without locks, and some reads are stale.
+    const lists = { x: [] as number[], y: [] as number[] };
+    const all: Micro[][] = [[], [], [], [], []];
+    for (const [element, { by, key, isRead, stale }] of steps.entries()) {
+      if (!isRead) lists[key].push(element);
+      const read = lists[key].slice(0, Math.max(0, lists[key].length - stale));
+      all[by]?.push(isRead ? ["r", key, read] : ["append", key, element]);
+    }
+    const found = check(
+      all.map((micros): Call => ["txn", micros, "ok"]),
+      { model: "list-append" },
+    );
+    const hasFailed = found?.verdict === "fail";
+    seen[hasFailed ? "fail" : "pass"] += 1;
+    return hasFailed !== isSerializable(all);
+  });
+  fc.assert(property, { seed: 1, numRuns: 3_000 });
+  t.ok(seen.pass > 500 && seen.fail > 500, JSON.stringify(seen));
+});
+
+await t.test("a set keeps what was acknowledged, and only what may have been added", async (t) => {
+  const adds: Call[] = [
+    ["add", 1, "ok"],
+    ["add", 2, "info"],
+    ["add", 3, "fail"],
+  ];
+  const after = (read: number[]) => check([...adds, ["read", null, "ok", read]], { model: "set" });
+  t.equal(after([1])?.verdict, "pass");
+  t.equal(after([2, 1])?.verdict, "pass");
+  t.match(after([2]), { verdict: "fail", why: "missing from the last read: 1" });
+  t.match(after([1, 3]), { verdict: "fail", why: "never sent: 3" });
+  t.equal(check([["read", null, "ok", []], ...adds], { model: "set" })?.verdict, "unknown");
+  t.throws(() => check([["add", ["key", 1], "ok"]], { model: "set" }), /takes no keys/);
+  t.throws(() => check(adds, {}), /try --model set/);
+});
+
+await t.test("a bank keeps its total", async (t) => {
+  const read = (a: number, b: number): Call => ["read", null, "ok", { a, b }];
+  const transfer: Call = ["transfer", { from: "a", to: "b", amount: 1 }, "ok"];
+  t.equal(check([read(5, 5), transfer, read(4, 6)], { model: "bank" })?.verdict, "pass");
+  t.equal(check([read(5, 5), transfer, read(4, 5)], { model: "bank" })?.verdict, "fail");
+  t.equal(check([transfer, read(4, 5)], { model: "bank", initial: "10" })?.verdict, "fail");
+  t.equal(check([read(5, 5), transfer], { model: "bank" })?.verdict, "unknown");
+});
+
+await t.test("EDN transactions need no :f, and JSON may hold a register", async (t) => {
+  const edn = ["[:append :x 1N]", "[:r :x [1]]"]
+    .flatMap((micro) =>
+      ["invoke", "ok"].map((type) => `{:process 0 :type :${type} :value [${micro}]}`),
+    )
+    .join("\n");
+  const options = { model: "list-append", budgetMs: 1_000 } as const;
+  t.equal(checkHistory(parseHistory(edn, "h", options.model), options).verdict, "pass");
+  t.equal(
+    check(
+      [
+        ["write", 1, "ok"],
+        ["read", null, "ok", 1],
+      ],
+      {},
+    )?.verdict,
+    "pass",
+  );
+  t.equal(
+    check(
+      [
+        ["write", 1, "ok"],
+        ["read", null, "ok", 2],
+      ],
+      {},
+    )?.verdict,
+    "fail",
+  );
+});
