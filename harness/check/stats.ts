@@ -7,6 +7,14 @@ export function percentile(values: readonly number[], share: number): number | n
   return sorted[rank - 1] ?? null;
 }
 
+/** Averages the middle two of an even count, which may be infinite. Null if empty. */
+export function median(values: readonly number[]): number | null {
+  const sorted = values.toSorted((left, right) => left - right);
+  const middle = (sorted.length - 1) / 2;
+  const [low, high] = [sorted[Math.floor(middle)], sorted[Math.ceil(middle)]];
+  return low === undefined || high === undefined ? null : (low + high) / 2;
+}
+
 export interface Summary {
   readonly n: number;
   readonly p50: number | null;

@@ -39,7 +39,10 @@ const recovery = v.looseObject({
   measuredMs: figure,
   resolutionMs: figure,
   silentMs: v.exactOptional(number),
-  stages: v.object({ detectMs: figure, arbitrateMs: figure, startMs: figure, serveMs: figure }),
+  stages: v.objectWithRest(
+    { detectMs: figure, arbitrateMs: figure, startMs: figure, serveMs: figure },
+    figure,
+  ),
   redundantMs: figure,
   otherGaps: v.array(v.object({ atMs: number, gapMs: number })),
   writeLatencyMs: v.exactOptional(v.object({ before: latency, during: latency, after: latency })),

@@ -1,7 +1,9 @@
 /** Flattens results into test cases, so that all reporters and the exit status agree. */
+
+import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { CampaignState } from "../../harness/record/campaign-file.ts";
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
-import { reasonsOf, worstVerdict } from "../model/batch.ts";
+import { figuresOf } from "../model/figures.ts";
 import type { Results, RunEntry, RunSummary, TestCase } from "./summary.ts";
 
 const NOTHING_COMPARED = "no passing run has a baseline run of the same scenario, bed and seed";
@@ -11,8 +13,13 @@ export function summarizeResults(
   given: Pick<Results, "command" | "commit"> & Partial<Results>,
 ): RunSummary {
   const results: Results = {
-    ...{ runs: [], tests: [], skipped: [], problems: [] },
-    ...{ campaign: null, baseline: null, shard: null },
+    runs: [],
+    tests: [],
+    skipped: [],
+    problems: [],
+    campaign: null,
+    baseline: null,
+    shard: null,
     ...given,
   };
   const counts = { pass: 0, fail: 0, unknown: 0, broken: 0, skipped: 0 };
@@ -57,7 +64,7 @@ function plannedCases({ command, runs, tests, campaign, skipped }: Results): rea
 
 function runCase(run: RunEntry): TestCase {
   const { scenario: group, seed, verdict: status, replay } = run.verdict;
-  return { group, name: `seed ${seed}`, status, why: reasonsOf(run.verdict), replay, run };
+  return { group, name: `seed ${seed}`, status, why: figuresOf(run.verdict).reasons, replay, run };
 }
 
 function seedCases(state: CampaignState, runs: readonly RunEntry[]): readonly TestCase[] {

@@ -1,7 +1,9 @@
 /** JUnit XML with one `testsuite` for each scenario or tap file. */
 
-import { caveatsOf, downtimeMs, formatMs, groupBy } from "../model/figures.ts";
-import { xmlText } from "../support/escape.ts";
+import { caveatText, figuresOf } from "../model/figures.ts";
+import { formatMs } from "../model/format.ts";
+import { groupBy } from "../model/lists.ts";
+import { plainText, xmlText } from "../support/escape.ts";
 import { casesOf } from "./cases.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
@@ -14,12 +16,12 @@ const ELEMENT = {
 } as const;
 
 export function renderJunit(summary: RunSummary): string {
-  const cases = casesOf(summary);
+  const cases = withUniqueNames(casesOf(summary));
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
     `<testsuites name="faultline ${summary.command}" ${totals(cases)}>`,
     ...[...groupBy(cases, ({ group }) => group)].flatMap(([name, group]) => [
-      `  <testsuite name="${xmlText(name)}" ${totals(group)}>`,
+      `  <testsuite name="${xmlText(name)}" ${totals(group)} skipped="${count(group, "skipped")}">`,
       ...group.flatMap(testCase),
       "  </testsuite>",
     ]),
@@ -27,11 +29,29 @@ export function renderJunit(summary: RunSummary): string {
   ].join("\n");
 }
 
+/** GitLab shows only the first of several cases with one name. */
+function withUniqueNames(cases: readonly TestCase[]): readonly TestCase[] {
+  const repeats = new Map<string, number>();
+  return cases.map((test) => {
+    const base = plainText(`${test.group}, ${test.name}`);
+    let name = base;
+    while (repeats.has(name)) {
+      repeats.set(base, (repeats.get(base) ?? 1) + 1);
+      name = `${base} (${repeats.get(base)})`;
+    }
+    repeats.set(name, 1);
+    return { ...test, name };
+  });
+}
+
+function count(cases: readonly TestCase[], element: string): number {
+  return cases.filter(({ status }) => ELEMENT[status] === element).length;
+}
+
+/** Without `skipped`, which Jenkins's xUnit schema allows only on a `testsuite`. */
 function totals(cases: readonly TestCase[]): string {
-  const count = (element: string): number =>
-    cases.filter(({ status }) => ELEMENT[status] === element).length;
-  const bad = `failures="${count("failure")}" errors="${count("error")}"`;
-  return `tests="${cases.length}" ${bad} skipped="${count("skipped")}" ${time(cases)}`;
+  const bad = `failures="${count(cases, "failure")}" errors="${count(cases, "error")}"`;
+  return `tests="${cases.length}" ${bad} ${time(cases)}`;
 }
 
 function time(cases: readonly TestCase[]): string {
@@ -50,8 +70,9 @@ function testCase(test: TestCase): readonly string[] {
     body.push(`<${element} type="${status}" ${message}>${text.join("\n")}</${element}>`);
   }
   if (run !== undefined) {
-    const downtime = `downtime: ${formatMs(downtimeMs(run.verdict))}`;
-    const text = [run.title, downtime, ...caveatsOf(run.verdict), `record: ${run.record}`].map(
+    const { downtimeMs, caveats } = figuresOf(run.verdict);
+    const downtime = `downtime: ${formatMs(downtimeMs)}`;
+    const text = [run.title, downtime, ...caveats.map(caveatText), `record: ${run.record}`].map(
       xmlText,
     );
     body.push(`<system-out>${text.join("\n")}</system-out>`);

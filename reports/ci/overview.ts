@@ -1,14 +1,10 @@
 /** The headline, table and notes that the terminal and the Markdown summary share. */
+
+import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
-import { worstVerdict } from "../model/batch.ts";
-import {
-  downtimeMs,
-  formatMs,
-  groupBy,
-  largest,
-  lostWrites,
-  redundancyMs,
-} from "../model/figures.ts";
+import { type Caveat, figuresOf, hasCaveat } from "../model/figures.ts";
+import { formatMs } from "../model/format.ts";
+import { groupBy, known, largest, sum } from "../model/lists.ts";
 import { casesOf } from "./cases.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
@@ -40,16 +36,18 @@ export function overviewTable(summary: RunSummary): readonly (readonly string[])
 function overviewRow(name: string, cases: readonly TestCase[], isSlower: boolean): string[] {
   const statuses = cases.map(({ status }) => status).filter((status) => status !== "skipped");
   if (statuses.length === 0) return ["skipped", name, "-", "-", "-", "-"];
-  const verdicts = cases.flatMap(({ run }) => run?.verdict ?? []);
-  const lost = verdicts.flatMap((verdict) => lostWrites(verdict) ?? []);
+  const runs = cases.flatMap(({ run }) => (run === undefined ? [] : figuresOf(run.verdict)));
+  const has = (kind: Caveat["kind"]): boolean => runs.some((run) => hasCaveat(run, kind));
+  const lost = known(runs.map(({ lostWrites }) => lostWrites));
   const worst = worstVerdict(statuses);
   return [
     worst === "pass" && isSlower ? "slower" : worst,
-    verdicts.some(isExempt) ? `${name} *` : name,
+    has("exempt from a gate") ? `${name} *` : name,
     `${statuses.filter((status) => status === "pass").length}/${statuses.length}`,
-    formatMs(largest(verdicts.map(downtimeMs))) + (verdicts.some(isOverloaded) ? "!" : ""),
-    formatMs(largest(verdicts.map(redundancyMs))),
-    lost.length === 0 ? "-" : String(lost.reduce((sum, count) => sum + count)),
+    formatMs(largest(runs.map(({ downtimeMs }) => downtimeMs))) +
+      (has("overloaded machine") ? "!" : ""),
+    formatMs(largest(runs.map(({ redundancyMs }) => redundancyMs))),
+    lost.length === 0 ? "-" : String(sum(lost)),
   ];
 }
 
@@ -58,12 +56,18 @@ export function overviewNotes(summary: RunSummary): readonly string[] {
   const { runs, skipped } = summary;
   const beds = [...new Set(runs.map(({ verdict }) => verdict.bed))].join(" and ");
   const shown = summary.command === "run" ? runs.map(({ verdict }) => verdict) : [];
+  const names = (kind: Caveat["kind"]): readonly string[] =>
+    runsWith(kind, shown).map(({ scenario }) => scenario);
   return [
     ...(shown.length > 0
       ? [`Bed ${beds}. Times are each scenario's worst; "-" is not measured.`]
       : []),
-    ...exemptionNotes(shown.filter(isExempt)),
-    ...(shown.some(isOverloaded) ? ["! The machine was overloaded; times may be too high."] : []),
+    ...exemptionNotes(runsWith("exempt from a gate", shown)),
+    ...(names("overloaded machine").length > 0
+      ? ["! The machine was overloaded; times may be too high."]
+      : []),
+    ...listNote("Violated as expected", names("violated as expected")),
+    ...listNote("Unavailable by design", names("unavailable by design")),
     ...skipped.map(({ why }) => `Skipped: ${why}.`),
     ...baselineNotes(summary),
   ];
@@ -96,10 +100,9 @@ function exemptionNotes(exempt: readonly VerdictDocument[]): readonly string[] {
   );
 }
 
-function isExempt({ gates = [] }: VerdictDocument): boolean {
-  return gates.some(({ verdict }) => verdict === "exempt");
-}
-
-function isOverloaded({ overload }: VerdictDocument): boolean {
-  return overload !== undefined;
+function runsWith(
+  kind: Caveat["kind"],
+  runs: readonly VerdictDocument[],
+): readonly VerdictDocument[] {
+  return runs.filter((run) => hasCaveat(figuresOf(run), kind));
 }

@@ -1,6 +1,8 @@
 /** The result of `faultline compare`, and the table that all its formats show. */
+
+import { median } from "../../harness/check/stats.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import { downtimeMs } from "../model/figures.ts";
+import { figuresOf, hasCaveat } from "../model/figures.ts";
 import { counted, whole } from "../model/format.ts";
 
 export const MEASURES = [
@@ -51,24 +53,21 @@ export const LEGEND =
 
 /** A run whose fault missed, or whose traffic bypassed the proxies, gives no figures. */
 export function sampleOf(run: VerdictDocument, record: string): Sample {
-  const { seed, verdict, checks, broken, lost } = run;
+  const { seed, verdict, checks } = run;
+  const figures = figuresOf(run);
   const resultOf = (name: string): string | undefined =>
     checks.find((it) => it.name === name)?.verdict;
   const isValid = resultOf("faults") === "pass" && resultOf("proxied") !== "unknown";
-  const downtime = isValid ? downtimeMs(run) : null;
-  const problems = checks
-    .filter((it) => it.verdict !== "pass")
-    .sort((left, right) => Number(right.verdict === "fail") - Number(left.verdict === "fail"))
-    .map(({ name, why }) => `${name}: ${why}`);
+  const downtime = isValid ? figures.downtimeMs : null;
   return {
     seed,
     verdict,
     downtimeMs: Number.isFinite(downtime) ? downtime : null,
     neverRecovered: downtime === Infinity,
-    lostWrites: isValid && resultOf("durability") !== "unknown" ? lost.acknowledged : null,
-    writeP50Ms: isValid ? (run.calmWriteMs?.p50 ?? null) : null,
-    isOverloaded: run.overload !== undefined,
-    problems: broken === null ? problems : [broken.message],
+    lostWrites: isValid ? figures.lostWrites : null,
+    writeP50Ms: isValid ? figures.writeP50Ms : null,
+    isOverloaded: hasCaveat(figures, "overloaded machine"),
+    problems: figures.reasons,
     record,
   };
 }
@@ -78,14 +77,6 @@ export function valuesOf({ samples }: ComparedSystem, key: Measure): readonly nu
   return samples.flatMap((it) =>
     key === "downtimeMs" && it.neverRecovered ? Infinity : (it[key] ?? []),
   );
-}
-
-/** Averages the middle two of an even count. The nearest rank would report the better of two runs. */
-export function medianOf(values: readonly number[]): number | null {
-  const sorted = [...values].sort((left, right) => left - right);
-  const middle = (sorted.length - 1) / 2;
-  const [low, high] = [sorted[Math.floor(middle)], sorted[Math.ceil(middle)]];
-  return low === undefined || high === undefined ? null : (low + high) / 2;
 }
 
 export function figure(value: number | null, key: Measure): string {
@@ -119,7 +110,7 @@ export function tableOf({ systems }: SystemComparison): readonly (readonly strin
       const [low, high] = [Math.min(...values), Math.max(...values)].map((it) => figure(it, key));
       const spread = low === high ? "" : ` (${low} to ${high})`;
       const count = values.length < system.samples.length ? ` n=${values.length}` : "";
-      return figure(medianOf(values), key) + spread + count;
+      return figure(median(values), key) + spread + count;
     });
     return [labelOf(system), String(system.samples.length), ...cells];
   });

@@ -1,5 +1,6 @@
 /** A comparison as an SVG chart and as an HTML page. Bars are medians, and dots are runs. */
 import * as Plot from "@observablehq/plot";
+import { median } from "../../harness/check/stats.ts";
 import { chart, svg } from "../html/chart.ts";
 import { page } from "../html/page.ts";
 import { callout, header, note, section, table } from "../html/parts.ts";
@@ -10,7 +11,6 @@ import {
   LEGEND,
   labelOf,
   MEASURES,
-  medianOf,
   type SystemComparison,
   settingsOf,
   tableOf,
@@ -59,8 +59,8 @@ function panel(
 ): Plot.PlotOptions {
   const rows = comparison.systems.map((system) => {
     const values = valuesOf(system, key);
-    const median = medianOf(values);
-    return { name: plainText(labelOf(system)), values, median, text: figure(median, key) };
+    const middle = median(values);
+    return { name: plainText(labelOf(system)), values, median: middle, text: figure(middle, key) };
   });
   const runs = rows.flatMap(({ name, values }) =>
     values.filter(Number.isFinite).map((value) => ({ name, value })),

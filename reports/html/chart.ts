@@ -1,6 +1,7 @@
 /** Renders Observable Plot charts to static SVG, so a report needs no chart library to open. */
 import { type PlotOptions, plot } from "@observablehq/plot";
 import { parseHTML } from "linkedom";
+import { plainLines } from "../support/escape.ts";
 import { Html, html } from "./template.ts";
 
 /** Scaling one drawing to every screen would make its text unreadable. Unit: CSS pixels. */
@@ -23,7 +24,7 @@ export function svg(options: PlotOptions): Html {
   // The project compiles without DOM types, so the two values that cross into the DOM are cast.
   const { document } = parseHTML("<html></html>") as { document: unknown };
   const drawing = plot({ className: "plot", document, ...options }) as { outerHTML: string };
-  return new Html(drawing.outerHTML);
+  return new Html(plainLines(drawing.outerHTML));
 }
 
 /** The powers of ten that enclose a positive range: the ticks of a log scale. */

@@ -2,8 +2,8 @@
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import type { ScenarioNote } from "../ci/summary.ts";
 import type { ReportedRun } from "../model/details.ts";
-import { downtimeMs, formatMs } from "../model/figures.ts";
-import { clipped, counted, whole } from "../model/format.ts";
+import { figuresOf } from "../model/figures.ts";
+import { clipped, counted, formatMs, whole } from "../model/format.ts";
 import { matrixOf } from "../model/matrix.ts";
 import { summaryView } from "../model/summary.ts";
 import { totalsOf, worstFirst } from "../model/totals.ts";
@@ -75,7 +75,7 @@ function runList(runs: readonly VerdictDocument[], link: LinkToRun): Html {
       badge(run.verdict),
       link(run, html`<span class="nowrap">${run.scenario}</span>`),
       run.seed,
-      html`<span class="nowrap">${formatMs(downtimeMs(run))}</span>`,
+      html`<span class="nowrap">${formatMs(figuresOf(run).downtimeMs)}</span>`,
       run.verdict !== "pass" && html`<div class="prose">${reason(run)}</div>`,
     ]);
   return section(

@@ -1,8 +1,8 @@
 /** The fault × level table of a many-run report. */
 import * as Plot from "@observablehq/plot";
 import type { VerdictDocument } from "../../harness/record/types.ts";
-import { formatMs, groupBy, largest } from "../model/figures.ts";
-import { whole } from "../model/format.ts";
+import { formatMs, whole } from "../model/format.ts";
+import { groupBy, largest } from "../model/lists.ts";
 import type { Matrix, MatrixCell } from "../model/matrix.ts";
 import { caveatsOf } from "../model/totals.ts";
 import { decades, svg } from "./chart.ts";

@@ -38,9 +38,21 @@ export function cards(figures: readonly Card[]): Html {
   return html`<dl class="cards">${items}</dl>`;
 }
 
-/** A table that scrolls sideways on a narrow screen. */
-export function table(head: readonly Content[], rows: readonly (readonly Content[])[]): Html {
-  const body = rows.map((row) => html`<tr>${row.map((cell) => html`<td>${cell}</td>`)}</tr>\n`);
+/**
+ * On a phone each row wraps, so that no column is cut off. Its cells then repeat their headings,
+ * unless they are `unlabelled`.
+ */
+export function table(
+  head: readonly Content[],
+  rows: readonly (readonly Content[])[],
+  cells: "labelled" | "unlabelled" = "labelled",
+): Html {
+  const labels = head.map(
+    (title) => cells === "labelled" && typeof title === "string" && html` data-label="${title}"`,
+  );
+  const body = rows.map(
+    (row) => html`<tr>${row.map((cell, column) => html`<td${labels[column]}>${cell}</td>`)}</tr>\n`,
+  );
   return html`<div class="scroll" tabindex="0"><table>
 <thead><tr>${head.map((cell) => html`<th>${cell}</th>`)}</tr></thead>
 <tbody>${body}</tbody></table></div>`;

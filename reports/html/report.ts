@@ -1,5 +1,6 @@
 /** The HTML report of any number of runs. Import it lazily: the chart library is slow to load. */
-import { worstVerdict } from "../model/batch.ts";
+
+import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { ReportedRun } from "../model/details.ts";
 import { counted } from "../model/format.ts";
 import { type Batch, manyRunsPage } from "./many-runs.ts";

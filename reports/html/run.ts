@@ -1,11 +1,13 @@
 /** The page of one run. */
 
-import type { Stages } from "../../harness/record/types.ts";
+import type { VerdictDocument } from "../../harness/record/types.ts";
 import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
 import { hasRecord, type ReportedRun, readDetails } from "../model/details.ts";
 import { type Fact, factText, unknown } from "../model/fact.ts";
+import { isExpectedViolation } from "../model/figures.ts";
 import { clipped, seconds, whole } from "../model/format.ts";
-import type { RecoveryView, Stage } from "../model/recovery.ts";
+import type { RecoveryView } from "../model/recovery.ts";
+import { type Stage, UNEXPLAINED } from "../model/stages.ts";
 import { type SummaryView, summaryView } from "../model/summary.ts";
 import { mostImportant, type Timeline } from "../model/timeline.ts";
 import { blockMaps } from "./block-maps.ts";
@@ -26,12 +28,17 @@ import {
 import { type Content, type Html, html } from "./template.ts";
 import { timeCharts } from "./time-charts.ts";
 
-const STAGE_COLOURS: Readonly<Record<keyof Stages, string>> = {
-  detectMs: "var(--amber)",
-  arbitrateMs: "var(--blue)",
-  startMs: "var(--purple)",
-  serveMs: "var(--teal)",
-};
+const STAGE_COLOURS: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    detectMs: "var(--amber)",
+    arbitrateMs: "var(--blue)",
+    startMs: "var(--purple)",
+    serveMs: "var(--teal)",
+    [UNEXPLAINED]: "var(--grey)",
+  }),
+);
+/** For the stages that a system adds, in turn. */
+const OTHER_COLOURS = ["var(--green)", "var(--red)", "var(--text)"];
 const EVENT_TONES = {
   trouble: "fail",
   fault: "unknown",
@@ -53,11 +60,7 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
   const { hasCharts, eventsMax, remarks } = options;
   const details = hasCharts && hasRecord(run) ? readDetails(run) : null;
   const view = summaryView(verdict);
-  const checks = verdict.checks.map(({ name, verdict, why }) => [
-    badge(verdict),
-    name,
-    html`<div class="prose">${why}</div>`,
-  ]);
+  const checks = checkRows(verdict);
   return [
     header([badge(verdict.verdict), " ", verdict.scenario], [title && `${title} · `, view.setting]),
     headline(view),
@@ -89,8 +92,29 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
     view.recoveries.length > 0 &&
       section("Faults", html`<div class="columns">${view.recoveries.map(recovery)}</div>`),
     details !== null && [blockMaps(details.audits), eventLog(details.timeline, eventsMax)],
-    checks.length > 0 && section("Checks", table(["Result", "Check", "Finding"], checks)),
+    checks.length > 0 &&
+      section("Checks", table(["Result", "Check", "Finding"], checks, "unlabelled")),
     section("Run", factList(view.details)),
+  ];
+}
+
+function checkRows({ checks, notJudged = [] }: VerdictDocument): readonly Content[][] {
+  const row = (result: Html, name: string, why: string): Content[] => [
+    result,
+    name,
+    html`<div class="prose">${why}</div>`,
+  ];
+  return [
+    ...checks.map((check) =>
+      row(
+        isExpectedViolation(check) ? badge("unknown", "VIOLATED") : badge(check.verdict),
+        check.name,
+        check.why,
+      ),
+    ),
+    ...notJudged.map(({ name, why }) =>
+      row(html`<span class="badge muted">NOT JUDGED</span>`, name, why),
+    ),
   ];
 }
 
@@ -118,9 +142,9 @@ function withoutCharts(run: ReportedRun): Html {
 }
 
 function stageBar(stages: readonly Stage[]): Html {
-  const parts = stages.map(({ name, text, ms }) => ({
+  const parts = stages.map(({ key, text, ms }, index) => ({
     label: text,
-    colour: STAGE_COLOURS[name],
+    colour: STAGE_COLOURS.get(key) ?? String(OTHER_COLOURS[index % OTHER_COLOURS.length]),
     ms,
   }));
   const bars = parts.map(
@@ -149,7 +173,7 @@ function eventLog({ log }: Timeline, limit: number): Content {
   ]);
   return section(
     "Events",
-    searchable("Search events", table(["Time (s)", "Source", "Event"], rows)),
+    searchable("Search events", table(["Time (s)", "Source", "Event"], rows, "unlabelled")),
     log.length > limit &&
       note(html`Showing ${whole(limit)} of ${whole(log.length)} events; problems and faults have priority.
 <code>faultline trace</code> prints them all.`),

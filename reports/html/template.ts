@@ -1,4 +1,5 @@
 /** An HTML template tag that escapes every interpolated value unless it is already `Html`. */
+import { plainLines } from "../support/escape.ts";
 
 /** Markup that is safe to insert. Construct it directly only from text that no user controls. */
 export class Html {
@@ -21,5 +22,8 @@ function markupOf(content: Content): string {
   if (content === null || content === undefined || content === false) return "";
   if (content instanceof Html) return content.markup;
   if (typeof content === "object") return content.map(markupOf).join("");
-  return String(content).replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+  return plainLines(String(content)).replace(
+    /[&<>"']/g,
+    (character) => `&#${character.charCodeAt(0)};`,
+  );
 }

@@ -97,11 +97,11 @@ function hostLanes(timeline: Timeline): Html {
         }),
         Plot.ruleY(states, { ...bar, filter: "runsVm", dy: 12, strokeWidth: 3 }),
         Plot.text(
-          states.filter(({ state, from, to }) => fits(state, from, to)),
+          states.filter(({ state, from, to }) => fits(STATE_GROUPS[state].label, from, to)),
           {
             x: "from",
             y: "host",
-            text: "state",
+            text: ({ state }: HostSpan) => STATE_GROUPS[state].label,
             textAnchor: "start",
             dx: 5,
             dy: -3,

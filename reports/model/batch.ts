@@ -1,13 +1,15 @@
 /** The summary of many seeds of one scenario. */
 import { type Summary, summarize } from "../../harness/check/stats.ts";
+import { worstVerdict } from "../../harness/check/verdict.ts";
 import {
   RECORD_SCHEMA,
-  type Recovery,
   type Stages,
   type Verdict,
   type VerdictDocument,
 } from "../../harness/record/types.ts";
-import { painter, type Screen, wrap } from "../support/screen.ts";
+import { type Caveat, figuresOf, hasCaveat } from "./figures.ts";
+import { known, sum } from "./lists.ts";
+import { stageKeys, stageMs } from "./stages.ts";
 
 export interface BatchResult {
   readonly verdict: VerdictDocument;
@@ -17,11 +19,11 @@ export interface BatchResult {
   readonly activeSite?: string;
 }
 
-interface Timings {
+export interface Timings {
   /** Each run's longest downtime at any site; see `spanOf`. JSON writes infinity as `null`. */
   readonly interruptionMs: Summary;
   /** The stages of the same downtimes. */
-  readonly stages: Readonly<Record<keyof Stages, Summary>>;
+  readonly stages: Readonly<Record<keyof Stages, Summary> & Record<string, Summary>>;
   /**
    * Write latency before the first fault, over `n` runs. `p50` is the median run's. `p95`, `p99`
    * and `max` are the worst run's, so they never understate the tail of all writes together.
@@ -49,6 +51,9 @@ export interface BatchSummary extends Timings {
   readonly overloaded: number;
   /** Runs that were exempt from a gate flag. */
   readonly exempt: number;
+  /** Runs with such a period or check. */
+  readonly unavailableByDesign: number;
+  readonly violatedAsExpected: number;
   readonly lost: number;
   readonly silentBlocks: number;
   /** The number of runs in which each of the two was checked. */
@@ -64,18 +69,18 @@ export interface BatchSummary extends Timings {
   }[];
 }
 
-const WORST_FIRST = ["fail", "broken", "unknown", "pass"] as const satisfies readonly Verdict[];
-const SHOWN_MAX = 5;
-
 export function summarizeBatch(results: readonly BatchResult[]): BatchSummary {
   const verdicts = results.map(({ verdict }) => verdict);
+  const figures = verdicts.map(figuresOf);
   const [first] = verdicts;
   const counts = { pass: 0, fail: 0, unknown: 0, broken: 0 };
   for (const { verdict } of verdicts) counts[verdict] += 1;
-  const recovery = verdicts.flatMap((verdict) => longestOf(verdict.recovery) ?? []);
-  const spans = recovery.map(spanOf);
-  const endless = spans.filter((span) => span === Number.POSITIVE_INFINITY).length;
-  const unknown = recovery.filter(({ interruptionMs }) => interruptionMs === null).length;
+  const endless = figures.filter(({ downtimeMs }) => downtimeMs === Infinity).length;
+  const inexact = figures.filter(({ worst }) => worst?.interruptionMs === null).length;
+  const runsWith = (kind: Caveat["kind"]): number =>
+    figures.filter((run) => hasCaveat(run, kind)).length;
+  const lost = known(figures.map(({ lostWrites }) => lostWrites));
+  const silent = known(figures.map(({ silentBlocks }) => silentBlocks));
   const sites = new Set(results.flatMap(({ activeSite }) => activeSite ?? []));
   return {
     schema: RECORD_SCHEMA,
@@ -91,39 +96,31 @@ export function summarizeBatch(results: readonly BatchResult[]): BatchSummary {
       return { site, ...timingsOf(results.filter(({ activeSite }) => activeSite === site)) };
     }),
     endless,
-    coarse: unknown - endless,
-    overloaded: verdicts.filter(({ overload }) => overload !== undefined).length,
-    exempt: verdicts.filter(({ gates }) => gates?.some(({ verdict }) => verdict === "exempt"))
-      .length,
-    lost: sum(verdicts.map(({ lost }) => lost.acknowledged)),
-    silentBlocks: sum(verdicts.map(({ divergence }) => divergence.silentBlocks)),
-    judged: {
-      lost: verdicts.filter((verdict) => isJudged(verdict, "durability")).length,
-      silentBlocks: verdicts.filter((verdict) => isJudged(verdict, "divergence")).length,
-    },
+    coarse: inexact - endless,
+    overloaded: runsWith("overloaded machine"),
+    exempt: runsWith("exempt from a gate"),
+    unavailableByDesign: runsWith("unavailable by design"),
+    violatedAsExpected: runsWith("violated as expected"),
+    // A loss or mismatch that was found counts even if its check was inconclusive.
+    lost: sum(verdicts.map((run) => run.lost.acknowledged)),
+    silentBlocks: sum(verdicts.map((run) => run.divergence.silentBlocks)),
+    judged: { lost: lost.length, silentBlocks: silent.length },
     results: results.map(describeRun),
   };
 }
 
-/** `unknown` if there is no verdict at all: nothing ran, so nothing is proven. */
-export function worstVerdict(statuses: readonly string[]): Verdict {
-  return WORST_FIRST.find((verdict) => statuses.includes(verdict)) ?? "unknown";
-}
-
 function timingsOf(results: readonly BatchResult[]): Timings {
-  const recovery = results.flatMap(({ verdict }) => longestOf(verdict.recovery) ?? []);
-  const stage = (name: keyof Stages): Summary =>
-    summarize(recovery.flatMap(({ stages }) => stages[name] ?? []));
+  const figures = results.map(({ verdict }) => figuresOf(verdict));
+  const recovery = figures.flatMap(({ worst }) => worst ?? []);
+  const stages = stageKeys(recovery.map((entry) => entry.stages)).map((key) => [
+    key,
+    summarize(known(recovery.map((entry) => stageMs(entry, key)))),
+  ]);
   const writes = (statistic: keyof Summary): Summary =>
     summarize(results.flatMap(({ verdict }) => verdict.calmWriteMs?.[statistic] ?? []));
   return {
-    interruptionMs: summarize(recovery.map(spanOf)),
-    stages: {
-      detectMs: stage("detectMs"),
-      arbitrateMs: stage("arbitrateMs"),
-      startMs: stage("startMs"),
-      serveMs: stage("serveMs"),
-    },
+    interruptionMs: summarize(known(figures.map(({ downtimeMs }) => downtimeMs))),
+    stages: Object.fromEntries(stages) as Timings["stages"],
     calmWriteMs: {
       ...writes("p50"),
       p95: writes("p95").max,
@@ -133,107 +130,14 @@ function timingsOf(results: readonly BatchResult[]): Timings {
   };
 }
 
-/** @returns lines, each ended by `\n` */
-export function renderBatch(summary: BatchSummary, screen: Screen): string {
-  const paint = painter(screen);
-  const { n, counts, scenario, bed, verdict, results } = summary;
-  const colour = verdict === "pass" ? "green" : verdict === "unknown" ? "yellow" : "red";
-  const word = paint(colour, paint("bold", verdict.toUpperCase()));
-  const numbers = WORST_FIRST.map((name) => `${counts[name]} ${name}`).join(", ");
-  const bad = results.filter((run) => run.verdict !== "pass");
-  const lines = [
-    `${word}  ${scenario}, bed ${bed}: n = ${n}: ${numbers}`,
-    "",
-    ...(summary.byActiveSite.length === 0 ? timingTable("ms", summary) : []),
-    ...summary.byActiveSite.flatMap((part) => timingTable(`ms, active site ${part.site}`, part)),
-    "  write latency: p50 of the median run, p95 and max of the worst run",
-    `  downtime: each run's longest; ${summary.endless} never ended and count as infinite`,
-    ...(summary.coarse > 0
-      ? [`  ${summary.coarse} measured coarsely, counted at the upper bound`]
-      : []),
-    ...(summary.overloaded > 0 ? [`  ${summary.overloaded} ran on an overloaded machine`] : []),
-    ...(summary.exempt > 0 ? [`  ${summary.exempt} exempt from a gate flag`] : []),
-    `  lost acknowledged writes: ${counted(summary.lost, summary.judged.lost, n)}`,
-    `  undetected block mismatches: ${counted(summary.silentBlocks, summary.judged.silentBlocks, n)}`,
-    `  proxy ${summary.proxy}, commit ${summary.commit}`,
-    ...bad
-      .slice(0, SHOWN_MAX)
-      .flatMap((run) => [
-        "",
-        ...wrap(`  seed ${run.seed} ${run.verdict}: ${run.why.join("; ")}`, screen.width),
-        `  ${run.replay}`,
-        `  ${run.record}`,
-      ]),
-    ...(bad.length > SHOWN_MAX
-      ? ["", `  and ${bad.length - SHOWN_MAX} more that did not pass`]
-      : []),
-  ];
-  return `${lines.join("\n")}\n`;
-}
-
-function timingTable(heading: string, timings: Timings): readonly string[] {
-  return [
-    `  ${heading.padEnd(24)}runs      p50      p95      max`,
-    tableRow("downtime", timings.interruptionMs),
-    tableRow("  detect", timings.stages.detectMs),
-    tableRow("  arbitrate", timings.stages.arbitrateMs),
-    tableRow("  guest boot", timings.stages.startMs),
-    tableRow("  serve", timings.stages.serveMs),
-    tableRow("write, before a fault", timings.calmWriteMs),
-    "",
-  ];
-}
-
-export function isJudged({ checks }: VerdictDocument, name: string): boolean {
-  return checks.some((check) => check.name === name && check.verdict !== "unknown");
-}
-
-function counted(found: number, checked: number, runs: number): string {
-  return `${checked === 0 ? "unknown" : found} (checked in ${checked} of ${runs} runs)`;
-}
-
-/** Why a run did not pass; empty if it did. */
-export function reasonsOf({ checks, broken }: VerdictDocument): readonly string[] {
-  const failed = checks.filter(({ verdict }) => verdict !== "pass");
-  if (broken !== null) return [`${broken.code}: ${broken.message}`];
-  return failed.map(({ name, why }) => `${name}: ${why}`);
-}
-
 function describeRun({ verdict, record }: BatchResult): BatchSummary["results"][number] {
   const { seed, recovery, replay } = verdict;
   return {
     seed,
     verdict: verdict.verdict,
     interruptionMs: recovery.map(({ interruptionMs }) => interruptionMs),
-    why: reasonsOf(verdict),
+    why: figuresOf(verdict).reasons,
     replay,
     record,
   };
-}
-
-/** The recovery with the longest downtime; null if no fault was injected. */
-export function longestOf(recovery: readonly Recovery[]): Recovery | null {
-  return recovery.reduce<Recovery | null>(
-    (worst, entry) => (worst === null || spanOf(entry) > spanOf(worst) ? entry : worst),
-    null,
-  );
-}
-
-/** Downtime in milliseconds: the upper bound if measured coarsely, infinite if it never ended. */
-export function spanOf({ interruptionMs, measuredMs, resolutionMs, silentMs }: Recovery): number {
-  if (interruptionMs !== null) return interruptionMs;
-  const isEnded = measuredMs !== null && silentMs === undefined;
-  return isEnded ? measuredMs + (resolutionMs ?? 0) : Number.POSITIVE_INFINITY;
-}
-
-function tableRow(label: string, { n, p50, p95, max }: Summary): string {
-  const word = (value: number): string =>
-    value === Number.POSITIVE_INFINITY ? "no end" : value.toFixed(1);
-  const cell = (value: number | null): string =>
-    (value === null ? "unknown" : word(value)).padStart(9);
-  return `  ${label.padEnd(24)}${String(n).padStart(4)}${cell(p50)}${cell(p95)}${cell(max)}`;
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

@@ -1,7 +1,8 @@
-/** What a campaign of random plans came to. */
+/** The summary of a campaign of random plans. */
+
+import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { CampaignFailure, CampaignState } from "../../harness/record/campaign-file.ts";
 import { RECORD_SCHEMA, type Verdict } from "../../harness/record/types.ts";
-import { painter, type Screen, wrap } from "../support/screen.ts";
 
 /** What `sim --json` prints. */
 export interface CampaignSummary {
@@ -12,15 +13,15 @@ export interface CampaignSummary {
   readonly commit: string;
   readonly first: number;
   readonly last: number;
-  /** Seeds that are through. */
+  /** Seeds that have finished. */
   readonly seeds: number;
-  /** The first seed that is not: behind an interruption a few of the later ones may be through. */
+  /** The first unfinished seed. After an interruption, a few later ones may have finished. */
   readonly next: number;
-  /** The system under test did wrong. */
+  /** Seeds in which the system violated a check. */
   readonly failures: readonly CampaignFailure[];
-  /** The rig failed: nothing is known of the system. */
+  /** Seeds in which the harness failed. */
   readonly broken: readonly CampaignFailure[];
-  /** A checker saw too little. */
+  /** Seeds in which a check was inconclusive. */
   readonly unknown: readonly CampaignFailure[];
   /** Times that each listed rare branch was reached; 0: never. */
   readonly marks: Readonly<Record<string, number>>;
@@ -38,9 +39,8 @@ export interface CampaignSummary {
   };
 }
 
-/** From so many seeds on a listed mark that was never reached makes the campaign `unknown`. */
+/** From this many seeds on, a coverage point that was never reached makes the campaign `unknown`. */
 const SEEDS_FOR_MARKS = 2_000;
-const SHOWN_MAX = 5;
 
 export function needsFullCoverage(
   { done, profile }: Pick<CampaignState, "done" | "profile">,
@@ -72,10 +72,22 @@ export function summarizeCampaign(
   const isUnknown = unknown.length > 0 || isUncovered || done === 0 || by.isInterrupted === true;
   return {
     schema: RECORD_SCHEMA,
-    verdict:
-      failed.length > 0 ? "fail" : broken.length > 0 ? "broken" : isUnknown ? "unknown" : "pass",
-    ...{ profile, level, commit, first, last, next, seeds: done },
-    ...{ failures: failed, broken, unknown, marks, marksMissed },
+    verdict: worstVerdict([
+      ...failures.map(({ verdict }) => verdict),
+      isUnknown ? "unknown" : "pass",
+    ]),
+    profile,
+    level,
+    commit,
+    first,
+    last,
+    next,
+    seeds: done,
+    failures: failed,
+    broken,
+    unknown,
+    marks,
+    marksMissed,
     speed: {
       jobs: by.jobs,
       tookSeconds: rounded(tookMs / 1_000),
@@ -86,53 +98,6 @@ export function summarizeCampaign(
     },
   };
 }
-
-/** @returns lines, each ended by `\n` */
-export function renderCampaign(summary: CampaignSummary, screen: Screen): string {
-  const paint = painter(screen);
-  const { verdict, profile, level, seeds, first, last, speed, marks, marksMissed } = summary;
-  const { failures, broken, unknown } = summary;
-  const colour = verdict === "pass" ? "green" : verdict === "unknown" ? "yellow" : "red";
-  const word = paint(colour, paint("bold", verdict.toUpperCase()));
-  const bad = [...failures, ...broken, ...unknown];
-  const row = (label: string, text: string): readonly string[] =>
-    wrap(text, Math.max(20, screen.width - LABEL)).map(
-      (line, index) => `  ${(index === 0 ? label : "").padEnd(LABEL - 2)}${line}`,
-    );
-  const listed = Object.keys(marks).length;
-  const lines = [
-    `${word}  swarm/${profile}, bed sim, level ${level}: ${seeds} of ${last - first + 1} seeds`,
-    "",
-    ...row("seeds", `${failures.length} fail, ${broken.length} broken, ${unknown.length} unknown`),
-    ...row(
-      "speed",
-      `${speed.seedsPerSecond} seeds/s with ${speed.jobs} threads; ${speed.timesRealTimePerThread} × real time and ${speed.stepsPerSecondPerThread} steps/s a thread`,
-    ),
-    ...row("simulated", `${speed.simulatedHours} h in ${speed.tookSeconds} s`),
-    ...(listed === 0
-      ? []
-      : row("marks", `${listed - marksMissed.length} of ${listed} rare branches reached`)),
-    ...(marksMissed.length === 0 ? [] : row("missed", marksMissed.join(", "))),
-    ...row("commit", summary.commit),
-    ...bad
-      .slice(0, SHOWN_MAX)
-      .flatMap((failure) => [
-        "",
-        ...wrap(
-          `  seed ${failure.seed} ${failure.verdict}: ${failure.why.join("; ")}`,
-          screen.width,
-        ),
-        `  ${failure.replay}`,
-        `  ${failure.record}`,
-      ]),
-    ...(bad.length > SHOWN_MAX
-      ? ["", `  and ${bad.length - SHOWN_MAX} more that did not pass`]
-      : []),
-  ];
-  return `${lines.join("\n")}\n`;
-}
-
-const LABEL = 13;
 
 function rounded(value: number): number {
   return Math.round(value * 10) / 10;

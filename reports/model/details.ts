@@ -2,7 +2,6 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { EXPECTED_VIOLATION } from "../../harness/check/verdict.ts";
 import { concerns, linesOfVm } from "../../harness/record/by-vm.ts";
 import { eventLines, historyLines, type Truncation } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
@@ -10,6 +9,7 @@ import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts
 import { HarnessError } from "../../harness/support/errors.ts";
 import { type Audit, auditsOf } from "./audits.ts";
 import { type ConflictView, conflictsOf } from "./conflicts.ts";
+import { isExpectedViolation } from "./figures.ts";
 import { type Timeline, timelineOf } from "./timeline.ts";
 import { type Traffic, trafficOf } from "./traffic.ts";
 import { worstVm } from "./vms.ts";
@@ -52,7 +52,7 @@ export function readDetails({ verdict, record }: ReportedRun): RunDetails {
     verdict.checks.some(
       (check) =>
         check.name === "linearizability" &&
-        (check.verdict === "fail" || check.why.startsWith(EXPECTED_VIOLATION)),
+        (check.verdict === "fail" || isExpectedViolation(check)),
     )
   ) {
     try {

@@ -1,59 +1,108 @@
-/** The figures of one run that summaries show and baselines compare. Null means not measured. */
-import type { VerdictDocument } from "../../harness/record/types.ts";
-import { isJudged, longestOf, spanOf } from "./batch.ts";
+/** The figures of one run. Every report format, batch, baseline and comparison reads them here. */
+import { EXPECTED_VIOLATION, WORST_FIRST } from "../../harness/check/verdict.ts";
+import type { CheckResult, Recovery, VerdictDocument } from "../../harness/record/types.ts";
+import { largest } from "./lists.ts";
 
-/** The longest downtime at any site. Infinite if the service did not return. */
-export function downtimeMs({ recovery }: VerdictDocument): number | null {
-  const longest = longestOf(recovery);
-  return longest === null ? null : spanOf(longest);
+/** A circumstance that changes how the figures should be read. */
+export interface Caveat {
+  readonly kind:
+    | "violated as expected"
+    | "intended outage"
+    | "unavailable by design"
+    | "exempt from a gate"
+    | "overloaded machine";
+  readonly why: string;
 }
 
-/** The longest time from a fault until the pair was redundant again. */
-export function redundancyMs({ recovery }: VerdictDocument): number | null {
-  return largest(recovery.map(({ redundantMs }) => redundantMs));
+/** Times are in milliseconds. Null means not measured, and is never shown as 0. */
+export interface RunFigures {
+  /** The fault, site and VM with the longest downtime. */
+  readonly worst: Recovery | null;
+  /** The downtime of `worst`; see `spanOf`. */
+  readonly downtimeMs: number | null;
+  /** The longest time from a fault until the system was redundant again. */
+  readonly redundancyMs: number | null;
+  readonly availability: number | null;
+  /** The median write latency before the first fault. */
+  readonly writeP50Ms: number | null;
+  /** The worst p99 write latency during any fault. */
+  readonly faultWriteP99Ms: number | null;
+  readonly lostWrites: number | null;
+  /** Blocks that differ although both hosts consider them in sync. */
+  readonly silentBlocks: number | null;
+  /** The checks that did not pass, failures first. */
+  readonly problems: readonly CheckResult[];
+  /** Why the run did not pass, as sentences. Empty if it did. */
+  readonly reasons: readonly string[];
+  readonly caveats: readonly Caveat[];
 }
 
-/** The median write latency before the first fault. */
-export function writeMs({ calmWriteMs }: VerdictDocument): number | null {
-  return calmWriteMs?.p50 ?? null;
+export function figuresOf(run: VerdictDocument): RunFigures {
+  const { recovery, checks, broken } = run;
+  const worst = longestOf(recovery);
+  const isJudged = (name: string): boolean =>
+    checks.some((check) => check.name === name && check.verdict !== "unknown");
+  const problems = WORST_FIRST.flatMap((verdict) =>
+    verdict === "pass" ? [] : checks.filter((check) => check.verdict === verdict),
+  );
+  return {
+    worst,
+    downtimeMs: worst === null ? null : spanOf(worst),
+    redundancyMs: largest(recovery.map(({ redundantMs }) => redundantMs)),
+    availability: run.availability,
+    writeP50Ms: run.calmWriteMs?.p50 ?? null,
+    faultWriteP99Ms: largest(recovery.map((entry) => entry.writeLatencyMs?.during.p99 ?? null)),
+    lostWrites: isJudged("durability") ? run.lost.acknowledged : null,
+    silentBlocks: isJudged("divergence") ? run.divergence.silentBlocks : null,
+    problems,
+    reasons:
+      broken === null
+        ? problems.map(({ name, why }) => `${name}: ${why}`)
+        : [`${broken.code}: ${broken.message}`],
+    caveats: caveatsOf(run),
+  };
 }
 
-/** The worst p99 write latency during any fault. */
-export function faultWriteMs({ recovery }: VerdictDocument): number | null {
-  return largest(recovery.map(({ writeLatencyMs }) => writeLatencyMs?.during.p99 ?? null));
+export function hasCaveat({ caveats }: RunFigures, wanted: Caveat["kind"]): boolean {
+  return caveats.some(({ kind }) => kind === wanted);
 }
 
-/** Exemptions and warnings that belong beside the figures. */
-export function caveatsOf({ gates = [], overload }: VerdictDocument): readonly string[] {
-  const exemptions = gates.filter(({ verdict }) => verdict === "exempt").map(({ why }) => why);
-  return overload === undefined ? exemptions : [...exemptions, overload];
+export function isExpectedViolation({ why }: CheckResult): boolean {
+  return why.startsWith(EXPECTED_VIOLATION);
 }
 
-export function lostWrites(verdict: VerdictDocument): number | null {
-  return isJudged(verdict, "durability") ? verdict.lost.acknowledged : null;
+function caveatsOf(run: VerdictDocument): readonly Caveat[] {
+  const { checks, gates = [], intendedOutage, unavailableByDesign = [], overload } = run;
+  const of = (kind: Caveat["kind"], reasons: readonly (string | undefined)[]): Caveat[] =>
+    [...new Set(reasons)].flatMap((why) => (why === undefined ? [] : { kind, why }));
+  const violated = checks.filter(isExpectedViolation).map(({ name }) => name);
+  const byDesign = unavailableByDesign.map(({ why }) => why);
+  const exempt = gates.filter(({ verdict }) => verdict === "exempt").map(({ why }) => why);
+  return [
+    ...of("violated as expected", violated),
+    ...of("intended outage", [intendedOutage]),
+    ...of("unavailable by design", byDesign),
+    ...of("exempt from a gate", exempt),
+    ...of("overloaded machine", [overload]),
+  ];
 }
 
-export function largest(values: readonly (number | null)[]): number | null {
-  const known = values.filter((value) => value !== null);
-  return known.length === 0 ? null : known.reduce((left, right) => Math.max(left, right));
+export function caveatText({ kind, why }: Caveat): string {
+  const isSelfContained = kind === "exempt from a gate" || kind === "overloaded machine";
+  return isSelfContained ? why : `${kind}: ${why}`;
 }
 
-export function formatMs(ms: number | null): string {
-  if (ms === null) return "-";
-  if (!Number.isFinite(ms)) return "no end";
-  return `${ms < 10 ? ms.toFixed(1) : Math.round(ms).toLocaleString("en-US")} ms`;
+/** The recovery with the longest downtime; null if no fault was injected. */
+export function longestOf(recovery: readonly Recovery[]): Recovery | null {
+  return recovery.reduce<Recovery | null>(
+    (worst, entry) => (worst === null || spanOf(entry) > spanOf(worst) ? entry : worst),
+    null,
+  );
 }
 
-/** Groups items in the order of first appearance. `Map.groupBy` needs Node 21. */
-export function groupBy<Item>(
-  items: readonly Item[],
-  keyOf: (item: Item) => string,
-): ReadonlyMap<string, readonly Item[]> {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item)) ?? [];
-    group.push(item);
-    groups.set(keyOf(item), group);
-  }
-  return groups;
+/** Downtime in milliseconds: the upper bound if measured coarsely, infinite if it never ended. */
+export function spanOf({ interruptionMs, measuredMs, resolutionMs, silentMs }: Recovery): number {
+  if (interruptionMs !== null) return interruptionMs;
+  const isEnded = measuredMs !== null && silentMs === undefined;
+  return isEnded ? measuredMs + (resolutionMs ?? 0) : Number.POSITIVE_INFINITY;
 }

@@ -37,3 +37,10 @@ export function labelOfKey(key: string): string {
   const words = key.replace(/(?<=.)Ms$/, "").replaceAll(/(?<=[a-z])[A-Z]/g, " $&");
   return words.toLowerCase().replace(/\bvm\b/, "VM");
 }
+
+/** A time in a table: rounded, and "-" if it was not measured. */
+export function formatMs(ms: number | null): string {
+  if (ms === null) return "-";
+  if (!Number.isFinite(ms)) return "no end";
+  return `${ms < 10 ? ms.toFixed(1) : Math.round(ms).toLocaleString("en-US")} ms`;
+}

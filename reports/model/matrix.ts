@@ -1,8 +1,9 @@
 /** Groups many runs by fault and protection level. */
 import { type Summary, summarize } from "../../harness/check/stats.ts";
+import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import { worstVerdict } from "./batch.ts";
-import { downtimeMs, groupBy } from "./figures.ts";
+import { figuresOf } from "./figures.ts";
+import { groupBy } from "./lists.ts";
 
 export interface MatrixCell {
   readonly verdict: Verdict;
@@ -41,7 +42,7 @@ export function matrixOf(runs: readonly VerdictDocument[]): Matrix {
 
 function cellOf(runs: readonly VerdictDocument[]): MatrixCell | null {
   if (runs.length === 0) return null;
-  const downtimes = runs.flatMap((run) => downtimeMs(run) ?? []);
+  const downtimes = runs.flatMap((run) => figuresOf(run).downtimeMs ?? []);
   return {
     verdict: worstVerdict(runs.map(({ verdict }) => verdict)),
     passed: runs.filter(({ verdict }) => verdict === "pass").length,

@@ -1,13 +1,8 @@
 /** What one fault cost the clients of one site, in words. */
-import type { Latency, Recovery, Stages } from "../../harness/record/types.ts";
+import type { Latency, Recovery } from "../../harness/record/types.ts";
 import { type Fact, optional, unknown } from "./fact.ts";
 import { counted, instant, ms, whole } from "./format.ts";
-
-export interface Stage {
-  readonly name: keyof Stages;
-  readonly text: string;
-  readonly ms: number | null;
-}
+import { type Stage, stagesOf } from "./stages.ts";
 
 export interface RecoveryView {
   readonly fault: string;
@@ -18,17 +13,10 @@ export interface RecoveryView {
   readonly facts: readonly Fact[];
 }
 
-const STAGE_LABELS = [
-  ["detectMs", "detect"],
-  ["arbitrateMs", "arbitrate"],
-  ["startMs", "start test VM"],
-  ["serveMs", "serve"],
-] as const;
-
 export function recoveryView(entry: Recovery): RecoveryView {
   const site = entry.site === undefined ? "" : `, clients at ${entry.site}`;
   const vm = entry.vm === undefined ? "" : `; slowest VM: ${entry.vm}`;
-  const stages = stagesOf(entry.stages);
+  const stages = stagesOf(entry);
   return {
     fault: `${entry.fault} of ${entry.target}${site}${vm}`,
     downtime: downtime(entry),
@@ -91,14 +79,6 @@ function downtime({ interruptionMs, measuredMs, resolutionMs, silentMs }: Recove
   if (interruptionMs !== null) return { label, value: ms(measuredMs), detail: error };
   const why = silence || "; the client process ran too late for a precise figure";
   return unknown(label, `measured ${ms(measuredMs)} ${error}${why}`);
-}
-
-function stagesOf(stages: Stages): readonly Stage[] {
-  if (STAGE_LABELS.every(([name]) => stages[name] === null)) return [];
-  return STAGE_LABELS.map(([name, label]) => {
-    const span = stages[name];
-    return { name, text: `${label} ${span === null ? "not seen" : ms(span)}`, ms: span };
-  });
 }
 
 function redundancy({ redundantMs }: Recovery): string {

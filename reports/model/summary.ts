@@ -1,11 +1,11 @@
 /** A verdict in words. The terminal and the HTML report both render this, so they agree. */
 
-import { EXPECTED_VIOLATION } from "../../harness/check/verdict.ts";
-import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
+import { worstVerdict } from "../../harness/check/verdict.ts";
+import type { CheckResult, GateName, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
-import { longestOf } from "./batch.ts";
 import { drFacts } from "./dr.ts";
 import { type Fact, optional, unknown } from "./fact.ts";
+import { figuresOf, isExpectedViolation } from "./figures.ts";
 import { counted, instant, labelOfKey, ms, whole } from "./format.ts";
 import { type RecoveryView, recoveryView, worstLatency } from "./recovery.ts";
 import { slowestRecoveries, vmFacts } from "./vms.ts";
@@ -33,28 +33,30 @@ export function summaryView(document: VerdictDocument): SummaryView {
   const { seed, bed, level, recovery, operations, proxy, commit, intendedOutage } = document;
   const { system } = document;
   const { ok, fail, info } = operations;
-  const longest = longestOf(recovery);
+  const { worst, problems: troubles } = figuresOf(document);
+  const view = worst === null ? null : recoveryView(worst);
+  const gated = (fact: Fact, ...names: GateName[]): Fact => withGateTone(fact, names, document);
   return {
     setting: `seed ${seed}, bed ${bed}, ${level === 0 ? `${system?.name} ${system?.version ?? ""}`.trim() : `level ${level}`}`,
     replay: storedCommand(document.replay),
-    problems: problems(document),
+    problems: problems(document, troubles),
     recoveries: slowestRecoveries(document).map(recoveryView),
     vms: vmFacts(document),
-    worst: longest === null ? null : recoveryView(longest),
+    worst: view && { ...view, downtime: gated(view.downtime, "maxDowntimeMs") },
     headline: [
-      lostWrites(document),
+      gated(lostWrites(document), "maxLostWrites", "maxRpoMs"),
       ...(level < 2 ? [] : [divergence(document)]),
-      availability(document),
+      gated(availability(document), "minAvailability"),
     ],
-    worstLatency: worstLatency(recovery),
+    worstLatency: worstLatency(recovery).map((fact) => gated(fact, "maxWriteLatencyMs")),
     gates: gates(document),
     warnings: [
+      ...splitBrain(document),
       ...optional("warning", document.overload, "unknown"),
       ...optional("outage", intendedOutage && `intended: ${intendedOutage}`, "unknown"),
       ...expectedViolations(document),
       ...(system?.notes ?? []).map((value) => ({ label: "note", value })),
       ...outages(document),
-      ...splitBrain(document),
     ],
     details: [
       ...systemFigures(document),
@@ -77,12 +79,23 @@ export function summaryView(document: VerdictDocument): SummaryView {
   };
 }
 
-function problems({ broken, checks }: VerdictDocument): readonly Fact[] {
-  const failed = (["fail", "unknown"] as const).flatMap((tone) =>
-    checks
-      .filter(({ verdict }) => verdict === tone)
-      .map(({ name, why }) => ({ label: tone, value: `${name}: ${why}`, tone })),
-  );
+/** Marks a figure whose gate did not pass. */
+function withGateTone(
+  fact: Fact,
+  names: readonly GateName[],
+  { gates = [] }: VerdictDocument,
+): Fact {
+  const own = gates.filter(({ gate }) => names.includes(gate)).map(({ verdict }) => verdict);
+  const tone = worstVerdict([...own, fact.tone ?? "pass"]);
+  return tone === "pass" ? fact : { ...fact, tone };
+}
+
+function problems({ broken }: VerdictDocument, checks: readonly CheckResult[]): readonly Fact[] {
+  const failed = checks.map(({ name, verdict, why }) => ({
+    label: verdict,
+    value: `${name}: ${why}`,
+    tone: verdict,
+  }));
   if (broken === null) return failed;
   return [
     { label: broken.code, value: broken.message, tone: "broken" },
@@ -93,7 +106,7 @@ function problems({ broken, checks }: VerdictDocument): readonly Fact[] {
 
 function expectedViolations({ checks }: VerdictDocument): readonly Fact[] {
   return checks
-    .filter(({ why }) => why.startsWith(EXPECTED_VIOLATION))
+    .filter(isExpectedViolation)
     .map(({ name, why }) => ({ label: "finding", value: `${name} ${why}`, tone: "unknown" }));
 }
 
@@ -110,11 +123,13 @@ function ifChecked(
 
 function lostWrites({ checks, lost }: VerdictDocument): Fact {
   const check = checks.find(({ name }) => name === "durability");
-  return ifChecked("lost writes", check, ({ why }) => ({
+  const fact = ifChecked("lost writes", check, ({ why }) => ({
     value: whole(lost.acknowledged),
     detail:
       lost.oldestMs === null ? why : `acknowledged up to ${ms(lost.oldestMs)} before the loss`,
   }));
+  // A loss that the scenario or a forced promotion accepts is still a loss.
+  return lost.acknowledged > 0 ? { ...fact, tone: fact.tone ?? "unknown" } : fact;
 }
 
 function divergence({ checks, divergence: found }: VerdictDocument): Fact {
@@ -172,7 +187,11 @@ function splitBrain({ splitBrain: split = null }: VerdictDocument): readonly Fac
   });
   if (split.bothBlocks !== null)
     parts.push(`${counted(split.bothBlocks, "block")} changed on both`);
-  const since = `from ${instant(split.fromMs)}${split.isResolved ? ", later resolved" : ""}`;
+  const lost = split.sides.find(({ host }) => host === split.discarded);
+  if (lost !== undefined)
+    parts.unshift(`${counted(lost.acknowledged, "write")} of ${lost.host} discarded`);
+  const duration = split.durationMs === undefined ? "" : ` for ${ms(split.durationMs)}`;
+  const since = `from ${instant(split.fromMs)}${duration}${split.isResolved ? ", later resolved" : ""}`;
   return [{ label: "split brain", value: `${since}: ${parts.join("; ")}`, tone: "unknown" }];
 }
 
@@ -196,7 +215,11 @@ function systemFigures({ system }: VerdictDocument): readonly Fact[] {
 }
 
 function passedChecks({ checks }: VerdictDocument): Fact {
-  const names = checks.filter(({ verdict }) => verdict === "pass").map(({ name }) => name);
-  const value = `${names.length} of ${checks.length} passed`;
+  const violated = checks.filter(isExpectedViolation);
+  const names = checks
+    .filter((check) => check.verdict === "pass" && !violated.includes(check))
+    .map(({ name }) => name);
+  const expected = violated.length === 0 ? "" : `${violated.length} violated as expected, `;
+  const value = `${expected}${names.length} of ${checks.length} passed`;
   return { label: "checks", value, detail: [...new Set(names)].join(", ") };
 }

@@ -1,46 +1,44 @@
 /** The headline figures of many runs, and the order in which to show the runs. */
-import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import { isJudged } from "./batch.ts";
+
+import { WORST_FIRST } from "../../harness/check/verdict.ts";
+import type { VerdictDocument } from "../../harness/record/types.ts";
 import type { ReportedRun } from "./details.ts";
 import { type Fact, unknown } from "./fact.ts";
-import { downtimeMs, formatMs, groupBy, largest } from "./figures.ts";
-import { counted, whole } from "./format.ts";
-
-const RANK: Readonly<Record<Verdict, number>> = { fail: 0, broken: 1, unknown: 2, pass: 3 };
+import { figuresOf } from "./figures.ts";
+import { counted, formatMs, whole } from "./format.ts";
+import { groupBy, known, largest, sum } from "./lists.ts";
 
 /** By verdict, then by downtime. */
 export function worstFirst(runs: readonly ReportedRun[]): readonly ReportedRun[] {
-  return runs.toSorted(
-    ({ verdict: left }, { verdict: right }) =>
-      RANK[left.verdict] - RANK[right.verdict] ||
-      (downtimeMs(right) ?? 0) - (downtimeMs(left) ?? 0),
-  );
+  return runs
+    .map((run) => ({
+      run,
+      rank: WORST_FIRST.indexOf(run.verdict.verdict),
+      downtime: figuresOf(run.verdict).downtimeMs ?? 0,
+    }))
+    .sort((left, right) => left.rank - right.rank || right.downtime - left.downtime)
+    .map(({ run }) => run);
 }
 
 export function totalsOf(runs: readonly VerdictDocument[]): readonly Fact[] {
-  const total = (label: string, check: string, count: (run: VerdictDocument) => number): Fact => {
-    const checked = runs.filter((run) => isJudged(run, check));
+  const total = (label: string, figure: "lostWrites" | "silentBlocks"): Fact => {
+    const checked = known(runs.map((run) => figuresOf(run)[figure]));
     if (checked.length === 0) return unknown(label, "not checked");
-    const sum = checked.reduce((sofar, run) => sofar + count(run), 0);
+    const found = sum(checked);
     const detail = `checked in ${whole(checked.length)} of ${counted(runs.length, "run")}`;
-    return { label, value: whole(sum), detail, tone: sum > 0 ? "fail" : undefined };
+    return { label, value: whole(found), detail, tone: found > 0 ? "fail" : undefined };
   };
   return [
     passed(runs),
     longestDowntime(runs),
-    total("lost writes", "durability", ({ lost }) => lost.acknowledged),
-    total("undetected mismatches", "divergence", ({ divergence }) => divergence.silentBlocks),
+    total("lost writes", "lostWrites"),
+    total("undetected mismatches", "silentBlocks"),
   ];
 }
 
 /** Short reasons why the downtimes of these runs should not be taken at face value. */
 export function caveatsOf(runs: readonly VerdictDocument[]): readonly string[] {
-  const caveats = [
-    ["intendedOutage", "intended outage"],
-    ["unavailableByDesign", "unavailable by design"],
-    ["overload", "overloaded machine"],
-  ] as const;
-  return caveats.filter(([field]) => runs.some((run) => field in run)).map(([, text]) => text);
+  return [...new Set(runs.flatMap((run) => figuresOf(run).caveats.map(({ kind }) => kind)))];
 }
 
 function passed(runs: readonly VerdictDocument[]): Fact {
@@ -55,8 +53,9 @@ function passed(runs: readonly VerdictDocument[]): Fact {
 
 function longestDowntime(runs: readonly VerdictDocument[]): Fact {
   const label = "longest downtime";
-  const longest = largest(runs.map(downtimeMs));
-  const run = runs.find((candidate) => downtimeMs(candidate) === longest);
+  const downtimes = runs.map((run) => figuresOf(run).downtimeMs);
+  const longest = largest(downtimes);
+  const run = runs[downtimes.indexOf(longest)];
   if (longest === null || run === undefined) return unknown(label, "not measured");
   return {
     label,

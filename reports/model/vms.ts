@@ -1,7 +1,9 @@
 /** What a report adds for a run with several VMs. */
+
+import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { Recovery, VerdictDocument } from "../../harness/record/types.ts";
-import { longestOf } from "./batch.ts";
 import type { Fact } from "./fact.ts";
+import { longestOf } from "./figures.ts";
 import { ms, whole } from "./format.ts";
 
 /** One line for each VM. Empty if the run had only one. */
@@ -31,6 +33,7 @@ export function slowestRecoveries({ vms, recovery }: VerdictDocument): readonly 
 
 /** The VM that charts show: one that did not pass, or else the one that was down longest. */
 export function worstVm({ vms = [], recovery }: VerdictDocument): string | undefined {
-  const withVerdict = (wanted: string) => vms.find(({ verdict }) => verdict === wanted);
-  return (withVerdict("fail") ?? withVerdict("unknown") ?? longestOf(recovery) ?? vms[0])?.vm;
+  const worst = worstVerdict(vms.map(({ verdict }) => verdict));
+  const troubled = vms.find(({ verdict }) => verdict === worst && verdict !== "pass");
+  return (troubled ?? longestOf(recovery) ?? vms[0])?.vm;
 }

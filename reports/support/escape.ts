@@ -6,6 +6,11 @@ export function plainText(text: string): string {
   return escapeControls(text).replaceAll(/[\ufffe\uffff]/g, "\ufffd");
 }
 
+/** Like `plainText`, but keeps line feeds. */
+export function plainLines(text: string): string {
+  return text.split("\n").map(plainText).join("\n");
+}
+
 export function xmlText(text: string): string {
   return plainText(text).replaceAll(/[&<>"]/g, (char) => `&#${char.charCodeAt(0)};`);
 }

@@ -1,16 +1,10 @@
 /** The result of one run on a terminal. */
-import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
+import type { VerdictDocument } from "../../harness/record/types.ts";
 import { type Fact, factText } from "../model/fact.ts";
 import { type SummaryView, summaryView } from "../model/summary.ts";
-import { plainText } from "../support/escape.ts";
+import { plainLines, plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
-
-const COLOURS = {
-  pass: "green",
-  fail: "red",
-  unknown: "yellow",
-  broken: "red",
-} as const satisfies Record<Verdict, string>;
+import { COLOURS, verdictWord } from "./verdict.ts";
 
 const INDENT = "  ";
 const LABEL_WIDTH = 15;
@@ -42,8 +36,7 @@ function reason(
   view: SummaryView,
   screen: Screen,
 ): Lines[] {
-  const paint = painter(screen);
-  const word = paint(COLOURS[verdict], paint("bold", verdict.toUpperCase()));
+  const word = verdictWord(verdict, screen);
   return [[`${word}  ${plainText(`${scenario}  ${view.setting}`)}`], rows(view.problems, screen)];
 }
 
@@ -62,7 +55,7 @@ function rows(facts: readonly Fact[], screen: Screen): Lines {
     const label = plainText(fact.label);
     const margin = INDENT + " ".repeat(Math.max(LABEL_WIDTH, label.length + 2));
     const head = INDENT + paint(fact.tone === undefined ? "dim" : COLOURS[fact.tone], label);
-    const text = factText(fact).split("\n").map(plainText).join("\n");
+    const text = plainLines(factText(fact));
     return wrapFigures(text, screen.width - margin.length).map((line, index) =>
       index === 0 ? head + margin.slice(INDENT.length + label.length) + line : margin + line,
     );

@@ -9,8 +9,8 @@ import {
   TEXT_COLUMNS,
 } from "../ci/overview.ts";
 import type { RunEntry, RunSummary, TestCase } from "../ci/summary.ts";
-import { reasonsOf } from "../model/batch.ts";
-import { downtimeMs, formatMs } from "../model/figures.ts";
+import { figuresOf } from "../model/figures.ts";
+import { formatMs } from "../model/format.ts";
 import { plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
 
@@ -41,8 +41,8 @@ export function renderComparison(summary: RunSummary, screen: Screen): string {
 /** One line of progress. */
 export function describeRun({ verdict: document }: RunEntry): string {
   const { scenario, seed, verdict } = document;
-  const downtime = downtimeMs(document);
-  const [detail = downtime === null ? null : `down ${formatMs(downtime)}`] = reasonsOf(document);
+  const { downtimeMs: downtime, reasons } = figuresOf(document);
+  const [detail = downtime === null ? null : `down ${formatMs(downtime)}`] = reasons;
   return plainText(`${scenario} seed ${seed}: ${verdict}${detail === null ? "" : `, ${detail}`}`);
 }
 

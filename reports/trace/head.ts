@@ -1,5 +1,6 @@
 /** The header of a trace: the run's parameters, its verdict and its replay command. */
 
+import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import type { Verdict } from "../../harness/record/types.ts";
 import { FAULTLINE, quoted, storedCommand } from "../../harness/support/command-line.ts";
 import { type Fields, numberIn, type Recorded, textIn, wordOf } from "./recorded.ts";
@@ -18,14 +19,12 @@ export interface Head {
   readonly troubles: readonly (readonly [label: string, text: string])[];
 }
 
-const VERDICTS = ["pass", "fail", "unknown", "broken"] as const satisfies readonly Verdict[];
-
 export function headOf({ plan, verdict, folder, gaps }: Recorded): Head {
   const text = (name: string): string | null => textIn(verdict, name) ?? textIn(plan, name);
   const number = (name: string): number | null => numberIn(verdict, name) ?? numberIn(plan, name);
   const [scenario, seed, bed] = [text("scenario"), number("seed"), text("bed")];
   return {
-    verdict: VERDICTS.find((word) => word === verdict?.["verdict"]) ?? null,
+    verdict: WORST_FIRST.find((word) => word === verdict?.["verdict"]) ?? null,
     scenario,
     seed,
     bed,
@@ -63,7 +62,7 @@ function checksOf(verdict: Fields | null): Head["troubles"] {
   const fields = list.flatMap((check): readonly Fields[] =>
     typeof check === "object" && check !== null ? [{ ...check }] : [],
   );
-  return ["fail", "unknown"].flatMap((word) =>
+  return WORST_FIRST.filter((word) => word !== "pass").flatMap((word) =>
     fields
       .filter((check) => check["verdict"] === word)
       .map((check) => [word, `${wordOf(check["name"])}: ${wordOf(check["why"])}`] as const),

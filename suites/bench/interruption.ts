@@ -1,6 +1,6 @@
 /** Interruptions as rows: the span, how fine it is, and where its time went. */
 import type { Recovery, Stages } from "../../harness/record/types.ts";
-import { spanOf } from "../../reports/model/batch.ts";
+import { spanOf } from "../../reports/model/figures.ts";
 import { type Bound, figure, type Row } from "./row.ts";
 
 const STAGES: Readonly<Record<keyof Stages, string>> = {

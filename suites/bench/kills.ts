@@ -19,7 +19,7 @@ import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { CheckResult, Divergence, Recovery, RunEvent } from "../../harness/record/types.ts";
 import type { PairRig, Workload } from "../../harness/rig/rig.ts";
 import { startLocal } from "../../harness/systems/pair/real/start-real.ts";
-import { spanOf } from "../../reports/model/batch.ts";
+import { spanOf } from "../../reports/model/figures.ts";
 import type { Bench } from "./bench.ts";
 import { interruptionRows, resolutionOf } from "./interruption.ts";
 import { memoryRow, pidOf, residentMib } from "./memory.ts";

@@ -4,7 +4,8 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Recovery, VerdictDocument } from "../../harness/record/types.ts";
-import { type BatchSummary, longestOf } from "../../reports/model/batch.ts";
+import type { BatchSummary } from "../../reports/model/batch.ts";
+import { longestOf } from "../../reports/model/figures.ts";
 
 export interface Batch extends BatchSummary {
   readonly verdicts: readonly VerdictDocument[];

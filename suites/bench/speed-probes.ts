@@ -12,7 +12,7 @@ import { operationsOf } from "../../harness/check/operations.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { Endpoint } from "../../node/ports/process-file.ts";
-import { spanOf } from "../../reports/model/batch.ts";
+import { spanOf } from "../../reports/model/figures.ts";
 import { freeEndpoint } from "../e2e/node/small-cluster.ts";
 import { type LoadBed, type LoadProgram, startLoadBed } from "./load-bed.ts";
 import { pidOf, residentMib } from "./memory.ts";

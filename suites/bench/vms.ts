@@ -5,7 +5,7 @@ import { startTestbed, type Testbed } from "../../chaos/experiments/limits/testb
 import { openCluster } from "../../chaos/run/suite/cluster.ts";
 import { percentile } from "../../harness/check/stats.ts";
 import { createConnection } from "../../harness/workload/connection.ts";
-import { spanOf } from "../../reports/model/batch.ts";
+import { spanOf } from "../../reports/model/figures.ts";
 import type { Bench } from "./bench.ts";
 import { pidOf, residentMib } from "./memory.ts";
 import { REFERENCE } from "./pair.ts";

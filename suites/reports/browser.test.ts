@@ -29,6 +29,9 @@ async function checkLayout(t: Test, page: Page, firstScreen: readonly string[]):
         "no sideways scroll",
       );
     }
+    const cutOff =
+      "[...document.querySelectorAll('.scroll')].filter((it) => it.scrollWidth > it.clientWidth).length";
+    t.equal(await page.evaluate(cutOff), 0, `no column is cut off at ${screen.width} px`);
     for (const selector of firstScreen) {
       const box = await page.locator(selector).first().boundingBox();
       t.ok(
@@ -51,10 +54,17 @@ async function checkOneRun(t: Test, browser: Browser, path: string): Promise<voi
   t.ok(await page.getByTitle("block 67: undetected mismatch").first().isVisible());
   t.equal(await page.locator("u").count(), 0, "text from the record creates no element");
 
+  t.match(await page.locator("header").innerText(), "\\u001b[31m\\u202e");
+  const legend = await region("Timeline").locator(".legend").first().innerText();
+  for (const word of await region("Timeline")
+    .locator(".wide [aria-label=text] text")
+    .allTextContents())
+    t.ok(legend.includes(word) || word.includes(" of "), `the legend explains "${word}"`);
+
   await page.getByRole("searchbox").fill("SIMPLEX 3.57");
   await region("Events").locator("tbody tr:visible").click();
   const found = await region("Events").locator("tbody tr:visible").allInnerTexts();
-  t.match(found.join("\n"), /^3\.571\thost a\t.*simplex.*$/);
+  t.match(found.join("\n"), /^3\.571\s+host a\s+.*simplex.*$/);
   await page.getByRole("button", { name: "Copy" }).click();
   await page.getByRole("button", { name: "Copied" }).waitFor();
   t.equal(await page.evaluate("navigator.clipboard.readText()"), MARKUP);
@@ -83,7 +93,7 @@ await t.test("reports in Chromium", NEEDS_BROWSER, async (t) => {
   const failed = storeStaleRead(join(folder, "run"), MARKUP);
   const named = { record: "", verdict: { ...RELEASED.verdict, scenario: MARKUP, level: 3 } };
   const [one, many] = [join(folder, "one.html"), join(folder, "many.html")];
-  writeFileSync(one, renderReport([failed]));
+  writeFileSync(one, renderReport([{ ...failed, title: "\u001b[31m\u202e" }]));
   writeFileSync(many, renderReport([RELEASED, failed, named]));
   const browser = await launchBrowser();
   t.teardown(() => browser.close());

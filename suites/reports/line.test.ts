@@ -5,8 +5,9 @@
 import { execFileSync } from "node:child_process";
 import t from "tap";
 import type { VerdictDocument } from "../../harness/record/types.ts";
-import { type BatchResult, renderBatch, summarizeBatch } from "../../reports/model/batch.ts";
+import { type BatchResult, summarizeBatch } from "../../reports/model/batch.ts";
 import { type Screen, wrap } from "../../reports/support/screen.ts";
+import { renderBatch } from "../../reports/text/batch.ts";
 import { renderVerdict } from "../../reports/text/line.ts";
 
 const PLAIN: Screen = { width: 80, colour: false, isTty: false };
@@ -62,7 +63,7 @@ await t.test("a pass shows every figure with its unit and n", (t) => {
   for (const part of [
     "PASS level2/kill-active seed 7, bed local, level 2",
     "fault kill-host of a downtime 249.5 ms (± 3.2 ms)",
-    "detect 100.0 ms + arbitrate 10.0 ms + start test VM 120.0 ms + serve not seen",
+    "detect 100.0 ms + arbitrate 10.0 ms + guest boot 120.0 ms + serve not seen",
     "lost writes 0 (5120 of 6400 acknowledged writes read back",
     "31 blocks (0 undetected, 31 awaiting resync, 40 written blocks compared)",
     "98.21 % (probe writes",

@@ -1,15 +1,20 @@
 /** The view model, checked against records whose right values are known. */
+import { join } from "node:path";
 import fc from "fast-check";
 import t from "tap";
 import { shortened } from "../../harness/check/linearizability/reasons.ts";
 import { BlockMapBuilder } from "../../harness/record/block-map.ts";
+import { asRunEvent } from "../../harness/record/events.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
+import { readVerdict } from "../../harness/record/verdict-file.ts";
+import { summarizeBatch } from "../../reports/model/batch.ts";
 import { conflictsOf } from "../../reports/model/conflicts.ts";
 import { matrixOf } from "../../reports/model/matrix.ts";
 import { summaryView } from "../../reports/model/summary.ts";
 import { mostImportant, timelineOf } from "../../reports/model/timeline.ts";
 import { trafficOf } from "../../reports/model/traffic.ts";
+import { renderBatch } from "../../reports/text/batch.ts";
 import { renderVerdict } from "../../reports/text/line.ts";
 import { RELEASED, RELEASED_EVENTS } from "./sample-runs.ts";
 
@@ -178,4 +183,64 @@ await t.test("headline figures do not hide a failure", async (t) => {
 await t.test("control characters in a record do not reach the terminal", async (t) => {
   const verdict = { ...RELEASED.verdict, scenario: "\u001b[2J", proxy: "\u001b[2J" };
   t.notMatch(renderVerdict(verdict, { width: 80, colour: false, isTty: false }), "\u001b");
+});
+
+await t.test("a host whose site lost power is down until it restarts", async (t) => {
+  const fault = { source: "harness", what: "fault", fault: "cut-site-power", target: "a" } as const;
+  const { states } = timelineOf(
+    [
+      { at: 0, source: "host a", what: "state", derived: "duplex" },
+      { at: 0, source: "host a", what: "vm", state: "announced" },
+      { ...fault, at: 1e6, state: "injected" },
+      { at: 3e6, source: "harness", what: "exit", process: "a" },
+      { ...fault, at: 3e6, state: "healed" },
+      { at: 3e6, source: "harness", what: "started", process: "a" },
+      { at: 4e6, source: "harness", what: "teardown" },
+    ].map(asRunEvent),
+  );
+  t.match(states, [
+    { state: "duplex", runsVm: true, to: 1 },
+    { state: "dead", runsVm: false, from: 1, to: 3 },
+    { state: "starting", runsVm: false },
+  ]);
+});
+
+await t.test("a figure that fails its gate is marked, and no other", async (t) => {
+  const gate = { source: "flag", limit: 1, value: 2, why: "" } as const;
+  const view = summaryView({
+    ...RELEASED.verdict,
+    gates: [
+      { ...gate, gate: "maxDowntimeMs", verdict: "fail" },
+      { ...gate, gate: "maxRpoMs", verdict: "unknown" },
+      { ...gate, gate: "minAvailability", verdict: "exempt" },
+    ],
+  });
+  t.equal(view.worst?.downtime.tone, "fail");
+  t.same(
+    view.headline.map(({ tone }) => tone),
+    ["unknown", undefined, undefined],
+  );
+});
+
+await t.test("checks, stages and figures that reports do not know are shown by name", async (t) => {
+  const stages = { detectMs: 10, arbitrateMs: null, startMs: null, serveMs: 5, replayLogMs: 20 };
+  const stored: VerdictDocument = {
+    ...RELEASED.verdict,
+    system: { name: "mine", figures: { leaderChanges: 2 } },
+    checks: [
+      { name: "balance", verdict: "pass", why: "violated as expected: 5 missing" },
+      { name: "my-order", verdict: "pass", why: "sorted" },
+    ],
+    notJudged: [{ name: "refunds", why: "none ran" }],
+    recovery: RELEASED.verdict.recovery.map((entry) => ({ ...entry, stages, measuredMs: 100 })),
+  };
+  const folder = t.testdir({ "verdict.json": JSON.stringify(stored) });
+  const verdict = readVerdict(join(folder, "verdict.json"));
+  const screen = { width: 200, colour: false, isTty: false };
+  const text = renderVerdict(verdict, screen);
+  t.match(text, "replay log 20.0 ms + serve 5.0 ms + unexplained 65.0 ms");
+  t.match(text, "1 violated as expected, 1 of 2 passed (my-order)");
+  t.match(text, /not judged +refunds \(none ran\)/);
+  t.match(text, /leader changes +2\n/);
+  t.match(renderBatch(summarizeBatch([{ verdict, record: "" }]), screen), /replay log +1 +20.0/);
 });

@@ -2,12 +2,12 @@
 
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
+import { worstVerdict } from "../../../harness/check/verdict.ts";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { renderReport } from "../../../reports/html/report.ts";
-import { worstVerdict } from "../../../reports/model/batch.ts";
 import { findRunFolders, readRuns } from "../../../reports/model/stored-runs.ts";
 import { plainText } from "../../../reports/support/escape.ts";
 import { batchFindings } from "../../experiments/batch/summary-file.ts";

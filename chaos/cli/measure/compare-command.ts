@@ -1,12 +1,11 @@
 /** `faultline compare`: prints the table, and where its files are. */
 
 import { join } from "node:path";
-import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
+import { EXIT_STATUS, worstVerdict } from "../../../harness/check/verdict.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { renderCompareText } from "../../../reports/compare/text.ts";
-import { worstVerdict } from "../../../reports/model/batch.ts";
 import {
   COMPARE_FILES,
   type CompareRequest,

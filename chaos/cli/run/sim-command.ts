@@ -6,7 +6,8 @@ import { defaultJobs } from "../../../harness/support/resources.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { listedMarks } from "../../../harness/systems/pair/sim/marks.ts";
 import { isGuestFile, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
-import { renderCampaign, summarizeCampaign } from "../../../reports/model/campaign.ts";
+import { summarizeCampaign } from "../../../reports/model/campaign.ts";
+import { renderCampaign } from "../../../reports/text/campaign.ts";
 import {
   type CampaignRequest,
   campaignSummary,

@@ -2,23 +2,18 @@
 import { median, medianAbsoluteDeviation } from "simple-statistics";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { Comparison, Regression, Results, RunEntry } from "../../../reports/ci/summary.ts";
-import {
-  downtimeMs,
-  faultWriteMs,
-  formatMs,
-  groupBy,
-  redundancyMs,
-  writeMs,
-} from "../../../reports/model/figures.ts";
+import { figuresOf } from "../../../reports/model/figures.ts";
+import { formatMs } from "../../../reports/model/format.ts";
+import { groupBy } from "../../../reports/model/lists.ts";
 
 export type Baseline = Pick<Results, "commit" | "runs">;
 
 /** One run gives no estimate of noise, so an increase must also exceed a floor and a share. */
 const METRICS = [
-  { name: "downtime", read: downtimeMs, floorMs: 100, share: 0.15 },
-  { name: "time to redundancy", read: redundancyMs, floorMs: 1_500, share: 0.5 },
-  { name: "write latency", read: writeMs, floorMs: 5, share: 1 },
-  { name: "write latency during the fault", read: faultWriteMs, floorMs: 300, share: 1 },
+  { name: "downtime", figure: "downtimeMs", floorMs: 100, share: 0.15 },
+  { name: "time to redundancy", figure: "redundancyMs", floorMs: 1_500, share: 0.5 },
+  { name: "write latency", figure: "writeP50Ms", floorMs: 5, share: 1 },
+  { name: "write latency during the fault", figure: "faultWriteP99Ms", floorMs: 300, share: 1 },
 ] as const;
 type Metric = (typeof METRICS)[number];
 
@@ -87,14 +82,16 @@ async function confirmedIncreases(
 
 /** Describes the median increase over pairs of runs; null if it is within the noise. */
 function increase(
-  { name, read, floorMs, share }: Metric,
+  { name, figure, floorMs, share }: Metric,
   before: Earlier,
   now: readonly RunEntry[],
 ): string | null {
   const pairs = now.flatMap((run) => {
     const old = before.get(conditionsOf(run));
-    const from = old === undefined ? null : read(old.verdict);
-    return from !== null && Number.isFinite(from) ? { from, to: read(run.verdict) } : [];
+    const from = old === undefined ? null : figuresOf(old.verdict)[figure];
+    return from !== null && Number.isFinite(from)
+      ? { from, to: figuresOf(run.verdict)[figure] }
+      : [];
   });
   if (pairs.length === 0) return null;
   const base = median(pairs.map(({ from }) => from));

@@ -4,7 +4,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Comparison, Results, RunEntry } from "../../../reports/ci/summary.ts";
-import { groupBy } from "../../../reports/model/figures.ts";
+import { groupBy } from "../../../reports/model/lists.ts";
 import { coverageProblems } from "./coverage.ts";
 import { inRunOrder } from "./run-batch.ts";
 import { kindOf } from "./select.ts";

@@ -7,7 +7,8 @@ import { renderJunit } from "../../../reports/ci/junit.ts";
 import { renderMarkdown } from "../../../reports/ci/markdown.ts";
 import type { RunEntry, RunSummary } from "../../../reports/ci/summary.ts";
 import { renderTap } from "../../../reports/ci/tap.ts";
-import { renderBatch, summarizeBatch } from "../../../reports/model/batch.ts";
+import { summarizeBatch } from "../../../reports/model/batch.ts";
+import { renderBatch } from "../../../reports/text/batch.ts";
 import { renderSummary } from "../../../reports/text/results.ts";
 import { entry } from "./entries.ts";
 
@@ -23,10 +24,42 @@ function summaryWith(text: string): RunSummary {
 
 await t.test("all reporters show the same results", async (t) => {
   const summary = summaryWith("lost");
-  t.match(renderJunit(summary), 'tests="4" failures="1" errors="1" skipped="1" time="4.500"');
+  t.match(renderJunit(summary), 'tests="4" failures="1" errors="1" time="4.500">');
   t.match(renderSummary(summary, SCREEN), "FAIL  1 passed, 1 failed, 1 unknown, 1 skipped\n");
   t.match(renderMarkdown(summary), "| unknown | a/b | 1/2 | no end | - | - |");
   t.match(renderCsv(summary), "\r\na/b,seed 1,pass,A title,local,2,1,,200,,1,,,,,,faultline run");
+});
+
+await t.test("JUnit names are unique, and only a suite counts skipped cases", async (t) => {
+  const tests = ["x", "x", "x (2)"].map(
+    (name) => ({ group: "f", name, status: "skipped", why: [] }) as const,
+  );
+  const xml = renderJunit(summarizeResults({ command: "suite", commit: "abc", tests }));
+  t.notMatch(xml, /<testsuites [^>]*skipped/);
+  t.match(xml, /<testsuite [^>]*skipped="3"/);
+  for (const report of [xml, renderJunit(summaryWith("lost"))]) {
+    const names = report.match(/(?<=<testcase [^>]* name=")[^"]*/g) ?? [];
+    t.ok(names.length >= 3);
+    t.equal(new Set(names).size, names.length);
+  }
+});
+
+await t.test("a pass with an expected violation or an outage by design says so", async (t) => {
+  const checks = [
+    { name: "durability", verdict: "pass", why: "violated as expected: 3 lost" },
+  ] as const;
+  const unavailableByDesign = [{ fromMs: 0, durationMs: 300, why: "no storage" }];
+  const runs = [entry(300, { checks, unavailableByDesign })];
+  const summary = summarizeResults({ command: "run", commit: "abc", runs });
+  const texts = [renderJunit, renderCsv, renderMarkdown].map((render) => render(summary));
+  for (const text of [
+    ...texts,
+    renderSummary(summary, SCREEN),
+    renderBatch(summarizeBatch(runs), SCREEN),
+  ]) {
+    t.match(text, /violated as expected/i);
+    t.match(text, /unavailable by design/i);
+  }
 });
 
 await t.test("users' text stays text", async (t) => {

@@ -8,6 +8,7 @@ import { proxyNameOf } from "../../../../harness/bed/local/link-names.ts";
 import { reserveProxiedNumber } from "../../../../harness/bed/local/proxied-number.ts";
 import type { ProxySource } from "../../../../harness/bed/proxy/find-proxy.ts";
 import { spawnProxy } from "../../../../harness/bed/proxy/proxy-server.ts";
+import { summarize } from "../../../../harness/check/stats.ts";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
 
 /** Unit: milliseconds. */
@@ -145,7 +146,6 @@ function exchange(socket: Socket, message: Buffer): Promise<void> {
 }
 
 function timesOf(times: readonly number[]): Times {
-  const sorted = times.toSorted((left, right) => left - right);
-  const at = (share: number): number => sorted[Math.floor(share * (sorted.length - 1))] ?? 0;
-  return { p50: at(0.5), p95: at(0.95), max: at(1), n: sorted.length };
+  const { n, p50, p95, max } = summarize(times);
+  return { p50: p50 ?? 0, p95: p95 ?? 0, max: max ?? 0, n };
 }

@@ -1,0 +1,48 @@
+/** The stages of a downtime, with one name for each. */
+import type { Recovery, Stages } from "../../harness/record/types.ts";
+import { labelOfKey, ms } from "./format.ts";
+import { sum } from "./lists.ts";
+
+const LABELS: Readonly<Record<string, string>> & Readonly<Record<keyof Stages, string>> = {
+  detectMs: "detect",
+  arbitrateMs: "arbitrate",
+  startMs: "guest boot",
+  serveMs: "serve",
+};
+
+/** The part of a downtime that no stage accounts for. */
+export const UNEXPLAINED = "unexplained";
+/** A smaller remainder is rounding. */
+const UNEXPLAINED_MIN_MS = 1;
+
+export interface Stage {
+  readonly key: string;
+  readonly text: string;
+  readonly ms: number | null;
+}
+
+export function stageLabel(key: string): string {
+  return Object.hasOwn(LABELS, key) ? String(LABELS[key]) : labelOfKey(key);
+}
+
+/** The built-in stages, with a system's own before `serve`, which always ends a downtime. */
+export function stageKeys(all: readonly object[]): readonly string[] {
+  const keys = new Set([...Object.keys(LABELS), ...all.flatMap((stages) => Object.keys(stages))]);
+  return [...[...keys].filter((key) => key !== "serveMs"), "serveMs"];
+}
+
+export function stageMs({ stages }: Recovery, key: string): number | null {
+  return new Map<string, number | null>(Object.entries(stages)).get(key) ?? null;
+}
+
+/** They add up to the downtime. Empty if no failover took place. */
+export function stagesOf(entry: Recovery): readonly Stage[] {
+  const stages = stageKeys([entry.stages]).map((key): Stage => {
+    const span = stageMs(entry, key);
+    return { key, text: `${stageLabel(key)} ${span === null ? "not seen" : ms(span)}`, ms: span };
+  });
+  if (stages.every((stage) => stage.ms === null)) return [];
+  const rest = (entry.measuredMs ?? 0) - sum(stages.map((stage) => stage.ms));
+  if (rest < UNEXPLAINED_MIN_MS) return stages;
+  return [...stages, { key: UNEXPLAINED, text: `${UNEXPLAINED} ${ms(rest)}`, ms: rest }];
+}

@@ -1,0 +1,34 @@
+/** A campaign of random plans on a terminal. */
+import type { CampaignSummary } from "../model/campaign.ts";
+import { type Screen, wrap } from "../support/screen.ts";
+import { seedLines, verdictWord } from "./verdict.ts";
+
+const LABEL = 13;
+
+export function renderCampaign(summary: CampaignSummary, screen: Screen): string {
+  const { verdict, profile, level, seeds, first, last, speed, marks, marksMissed } = summary;
+  const { failures, broken, unknown } = summary;
+  const bad = [...failures, ...broken, ...unknown];
+  const row = (label: string, text: string): readonly string[] =>
+    wrap(text, Math.max(20, screen.width - LABEL)).map(
+      (line, index) => `  ${(index === 0 ? label : "").padEnd(LABEL - 2)}${line}`,
+    );
+  const listed = Object.keys(marks).length;
+  const lines = [
+    `${verdictWord(verdict, screen)}  swarm/${profile}, bed sim, level ${level}: ${seeds} of ${last - first + 1} seeds`,
+    "",
+    ...row("seeds", `${failures.length} fail, ${broken.length} broken, ${unknown.length} unknown`),
+    ...row(
+      "speed",
+      `${speed.seedsPerSecond} seeds/s with ${speed.jobs} threads; ${speed.timesRealTimePerThread} × real time and ${speed.stepsPerSecondPerThread} steps/s a thread`,
+    ),
+    ...row("simulated", `${speed.simulatedHours} h in ${speed.tookSeconds} s`),
+    ...(listed === 0
+      ? []
+      : row("marks", `${listed - marksMissed.length} of ${listed} rare branches reached`)),
+    ...(marksMissed.length === 0 ? [] : row("missed", marksMissed.join(", "))),
+    ...row("commit", summary.commit),
+    ...seedLines(bad, screen),
+  ];
+  return `${lines.join("\n")}\n`;
+}
