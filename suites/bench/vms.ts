@@ -1,6 +1,7 @@
 /** Ten VMs against one, and protected against unprotected throughput, on real processes. */
 import { join } from "node:path";
 import { Load } from "../../chaos/experiments/limits/load.ts";
+import { planOfPoint } from "../../chaos/experiments/limits/run-point.ts";
 import { startTestbed, type Testbed } from "../../chaos/experiments/limits/testbed.ts";
 import { openCluster } from "../../chaos/run/suite/cluster.ts";
 import { percentile } from "../../harness/check/stats.ts";
@@ -100,11 +101,10 @@ export function protectionCost(bench: Bench): Promise<readonly Row[]> {
       signal: new AbortController().signal,
       onProgress: bench.say,
     };
-    const bed = await startTestbed(
-      "local",
-      { ...REFERENCE, vms: PROTECTIONS },
-      { ...context, runDir: join(out, "run") },
-    );
+    const bed = await startTestbed(planOfPoint("local", { ...REFERENCE, vms: PROTECTIONS }), {
+      ...context,
+      runDir: join(out, "run"),
+    });
     try {
       const rows: Row[] = [];
       for (const load of LOADS) {

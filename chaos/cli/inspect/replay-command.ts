@@ -24,7 +24,7 @@ import {
   type StoredRun,
 } from "../../experiments/replay/stored-run.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { SUITE_REPLAY } from "../../run/suite/options.ts";
+import { SUITE_REPLAY, SWEEP_REPLAY } from "../../run/scripted-session.ts";
 import { UsageError } from "../shared/failure.ts";
 import { progressTo } from "../shared/progress.ts";
 import { row } from "../shared/rows.ts";
@@ -65,10 +65,12 @@ export async function replayCommand(
   if (options.system !== undefined) await loadSystem(options.system, shell.cwd);
   await loadStoredGuest(plan, options.guest, shell.cwd);
   requireLoaded(plan.topology);
-  if (stored.verdict?.document["replay"] === SUITE_REPLAY) {
+  const replay = stored.verdict?.document["replay"];
+  if (replay === SUITE_REPLAY || replay === SWEEP_REPLAY) {
+    const kind = replay === SUITE_REPLAY ? "suite" : "sweep";
     throw new UsageError(
-      "a suite's record cannot be replayed from its plan",
-      "Run the suite again.",
+      `a ${kind}'s record cannot be replayed from its plan`,
+      `Run the ${kind} again.`,
     );
   }
   const commit = commitOf(shell.packageRoot);

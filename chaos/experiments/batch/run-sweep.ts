@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { usesContainers } from "../../../harness/record/beds.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
-import { HarnessError } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
 import type { Sweep } from "../../../reports/limits/sweep.ts";
@@ -96,16 +95,11 @@ async function addPoint(sweep: Sweep, spec: ClusterSpec, run: SweepRun): Promise
   // Only the first start has news, such as the installation of Toxiproxy.
   const context = sweep.measurements.length === 0 ? run : { ...run, onProgress: () => undefined };
   const measure = usesContainers(job.bed) ? runPointInCompose : runPoint;
-  const { measurement, proxy, leftovers } = await measure(job, runDir, context);
+  const { measurement, proxy } = await measure(job, runDir, context);
   sweep.proxy = proxy;
   if (spec.dr === undefined) sweep.measurements.push(measurement);
   else sweep.drMeasurements = [...(sweep.drMeasurements ?? []), measurement];
   saveSweep(run.folder, sweep);
-  if (leftovers.length > 0) {
-    throw new HarnessError("LEFTOVERS", `still running: ${leftovers.join("; ")}`, {
-      hint: "Stop them by hand, so that they do not disturb the next sweep.",
-    });
-  }
   if (measurement.violations.length === 0) {
     rmSync(join(runDir, "disks"), { recursive: true, force: true });
   }

@@ -1,28 +1,22 @@
 /** The experiment at one distance and level (docs/reference/limits.md, "Method"). */
 import { median } from "simple-statistics";
-import { checkDurability } from "../../../harness/check/durability/durability.ts";
-import { checkInvariants } from "../../../harness/check/invariants.ts";
-import { operationsOf } from "../../../harness/check/operations.ts";
-import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
-import { checkProxied } from "../../../harness/check/proxied.ts";
-import type { CheckResult, Micros } from "../../../harness/record/types.ts";
-import type { ClusterSpec, LinkDelay } from "../../../harness/rig/rig.ts";
+import type { Micros } from "../../../harness/record/types.ts";
+import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import { has } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
-import { HarnessError } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
-import { compareDisks } from "../../run/compare-disks.ts";
-import { measureDisaster } from "./disaster.ts";
+import type { ScriptedSession } from "../../run/scripted-session.ts";
+import { addFigures, checkTimedWrites } from "./figures.ts";
 import { Incomplete, type Load } from "./load.ts";
 import { MachineWatch } from "./overload.ts";
-import { loseActiveSite, restoreSite, untilRedundant } from "./site-loss.ts";
+import { loseActiveSite, losePrimarySite, untilRedundant } from "./site-loss.ts";
 import type { Testbed } from "./testbed.ts";
 
 export interface Experiment {
   readonly bed: Testbed;
   readonly load: Load;
-  readonly spec: ClusterSpec;
+  readonly session: ScriptedSession;
   /** Jitter, loss and bandwidth limit between the sites. */
   readonly impairment: LinkDelay | null;
   /** Of each latency phase. */
@@ -35,8 +29,10 @@ const IDLE_US = 250_000;
 const WARM_UP_MS = 2_000;
 const THROUGHPUT = { inFlight: 32, rounds: 20, minMs: 1_000 } as const;
 
+/** Ends the session. */
 export async function measurePoint(experiment: Experiment): Promise<Measurement> {
-  const { bed, spec } = experiment;
+  const { session, load } = experiment;
+  const spec = session.plan.topology;
   const point: Measurement = {
     level: systemOf(spec).level === 0 ? 0 : spec.level,
     setRttMs: spec.dr ?? 2 * spec.linkDelayMs,
@@ -56,29 +52,22 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
   };
   try {
     await measureSteadyState(experiment, point);
-    if (spec.dr === undefined) await measureSiteLoss(experiment, point);
-    else
-      await impaired(experiment, async () =>
-        addCheck(point, await measureDisaster(bed, experiment.load, point)),
-      );
+    await impaired(experiment, async () => {
+      if (spec.dr === undefined) point.resyncMs = await loseActiveSite(session);
+      else await losePrimarySite(session);
+    });
+    await load.readBack(spec.dr === undefined ? "b" : "a");
+    checkTimedWrites(point, load.history, session);
   } catch (error: unknown) {
     if (!(error instanceof Incomplete)) throw error;
     point.incomplete = error.message;
   }
-  if (!has(bed.rig, "pair")) {
-    await bed.rig.audit?.("divergence");
-    const { verdict, why } = checkProxied(bed.rig.events());
-    if (verdict === "pass") return point;
-    const hint = "Without the proxies there is no distance. See docs/guides/adapters.md.";
-    throw new HarnessError("ADAPTER_FAILED", why, { hint });
-  }
-  addCheck(point, checkInvariants(bed.rig.events()));
-  addCheck(point, checkOneRunner(bed.rig.events()).check);
+  addFigures(point, await session.judge(spec.dr === undefined ? "redundant" : "served"), session);
   return point;
 }
 
 async function measureSteadyState(experiment: Experiment, point: Measurement): Promise<void> {
-  const { bed, load, spec, samples } = experiment;
+  const { bed, load, session, samples } = experiment;
   const { rig } = bed;
   const machine = new MachineWatch();
   // Without the impairment: the x axis is the distance, and its drift is the machine's doing.
@@ -90,7 +79,7 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
   const startedAt = rig.now();
   let before: number | undefined;
   try {
-    await untilRedundant(rig, spec, "its start");
+    await untilRedundant(session, "its start");
     await warmUp(experiment);
     before = await roundTrip();
     await impaired(experiment, async () => {
@@ -150,40 +139,4 @@ function countFailovers({ bed }: Experiment, began: Micros): number {
     .filter(({ derived }) => !PASSING_STATES.has(derived))
     .map(({ derived }) => derived === "duplex");
   return isProtected.filter((now, index) => !now && isProtected[index - 1] === true).length;
-}
-
-async function measureSiteLoss(experiment: Experiment, point: Measurement): Promise<void> {
-  const { bed, load, spec } = experiment;
-  const { rig } = bed;
-  await untilRedundant(rig, spec, "a false failover");
-  if (rig.resolve("active") === rig.resolve("site-a")) {
-    await impaired(experiment, async () => {
-      const loss = await loseActiveSite(bed, load, spec);
-      point.downtimeMs = loss.downtimeMs;
-      await countLostWrites(experiment, point);
-      point.resyncMs = await restoreSite(loss, rig, spec);
-    });
-  } else {
-    point.incomplete = `the ${has(rig, "pair") ? "VM" : "primary"} left site a before the site loss was due`;
-    await countLostWrites(experiment, point);
-  }
-  if (!has(rig, "disks")) return;
-  await rig.quiesce();
-  const audit = compareDisks(rig, { name: "divergence", mustBeEqual: true });
-  addCheck(point, audit.check);
-  if (audit.figures === null) return;
-  const { knownBlocks, silentBlocks } = audit.figures.divergence;
-  point.divergentBlocks = knownBlocks + silentBlocks;
-}
-
-async function countLostWrites({ bed, load }: Experiment, point: Measurement): Promise<void> {
-  await load.readBack("b");
-  const { check, lost } = checkDurability(operationsOf(load.history), bed.rig.events());
-  addCheck(point, check);
-  if (check.verdict !== "unknown") point.lostWrites = lost.acknowledged;
-}
-
-function addCheck(point: Measurement, { name, verdict, why }: CheckResult): void {
-  if (verdict === "fail") point.violations.push(`${name}: ${why}`);
-  if (verdict === "unknown") point.incomplete ??= `${name} could not be checked: ${why}`;
 }

@@ -1,47 +1,98 @@
-/** Starts a cluster, measures one point on it, and records its events and history. */
+/** Starts a cluster and measures one point on it. The point's folder is a run record. */
 import { join } from "node:path";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
-import { RUN_FILES } from "../../../harness/record/run-folder.ts";
-import { type LineWriter, openEvents, openHistory } from "../../../harness/record/writer.ts";
-import type { Measurement } from "../../../reports/limits/sweep.ts";
+import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
+import { openHistory } from "../../../harness/record/writer.ts";
+import type { ClusterSpec, LinkDelay } from "../../../harness/rig/rig.ts";
+import { packageRoot } from "../../../harness/support/package-paths.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
+import { DR_WRITES_PER_SECOND, type Measurement } from "../../../reports/limits/sweep.ts";
 import type { BedName } from "../../plan/choices.ts";
-import { interruptibleRig } from "../../run/interruptible-rig.ts";
+import type { Plan } from "../../plan/plan.ts";
+import { defaultChecks } from "../../plan/system.ts";
+import { recordIn } from "../../run/run-record.ts";
+import { ScriptedSession, SWEEP_REPLAY } from "../../run/scripted-session.ts";
+import { loadOf, planOf } from "../../run/suite/options.ts";
 import { Load } from "./load.ts";
 import { type Experiment, measurePoint } from "./point.ts";
 import { type Context, startTestbed } from "./testbed.ts";
 
-export interface PointJob extends Omit<Experiment, "bed" | "load"> {
+export interface PointJob extends Pick<Experiment, "impairment" | "samples"> {
   readonly bed: BedName;
+  readonly spec: ClusterSpec;
 }
 
 export interface PointResult {
   readonly measurement: Measurement;
   readonly proxy: string;
-  /** What the teardown could not stop. */
-  readonly leftovers: readonly string[];
 }
 
+/** The timed writes and their read-back. `history.ndjson` holds the probe's operations. */
+const LATENCY_HISTORY = "latency-history.ndjson";
+
+/** The probe's period is the resolution of the downtime. */
+const SITE_LOSS = { probePeriodMs: 5, warmUpMs: 300, calmMs: 300 } as const;
+/** A fast probe would use up a limited bandwidth, and starve the resync. */
+const SITE_LOSS_ON_THIN_LINK = { ...SITE_LOSS, probePeriodMs: 20 } as const;
+/** The backlog of the throughput phase drains in the warm-up. The baseline samples the lag. */
+const DISASTER = { probePeriodMs: 1_000 / DR_WRITES_PER_SECOND, warmUpMs: 1_000, calmMs: 2_000 };
+
+/** @throws HarnessError LEFTOVERS */
 export async function runPoint(
   job: PointJob,
   runDir: string,
   context: Context,
 ): Promise<PointResult> {
   makeFolder(runDir);
-  const started = await startTestbed(job.bed, job.spec, { ...context, runDir });
-  const rig = interruptibleRig(started.rig, context.signal);
-  const bed = { ...started, rig };
+  const plan = planOfPoint(job.bed, job.spec, job.impairment);
+  const started = await startTestbed(plan, { ...context, runDir });
+  let session: ScriptedSession;
+  try {
+    const record = recordIn(runDir, { plan, startedAt: new Date(), environment: factsOfMachine() });
+    const origin = { commit: commitOf(packageRoot()), replay: SWEEP_REPLAY };
+    session = new ScriptedSession(started.rig, { plan, record, signal: context.signal, ...origin });
+  } catch (error: unknown) {
+    await started.rig.teardown();
+    throw error;
+  }
+  const bed = { ...started, rig: session.rig };
   const load = new Load(bed);
   try {
-    const measurement = await measurePoint({ ...job, bed, load });
-    return { measurement, proxy: rig.proxy, leftovers: await rig.teardown() };
+    return {
+      measurement: await measurePoint({ ...job, session, bed, load }),
+      proxy: bed.rig.proxy,
+    };
+  } catch (error: unknown) {
+    await session.abandon(error);
+    throw error;
   } finally {
-    await rig.teardown();
-    writeLines(openEvents(join(runDir, RUN_FILES.events)), rig.events());
-    writeLines(openHistory(join(runDir, RUN_FILES.history)), load.history);
+    const writer = openHistory(join(runDir, LATENCY_HISTORY));
+    for (const line of load.history) writer.write(line);
+    writer.close();
   }
 }
 
-function writeLines<Line>(writer: LineWriter<Line>, lines: readonly Line[]): void {
-  for (const line of lines) writer.write(line);
-  writer.close();
+/** The plan before its steps: the probe writes at every site. */
+export function planOfPoint(
+  bed: BedName,
+  topology: ClusterSpec,
+  impairment: LinkDelay | null = null,
+): Plan {
+  const { seed, level, system, dr } = topology;
+  const plan = planOf({ name: "limits", bed, seed, level });
+  const siteLoss = (impairment?.rateKBps ?? 0) > 0 ? SITE_LOSS_ON_THIN_LINK : SITE_LOSS;
+  const { probePeriodMs, ...times } = dr === undefined ? siteLoss : DISASTER;
+  const { name, spec } = loadOf("probe", { bed, seed, system });
+  const sites = topology.switches === "two" ? (["a", "b"] as const) : (["a"] as const);
+  return {
+    ...plan,
+    topology,
+    workload: {
+      name,
+      spec: { ...spec, ...times, sites: [...sites] },
+      probePeriodMs,
+      afterServiceMs: 300,
+    },
+    checks: defaultChecks(systemOf(topology)),
+  };
 }

@@ -1,13 +1,12 @@
 /** A cluster whose clients run in the harness process, so that one load serves every bed. */
 
 import { isSimulated } from "../../../harness/record/beds.ts";
-import type { ClusterSpec, Rig, SiteName } from "../../../harness/rig/rig.ts";
+import type { Rig, SiteName } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
 import { startParts } from "../../../harness/systems/pair/sim/start-sim.ts";
 import type { Connection, ConnectionEvents } from "../../../harness/workload/connection.ts";
-import type { BedName } from "../../plan/choices.ts";
+import type { Plan } from "../../plan/plan.ts";
 import { bedStarter } from "../../run/beds.ts";
-import { planOf } from "../../run/suite/options.ts";
 
 export interface Testbed {
   readonly rig: Rig;
@@ -32,19 +31,20 @@ export interface Context {
 }
 
 export async function startTestbed(
-  bed: BedName,
-  spec: ClusterSpec,
+  plan: Plan,
   { env, ...context }: Context & { readonly runDir: string },
 ): Promise<Testbed> {
-  if (isSimulated(bed)) return simulatedTestbed(spec);
-  const plan = { ...planOf({ bed }), topology: spec };
-  return testbedOf(await bedStarter(bed, { env })(spec, { ...context, scenario: "limits", plan }));
+  const { bed, topology, scenario } = plan;
+  if (isSimulated(bed)) return simulatedTestbed(plan, context.runDir);
+  return testbedOf(await bedStarter(bed, { env })(topology, { ...context, scenario, plan }));
 }
 
-export function simulatedTestbed(spec: ClusterSpec): Testbed {
+export function simulatedTestbed(plan: Plan, runDir: string | null): Testbed {
+  const { topology: spec, scenario } = plan;
+  const { probePeriodMs } = plan.workload;
   // A kill that waits for a host's next step would let the WAN drain, and understate the RPO.
   const kills = spec.dr === undefined ? {} : { killAtEffectPerMille: 0 };
-  return testbedOf(startParts(spec, { scenario: "limits", runDir: null, ...kills }).rig);
+  return testbedOf(startParts(spec, { scenario, runDir, probePeriodMs, ...kills }).rig);
 }
 
 function testbedOf(rig: Rig): Testbed {

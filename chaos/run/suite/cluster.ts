@@ -28,10 +28,10 @@ import {
 import { bedStarter } from "../beds.ts";
 import { checkDisks } from "../compare-disks.ts";
 import { openRunRecord } from "../run-record.ts";
-import { ScriptedSession } from "../scripted-session.ts";
+import { ScriptedSession, SUITE_REPLAY } from "../scripted-session.ts";
 import { stepOf } from "../timeline/by-hand.ts";
 import { describeHosts, isServed } from "../timeline/converge.ts";
-import { type ClusterOptions, loadOf, OUT_VARIABLE, planOf, SUITE_REPLAY } from "./options.ts";
+import { type ClusterOptions, loadOf, OUT_VARIABLE, planOf } from "./options.ts";
 
 const HINT = "See docs/guides/suites.md.";
 const SPAN = duration({ max: 365 * 86_400_000, fractions: true });

@@ -49,9 +49,6 @@ export interface ClusterOptions extends TopologyOptions {
 /** `faultline suite` passes its output folder to the tests in this variable. */
 export const OUT_VARIABLE = "FAULTLINE_OUT";
 
-/** Replaces the replay command in a suite's verdict, since a plan cannot express its code. */
-export const SUITE_REPLAY = "run the suite again";
-
 const SEEDS = 1_000_000;
 
 const optionsSchema = v.object({

@@ -5,9 +5,13 @@ import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import { Load } from "../../../chaos/experiments/limits/load.ts";
 import { measurePoint } from "../../../chaos/experiments/limits/point.ts";
+import { planOfPoint } from "../../../chaos/experiments/limits/run-point.ts";
 import { settingsOf } from "../../../chaos/experiments/limits/settings.ts";
 import { simulatedTestbed } from "../../../chaos/experiments/limits/testbed.ts";
+import { unwrittenRecord } from "../../../chaos/run/run-record.ts";
+import { ScriptedSession } from "../../../chaos/run/scripted-session.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
+import type { VerdictDocument } from "../../../harness/record/types.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
 import { commandHere, inShell } from "../cli/here.ts";
 
@@ -27,6 +31,11 @@ await t.test("a sweep answers, stores its reports and can be checked again", asy
     t.has(points[0], { miles: 150, setRttMs: 3.549, lostWrites: 0, divergentBlocks: 0 });
     t.ok((points[0]?.downtimeMs ?? 0) > 190, "a silent loss waits for the failure timeout");
   }
+  const checked = await commandHere(dir, "check", join(folder, "points/level2-3.549ms"), "--json");
+  const run = JSON.parse(checked.out) as VerdictDocument;
+  t.has(run, { verdict: "pass", stored: { isSame: true } }, "a point is a run record");
+  const atSiteB = run.recovery.find(({ site }) => site === "s2");
+  t.equal(atSiteB?.interruptionMs, curves[0]?.points[0]?.downtimeMs, "with the same downtime");
   const chart = readFileSync(join(folder, "limits.svg"), "utf8");
   for (const label of [
     "Level 2",
@@ -71,8 +80,10 @@ await t.test("packet loss lengthens the tail, and a thin link lowers throughput"
 });
 
 await t.test("a write that is acknowledged but not stored is counted as lost", async (t) => {
-  const spec = planOf({ seed: 1, rtt: 2 }).topology;
-  const honest = simulatedTestbed(spec);
+  const plan = planOfPoint("sim", planOf({ seed: 1, rtt: 2 }).topology);
+  const honest = simulatedTestbed(plan, null);
+  const origin = { commit: "", replay: "" };
+  const session = new ScriptedSession(honest.rig, { plan, record: unwrittenRecord(), ...origin });
   const bed: typeof honest = {
     ...honest,
     connect(site, events) {
@@ -88,7 +99,7 @@ await t.test("a write that is acknowledged but not stored is counted as lost", a
   const point = await measurePoint({
     bed,
     load: new Load(bed),
-    spec,
+    session,
     impairment: null,
     samples: 20,
   });

@@ -1,9 +1,12 @@
-/**
- * Goal: a suite of one's own gets what a scenario gets: faults that end after their time, images of disks, a verdict.
- * Method: simulated clusters, and one of real processes, by the interface for own suites.
- */
+/** A suite gets what a scenario gets: timed heals, disk snapshots and every check. */
 import t from "tap";
 import { startCluster } from "../../../chaos/index.ts";
+import { unwrittenRecord } from "../../../chaos/run/run-record.ts";
+import { ScriptedSession } from "../../../chaos/run/scripted-session.ts";
+import { planOf } from "../../../chaos/run/suite/options.ts";
+import type { Rig } from "../../../harness/rig/rig.ts";
+import type { Wrongs } from "../fake-parts.ts";
+import { createFakeRig } from "../fake-rig.ts";
 
 for (const fault of [
   { fault: "restart-host", on: "active", forMs: 500 },
@@ -50,4 +53,31 @@ await t.test("a cluster without load has a verdict, too", async (t) => {
 await t.test("a name that no record takes is refused before anything is started", async (t) => {
   const started = startCluster({ name: "My suite: host loss", bed: "sim", out: t.testdir() });
   await t.rejects(started, { code: "BAD_SCENARIO", message: /My suite: host loss/ });
+});
+
+/** Runs a suite on the fake bed, waiting only for service at its end. */
+async function finishServed(folder: string, wrongs: Wrongs, more: Partial<Rig> = {}) {
+  const rig = Object.assign(createFakeRig("a", folder, wrongs), more);
+  const plan = planOf({ bed: "sim", seed: 7 });
+  const origin = { commit: "", replay: "" };
+  const session = new ScriptedSession(rig, { plan, record: unwrittenRecord(), ...origin });
+  await session.startLoad();
+  const timing = { atMs: 0, when: null, intoWriteUs: null, forMs: 500 };
+  await session.injections.inject({ ...timing, fault: "restart-host", on: "active" });
+  const { checks } = await session.judge("served");
+  const endedAt = rig.events().find(({ what }) => what === "converged")?.at ?? Number.NaN;
+  return { endedAt, divergence: checks.find(({ name }) => name === "divergence")?.verdict };
+}
+
+await t.test("a pair that reports redundancy at a suite's end must have equal disks", async (t) => {
+  const folder = t.testdir({ good: {}, bad: {} });
+  t.equal((await finishServed(`${folder}/good`, {})).divergence, "pass");
+  t.equal((await finishServed(`${folder}/bad`, { differsWarm: true })).divergence, "fail");
+});
+
+await t.test("a suite's measurement waits for a last reply", async (t) => {
+  const folder = t.testdir({ prompt: {}, stalled: {} });
+  const prompt = await finishServed(`${folder}/prompt`, {});
+  const stalled = await finishServed(`${folder}/stalled`, {}, { hasRepliedSince: () => false });
+  t.ok(stalled.endedAt >= prompt.endedAt + 1_000_000);
 });

@@ -1,0 +1,60 @@
+/** Reads a point's recovery figures and findings from the verdict of its run. */
+import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
+import { checkDurability } from "../../../harness/check/durability/durability.ts";
+import { operationsOf } from "../../../harness/check/operations.ts";
+import type { CheckResult, HistoryLine, VerdictDocument } from "../../../harness/record/types.ts";
+import { has } from "../../../harness/rig/rig.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import type { Measurement } from "../../../reports/limits/sweep.ts";
+import type { RunSession } from "../../run/session.ts";
+
+/** A failure of one of these checks loses service, not data. */
+const SERVICE_CHECKS = ["recovery", "liveness", "convergence", "processes"];
+
+/** @throws HarnessError if the harness failed, or the system bypassed the proxies */
+export function addFigures(point: Measurement, run: VerdictDocument, { rig }: RunSession): void {
+  const { checks, broken, recovery, lost, divergence, dr } = run;
+  if (broken !== null) throw new HarnessError("RUN_FOLDER", broken.message, { hint: broken.hint });
+  const proxied = checks.find(({ name }) => name === "proxied");
+  if (proxied !== undefined && proxied.verdict !== "pass") {
+    const hint = "Without the proxies there is no distance. See docs/guides/adapters.md.";
+    throw new HarnessError("ADAPTER_FAILED", proxied.why, { hint });
+  }
+  for (const check of checks) addCheck(point, check);
+  const isJudged = (name: string): boolean =>
+    checks.some((check) => check.name === name && check.verdict !== "unknown");
+  // The clients of the lost site wait for its return, so only the last site's downtime counts.
+  point.downtimeMs =
+    recovery.findLast(({ fault }) => fault === recovery[0]?.fault)?.interruptionMs ?? null;
+  if (isJudged("durability")) point.lostWrites = (point.lostWrites ?? 0) + lost.acknowledged;
+  if (dr !== undefined) {
+    point.dr = { lagP95Ms: dr.lagMs.p95, rpoMs: dr.promotions[0]?.rpoMs ?? null };
+  } else if (has(rig, "disks") && isJudged("divergence")) {
+    point.divergentBlocks = divergence.knownBlocks + divergence.silentBlocks;
+  }
+}
+
+/** The writes of the latency phase are not in the run's history, and must survive too. */
+export function checkTimedWrites(
+  point: Measurement,
+  history: readonly HistoryLine[],
+  { rig, plan }: RunSession,
+): void {
+  const operations = operationsOf(history);
+  if (plan.topology.dr === undefined) {
+    const { check, lost } = checkDurability(operations, rig.events());
+    addCheck(point, check);
+    if (check.verdict !== "unknown") point.lostWrites = lost.acknowledged;
+    return;
+  }
+  const { check, lost } = checkConsistentPrefix(operations, rig.events());
+  addCheck(point, check);
+  point.lostWrites = lost;
+}
+
+function addCheck(point: Measurement, { name, verdict, why }: CheckResult): void {
+  if (verdict === "pass") return;
+  if (verdict === "unknown") point.incomplete ??= `${name} could not be checked: ${why}`;
+  else if (SERVICE_CHECKS.includes(name)) point.incomplete ??= `${name}: ${why}`;
+  else point.violations.push(`${name}: ${why}`);
+}
