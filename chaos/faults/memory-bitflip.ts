@@ -56,7 +56,7 @@ export const memoryBitflip: Fault<MemoryBitflipSpec, "machines"> = {
 
 function alertSince(at: Micros, rig: Rig): RunEvent | undefined {
   return rig.events().find((event) => {
-    return event.at >= at && event.what === "alert" && event["code"] === "machines-differ";
+    return event.at >= at && event.what === "alert" && event.code === "machines-differ";
   });
 }
 

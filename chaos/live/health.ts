@@ -8,7 +8,7 @@ const reportsOf = eventFold(
   () => new Map<string, HostHealth["components"]>(),
   (reports, event) => {
     if (event.what !== "health") return reports;
-    const components = event["components"] as readonly ComponentHealth[];
+    const components = event.components as readonly ComponentHealth[];
     return reports.set(
       event.source,
       components.map((it) => (it.state === "ok" ? it : { ...it, hint: HINTS[it.code] })),

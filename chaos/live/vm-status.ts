@@ -10,7 +10,7 @@ const resyncPercentOf = eventFold(
     if (event.what === "session") return 0;
     if (event.what !== "resync") return percent;
     if (event.state === "done") return 100;
-    return event.state === "progress" ? Number(event["percent"]) : 0;
+    return event.state === "progress" ? Number(event.percent) : 0;
   },
 );
 

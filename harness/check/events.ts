@@ -39,8 +39,7 @@ export interface FaultInstant {
 export function faultsOf(events: readonly RunEvent[]): readonly FaultInstant[] {
   return events
     .filter(
-      (event) =>
-        event.source === "harness" && event.what === "fault" && event["state"] === "injected",
+      (event) => event.source === "harness" && event.what === "fault" && event.state === "injected",
     )
     .map((event) => ({
       fault: textField(event, "fault"),
@@ -55,10 +54,10 @@ export function healedAt({ fault, target, at }: FaultInstant, events: readonly R
   const healed = events.find(
     (event) =>
       event.what === "fault" &&
-      event["state"] === "healed" &&
-      event["atInjectUs"] === at &&
-      event["fault"] === fault &&
-      event["target"] === target,
+      event.state === "healed" &&
+      event.atInjectUs === at &&
+      event.fault === fault &&
+      event.target === target,
   );
   return healed?.at ?? Number.POSITIVE_INFINITY;
 }

@@ -20,10 +20,10 @@ export function checkInvariants(
   const status = options.status ?? INVARIANT_STATUS;
   const violations = events.flatMap((event): readonly string[] => {
     if (event.source === "invariant" && event.what === "violation") {
-      return [`${text(event["name"])} at ${ms(event.at)} ms: ${text(event["detail"])}`];
+      return [`${text(event.name)} at ${ms(event.at)} ms: ${text(event.detail)}`];
     }
-    if (event.what === "exit" && event["status"] === status) {
-      return [`${text(event["process"])} aborted at ${ms(event.at)} ms with status ${status}`];
+    if (event.what === "exit" && event.status === status) {
+      return [`${text(event.process)} aborted at ${ms(event.at)} ms with status ${status}`];
     }
     return [];
   });

@@ -6,7 +6,7 @@ export const vmName = (index: number): string => `vm${index + 1}`;
 
 /** An event that names no VM, such as a fault or a process exit, concerns them all. */
 export function concerns(event: RunEvent, vm: string): boolean {
-  return (event["vm"] ?? vm) === vm;
+  return (event.vm ?? vm) === vm;
 }
 
 /** Removes the operations of other VMs. Unmatched lines stay, so that checkers reject them. */

@@ -1,79 +1,52 @@
 /**
- * The names and states of the events in `events.ndjson`. Checkers select events by these two, so
- * the compiler checks both: after a rename, a checker cannot silently match nothing. Add new events
- * here, and their fields to docs/reference/record.md.
+ * The types of the events in `events.ndjson`. The compiler checks their names and fields, so after
+ * a rename a checker cannot silently match nothing. Add a new event to event-fields.ts.
  */
+import type { EventFields } from "./event-fields.ts";
+
+export type EventName = keyof EventFields;
+
+/** What a reporter must give. With several VMs, `vm` names the one that the event concerns. */
+export type FieldsOf<Name extends EventName> = Readonly<EventFields[Name]> & {
+  readonly vm?: string;
+};
 
 /** The values of `state`, for each event that has one. */
-export interface EventStates {
-  fault: "injected" | "healed";
-  session: "open" | "closed";
-  claim: "sent" | "granted" | "refused" | "cancelled";
-  vm: "booting" | "ready" | "announced" | "suspended" | "resumed" | "stopped" | "trapped";
-  resync: "started" | "progress" | "done" | "interrupted";
-  lockstep: "joining" | "on" | "off" | "passed" | "took";
-  operator: "accepted" | "done" | "refused";
-  token: "granted" | "wrote" | "rejected";
-  announce: "accepted" | "ignored";
-}
+export type EventStates = {
+  [Name in EventName as "state" extends keyof EventFields[Name]
+    ? Name
+    : never]: FieldsOf<Name>["state" & keyof EventFields[Name]];
+};
 
-type HarnessEvent =
-  | "asked"
-  | "audit"
-  | "connections"
-  | "converged"
-  | "distance"
-  | "exit"
-  | "handed-over"
-  | "never-served"
-  | "not-converged"
-  | "not-quiet"
-  | "not-reached"
-  | "not-redundant"
-  | "passed-over"
-  | "promoted"
-  | "proof"
-  | "redundancy"
-  | "stray-output"
-  | "system"
-  | "teardown"
-  | "threw"
-  | "violation";
-type ProcessEvent = "started" | "ended" | "failed" | "invariant" | "mark";
-type HostEvent =
-  | "page"
-  | "suspect"
-  | "state"
-  | "saved"
-  | "pool"
-  | "alert"
-  | "health"
-  | "repaired"
-  | "reattached";
-type QuorumEvent = "granted" | "registered" | "overridden" | "refused" | "behind" | "stale";
-type SwitchEvent = "way" | "unfollowed" | "sessions-reset" | "outputs" | "byte-conflict";
-type DrEvent = "dr-role" | "dr-lag" | "dr-synced" | "dr-saved";
-type StatelessEvent = DrEvent | HarnessEvent | ProcessEvent | HostEvent | QuorumEvent | SwitchEvent;
-
-export type EventKind =
-  | { readonly what: StatelessEvent }
-  | {
-      [Name in keyof EventStates]: { readonly what: Name; readonly state?: EventStates[Name] };
-    }[keyof EventStates];
-
-export type EventName = EventKind["what"];
+/** An event's name with its fields, as the nodes' cores emit them. */
+export type Note = { [Name in EventName]: { readonly what: Name } & FieldsOf<Name> }[EventName];
 
 interface Envelope {
   /** Microseconds since the start of the run. */
   readonly at: number;
   /** `host a`, `quorum q1`, `switch s1`, `harness` or `invariant`. */
   readonly source: string;
-  /** A stored record may be damaged, so readers validate the other fields that they use. */
   readonly [field: string]: unknown;
 }
 
-/** One line of `events.ndjson`. */
-export type RunEvent = Envelope & EventKind;
+/**
+ * One line of `events.ndjson`. Testing `what` narrows it. Its fields are optional, because a stored
+ * record may be damaged: checkers read those that they compute with through check/events.ts.
+ */
+export type RunEvent = {
+  [Name in EventName]: Envelope & { readonly what: Name } & Partial<FieldsOf<Name>>;
+}[EventName];
+
+export type EventOf<Name extends EventName> = Extract<RunEvent, { readonly what: Name }> &
+  FieldsOf<Name>;
+
+/** Narrows an event of a running cluster, which has all its fields. It tests only the name. */
+export function isEvent<Name extends EventName>(
+  event: RunEvent | null | undefined,
+  what: Name,
+): event is EventOf<Name> {
+  return event?.what === what;
+}
 
 /**
  * Admits an event from a file or another process. A name that this version does not know is kept:

@@ -8,6 +8,7 @@ import type { ClockError, ClockFault } from "../../node/core/faults/hardware.ts"
 import type { DiskFault as PortFault } from "../../node/ports/disk.ts";
 import type { Endpoint } from "../../node/ports/process-file.ts";
 import type { BedName } from "../record/beds.ts";
+import type { FieldsOf } from "../record/events.ts";
 import type { EventName, Micros, RunEvent } from "../record/types.ts";
 import type { Geography } from "./spec.ts";
 
@@ -22,7 +23,7 @@ export interface Bed extends Clock, Processes, Network {
   /** Everything reported so far, ordered by `at` within a source. */
   events(): readonly RunEvent[];
   /** Adds an event of source `harness`, stamped now. */
-  report(what: EventName, fields: Readonly<Record<string, unknown>>): void;
+  report<Name extends EventName>(what: Name, fields: FieldsOf<Name>): void;
   /** Stops everything and names what it could not stop. Idempotent. */
   teardown(): Promise<readonly string[]>;
 }

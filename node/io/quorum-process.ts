@@ -47,7 +47,7 @@ export async function runQuorum({
         queue.push({ kind: "persisted", token: effect.token });
         return;
       case "note":
-        reporter.event(effect.what, effect.fields);
+        reporter.event(effect.what, { ...effect.fields });
         return;
       default:
         unreachable(effect);

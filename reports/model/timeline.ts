@@ -86,9 +86,9 @@ function faultSpans(rows: readonly Row[], end: number): readonly FaultSpan[] {
   const spans: { label: string; step: unknown; from: number; to: number }[] = [];
   for (const { at, event, mark } of rows) {
     if (event?.what !== "fault") continue;
-    const label = `${wordOf(event["fault"])} of ${wordOf(event["target"])}`;
-    const [step, now] = [event["step"], seconds(at)];
-    if (event["state"] === "injected") {
+    const label = `${wordOf(event.fault)} of ${wordOf(event.target)}`;
+    const [step, now] = [event.step, seconds(at)];
+    if (event.state === "injected") {
       spans.push({ label, step, from: now, to: mark === "command" ? now : end });
     } else {
       const open = spans.findLast((span) => span.label === label && span.step === step);

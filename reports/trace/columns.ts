@@ -160,11 +160,11 @@ function takeHost(event: RunEvent, host: Host): void {
   if (host.isDead && !SIGNS_OF_LIFE.has(event.what)) return;
   if (host.isDead || event.what === "started") Object.assign(host, newHost());
   if (host.said === "unheard") host.said = "starting";
-  if (event.what === "state") host.said = stateOf(event["derived"]);
+  if (event.what === "state") host.said = stateOf(event.derived);
   // A host that handed the VM over becomes the standby without a `vm` event.
-  if (event.what === "lockstep" && event["state"] === "passed") host.hasVm = false;
+  if (event.what === "lockstep" && event.state === "passed") host.hasVm = false;
   if (event.what !== "vm") return;
-  const state = event["state"];
+  const state = event.state;
   if (state === "announced") host.hasVm = true;
   if (state === "booting" || state === "stopped" || state === "trapped") host.hasVm = false;
 }
@@ -186,7 +186,7 @@ function takeService(event: RunEvent, service: Pointer): void {
 }
 
 function takeSwitch(event: RunEvent, follower: Pointer): void {
-  if (event.what === "announce" && event["state"] === "accepted") {
+  if (event.what === "announce" && event.state === "accepted") {
     follower.host = textIn(event, "host");
   }
   if (event.what === "unfollowed") follower.host = null;

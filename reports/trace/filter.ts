@@ -191,8 +191,7 @@ function byVm(vm: string, { vms }: Known): Keeps | Mistake {
     return wrong(`this record has no VM "${vm}"`, hint);
   }
   // An event without a VM concerns a process, and so all of its VMs.
-  return ({ event }) =>
-    (event === null ? null : textIn(event, "vm")) === null || event?.["vm"] === vm;
+  return ({ event }) => (event === null ? null : textIn(event, "vm")) === null || event?.vm === vm;
 }
 
 const BLOCK = /^(\d+)\/(\d+)$/;

@@ -61,7 +61,7 @@ export function rowsOf(
     }
     const { text: told, mark } = tell(of, names);
     const isOfOtherVm = shown.vm !== null && !concerns(of, shown.vm);
-    const text = isOfOtherVm ? `[${wordOf(of["vm"])}] ${told}` : told;
+    const text = isOfOtherVm ? `[${wordOf(of.vm)}] ${told}` : told;
     columns.take(of);
     count(of, active);
     if (mark === "fault" || mark === "command" || mark === "heal") since = at;
@@ -91,7 +91,7 @@ function endOfFaults(events: readonly RunEvent[]): Micros {
 
 function inOrder(events: readonly RunEvent[], entries: readonly HistoryEntry[]): readonly Item[] {
   const items = events.map((of, index): Item => {
-    const isInjected = of.what === "fault" && of["state"] === "injected";
+    const isInjected = of.what === "fault" && of.state === "injected";
     const at = isInjected ? (numberIn(of, "atInjectUs") ?? of.at) : of.at;
     return { at, rank: isInjected ? 0 : 1, line: index + 1, of };
   });
@@ -108,7 +108,7 @@ function isEvent(of: RunEvent | HistoryEntry): of is RunEvent {
 function count(event: RunEvent, active: Set<string>): void {
   if (event.source !== "harness" || event.what !== "fault" || isCommand(event)) return;
   const fault = ["step", "fault", "target"].map((field) => wordOf(event[field])).join(" ");
-  if (event["state"] === "healed") active.delete(fault);
+  if (event.state === "healed") active.delete(fault);
   else active.add(fault);
 }
 

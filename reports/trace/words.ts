@@ -42,8 +42,8 @@ export function noiseOf(event: RunEvent): string | null {
     event.what === "health"
   )
     return event.what;
-  const isRepeated = event.what === "announce" && event["state"] === "accepted";
-  return isRepeated && event["why"] === "again" ? "repeated announce" : null;
+  const isRepeated = event.what === "announce" && event.state === "accepted";
+  return isRepeated && event.why === "again" ? "repeated announce" : null;
 }
 
 /** Whether the step is an operator command rather than a fault. */

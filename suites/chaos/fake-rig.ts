@@ -3,7 +3,7 @@
  * again 300 ms after it came back, and clients that write a new key every 2 ms. It does exactly what it is told to do wrong.
  */
 
-import { asRunEvent } from "../../harness/record/events.ts";
+import { asRunEvent, type FieldsOf } from "../../harness/record/events.ts";
 import type { EventName, Micros, RunEvent } from "../../harness/record/types.ts";
 import type {
   BrokenDisks,
@@ -127,7 +127,7 @@ class Bed implements Omit<FakeRig, keyof typeof NO_NETWORK> {
     return this.#log;
   }
 
-  report(what: EventName, fields: Readonly<Record<string, unknown>>): void {
+  report<Name extends EventName>(what: Name, fields: FieldsOf<Name>): void {
     this.#say("harness", what, fields);
   }
 

@@ -1,12 +1,12 @@
 /** Event types. The `types` gate checks the annotations here; the assertion checks the parser. */
 import t from "tap";
-import type { EventKind, RunEvent } from "../../harness/record/events.ts";
+import type { Note, RunEvent } from "../../harness/record/events.ts";
 import { parseEvent } from "../../harness/record/parse.ts";
 import type { HostNote } from "../../node/core/pair/contract/contract.ts";
 import type { SwitchNote } from "../../node/core/switch/contract.ts";
 
 // Checkers import nothing from the hosts, so this is where the two declarations meet.
-export const kindOf = (note: HostNote | SwitchNote): EventKind => note;
+export const kindOf = (note: HostNote | SwitchNote): Note => note;
 
 export const isMisspelled = (event: RunEvent): boolean =>
   // @ts-expect-error: there is no such event

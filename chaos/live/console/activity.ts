@@ -22,7 +22,7 @@ export const logOf = eventFold<readonly LogLine[]>(
     const isProgress = event["state"] === "progress";
     if (noiseOf(event) !== null || UNLISTED.has(event.what) || isProgress) return lines;
     const { text, mark } = tell(event, namesIn([event]));
-    const vm = typeof event["vm"] === "string" ? `${event["vm"]}: ` : "";
+    const vm = typeof event.vm === "string" ? `${event.vm}: ` : "";
     const line = { at: seconds(event.at), who: event.source, isNotable: mark !== null };
     return [{ ...line, text: vm + text }, ...lines.slice(0, LOG_LINES - 1)];
   },
@@ -33,7 +33,7 @@ const marksOf = eventFold<readonly Mark[]>(
   (marks, event) => {
     const at = seconds(event.at);
     if (event.what === "fault" && event.state === "healed") {
-      return marks.map((mark) => (mark.step === event["step"] ? { ...mark, to: at } : mark));
+      return marks.map((mark) => (mark.step === event.step ? { ...mark, to: at } : mark));
     }
     const mark = markOf(event, at);
     return mark === null ? marks : [...marks.filter(({ to }) => to > at - CHART_SECONDS), mark];
@@ -48,12 +48,12 @@ export function faultSpansOf(rig: LiveContext["rig"], now: number): readonly Fau
 
 function markOf(event: RunEvent, at: number): Mark | null {
   const instant = (label: string): Mark => ({ label, from: at, to: at });
-  if (event.what === "operator" && event.state === "accepted") return instant(wordOf(event["op"]));
-  if (event.what === "distance") return instant(`move to ${wordOf(event["miles"])} mi`);
-  if (event.what === "exit" && event["expected"] === false) {
-    return instant(`exit of ${wordOf(event["process"])}`);
+  if (event.what === "operator" && event.state === "accepted") return instant(wordOf(event.op));
+  if (event.what === "distance") return instant(`move to ${wordOf(event.miles)} mi`);
+  if (event.what === "exit" && event.expected === false) {
+    return instant(`exit of ${wordOf(event.process)}`);
   }
   if (event.what !== "fault") return null;
-  const label = `${wordOf(event["fault"])} of ${wordOf(event["target"])}`;
-  return { label, step: event["step"], from: seconds(Number(event["atInjectUs"])), to: Infinity };
+  const label = `${wordOf(event.fault)} of ${wordOf(event.target)}`;
+  return { label, step: event.step, from: seconds(Number(event.atInjectUs)), to: Infinity };
 }

@@ -2,6 +2,7 @@
  * The faults and commands of one cluster. Scenarios, suites, sweeps and live clusters all inject,
  * prove and heal through this class, and nothing else records those events.
  */
+import type { InjectionFields } from "../../../harness/record/event-fields.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
 import type { ActiveFault, Proof } from "../../faults/fault.ts";
@@ -167,6 +168,6 @@ export class Injections {
   }
 }
 
-function fieldsOf({ step, target, number, at }: Injection): Readonly<Record<string, unknown>> {
+function fieldsOf({ step, target, number, at }: Injection): InjectionFields {
   return { fault: nameOfStep(step), target, step: number, atInjectUs: at };
 }

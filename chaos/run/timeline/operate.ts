@@ -161,7 +161,7 @@ function lastAnswer(
         event.at >= at &&
         event.source === `host ${target}` &&
         event.what === "operator" &&
-        event["op"] === op,
+        event.op === op,
     );
 }
 

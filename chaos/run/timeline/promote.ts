@@ -28,9 +28,7 @@ export async function promote(
     rig
       .events()
       .slice(from)
-      .find(
-        (event) => event.what === "operator" && event["op"] === op && event.state !== "accepted",
-      );
+      .find((event) => event.what === "operator" && event.op === op && event.state !== "accepted");
   return {
     target,
     at,

@@ -105,14 +105,14 @@ function isSaid<Name extends keyof EventStates>(
   what: Name,
   state: EventStates[Name],
 ): boolean {
-  return isOfHost(event) && event.what === what && event["state"] === state;
+  return isOfHost(event) && event.what === what && event.state === state;
 }
 
 function isLossOfDuplex(event: RunEvent): boolean {
-  if (event.what === "dr-lag") return event["link"] !== "streaming";
+  if (event.what === "dr-lag") return event.link !== "streaming";
   if (event.what === "dr-role") return true;
   if (event.source === "harness") return event.what === "exit";
-  return isOfHost(event) && event.what === "state" && event["derived"] !== "duplex";
+  return isOfHost(event) && event.what === "state" && event.derived !== "duplex";
 }
 
 function isCopying(event: RunEvent, leastPercent: number): boolean {

@@ -115,7 +115,7 @@ function isAnnouncement({ source, what, state }: RunEvent): boolean {
 }
 
 function aloneIn(events: readonly RunEvent[]): number {
-  const alone = events.filter((event) => event.what === "page" && event["right"] === "sole");
+  const alone = events.filter((event) => event.what === "page" && event.right === "sole");
   return new Set(alone.map(({ source }) => source)).size;
 }
 
@@ -129,7 +129,7 @@ function resetsIn(events: readonly RunEvent[]): number {
 }
 
 function checkAlert(events: readonly RunEvent[], code: string): Found {
-  const isRaised = events.some((event) => event.what === "alert" && event["code"] === code);
+  const isRaised = events.some((event) => event.what === "alert" && event.code === code);
   return isRaised
     ? { verdict: "pass", why: `alert ${code} was raised` }
     : { verdict: "fail", why: `no alert ${code} was raised` };
@@ -151,7 +151,7 @@ function judgeInterruption({ recovery, calmGapMs }: ExpectationInput, limitMs: n
 const STAGES = 4;
 
 function judgeResync(events: readonly RunEvent[], kind: "delta" | "full"): Found {
-  const done = events.filter((event) => event.what === "resync" && event["state"] === "done");
+  const done = events.filter((event) => event.what === "resync" && event.state === "done");
   if (done.length === 0) return { verdict: "fail", why: `no ${kind} resync completed` };
   const others = done.filter((event) => isFullAtFirst(event, events) !== (kind === "full"));
   const why = `${done.length} resyncs completed, ${done.length - others.length} of them ${kind}`;
@@ -175,7 +175,7 @@ function judgeIdle(fault: SeenFault | undefined, step: number, events: readonly 
   const until = spanMs === null ? Number.POSITIVE_INFINITY : at + spanMs * 1_000;
   const boot = events.find((event) => {
     const isInside = event.at >= at && event.at <= until && event.source === `host ${target}`;
-    return isInside && event.what === "vm" && BOOTING.includes(String(event["state"]));
+    return isInside && event.what === "vm" && BOOTING.includes(String(event.state));
   });
   if (boot === undefined)
     return { verdict: "pass", why: `${target} did not boot the VM after step ${step}` };

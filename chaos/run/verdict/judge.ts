@@ -322,7 +322,7 @@ function hasMoved({ step, target, at }: InjectedFault, events: readonly RunEvent
   return events.some((event) => {
     if (event.at < at || event.at >= until) return false;
     if (event.what === "exit") return true;
-    const isRun = event.what === "vm" && event["state"] === "announced";
+    const isRun = event.what === "vm" && event.state === "announced";
     return isRun && event.source !== `host ${target}`;
   });
 }

@@ -2,7 +2,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { invariant } from "../../../node/core/invariant.ts";
-import { asRunEvent } from "../../record/events.ts";
+import { asRunEvent, type FieldsOf } from "../../record/events.ts";
 import type { EventName, Micros, RunEvent } from "../../record/types.ts";
 import type { Bed, RealFacilities } from "../../rig/bed.ts";
 import type { CutKind, Direction, Geography, LinkDelay, ProcessExit } from "../../rig/rig.ts";
@@ -176,7 +176,7 @@ export class RealBed implements Bed {
     return this.log.events;
   }
 
-  report(what: EventName, fields: Readonly<Record<string, unknown>>): void {
+  report<Name extends EventName>(what: Name, fields: FieldsOf<Name>): void {
     this.log.add(asRunEvent({ ...fields, at: this.now(), source: "harness", what }));
   }
 

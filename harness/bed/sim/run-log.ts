@@ -1,6 +1,6 @@
 /** The events and history of a simulated run. */
 
-import { asRunEvent } from "../../record/events.ts";
+import { asRunEvent, type FieldsOf, type Note } from "../../record/events.ts";
 import type { EventName, HistoryLine, RunEvent } from "../../record/types.ts";
 import type { SimClock } from "./clock.ts";
 
@@ -9,12 +9,16 @@ export interface RunLog {
   readonly history: readonly HistoryLine[];
   /** Rare branches of the core, by name: how often. */
   readonly marks: ReadonlyMap<string, number>;
-  /** `fields` may name what it is once more. */
-  report(source: string, what: EventName, fields: object): void;
+  report<Name extends EventName>(source: string, what: Name, fields: FieldsOf<Name>): void;
   record(line: HistoryLine): void;
   mark(name: string): void;
   /** Calls `observer` with every later event. */
   observe(observer: (event: RunEvent) => void): void;
+}
+
+/** Logs what a node's core has emitted. */
+export function logNote(log: RunLog, source: string, note: Note): void {
+  log.report(source, note.what, note);
 }
 
 export function createRunLog(clock: SimClock): RunLog {

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { invariant } from "../../../node/core/invariant.ts";
+import type { FieldsOf } from "../../record/events.ts";
 import { RUN_FILES } from "../../record/run-folder.ts";
 import type { EventName, HistoryLine, Micros, RunEvent } from "../../record/types.ts";
 import { RECORD_SCHEMA } from "../../record/types.ts";
@@ -94,7 +95,7 @@ export class SimBed implements Bed {
     return this.world.log.events;
   }
 
-  report(what: EventName, fields: Readonly<Record<string, unknown>>): void {
+  report<Name extends EventName>(what: Name, fields: FieldsOf<Name>): void {
     this.world.log.report("harness", what, fields);
   }
 

@@ -1,4 +1,5 @@
 /** Stores the audit as an event, so that a verdict can be recomputed after the disks are gone. */
+import type { AuditFields } from "../../record/event-fields.ts";
 import type { CheckResult, Divergence, RunEvent } from "../../record/types.ts";
 import { numberField, textField } from "../events.ts";
 import type { Guarded } from "../verdict.ts";
@@ -23,10 +24,7 @@ export interface AuditFigures {
 export const AUDIT = "audit";
 
 /** Fields of the event. */
-export function auditFields({
-  figures,
-  check,
-}: Guarded<DivergenceFigures>): Readonly<Record<string, unknown>> {
+export function auditFields({ figures, check }: Guarded<DivergenceFigures>): AuditFields {
   const { name, verdict, why } = check;
   if (figures === null) return { name, verdict, why, way: null };
   const { divergence, isSplit, changed, left, right } = figures;

@@ -50,11 +50,11 @@ export function splitEpochs(operations: readonly Operation[], events: readonly R
 function promotionsIn(events: readonly RunEvent[]): ReadonlyMap<number, Epoch> {
   const epochs = new Map<number, Epoch>();
   for (const event of events) {
-    if (event.what !== "dr-role" || event["role"] !== "active") continue;
+    if (event.what !== "dr-role" || event.role !== "active") continue;
     const epoch = numberField(event, "epoch");
     if (epochs.has(epoch)) continue;
     const [parent, site] = [numberField(event, "parentEpoch"), textField(event, "site")];
-    const isForced = event["isForced"] === true;
+    const isForced = event.isForced === true;
     epochs.set(epoch, { epoch, parent, site, isForced, at: event.at, answered: [] });
   }
   return epochs;
@@ -78,7 +78,7 @@ function routesIn(events: readonly RunEvent[]): { routes: Route[]; problems: str
  * vouches for the earlier reports that are older than its lag, so no two clocks are compared.
  */
 export function confirmedUntil(epoch: number, events: readonly RunEvent[]): Micros {
-  const reports = events.filter((event) => event.what === "dr-lag" && event["epoch"] === epoch);
+  const reports = events.filter((event) => event.what === "dr-lag" && event.epoch === epoch);
   const last = reports.findLast((event) => event["isKnown"] === true);
   if (last === undefined) return 0;
   const since = numberField(last, "clockMs") - numberField(last, "lagMs");

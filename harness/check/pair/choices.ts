@@ -48,7 +48,7 @@ function isOldImage({ host, n, from }: SolePeriod, events: readonly RunEvent[]):
       event.at < from &&
       event.source === `host ${host}` &&
       event.what === "page" &&
-      Number(event["n"]) > n,
+      Number(event.n) > n,
   );
 }
 

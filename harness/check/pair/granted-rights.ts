@@ -64,7 +64,7 @@ function spansOf(right: Right, events: readonly RunEvent[]): readonly Right[] {
 }
 
 function isSolePage(event: RunEvent): boolean {
-  return event.what === "page" && event["right"] === "sole";
+  return event.what === "page" && event.right === "sole";
 }
 
 function isClaim({ what, state }: RunEvent, wanted: string): boolean {

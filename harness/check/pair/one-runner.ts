@@ -127,7 +127,7 @@ function ownBoot({ host, at }: Right, events: readonly RunEvent[]): Pick<Right, 
       event.at >= at &&
       event.source === `host ${host}` &&
       event.what === "vm" &&
-      event["state"] === "announced",
+      event.state === "announced",
   );
   return { at: boot?.at ?? Number.POSITIVE_INFINITY, until: Number.POSITIVE_INFINITY };
 }

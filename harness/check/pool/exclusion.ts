@@ -55,7 +55,7 @@ function stallOf(stop: RunEvent): Micros {
 /** When the process that ran at `since` died, or began a pause from which it never resumed. */
 function lastRunOf(host: string, since: Micros, events: readonly RunEvent[]): Micros {
   const exit = events.find(
-    (event) => event.what === "exit" && event["process"] === host && event.at >= since,
+    (event) => event.what === "exit" && event.process === host && event.at >= since,
   );
   return faultsOf(events)
     .filter(({ fault, target, at }) => fault === "pause-host" && target === host && at >= since)

@@ -97,7 +97,7 @@ export function bootsIn(events: readonly RunEvent[]): readonly Boot[] {
   return events
     .filter((event) => event.what === "vm" && event.state === "booting" && event.at < end)
     .map((event) => ({
-      vm: String(event["vm"]),
+      vm: String(event.vm),
       host: nameOf(event.source, "host") ?? event.source,
       at: event.at,
     }))

@@ -71,7 +71,7 @@ export function recordedSystem(path: string): SystemDefinition {
 }
 
 function check({ events }: SystemRecord): SystemFindings {
-  const system = events.find(({ what }) => what === "system");
+  const system = events.find((event) => event.what === "system");
   const [name, version] = [system?.["name"], system?.["version"]];
   return {
     checks: [checkProxied(events)],

@@ -1,4 +1,5 @@
 /** A pool host or the pool's storage in the simulator. */
+
 import { crc32 } from "node:zlib";
 import type { DiskContents } from "../../../node/core/disk/ops.ts";
 import { createStore } from "../../../node/core/disk/store.ts";
@@ -20,6 +21,7 @@ import type { Draws } from "../../bed/sim/draws.ts";
 import { createStandstill, type Standstill } from "../../bed/sim/gate.ts";
 import { drawHostClock, type HostClock, onRunClock } from "../../bed/sim/host-clock.ts";
 import type { LinkEnd } from "../../bed/sim/link.ts";
+import { logNote } from "../../bed/sim/run-log.ts";
 import { drawsOf, millis, reportStart, type SimProcess, type World } from "../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 import { type CommitQueue, createCommitQueue } from "../vm/sim/commit-queue.ts";
@@ -231,7 +233,7 @@ export class SimPoolProcess implements SimProcess {
     } else if (effect.kind === "send-switch") {
       this.#switches.get(effect.switch)?.send(effect.conn, onRunClock(this.#clock, effect.frame));
     } else if (effect.kind === "note") {
-      this.#world.log.report(this.source, effect.note.what, effect.note);
+      logNote(this.#world.log, this.source, effect.note);
     } else if (effect.kind === "mark") {
       this.#world.log.mark(effect.mark);
     } else if (effect.kind === "commit") {

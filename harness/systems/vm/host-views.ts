@@ -49,13 +49,13 @@ function createViewsOfVm(hosts: readonly string[]): HostViews {
       const state = heard.get(event.source);
       if (state === undefined) return;
       views = [];
-      if (event.what === "page") state.right = textOf(event["right"]);
-      if (event.what === "state") state.derived = textOf(event["derived"]);
+      if (event.what === "page") state.right = event.right ?? null;
+      if (event.what === "state") state.derived = event.derived ?? null;
       // A host that migrated the VM away logs no `vm` event.
-      if (event.what === "lockstep" && event["state"] === "passed") state.runs = false;
+      if (event.what === "lockstep" && event.state === "passed") state.runs = false;
       if (event.what !== "vm") return;
-      if (event["state"] !== "announced") state.suspended = event["state"] === "suspended";
-      switch (event["state"]) {
+      if (event.state !== "announced") state.suspended = event.state === "suspended";
+      switch (event.state) {
         case "announced":
           state.runs = true;
           announcements += 1;
@@ -103,8 +103,4 @@ function viewOf(
 
 function blank(): Heard {
   return { derived: null, right: null, runs: false, suspended: false, announced: 0 };
-}
-
-function textOf(value: unknown): string | null {
-  return typeof value === "string" ? value : null;
 }

@@ -63,7 +63,16 @@ export type QuorumEffect =
   | { readonly kind: "note"; readonly what: QuorumNote; readonly fields: NoteFields };
 
 export type QuorumNote = "granted" | "registered" | "overridden" | "refused" | "behind" | "stale";
-export type NoteFields = Readonly<Record<string, string | number | null>>;
+/** The record after the request of `host`. */
+export interface NoteFields extends Pick<QuorumRecord, "holder" | "counter"> {
+  readonly service: string;
+  readonly instance: string;
+  readonly vm: VmId;
+  readonly host: HostId;
+  readonly gen: string | null;
+  readonly n: number | null;
+  readonly from: string | null;
+}
 
 export interface QuorumService {
   step(event: QuorumEvent): readonly QuorumEffect[];

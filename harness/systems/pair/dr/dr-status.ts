@@ -1,6 +1,8 @@
 /** The state of disaster recovery, folded from the events of both sites. */
+
 import { RECOVERY_HOST } from "../../../record/dr.ts";
 import { eventFold } from "../../../record/event-fold.ts";
+import { isEvent } from "../../../record/events.ts";
 import type { Micros, RunEvent } from "../../../record/types.ts";
 
 export type DrSiteName = "primary" | "recovery";
@@ -41,12 +43,12 @@ const fold = eventFold<Folded>(
   take,
 );
 
-const isEnd = ({ what, state }: RunEvent): boolean =>
-  what === "exit" || (what === "vm" && state === "stopped");
+const isEnd = (event: RunEvent): boolean =>
+  event.what === "exit" || (event.what === "vm" && event.state === "stopped");
 
 /** A host that wakes from a pause after a failover reports a stale role until it stops its VM. */
 function take(state: Folded, event: RunEvent): Folded {
-  const host = String(event.what === "exit" ? event["process"] : event.source.split(" ")[1]);
+  const host = String(event.what === "exit" ? event.process : event.source.split(" ")[1]);
   if (host === RECOVERY_HOST) return takeFrom(host, state, event);
   if (event.what === "vm" && event.state === "ready") return { ...state, newestHost: host };
   if (event.what === "dr-role" && host !== (state.newestHost ?? host)) return state;
@@ -56,22 +58,21 @@ function take(state: Folded, event: RunEvent): Folded {
 
 function takeFrom(host: string, state: Folded, event: RunEvent): Folded {
   const site = host === RECOVERY_HOST ? "recovery" : "primary";
-  if (event.what === "dr-role") {
-    const epoch = Number(event["epoch"]);
+  if (isEvent(event, "dr-role")) {
+    const { epoch, role } = event;
     const latest = epoch > state.epoch ? { ...NEW_EPOCH, epoch } : {};
-    return { ...state, ...latest, [site]: { host, epoch, role: String(event["role"]) } };
+    return { ...state, ...latest, [site]: { host, epoch, role } };
   }
-  if (event.what === "dr-saved")
-    return { ...state, saved: [...state.saved, String(event["file"])] };
+  if (isEvent(event, "dr-saved")) return { ...state, saved: [...state.saved, event.file] };
   if (state[site]?.host !== host) return state;
   if (isEnd(event)) return { ...state, [site]: null, link: "disconnected" };
   if (event.what === "dr-synced") return { ...state, link: "streaming" };
-  if (event.what !== "dr-lag" || event["epoch"] !== state.epoch) return state;
+  if (!isEvent(event, "dr-lag") || event.epoch !== state.epoch) return state;
   // A host that has just taken over cannot know how far behind the replica already was.
-  const reported = event.at - 1_000 * Number(event["lagMs"]);
-  const confirmedAt = event["isKnown"] === true ? reported : (state.confirmedAt ?? reported);
+  const reported = event.at - 1_000 * event.lagMs;
+  const confirmedAt = event.isKnown ? reported : (state.confirmedAt ?? reported);
   const lagMs = Math.round((event.at - confirmedAt) / 1_000);
-  return { ...state, link: String(event["link"]), lagMs, confirmedAt };
+  return { ...state, link: event.link, lagMs, confirmedAt };
 }
 
 export function drStatusOf(rig: {

@@ -23,6 +23,7 @@ import type { Draws } from "../../../bed/sim/draws.ts";
 import { createStandstill, type Standing, type Standstill } from "../../../bed/sim/gate.ts";
 import { drawHostClock, type FaultyHostClock, onRunClock } from "../../../bed/sim/host-clock.ts";
 import type { LinkEnd } from "../../../bed/sim/link.ts";
+import { logNote } from "../../../bed/sim/run-log.ts";
 import type { SparseBytes } from "../../../bed/sim/sparse-bytes.ts";
 import {
   drawsOf,
@@ -357,7 +358,7 @@ class Host implements SimHost {
         this.#areIdsWanted = true;
         return;
       case "note": {
-        this.#world.log.report(this.source, effect.note.what, effect.note);
+        logNote(this.#world.log, this.source, effect.note);
         return;
       }
       case "mark":

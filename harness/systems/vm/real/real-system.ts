@@ -1,6 +1,8 @@
 /** What every system of real Faultline nodes provides, whatever protects its VMs. */
+
 import { invariant } from "../../../../node/core/invariant.ts";
 import { concerns } from "../../../record/by-vm.ts";
+import { isEvent } from "../../../record/events.ts";
 import type { Client } from "../../../rig/client.ts";
 import type { ClientAddress, Workload, WorkloadSpec } from "../../../rig/rig.ts";
 import type { System } from "../../../rig/system.ts";
@@ -33,7 +35,7 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
     hasRepliedSince: (at) =>
       vms.every((vm) => {
         const last = bed.events().findLast((it) => it.what === "outputs" && concerns(it, vm));
-        return last !== undefined && Number(last["lastAtUs"]) > at;
+        return isEvent(last, "outputs") && last.lastAtUs > at;
       }),
     async quiesce() {
       // Hosts first, so that their last messages reach the others.

@@ -1,4 +1,5 @@
 /** A site's switch: the core's state machine between simulated links and simulated clients. */
+
 import type { VmId } from "../../../../node/core/identity.ts";
 import { unreachable } from "../../../../node/core/invariant.ts";
 import type { SessionId } from "../../../../node/core/machine/entry.ts";
@@ -12,6 +13,7 @@ import { encodeTrunk, parseTrunk } from "../../../../node/wire/trunk.ts";
 import type { Draws } from "../../../bed/sim/draws.ts";
 import { createLane, type Item, type Lane, type Parcel } from "../../../bed/sim/lane.ts";
 import type { LinkEnd, Side, SimLink } from "../../../bed/sim/link.ts";
+import { logNote } from "../../../bed/sim/run-log.ts";
 import {
   drawsOf,
   parcelOf,
@@ -238,7 +240,7 @@ class Switch implements SimSwitch {
         this.#after(TURN_US, () => this.#take({ kind: "turn" }));
         return;
       case "note": {
-        log.report(this.source, effect.note.what, effect.note);
+        logNote(log, this.source, effect.note);
         return;
       }
       case "mark":

@@ -1,0 +1,169 @@
+/**
+ * The fields of each event in `events.ndjson`. docs/reference/record.md explains them. The nodes'
+ * own types must be assignable to these, which the simulator's drivers check. Times whose names end
+ * in `AtUs` are on the run clock.
+ */
+
+export interface EventFields
+  extends HarnessEvents,
+    ProcessEvents,
+    HostEvents,
+    DrEvents,
+    QuorumEvents,
+    SwitchEvents {}
+
+type None = Readonly<Record<never, never>>;
+
+/** Identifies one injected fault or operator command. */
+export interface InjectionFields {
+  fault: string;
+  target: string;
+  /** From 1. */
+  step?: number;
+  atInjectUs: number;
+}
+
+interface HarnessEvents {
+  fault: InjectionFields & { state: "injected" | "healed" };
+  proof: InjectionFields & { hasBitten: boolean; why: string };
+  exit: { process: string; status: number | null; signal: string | null; expected: boolean };
+  asked: { op: string; on: string; keep: string | undefined };
+  audit: AuditFields;
+  converged: { converge: string; hosts: string; convergedAtUs: number };
+  "not-converged": { converge: string; hosts: string };
+  "not-redundant": { hosts: string };
+  "not-reached": { step: number; name: string; after: string | null };
+  "not-quiet": { withinUs: number };
+  "never-served": { why: string };
+  "passed-over": { step: number; name: string; why: string };
+  "handed-over": None;
+  distance: { miles: number; rttMs: number };
+  teardown: None;
+  "stray-output": { process: string; text: string };
+  threw: { process: string; why: string; stack: readonly string[] };
+  violation: { name: string; detail: string };
+  system: { name: string; version: string | null; isOnTmpfs: boolean };
+  promoted: { host: string };
+  redundancy: { isRedundant: boolean };
+  connections: { samples: number; proxied: number; direct: readonly string[] };
+}
+
+export interface AuditFields {
+  name: string;
+  verdict: string;
+  why: string;
+  /** Null: the disks could not be compared, and the fields below are absent. */
+  way: "none" | "one" | "two" | null;
+  knownBlocks?: number;
+  silentBlocks?: number;
+  isSplit?: boolean;
+  leftHost?: string | null;
+  rightHost?: string | null;
+  leftBlocks?: number;
+  rightBlocks?: number;
+  bothBlocks?: number;
+  maps?: readonly object[];
+}
+
+interface ProcessEvents {
+  /** The harness reports a restart. A real process also reports its `role`, `name` and `pid`. */
+  started: { process?: string; life?: number };
+  ended: { exit: string; why: string };
+  failed: { code: string; why: string };
+  invariant: { rule: string };
+  mark: { mark: string };
+}
+
+interface HostEvents {
+  page: { right: string; copy: string; gen: string | null; n: number; why: string };
+  session: { state: "open" | "closed"; verdict: string | null; why: string };
+  suspect: { why: string };
+  claim: { state: "sent" | "granted" | "refused" | "cancelled"; from?: string; gen: string };
+  vm: {
+    state: "booting" | "ready" | "announced" | "suspended" | "resumed" | "stopped" | "trapped";
+    boot: string;
+    why: string;
+    stalledMs?: number;
+  };
+  console: { boot: string; line: string };
+  state: { derived: string; level?: number; why?: string };
+  resync: {
+    state: "started" | "progress" | "done" | "interrupted";
+    isFull: boolean;
+    percent: number;
+  };
+  lockstep: { state: "joining" | "on" | "off" | "passed" | "took"; entry: number; why: string };
+  operator: { op: string; state: "accepted" | "done" | "refused"; why: string };
+  saved: { file: string; blocks: number };
+  alert: { code: string; detail: string };
+  health: { components: readonly ComponentFields[] };
+  repaired: { volume: number; lba: number };
+  reattached: { isBlank: boolean };
+  pool: { members: readonly string[]; tolerates: number };
+  token: { state: "granted" | "wrote" | "rejected"; host: string; token: number };
+}
+
+/** `code` and `detail` are absent for state `ok`. */
+interface ComponentFields {
+  readonly name: string;
+  readonly state: "ok" | "degraded" | "failed";
+  readonly code?: string;
+  readonly detail?: string;
+}
+
+interface DrEvents {
+  "dr-role": { site: "primary" | "recovery"; role: string; epoch: number; isForced: boolean };
+  "dr-lag": {
+    epoch: number;
+    link: "disconnected" | "catching-up" | "streaming";
+    lagMs: number;
+    worstMs: number;
+    isKnown: boolean;
+    clockMs: number;
+  };
+  "dr-saved": { file: string; blocks: number };
+  "dr-synced": { differing: number; written: number };
+}
+
+/** A quorum service's record after it has handled the request of `host`. */
+interface QuorumFields {
+  service: string;
+  host: string;
+  holder: string | null;
+  gen: string | null;
+  n: number | null;
+  from: string | null;
+}
+
+type QuorumEvents = Record<
+  "granted" | "registered" | "overridden" | "refused" | "behind" | "stale",
+  QuorumFields
+>;
+
+interface SwitchEvents {
+  announce: {
+    state: "accepted" | "ignored";
+    host: string;
+    boot: string;
+    bootN: number;
+    gen: string;
+    n: number;
+    epoch?: number;
+    via: string;
+    why: string;
+  };
+  way: { host: string; via: string };
+  unfollowed: { host: string; boot: string; why: string };
+  "sessions-reset": { boot: string; count: number };
+  outputs: {
+    host: string;
+    boot: string;
+    gen: string;
+    n: number;
+    firstAtUs: number;
+    lastAtUs: number;
+    maxIntakeAtUs: number;
+    bytes: number;
+  };
+  "byte-conflict": { host: string; boot: string; gen: string; position: number };
+}
