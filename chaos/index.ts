@@ -19,6 +19,7 @@ import { usesContainers } from "../harness/record/beds.ts";
 export type { CheckResult, Gates, Recovery, RunEvent } from "../harness/record/types.ts";
 export type { HostView } from "../harness/rig/rig.ts";
 export { HarnessError, type HarnessErrorCode } from "../harness/support/errors.ts";
+export type { GuestNode, NativeGuest } from "../harness/systems/vm/guests/native/contract.ts";
 export type { Proof } from "./faults/fault.ts";
 export type { HandFault, HandOperator } from "./plan/steps.ts";
 export { assertGates } from "./run/suite/assert-gates.ts";

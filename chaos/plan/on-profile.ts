@@ -3,7 +3,7 @@ import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import type { WorkloadName } from "./choices.ts";
 import { completePlan, type Plan, sharedByVms } from "./plan.ts";
 import { parseGuest } from "./system.ts";
-import { MEMORY_PAGES } from "./topology.ts";
+import { MEMORY_PAGES, withGuestDefaults } from "./topology.ts";
 import { workloadFor } from "./workloads.ts";
 
 /** @throws HarnessError BAD_SCENARIO if the guest cannot run the plan */
@@ -12,7 +12,11 @@ export function withGuest(plan: Plan, guest: string | undefined): Plan {
   if (choice.guest === undefined) return plan;
   // Only the default guest is known to fit in less than the default memory.
   const memoryPages = Math.max(plan.topology.memoryPages, MEMORY_PAGES);
-  const topology = { ...plan.topology, ...choice, memoryPages };
+  const { volumeBlocks = plan.topology.volumeBlocks } = guestOf(choice).defaults ?? {};
+  const topology = withGuestDefaults(
+    { ...plan.topology, ...choice, memoryPages, volumeBlocks },
+    choice,
+  );
   guestOf(topology).validate?.(topology);
   return { ...plan, topology };
 }

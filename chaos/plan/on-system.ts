@@ -28,7 +28,11 @@ export function onSystem(scenario: Scenario, choice: SystemChoice, isBuiltIn: bo
 }
 
 /** @throws HarnessError BAD_SCENARIO if the scenario names another guest, or this one cannot run it */
-export function onGuest(scenario: Scenario, guest: string | undefined): Scenario {
+export function onGuest(
+  scenario: Scenario,
+  guest: string | undefined,
+  isBuiltIn: boolean,
+): Scenario {
   if (guest === undefined) return scenario;
   const hint = "See docs/guides/guests.md.";
   if (scenario.guest !== undefined && guestOf(scenario) !== guestOf({ guest })) {
@@ -36,7 +40,10 @@ export function onGuest(scenario: Scenario, guest: string | undefined): Scenario
       hint,
     });
   }
-  const moved = { ...scenario, guest };
+  // The downtime limits of the built-in scenarios leave no time for an application's recovery.
+  const { interruptionMaxMs: _limit, ...untimed } = scenario.expect;
+  const isSlow = isBuiltIn && guestOf({ guest }).bootMs !== undefined;
+  const moved = { ...scenario, guest, expect: isSlow ? untimed : scenario.expect };
   const refusals = new Set(refusalsOf(moved).map(({ why }) => why));
   if (refusals.size === 0) return moved;
   throw new HarnessError("BAD_SCENARIO", [...refusals].join("; "), { hint });

@@ -20,6 +20,7 @@ import {
   parseGuest,
   parseSystem,
   type Refusal,
+  refusalByGuest,
   selectSystem,
   systemEntries,
   unsupportedIn,
@@ -114,7 +115,10 @@ const scenarioSchema = v.pipe(
     const why = mistakeOf(() => [requireGuestLoaded(given), guestOf(given)]);
     return why === null ? [] : [{ keys: ["guest"], why }];
   }),
-  refusing(({ guest: _guest, ...given }) => {
+  refusing((fields) => {
+    // A wrong guest is reported at its own field.
+    const given =
+      mistakeOf(() => parseGuest(fields)) === null ? fields : { ...fields, guest: undefined };
     const unknown = mistakeOf(() => [systemOf(given), requireLoaded(given)]);
     const why = unknown ?? mistakeOf(() => parseSystem(given));
     return why === null ? [] : [{ keys: [unknown === null ? "options" : "system"], why }];
@@ -176,6 +180,12 @@ export function refusalsOf(
   if (noGuest !== null) return [{ keys: ["guest"], why: noGuest }];
   const unsupported = unsupportedIn(given, systemOf(given));
   if (unsupported.length > 0) return unsupported;
+  const untaken = given.steps.flatMap((step, index): Refusal[] => {
+    const [field, name] = "operator" in step ? ["operator", step.operator] : ["fault", step.fault];
+    const why = refusalByGuest(given, name);
+    return why === null ? [] : [{ keys: ["steps", index, field], why }];
+  });
+  if (untaken.length > 0) return untaken;
   const specOf = () => clusterSpec(given.topology, { ...given, seed: 0 });
   const unfit = mistakeOf(specOf);
   if (unfit !== null) return [{ keys: ["topology"], why: unfit }];

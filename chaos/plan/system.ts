@@ -4,6 +4,7 @@ import * as v from "valibot";
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
 import { hasCapability, requireLoaded, SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
 import {
   type GuestChoice,
@@ -55,11 +56,14 @@ export type SystemChoice = Pick<ClusterSpec, "system" | "options" | "guest">;
 export function parseSystem({ system, options = {}, guest }: SystemChoice): SystemChoice {
   const definition = systemOf({ system });
   requireLoaded({ system });
-  const names = Object.keys(definition.options).join(", ");
-  const hint = `The options of ${definition.name}: ${names === "" ? "none" : names}.`;
-  const parsed = parseOptions(v.strictObject(definition.options), options, hint);
-  const own = definition === systemOf({}) ? {} : { system, options: parsed };
-  return { ...own, ...parseGuest({ system, guest }) };
+  const choice = parseGuest({ system, guest });
+  const { program } = guestOf(choice);
+  const entries = { ...definition.options, ...optionSchemasOf(program?.options) };
+  const names = Object.keys(entries).join(", ");
+  const hint = `The options of ${(program ?? definition).name}: ${names === "" ? "none" : names}.`;
+  const parsed = parseOptions(v.strictObject(entries), options, hint);
+  if (definition !== systemOf({})) return { system, options: parsed, ...choice };
+  return names === "" ? choice : { options: parsed, ...choice };
 }
 
 /**
@@ -75,6 +79,13 @@ export function parseGuest({ system, guest }: SystemChoice): GuestChoice {
   }
   requireGuestLoaded({ guest });
   return guestOf({ guest }) === guestOf({}) ? {} : { guest };
+}
+
+/** Why the guest cannot take a fault or an operator command, or null. */
+export function refusalByGuest(choice: GuestChoice, step: string): string | null {
+  const { name, unsupported = {} } = guestOf(choice);
+  const why = unsupported[step];
+  return why === undefined ? null : `the guest ${name} does not support ${step}: ${why}`;
 }
 
 type Needs<Name extends string> = Readonly<Partial<Record<Name, Capability>>>;

@@ -3,11 +3,12 @@
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
-import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import type { ClusterSpec, Geography } from "../../harness/rig/rig.ts";
+import { timingOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
-import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
+import { type GuestChoice, guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from "./choices.ts";
 import { admitDr, drEntries } from "./dr.ts";
@@ -33,8 +34,8 @@ export const topologyEntries = {
   preferred: v.optional(v.picklist(["a", "b", "any"]), "any"),
   /** VM memory in pages of 64 KiB. The reference guest is built for 1 MiB to 64 MiB. */
   memoryPages: v.optional(wholeNumber(16, 1_024), MEMORY_PAGES),
-  /** Volume size in blocks of 4 KiB. */
-  volumeBlocks: v.optional(wholeNumber(1, VOLUME_BLOCKS_MAX), VOLUME_BLOCKS),
+  /** Volume size in blocks of 4 KiB. The default depends on the guest. */
+  volumeBlocks: v.optional(wholeNumber(1, VOLUME_BLOCKS_MAX)),
   /** Without a quorum service: whether only the preferred host continues alone, or both do. */
   peerLoss: v.optional(v.picklist(["preferred", "continue"]), "preferred"),
   /** What a reply waits for at Level 3. */
@@ -60,7 +61,7 @@ export function clusterSpec(
   const preferred = definition.settings?.includes("preferred") === false ? "a" : topology.preferred;
   const random = forkRandom(seed, "plan/preferred").below(2) === 0 ? "a" : "b";
   const spec: ClusterSpec = admitVms({
-    ...topology,
+    ...withGuestDefaults(topology, system),
     ...parseSystem(system),
     seed,
     level,
@@ -70,6 +71,19 @@ export function clusterSpec(
   definition.validate?.(spec);
   guestOf(spec).validate?.(spec);
   return spec;
+}
+
+export function withGuestDefaults<Fields extends Geography & { volumeBlocks?: number | undefined }>(
+  topology: Fields,
+  choice: GuestChoice,
+): Fields & { readonly volumeBlocks: number } {
+  const { volumeBlocks = VOLUME_BLOCKS, failureTimeout = 0 } = guestOf(choice).defaults ?? {};
+  const isLeftOut = (topology.failureTimeout ?? topology.lease) === undefined;
+  return {
+    ...topology,
+    volumeBlocks: topology.volumeBlocks ?? volumeBlocks,
+    ...(isLeftOut && failureTimeout > timingOf(topology).silence ? { failureTimeout } : {}),
+  };
 }
 
 /**
@@ -100,7 +114,10 @@ export function parseClusterSpec(options: object, run: Run): ClusterSpec {
 /** A field that does not apply to the system must keep its default. */
 function refuseOtherSettings(fields: object, { name, settings }: SystemDefinition): void {
   if (settings === undefined) return;
-  const defaults: Record<string, unknown> = { ...v.parse(topologySchema, {}), level: 2 };
+  const defaults: Record<string, unknown> = {
+    ...withGuestDefaults(v.parse(topologySchema, {}), {}),
+    level: 2,
+  };
   const surplus = Object.entries(fields).filter(([field, value]) => {
     if (value === undefined || settings.some((it) => it === field)) return false;
     return field === "preferred" ? value === "b" : !isDeepStrictEqual(value, defaults[field]);

@@ -43,6 +43,9 @@ interface HarnessEvents {
   threw: { process: string; why: string; stack: readonly string[] };
   violation: { name: string; detail: string };
   system: { name: string; version: string | null; isOnTmpfs: boolean };
+  guest: { name: string; version: string | null; mount: "loop" | "fuse2fs" };
+  /** `skipped`: the copy does not claim to be complete, or a fault has damaged its blocks. */
+  fsck: { host: string; result: "clean" | "errors" | "skipped" | "failed"; why: string };
   promoted: { host: string };
   redundancy: { isRedundant: boolean };
   connections: { samples: number; proxied: number; direct: readonly string[] };
@@ -86,6 +89,8 @@ interface HostEvents {
     stalledMs?: number;
   };
   console: { boot: string; line: string };
+  "guest-mounted": None;
+  "guest-io": { spanUs: number; flushes: number; bytes: number };
   state: { derived: string; level?: number; why?: string };
   resync: {
     state: "started" | "progress" | "done" | "interrupted";

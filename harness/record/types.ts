@@ -110,6 +110,10 @@ export interface Stages {
   readonly detectMs: number | null;
   readonly arbitrateMs: number | null;
   readonly startMs: number | null;
+  /** A native guest's `startMs` consists of these three. */
+  readonly loadMs?: number | null;
+  readonly mountMs?: number | null;
+  readonly recoverMs?: number | null;
   readonly serveMs: number | null;
 }
 

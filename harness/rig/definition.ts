@@ -30,7 +30,7 @@ export interface SystemDefinition {
   /** One entry for each bed that the system runs on. Import the bed lazily. */
   readonly start: { readonly [Bed in BedName]?: StartSystem };
   /** The system's own checkers. They run on every record. */
-  check?(record: SystemRecord): SystemFindings;
+  check?(record: SystemRecord): SystemFindings | undefined;
   /** Scenario fields for one seed of the random profile that has the system's name. */
   randomScenario?(seed: number): Fields;
   /** Configurations that `faultline compare` offers, by name. */

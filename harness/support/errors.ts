@@ -24,6 +24,10 @@ export const HARNESS_ERRORS = {
     meaning: "a process exited during startup",
     todo: "read its log; its exit status is in the message",
   },
+  GUEST_NOT_STARTED: {
+    meaning: "the program of a [native guest](../guides/guests.md) exited or did not become ready",
+    todo: "read `<host>.guest.log` in the run folder",
+  },
   CONTROL_LOST: {
     meaning: "a running process stopped responding on its control channel",
     todo: "read its log",

@@ -7,6 +7,9 @@ const LABELS: Readonly<Record<string, string>> & Readonly<Record<keyof Stages, s
   detectMs: "detect",
   arbitrateMs: "arbitrate",
   startMs: "guest boot",
+  loadMs: "load disk",
+  mountMs: "mount",
+  recoverMs: "application recovery",
   serveMs: "serve",
 };
 
@@ -28,7 +31,10 @@ export function stageLabel(key: string): string {
 /** The built-in stages, with a system's own before `serve`, which always ends a downtime. */
 export function stageKeys(all: readonly object[]): readonly string[] {
   const keys = new Set([...Object.keys(LABELS), ...all.flatMap((stages) => Object.keys(stages))]);
-  return [...[...keys].filter((key) => key !== "serveMs"), "serveMs"];
+  // A native guest's boot is shown as its three parts.
+  const isSplit = all.some((stages) => "mountMs" in stages);
+  const hidden = ["serveMs", ...(isSplit ? ["startMs"] : ["loadMs", "mountMs", "recoverMs"])];
+  return [...[...keys].filter((key) => !hidden.includes(key)), "serveMs"];
 }
 
 export function stageMs({ stages }: Recovery, key: string): number | null {

@@ -37,7 +37,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
   const view = worst === null ? null : recoveryView(worst);
   const gated = (fact: Fact, ...names: GateName[]): Fact => withGateTone(fact, names, document);
   return {
-    setting: `seed ${seed}, bed ${bed}, ${level === 0 ? `${system?.name} ${system?.version ?? ""}`.trim() : `level ${level}`}`,
+    setting: `seed ${seed}, bed ${bed}, ${level === 0 ? `${system?.name} ${system?.version ?? ""}`.trim() : [`level ${level}`, ...(level > 1 && system?.version !== undefined ? [system.version] : [])].join(", ")}`,
     replay: storedCommand(document.replay),
     problems: problems(document, troubles),
     recoveries: slowestRecoveries(document).map(recoveryView),
@@ -207,11 +207,16 @@ function writeLatency({ calmWriteMs, recovery }: VerdictDocument): readonly Fact
 
 /** A system names its own figures: `vmReboots` is shown as "VM reboots", `lagMs` as "lag". */
 function systemFigures({ system }: VerdictDocument): readonly Fact[] {
-  return Object.entries(system?.figures ?? {}).map(([key, value]) => {
+  const { flushesPerCommit, mirroredBytesPerCommit, ...others } = system?.figures ?? {};
+  const facts = Object.entries(others).map(([key, value]): Fact => {
     const label = labelOfKey(key);
     if (value === null) return unknown(label, "not measured");
     return { label, value: key.endsWith("Ms") ? ms(value) : value.toLocaleString("en-US") };
   });
+  if (typeof flushesPerCommit !== "number") return facts;
+  const kib = ((mirroredBytesPerCommit ?? 0) / 1_024).toFixed(1);
+  const value = `${flushesPerCommit.toFixed(2)} flushes, ${kib} KiB mirrored`;
+  return [{ label: "per commit", value, detail: "concurrent commits share a flush" }, ...facts];
 }
 
 function passedChecks({ checks }: VerdictDocument): Fact {

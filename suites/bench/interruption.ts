@@ -7,6 +7,9 @@ const STAGES: Readonly<Record<keyof Stages, string>> = {
   detectMs: "detect",
   arbitrateMs: "arbitrate",
   startMs: "guest boot",
+  loadMs: "guest boot: load disk",
+  mountMs: "guest boot: mount",
+  recoverMs: "guest boot: application recovery",
   serveMs: "serve",
 };
 

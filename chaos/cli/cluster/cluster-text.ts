@@ -1,7 +1,9 @@
 /** Renders a live cluster's status and usage hints. */
 
 import type { ClusterStatus, FaultView } from "../../../harness/cluster/control.ts";
+import type { ClientAddress } from "../../../harness/rig/rig.ts";
 import { FAULTLINE, quoted } from "../../../harness/support/command-line.ts";
+import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
 import { OUT_FOLDER } from "../shared/values.ts";
 import { drLines } from "./dr-text.ts";
@@ -16,6 +18,8 @@ export function commandFor(words: string, out: string): string {
   return `${FAULTLINE} ${words}${out === OUT_FOLDER ? "" : ` --out ${quoted(out)}`}`;
 }
 
+const redisCli = ({ address, port }: ClientAddress): string => `redis-cli -h ${address} -p ${port}`;
+
 /** The banner that is printed when the cluster is up. */
 export function renderCluster(
   status: ClusterStatus,
@@ -24,7 +28,9 @@ export function renderCluster(
     out,
     data,
     consoleUrl = null,
+    guest,
   }: {
+    readonly guest?: string | undefined;
     readonly consoleUrl?: string | null;
     readonly runDir: string;
     readonly out: string;
@@ -43,9 +49,12 @@ export function renderCluster(
     const label = vms.length === 1 ? "the VM" : "the VMs";
     return [index === 0 ? label : "", `${vm} at ${sites.join(", ")}`] as const;
   });
+  const { clientCommand = redisCli, unsupported = {} } = guestOf({ guest });
+  const use = first === undefined ? null : clientCommand(first);
+  const isMovable = level >= 2 && !("migrate" in unsupported);
   const vmRows = [
     ...addresses,
-    ["use it", `redis-cli -h ${first?.address ?? ""} -p ${first?.port ?? ""}`],
+    ...(use === null ? [] : [["use it", use] as const]),
     [
       "data",
       data === undefined ? "temporary; start with --data <dir> to keep it" : `kept in ${data}`,
@@ -59,7 +68,7 @@ export function renderCluster(
       : vmRows),
     ["break it", command("fault kill-host --on active")],
     ["", command("fault list")],
-    ...(level < 2 ? [] : [["move it", command(`migrate ${status.vm}`)] as const]),
+    ...(isMovable ? [["move it", command(`migrate ${status.vm}`)] as const] : []),
     ["heal it", command("heal")],
     ["watch", command("status --watch")],
     ["stop", `Ctrl-C, or: ${command("down")}`],

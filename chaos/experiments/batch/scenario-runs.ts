@@ -156,9 +156,10 @@ function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario 
   const { system, options, guest } = choice;
   const scenario = loadScenario(/\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name, system);
   if ((system ?? options ?? guest) === undefined) return scenario;
-  parseSystem({ system: system ?? scenario.system, options });
+  parseSystem({ system: system ?? scenario.system, options, guest: guest ?? scenario.guest });
   try {
-    return onGuest(onSystem(scenario, { system, options }, scenarioNames().includes(name)), guest);
+    const isBuiltIn = scenarioNames().includes(name);
+    return onGuest(onSystem(scenario, { system, options }, isBuiltIn), guest, isBuiltIn);
   } catch (error: unknown) {
     if (!(error instanceof HarnessError)) throw error;
     throw new NotRunnable(scenario.name, `${scenario.name}: ${error.message}`, error.hint);
@@ -166,11 +167,14 @@ function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario 
 }
 
 function bedOf({ name, beds, system, guest }: Scenario, bed: BedName | undefined): BedName {
-  const { name: guestName, beds: guestBeds } = guestOf({ guest });
+  const { beds: guestBeds } = guestOf({ guest });
   const chosen = bed ?? beds.find((it) => guestBeds.includes(it)) ?? beds[0];
-  if (chosen !== undefined && !guestBeds.includes(chosen)) {
-    const message = `${name}: the guest ${guestName} does not run in bed ${chosen}`;
-    throw new NotRunnable(name, message, `Use --bed ${guestBeds.join(" or --bed ")}.`);
+  try {
+    if (chosen !== undefined) requireGuestBed({ guest }, chosen);
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    const hint = `Use --bed ${guestBeds.join(" or --bed ")}.`;
+    throw new NotRunnable(name, `${name}: ${error.message}`, hint);
   }
   // A scenario that is written for child processes runs in containers too.
   const isListed = beds.some(

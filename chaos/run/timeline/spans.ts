@@ -1,8 +1,10 @@
 /** The deadlines of a run, scaled by distance and boot time. */
+
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Geography } from "../../../harness/rig/rig.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 
 type Topology = Geography & Pick<Plan["topology"], "bootDelayMs">;
@@ -36,7 +38,7 @@ export function patienceUs({
   deadlineMs,
   topology,
 }: Pick<Plan, "deadlineMs" | "topology">): Micros {
-  return 1_000 * (deadlineMs + topology.bootDelayMs);
+  return 1_000 * (deadlineMs + bootMsOf(topology));
 }
 
 /** How long a fault can go undetected at this distance. A healthy state must outlast it. */

@@ -2,10 +2,12 @@
  * The check `liveness`: while a host is able to serve, writes must resume within a bound, with the
  * faults still active. An outage that ends only because the harness heals a fault fails it.
  */
+
 import type { Operation } from "../../../harness/check/operations.ts";
 import { notJudged } from "../../../harness/check/verdict.ts";
 import type { CheckResult, Micros } from "../../../harness/record/types.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
+import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { Period } from "./able-hosts.ts";
 
@@ -28,7 +30,7 @@ export function checkLiveness(
   if (periods.length === 0 || operations.length === 0) return [];
   const name = "liveness";
   const { stepTimeout } = timingOf(topology);
-  const boundMs = 2 * stepTimeout + topology.bootDelayMs;
+  const boundMs = 2 * stepTimeout + bootMsOf(topology);
   const writes = timelyWrites(operations, 1_000 * stepTimeout);
   const duties = dutiesOf(periods);
   if (duties.length === 0) return [notJudged(name, "no host was able to serve after a fault")];

@@ -67,7 +67,7 @@ export interface CopySide {
 /** Blocks that are named one by one, of each kind. */
 export const LISTED_MAX = 100;
 
-const SUM_BYTES = 16;
+export const SUM_BYTES = 16;
 /** Entries of the checksum table that are read at once. */
 const CHUNK_BLOCKS = 4_096;
 const ZERO_BLOCK = Buffer.alloc(BLOCK_BYTES);

@@ -18,6 +18,7 @@ export interface Gap {
 /** The events that this module reads. */
 const TELLING: ReadonlySet<string> = new Set([
   ...["state", "exit", "page", "suspect", "claim", "vm", "token", "teardown", "redundancy"],
+  "guest-mounted",
 ]);
 
 /**
@@ -62,7 +63,27 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
     detectMs: span(gap.from, detected),
     arbitrateMs: span(detected, decided),
     startMs: span(decided, started),
+    ...bootStagesOf(own, decided, started),
     serveMs: span(started, gap.to),
+  };
+}
+
+/** The parts of a native guest's start. Empty for any other guest. */
+function bootStagesOf(
+  own: readonly RunEvent[],
+  decided: Micros | null,
+  started: Micros | null,
+): Partial<Stages> {
+  const last = (isIt: (event: RunEvent) => boolean): Micros | undefined =>
+    own.findLast((event) => event.at <= (started ?? 0) && isIt(event))?.at;
+  const mounted = last(({ what }) => what === "guest-mounted");
+  if (mounted === undefined) return {};
+  const booting = last((event) => event.what === "vm" && event.state === "booting");
+  const loaded = last((event) => event.what === "vm" && event.state === "ready");
+  return {
+    loadMs: span(decided ?? booting, loaded),
+    mountMs: span(loaded, mounted),
+    recoverMs: span(mounted, started),
   };
 }
 

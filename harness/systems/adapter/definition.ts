@@ -35,9 +35,7 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
   return {
     ...recordedSystem(name),
     summary,
-    options: Object.fromEntries(
-      Object.entries(options).map(([key, it]) => [key, schemaOf(key, it)]),
-    ),
+    options: optionSchemasOf(options),
     topology: (spec) => topologyOf(membersOfAdapter(adapter, spec)),
     start: {
       local: async (spec, context) =>
@@ -79,6 +77,10 @@ function check({ events }: SystemRecord): SystemFindings {
     ...(typeof name === "string" ? { name } : {}),
     ...(typeof version === "string" ? { version } : {}),
   };
+}
+
+export function optionSchemasOf(options: Adapter["options"] = {}): v.ObjectEntries {
+  return Object.fromEntries(Object.entries(options).map(([key, it]) => [key, schemaOf(key, it)]));
 }
 
 function schemaOf(name: string, fallback: string | number | readonly string[]): v.GenericSchema {

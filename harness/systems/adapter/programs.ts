@@ -8,7 +8,7 @@ import type { Adapter } from "./adapter.ts";
 type Env = StartContext["env"];
 
 /** The nodes' PATH. Its entries are absolute, since each node runs in a folder of its own. */
-export function pathOf({ requires }: Adapter, env: Env): string {
+export function pathOf({ requires }: Pick<Adapter, "requires">, env: Env): string {
   const folders = [...(env["PATH"] ?? "").split(delimiter), ...(requires?.folders?.() ?? [])];
   const absolute = folders.flatMap((folder) => (folder === "" ? [] : resolve(folder)));
   // With several versions installed, the tools beside the first program are the matching ones.
@@ -21,7 +21,10 @@ export function pathOf({ requires }: Adapter, env: Env): string {
 }
 
 /** @throws HarnessError SERVER_NOT_FOUND */
-export async function installedVersion(adapter: Adapter, env: Env): Promise<string | undefined> {
+export async function installedVersion(
+  adapter: Pick<Adapter, "requires">,
+  env: Env,
+): Promise<string | undefined> {
   if (adapter.requires === undefined) return undefined;
   const { programs, install: hint } = adapter.requires;
   const folders = pathOf(adapter, env).split(delimiter);

@@ -3,6 +3,7 @@
 import { topologyOf } from "../../bed/local/address-plan.ts";
 import type { SystemDefinition } from "../../rig/definition.ts";
 import { timingOf } from "../../rig/sites.ts";
+import { nativeFindings } from "../vm/guests/native/findings.ts";
 import { pairMembersOf } from "./members.ts";
 
 export const pair: SystemDefinition = {
@@ -18,6 +19,7 @@ export const pair: SystemDefinition = {
     compose: async (spec, context) =>
       (await import("./real/start-real.ts")).startCompose(spec, context),
   },
+  check: nativeFindings,
   contenders: {
     level2: (step) => ({ level: 2, steps: [step] }),
     level3: (step) => ({ level: 3, steps: [step] }),

@@ -6,7 +6,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
-import { withSystemFolders } from "../../../harness/systems/pair/guests/native/tools.ts";
+import { withSystemFolders } from "../../../harness/systems/vm/guests/native/tools.ts";
 import { serveNbd } from "../../../node/block/nbd-server.ts";
 import { type Sandbox, startSandbox } from "../../../node/block/sandbox.ts";
 import type { BootBlock } from "../../../node/core/machine/entry.ts";

@@ -1,8 +1,12 @@
-/** Which servers of the built-in adapters are installed. All of them are optional. */
+/** Which optional programs are installed: the adapters' servers, and native guests' tools. */
 
 import type { StartContext } from "../../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { SYSTEMS } from "../../../../harness/systems/registry.ts";
+import {
+  mounterHere,
+  requireMountTools,
+} from "../../../../harness/systems/vm/guests/native/tools.ts";
 
 interface Server {
   readonly name: string;
@@ -13,17 +17,23 @@ interface Server {
 
 export function findServers(env: StartContext["env"]): Promise<readonly Server[]> {
   const systems = SYSTEMS.filter((system) => "installed" in system);
-  return Promise.all(
-    systems.map(async (system): Promise<Server> => {
-      const { name } = system;
-      try {
-        const found = (await system.installed?.(env)) ?? "version unknown";
-        return { name, state: "ok", found, hint: null };
-      } catch (error: unknown) {
-        if (!(error instanceof HarnessError)) throw error;
-        const found = `${error.message}; only --system ${name} needs it`;
-        return { name, state: "warn", found, hint: error.hint };
-      }
+  return Promise.all([
+    ...systems.map(({ name, installed }) =>
+      find(name, `--system ${name}`, async () => (await installed?.(env)) ?? "version unknown"),
+    ),
+    find("native guests", "--guest postgres, redis or a program", async () => {
+      requireMountTools(env);
+      return mounterHere() === "loop" ? "ext4 on a loop device" : "fuse2fs; root gets real ext4";
     }),
-  );
+  ]);
+}
+
+async function find(name: string, user: string, look: () => Promise<string>): Promise<Server> {
+  try {
+    return { name, state: "ok", found: await look(), hint: null };
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    const found = `${error.message}; only ${user} needs it`;
+    return { name, state: "warn", found, hint: error.hint };
+  }
 }

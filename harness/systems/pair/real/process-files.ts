@@ -1,11 +1,19 @@
 /** The configuration files of a pair's hosts and quorum services. */
 
+import { dirname, join } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
-import type { HostFile, ProcessFile, QuorumFile } from "../../../../node/ports/process-file.ts";
+import type {
+  HostFile,
+  NativeFile,
+  ProcessFile,
+  QuorumFile,
+} from "../../../../node/ports/process-file.ts";
 import type { LinkPlan } from "../../../bed/local/address-plan.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { timingOf } from "../../../rig/sites.ts";
 import { forkRandom } from "../../../workload/forked-random.ts";
+import type { AdapterOptions } from "../../adapter/adapter.ts";
+import { nativeFileOf } from "../../vm/guests/native/host-file.ts";
 import { guestOf } from "../../vm/guests/registry.ts";
 import { diskFileOf, type FileBase, type FileContext, listenOf } from "../../vm/real/run-files.ts";
 import { vmsOf, volumesOf } from "../../vm/vms.ts";
@@ -18,11 +26,8 @@ export function pairFileOf(name: string, base: FileBase, context: FileContext): 
   return isService ? quorumFile(name, base, context) : hostFile(name, base, context);
 }
 
-function hostFile(
-  name: string,
-  base: FileBase,
-  { spec, plan, guest, files }: FileContext,
-): HostFile {
+function hostFile(name: string, base: FileBase, context: FileContext): HostFile {
+  const { spec, plan, guest, files } = context;
   const [lower = "", higher = ""] = plan.topology.hosts.includes(name)
     ? plan.topology.hosts
     : [name, vmsOf(spec)[0]?.preferred];
@@ -45,6 +50,7 @@ function hostFile(
       volumes: volumesOf(spec),
       guest,
       guestName: spec.guest === undefined ? undefined : guestOf(spec).name,
+      native: nativeOf(name, base, context),
       memoryPages: spec.memoryPages,
       protect: vm.preferred,
       peerLoss: spec.peerLoss,
@@ -58,6 +64,19 @@ function hostFile(
     services: dials("quorum").map(({ listener, listen }) => ({ id: listener, dial: listen })),
     switches: dials("lan").map(({ listener, listen }) => ({ id: listener, dial: listen })),
   };
+}
+
+/** The program listens on its host's own address, so the two hosts can use one port. */
+function nativeOf(
+  name: string,
+  base: FileBase,
+  { spec, env }: FileContext,
+): NativeFile | undefined {
+  const { program } = guestOf(spec);
+  if (program === undefined) return undefined;
+  const logFile = join(dirname(base.logFile), `${name}.guest.log`);
+  const host = { address: base.control.address, logFile, env };
+  return nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions);
 }
 
 function wanOf(name: string, spec: ClusterSpec, links: readonly LinkPlan[]): HostFile["dr"] {

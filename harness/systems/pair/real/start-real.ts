@@ -3,10 +3,11 @@
 import type { RealBedName } from "../../../bed/registry.ts";
 import type { StartContext } from "../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
-import { guestOf } from "../../vm/guests/registry.ts";
+import { guestOf, wasmOf } from "../../vm/guests/registry.ts";
 import type { Nodes } from "../../vm/real/nodes.ts";
 import { type RealOptions, startNodes } from "../../vm/real/start-nodes.ts";
 import { pairMembersOf } from "../members.ts";
+import { withNativeGuest } from "./native-rig.ts";
 import { pairFileOf } from "./process-files.ts";
 import { type RealPairRig, realRigOf } from "./real-rig.ts";
 
@@ -16,8 +17,11 @@ export type LocalOptions = RealOptions & Pick<StartContext, "hostCommand">;
 export async function startLocal(spec: ClusterSpec, given: LocalOptions): Promise<RealPairRig> {
   const { hostCommand: host } = given;
   const options =
-    host === undefined ? given : { guest: guestOf(spec).wasm(), ...given, commands: { host } };
-  return realRigOf(await startPairNodes("local", spec, options), spec, options);
+    host === undefined ? given : { guest: wasmOf(spec), ...given, commands: { host } };
+  const start = async (): Promise<RealPairRig> =>
+    realRigOf(await startPairNodes("local", spec, options), spec, options);
+  const { program } = guestOf(spec);
+  return program === undefined ? start() : withNativeGuest(program, options, start);
 }
 
 /** @throws HarnessError as `startLocal`; BAD_DISK for a volume that cannot be used */

@@ -1,8 +1,11 @@
 /** A guest is the application that a protected VM runs. */
+
+import type { Endpoint } from "../../../../node/ports/process-file.ts";
 import type { BedName } from "../../../record/beds.ts";
 import type { CheckResult } from "../../../record/types.ts";
 import type { SystemRecord } from "../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
+import type { NativeProgram } from "./native/contract.ts";
 
 export interface GuestDefinition {
   /** Also identifies the data on its volume: hosts and data folders refuse another name. */
@@ -10,8 +13,20 @@ export interface GuestDefinition {
   /** One line for `faultline list`. */
   readonly summary: string;
   readonly beds: readonly BedName[];
-  /** Path of its WebAssembly module. */
-  wasm(): string;
+  /** Why it runs in no other bed. */
+  readonly whyNotElsewhere?: string;
+  /** Path of its WebAssembly module. A native guest has none. */
+  wasm?(): string;
+  /** A native guest's program. Absent from one that only a stored plan names. */
+  readonly program?: NativeProgram;
+  /** A command with which a user can connect to it. Default: `redis-cli`. Null: there is none. */
+  clientCommand?(vm: Endpoint): string | null;
+  /** For the topology fields that the user leaves out. `failureTimeout` is a minimum. */
+  readonly defaults?: { readonly volumeBlocks: number; readonly failureTimeout: number };
+  /** How long its own recovery may take. Deadlines allow for it at every boot. */
+  readonly bootMs?: number;
+  /** The faults and operator commands that it cannot take, with the reason. */
+  readonly unsupported?: Readonly<Record<string, string>>;
   /** Throws BAD_SCENARIO for a cluster that the guest cannot run on. */
   validate?(spec: ClusterSpec): void;
   /** The guest's own checkers. They run on every record. */

@@ -1,13 +1,17 @@
 /** The guests that a VM can run. */
-import { resolve } from "node:path";
+
+import { parse, resolve } from "node:path";
 import type { BedName } from "../../../record/beds.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import type { GuestDefinition } from "./guest.ts";
 import { kv } from "./kv.ts";
+import { recordedNative } from "./native/definition.ts";
+import { isNativeFile, loadNativeGuest } from "./native/module-file.ts";
+import { redis } from "./native/redis.ts";
 import { loadWasmGuest, recordedGuest } from "./wasm-file.ts";
 
-export const GUESTS: readonly GuestDefinition[] = [kv];
+export const GUESTS: readonly GuestDefinition[] = [kv, redis];
 
 export type GuestChoice = Pick<ClusterSpec, "guest">;
 
@@ -31,7 +35,10 @@ export async function loadGuest(
   if (guest === undefined) return undefined;
   if (!isGuestFile(guest)) return guestOf({ guest }).name;
   const path = resolve(cwd, guest);
-  if (!loaded.has(path)) loaded.set(path, loadWasmGuest(path));
+  if (!loaded.has(path)) {
+    const taken = GUESTS.map(({ name }) => name);
+    loaded.set(path, isNativeFile(path) ? await loadNativeGuest(path, taken) : loadWasmGuest(path));
+  }
   return path;
 }
 
@@ -45,6 +52,7 @@ export function requireGuestLoaded({ guest = "" }: GuestChoice): void {
 
 /** @throws HarnessError BAD_SCENARIO for an unknown name */
 export function guestOf({ guest = kv.name }: GuestChoice): GuestDefinition {
+  if (isNativeFile(guest)) return loaded.get(guest) ?? recordedNative(parse(guest).name);
   if (isGuestFile(guest)) return loaded.get(guest) ?? recordedGuest(guest);
   const found = GUESTS.find(({ name }) => name === guest);
   if (found !== undefined) return found;
@@ -54,11 +62,23 @@ export function guestOf({ guest = kv.name }: GuestChoice): GuestDefinition {
   });
 }
 
+/** The guest's `.wasm`. Hosts do not read a native guest's, which is just its name. */
+export function wasmOf(choice: GuestChoice): string {
+  const guest = guestOf(choice);
+  return guest.wasm?.() ?? guest.name;
+}
+
+/** The longest that a boot may take, in milliseconds, beyond the host's own work. */
+export function bootMsOf(spec: GuestChoice & Pick<ClusterSpec, "bootDelayMs">): number {
+  return spec.bootDelayMs + (guestOf(spec).bootMs ?? 0);
+}
+
 /** @throws HarnessError BAD_SCENARIO if the guest does not run in this bed */
 export function requireGuestBed(choice: GuestChoice, bed: BedName): void {
-  const { name, beds } = guestOf(choice);
+  const { name, beds, whyNotElsewhere } = guestOf(choice);
   if (beds.includes(bed)) return;
-  throw new HarnessError("BAD_SCENARIO", `the guest ${name} does not run in bed ${bed}`, {
+  const why = whyNotElsewhere === undefined ? "" : `: ${whyNotElsewhere}`;
+  throw new HarnessError("BAD_SCENARIO", `the guest ${name} does not run in bed ${bed}${why}`, {
     hint: `Use bed ${beds.join(" or ")}.`,
   });
 }

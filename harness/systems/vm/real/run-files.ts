@@ -32,6 +32,7 @@ export interface FileContext {
   readonly spec: ClusterSpec;
   /** Path of the guest's `.wasm`. */
   readonly guest: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
   readonly plan: AddressPlan;
   readonly files: Pick<RunFiles, "disks" | "stores">;
 }
@@ -50,7 +51,7 @@ export interface NodeFiles {
 export function writeRunFiles(
   { plan, platform, real }: RealBed,
   { diskOwners, fileOf }: NodeFiles,
-  options: Pick<FileContext, "spec" | "guest">,
+  options: Pick<FileContext, "spec" | "guest" | "env">,
 ): RunFiles {
   const { dataDirOf, configDir: privateDir = real.privateDir } = platform;
   const { services, switches } = plan.topology;

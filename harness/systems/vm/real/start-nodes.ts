@@ -7,7 +7,7 @@ import { usesContainers } from "../../../record/beds.ts";
 import type { EventName } from "../../../record/types.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { builtFile } from "../../../support/package-paths.ts";
-import { guestOf } from "../guests/registry.ts";
+import { wasmOf } from "../guests/registry.ts";
 import { type Commands, Nodes } from "./nodes.ts";
 import { type NodeFiles, writeRunFiles } from "./run-files.ts";
 
@@ -47,14 +47,14 @@ export async function startNodes(
   const { members, periodic } = deployment;
   const { isKept = false, onProgress } = options;
   const commands = commandsOf(options.commands ?? {});
-  const guest = options.guest ?? (options.commands?.host === undefined ? guestOf(spec).wasm() : "");
+  const guest = options.guest ?? (options.commands?.host === undefined ? wasmOf(spec) : "");
   const bed = await REAL_BEDS[bedName]({ ...options, members, geography: spec });
   const isInContainers = usesContainers(bedName);
   const blocks = spec.volumeBlocks * (spec.vms?.length ?? 1);
   const {
     readyMs = isInContainers ? READY_IN_CONTAINER_MS : READY_MS + READY_MS_A_BLOCK * blocks,
   } = options;
-  const writeFiles = () => writeRunFiles(bed, deployment, { spec, guest });
+  const writeFiles = () => writeRunFiles(bed, deployment, { spec, guest, env: options.env });
   const nodes = new Nodes(bed, { commands, writeFiles, readyMs, isKept, periodic });
   const cluster = `cluster ${bed.plan.number}`;
   if (!isInContainers) onProgress?.(`${cluster}: starting`);

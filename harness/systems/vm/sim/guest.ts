@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { createMachineFactory } from "../../../../node/machine/machine.ts";
 import type { MachineFactory } from "../../../../node/ports/machine.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
-import { guestOf } from "../guests/registry.ts";
+import { wasmOf } from "../guests/registry.ts";
 import { volumesOf } from "../vms.ts";
 
 let compiled: { readonly key: string; readonly factory: MachineFactory } | null = null;
@@ -13,7 +13,7 @@ let compiled: { readonly key: string; readonly factory: MachineFactory } | null 
 export function builtFactory(spec: ClusterSpec): MachineFactory {
   const key = `${spec.guest}/${spec.memoryPages}/${spec.volumeBlocks}/${spec.release}/${spec.dr === undefined}`;
   if (compiled?.key !== key) {
-    const guest = guestOf(spec).wasm();
+    const guest = wasmOf(spec);
     const factory = createMachineFactory(readFileSync(guest), {
       guest,
       memoryPages: spec.memoryPages,

@@ -74,5 +74,5 @@ function requireDevice(device: string, hint: string): void {
 }
 
 function missing(what: string, hint: string): HarnessError {
-  return new HarnessError("SERVER_NOT_FOUND", `a native guest needs ${what}`, { hint });
+  return new HarnessError("SERVER_NOT_FOUND", `missing for a native guest: ${what}`, { hint });
 }

@@ -1,0 +1,19 @@
+/** What a verdict says about a native guest. */
+import { commitCost } from "../../../../check/native/commit-cost.ts";
+import { allOperationsOf } from "../../../../check/operations.ts";
+import type { SystemFindings, SystemRecord } from "../../../../rig/definition.ts";
+
+const FUSE2FS_NOTE =
+  "The volume was mounted with fuse2fs, which is slower and writes no journal. Run as root for the kernel's ext4.";
+
+/** Undefined for any other guest. */
+export function nativeFindings({ events, lines }: SystemRecord): SystemFindings | undefined {
+  const guest = events.find(({ what }) => what === "guest");
+  if (guest === undefined) return undefined;
+  return {
+    checks: [],
+    version: [guest["name"], guest["version"]].filter((it) => typeof it === "string").join(" "),
+    figures: { ...commitCost(events, allOperationsOf(lines)) },
+    notes: guest["mount"] === "loop" ? [] : [FUSE2FS_NOTE],
+  };
+}

@@ -1,0 +1,60 @@
+/** Turns a native program into the plain data that a host runs it from. */
+import * as v from "valibot";
+import { DATA_DIR } from "../../../../../node/block/sandbox-script.ts";
+import type { NativeFile } from "../../../../../node/ports/process-file.ts";
+import type { StartContext } from "../../../../rig/definition.ts";
+import { HarnessError, messageOf } from "../../../../support/errors.ts";
+import type { AdapterOptions } from "../../../adapter/adapter.ts";
+import { installedVersion, pathOf } from "../../../adapter/programs.ts";
+import type { GuestNode, NativeProgram } from "./contract.ts";
+import { requireMountTools, withSystemFolders } from "./tools.ts";
+
+type Env = StartContext["env"];
+
+export const START_TIMEOUT_MS = 60_000;
+
+/**
+ * The program's version, if it reports one.
+ *
+ * @throws HarnessError SERVER_NOT_FOUND if the program or a mount tool is missing
+ */
+export function requireInstalled(program: NativeProgram, env: Env): Promise<string | undefined> {
+  requireMountTools(env);
+  return installedVersion(program, env);
+}
+
+/** @throws HarnessError BAD_SCENARIO if `command` or `install` throws or returns no command */
+export function nativeFileOf(
+  program: NativeProgram,
+  host: Pick<NativeFile, "logFile"> & { readonly address: string; readonly env: Env },
+  options: AdapterOptions,
+): NativeFile {
+  const { name, port, ping = "", ready, startTimeoutMs = START_TIMEOUT_MS } = program;
+  const listen = { address: host.address, port };
+  const node = { ...listen, dir: DATA_DIR, options };
+  return {
+    name,
+    install: program.install === undefined ? undefined : wordsOf(program, "install", node),
+    command: wordsOf(program, "command", node),
+    path: withSystemFolders(pathOf(program, host.env)),
+    isUnprivileged: program.unprivileged === true,
+    listen,
+    ping: Buffer.from(ping).toString("hex"),
+    ready: ready === undefined ? null : { source: ready.source, flags: ready.flags },
+    startMs: startTimeoutMs,
+    logFile: host.logFile,
+  };
+}
+
+const commandSchema = v.pipe(v.array(v.pipe(v.string(), v.excludes("\0"))), v.nonEmpty());
+
+function wordsOf(program: NativeProgram, member: "command" | "install", node: GuestNode): string[] {
+  try {
+    const words = program[member]?.(node);
+    if (v.is(commandSchema, words)) return words;
+    throw new Error("it must return the program and its arguments as an array of strings");
+  } catch (cause: unknown) {
+    const message = `${member}() of the guest ${program.name} failed: ${messageOf(cause)}`;
+    throw new HarnessError("BAD_SCENARIO", message, { hint: "See docs/guides/guests.md.", cause });
+  }
+}

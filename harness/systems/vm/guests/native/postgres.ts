@@ -1,0 +1,49 @@
+/** One PostgreSQL server with its default durability settings. */
+import { postgres as replicated } from "../../../postgres/postgres.ts";
+import type { GuestDefinition } from "../guest.ts";
+import { defineNative } from "./definition.ts";
+
+/** Users connect without a password, so this role is no superuser, who could run programs. */
+const USER = "postgres";
+const INSTALL = `initdb -D . -U admin --auth=reject --no-sync >/dev/null
+  echo "host all ${USER} 127.0.0.0/8 trust" >pg_hba.conf
+  printf '%s\\n' "CREATE ROLE ${USER} LOGIN CREATEDB" "ALTER DATABASE postgres OWNER TO ${USER}" |
+    postgres --single -F -D . -c exit_on_error=on postgres >/dev/null`;
+/** After a crash, the process id in the lock file may belong to another process. */
+const START = 'rm -f postmaster.pid; exec postgres -D . "$@"';
+
+/** A StartupMessage of protocol 3.0. The reply is an error until crash recovery has ended. */
+function startupMessage(): Uint8Array {
+  const message = Buffer.from(`\0\0\0\0\0\x03\0\0user\0${USER}\0\0`, "latin1");
+  message.writeUInt32BE(message.length);
+  return message;
+}
+
+export const postgres: GuestDefinition = {
+  ...defineNative({
+    name: "postgres",
+    summary: "an unmodified PostgreSQL server, at Level 2",
+    port: 7_482,
+    requires: {
+      ...replicated.requires,
+      programs: ["postgres", "initdb"],
+      install: replicated.requires?.install ?? "",
+    },
+    unprivileged: true,
+    install: () => ["sh", "-ec", INSTALL],
+    command: ({ address, port }) => [
+      ...["sh", "-ec", START, "sh"],
+      ...[
+        `listen_addresses=${address}`,
+        `port=${port}`,
+        "unix_socket_directories=",
+        "max_connections=200",
+        // The default of 1 GB would fill the volume.
+        "max_wal_size=96MB",
+      ].flatMap((setting) => ["-c", setting]),
+    ],
+    ping: startupMessage(),
+    ready: /^R/,
+  }),
+  clientCommand: ({ address, port }) => `psql -h ${address} -p ${port} -U ${USER}`,
+};

@@ -1,0 +1,24 @@
+/** One Redis server with an append-only file. */
+import type { GuestDefinition } from "../guest.ts";
+import { defineNative } from "./definition.ts";
+
+export const redis: GuestDefinition = {
+  ...defineNative({
+    name: "redis",
+    summary: "an unmodified Redis server, at Level 2",
+    port: 7_481,
+    options: { appendfsync: ["always", "everysec", "no"] },
+    requires: {
+      programs: ["redis-server"],
+      install: "Run apt install redis-server, or install redis-server from conda-forge.",
+    },
+    unprivileged: true,
+    command: ({ address, port, options }) => [
+      ...["redis-server", "--bind", address, "--port", String(port), "--save", ""],
+      ...["--appendonly", "yes", "--appendfsync", String(options["appendfsync"])],
+    ],
+    // Redis refuses data commands while it loads its file.
+    ping: "EXISTS ready\r\n",
+    ready: /^:/,
+  }),
+};
