@@ -11,6 +11,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { main as compileScript, createMemoryStream } from "assemblyscript/asc";
+import { linkSqlite, SQLITE_FLAGS } from "./link-sqlite.mjs";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 /** No name section and no source map: both would embed the build machine's paths. */
@@ -29,6 +30,7 @@ const CONSTANTS_END = 0x10000;
 const RULES = [
   {
     name: "imports only the guest ABI",
+    isKeptByLinker: true,
     breaks: (line) =>
       /\(import /.test(line) && !/\(import ("faultline" |"env" "(memory|abort)")/.test(line),
   },
@@ -41,40 +43,43 @@ const RULES = [
   },
   {
     name: "has its constants below its own data",
+    isKeptByLinker: true,
     breaks: (line) => Number(/\(data \S+ \(i32\.const (\d+)\)/.exec(line)?.[1]) >= CONSTANTS_END,
   },
 ];
 
 /** The rules that a guest's WebAssembly text breaks, each with the first offending line. */
-function broken(text) {
+function broken(text, isLinked) {
   // Strip the contents of data segments, which could match any rule.
   const lines = text.split("\n").map((line) => line.replace(/(\(data [^"]*)".*$/, "$1"));
   if (!lines.some((line) => line.includes("(func "))) return ["has functions: none was found"];
-  return RULES.flatMap(({ name, breaks }) => {
+  const rules = RULES.filter(({ isKeptByLinker }) => !(isLinked && isKeptByLinker));
+  return rules.flatMap(({ name, breaks }) => {
     const line = lines.find(breaks);
     return line === undefined ? [] : [`${name}: ${line.trim()}`];
   });
 }
 
 /** Compiles in this process, since loading the compiler takes longer than compiling most guests. */
-async function compile(source, scratch) {
+async function compile(source, flags, scratch) {
   const wasm = join(scratch, "guest.wasm");
   const text = join(scratch, "guest.wat");
   const [from, binary, readable] = [source, wasm, text].map((path) => relative(ROOT, path));
   const said = createMemoryStream();
   const { error } = await compileScript(
-    [from, ...FLAGS, "--baseDir", ROOT, "-o", binary, "-t", readable],
+    [from, ...flags, "--baseDir", ROOT, "-o", binary, "-t", readable],
     { stdout: said, stderr: said },
   );
   if (error !== null) return { why: `does not compile\n${said.toString()}` };
   return { wasm: readFileSync(wasm), text: readFileSync(text, "utf8") };
 }
 
-async function build({ source, target, isCheck, scratch }) {
-  const { wasm, text, why } = await compile(source, scratch);
+async function build({ source, target, isLinked, isCheck, scratch }) {
+  const { wasm: own, text, why } = await compile(source, isLinked ? SQLITE_FLAGS : FLAGS, scratch);
   if (why !== undefined) return [why];
-  const faults = broken(text);
+  const faults = broken(text, isLinked);
   if (faults.length > 0) return faults.map((fault) => `breaks the rule: ${fault}`);
+  const wasm = isLinked ? linkSqlite(own, scratch) : own;
   if (!isCheck) writeFileSync(target, wasm);
   else if (!existsSync(target)) return ["is not built"];
   else if (!readFileSync(target).equals(wasm)) return ["differs from what its sources give"];
@@ -96,6 +101,7 @@ try {
     const faults = await build({
       source: join(folder, name, "index.ts"),
       target,
+      isLinked: name === "sqlite",
       isCheck,
       scratch,
     });

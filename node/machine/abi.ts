@@ -1,5 +1,6 @@
 /** The guest ABI, version 1. docs/reference/guest-abi.md describes it for guest authors. */
 import { GuestRefused } from "./guest-refused.ts";
+import { signaturesOf } from "./signatures.ts";
 
 export const ABI_VERSION = 1;
 
@@ -37,6 +38,34 @@ const EXPORTS = [
 
 const OPTIONAL_EXPORTS = ["tick", "settled"] as const;
 
+type FunctionName = (typeof IMPORTS.faultline)[number] | keyof GuestExports;
+
+/** `abort` may have any type, since it never returns. */
+const TYPES: Readonly<Record<string, string>> = {
+  block_read: "(i32, i32, i32)",
+  block_write: "(i32, i32, i32)",
+  block_count: "(i32) -> i32",
+  flush: "()",
+  send: "(i32, i32, i32)",
+  close: "(i32)",
+  reset: "(i32)",
+  now: "() -> i64",
+  wall: "() -> i64",
+  random: "(i32, i32)",
+  set_timer: "(i64)",
+  console: "(i32, i32)",
+  abi_version: "() -> i32",
+  input_buffer: "() -> i32",
+  input_capacity: "() -> i32",
+  boot: "()",
+  session_open: "(i32)",
+  session_data: "(i32, i32)",
+  session_fin: "(i32)",
+  session_reset: "(i32)",
+  tick: "()",
+  settled: "()",
+} satisfies Record<FunctionName, string>;
+
 type GuestFunction = (...values: readonly number[]) => unknown;
 export type GuestExports = Readonly<
   Record<(typeof EXPORTS)[number], GuestFunction> &
@@ -70,7 +99,20 @@ export function compileGuest(wasm: Uint8Array): WebAssembly.Module {
       hint: "Export every function that docs/reference/guest-abi.md does not call optional.",
     });
   }
+  checkTypes(wasm);
   return module;
+}
+
+function checkTypes(wasm: Uint8Array): void {
+  const called: readonly string[] = [...EXPORTS, ...OPTIONAL_EXPORTS];
+  for (const { role, name, type } of signaturesOf(wasm)) {
+    const isChecked = role === "imports" ? name in TYPES : called.includes(name);
+    if (!isChecked || type === TYPES[name]) continue;
+    const code = role === "imports" ? "GUEST_IMPORT" : "GUEST_EXPORT";
+    throw new GuestRefused(code, `the guest ${role} ${name}${type}, not ${name}${TYPES[name]}`, {
+      hint: "Declare it as docs/reference/guest-abi.md does.",
+    });
+  }
 }
 
 /** Exports of an instance whose module passed `compileGuest`. */

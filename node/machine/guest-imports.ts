@@ -24,8 +24,10 @@ export interface Devices {
   timerAt: number | null;
   /** Set permanently when the guest traps. */
   trap: MachineResult["trap"];
-  /** The guest's last console line, used only in trap messages. It is not machine state. */
+  /** The guest's last console line, for trap messages. It is not machine state. */
   console: string;
+  /** The last console line of a boot, until the host has received it. */
+  bootLine: string;
 }
 
 /** Console lines are truncated to this length. */

@@ -99,13 +99,14 @@ function build(module: WebAssembly.Module, spec: MachineSpec, state: DeviceState
     timerAt,
     trap,
     console: "",
+    bootLine: "",
   };
   const guest = instantiate(module, guestImports(devices, memory), memory);
   const { isEachSummed = false } = spec;
   const site = new SiteDevice(devices, () => {
     memory.all().fill(0);
     parts.guest = instantiate(module, guestImports(devices, memory), memory);
-    parts.guest.boot();
+    boot(parts);
   });
   const parts = { devices, guest, site, memory, outbox, chain: createChain(chain), isEachSummed };
   return parts;
@@ -136,7 +137,7 @@ function machineOf(parts: Parts): Machine {
       if (!isSummed) chains.push({ i: exec, sum: chain.sum() });
       const [writes, flushes] = [blocks.take(), blocks.flushes()];
       const result = { exec, writes, flushes, ...outbox.take(), timerAt, trap, chains, pages };
-      return Object.assign(result, parts.site.take());
+      return Object.assign(result, parts.site.take(), takeBootLine(devices));
     },
     digest() {
       const hash = createHash("sha256").update(memory.all());
@@ -180,6 +181,18 @@ function machineOf(parts: Parts): Machine {
       whole[byte] = (whole[byte] ?? 0) ^ (1 << (bit % 8));
     },
   };
+}
+
+function boot({ guest, devices }: Parts): void {
+  devices.console = "";
+  guest.boot();
+  devices.bootLine = devices.console;
+}
+
+function takeBootLine(devices: Devices): Pick<MachineResult, "bootLine"> | null {
+  const { bootLine } = devices;
+  devices.bootLine = "";
+  return bootLine === "" ? null : { bootLine };
 }
 
 function stateOf({ exec, time, timerAt, blocks, nic }: Devices): RestoredMachine {
@@ -269,7 +282,7 @@ function perform(entry: Entry, parts: Parts): void {
   switch (entry.kind) {
     case "boot":
       devices.entropy.seed(entry.seed);
-      guest.boot();
+      boot(parts);
       return;
     case "input":
       for (const segment of entry.segments) feed(segment, parts);

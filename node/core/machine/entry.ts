@@ -132,6 +132,8 @@ export interface MachineResult {
   readonly chains: readonly ChainSum[];
   /** The results of the run's `digest` entries. */
   readonly pages: readonly PageSum[];
+  /** The last console line of a boot in this run, if it printed any. */
+  readonly bootLine?: string;
   /** One for each `dr` entry of the run. */
   readonly replies?: readonly CopyReply[];
   /** A native program is still starting, so the host does not announce the VM yet. */

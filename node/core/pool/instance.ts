@@ -107,6 +107,8 @@ export class Instance {
     acknowledge(this.#host, vm, result.receives);
     noteEnded(vm, result.ended);
     this.disk.write(result.writes);
+    if (result.bootLine !== undefined)
+      this.#note({ what: "console", boot: this.token.id, line: result.bootLine });
     if (result.trap === null) return;
     this.hasTrapped = true;
     this.#note({ what: "vm", state: "trapped", boot: this.token.id, why: result.trap.why });

@@ -25,6 +25,7 @@ export type VmNote =
       readonly boot: string;
       readonly why: string;
     }
+  | { readonly what: "console"; readonly boot: string; readonly line: string }
   | { readonly what: "alert"; readonly code: string; readonly detail: string };
 
 export type VmEffect =

@@ -7,7 +7,7 @@
  * the other. Nothing of a pass is between the records of a transaction, since those count only together. A boot goes on with the pass
  * that it finds begun: to begin another one would take room that was not seen to.
  */
-import { block_write, flush } from "./abi";
+import { block_write, flush } from "../abi";
 import { shrinkGap } from "./changes";
 import { finish, mixBytes } from "./hash";
 import { Entry, entryAt, isEnd, keyOf, LIST, listOf, nodeAt, TEXT, valueOf } from "./heap";

@@ -1,5 +1,5 @@
 /** Guest time: the machine's time of the entry in work, which goes on over boots from the last one that stands in the log. */
-import { now, wall } from "./abi";
+import { now, wall } from "../abi";
 import { header } from "./layout";
 
 /** The same for all of an entry. Unit: microseconds. */

@@ -1,5 +1,5 @@
 /** What the server tells of itself: INFO, CONFIG and COMMAND; and the time. */
-import { wall } from "./abi";
+import { wall } from "../abi";
 import { guestTime } from "./clock";
 import { REDIS_VERSION } from "./commands-connection";
 import { shownBytes, unknownSub, wrongCountOfSub } from "./errors";

@@ -2,7 +2,7 @@
  * Keys that expire, in guest time. What has expired is gone for every command at once. That it is gone is logged like any other change, before a reply can show it:
  * else a boot, whose time begins a little earlier, would bring it back.
  */
-import { set_timer } from "./abi";
+import { set_timer } from "../abi";
 import { mayLog } from "./checkpoint";
 import { guestTime } from "./clock";
 import { entryAt, entryOf, keyOf, slotAddress } from "./heap";

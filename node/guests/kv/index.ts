@@ -2,7 +2,7 @@
  * A key-value store that speaks the protocol of Redis and keeps a write-ahead log on volume 0; docs/reference/guest-kv.md shows its commands and
  * its disk. Here are the exports of the guest ABI.
  */
-import { reset } from "./abi";
+import { reset } from "../abi";
 import { payDebt } from "./checkpoint";
 import { initPool } from "./chunks";
 import { forgetTime, guestTime, startClock } from "./clock";

@@ -9,7 +9,7 @@
  *
  * The log's area is a ring; checkpoint.ts moves on the block from which it must be kept.
  */
-import { block_write, flush } from "./abi";
+import { block_write, flush } from "../abi";
 import { guestTime } from "./clock";
 import { finish, mixBytes, mixWord } from "./hash";
 import { savedBytes } from "./heap";

@@ -3,7 +3,7 @@
  * at writes nothing. Otherwise the log is replayed from the last checkpoint up to the first record that does not follow: torn, lost or
  * never written.
  */
-import { block_count, block_read, flush, random } from "./abi";
+import { block_count, block_read, flush, random } from "../abi";
 import { ANCHOR_LBA, ANCHOR_MAGIC, ANCHOR_WORDS, anchorSum } from "./checkpoint";
 import { finish, mixBytes } from "./hash";
 import {

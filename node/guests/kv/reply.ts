@@ -2,7 +2,7 @@
  * Replies wait here until what they promise is durable. What is sent carries the number of the last flush as its barrier; so every
  * send comes after the flush of all records made before it. When the buffer is full, that flush comes early.
  */
-import { close, send } from "./abi";
+import { close, send } from "../abi";
 import { endPassWhenDone, goOn } from "./checkpoint";
 import { header, OUTPUT, OUTPUT_BYTES } from "./layout";
 import { commitLog } from "./log";

@@ -1,5 +1,5 @@
 /** Numbers as text, texts as bytes. A string literal stands in constant memory, two bytes for each character; nothing is allocated. */
-import { consoleLine } from "./abi";
+import { consoleLine } from "../abi";
 import { DIGITS, DIGITS_BYTES } from "./layout";
 
 /** Writes a text of ASCII characters; returns its length. */

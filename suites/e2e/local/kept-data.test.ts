@@ -66,6 +66,12 @@ await t.test("data survives a restart, and no refusal touches it", async (t) => 
   t.equal(value, "world");
 
   const disk = join(dir, "data/b.disk");
+  const stored = readFileSync(disk);
+  const err = /BAD_DISK.*holds the data of the guest kv, not sqlite/;
+  t.match(await up("--guest sqlite"), { status: 3, err });
+  t.ok(stored.equals(readFileSync(disk)));
+  t.notOk(existsSync(join(dir, "data/guest")));
+
   writeFileSync(disk, "FLSUPER9", { flag: "r+" });
   const before = readFileSync(disk);
   t.match(await up(""), { status: 3, err: /BAD_DISK[\s\S]*newer Faultline/ });

@@ -2,11 +2,14 @@
  * Goal: the three roles as built processes keep their contract with whoever starts them, and work together.
  * Method: start them on loopback without proxies, speak to them as the harness and as a client do.
  */
+
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
+import { WebSocket } from "ws";
 import type { HostFile, ProcessFile } from "../../../node/ports/process-file.ts";
 import { EXIT } from "../../../node/wire/control.ts";
+import { PROTOCOL_VERSION } from "../../../node/wire/hello.ts";
 import { ask, SECRET, type Started, smallCluster } from "./small-cluster.ts";
 
 t.setTimeout(120_000);
@@ -70,30 +73,56 @@ await t.test(
 /** A custom section (0) of one byte, a name of no length: another file, and the same program. */
 const UNUSED_SECTION = Uint8Array.of(0, 1, 0);
 
-await t.test("hosts of different guests keep the VM at Level 2, and say why", async (t) => {
-  const { folder, files, client, start } = await smallCluster(t);
-  const newer = join(folder, "newer.wasm");
-  const [vm] = files.a.vms;
-  t.ok(vm);
-  if (vm === undefined) return;
-  writeFileSync(newer, Buffer.concat([readFileSync(vm.guest), UNUSED_SECTION]));
-  const of = (file: HostFile, guest: string): HostFile => ({
-    ...file,
-    vms: [{ ...vm, level: 3, guest }],
-  });
-  // Before the hosts: the VM moves to b when that one reaches the switch for some time and a does not.
-  const s1 = await start(files.s1);
-  const [a] = await Promise.all([
-    start(of(files.a, vm.guest)),
-    start(of(files.b, newer)),
-    start(files.q1),
-  ]);
-  const alert = await a.event((it) => it.fields["code"] === "hosts-unlike", "the alert");
-  t.match(alert.fields["detail"], /^lockstep needs matching hosts: guest [0-9a-f]{12}… here/);
-  await announced(a);
-  await followed(s1, "a");
-  t.equal(await ask(client, ["SET", "k", "v"]), "+OK\r\n");
-  t.notOk(a.events.some(({ what }) => what === "lockstep"));
+await t.test(
+  "hosts with different builds of a guest keep the VM at Level 2, and say why",
+  async (t) => {
+    const { folder, files, client, start } = await smallCluster(t);
+    const newer = join(folder, "newer.wasm");
+    const [vm] = files.a.vms;
+    t.ok(vm);
+    if (vm === undefined) return;
+    writeFileSync(newer, Buffer.concat([readFileSync(vm.guest), UNUSED_SECTION]));
+    const of = (file: HostFile, guest: string): HostFile => ({
+      ...file,
+      vms: [{ ...vm, level: 3, guest }],
+    });
+    // Before the hosts: the VM moves to b when that one reaches the switch for some time and a does not.
+    const s1 = await start(files.s1);
+    const [a] = await Promise.all([
+      start(of(files.a, vm.guest)),
+      start(of(files.b, newer)),
+      start(files.q1),
+    ]);
+    const alert = await a.event((it) => it.fields["code"] === "hosts-unlike", "the alert");
+    t.match(alert.fields["detail"], /^lockstep needs matching hosts: guest [0-9a-f]{12}… here/);
+    await announced(a);
+    await followed(s1, "a");
+    t.equal(await ask(client, ["SET", "k", "v"]), "+OK\r\n");
+    t.notOk(a.events.some(({ what }) => what === "lockstep"));
+  },
+);
+
+await t.test("hosts with different guests refuse each other, and boot neither", async (t) => {
+  const { files, start } = await smallCluster(t);
+  const vms = files.b.vms.map((vm) => ({ ...vm, guestName: "sqlite" }));
+  for (const host of await Promise.all([start(files.a), start({ ...files.b, vms })])) {
+    const alert = await host.event((it) => it.fields["code"] === "other-guest", "the alert");
+    t.match(alert.fields["detail"], "a runs the guest kv and b runs sqlite");
+    t.notOk(host.events.some(({ what }) => what === "vm"));
+  }
+});
+
+await t.test("a peer with another wire protocol raises an alert", async (t) => {
+  const { files, start } = await smallCluster(t);
+  const b = await start(files.b);
+  const listen = files.b.paths[0]?.listen;
+  const socket = new WebSocket(`ws://${listen?.address}:${listen?.port}/`);
+  socket.on("open", () =>
+    socket.send(JSON.stringify({ hello: 1, protocol: PROTOCOL_VERSION + 1 })),
+  );
+  socket.on("error", () => undefined);
+  const alert = await b.event((it) => it.fields["code"] === "other-release", "the alert");
+  t.match(alert.fields["detail"], "run one release of Faultline on all hosts");
 });
 
 await t.test("a process ends with its starter, unless it is told not to", async (t) => {

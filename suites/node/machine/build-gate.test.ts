@@ -20,6 +20,7 @@ await t.test("the committed guests are what their sources give, byte for byte", 
   const { status, output } = build("--check");
   t.equal(status, 0, output);
   t.match(output, /^ok +kv /m, "it looked at the key-value guest");
+  t.match(output, /^ok +sqlite /m, "and at SQLite");
 });
 
 const OFFENCES = {

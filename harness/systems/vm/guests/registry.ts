@@ -9,9 +9,10 @@ import { kv } from "./kv.ts";
 import { recordedNative } from "./native/definition.ts";
 import { isNativeFile, loadNativeGuest } from "./native/module-file.ts";
 import { redis } from "./native/redis.ts";
+import { sqlite } from "./sqlite.ts";
 import { loadWasmGuest, recordedGuest } from "./wasm-file.ts";
 
-export const GUESTS: readonly GuestDefinition[] = [kv, redis];
+export const GUESTS: readonly GuestDefinition[] = [kv, sqlite, redis];
 
 export type GuestChoice = Pick<ClusterSpec, "guest">;
 

@@ -77,6 +77,8 @@ export function machineResult(host: HostState, boot: VmBoot, result: MachineResu
   noteResult(host, vm, result);
   noteEnded(vm, result.ended);
   if (isDrained) endUnlisted(host, vm);
+  if (result.bootLine !== undefined)
+    note(host, { what: "console", boot: boot.id, line: result.bootLine });
   if (result.trap !== null) {
     note(host, { what: "vm", state: "trapped", boot: vm.vmBoot.id, why: result.trap.why });
     note(host, {

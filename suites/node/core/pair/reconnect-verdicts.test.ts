@@ -2,11 +2,13 @@
  * Goal: what follows when two hosts meet is what the reconnect table says.
  * Method: pairs of views with what the verdict must hold, judged from both sides.
  */
+
 import t from "tap";
 import type { CopyState } from "../../../../node/core/disk/page.ts";
 import type { Generation } from "../../../../node/core/identity.ts";
 import type { HelloView } from "../../../../node/core/pair/contract/frames.ts";
 import { reconnect } from "../../../../node/core/pair/reconnect/reconnect.ts";
+import { MACHINE } from "../support/world-state.ts";
 import {
   g1,
   g2,
@@ -33,6 +35,18 @@ const open = (host: string, extra: Partial<HelloView> = {}): HelloView =>
 const DIFFERS = { digests: [1] };
 
 const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: HelloView][] = [
+  [
+    "hosts with different guests refuse each other, and neither goes standalone",
+    { code: "other-guest", why: "a runs the guest kv and b runs sqlite", survivor: null },
+    open("a"),
+    open("b", { machine: { ...MACHINE, guestName: "sqlite" } }),
+  ],
+  [
+    "two builds of one guest mirror each other",
+    { kind: "par" },
+    open("a"),
+    open("b", { machine: { ...MACHINE, guest: "newer" } }),
+  ],
   [
     "beside a blank copy the armed host goes alone",
     { row: "D2", survivor: "b", quarantine: [] },

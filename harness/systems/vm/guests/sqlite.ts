@@ -1,0 +1,23 @@
+/** SQLite in WebAssembly: node/guests/sqlite. */
+import { checkIntegrity } from "../../../check/integrity.ts";
+import { BEDS } from "../../../record/beds.ts";
+import { HarnessError } from "../../../support/errors.ts";
+import { builtFile } from "../../../support/package-paths.ts";
+import type { GuestDefinition } from "./guest.ts";
+
+const MINIMUM = { memoryPages: 32, volumeBlocks: 64 } as const;
+
+export const sqlite: GuestDefinition = {
+  name: "sqlite",
+  summary: 'SQLite 3.50 in WebAssembly; reach it with redis-cli SQL "..."',
+  beds: BEDS,
+  wasm: () => builtFile("node/guests/sqlite.wasm"),
+  validate(spec) {
+    for (const field of ["memoryPages", "volumeBlocks"] as const) {
+      if (spec[field] >= MINIMUM[field]) continue;
+      const message = `sqlite needs ${field} of at least ${MINIMUM[field]}, got ${spec[field]}`;
+      throw new HarnessError("BAD_SCENARIO", message, { hint: `Raise topology.${field}.` });
+    }
+  },
+  check: ({ events }) => [checkIntegrity(events)],
+};
