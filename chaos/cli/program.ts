@@ -2,6 +2,7 @@
 import { Argument, Command, CommanderError } from "@commander-js/extra-typings";
 import { escapeLines } from "../../harness/support/input/escape.ts";
 import { addClusterCommands } from "./cluster/cluster-program.ts";
+import { addFaultFlags } from "./cluster/fault-program.ts";
 import { addAudit, addCheck, addTrace } from "./inspect/inspect-program.ts";
 import { addPlanCommands } from "./inspect/plan-program.ts";
 import { addReport } from "./inspect/report-program.ts";
@@ -86,6 +87,7 @@ function addCompletion(program: Command, shell: Shell): void {
       const { completionFor } = await import("./start/completion.ts");
       const { scenarioNames } = await import("../plan/catalogue.ts");
       const { describeFaults } = await import("../faults/registry.ts");
+      await addFaultFlags(program);
       const faults = ["list", ...describeFaults().map(({ fault }) => fault)];
       const words = { run: scenarioNames(), fault: faults, completion: ["bash", "zsh"] };
       shell.out(completionFor(name, program, words));

@@ -4,13 +4,11 @@ import { join } from "node:path";
 import { HARNESS_ERRORS } from "../../harness/support/errors.ts";
 import { errorTable, faultTable, withTable } from "../../reports/text/reference.ts";
 import { describeFaults } from "../faults/registry.ts";
-import { faultFields } from "../run/timeline/by-hand.ts";
 
 /** Documents as they should be, by path. */
 export function referenceDocs(root: string): ReadonlyMap<string, string> {
-  const faults = describeFaults().map((it) => ({ ...it, takes: faultFields(it.fault) }));
   const tables = {
-    "docs/reference/faults.md": faultTable(faults),
+    "docs/reference/faults.md": faultTable(describeFaults()),
     "docs/reference/errors.md": errorTable(HARNESS_ERRORS),
   };
   return new Map(

@@ -1,22 +1,11 @@
-import * as v from "valibot";
 import type { RigWith, SavedDisk } from "../../harness/rig/rig.ts";
-import type { ActiveFault, Fault } from "./fault.ts";
+import { type ActiveFault, defineFault, span } from "./fault.ts";
 import { killProcesses, returnOf } from "./process-end.ts";
-import { resolveHost, targetSchema } from "./target.ts";
-
-export const blankDiskEntries = <Span extends v.GenericSchema>(span: Span) => ({
-  fault: v.literal("blank-disk"),
-  on: targetSchema,
-  /** How long the host stays down. */
-  forMs: span,
-});
-
-export interface BlankDiskSpec {
-  readonly on: string;
-}
+import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
 
 /** Models a replaced disk array: the host is killed and restarts on an empty disk. */
-export const blankDisk: Fault<BlankDiskSpec, "disks"> = {
+export const blankDisk = defineFault({
+  name: "blank-disk",
   needs: ["disks"],
   summary: "kills a host and erases its disk; healing restarts it",
   effect: {
@@ -24,8 +13,15 @@ export const blankDisk: Fault<BlankDiskSpec, "disks"> = {
     sim: "the same with a simulated disk",
   },
   proves: "the disk's blocks changed",
+  fields: {
+    on: targetSchema,
+    /** How long the host stays down. */
+    forMs: span,
+  },
+  targets: A_HOST,
+  impairs: itsTarget,
   inject: ({ on }, rig) => exchangeDisk(resolveHost(on, rig), null, rig),
-};
+});
 
 /**
  * Kills a host and replaces its disk; healing restarts it. The fault has no effect if the disk's

@@ -1,38 +1,21 @@
 import * as v from "valibot";
+import { DISK_FAILED_STATUS } from "../../harness/check/invariants.ts";
 import type { DiskFault } from "../../harness/rig/rig.ts";
 import { unreachable } from "../../harness/support/errors.ts";
 import { duration } from "../../harness/support/input/quantities.ts";
-import type { Fault, Proof } from "./fault.ts";
-import { powerCycle, restartEntry } from "./power-cycle.ts";
+import { defineFault, type Proof } from "./fault.ts";
+import { powerCycle, RESTART_FLAG, restartEntry } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
-import { resolveHost, targetSchema } from "./target.ts";
+import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
 
 /** Failure modes of the device below the disk port. */
 const HOW = ["offline", "read-error", "write-error", "full", "stall", "slow"] as const;
 
-export const breakDiskEntries = {
-  fault: v.literal("break-disk"),
-  on: targetSchema,
-  how: v.optional(v.picklist(HOW), "offline"),
-  /** For `slow` only: the delay added to each flush. */
-  slowMs: v.optional(duration({ min: 1, max: 10_000 }), 50),
-  /** Healing puts in a blank disk instead of repairing this one. */
-  replace: v.optional(v.boolean()),
-  restart: restartEntry,
-};
-
-export interface BreakDiskSpec {
-  readonly on: string;
-  readonly how: (typeof HOW)[number];
-  readonly slowMs: number;
-  readonly replace?: boolean | undefined;
-  readonly restart?: boolean | undefined;
-}
-
 const WHOLE: DiskFault = { kind: "none" };
 
 /** The disk fails under a running host. */
-export const breakDisk: Fault<BreakDiskSpec, "disks" | "hardware"> = {
+export const breakDisk = defineFault({
+  name: "break-disk",
   needs: ["disks", "hardware"],
   summary: "makes a disk fail, fill up, stall or slow down; healing repairs or replaces it",
   effect: {
@@ -40,6 +23,29 @@ export const breakDisk: Fault<BreakDiskSpec, "disks" | "hardware"> = {
     sim: "disk calls return errors, hang or take longer",
   },
   proves: "at least one disk call was affected",
+  fields: {
+    on: targetSchema,
+    how: v.optional(v.picklist(HOW), "offline"),
+    /** For `slow` only: the delay added to each flush. */
+    slowMs: v.optional(duration({ min: 1, max: 10_000 }), 50),
+    /** Healing puts in a blank disk instead of repairing this one. */
+    replace: v.optional(v.boolean()),
+    restart: restartEntry,
+  },
+  flags: {
+    how: { flag: "--how <kind>", help: HOW.join(", ") },
+    slowMs: {
+      flag: "--slow <time>",
+      help: "added to each flush",
+      parse: "duration",
+      implies: { how: "slow" },
+    },
+    replace: { flag: "--replace", help: "heal with a blank disk" },
+    restart: RESTART_FLAG,
+  },
+  targets: A_HOST,
+  impairs: itsTarget,
+  exitStatus: DISK_FAILED_STATUS,
   async inject({ on, how, slowMs, replace = false, restart = false }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
@@ -66,9 +72,9 @@ export const breakDisk: Fault<BreakDiskSpec, "disks" | "hardware"> = {
       proof: () => proofOf(disks.bitten(target) - before, how),
     };
   },
-};
+});
 
-function faultOf(how: BreakDiskSpec["how"], slowMs: number): DiskFault {
+function faultOf(how: (typeof HOW)[number], slowMs: number): DiskFault {
   switch (how) {
     case "offline":
       return { kind: "error", on: ["read", "write", "flush"], code: "ENODEV" };
@@ -87,7 +93,7 @@ function faultOf(how: BreakDiskSpec["how"], slowMs: number): DiskFault {
   }
 }
 
-function proofOf(calls: number, how: BreakDiskSpec["how"]): Proof {
+function proofOf(calls: number, how: (typeof HOW)[number]): Proof {
   const what = how === "slow" ? "took longer" : how === "stall" ? "were held back" : "failed";
   return { hasBitten: calls > 0, why: `${calls} disk calls ${what}` };
 }

@@ -1,12 +1,13 @@
 /** Faults of one host's clocks. They overlap: jumps add up, and the newest rate applies. */
+
 import * as v from "valibot";
 import type { RigWith } from "../../harness/rig/rig.ts";
 import { DURATION_PATTERN, readDuration } from "../../harness/support/input/duration.ts";
 import { quantity } from "../../harness/support/input/quantities.ts";
 import type { ClockError, ClockFault } from "../../node/core/faults/hardware.ts";
-import type { ActiveFault, Fault } from "./fault.ts";
+import { type ActiveFault, defineFault } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
-import { resolveHost, targetSchema } from "./target.ts";
+import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
 
 const TEN_YEARS_MS = 10 * 365 * 24 * 3_600_000;
 
@@ -31,50 +32,49 @@ const signedPercent = quantity({
 
 const notZero = v.check((value: number) => value !== 0, "must not be 0");
 
-export const jumpClockEntries = {
-  fault: v.literal("jump-clock"),
-  on: targetSchema,
-  /** Negative sets the clock back. */
-  byMs: v.pipe(signedDuration, notZero),
-};
-
-export const driftClockEntries = {
-  fault: v.literal("drift-clock"),
-  on: targetSchema,
-  /** Negative makes the clock slow. */
-  percent: v.pipe(signedPercent, notZero),
-};
-
-export interface JumpClockSpec {
-  readonly on: string;
-  readonly byMs: number;
-}
-
-export interface DriftClockSpec {
-  readonly on: string;
-  readonly percent: number;
-}
-
 const EFFECT = {
   local: "the host process alters its own readings; the machine's clock is not changed",
   sim: "the same with a simulated clock",
 };
 
-export const jumpClock: Fault<JumpClockSpec, "hardware"> = {
+export const jumpClock = defineFault({
+  name: "jump-clock",
   needs: ["hardware"],
   summary: "steps a host's time of day forward or back; healing undoes the step",
   effect: EFFECT,
   proves: "the host read the wrong time of day",
+  fields: {
+    on: targetSchema,
+    /** Negative sets the clock back. */
+    byMs: v.pipe(signedDuration, notZero),
+  },
+  flags: {
+    byMs: { flag: "--by <time>", help: "size of the step (5m, -60s)" },
+  },
+  targets: A_HOST,
+  // No timeout depends on the time of day.
+  impairs: () => [],
   inject: ({ on, byMs }, rig) => skew(resolveHost(on, rig), { jumpMs: byMs }, rig),
-};
+});
 
-export const driftClock: Fault<DriftClockSpec, "hardware"> = {
+export const driftClock = defineFault({
+  name: "drift-clock",
   needs: ["hardware"],
   summary: "makes a host's clocks run fast or slow; leases are safe up to 1 %",
   effect: EFFECT,
   proves: "the monotonic clock that the host read gained or lost at least 1 ms",
+  fields: {
+    on: targetSchema,
+    /** Negative makes the clock slow. */
+    percent: v.pipe(signedPercent, notZero),
+  },
+  flags: {
+    percent: { flag: "--percent <n>", help: "rate error (1, -20)" },
+  },
+  targets: A_HOST,
+  impairs: itsTarget,
   inject: ({ on, percent }, rig) => skew(resolveHost(on, rig), { rate: 1 + percent / 100 }, rig),
-};
+});
 
 interface Hold extends Partial<ClockFault> {
   /** Records the effect so far, before another fault hides it. */

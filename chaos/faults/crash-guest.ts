@@ -1,24 +1,22 @@
 import * as v from "valibot";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import type { Fault } from "./fault.ts";
-import { resolveHost, targetSchema } from "./target.ts";
-
-export const crashGuestEntries = {
-  fault: v.literal("crash-guest"),
-  on: v.optional(targetSchema, "active"),
-};
-
-export interface CrashGuestSpec {
-  readonly on: string;
-}
+import { defineFault } from "./fault.ts";
+import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
 
 /** The guest's operating system crashes on a healthy host. There is nothing to heal. */
-export const crashGuest: Fault<CrashGuestSpec, "machines"> = {
+export const crashGuest = defineFault({
+  name: "crash-guest",
   needs: ["machines"],
   summary: "crashes the running guest; its host stays healthy",
   effect: { local: "the guest traps at its next input", sim: "the same" },
   proves: "the host reported the trap",
+  fields: {
+    on: v.optional(targetSchema, "active"),
+  },
+  targets: A_HOST,
+  impairs: itsTarget,
+  vm: "one",
   async inject({ on }, rig) {
     const target = resolveHost(on, rig);
     const isActive = rig.hosts().some(({ host, runs }) => host === target && runs);
@@ -48,4 +46,4 @@ export const crashGuest: Fault<CrashGuestSpec, "machines"> = {
           : { hasBitten: false, why: "the guest has had no input to trap on" },
     };
   },
-};
+});

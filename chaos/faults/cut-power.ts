@@ -1,35 +1,39 @@
 import * as v from "valibot";
-import type { Fault } from "./fault.ts";
+import { defineFault, span } from "./fault.ts";
 import { killProcesses, returnOf } from "./process-end.ts";
 import { resolveHost, targetSchema } from "./target.ts";
-
-export const cutPowerEntries = <Span extends v.GenericSchema>(span: Span) => ({
-  fault: v.literal("cut-power"),
-  /** The host that restarts first. A role is resolved at the time of the power loss. */
-  first: v.optional(targetSchema, "random"),
-  /** From the power loss to the first restart. */
-  forMs: span,
-  /** From the first restart to the second. */
-  secondAfterMs: span,
-});
-
-export interface CutPowerSpec {
-  readonly first: string;
-  readonly forMs: number;
-  readonly secondAfterMs: number;
-}
 
 /**
  * Cluster-wide power loss: both hosts die at once and lose their disk caches. They restart one
  * after the other.
  */
-export const cutPower: Fault<CutPowerSpec> = {
+export const cutPower = defineFault({
+  name: "cut-power",
   summary: "cuts power to both hosts at once, then restarts them one after the other",
   effect: {
     local: "SIGKILL of both processes",
     sim: "both hosts stop at the same instant, as in `kill-host`",
   },
   proves: "each process was running and ended by SIGKILL",
+  fields: {
+    /** The host that restarts first. A role is resolved at the time of the power loss. */
+    first: v.optional(targetSchema, "random"),
+    /** From the power loss to the first restart. */
+    forMs: span,
+    /** From the first restart to the second. */
+    secondAfterMs: span,
+  },
+  flags: {
+    first: { flag: "--first <host>", help: "first host to restart" },
+    secondAfterMs: {
+      flag: "--second-after <ms>",
+      help: "delay before the second host",
+      parse: "duration",
+    },
+  },
+  targets: { first: ({ first }, places) => resolveHost(first, places) },
+  // Each host must serve again once it restarts, which may be before the heal.
+  impairs: () => [],
   async inject({ first: word, forMs, secondAfterMs }, rig) {
     const first = resolveHost(word, rig);
     const { hosts } = rig.topology;
@@ -48,4 +52,4 @@ export const cutPower: Fault<CutPowerSpec> = {
       proof,
     };
   },
-};
+});

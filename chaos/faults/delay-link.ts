@@ -2,32 +2,20 @@ import * as v from "valibot";
 import type { Direction, LinkDelay, Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration, percentage, wholeNumber } from "../../harness/support/input/quantities.ts";
-import type { Fault, Proof } from "./fault.ts";
-import { type LinkTargetSpec, linkTargetEntries, resolveLinks } from "./link-target.ts";
+import { defineFault, type Proof } from "./fault.ts";
+import { itsLinks, LINK_FLAGS, linkTargetEntries, resolveLinks } from "./link-target.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 
 const milliseconds = duration({ max: 10_000, fractions: true });
-
-export const delayLinkEntries = {
-  fault: v.literal("delay-link"),
-  ...linkTargetEntries,
-  /** One-way delay added to each frame. */
-  latencyMs: v.optional(milliseconds, 0),
-  /** Uniform random variation (±) of each frame's delay. Must not exceed the latency. */
-  jitterMs: v.optional(milliseconds, 0),
-  /** Bandwidth per connection and direction, in 1,000 bytes per second. 0: no limit. */
-  rateKBps: v.optional(wholeNumber(), 0),
-  /** Share of the messages that stall as if they were retransmitted. */
-  lossPercent: v.optional(percentage),
-};
-
-export interface DelayLinkSpec extends LinkTargetSpec, LinkDelay {}
+/** Every set of timeouts allows for this much added delay. */
+const HARMLESS_DELAY_MS = 20;
 
 /**
  * Slows links without losing or reordering bytes. If two delays overlap on a link, the newer one
  * applies until it is healed, then the older one.
  */
-export const delayLink: Fault<DelayLinkSpec> = {
+export const delayLink = defineFault({
+  name: "delay-link",
   summary: "adds latency, jitter, packet loss or a bandwidth limit to links, one way or both",
   effect: {
     local:
@@ -36,6 +24,37 @@ export const delayLink: Fault<DelayLinkSpec> = {
   },
   proves:
     "on every link a probe took at least the added latency, or timed out behind a long delay. Probes do not detect a bandwidth limit or loss",
+  fields: {
+    ...linkTargetEntries,
+    /** One-way delay added to each frame. */
+    latencyMs: v.optional(milliseconds, 0),
+    /** Uniform random variation (±) of each frame's delay. Must not exceed the latency. */
+    jitterMs: v.optional(milliseconds, 0),
+    /** Bandwidth per connection and direction, in 1,000 bytes per second. 0: no limit. */
+    rateKBps: v.optional(wholeNumber(), 0),
+    /** Share of the messages that stall as if they were retransmitted. */
+    lossPercent: v.optional(percentage),
+  },
+  flags: {
+    ...LINK_FLAGS,
+    latencyMs: { flag: "--latency <time>", help: "added each way (1.5ms)", parse: "delay" },
+    jitterMs: { flag: "--jitter <time>", help: "variation of the latency", parse: "delay" },
+    rateKBps: { flag: "--rate <kB/s>", help: "bandwidth per connection", parse: "rate" },
+    lossPercent: {
+      flag: "--loss <percent>",
+      help: "share of messages that stall",
+      parse: "percent",
+    },
+  },
+  conflict: ({ latencyMs, jitterMs }) =>
+    jitterMs > latencyMs ? "`jitterMs` must not be above `latencyMs`" : null,
+  targets: { on: resolveLinks },
+  impairs(spec, places) {
+    const { latencyMs, jitterMs, rateKBps, lossPercent = 0 } = spec;
+    const isHarmless = latencyMs + jitterMs <= HARMLESS_DELAY_MS && rateKBps + lossPercent === 0;
+    return isHarmless ? [] : itsLinks(spec, places);
+  },
+  disrupts: "degrades",
   async inject(spec, rig) {
     const { name, links } = resolveLinks(spec, rig);
     const { latencyMs, jitterMs, rateKBps, lossPercent } = spec;
@@ -78,7 +97,7 @@ export const delayLink: Fault<DelayLinkSpec> = {
     }
     return { target: name, at, heal, proof: () => proofOf(before, rig) };
   },
-};
+});
 
 interface Delay {
   readonly by: LinkDelay;

@@ -1,48 +1,97 @@
 /**
- * A fault consists of plain data, an injection, a heal, and a proof that it took effect. Faults
- * depend only on `harness/rig`, so each works in every bed that has the component it breaks.
+ * The contract of a fault: its fields and flags, its target, what it impairs, and an injection with
+ * a heal and a proof of effect. Faults depend only on `harness/rig`, so each works in every bed
+ * that has the component it breaks.
  */
+import type * as v from "valibot";
+import type { Disruption } from "../../harness/check/events.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Capability, RigWith, SavedDisk } from "../../harness/rig/rig.ts";
+import { duration } from "../../harness/support/input/quantities.ts";
+import type { Places } from "./target.ts";
 
-/** All faults, by the names used in records. */
-export type FaultKind =
-  | "kill-host"
-  | "restart-host"
-  | "pause-host"
-  | "pause-machine"
-  | "cut-power"
-  | "kill-quorum"
-  | "kill-storage"
-  | "isolate-host"
-  | "refuse-link"
-  | "blackhole-link"
-  | "jam-link"
-  | "delay-link"
-  | "flap-link"
-  | "isolate-site"
-  | "cut-site-power"
-  | "lose-site"
-  | "blank-disk"
-  | "break-disk"
-  | "old-disk"
-  | "memory-bitflip"
-  | "crash-guest"
-  | "jump-clock"
-  | "drift-clock"
-  | "restore-quorum"
-  | "rot-disk"
-  | "lose-flushes"
-  | "misdirect-write";
+/** A required duration. A scenario may give a range for it, and a live cluster defaults it to 0. */
+export const span = { ...duration(), isSpan: true } as const;
 
-const SILENT: ReadonlySet<string> = new Set(["rot-disk", "lose-flushes", "misdirect-write"]);
+export type SpecOf<Fields extends v.ObjectEntries> = v.InferOutput<
+  v.ObjectSchema<Fields, undefined>
+>;
 
-/**
- * Whether the fault's damage can be neither detected nor repaired until the host rereads its disk,
- * which healing triggers.
- */
-export function isSilentOnDisk(fault: string): boolean {
-  return SILENT.has(fault);
+export interface Fault<
+  Name extends string = string,
+  Fields extends v.ObjectEntries = v.ObjectEntries,
+  Needs extends Capability = Capability,
+> {
+  /** The name in scenarios and records. */
+  readonly name: Name;
+  /** A system without these capabilities refuses the fault. */
+  readonly needs?: readonly Needs[];
+  /** One sentence for `list`. */
+  readonly summary: string;
+  /** How it is done in each bed. */
+  readonly effect: { readonly local: string; readonly sim: string };
+  /** The evidence required to conclude that the fault took effect. */
+  readonly proves: string;
+  readonly fields: Fields;
+  /** How `faultline fault` sets each field other than `on` and `forMs`. */
+  readonly flags?: { readonly [Field in keyof NoInfer<Fields>]?: Flag };
+  /** Why these fields do not go together; null if they do. */
+  conflict?(spec: SpecOf<Fields>): string | null;
+  /** The fields that name a target. Each resolver throws BAD_SCENARIO if it does not exist. */
+  readonly targets: Readonly<Record<string, Resolver<SpecOf<Fields>>>>;
+  /**
+   * The processes and links that need not work until the heal. The check `liveness` demands service
+   * from all others. A process that exits counts as down anyway.
+   *
+   * @param spec with `on` as it was resolved at the injection
+   */
+  impairs(spec: SpecOf<Fields>, places: Places): readonly string[];
+  /** With several VMs: the fault acts inside `one` that it must name, or only on the `first`. */
+  readonly vm?: "one" | "first";
+  /**
+   * Damage to stored data, which lasts until the next resync. `silent` damage can be neither
+   * detected nor repaired until the heal makes the host read its disk again.
+   */
+  readonly damage?: "silent" | "stale";
+  /** What the plan must save beforehand. */
+  readonly snapshot?: "disk" | "store";
+  /** Set if the fault only stops or degrades one host or its links. */
+  readonly disrupts?: Disruption;
+  /** The target has no power, although its process exists. */
+  readonly isPowerLoss?: boolean;
+  /** The system may need this much longer to notice the fault. */
+  readonly unnoticedMs?: number;
+  /** A host that starts during the fault may exit with this status. */
+  readonly exitStatus?: number;
+  /**
+   * Resolves the target now and injects the fault. If it throws, it first undoes whatever it can.
+   * @throws HarnessError BAD_SCENARIO for a target that does not exist
+   */
+  inject(spec: SpecOf<Fields>, rig: RigWith<Needs>, context: FaultContext): Promise<ActiveFault>;
+}
+
+/** A method's type, so that a registry can hold the resolvers of faults with different fields. */
+type Resolver<Spec> = { resolve(spec: Spec, places: Places): unknown }["resolve"];
+
+export interface Flag {
+  /** Such as `--latency <time>`. */
+  readonly flag: string;
+  readonly help: string;
+  /** The help of the flag's `--no-` form, if it has one. */
+  readonly negated?: string;
+  /** How the command line reads the value. Default: the field's schema gets the text. */
+  readonly parse?: "duration" | "delay" | "rate" | "percent" | "list";
+  /** Defaults of other fields when the flag is given. */
+  readonly implies?: Readonly<Record<string, string>>;
+}
+
+/** Infers the types of a definition. */
+export function defineFault<
+  const Name extends string,
+  Fields extends v.ObjectEntries,
+  Needs extends Capability = never,
+>(fault: Fault<Name, Fields, Needs>): Fault<Name, Fields, Needs> {
+  return fault;
 }
 
 /** Evidence of a fault's effect. A fault that did not take effect makes the run `unknown`. */
@@ -85,20 +134,4 @@ export interface HealPart {
 export interface FaultContext {
   /** Disk snapshots that the plan took for this fault, if any. */
   readonly images: readonly SavedDisk[];
-}
-
-export interface Fault<Spec, Needs extends Capability = never> {
-  /** A system without these capabilities refuses the fault. */
-  readonly needs?: readonly Needs[];
-  /** One sentence for `list`. */
-  readonly summary: string;
-  /** How it is done in each bed. */
-  readonly effect: { readonly local: string; readonly sim: string };
-  /** The evidence required to conclude that the fault took effect. */
-  readonly proves: string;
-  /**
-   * Resolves the target now and injects the fault. If it throws, it first undoes whatever it can.
-   * @throws HarnessError BAD_SCENARIO for a target that does not exist
-   */
-  inject(spec: Spec, rig: RigWith<Needs>, context: FaultContext): Promise<ActiveFault>;
 }

@@ -1,12 +1,10 @@
-import * as v from "valibot";
-import type { Fault } from "./fault.ts";
+import { defineFault } from "./fault.ts";
 import { cutLinks } from "./link-cuts.ts";
-import { type LinkTargetSpec, linkTargetEntries, resolveLinks } from "./link-target.ts";
-
-export const jamLinkEntries = { fault: v.literal("jam-link"), ...linkTargetEntries };
+import { itsLinks, LINK_FLAGS, linkTargetEntries, resolveLinks } from "./link-target.ts";
 
 /** Holds traffic on links. After the heal all of it arrives, late. */
-export const jamLink: Fault<LinkTargetSpec> = {
+export const jamLink = defineFault({
+  name: "jam-link",
   summary: "holds traffic on links until healed, one way or both",
   effect: {
     local:
@@ -14,5 +12,10 @@ export const jamLink: Fault<LinkTargetSpec> = {
     sim: "bytes queue. Healing delivers them in order",
   },
   proves: "every link passed a probe before the fault and held one during it",
+  fields: linkTargetEntries,
+  flags: LINK_FLAGS,
+  targets: { on: resolveLinks },
+  impairs: itsLinks,
+  disrupts: "stops",
   inject: async (spec, rig) => cutLinks(resolveLinks(spec, rig), "jam", rig),
-};
+});

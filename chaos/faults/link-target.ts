@@ -33,10 +33,22 @@ export const linkTargetEntries = {
   way: v.optional(v.picklist(["both", "out", "in"]), "both"),
 };
 
+export const LINK_FLAGS = {
+  channels: {
+    flag: "--channels <names>",
+    help: "only these links (alink,mgmt)",
+    parse: "list",
+  },
+  way: { flag: "--way <way>", help: "both, out, in" },
+} as const;
+
+export const CUT_FLAG = { flag: "--cut <kind>", help: "blackhole, refuse, jam" } as const;
+
 export interface LinkTargetSpec {
   readonly on: string;
   readonly channels?: readonly string[] | undefined;
-  readonly way: "both" | "out" | "in";
+  /** Default `both`. */
+  readonly way?: "both" | "out" | "in";
 }
 
 export interface LinkTarget {
@@ -51,7 +63,10 @@ export interface LinkTarget {
 }
 
 /** @throws HarnessError BAD_SCENARIO if the target does not exist or matches no link */
-export function resolveLinks({ on, channels, way }: LinkTargetSpec, rig: Places): LinkTarget {
+export function resolveLinks(
+  { on, channels, way = "both" }: LinkTargetSpec,
+  rig: Places,
+): LinkTarget {
   const { links } = rig.topology;
   const named = links.find(({ id }) => id === on);
   const isWhole = named !== undefined || on === "all" || on === "between-sites";
@@ -72,6 +87,11 @@ export function resolveLinks({ on, channels, way }: LinkTargetSpec, rig: Places)
       return { id, direction: directionOf(way, isTurned) };
     }),
   };
+}
+
+/** The `impairs` of a fault that affects the links it hits, in either direction. */
+export function itsLinks(spec: LinkTargetSpec, places: Places): readonly string[] {
+  return resolveLinks(spec, places).links.map(({ id }) => id);
 }
 
 function linksOf(target: string, { links, ...topology }: Topology): readonly LinkName[] {

@@ -1,20 +1,14 @@
-import * as v from "valibot";
-import type { Fault } from "./fault.ts";
+import { defineFault } from "./fault.ts";
 import { powerCycle } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
-import { resolveHost, targetSchema } from "./target.ts";
-
-export const loseFlushesEntries = { fault: v.literal("lose-flushes"), on: targetSchema };
-
-export interface LoseFlushesSpec {
-  readonly on: string;
-}
+import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
 
 /**
  * The disk acknowledges flushes but keeps the data in its cache. Healing power-cycles the host, so
  * parts of its copy revert to older data.
  */
-export const loseFlushes: Fault<LoseFlushesSpec, "disks"> = {
+export const loseFlushes = defineFault({
+  name: "lose-flushes",
   needs: ["disks"],
   summary:
     "makes a disk acknowledge flushes without performing them; healing power-cycles the host",
@@ -23,6 +17,10 @@ export const loseFlushes: Fault<LoseFlushesSpec, "disks"> = {
     sim: "only a random subset of the affected writes survives the power cycle",
   },
   proves: "at least one flush was skipped",
+  fields: { on: targetSchema },
+  targets: A_HOST,
+  impairs: itsTarget,
+  damage: "silent",
   async inject({ on }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
@@ -44,4 +42,4 @@ export const loseFlushes: Fault<LoseFlushesSpec, "disks"> = {
       },
     };
   },
-};
+});

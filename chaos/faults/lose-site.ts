@@ -1,22 +1,14 @@
 /** The loss of a whole site in a cluster with disaster recovery. */
+
 import * as v from "valibot";
 import { RECOVERY_HOST } from "../../harness/record/dr.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { hasRecoverySite } from "../../harness/systems/pair/dr/dr-site.ts";
-import type { Fault } from "./fault.ts";
+import { defineFault } from "./fault.ts";
 import { cutLinks } from "./link-cuts.ts";
 import { resolveLinks } from "./link-target.ts";
 import { killProcesses, returnOf } from "./process-end.ts";
 import { type Places, resolveHost } from "./target.ts";
-
-export const loseSiteEntries = {
-  fault: v.literal("lose-site"),
-  on: v.picklist(["primary", "recovery"]),
-};
-
-export interface LoseSiteSpec {
-  readonly on: string;
-}
 
 /** @throws HarnessError BAD_SCENARIO */
 export function requireRecoverySite({ topology }: Places): void {
@@ -26,7 +18,8 @@ export function requireRecoverySite({ topology }: Places): void {
   });
 }
 
-export const loseSite: Fault<LoseSiteSpec, "pair"> = {
+export const loseSite = defineFault({
+  name: "lose-site",
   needs: ["pair"],
   summary: "takes down the `primary` or `recovery` site and the WAN; when healed, both return",
   effect: {
@@ -34,6 +27,12 @@ export const loseSite: Fault<LoseSiteSpec, "pair"> = {
     sim: "the same",
   },
   proves: "the site's running hosts ended by SIGKILL",
+  fields: {
+    on: v.picklist(["primary", "recovery"]),
+  },
+  targets: { on: (_spec, places) => requireRecoverySite(places) },
+  // The site's hosts exit, and no host needs the WAN to serve.
+  impairs: () => [],
   async inject({ on }, rig) {
     requireRecoverySite(rig);
     const hosts = on === "primary" ? rig.topology.hosts : [RECOVERY_HOST];
@@ -48,7 +47,7 @@ export const loseSite: Fault<LoseSiteSpec, "pair"> = {
     };
     return { target: on, at, proof, heal };
   },
-};
+});
 
 /**
  * The host that receives a promotion.

@@ -3,8 +3,8 @@ import type { Micros, RunEvent } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
-import type { Fault, Proof } from "./fault.ts";
-import { resolveHost, targetSchema } from "./target.ts";
+import { defineFault, type Proof } from "./fault.ts";
+import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
 
 /** Page size in bytes. */
 const PAGE = 65_536;
@@ -14,20 +14,9 @@ const PAGE = 65_536;
  */
 const UNUSED_PAGE = 60;
 
-export const memoryBitflipEntries = {
-  fault: v.literal("memory-bitflip"),
-  on: targetSchema,
-  /** Zero-based index of a 64 KiB page in the machine's memory. */
-  page: v.optional(wholeNumber(0, 65_535), UNUSED_PAGE),
-};
-
-export interface MemoryBitflipSpec {
-  readonly on: string;
-  readonly page: number;
-}
-
 /** Makes two lockstep machines diverge in a way that only their checksums reveal. */
-export const memoryBitflip: Fault<MemoryBitflipSpec, "machines"> = {
+export const memoryBitflip = defineFault({
+  name: "memory-bitflip",
   needs: ["machines"],
   summary: "flips one bit of VM memory on one host",
   effect: {
@@ -35,6 +24,14 @@ export const memoryBitflip: Fault<MemoryBitflipSpec, "machines"> = {
     sim: "the same",
   },
   proves: "a host reported that the machines differ",
+  fields: {
+    on: targetSchema,
+    /** Zero-based index of a 64 KiB page in the machine's memory. */
+    page: v.optional(wholeNumber(0, 65_535), UNUSED_PAGE),
+  },
+  targets: A_HOST,
+  impairs: itsTarget,
+  vm: "one",
   async inject({ on, page }, rig) {
     const target = resolveHost(on, rig);
     const at = await rig.machines.flip(target, page * PAGE);
@@ -52,7 +49,7 @@ export const memoryBitflip: Fault<MemoryBitflipSpec, "machines"> = {
       proof: () => proofOf(alert(), at),
     };
   },
-};
+});
 
 function alertSince(at: Micros, rig: Rig): RunEvent | undefined {
   return rig.events().find((event) => {

@@ -1,29 +1,15 @@
-import * as v from "valibot";
-import type { Fault } from "./fault.ts";
-import { powerCycle, restartEntry } from "./power-cycle.ts";
+import { defineFault } from "./fault.ts";
+import { powerCycle, RESTART_FLAG, restartEntry } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
-import { resolveHost, targetSchema } from "./target.ts";
-import { lookAt, placeEntry, writtenBlocks } from "./written-blocks.ts";
-
-export const misdirectWriteEntries = {
-  fault: v.literal("misdirect-write"),
-  on: targetSchema,
-  /** The block to overwrite, as a position among the written blocks in thousandths. */
-  place: placeEntry,
-  restart: restartEntry,
-};
-
-export interface MisdirectWriteSpec {
-  readonly on: string;
-  readonly place: number;
-  readonly restart?: boolean | undefined;
-}
+import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
+import { lookAt, PLACE_FLAG, placeEntry, writtenBlocks } from "./written-blocks.ts";
 
 /**
  * The disk writes a block to the wrong address. One block misses its update and another is
  * overwritten. Neither is detected until it is read.
  */
-export const misdirectWrite: Fault<MisdirectWriteSpec, "disks"> = {
+export const misdirectWrite = defineFault({
+  name: "misdirect-write",
   needs: ["disks"],
   summary: "makes a disk write one block to the wrong address; healing power-cycles the host",
   effect: {
@@ -31,6 +17,17 @@ export const misdirectWrite: Fault<MisdirectWriteSpec, "disks"> = {
     sim: "the same with a simulated disk",
   },
   proves: "a write was misdirected",
+  fields: {
+    on: targetSchema,
+    /** The block to overwrite, as a position among the written blocks in thousandths. */
+    place: placeEntry,
+    restart: restartEntry,
+  },
+  flags: { place: PLACE_FLAG, restart: RESTART_FLAG },
+  targets: A_HOST,
+  impairs: itsTarget,
+  vm: "first",
+  damage: "silent",
   async inject({ on, place, restart = true }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
@@ -54,4 +51,4 @@ export const misdirectWrite: Fault<MisdirectWriteSpec, "disks"> = {
       },
     };
   },
-};
+});

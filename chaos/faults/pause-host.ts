@@ -1,26 +1,24 @@
-import * as v from "valibot";
 import type { Rig } from "../../harness/rig/rig.ts";
-import type { Fault, Proof } from "./fault.ts";
+import { defineFault, type Proof } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
-import { resolveAnyHost, targetSchema } from "./target.ts";
-
-export const pauseHostEntries = { fault: v.literal("pause-host"), on: targetSchema };
-
-export interface PauseHostSpec {
-  readonly on: string;
-}
+import { ANY_HOST, itsTarget, resolveAnyHost, targetSchema } from "./target.ts";
 
 /**
  * Hangs a host: its process stops, while its kernel still accepts connections and bytes and its
  * clock keeps running. After the heal, the backlog arrives at once and its timers fire late.
  */
-export const pauseHost: Fault<PauseHostSpec> = {
+export const pauseHost = defineFault({
+  name: "pause-host",
   summary: "freezes a host with its connections open; healing resumes it",
   effect: {
     local: "SIGSTOP, then SIGCONT. The kernel still accepts bytes for the process",
     sim: "the host takes no steps, and its events queue in order",
   },
   proves: "the process stayed stopped until healed",
+  fields: { on: targetSchema },
+  targets: ANY_HOST,
+  impairs: itsTarget,
+  disrupts: "stops",
   async inject({ on }, rig) {
     const target = resolveAnyHost(on, rig);
     const pauses = pausesOf(target, rig);
@@ -33,7 +31,7 @@ export const pauseHost: Fault<PauseHostSpec> = {
     };
     return { target, at, heal, proof: () => proofOf(target, hasStood, rig) };
   },
-};
+});
 
 const pausesOf = createOverlaps<object>();
 

@@ -1,24 +1,18 @@
-import * as v from "valibot";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { vmOfView } from "../../harness/systems/vm/vm-view.ts";
-import type { Fault } from "./fault.ts";
+import { defineFault } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 import { powerCycle } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
-import { resolveHost, targetSchema } from "./target.ts";
-
-export const pauseMachineEntries = { fault: v.literal("pause-machine"), on: targetSchema };
-
-export interface PauseMachineSpec {
-  readonly on: string;
-}
+import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
 
 /**
  * Hangs the VM but not its host. Heartbeats, mirroring and links continue, so only the machines'
  * progress reveals the fault.
  */
-export const pauseMachine: Fault<PauseMachineSpec, "machines"> = {
+export const pauseMachine = defineFault({
+  name: "pause-machine",
   needs: ["machines"],
   summary: "hangs the VM on one host; healing resumes it, or restarts a host that withdrew",
   effect: {
@@ -26,6 +20,12 @@ export const pauseMachine: Fault<PauseMachineSpec, "machines"> = {
     sim: "the machine finishes no input",
   },
   proves: "the VM's thread confirmed the pause",
+  fields: { on: targetSchema },
+  targets: A_HOST,
+  impairs: itsTarget,
+  vm: "one",
+  // Without a second machine to compare with, a hung guest looks like a busy one for this long.
+  unnoticedMs: 30_000,
   async inject({ on }, rig) {
     const target = resolveHost(on, rig);
     const comeBack = returnOf(target, rig);
@@ -53,7 +53,7 @@ export const pauseMachine: Fault<PauseMachineSpec, "machines"> = {
       }),
     };
   },
-};
+});
 
 const pausesOf = createOverlaps<{ readonly since: Micros }>();
 

@@ -3,6 +3,11 @@ import type { Rig } from "../../harness/rig/rig.ts";
 
 /** Whether healing a disk fault power-cycles the host. */
 export const restartEntry = v.optional(v.boolean());
+export const RESTART_FLAG = {
+  flag: "--restart",
+  help: "healing power-cycles the host",
+  negated: "healing leaves the host running",
+} as const;
 
 /**
  * Power-cycles the host, which exposes what its disk really holds. Starts the host if it is down.

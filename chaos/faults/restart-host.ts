@@ -1,31 +1,28 @@
-import * as v from "valibot";
-import type { Fault } from "./fault.ts";
+import { defineFault, span } from "./fault.ts";
 import { killProcesses, returnOf } from "./process-end.ts";
-import { resolveAnyHost, targetSchema } from "./target.ts";
-
-export const restartHostEntries = <Span extends v.GenericSchema>(span: Span) => ({
-  fault: v.literal("restart-host"),
-  on: targetSchema,
-  /** How long the host stays down. */
-  forMs: span,
-});
-
-export interface RestartHostSpec {
-  readonly on: string;
-}
+import { ANY_HOST, itsTarget, resolveAnyHost, targetSchema } from "./target.ts";
 
 /** Power loss of one host, which then restarts on its existing disk. */
-export const restartHost: Fault<RestartHostSpec> = {
+export const restartHost = defineFault({
+  name: "restart-host",
   summary: "kills a host, which loses unflushed data; healing restarts it",
   effect: {
     local: "as `kill-host`, then a new process starts on the same disk",
     sim: "the same",
   },
   proves: "the process was running and ended by SIGKILL",
+  fields: {
+    on: targetSchema,
+    /** How long the host stays down. */
+    forMs: span,
+  },
+  targets: ANY_HOST,
+  impairs: itsTarget,
+  disrupts: "stops",
   async inject({ on }, rig) {
     const target = resolveAnyHost(on, rig);
     const heal = returnOf(target, rig);
     const { at, proof } = await killProcesses([target], rig);
     return { target, at, heal, proof };
   },
-};
+});

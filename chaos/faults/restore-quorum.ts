@@ -1,18 +1,13 @@
 import * as v from "valibot";
 import { HarnessError } from "../../harness/support/errors.ts";
-import type { Fault } from "./fault.ts";
-import { type OldDiskSpec, oldDiskEntries } from "./old-disk.ts";
+import { defineFault } from "./fault.ts";
+import { oldDisk } from "./old-disk.ts";
 import { killProcesses } from "./process-end.ts";
-import { resolveService, targetSchema } from "./target.ts";
-
-export const restoreQuorumEntries = <Span extends v.GenericSchema>(span: Span) => ({
-  ...oldDiskEntries(span),
-  fault: v.literal("restore-quorum"),
-  on: v.optional(targetSchema, "quorum"),
-});
+import { A_SERVICE, itsTarget, resolveService, targetSchema } from "./target.ts";
 
 /** The service forgets every grant and registration since the backup, but keeps its identity. */
-export const restoreQuorum: Fault<OldDiskSpec, "hardware"> = {
+export const restoreQuorum = defineFault({
+  name: "restore-quorum",
   needs: ["hardware"],
   summary: "kills a quorum service and restores its store from a backup; healing restarts it",
   effect: {
@@ -20,6 +15,14 @@ export const restoreQuorum: Fault<OldDiskSpec, "hardware"> = {
     sim: "the same with a simulated store",
   },
   proves: "the backup differs from the store that it replaced",
+  fields: {
+    ...oldDisk.fields,
+    on: v.optional(targetSchema, "quorum"),
+  },
+  targets: A_SERVICE,
+  impairs: itsTarget,
+  damage: "stale",
+  snapshot: "store",
   async inject({ on }, rig, { images }) {
     const target = resolveService(on, rig);
     const backup = images.find(({ host }) => host === target);
@@ -39,4 +42,4 @@ export const restoreQuorum: Fault<OldDiskSpec, "hardware"> = {
       : `the store of ${target} has not changed since the backup; cause a failover first`;
     return { target, at, heal, proof: () => ({ hasBitten, why }) };
   },
-};
+});

@@ -1,35 +1,19 @@
 import * as v from "valibot";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
-import type { Fault } from "./fault.ts";
-import { powerCycle, restartEntry } from "./power-cycle.ts";
+import { defineFault } from "./fault.ts";
+import { powerCycle, RESTART_FLAG, restartEntry } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
-import { resolveHost, targetSchema } from "./target.ts";
-import { lookAt, placeEntry, writtenBlocks } from "./written-blocks.ts";
+import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
+import { lookAt, PLACE_FLAG, placeEntry, writtenBlocks } from "./written-blocks.ts";
 
 const BLOCKS_MAX = 64;
-
-export const rotDiskEntries = {
-  fault: v.literal("rot-disk"),
-  on: targetSchema,
-  /** Number of consecutive written blocks to corrupt. */
-  blocks: v.optional(wholeNumber(1, BLOCKS_MAX), 1),
-  /** The first block to corrupt, as a position among the written blocks in thousandths. */
-  place: placeEntry,
-  restart: restartEntry,
-};
-
-export interface RotDiskSpec {
-  readonly on: string;
-  readonly blocks: number;
-  readonly place: number;
-  readonly restart?: boolean | undefined;
-}
 
 /**
  * Flips bits on a disk, undetected until the blocks are read. Healing restarts the host, which then
  * reads them.
  */
-export const rotDisk: Fault<RotDiskSpec, "disks"> = {
+export const rotDisk = defineFault({
+  name: "rot-disk",
   needs: ["disks"],
   summary: "corrupts written blocks on a disk; healing power-cycles the host",
   effect: {
@@ -37,6 +21,23 @@ export const rotDisk: Fault<RotDiskSpec, "disks"> = {
     sim: "the same with a simulated disk",
   },
   proves: "the disk's blocks changed",
+  fields: {
+    on: targetSchema,
+    /** Number of consecutive written blocks to corrupt. */
+    blocks: v.optional(wholeNumber(1, BLOCKS_MAX), 1),
+    /** The first block to corrupt, as a position among the written blocks in thousandths. */
+    place: placeEntry,
+    restart: restartEntry,
+  },
+  flags: {
+    blocks: { flag: "--blocks <n>", help: "number of blocks" },
+    place: PLACE_FLAG,
+    restart: RESTART_FLAG,
+  },
+  targets: A_HOST,
+  impairs: itsTarget,
+  vm: "one",
+  damage: "silent",
   async inject({ on, blocks, place, restart = true }, rig) {
     const target = resolveHost(on, rig);
     const written = lookAt(target, rig, (disk) => writtenBlocks(disk, place));
@@ -55,4 +56,4 @@ export const rotDisk: Fault<RotDiskSpec, "disks"> = {
       proof: () => ({ hasBitten: rotten > 0, why }),
     };
   },
-};
+});

@@ -1,22 +1,12 @@
-/** Faults of a whole site: its host, its switch, and any quorum service placed there. */
-import * as v from "valibot";
-import type { CutKind } from "../../harness/rig/rig.ts";
 import { siteOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import type { Fault } from "./fault.ts";
-import { isolateHostEntries } from "./isolate-host.ts";
+import { defineFault } from "./fault.ts";
+import { isolateHost } from "./isolate-host.ts";
 import { cutLinks } from "./link-cuts.ts";
 import type { LinkTarget } from "./link-target.ts";
+import { CUT_FLAG } from "./link-target.ts";
 import { returnOf } from "./process-end.ts";
 import { type Places, resolveHost, targetSchema } from "./target.ts";
-
-export const isolateSiteEntries = { ...isolateHostEntries, fault: v.literal("isolate-site") };
-export const cutSitePowerEntries = { fault: v.literal("cut-site-power"), on: targetSchema };
-
-export interface SiteSpec {
-  /** The site's host, by name or by a word such as `active` or `site-a`. */
-  readonly on: string;
-}
 
 /** `name` is the site's host; `links` have exactly one end at the site. */
 interface Site extends LinkTarget {
@@ -40,15 +30,27 @@ export function resolveSite(on: string, places: Places): Site {
   return { name, links, services: topology.services.filter(isInside) };
 }
 
-export const isolateSite: Fault<SiteSpec & { readonly cut: CutKind }> = {
+const A_SITE = { on: ({ on }: { readonly on: string }, places: Places) => resolveSite(on, places) };
+
+function linksLeaving(spec: { readonly on: string }, places: Places): readonly string[] {
+  return A_SITE.on(spec, places).links.map(({ id }) => id);
+}
+
+export const isolateSite = defineFault({
+  name: "isolate-site",
   summary: "cuts every link that leaves a site; everything inside it keeps running",
   effect: { local: "the named cut (default `blackhole`) on those links", sim: "the same" },
   proves: "every link stopped traffic",
+  fields: isolateHost.fields,
+  flags: { cut: CUT_FLAG },
+  targets: A_SITE,
+  impairs: linksLeaving,
   inject: async ({ on, cut }, rig) => cutLinks(resolveSite(on, rig), cut, rig),
-};
+});
 
 /** A kill would close connections and so warn the other site, which a power loss never does. */
-export const cutSitePower: Fault<SiteSpec> = {
+export const cutSitePower = defineFault({
+  name: "cut-site-power",
   summary: "a site loses power silently; when healed, its host and quorum service restart",
   effect: {
     local:
@@ -56,6 +58,10 @@ export const cutSitePower: Fault<SiteSpec> = {
     sim: "the same",
   },
   proves: "the host did not run, and the site's other links stopped traffic",
+  fields: { on: targetSchema },
+  targets: A_SITE,
+  impairs: (spec, places) => [spec.on, ...linksLeaving(spec, places)],
+  isPowerLoss: true,
   async inject({ on }, rig) {
     const site = resolveSite(on, rig);
     const { name: host } = site;
@@ -85,4 +91,4 @@ export const cutSitePower: Fault<SiteSpec> = {
           : cut.proof(),
     };
   },
-};
+});

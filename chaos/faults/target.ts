@@ -28,6 +28,20 @@ export function resolveAnyHost(on: string, rig: Places): string {
   return rig.topology.others?.includes(on) === true ? on : resolveHost(on, rig);
 }
 
+interface Aimed {
+  readonly on: string;
+}
+
+/** The `targets` of a fault that hits one process. */
+export const A_HOST = { on: ({ on }: Aimed, places: Places) => resolveHost(on, places) };
+export const ANY_HOST = { on: ({ on }: Aimed, places: Places) => resolveAnyHost(on, places) };
+export const A_SERVICE = { on: ({ on }: Aimed, places: Places) => resolveService(on, places) };
+
+/** The `impairs` of a fault that affects only the process it hits. */
+export function itsTarget({ on }: Aimed): readonly string[] {
+  return [on];
+}
+
 function resolveAmong(
   names: readonly string[],
   { on, what }: { readonly on: string; readonly what: string },

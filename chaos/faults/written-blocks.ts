@@ -31,6 +31,7 @@ export function lookAt<T>(
 
 /** Selects a written block by its position among all written blocks, in thousandths. */
 export const placeEntry = v.optional(wholeNumber(0, PLACES - 1), 0);
+export const PLACE_FLAG = { flag: "--place <0-999>", help: "position in the data" } as const;
 
 /**
  * Offsets of all blocks ever written, ascending within each volume, and rotated to start at

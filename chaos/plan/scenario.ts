@@ -7,7 +7,7 @@ import { duration, wholeNumber } from "../../harness/support/input/quantities.ts
 import { requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf, requireGuestLoaded } from "../../harness/systems/vm/guests/registry.ts";
 import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
-import { isSilentOnDisk } from "../faults/fault.ts";
+import { FAULTS, isSilentOnDisk } from "../faults/registry.ts";
 import { BEDS, CHECKS, WORKLOADS } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
 import { expectationsSchema } from "./expectations-schema.ts";
@@ -104,6 +104,10 @@ export const scenarioFields = v.strictObject({
   expect: v.nullish(expectationsSchema, {}),
 });
 
+const SILENT_FAULTS = FAULTS.flatMap(({ name }) => (isSilentOnDisk(name) ? name : []))
+  .join(", ")
+  .replace(/, (?=[^,]*$)/, " and ");
+
 const scenarioSchema = v.pipe(
   scenarioFields,
   refusing((given) => {
@@ -158,7 +162,7 @@ const scenarioSchema = v.pipe(
         converge === "service" ||
         converge === "safety-only" ||
         steps.every((step) => "operator" in step || !isSilentOnDisk(step.fault) || "forMs" in step),
-      "rot-disk, lose-flushes and misdirect-write need `forMs` with this `converge`: the disks cannot be repaired while the fault lasts",
+      `${SILENT_FAULTS} need \`forMs\` with this \`converge\`: the disks cannot be repaired while the fault lasts`,
     ),
     ["steps"],
   ),

@@ -6,7 +6,8 @@ import {
   valueOrMapping,
   wholeNumber,
 } from "../../harness/support/input/quantities.ts";
-import { faultEntries } from "../faults/registry.ts";
+import { span } from "../faults/fault.ts";
+import { type AnyFault, type BuiltInFault, FAULTS, faultOf } from "../faults/registry.ts";
 import { targetSchema } from "../faults/target.ts";
 
 /** Levels at which a VM is protected. */
@@ -129,32 +130,51 @@ const planFaultTiming = {
   intoWriteUs: v.nullable(countSchema),
 };
 
-type Faults = Readonly<Record<string, v.ObjectEntries>>;
-type Timed<Timing extends v.ObjectEntries, All extends Faults> = {
-  [Kind in keyof All]: v.StrictObjectSchema<Omit<Timing, keyof All[Kind]> & All[Kind], undefined>;
-}[keyof All];
+type WithSpan<Fields, Span> = {
+  readonly [Field in keyof Fields]: Fields[Field] extends typeof span ? Span : Fields[Field];
+};
 
-/** One object schema per fault. A fault's own fields override the timing fields. */
-function withTiming<Timing extends v.ObjectEntries, All extends Faults>(
+/** The types know only the built-in faults. A user's fault has the timing fields and `on`. */
+type StepSchema<
+  Timing extends v.ObjectEntries,
+  Span extends v.GenericSchema,
+  Of extends BuiltInFault = BuiltInFault,
+> = Of extends unknown
+  ? v.StrictObjectSchema<
+      Omit<Timing, keyof Of["fields"]> & {
+        readonly fault: v.LiteralSchema<Of["name"], undefined>;
+      } & WithSpan<Of["fields"], Span>,
+      undefined
+    >
+  : never;
+
+/**
+ * One object schema per fault. A fault's own fields override the timing fields.
+ * @param duration replaces the schema of each required duration
+ */
+function faultSchema<Timing extends v.ObjectEntries, Span extends v.GenericSchema>(
   timing: Timing,
-  faults: All,
-): Timed<Timing, All>[] {
-  const schemas: unknown[] = Object.values(faults).map((own) =>
-    v.strictObject({ ...timing, ...own }),
-  );
-  return schemas as Timed<Timing, All>[];
+  duration: Span,
+  faults: readonly AnyFault[] = FAULTS,
+) {
+  const schemas: unknown[] = faults.map(({ name, fields }) => {
+    const own = Object.entries(fields).map(
+      ([key, it]) => [key, it === span ? duration : it] as const,
+    );
+    return v.strictObject({ ...timing, fault: v.literal(name), ...Object.fromEntries(own) });
+  });
+  return v.variant("fault", schemas as StepSchema<Timing, Span>[]);
 }
 
-const scenarioFault = v.variant("fault", withTiming(scenarioFaultTiming, faultEntries(drawnSpan)));
+const scenarioFault = faultSchema(scenarioFaultTiming, drawnSpan);
 const scenarioOperator = v.strictObject({ ...scenarioTiming, ...operatorEntries });
 
-const planFault = v.variant("fault", withTiming(planFaultTiming, faultEntries(countSchema)));
+const planFault = faultSchema(planFaultTiming, countSchema);
 const planOperator = v.strictObject({ ...planTiming, ...operatorEntries });
 
 const handTiming = { vm, forMs: v.optional(spanSchema) };
-const byHand = faultEntries(v.optional(spanSchema, 0));
 /** A fault injected into a running cluster. Without `forMs` it lasts until it is healed. */
-export const handFaultSchema = v.variant("fault", withTiming(handTiming, byHand));
+export const handFaultSchema = faultSchema(handTiming, v.optional(spanSchema, 0));
 /** An operator command sent manually to a host of a running cluster. */
 export const handOperatorSchema = v.strictObject(operatorEntries);
 export type HandFault = v.InferInput<typeof handFaultSchema>;
@@ -211,8 +231,8 @@ const scenarioStepSchema = v.pipe(
     "`level` and `operator: level` must be used together",
   ),
   v.check(
-    (step) => !("fault" in step) || step.fault !== "delay-link" || step.jitterMs <= step.latencyMs,
-    "`jitterMs` must not be above `latencyMs`",
+    (step) => conflictIn(step) === null,
+    ({ input }) => conflictIn(input) ?? "",
   ),
   v.check(
     (step) => !("fault" in step) || step.intoWriteUs === undefined || step.during !== undefined,
@@ -230,6 +250,10 @@ export const scenarioStepsSchema = v.pipe(
 export const planStepsSchema = v.array(
   v.lazy((input) => (isOperator(input) ? planOperator : planFault)),
 );
+
+function conflictIn(step: ScenarioStep): string | null {
+  return "fault" in step ? (faultOf(step.fault)?.conflict?.(step) ?? null) : null;
+}
 
 function hasOneInstant({ atMs, when }: ScenarioStep): boolean {
   return (atMs === undefined) !== (when === undefined);

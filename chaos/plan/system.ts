@@ -11,7 +11,7 @@ import {
   guestOf,
   requireGuestLoaded,
 } from "../../harness/systems/vm/guests/registry.ts";
-import { needsOfFault } from "../faults/registry.ts";
+import { faultOf } from "../faults/registry.ts";
 import { CHECKS, type CheckName } from "./choices.ts";
 import type { Expectations } from "./expectations-schema.ts";
 import { parseOptions } from "./problems.ts";
@@ -161,7 +161,7 @@ export function unsupportedIn(asked: Demands, system: SystemDefinition): readonl
     state(step.when?.after ?? "", "steps", index, "when");
     if ("operator" in step) command(step.operator, "steps", index, "operator");
     else
-      for (const need of needsOfFault(step.fault))
+      for (const need of faultOf(step.fault)?.needs ?? [])
         demand(step.fault, need, "steps", index, "fault");
   }
   for (const name of asked.checks) demand(`the check ${name}`, CHECK_NEEDS[name], "checks");

@@ -7,17 +7,16 @@ import type { ClusterSpec, Topology } from "../../harness/rig/rig.ts";
 import { nodesOf, resolveTarget } from "../../harness/rig/targets.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
-import { resolveLinks } from "../faults/link-target.ts";
-import { requireRecoverySite, resolvePromoted } from "../faults/lose-site.ts";
-import { resolveSite } from "../faults/site-faults.ts";
-import { type Places, resolveAnyHost, resolveHost, resolveService } from "../faults/target.ts";
-import { checkVmTarget } from "../faults/vm-target.ts";
+import { resolvePromoted } from "../faults/lose-site.ts";
+import { faultOf } from "../faults/registry.ts";
+import { type Places, resolveHost } from "../faults/target.ts";
+import { checkVmTarget, scopeOfCommand } from "../faults/vm-target.ts";
 import type { ScenarioStep } from "./steps.ts";
 
 export interface MissingTarget {
   /** Index of the step. */
   readonly step: number;
-  readonly field: "on" | "keep" | "first" | "vm";
+  readonly field: string;
   readonly why: string;
 }
 
@@ -38,7 +37,7 @@ export function missingTargets(scenario: {
   const isOwnCommand = (step: ScenarioStep): boolean =>
     "operator" in step && operators.includes(step.operator);
   return steps.flatMap((step, index) =>
-    (isOwnCommand(step) ? [] : [...lookups(step), vmLookup(step)]).flatMap(
+    (isOwnCommand(step) ? [] : lookups(step)).flatMap(
       ({ field, look }): readonly MissingTarget[] => {
         const why = mistakeOf(() => look(places));
         return why === null ? [] : [{ step: index, field, why }];
@@ -47,44 +46,29 @@ export function missingTargets(scenario: {
   );
 }
 
-const ON_ANY_HOST = ["kill-host", "restart-host", "pause-host", "isolate-host"];
-
 interface Lookup {
   readonly field: MissingTarget["field"];
   readonly look: (places: Places) => unknown;
 }
 
-function vmLookup(step: ScenarioStep): Lookup {
-  const name = "operator" in step ? step.operator : step.fault;
-  return { field: "vm", look: ({ topology }) => checkVmTarget(name, step.vm, topology) };
-}
-
 function lookups(step: ScenarioStep): readonly Lookup[] {
-  const host = (field: Lookup["field"], on: string): Lookup => {
+  const scope = "operator" in step ? scopeOfCommand(step.operator) : faultOf(step.fault);
+  if (scope === undefined) return [];
+  const vm: Lookup = { field: "vm", look: (it) => checkVmTarget(scope, step.vm, it.topology) };
+  if ("fault" in step) {
+    const own = Object.entries(faultOf(step.fault)?.targets ?? {});
+    return [
+      ...own.map(([field, resolve]): Lookup => ({ field, look: (it) => resolve(step, it) })),
+      vm,
+    ];
+  }
+  if (step.operator.startsWith("dr-")) {
+    return [{ field: "on", look: (places) => resolvePromoted(step.operator, step.on, places) }, vm];
+  }
+  const host = (field: string, on: string): Lookup => {
     return { field, look: (places) => resolveHost(on, places) };
   };
-  if ("operator" in step) {
-    if (step.operator.startsWith("dr-"))
-      return [{ field: "on", look: (places) => resolvePromoted(step.operator, step.on, places) }];
-    return [host("on", step.on), ...(step.keep === undefined ? [] : [host("keep", step.keep)])];
-  }
-  if (step.fault === "lose-site") return [{ field: "on", look: requireRecoverySite }];
-  if (step.fault === "cut-power") return [host("first", step.first)];
-  if (step.fault === "kill-quorum" || step.fault === "restore-quorum") {
-    return [{ field: "on", look: (places) => resolveService(step.on, places) }];
-  }
-  if (step.fault === "kill-storage") return [{ field: "on", look: (it) => it.resolve(step.on) }];
-  if (step.fault === "isolate-site" || step.fault === "cut-site-power") {
-    return [{ field: "on", look: (places) => resolveSite(step.on, places) }];
-  }
-  if (step.fault === "refuse-link" || step.fault === "flap-link") {
-    return [{ field: "on", look: (places) => resolveLinks({ ...step, way: "both" }, places) }];
-  }
-  if ("channels" in step || "way" in step) {
-    return [{ field: "on", look: (places) => resolveLinks(step, places) }];
-  }
-  const resolve = ON_ANY_HOST.includes(step.fault) ? resolveAnyHost : resolveHost;
-  return [{ field: "on", look: (places) => resolve(step.on, places) }];
+  return [host("on", step.on), ...(step.keep === undefined ? [] : [host("keep", step.keep)]), vm];
 }
 
 /** The active host is known only at run time, so any host stands in for it here. */

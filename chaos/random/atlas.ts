@@ -4,7 +4,7 @@
  */
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
-import { isSilentOnDisk } from "../faults/fault.ts";
+import { isSilentOnDisk } from "../faults/registry.ts";
 import { isFaultStep, type PlanStep } from "../plan/steps.ts";
 
 /**

@@ -6,7 +6,7 @@
 import type { Micros } from "../../harness/record/types.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { isSilentOnDisk } from "../faults/fault.ts";
+import { isSilentOnDisk } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 import { nameOfStep } from "../plan/steps.ts";
 import { recordAudit } from "./compare-disks.ts";

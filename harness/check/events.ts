@@ -27,6 +27,9 @@ export function nameOf(
   return source.startsWith(`${kind} `) ? source.slice(kind.length + 1) : null;
 }
 
+/** A fault `stops` a host or its links outright, or `degrades` them. */
+export type Disruption = "stops" | "degrades";
+
 /** One injected fault. */
 export interface FaultInstant {
   readonly fault: string;

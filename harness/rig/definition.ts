@@ -1,5 +1,6 @@
 /** What the harness knows about a kind of system before it starts one. */
 import type * as v from "valibot";
+import type { Disruption } from "../check/events.ts";
 import type { Operation } from "../check/operations.ts";
 import type { BedName } from "../record/beds.ts";
 import type { CheckResult, HistoryLine, Outage, RunEvent } from "../record/types.ts";
@@ -75,6 +76,8 @@ export interface SystemRecord {
   readonly lines: readonly HistoryLine[];
   readonly operations: readonly Operation[];
   readonly events: readonly RunEvent[];
+  /** What the definition of a fault declares. */
+  readonly disruptionOf: (fault: string) => Disruption | undefined;
 }
 
 export interface SystemFindings {

@@ -1,6 +1,5 @@
 /** What each fault does to a bed in memory, as the bed tells it. */
-import type { FaultKind } from "../../chaos/faults/fault.ts";
-import type { FaultSpec } from "../../chaos/faults/registry.ts";
+import type { FaultKind, FaultSpec } from "../../chaos/faults/registry.ts";
 import type { Wrongs } from "./fake-parts.ts";
 
 export interface FaultCase {

@@ -2,8 +2,9 @@
 import { type Command, InvalidArgumentError } from "@commander-js/extra-typings";
 import type { End } from "../shared/exit-status.ts";
 import type { Shell } from "../shared/shell.ts";
-import { parseDelay, parseDuration, parsePercent, parseRate, parseSpan } from "../shared/values.ts";
+import { parseDuration } from "../shared/values.ts";
 import { CLUSTER, JSON_ONLY, OUT } from "./cluster-options.ts";
+import type { FaultOptions } from "./fault-command.ts";
 
 const FAULT_HELP = `
 Targets: active, standby, random, a host, a quorum service, a link (a>b/alink0),
@@ -16,7 +17,21 @@ Examples:
   faultline fault break-disk --on standby --how full --for 5s
   faultline fault delay-link --on between-sites --latency 5 --jitter 1`;
 
+/** Completes the command with the flags that the faults define. Other commands need not load them. */
+export async function addFaultFlags(program: Command): Promise<void> {
+  const { faultOptions } = await import("./fault-flags.ts");
+  const command = program.commands.find((it) => it.name() === "fault");
+  for (const option of faultOptions()) command?.addOption(option);
+  command
+    ?.option(...CLUSTER)
+    .option(...OUT)
+    .option(...JSON_ONLY);
+}
+
 export function addFault(program: Command, shell: Shell, end: End): void {
+  program.hook("preSubcommand", async (_program, command) => {
+    if (command.name() === "fault") await addFaultFlags(program);
+  });
   program
     .command("fault")
     .description("Inject a fault; `fault list` shows the choices.")
@@ -24,33 +39,10 @@ export function addFault(program: Command, shell: Shell, end: End): void {
     .option("--on <target>", "host, service, site or link")
     .option("--vm <vm>", "with several VMs: the one to hit, or whose active host")
     .option("--for <time>", "heal after this time (500ms, 3s)", parseDuration)
-    .option("--way <way>", "link direction: both, out, in")
-    .option("--channels <names>", "only these links: alink,mgmt,quorum,lan")
-    .option("--latency <time>", "delay-link: added each way (1.5ms)", parseDelay)
-    .option("--jitter <time>", "delay-link: variation of the latency", parseDelay)
-    .option("--rate <kB/s>", "delay-link: bandwidth per connection", parseRate)
-    .option("--loss <percent>", "delay-link: share of messages that stall", parsePercent)
-    .option("--down <time>", "flap-link: length of each outage (default: 500ms)", parseDuration)
-    .option("--up <time>", "flap-link: time between outages (default: 500ms)", parseDuration)
-    .option("--first <host>", "cut-power: host that restarts first")
-    .option("--second-after <ms>", "cut-power: delay before the second host", parseSpan)
-    .option("--cut <kind>", "isolate-*, flap-link: blackhole, refuse, jam")
-    .option("--how <kind>", "break-disk: offline, read-error, write-error, full, stall, slow")
-    .option("--slow <time>", "break-disk: added to each flush", parseDuration)
-    .option("--replace", "break-disk: heal with a blank disk")
-    .option("--restart", "disk faults: healing power-cycles the host")
-    .option("--no-restart", "disk faults: healing leaves the host running")
-    .option("--blocks <n>", "rot-disk: number of blocks")
-    .option("--place <0-999>", "rot-disk, misdirect-write: position in the data")
-    .option("--by <time>", "jump-clock: size of the step (5m, -60s)")
-    .option("--percent <n>", "drift-clock: rate error (1, -20)")
-    .option(...CLUSTER)
-    .option(...OUT)
-    .option(...JSON_ONLY)
     .addHelpText("after", FAULT_HELP)
     .action(async (name, options) => {
       const { faultCommand } = await import("./fault-command.ts");
-      end(await faultCommand(name, options, shell));
+      end(await faultCommand(name, options as FaultOptions, shell));
     });
 }
 

@@ -12,6 +12,8 @@ import {
   systemOf,
 } from "../../../harness/systems/registry.ts";
 import { requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
+import { span } from "../../faults/fault.ts";
+import { faultOf } from "../../faults/registry.ts";
 import type { BedName } from "../../plan/choices.ts";
 import { didYouMean } from "../../plan/nearest.ts";
 import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
@@ -105,7 +107,11 @@ async function offerOf(given: string, cwd: string): Promise<Offer> {
 
 function scenarioOf({ name, system, contender }: Offer, conditions: Conditions): Scenario {
   const { fault, on, for: forMs, rtt, distance, option = {} } = conditions;
-  const target = fault === "cut-power" ? { first: on, secondAfterMs: 0 } : { on };
+  const { targets = { on }, fields: own = {} } = faultOf(fault) ?? {};
+  const [aimed = "on"] = Object.keys(targets);
+  // Required durations other than `forMs` have no flag here.
+  const spans = Object.keys(own).filter((field) => own[field] === span && field !== "forMs");
+  const target = { [aimed]: on, ...Object.fromEntries(spans.map((field) => [field, 0])) };
   // A random start keeps the fault from always falling at the same point between two heartbeats.
   const fields = contender({
     atMs: { from: 0, to: 500 },

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import type { FaultView } from "../../../harness/cluster/control.ts";
 import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { describeFaults } from "../../faults/registry.ts";
+import { faultOf } from "../../faults/registry.ts";
 import { problemsOf } from "../../plan/problems.ts";
 import {
   handFaultSchema,
@@ -17,14 +17,6 @@ import { commandHost, untilAccepted } from "./operate.ts";
 
 /** From a command to its answer; those that move a VM take a boot. */
 const SETTLED_WITHIN_US = 10_000_000;
-
-/** Fields that a fault takes, in the order of its schema; `forMs` and `vm` aside. */
-export function faultFields(fault: string): readonly string[] {
-  const found = handFaultSchema.options.find(({ entries }) => entries.fault.literal === fault);
-  return Object.keys(found?.entries ?? {}).filter(
-    (name) => !["fault", "forMs", "vm"].includes(name),
-  );
-}
 
 /** The plan's form of a fault that is injected now, as opposed to at a planned time. */
 export function stepOf(fault: v.InferOutput<typeof handFaultSchema>, atMs: number): PlanStep {
@@ -156,7 +148,7 @@ function read<Schema extends v.GenericSchema>(
   const parsed = v.safeParse(schema, timed);
   if (parsed.success) return parsed.output;
   const what = String(fields["fault"] ?? fields["operator"]);
-  const isKnown = describeFaults().some(({ fault }) => fault === what) || "operator" in fields;
+  const isKnown = faultOf(what) !== undefined || "operator" in fields;
   const why = problemsOf(schema, parsed.issues)
     .map(({ text }) => text)
     .join("; ");

@@ -8,7 +8,7 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { eachVm, onVm, vmOfView } from "../../../harness/systems/vm/vm-view.ts";
 import type { ActiveFault, Proof } from "../../faults/fault.ts";
 import { resolveHost } from "../../faults/target.ts";
-import { checkVmTarget } from "../../faults/vm-target.ts";
+import { checkVmTarget, scopeOfCommand } from "../../faults/vm-target.ts";
 import type { OperatorStep } from "../../plan/steps.ts";
 import { promote } from "./promote.ts";
 
@@ -20,7 +20,7 @@ export async function commandHost(step: OperatorStep, rig: Rig): Promise<ActiveF
   const own = (await rig.command?.(step)) ?? null;
   if (own !== null) return { ...own, heal: () => Promise.resolve() };
   if (!has(rig, "pair")) return unsupported(step.operator);
-  checkVmTarget(step.operator, step.vm, rig.topology);
+  checkVmTarget(scopeOfCommand(step.operator), step.vm, rig.topology);
   if (step.operator === "dr-failover" || step.operator === "dr-failback")
     return promote({ op: step.operator, force: step.force ?? false }, step.on, rig);
   const named = onVm(rig, step.vm);

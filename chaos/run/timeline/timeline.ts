@@ -5,6 +5,7 @@ import type { Rig, SavedDisk, Workload } from "../../../harness/rig/rig.ts";
 import { has, saveStores } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { onVm } from "../../../harness/systems/vm/vm-view.ts";
+import { faultOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import {
@@ -150,11 +151,13 @@ class Timeline {
 
   async #saveImages(number: number): Promise<void> {
     const wanted = this.#plan.steps.flatMap((step) =>
-      "image" in step && (step.image === "calm" ? 0 : step.image) === number ? [step.fault] : [],
+      "image" in step && (step.image === "calm" ? 0 : step.image) === number
+        ? [faultOf(step.fault)?.snapshot]
+        : [],
     );
     if (wanted.length === 0 || !has(this.#rig, "disks")) return;
     const images = [...(await saveStores(this.#rig))];
-    for (const host of wanted.includes("old-disk") ? this.#rig.topology.hosts : []) {
+    for (const host of wanted.includes("disk") ? this.#rig.topology.hosts : []) {
       // Restoring a standalone host's snapshot would need an operator's decision.
       if (this.#plan.swarm && isPageSole(this.#rig, host)) continue;
       images.push(await this.#rig.saveDisk(host));

@@ -129,8 +129,8 @@ function applySiteRoles(obstacles: Map<string, string | null>, cluster: Cluster)
   obstacles.set(RECOVERY_HOST, isAble ? null : "was down or unreachable");
 }
 
-function faultOn(part: string, { faults }: Cluster): string | undefined {
-  return faults.find(({ parts }) => parts.includes(part))?.fault;
+function faultOn(part: string, { faults }: Cluster): Impairment | undefined {
+  return faults.find(({ parts }) => parts.includes(part));
 }
 
 function works(part: string, cluster: Cluster): boolean {
@@ -151,10 +151,10 @@ function defectOf(host: string, cluster: Cluster): string | null {
   const fault = faultOn(host, cluster);
   const state = cluster.states.get(host);
   const copy = cluster.pages.get(host)?.["copy"];
-  if (cluster.down.has(host) || fault === "cut-site-power") return DOWN;
+  if (cluster.down.has(host) || fault?.isPowerLoss === true) return DOWN;
   if (state === "stopped") return HALTED;
   if (state === "split-brain") return "was in a split brain";
-  if (fault !== undefined) return `was impaired by ${fault}`;
+  if (fault !== undefined) return `was impaired by ${fault.fault}`;
   if (cluster.crashed.has(host)) return "was backing off after a guest crash";
   return copy === "in-sync" || copy === "ahead" ? null : STALE;
 }

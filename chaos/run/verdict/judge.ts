@@ -6,11 +6,7 @@ import {
 } from "../../../harness/check/durability/durability.ts";
 import { judgeWrites } from "../../../harness/check/durability/read-back.ts";
 import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
-import {
-  checkInvariants,
-  DISK_FAILED_STATUS,
-  INVARIANT_STATUS,
-} from "../../../harness/check/invariants.ts";
+import { checkInvariants, INVARIANT_STATUS } from "../../../harness/check/invariants.ts";
 import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import {
   countOperations,
@@ -49,6 +45,7 @@ import type {
 } from "../../../harness/record/types.ts";
 import { type ProcessExit, WORKLOAD_PROCESS } from "../../../harness/rig/rig.ts";
 import { unreachable } from "../../../harness/support/errors.ts";
+import { faultOf } from "../../faults/registry.ts";
 import type { CheckName } from "../../plan/choices.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
@@ -108,7 +105,7 @@ function judgeOneVm(evidence: Evidence): Judged {
   const gates = gatesOfRun(plan, { ...figures, checks: [...own.checks, ...dr.checks] });
   const split = isSplitExpected(plan) ? [] : checkUnexpectedSplit(evidence, operations, own.checks);
   const periods = periodsOf(evidence, operations);
-  const exits = evidence.exits.filter((exit) => !isOfBrokenDisk(exit, evidence));
+  const exits = evidence.exits.filter((exit) => !isDueToFault(exit, evidence));
   const premises = [
     ...(evidence.auditAtEnd === null || !plan.checks.includes("divergence")
       ? []
@@ -377,11 +374,10 @@ function describeMissed({ number, step }: MissedStep): string {
   return `${number} (${nameOfStep(step)}) timed out waiting for "${when?.after ?? "its start time"}"`;
 }
 
-/** A host that starts on a disk which a fault has broken can only end. */
-function isOfBrokenDisk({ status, process }: ProcessExit, { injected }: Evidence): boolean {
-  return (
-    status === DISK_FAILED_STATUS &&
-    injected.some(({ step, target }) => nameOfStep(step) === "break-disk" && target === process)
+/** Such as the exit of a host that starts on a disk which a fault has broken. */
+function isDueToFault({ status, process }: ProcessExit, { injected }: Evidence): boolean {
+  return injected.some(
+    ({ step, target }) => target === process && faultOf(nameOfStep(step))?.exitStatus === status,
   );
 }
 

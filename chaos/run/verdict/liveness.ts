@@ -11,9 +11,6 @@ import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { Period } from "./able-hosts.ts";
 
-/** Without a second machine to compare with, a hung guest looks like a busy one for this long. */
-const GUEST_HANG_MS = 30_000;
-
 type Span = Pick<Period, "from" | "to">;
 
 /** A time in which one host was able to serve and no step was injected or healed. */
@@ -39,7 +36,7 @@ export function checkLiveness(
     const { from, to } = longestGap(duty, writes);
     const gapMs = Math.round((to - from) / 1_000);
     const faults = [...new Set(duty.faults.map(({ fault }) => fault))];
-    const limitMs = boundMs + (faults.includes("pause-machine") ? GUEST_HANG_MS : 0);
+    const limitMs = boundMs + Math.max(0, ...duty.faults.map(({ unnoticedMs = 0 }) => unnoticedMs));
     if (gapMs > limitMs) {
       const during = faults.length === 0 ? "" : ` during ${faults.join(", ")}`;
       const outage = `no service for ${gapMs} ms from ${Math.round(from / 1_000)} ms${during}`;

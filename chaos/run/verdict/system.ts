@@ -7,6 +7,7 @@ import type { CheckResult, VerdictDocument } from "../../../harness/record/types
 import type { SystemRecord } from "../../../harness/rig/definition.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
+import { disruptionOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { Evidence } from "./evidence.ts";
 
@@ -38,7 +39,7 @@ export function withSystemChecks(
   if (vm !== undefined) return { checks: common };
   const system = systemOf(spec);
   const { name } = system;
-  const record = { spec, lines, operations, events, isSimulated: isSimulated(bed) };
+  const record = { spec, lines, operations, events, isSimulated: isSimulated(bed), disruptionOf };
   const builtIn = [...common, ...guestChecks(record)];
   const { check, figures } = guardChecker(name, () => ({
     check: { name, verdict: "pass", why: "" } as const,

@@ -4,12 +4,17 @@
  */
 import { linesOfVm } from "../../record/by-vm.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";
-import { type FaultInstant, faultsOf, healedAt, nameOf } from "../events.ts";
+import { type Disruption, type FaultInstant, faultsOf, healedAt, nameOf } from "../events.ts";
 import { operationsOf } from "../operations.ts";
 
 export interface PoolRecord {
   readonly lines: readonly HistoryLine[];
   readonly events: readonly RunEvent[];
+  readonly disruptionOf: (fault: string) => Disruption | undefined;
+}
+
+interface PoolFault extends FaultInstant {
+  readonly disrupts: Disruption | undefined;
 }
 
 export interface PoolShape {
@@ -34,25 +39,18 @@ export interface PoolPeriod extends Span {
   readonly gaps: readonly Span[];
 }
 
-const HOST_FAILURES = [
-  "kill-host",
-  "restart-host",
-  "pause-host",
-  "isolate-host",
-  "refuse-link",
-  "blackhole-link",
-  "jam-link",
-];
-const UNSTEADY_LINKS = ["delay-link", "flap-link"];
-
 /** Null if the fault phase did not end. */
 export function poolPeriods(
-  { lines, events }: PoolRecord,
+  { lines, events, disruptionOf }: PoolRecord,
   { vms, spareHosts }: PoolShape,
 ): readonly PoolPeriod[] | null {
   const end = events.find(({ what }) => what === "converged" || what === "not-converged")?.at;
   if (end === undefined) return null;
-  const faults = faultsOf(events).map((fault) => ({ ...fault, until: healedAt(fault, events) }));
+  const faults = faultsOf(events).map((fault) => ({
+    ...fault,
+    disrupts: disruptionOf(fault.fault),
+    until: healedAt(fault, events),
+  }));
   const changes = [...new Set(faults.flatMap(({ at, until }) => [at, until]))]
     .filter((at) => at < end)
     .sort((left, right) => left - right);
@@ -114,7 +112,7 @@ function isOfUnusedLan(fault: FaultInstant, vmHosts: readonly (string | undefine
   return /(?:\/lan|\(lan\))$/.test(fault.target) && host !== null && !vmHosts.includes(host);
 }
 
-function excuseOf(faults: readonly FaultInstant[], spareHosts: number): string | null {
+function excuseOf(faults: readonly PoolFault[], spareHosts: number): string | null {
   const [excuse = null] = faults.flatMap((fault) => {
     const limit = limitOf(fault);
     return limit === null ? [] : `${limit} (${fault.fault} of ${fault.target})`;
@@ -125,12 +123,12 @@ function excuseOf(faults: readonly FaultInstant[], spareHosts: number): string |
 }
 
 /** What Level 1 lacks to survive this fault; null for the failure of one host. */
-function limitOf(fault: FaultInstant): string | null {
+function limitOf(fault: PoolFault): string | null {
   if (fault.target.includes("lan")) return "Level 1 does not monitor the guest network";
-  if (UNSTEADY_LINKS.includes(fault.fault)) {
+  if (fault.disrupts === "degrades") {
     return "Level 1 does not move a VM off a slow or flapping link";
   }
-  if (HOST_FAILURES.includes(fault.fault) && hostOf(fault) !== null) return null;
+  if (fault.disrupts === "stops" && hostOf(fault) !== null) return null;
   return fault.target.includes("storage")
     ? "Level 1 depends on one shared storage"
     : "Level 1 protects only against the failure of single hosts";

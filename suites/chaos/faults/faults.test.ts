@@ -183,7 +183,12 @@ await t.test("a host that hangs twice goes on when both are over", async (t) => 
 
 await t.test("out is what the target sends, whoever dialled", async (t) => {
   const rig = fakeRig();
-  const spec = { fault: "blackhole-link", on: "b", channels: ["alink", "mgmt"] } as const;
+  const spec = {
+    fault: "blackhole-link",
+    on: "b",
+    channels: ["alink", "mgmt"],
+    way: "both",
+  } satisfies FaultSpec;
   const out = await inject({ ...spec, way: "out" }, rig, NONE);
   const backward = "blackhole backward";
   t.same(Object.fromEntries(rig.cutLinks), {

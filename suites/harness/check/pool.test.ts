@@ -1,5 +1,6 @@
 /** The pool's checkers reject records that break its guarantees. */
 import t from "tap";
+import { disruptionOf } from "../../../chaos/faults/registry.ts";
 import { checkFencing, checkOneInstance } from "../../../harness/check/pool/exclusion.ts";
 import { checkPoolLiveness, poolOutages } from "../../../harness/check/pool/liveness.ts";
 import { type PoolPeriod, poolPeriods } from "../../../harness/check/pool/periods.ts";
@@ -67,7 +68,7 @@ function periodsWith(...faults: RunEvent[]): readonly PoolPeriod[] {
     ];
   });
   const events = [boot(0, "a"), ...faults, event(3_000, "harness", "converged")];
-  return poolPeriods({ lines, events }, { vms: ["vm1"], spareHosts: 1 }) ?? [];
+  return poolPeriods({ lines, events, disruptionOf }, { vms: ["vm1"], spareHosts: 1 }) ?? [];
 }
 
 for (const check of [checkRestartBound, checkPoolLiveness]) {
