@@ -9,9 +9,8 @@ import { conclude } from "./conclude.ts";
 import { Interrupted } from "./interruptible-rig.ts";
 import { RunSession, type SessionOptions } from "./session.ts";
 
-/** These replace the replay command in the verdict, since a plan cannot express the code. */
+/** Replaces the replay command in the verdict, since a plan cannot express the code. */
 export const SUITE_REPLAY = "run the suite again";
-export const SWEEP_REPLAY = "run the sweep again";
 
 type Origin = Pick<VerdictDocument, "commit" | "replay">;
 

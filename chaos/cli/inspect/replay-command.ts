@@ -11,6 +11,7 @@ import { loadSystem, requireLoaded } from "../../../harness/systems/registry.ts"
 import { painter } from "../../../reports/support/screen.ts";
 import { renderVerdict } from "../../../reports/text/line.ts";
 import { planRunner } from "../../experiments/batch/plan-runs.ts";
+import { POINT_REPLAY } from "../../experiments/limits/failed-point.ts";
 import {
   type ExactReplay,
   type FileDifference,
@@ -24,7 +25,7 @@ import {
   type StoredRun,
 } from "../../experiments/replay/stored-run.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { SUITE_REPLAY, SWEEP_REPLAY } from "../../run/scripted-session.ts";
+import { SUITE_REPLAY } from "../../run/scripted-session.ts";
 import { UsageError } from "../shared/failure.ts";
 import { progressTo } from "../shared/progress.ts";
 import { row } from "../shared/rows.ts";
@@ -65,12 +66,12 @@ export async function replayCommand(
   if (options.system !== undefined) await loadSystem(options.system, shell.cwd);
   await loadStoredGuest(plan, options.guest, shell.cwd);
   requireLoaded(plan.topology);
-  const replay = stored.verdict?.document["replay"];
-  if (replay === SUITE_REPLAY || replay === SWEEP_REPLAY) {
+  const replay = String(stored.verdict?.document["replay"]);
+  if (replay === SUITE_REPLAY || replay.startsWith(POINT_REPLAY)) {
     const kind = replay === SUITE_REPLAY ? "suite" : "sweep";
     throw new UsageError(
       `a ${kind}'s record cannot be replayed from its plan`,
-      `Run the ${kind} again.`,
+      kind === "suite" ? "Run the suite again." : `Measure the point again: ${replay}`,
     );
   }
   const commit = commitOf(shell.packageRoot);

@@ -12,6 +12,7 @@ import { findingsOf } from "../../../reports/limits/curves.ts";
 import type { Sweep } from "../../../reports/limits/sweep.ts";
 import { renderLimits } from "../../../reports/limits/text.ts";
 import { runSweep } from "../../experiments/batch/run-sweep.ts";
+import { pointReplay } from "../../experiments/limits/failed-point.ts";
 import {
   documentOf,
   loadSweep,
@@ -42,11 +43,13 @@ interface Obtained {
   readonly sweep: Sweep;
   readonly folder: string;
   readonly failure: unknown;
+  /** Commands that trace and replay each failed point. */
+  readonly commands: string;
 }
 
 export async function limitsCommand(options: LimitsOptions, shell: Shell): Promise<number> {
   const { from } = options;
-  const { sweep, folder, failure } =
+  const { sweep, folder, failure, commands } =
     from === undefined ? await measure(options, shell) : load({ ...options, from }, shell);
   if (failure !== null && sweep.measurements.length === 0) return reportFailure(failure, shell);
   const findings = findingsOf(sweep, objectivesOf(sweep.objectives));
@@ -61,7 +64,7 @@ export async function limitsCommand(options: LimitsOptions, shell: Shell): Promi
   shell.out(
     options.json
       ? `${JSON.stringify(documentOf(findings, folder), null, 2)}\n`
-      : `${renderLimits(findings, shell.outScreen)}\n${isDrawn ? paths.join("") : redraw}`,
+      : `${renderLimits(findings, shell.outScreen)}\n${commands}${isDrawn ? paths.join("") : redraw}`,
   );
   if (failure !== null) return reportFailure(failure, shell);
   if (shell.signal.aborted) return STATUS.interrupted;
@@ -82,7 +85,14 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
   const folder = newFolder(origin, resolve(shell.cwd, options.out));
   const onProgress = progressTo(shell, { isQuiet: options.json });
   const { env, signal } = shell;
-  return { folder, ...(await runSweep({ settings, origin, folder, env, signal, onProgress })) };
+  let commands = "";
+  const onFailed = (runDir: string, replay: string): void => {
+    const path = quoted(shortPath(runDir, shell.cwd));
+    commands += `trace  ${FAULTLINE} trace ${path}\nreplay ${replay}\n\n`;
+  };
+  const run = { settings, origin, folder, env, signal, onProgress, onFailed };
+  const swept = await runSweep({ ...run, replayOf: (spec) => pointReplay(options, spec) });
+  return { ...swept, folder, commands };
 }
 
 /** The reports go to a new folder, so the stored ones stay as they are. */
@@ -98,7 +108,7 @@ function load(options: LimitsOptions & { readonly from: string }, shell: Shell):
   const stored = loadSweep(resolve(shell.cwd, from));
   const objectives = objectivesOf(objective ?? stored.objectives).map(({ text }) => text);
   const folder = newFolder(stored, resolve(shell.cwd, out));
-  return { sweep: { ...stored, objectives }, folder, failure: null };
+  return { sweep: { ...stored, objectives }, folder, failure: null, commands: "" };
 }
 
 function newFolder({ bed, seed }: Pick<Sweep, "bed" | "seed">, root: string): string {

@@ -19,6 +19,9 @@ export interface SweepRun extends Context {
   readonly settings: Settings;
   readonly origin: Pick<Sweep, "commit" | "environment" | "seed"> & Pick<PointJob, "bed">;
   readonly folder: string;
+  readonly replayOf: (spec: ClusterSpec) => string;
+  /** Called for each point that fails a safety check. */
+  readonly onFailed: (runDir: string, replay: string) => void;
 }
 
 /** Saves the sweep after each point. An interruption or a `failure` keeps the points so far. */
@@ -91,7 +94,7 @@ async function addPoint(sweep: Sweep, spec: ClusterSpec, run: SweepRun): Promise
     `${sweep.system ?? `level${spec.level}`}${spec.dr === undefined ? "" : "-dr"}-${rttOf(spec)}ms`,
   );
   const { impairment, samples } = run.settings;
-  const job = { bed: run.origin.bed, spec, impairment, samples };
+  const job = { bed: run.origin.bed, spec, impairment, samples, replay: run.replayOf(spec) };
   // Only the first start has news, such as the installation of Toxiproxy.
   const context = sweep.measurements.length === 0 ? run : { ...run, onProgress: () => undefined };
   const measure = usesContainers(job.bed) ? runPointInCompose : runPoint;
@@ -100,9 +103,8 @@ async function addPoint(sweep: Sweep, spec: ClusterSpec, run: SweepRun): Promise
   if (spec.dr === undefined) sweep.measurements.push(measurement);
   else sweep.drMeasurements = [...(sweep.drMeasurements ?? []), measurement];
   saveSweep(run.folder, sweep);
-  if (measurement.violations.length === 0) {
-    rmSync(join(runDir, "disks"), { recursive: true, force: true });
-  }
+  if (measurement.violations.length > 0) run.onFailed(runDir, job.replay);
+  else rmSync(join(runDir, "disks"), { recursive: true, force: true });
 }
 
 async function runPointInCompose(

@@ -2,6 +2,7 @@
 import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
+import { isSimulated } from "../../../harness/record/beds.ts";
 import type { CheckResult, HistoryLine, VerdictDocument } from "../../../harness/record/types.ts";
 import { has } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
@@ -21,6 +22,11 @@ export function addFigures(point: Measurement, run: VerdictDocument, { rig }: Ru
     throw new HarnessError("ADAPTER_FAILED", proxied.why, { hint });
   }
   for (const check of checks) addCheck(point, check);
+  if (
+    checks.some(({ name, verdict }) => name === "invariants" && verdict === "fail") &&
+    isSimulated(rig.bed)
+  )
+    point.incomplete = "the simulation stopped at the violation; writes in flight may differ";
   const isJudged = (name: string): boolean =>
     checks.some((check) => check.name === name && check.verdict !== "unknown");
   // The clients of the lost site wait for its return, so only the last site's downtime counts.

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import { openHistory } from "../../../harness/record/writer.ts";
-import type { ClusterSpec, LinkDelay } from "../../../harness/rig/rig.ts";
+import { type ClusterSpec, has, type LinkDelay } from "../../../harness/rig/rig.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { DR_WRITES_PER_SECOND, type Measurement } from "../../../reports/limits/sweep.ts";
@@ -11,8 +11,9 @@ import type { BedName } from "../../plan/choices.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { defaultChecks } from "../../plan/system.ts";
 import { recordIn } from "../../run/run-record.ts";
-import { ScriptedSession, SWEEP_REPLAY } from "../../run/scripted-session.ts";
+import { ScriptedSession } from "../../run/scripted-session.ts";
 import { loadOf, planOf } from "../../run/suite/options.ts";
+import { writeDisks } from "./failed-point.ts";
 import { Load } from "./load.ts";
 import { type Experiment, measurePoint } from "./point.ts";
 import { type Context, startTestbed } from "./testbed.ts";
@@ -20,6 +21,8 @@ import { type Context, startTestbed } from "./testbed.ts";
 export interface PointJob extends Pick<Experiment, "impairment" | "samples"> {
   readonly bed: BedName;
   readonly spec: ClusterSpec;
+  /** The command that measures this point again. */
+  readonly replay: string;
 }
 
 export interface PointResult {
@@ -49,7 +52,7 @@ export async function runPoint(
   let session: ScriptedSession;
   try {
     const record = recordIn(runDir, { plan, startedAt: new Date(), environment: factsOfMachine() });
-    const origin = { commit: commitOf(packageRoot()), replay: SWEEP_REPLAY };
+    const origin = { commit: commitOf(packageRoot()), replay: job.replay };
     session = new ScriptedSession(started.rig, { plan, record, signal: context.signal, ...origin });
   } catch (error: unknown) {
     await started.rig.teardown();
@@ -58,10 +61,11 @@ export async function runPoint(
   const bed = { ...started, rig: session.rig };
   const load = new Load(bed);
   try {
-    return {
-      measurement: await measurePoint({ ...job, session, bed, load }),
-      proxy: bed.rig.proxy,
-    };
+    const measurement = await measurePoint({ ...job, session, bed, load });
+    const { rig, isRealTime } = started;
+    if (measurement.violations.length > 0 && !isRealTime && has(rig, "disks"))
+      writeDisks(rig.disks(), join(runDir, "disks"));
+    return { measurement, proxy: rig.proxy };
   } catch (error: unknown) {
     await session.abandon(error);
     throw error;

@@ -1,0 +1,48 @@
+/** What a point that fails a safety check leaves for the investigation. */
+import { closeSync, ftruncateSync, openSync, writeSync } from "node:fs";
+import { join } from "node:path";
+import { makeFolder } from "../../../harness/record/make-folder.ts";
+import type { ClusterSpec, DiskSource } from "../../../harness/rig/rig.ts";
+import { FAULTLINE, quoted } from "../../../harness/support/command-line.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
+import { flagOf, type SweepFlags } from "./settings.ts";
+
+/** The start of a point's replay command. Its plan cannot express the experiment. */
+export const POINT_REPLAY = `${FAULTLINE} limits `;
+
+/** The flags that select points or outputs. All others are repeated as typed. */
+const NOT_REPEATED = new Set(["miles", "km", "rtt", "points", "level", "dr", "out", "json"]);
+const CHUNK = 64 * 1024;
+const ZEROS = Buffer.alloc(CHUNK);
+
+/** The command that measures only this distance and level again. */
+export function pointReplay(typed: SweepFlags, spec: ClusterSpec): string {
+  const { option = {}, ...rest } = typed;
+  const words = ["--rtt", `${spec.dr ?? 2 * spec.linkDelayMs}ms`];
+  if (systemOf(spec).level !== 0) words.push("--level", String(spec.level));
+  if (spec.dr !== undefined) words.push("--dr");
+  for (const entry of Object.entries(option)) words.push("--option", entry.join("="));
+  for (const [name, values] of Object.entries(rest)) {
+    if (NOT_REPEATED.has(name)) continue;
+    for (const value of [values ?? []].flat()) words.push(flagOf(name), String(value));
+  }
+  return POINT_REPLAY + words.map(quoted).join(" ");
+}
+
+/** Stores simulated disks as sparse files, under the names that real hosts use. */
+export function writeDisks(disks: readonly DiskSource[], folder: string): void {
+  makeFolder(folder);
+  for (const disk of disks) {
+    const file = openSync(join(folder, `${disk.host}.disk`), "w");
+    try {
+      for (let at = 0; at < disk.size; at += CHUNK) {
+        const bytes = disk.read(at, CHUNK);
+        if (!ZEROS.equals(bytes)) writeSync(file, bytes, 0, CHUNK, at);
+      }
+      ftruncateSync(file, disk.size);
+    } finally {
+      closeSync(file);
+      disk.close();
+    }
+  }
+}
