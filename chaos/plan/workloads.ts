@@ -59,7 +59,12 @@ export function workloadFor(
     readonly system?: string | undefined;
   },
 ): {
-  readonly spec: Required<Omit<WorkloadSpec, "probePeriodMs" | "idleClients">>;
+  readonly spec: Required<
+    Omit<
+      WorkloadSpec,
+      "probePeriodMs" | "idleClients" | "workload" | "options" | "rate" | "timeoutMs"
+    >
+  >;
   readonly afterServiceMs: number;
   readonly probePeriodMs: number;
 } {

@@ -18,6 +18,9 @@ interface JsonObject {
 /** The key-value operations, which the built-in checkers understand. */
 export type OperationName = "read" | "write" | "cas" | "append" | "list" | "delete" | "ping";
 
+/** Begins the error of an operation that was served but declined, such as a `cas` that missed. */
+export const ABORTED = "ABORTED";
+
 /** First line of `history.ndjson`. */
 export interface HistoryHeader {
   readonly type: "header";

@@ -1,14 +1,16 @@
 /** The clients of a run. Their operations are the history that the checkers read. */
 
 import type { HistoryLine, Micros } from "../record/types.ts";
-import type { Connection, ConnectionEvents } from "./connection.ts";
+import type { Clock, DialOptions, Session } from "./connection.ts";
 import type { SiteName } from "./spec.ts";
 
 export interface Client {
   /** A run has one workload. */
   startWorkload(spec: WorkloadSpec): Promise<Workload>;
   /** Connects from a site, within the harness process. The history does not record its traffic. */
-  connect(site: SiteName, events?: ConnectionEvents): Connection;
+  connect(site: SiteName, options?: DialOptions, vm?: string): Session;
+  /** The time in which those connections run. */
+  readonly clientClock: Clock;
   /** Absent where the history goes straight to the run folder. */
   readonly history?: readonly HistoryLine[];
   /** Absent where the bed has no addresses. Default: those of the first VM. */
@@ -17,7 +19,15 @@ export interface Client {
 
 export interface WorkloadSpec {
   readonly kind: "reference" | "probe" | "none";
+  /** A built-in name, a loaded file or a URL (harness/workload/registry.ts). Default `reference`. */
+  readonly workload?: string | undefined;
+  /** The workload's options, with all defaults filled in. */
+  readonly options?: Readonly<Record<string, string | number>> | undefined;
   readonly clients: number;
+  /** Operations a second of all clients together, in an open loop. Default: a closed loop. */
+  readonly rate?: number | undefined;
+  /** How long a client waits for a reply. Default 2,000. */
+  readonly timeoutMs?: number | undefined;
   /** Connections that send one ping when they open, and the next at the end. Default 0. */
   readonly idleClients?: number | undefined;
   readonly thinkMs: number;
@@ -36,7 +46,7 @@ export interface WorkloadSpec {
   readonly keys?: "shared" | "disjoint";
   /** Size of every value that is written. Default 100. */
   readonly valueBytes?: number;
-  /** Time between two writes of each probe on real processes. */
+  /** Time between two writes of each probe. */
   readonly probePeriodMs?: number | undefined;
 }
 

@@ -1,27 +1,84 @@
-/** A client connection to the system under test, on any bed. */
+/** What clients need of a bed and a system: a clock, and connections. */
+import type { Json, Micros } from "../record/types.ts";
 
-export type Reply =
-  | { readonly kind: "simple"; readonly text: string }
-  | { readonly kind: "error"; readonly text: string }
-  | { readonly kind: "integer"; readonly value: number }
-  /** Null: no such key. */
-  | { readonly kind: "bulk"; readonly text: string | null }
-  | { readonly kind: "array"; readonly items: readonly Reply[] | null };
+export type Ending =
+  | { readonly kind: "ok"; readonly value: Json }
+  /** Definitely did not happen. */
+  | { readonly kind: "fail"; readonly error: string }
+  /** Indeterminate: may have happened, or may still happen. */
+  | { readonly kind: "info"; readonly error: string };
 
-export type Answer =
-  | { readonly kind: "reply"; readonly reply: Reply }
-  /** The command may have run, or may still run. */
-  | { readonly kind: "lost"; readonly error: string };
+/** An IP address or host name, and a TCP port. */
+export interface Address {
+  readonly address: string;
+  readonly port: number;
+}
 
-export interface Connection {
+/** Real or virtual time. */
+export interface Clock {
+  /** In real time the clients can lag, and the history records by how much. */
+  readonly isReal: boolean;
+  now(): Micros;
+  /** Cannot be cancelled, so `act` must check whether it is still wanted. */
+  after(span: Micros, act: () => void): void;
+  /** Lets time pass until the condition holds. False if the deadline came first. */
+  until(condition: () => boolean, deadline: Micros): Promise<boolean>;
+  /** Virtual time must not move on before the pending promise callbacks have run. */
+  awaitPromises?(): void;
+}
+
+/** A connection that reconnects by itself, times calls out, and never retries one. */
+export interface Session {
   isOpen(): boolean;
-  /** @param done called once, asynchronously; with `lost` if the connection is not open */
-  send(words: readonly string[], done: (answer: Answer) => void): void;
-  /** Closes permanently. In-flight commands end immediately as lost. */
+  /**
+   * Calls a method of the client (see `SystemClient`), `ping`, or `touch`: a write of a key
+   * that expires, where the system has such keys.
+   * @param done called once, asynchronously; with `info` if the connection is not open
+   */
+  invoke(method: string, args: readonly unknown[], done: (ending: Ending) => void): void;
+  /** Closes permanently. Calls in flight end immediately as `info`. */
   close(): void;
 }
 
-export interface ConnectionEvents {
+export interface DialOptions {
   /** Called after each successful connect. */
   opened?(): void;
+  /** Default `TIMEOUT_MS`. */
+  readonly timeoutMs?: number | undefined;
+  /** The index of a load client. A system may spread these over its nodes. */
+  readonly client?: number;
+  /** Replaces the system's own client. */
+  readonly driver?: SessionDriver<Address>;
 }
+
+/** Opens promise-based clients, whose methods a session calls by name. */
+export interface SessionDriver<Where> {
+  /** Resolves when the connection is known to work. */
+  connect(where: Where): Promise<{ close(): unknown }>;
+  /** Only `true` makes an error a definite failure. */
+  isRefusal?(error: Error): boolean | undefined;
+  /** The client broke its contract, so the history cannot be trusted. */
+  onMisuse(message: string): void;
+}
+
+/** Where the clients of one site reach one VM, or a whole system. */
+export interface Endpoint {
+  /** The methods of its client. */
+  readonly operations: readonly string[];
+  readonly pace: Pace;
+  dial(options?: DialOptions): Session;
+  /** Where a client should connect now. Absent in the simulator. */
+  address?(): Address;
+}
+
+/** How the probe and the read-back use an endpoint. */
+export interface Pace {
+  readonly connections: number;
+  /** Most reads in flight on one connection. */
+  readonly window: number;
+  /** Delay before a failed read is repeated. */
+  readonly retryMs: number;
+}
+
+/** How long a client waits for a reply, unless the scenario sets `load.timeoutMs`. */
+export const TIMEOUT_MS = 2_000;

@@ -1,134 +1,121 @@
-/**
- * Runs many operations as fast as the guest replies, pipelined over several connections to one or
- * more sites.
- */
+/** Runs many operations as fast as the system replies, over several connections. */
+import type { Micros } from "../record/types.ts";
+import type { Clock, Pace, Session } from "../rig/connection.ts";
 import type { Choice } from "./choice.ts";
-import { type Connection, createConnection, type Target } from "./connection.ts";
-import { createSlotPool, type Recorder, type Slot } from "./recorder.ts";
+import type { Seat } from "./loops.ts";
+import { createSlotPool, type Slot } from "./recorder.ts";
 
 export interface Batch {
-  /**
-   * The choices that ended `ok`, in completion order. Resolves when none is queued or in flight.
-   */
-  readonly served: Promise<readonly Choice[]>;
-  /** Drops the queued operations and stops retrying. */
-  abandon(): void;
+  /** The next operation. Undefined: there are no more. */
+  next(): Choice | undefined;
+  /** Repeats an operation that does not end `ok`, as a new one, at any seat. */
+  readonly isRetried: boolean;
+  /** @param since when its first attempt began */
+  served?(choice: Choice, since: Micros): void;
+  /** Called when nothing is left to start and nothing is in flight. */
+  done?(): void;
 }
-
-export interface Bulk {
-  /**
-   * Only one batch may run at a time.
-   * @param isRetried retry each choice that does not end `ok`, as a new operation, until the batch
-   * is abandoned
-   */
-  start(choices: readonly Choice[], isRetried: boolean): Batch;
-  /** In-flight operations end immediately as lost. */
-  close(): void;
-}
-
-/** Maximum in-flight commands per connection. */
-const WINDOW = 64;
-/** Delay before a retry. */
-const RETRY_MS = 5;
 
 interface Lane {
-  readonly connection: Connection;
+  readonly session: Session;
   readonly slots: Slot;
   inFlight: number;
 }
 
-/** @param connections per place. An operation that fails at one place may be retried at any. */
-export function createBulk(
-  places: readonly { readonly target: Target; readonly recorder: Recorder }[],
-  connections: number,
-): Bulk {
-  let pump: () => void = () => undefined;
-  const lanes = places.flatMap(({ target, recorder }): readonly Lane[] => {
-    const slots = createSlotPool(recorder);
-    return Array.from({ length: connections }, () => ({
-      connection: createConnection(target, { opened: () => pump() }),
-      slots,
-      inFlight: 0,
-    }));
-  });
-  return {
-    start(choices, isRetried) {
-      const batch = createBatch(choices, { isRetried, lanes });
-      pump = () => batch.pump();
-      batch.pump();
-      return batch;
-    },
-    close() {
-      for (const lane of lanes) lane.connection.close();
-    },
-  };
+interface Attempt {
+  readonly choice: Choice;
+  readonly since: Micros;
 }
 
-function createBatch(
-  choices: readonly Choice[],
-  by: { readonly isRetried: boolean; readonly lanes: readonly Lane[] },
-): Batch & { pump(): void } {
-  const served: Choice[] = [];
-  let left: Choice[] = [...choices].reverse();
-  let unsettled = left.length;
-  let isAbandoned = false;
-  let isPumpSet = false;
-  let resolve: (served: readonly Choice[]) => void = () => undefined;
-  const whenServed = new Promise<readonly Choice[]>((settle) => {
-    resolve = settle;
-  });
+/** The operations of a list, in order. */
+export function inOrder(choices: readonly Choice[]): Batch["next"] {
+  const left = choices.values();
+  return () => left.next().value;
+}
 
-  function pump(): void {
-    isPumpSet = false;
-    for (const lane of by.lanes) {
-      while (lane.connection.isOpen() && lane.inFlight < WINDOW) {
-        const choice = left.pop();
-        if (choice === undefined) break;
-        invoke(choice, lane);
-      }
-    }
-    if (unsettled === 0) resolve(served);
-  }
+export class Bulk {
+  /** The error of the last attempt that did not end `ok`. */
+  lastError: string | null = null;
+  readonly #clock: Clock;
+  readonly #pace: Pace;
+  readonly #lanes: readonly Lane[];
+  readonly #retries: Attempt[] = [];
+  #batch: Batch | null = null;
+  #isExhausted = false;
+  #isAbandoned = false;
 
-  /** Pumps once per event loop turn, so that all replies of a turn lead to one socket write. */
-  function pumpSoon(): void {
-    if (isPumpSet) return;
-    isPumpSet = true;
-    setImmediate(pump);
-  }
-
-  function invoke(choice: Choice, lane: Lane): void {
-    lane.inFlight += 1;
-    lane.slots.start(choice, lane.connection, (ending) => {
-      lane.inFlight -= 1;
-      if (ending.kind === "ok") served.push(choice);
-      if (ending.kind === "ok" || !by.isRetried || isAbandoned) settleOne();
-      else setTimeout(() => retryUnlessAbandoned(choice), RETRY_MS);
+  /** @param pace `connections` is for each seat */
+  constructor(clock: Clock, seats: readonly Seat[], pace: Pace) {
+    this.#clock = clock;
+    this.#pace = pace;
+    const opened = (): void => this.#pump();
+    this.#lanes = seats.flatMap(({ recorder, dial }) => {
+      const slots = createSlotPool(recorder);
+      return Array.from({ length: pace.connections }, (): Lane => {
+        return { session: dial({ opened }), slots, inFlight: 0 };
+      });
     });
   }
 
-  function settleOne(): void {
-    unsettled -= 1;
-    pumpSoon();
+  /** One batch runs at a time. */
+  start(batch: Batch): void {
+    this.#batch = batch;
+    this.#isExhausted = false;
+    this.#isAbandoned = false;
+    this.#pump();
   }
 
-  function retryUnlessAbandoned(choice: Choice): void {
-    if (isAbandoned) {
-      settleOne();
-      return;
+  get isDone(): boolean {
+    return this.#batch === null;
+  }
+
+  /** Starts nothing more. The batch is done when the operations in flight have ended. */
+  abandon(): void {
+    this.#isAbandoned = true;
+    this.#retries.length = 0;
+    this.#pump();
+  }
+
+  /** Operations in flight end immediately as indeterminate. */
+  close(): void {
+    this.abandon();
+    for (const { session } of this.#lanes) session.close();
+  }
+
+  #pump(): void {
+    const batch = this.#batch;
+    if (batch === null) return;
+    for (const lane of this.#lanes) {
+      while (!this.#isAbandoned && lane.inFlight < this.#pace.window && lane.session.isOpen()) {
+        const attempt = this.#retries.pop() ?? this.#fresh(batch);
+        if (attempt === undefined) break;
+        this.#invoke(batch, lane, attempt);
+      }
     }
-    left.push(choice);
-    pumpSoon();
+    const hasMore = !this.#isAbandoned && (!this.#isExhausted || this.#retries.length > 0);
+    if (hasMore || this.#lanes.some(({ inFlight }) => inFlight > 0)) return;
+    this.#batch = null;
+    batch.done?.();
   }
 
-  return {
-    served: whenServed,
-    abandon() {
-      isAbandoned = true;
-      unsettled -= left.length;
-      left = [];
-      pumpSoon();
-    },
-    pump,
-  };
+  #fresh(batch: Batch): Attempt | undefined {
+    const choice = this.#isExhausted ? undefined : batch.next();
+    this.#isExhausted = choice === undefined;
+    return choice === undefined ? undefined : { choice, since: this.#clock.now() };
+  }
+
+  #invoke(batch: Batch, lane: Lane, attempt: Attempt): void {
+    lane.inFlight += 1;
+    lane.slots.start(attempt.choice, lane.session, (ending) => {
+      lane.inFlight -= 1;
+      if (ending.kind === "ok") batch.served?.(attempt.choice, attempt.since);
+      else this.lastError = ending.error;
+      if (ending.kind === "ok" || !batch.isRetried || this.#isAbandoned) {
+        this.#pump();
+        return;
+      }
+      this.#retries.push(attempt);
+      this.#clock.after(this.#pace.retryMs * 1_000, () => this.#pump());
+    });
+  }
 }

@@ -1,22 +1,24 @@
-/** A client's operations and their results, and the mapping of both to RESP. */
-import { unreachable } from "../../node/core/invariant.ts";
-import type { OperationName } from "../record/types.ts";
-import type { Reply } from "./resp.ts";
+/** An operation as the history records it, and its translation to a call of the client. */
+import { inspect } from "node:util";
+import type { Json, OperationName } from "../record/types.ts";
+import type { Call, Ending } from "./contract.ts";
 
-/** An operation to invoke. The fields match those in the history. */
-export interface Choice {
-  readonly f: Exclude<OperationName, "cas">;
+interface Common {
   readonly key: string;
-  readonly value: string | null;
   readonly role: "probe" | "load" | "readback";
+  readonly expected?: string | null;
 }
 
-export type Ending =
-  | { readonly kind: "ok"; readonly value: string | null | readonly string[] }
-  /** Definitely did not happen. */
-  | { readonly kind: "fail"; readonly error: string }
-  /** Indeterminate: may have happened, or may still happen. */
-  | { readonly kind: "info"; readonly error: string };
+export interface KeyValueChoice extends Common {
+  readonly workload?: undefined;
+  readonly f: OperationName;
+  readonly value: string | null;
+}
+
+/** An operation to invoke. The fields match those in the history. */
+export type Choice =
+  | KeyValueChoice
+  | (Common & { readonly workload: string; readonly f: string; readonly value: Json });
 
 /** Prefix of the guest's out-of-memory error (see harness/check/recovery/recovery.ts). */
 const MEMORY_FULL = "OOM command not allowed";
@@ -31,59 +33,67 @@ export function outcomeOf(ending: Ending): Outcome {
 /** Error prefix for a reply that does not match its command (see harness/check/replies.ts). */
 export const BAD_REPLY = "BAD_REPLY";
 
-export function commandOf(choice: Choice): readonly string[] {
-  const { f, key } = choice;
-  switch (f) {
-    case "read":
-      return ["GET", key];
-    case "write":
-      return ["SET", key, choice.value ?? ""];
-    case "append":
-      return ["RPUSH", key, choice.value ?? ""];
-    case "list":
-      return ["LRANGE", key, "0", "-1"];
-    case "delete":
-      return ["DEL", key];
-    case "ping":
-      return ["PING"];
-    default:
-      return unreachable(f);
+/** The session method that performs an operation which a workload defines. */
+export const OWN_OPERATION = "invoke";
+
+/** The parameters of each key-value method. All are strings, but `expected` may be null. */
+const PARAMETERS: Readonly<Record<OperationName, readonly ("key" | "expected" | "value")[]>> = {
+  read: ["key"],
+  write: ["key", "value"],
+  cas: ["key", "expected", "value"],
+  append: ["key", "value"],
+  list: ["key"],
+  delete: ["key"],
+  ping: [],
+};
+
+export function isKeyValueMethod(method: string): method is OperationName {
+  return Object.hasOwn(PARAMETERS, method);
+}
+
+export function argumentsOf(choice: KeyValueChoice): readonly unknown[] {
+  return PARAMETERS[choice.f].map((name) => choice[name]);
+}
+
+/** @throws TypeError naming the first argument that a method of `SystemClient` cannot take */
+export function checkArguments(method: string, args: readonly unknown[]): void {
+  const [first] = args;
+  if (method === "sql" && !(Array.isArray(first) && first.every((it) => typeof it === "string")))
+    throw new TypeError(`sql() takes an array of statements, got ${inspect(first)}`);
+  if (!isKeyValueMethod(method)) return;
+  for (const [index, name] of PARAMETERS[method].entries()) {
+    const given = args[index];
+    if (typeof given === "string" || (name === "expected" && given === null)) continue;
+    throw new TypeError(`the ${name} of a ${method} must be a string, got ${inspect(given)}`);
   }
 }
 
-/** An error reply is a definite failure: the guest sends one only if it did not run the command. */
-export function endingOf(f: Choice["f"], reply: Reply): Ending {
-  if (reply.kind === "error") return { kind: "fail", error: reply.text };
-  switch (f) {
-    case "write":
-    case "ping":
-      return reply.kind === "simple" ? DONE : strange(f, reply);
-    case "append":
-    case "delete":
-      return reply.kind === "integer" ? DONE : strange(f, reply);
-    case "read":
-      return reply.kind === "bulk" ? { kind: "ok", value: reply.text } : strange(f, reply);
-    case "list":
-      return reply.kind === "array" ? elementsOf(f, reply) : strange(f, reply);
-    default:
-      return unreachable(f);
+/**
+ * Validates what a generator returned.
+ *
+ * @param by the workload's name if it performs its own operations, else the client's methods
+ * @throws TypeError
+ */
+export function choiceOf(call: Call, by: string | readonly string[]): Choice {
+  const { f, key = "", value = null, expected, role = "load" } = (call ?? {}) as Partial<Call>;
+  if (typeof f !== "string" || typeof key !== "string" || !["load", "readback"].includes(role))
+    throw new TypeError(`expected an operation such as { f, key, value }, got ${inspect(call)}`);
+  if (typeof by === "string") return { workload: by, f, key, value: toJson(value), role };
+  if (!isKeyValueMethod(f) || !by.includes(f)) {
+    const known = by.filter(isKeyValueMethod).join(", ");
+    throw new TypeError(`f must be one of ${known}, got "${f}": add it to needs, or define invoke`);
   }
+  const written = PARAMETERS[f].includes("value") ? (value as string) : null;
+  const choice = { f, key, value: written, role };
+  const full = f === "cas" ? { ...choice, expected: expected as string | null } : choice;
+  checkArguments(f, argumentsOf(full));
+  return full;
 }
 
-const DONE: Ending = { kind: "ok", value: null };
-
-function elementsOf(f: Choice["f"], reply: Extract<Reply, { kind: "array" }>): Ending {
-  const elements: string[] = [];
-  for (const item of reply.items ?? []) {
-    if (item.kind !== "bulk" || item.text === null) return strange(f, reply);
-    elements.push(item.text);
-  }
-  return { kind: "ok", value: elements };
-}
-
-function strange(f: Choice["f"], reply: Reply): Ending {
-  return {
-    kind: "info",
-    error: `${BAD_REPLY}: a ${f} was answered with a reply of kind ${reply.kind}`,
-  };
+/**
+ * Copies a value as the history will store it, so that checkers see the same in every bed.
+ * @throws TypeError for a BigInt or a cycle
+ */
+export function toJson(value: unknown): Json {
+  return JSON.parse(JSON.stringify(value) ?? "null") as Json;
 }

@@ -5,22 +5,28 @@
  */
 
 import { connect, type Socket } from "node:net";
-import type { Answer, Connection, ConnectionEvents } from "../rig/connection.ts";
+import { type Address, type DialOptions, TIMEOUT_MS } from "../rig/connection.ts";
 import { BAD_REPLY } from "./choice.ts";
-import { createReplyDecoder, encodeCommand, type ReplyDecoder } from "./resp.ts";
+import { createReplyDecoder, encodeCommand, type Reply, type ReplyDecoder } from "./resp.ts";
 
-export interface Target {
-  /** IP address or host name. */
-  readonly address: string;
-  readonly port: number;
+export type Target = Address;
+
+export type Answer =
+  | { readonly kind: "reply"; readonly reply: Reply }
+  /** The command may have run, or may still run. */
+  | { readonly kind: "lost"; readonly error: string };
+
+export interface Connection {
+  isOpen(): boolean;
+  /** @param done called once, asynchronously; with `lost` if the connection is not open */
+  send(words: readonly string[], done: (answer: Answer) => void): void;
+  /** Closes permanently. In-flight commands end immediately as lost. */
+  close(): void;
 }
 
-export type { Answer, Connection, ConnectionEvents };
+export type ConnectionEvents = Pick<DialOptions, "opened" | "timeoutMs">;
 
-const DEADLINE_MS = 2_000;
 const RECONNECT_MS = 5;
-/** With commands pending, this much silence means the peer is gone. Twice the deadline. */
-const SILENCE_MAX_MS = 4_000;
 /** A local connection opens within a millisecond or not at all. */
 const CONNECT_MAX_MS = 500;
 /** Interval between deadline checks. */
@@ -46,6 +52,11 @@ interface Line {
   heardAt: number;
   outgoing: string;
   error: string;
+}
+
+/** With commands pending, this much silence means that the peer is gone. */
+export function silenceMaxMs(timeoutMs: number): number {
+  return 2 * Math.max(timeoutMs, TIMEOUT_MS);
 }
 
 export function createConnection(target: Target, events: ConnectionEvents = {}): Connection {
@@ -77,7 +88,7 @@ export function createConnection(target: Target, events: ConnectionEvents = {}):
   }
 
   const watch = setInterval(() => {
-    if (line !== null) watchOver(line);
+    if (line !== null) watchOver(line, events.timeoutMs ?? TIMEOUT_MS);
   }, WATCH_EVERY_MS);
   dial();
   return {
@@ -159,7 +170,7 @@ function take(line: Line, chunk: Uint8Array): void {
   }
 }
 
-function watchOver(line: Line): void {
+function watchOver(line: Line, timeoutMs: number): void {
   const now = performance.now();
   if (!line.isOpen) {
     if (now - line.heardAt > CONNECT_MAX_MS) giveUp(line, "SILENT");
@@ -167,12 +178,12 @@ function watchOver(line: Line): void {
   }
   for (let index = line.expired; index < line.waiting.length; index += 1) {
     const waiting = line.waiting[index];
-    if (waiting === undefined || now - waiting.sentAt < DEADLINE_MS) break;
+    if (waiting === undefined || now - waiting.sentAt < timeoutMs) break;
     line.expired += 1;
     end(waiting, "TIMEOUT");
   }
   const [first] = line.waiting;
-  if (first !== undefined && now - Math.max(first.sentAt, line.heardAt) > SILENCE_MAX_MS) {
+  if (first !== undefined && now - Math.max(first.sentAt, line.heardAt) > silenceMaxMs(timeoutMs)) {
     giveUp(line, "SILENT");
   }
 }

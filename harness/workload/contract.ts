@@ -4,7 +4,10 @@
  */
 import type { Checker } from "../check/checker.ts";
 import type { Json } from "../record/types.ts";
+import type { Address, Ending } from "../rig/connection.ts";
 import type { Random } from "./forked-random.ts";
+
+export type { Address, Ending };
 
 export type WorkloadOptions = Readonly<Record<string, string | number>>;
 
@@ -34,11 +37,15 @@ export interface WorkloadDefinition {
 
 export interface GeneratorContext {
   readonly options: WorkloadOptions;
+  /** The methods that the system's client has. */
+  readonly operations: readonly string[];
   readonly seed: number;
   /** The number of clients at the start. An open loop adds more while replies are late. */
   readonly clients: number;
   /** The size that written values should have. */
   readonly valueBytes: number;
+  /** How many keys should exist at once. The default guest has little memory. */
+  readonly keysMax: number;
   /** Put it before every key. It separates VMs and sites, and is usually empty. */
   readonly prefix: string;
 }
@@ -49,6 +56,8 @@ export interface OperationGenerator {
   /** A client's next operation. A client has one operation in flight. */
   next(client: ClientState): Call;
   ended?(client: ClientState, ending: Ending): void;
+  /** The pause after a client's operation. Default: `usualMs`. An open loop has no pauses. */
+  pauseMs?(client: ClientState, usualMs: number): number;
   /** Operations to perform after the faults. Each is retried until it succeeds. */
   finalReads?(): readonly Call[];
 }
@@ -70,19 +79,6 @@ export interface Call {
   readonly expected?: string | null;
   /** Default `load`. Durability is checked against `readback` operations. */
   readonly role?: "load" | "readback";
-}
-
-export type Ending =
-  | { readonly kind: "ok"; readonly value: Json }
-  /** Definitely did not happen. */
-  | { readonly kind: "fail"; readonly error: string }
-  /** Indeterminate: may have happened, or may still happen. */
-  | { readonly kind: "info"; readonly error: string };
-
-/** An IP address or host name, and a TCP port. */
-export interface Address {
-  readonly address: string;
-  readonly port: number;
 }
 
 export interface OwnClient {
@@ -111,9 +107,9 @@ export interface SystemClient {
 }
 
 /** A connection to a system or guest. Calls overlap, and none may be retried. */
-export interface Client extends Partial<SystemClient> {
-  read: SystemClient["read"];
-  write: SystemClient["write"];
+export interface Client
+  extends Pick<SystemClient, "read" | "write">,
+    Partial<Omit<SystemClient, "read" | "write">> {
   close(): unknown;
 }
 
@@ -127,7 +123,7 @@ export interface ClientDriver {
 
 /** Where the clients find a guest's driver. It is plain data, since they run in another process. */
 export type GuestClient =
-  /** The guest speaks RESP, in one of the dialects of ./dialects.ts. */
+  /** The guest speaks RESP, in one of the dialects of ./clients/dialects.ts. */
   | { readonly dialect: "kv" | "redis" | "sqlite" }
   | {
       /** Absolute path of a module that exports a `ClientDriver`. */

@@ -12,7 +12,7 @@
  */
 import { invariant, unreachable } from "../../node/core/invariant.ts";
 import { type AgedQueue, createAgedQueue } from "./aged-queue.ts";
-import type { Choice, Outcome } from "./choice.ts";
+import type { KeyValueChoice as Choice, Outcome } from "./choice.ts";
 import { forkRandom, type Random } from "./forked-random.ts";
 
 export interface ReferenceLoadOptions {
@@ -31,13 +31,18 @@ export interface ReferenceLoadOptions {
   readonly onceLiveMax?: number;
   /** Elements of a full list. Default 64. */
   readonly listLengthMax?: number;
+  /**
+   * Maximum full lists awaiting deletion. Beyond it, appends become writes to shared keys, because
+   * the lists would fill the guest's memory. Default 96.
+   */
+  readonly fullListsMax?: number;
   /** Size of every value. Default 100. */
   readonly valueBytes?: number;
 }
 
 /** The clients of one workload: they share all keys. */
 export interface ReferenceLoad {
-  /** `index` counts from 0 to `clients` − 1. */
+  /** `index` counts from 0. An open loop may use more than `clients`. */
   client(index: number): LoadClient;
   /**
    * Reads of every key that may exist: shared keys, once-keys and lists. Call only when no
@@ -59,11 +64,6 @@ export interface LoadClient {
 export const VALUE_BYTES = 100;
 /** Lists open for appends at once. Fewer than the clients, so that appends contend. */
 const OPEN_LISTS = 4;
-/**
- * Maximum full lists awaiting deletion. Beyond it, appends become writes to shared keys, because
- * the lists (6.4 KB each) would fill the guest's memory.
- */
-const FULL_LISTS_MAX = 96;
 /** Read mix, out of eight. The remainder goes to lists, whose replies are long. */
 const READS = { shared: 4, once: 3, of: 8 } as const;
 
@@ -87,6 +87,7 @@ interface Keys {
   readonly limits: {
     readonly onceLive: number;
     readonly listLength: number;
+    readonly fullLists: number;
     readonly slack: number;
     readonly valueBytes: number;
   };
@@ -130,17 +131,18 @@ export function createReferenceLoad(options: ReferenceLoadOptions): ReferenceLoa
     limits: {
       onceLive: options.onceLiveMax ?? 8_000,
       listLength: options.listLengthMax ?? 64,
+      fullLists: options.fullListsMax ?? 96,
       slack: 8 * options.clients,
       valueBytes: options.valueBytes ?? VALUE_BYTES,
     },
   };
-  const clients = Array.from({ length: options.clients }, (_, index) =>
-    createClient(options.seed, `${prefix}c${index}`),
-  );
+  const clients: Client[] = [];
   return {
     client(index) {
+      while (clients.length <= index)
+        clients.push(createClient(options.seed, `${prefix}c${clients.length}`));
       const client = clients[index];
-      invariant(client !== undefined, "a client's index is below the number of clients");
+      invariant(client !== undefined, "a client's index is not negative");
       return {
         next: (isFaultWindow) => next(keys, client, isFaultWindow),
         ended: (outcome) => ended(keys, client, outcome),
@@ -183,7 +185,7 @@ function next(keys: Keys, client: Client, isFaultWindow: boolean): Choice {
         ? writeOnce(keys, client)
         : writeShared(keys, client);
     case 2:
-      return keys.fullLists.size() < FULL_LISTS_MAX
+      return keys.fullLists.size() < keys.limits.fullLists
         ? append(keys, client)
         : writeShared(keys, client);
     default:

@@ -2,43 +2,39 @@
  * An idle client sends one ping when its connection opens, and nothing more until the run ends.
  * The value of each ping is the number of its connection, so the history shows every reconnect.
  */
-import type { Connection, ConnectionEvents } from "./connection.ts";
-import { createSlotPool, type Recorder } from "./recorder.ts";
+import type { Seat } from "./loops.ts";
+import { createSlotPool } from "./recorder.ts";
 
 export interface IdleClient {
-  /** Pings until there is a reply, then calls `done`. */
-  wake(done: () => void): void;
+  /** Sends the last ping, and again after each reconnect until it has a reply. */
+  wake(): void;
+  hasReplied(): boolean;
   close(): void;
 }
 
-export function startIdleClient(
-  key: string,
-  recorder: Recorder,
-  dial: (events: ConnectionEvents) => Connection,
-): IdleClient {
+export function startIdleClient(key: string, { recorder, dial }: Seat): IdleClient {
   const slots = createSlotPool(recorder);
   let connections = 0;
-  let onReply: (() => void) | null = null;
+  let role: "load" | "readback" = "load";
+  let hasReplied = false;
   const ping = (): void => {
-    const done = onReply;
-    const role = done === null ? "load" : "readback";
-    slots.start({ f: "ping", key, value: String(connections), role }, connection, ({ kind }) => {
-      if (kind !== "ok" || done === null || onReply === null) return;
-      onReply = null;
-      done();
+    const choice = { f: "ping", key, value: String(connections), role } as const;
+    slots.start(choice, session, ({ kind }) => {
+      hasReplied ||= kind === "ok" && choice.role === "readback";
     });
   };
-  const connection = dial({
+  const session = dial({
     opened() {
       connections += 1;
-      ping();
+      if (!hasReplied) ping();
     },
   });
   return {
-    wake(done) {
-      onReply = done;
-      if (connection.isOpen()) ping();
+    wake() {
+      role = "readback";
+      if (session.isOpen()) ping();
     },
-    close: () => connection.close(),
+    hasReplied: () => hasReplied,
+    close: () => session.close(),
   };
 }

@@ -8,21 +8,28 @@
  * stdout has one JSON document per line:
  * - `{"ready":true}` once the guest has replied at every site
  * - `{"inFlightWrites":n}`
+ * - `{"finishing":true}` every second from `finish` on
+ * - `{"failed":message,"hint":text}` before it exits, if it finds no service or the workload is broken
  * - `{"done":true,"operations":{"ok":n,"fail":n,"info":n}}` once the history is complete
  *
- * Exit status: 0 if done, asked to stop or the bed is gone; 3 for a bug; 4 for bad usage.
+ * Exit status: 0 if done, failed, asked to stop or the bed is gone; 3 for a bug; 4 for bad usage.
  */
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
 import { RECORD_SCHEMA } from "../record/types.ts";
 import { openHistory } from "../record/writer.ts";
+import { HarnessError } from "../support/errors.ts";
+import { guestEndpoint } from "./clients/guest-endpoint.ts";
+import { realClock } from "./real-clock.ts";
 import { createRecorder, type Recorder } from "./recorder.ts";
-import { type RunningWorkload, startWorkload, untilAnswered } from "./workload.ts";
+import { loadWorkload } from "./registry.ts";
+import { type LoadOptions, RunningLoad } from "./workload.ts";
 import { readWorkloadFile, type WorkloadFile } from "./workload-file.ts";
 
 const BUG = 3;
 const BAD_USAGE = 4;
 const TELL_EVERY_MS = 50;
+const HEARTBEAT_MS = 1_000;
 
 function refuse(why: string): never {
   process.stderr.write(`workload: ${why}\n`);
@@ -41,8 +48,12 @@ function fileFromArguments(): WorkloadFile {
   return file.ok ? file.value : refuse(file.why);
 }
 
+/** Stdout belongs to the bed, so what a user's workload prints goes to stderr. */
+const toBed = process.stdout.write.bind(process.stdout);
+process.stdout.write = process.stderr.write.bind(process.stderr);
+
 function tell(document: unknown, then: () => void = () => undefined): void {
-  process.stdout.write(`${JSON.stringify(document)}\n`, then);
+  toBed(`${JSON.stringify(document)}\n`, then);
 }
 
 function tellInFlightWrites(recorder: Recorder): NodeJS.Timeout {
@@ -58,6 +69,28 @@ function tellInFlightWrites(recorder: Recorder): NodeJS.Timeout {
 function crash(error: unknown): never {
   process.stderr.write(`workload: ${error instanceof Error ? error.stack : String(error)}\n`);
   process.exit(BUG);
+}
+
+/** Null after an error, which `onError` has been told. */
+async function startLoad(
+  { spec, targets, client }: WorkloadFile,
+  by: Pick<LoadOptions, "recorder" | "clock" | "onError">,
+): Promise<RunningLoad | null> {
+  try {
+    // The harness wrote the file, and has checked that the user named this workload.
+    if (spec.workload !== undefined) await loadWorkload(spec.workload, process.cwd());
+    const endpoints = targets.map((it) => ({
+      ...it,
+      target: guestEndpoint(it.target, client, by.onError),
+    }));
+    const load = new RunningLoad({ ...by, spec, targets: endpoints });
+    await load.start();
+    return load;
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    by.onError(error);
+    return null;
+  }
 }
 
 async function main(): Promise<void> {
@@ -78,10 +111,11 @@ async function main(): Promise<void> {
   process.on("SIGINT", leave);
   process.stdout.on("error", leave);
   const recorder = createRecorder((line) => history.write(line), now);
-  let workload: RunningWorkload | null = null;
+  let workload: RunningLoad | null = null;
   let isFinishing = false;
 
-  async function finish(running: RunningWorkload, deadline: number): Promise<void> {
+  async function finish(running: RunningLoad, deadline: number): Promise<void> {
+    setInterval(() => tell({ finishing: true }), HEARTBEAT_MS);
     await running.finish(deadline);
     clearInterval(telling);
     history.close();
@@ -98,7 +132,7 @@ async function main(): Promise<void> {
       if (workload === null) refuse(`${JSON.stringify(line)} came before the guest answered`);
       if (isFinishing) refuse(`${JSON.stringify(line)} came after \`finish\``);
       if (isPhase) {
-        workload.phase(argument);
+        void workload.phase(argument);
         return;
       }
       isFinishing = true;
@@ -106,9 +140,9 @@ async function main(): Promise<void> {
     })
     .on("close", leave);
 
-  const { spec, targets } = file;
-  await Promise.all(targets.map(({ target }) => untilAnswered(target)));
-  workload = startWorkload({ spec, targets, recorder, now });
+  const onError = ({ message, hint }: HarnessError): void => tell({ failed: message, hint }, leave);
+  workload = await startLoad(file, { recorder, clock: realClock(now), onError });
+  if (workload === null) return;
   tell({ ready: true });
   const telling = tellInFlightWrites(recorder);
 }

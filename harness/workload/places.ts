@@ -2,7 +2,6 @@
 import { invariant } from "../../node/core/invariant.ts";
 import type { SiteName, Topology, WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
-import { createReferenceLoad, type LoadClient, type ReferenceLoad } from "./generator.ts";
 import type { Recorder } from "./recorder.ts";
 
 /** The VM's address at a site; `site` names the site's switch. */
@@ -24,10 +23,11 @@ export interface Place<Target> {
 
 /** Places whose clients share keys. The keys can be read back at any of these places. */
 export interface KeySpace<Target> {
-  readonly places: readonly Place<Target>[];
-  /** Null: no closed-loop clients. */
-  readonly load: ReferenceLoad | null;
-  readonly clients: readonly { readonly place: Place<Target>; readonly client: LoadClient }[];
+  readonly places: readonly [Place<Target>, ...Place<Target>[]];
+  /** The place of each client. */
+  readonly members: readonly Place<Target>[];
+  /** How many of the clients' keys should exist at once. */
+  readonly keysMax: number;
 }
 
 const SITE_INDEX = { a: 0, b: 1 } as const satisfies Record<SiteName, number>;
@@ -85,44 +85,37 @@ export function dealt<Where>(count: number, places: readonly Where[]): readonly 
   });
 }
 
-type Load = Pick<WorkloadSpec, "kind" | "seed" | "clients" | "keys" | "valueBytes">;
+type Load = Pick<WorkloadSpec, "kind" | "clients" | "keys">;
 
 /**
  * Divides the clients among the VMs, rounding up, and then among each VM's sites in turn.
  *
- * @param onceLiveMax of all spaces of one VM together
+ * @param keysMax of all spaces of one VM together
  */
 export function keySpacesOf<Target>(
   spec: Load,
   places: readonly Place<Target>[],
-  onceLiveMax: number,
+  keysMax: number,
 ): readonly KeySpace<Target>[] {
   const vms = [...new Set(places.map(({ vm }) => vm))];
   const clients = Math.ceil(spec.clients / vms.length);
   return vms.flatMap((vm) => {
     const own = places.filter((place) => place.vm === vm);
-    return keySpacesOfVm({ ...spec, clients }, own, onceLiveMax);
+    return keySpacesOfVm({ ...spec, clients }, own, keysMax);
   });
 }
 
 function keySpacesOfVm<Target>(
   spec: Load,
   places: readonly Place<Target>[],
-  onceLiveMax: number,
+  keysMax: number,
 ): readonly KeySpace<Target>[] {
   const clients = spec.kind === "reference" ? spec.clients : 0;
   const groups = spec.keys === "disjoint" ? places.map((place) => [place]) : [places];
   return groups.map((group): KeySpace<Target> => {
+    const [first, ...rest] = group;
+    invariant(first !== undefined, "a VM has a place");
     const members = dealt(clients, places).filter((place) => group.includes(place));
-    if (members.length === 0) return { places: group, load: null, clients: [] };
-    const load = createReferenceLoad({
-      seed: spec.seed,
-      clients: members.length,
-      prefix: group[0]?.prefix ?? "",
-      onceLiveMax: Math.ceil(onceLiveMax / groups.length),
-      ...(spec.valueBytes === undefined ? {} : { valueBytes: spec.valueBytes }),
-    });
-    const placed = members.map((place, index) => ({ place, client: load.client(index) }));
-    return { places: group, load, clients: placed };
+    return { places: [first, ...rest], members, keysMax: Math.ceil(keysMax / groups.length) };
   });
 }

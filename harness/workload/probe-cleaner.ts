@@ -2,31 +2,21 @@
  * Reads back and deletes the probe's oldest keys, so that a guest with little memory can run for
  * hours.
  */
-import type { AgedQueue } from "./aged-queue.ts";
-import { type Batch, type Bulk, createBulk } from "./bulk.ts";
-import type { Choice } from "./choice.ts";
-import type { Target } from "./connection.ts";
-import type { Recorder } from "./recorder.ts";
 
-export interface ProbeCleaner {
-  /** During a measurement, keys are deleted only if the guest's memory would otherwise fill up. */
-  measuring(isMeasured: boolean): void;
-  /** Stops invoking operations; resolves when none is in flight. */
-  end(): Promise<void>;
-  /** In-flight operations end immediately as lost. */
-  close(): void;
-}
+import type { Clock, Pace } from "../rig/connection.ts";
+import type { AgedQueue } from "./aged-queue.ts";
+import { Bulk, inOrder } from "./bulk.ts";
+import type { Loop, Seat } from "./loops.ts";
 
 export interface ProbeCleanerOptions {
-  readonly target: Target;
-  readonly recorder: Recorder;
+  readonly seat: Seat;
+  readonly pace: Pace;
   /** The probe's keys. Keys that could not be deleted are put back. */
   readonly live: AgedQueue<string>;
-  /** Default 8,000. */
-  readonly liveMax?: number;
+  readonly liveMax: number;
 }
 
-const CLEAN_EVERY_MS = 20;
+const CLEAN_EVERY_US = 20_000;
 /**
  * Batches are small, because a large one would delay the measured writes. They grow to a quarter of
  * the excess, because the probe adds 10 keys between batches, and many more if the guest is slow.
@@ -36,65 +26,65 @@ const BATCH = { min: 32, max: 256, share: 1 / 4 } as const;
 /** Factor by which the key limit rises during a measurement. */
 const MEASURED_SHARE = 1.5;
 
-export function startProbeCleaner(options: ProbeCleanerOptions): ProbeCleaner {
-  const { live, liveMax = 8_000 } = options;
-  let bulk: Bulk | null = null;
-  let batch: Batch | null = null;
-  let underWay: Promise<void> | null = null;
-  let isEnded = false;
-  let isMeasured = false;
-  const most = (): number => (isMeasured ? Math.ceil(MEASURED_SHARE * liveMax) : liveMax);
+export class ProbeCleaner implements Loop {
+  readonly #clock: Clock;
+  readonly #options: ProbeCleanerOptions;
+  /** Connects lazily: an unused connection would add to every reconnect storm. */
+  #bulk: Bulk | null = null;
+  #nextAt = 0;
+  #isStopped = false;
+  #isMeasured = false;
 
-  async function clean(by: Bulk): Promise<void> {
-    const excess = live.size() - most();
-    const wasMeasured = isMeasured;
-    const size = Math.min(excess, BATCH.max, Math.max(BATCH.min, Math.ceil(excess * BATCH.share)));
-    const keys = Array.from({ length: size }, () => live.shift() ?? "");
-    const isGone = new Set<string>();
-    batch = by.start(
-      keys.map((key) => choose("read", key)),
-      false,
-    );
-    const read = await batch.served;
-    if (!isEnded && isMeasured === wasMeasured) {
-      batch = by.start(
-        read.map(({ key }) => choose("delete", key)),
-        false,
-      );
-      for (const { key } of await batch.served) isGone.add(key);
-    }
-    batch = null;
-    for (const key of keys) if (!isGone.has(key)) live.push(key);
+  constructor(clock: Clock, options: ProbeCleanerOptions) {
+    this.#clock = clock;
+    this.#options = options;
   }
 
-  const timer = setInterval(() => {
-    if (isEnded || underWay !== null || live.size() <= most()) return;
-    // Connect lazily: an unused connection would add to every reconnect storm.
-    bulk ??= createBulk([options], 1);
-    underWay = clean(bulk).finally(() => {
-      underWay = null;
+  /** During a measurement, keys are deleted only if the guest's memory would otherwise fill up. */
+  measuring(isMeasured: boolean): void {
+    const hasBegun = isMeasured && !this.#isMeasured;
+    this.#isMeasured = isMeasured;
+    if (hasBegun) this.#bulk?.abandon();
+  }
+
+  /** Starts a batch if there are too many keys. The probe calls it after each write. */
+  clean(): void {
+    const { live, liveMax, seat, pace } = this.#options;
+    const excess = live.size() - Math.ceil((this.#isMeasured ? MEASURED_SHARE : 1) * liveMax);
+    const isBusy = this.#bulk?.isDone === false || this.#clock.now() < this.#nextAt;
+    if (excess <= 0 || isBusy || this.#isStopped) return;
+    this.#nextAt = this.#clock.now() + CLEAN_EVERY_US;
+    this.#bulk ??= new Bulk(this.#clock, [seat], { ...pace, connections: 1 });
+    const size = Math.min(excess, BATCH.max, Math.max(BATCH.min, Math.ceil(excess * BATCH.share)));
+    const keys = Array.from({ length: size }, () => live.shift() ?? "");
+    const wasMeasured = this.#isMeasured;
+    const keepAllBut = (gone: ReadonlySet<string>): void => {
+      for (const key of keys) if (!gone.has(key)) live.push(key);
+    };
+    this.#run("read", keys, (read) => {
+      if (this.#isStopped || this.#isMeasured !== wasMeasured) keepAllBut(new Set());
+      else this.#run("delete", [...read], keepAllBut);
     });
-  }, CLEAN_EVERY_MS);
+  }
 
-  return {
-    measuring(isOn) {
-      if (isOn && !isMeasured) batch?.abandon();
-      isMeasured = isOn;
-    },
-    async end() {
-      isEnded = true;
-      batch?.abandon();
-      await underWay;
-    },
-    close() {
-      isEnded = true;
-      clearInterval(timer);
-      batch?.abandon();
-      bulk?.close();
-    },
-  };
-}
+  stop(): void {
+    this.#isStopped = true;
+    this.#bulk?.abandon();
+  }
 
-function choose(f: "read" | "delete", key: string): Choice {
-  return { f, key, value: null, role: "readback" };
+  close(): void {
+    this.#isStopped = true;
+    this.#bulk?.close();
+  }
+
+  /** @param done gets the keys whose operation ended `ok` */
+  #run(f: "read" | "delete", keys: readonly string[], done: (served: Set<string>) => void): void {
+    const served = new Set<string>();
+    this.#bulk?.start({
+      next: inOrder(keys.map((key) => ({ f, key, value: null, role: "readback" }))),
+      isRetried: false,
+      served: ({ key }) => served.add(key),
+      done: () => done(served),
+    });
+  }
 }

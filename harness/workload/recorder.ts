@@ -3,9 +3,10 @@
  * in flight and is not reused after an `info`.
  */
 import { invariant } from "../../node/core/invariant.ts";
-import type { HistoryLine, HistoryPhase, Micros } from "../record/types.ts";
-import { type Choice, commandOf, type Ending, endingOf } from "./choice.ts";
-import type { Answer, Connection } from "./connection.ts";
+import { ABORTED, type HistoryLine, type HistoryPhase, type Micros } from "../record/types.ts";
+import type { Session } from "../rig/connection.ts";
+import { argumentsOf, type Choice, OWN_OPERATION, toJson } from "./choice.ts";
+import type { Ending } from "./contract.ts";
 
 /** A client with at most one operation in flight. */
 export interface Slot {
@@ -13,7 +14,7 @@ export interface Slot {
    * Invokes an operation. Without a connection it fails immediately, since it cannot have happened.
    * @param ended called once, after the result is written to the history
    */
-  start(choice: Choice, connection: Connection | null, ended: (ending: Ending) => void): void;
+  start(choice: Choice, session: Session | null, ended: (ending: Ending) => void): void;
 }
 
 interface Labels {
@@ -27,19 +28,22 @@ export interface Recorder {
   at(labels: Labels): Recorder;
   phase(name: HistoryPhase["phase"]): void;
   lag(lagUs: number): void;
-  /** Writes, appends and deletes invoked and not yet ended. */
+  /** Probes and key-value updates that are invoked and not yet ended. */
   inFlightWrites(): number;
-  /** Resolves when no operation is in flight. */
-  idle(): Promise<void>;
+  inFlight(): number;
   /** Completed operations by result. */
   counts(): { readonly ok: number; readonly fail: number; readonly info: number };
 }
 
 export function createRecorder(write: (line: HistoryLine) => void, now: () => Micros): Recorder {
   const book: Book = {
-    ...{ write, now, processes: 0, operations: 0, inFlight: 0, inFlightWrites: 0 },
+    write,
+    now,
+    processes: 0,
+    operations: 0,
+    inFlight: 0,
+    inFlightWrites: 0,
     counts: { ok: 0, fail: 0, info: 0 },
-    idleWaiters: [],
   };
   const recorderAt = (labels: Labels): Recorder => ({
     slot: () => new RecordedSlot(book, labels),
@@ -47,11 +51,7 @@ export function createRecorder(write: (line: HistoryLine) => void, now: () => Mi
     phase: (phase) => write({ type: "phase", at: now(), phase }),
     lag: (lagUs) => write({ type: "lag", at: now(), lagUs }),
     inFlightWrites: () => book.inFlightWrites,
-    idle: () =>
-      new Promise((resolve) => {
-        book.idleWaiters.push(resolve);
-        tellIfIdle(book);
-      }),
+    inFlight: () => book.inFlight,
     counts: () => ({ ...book.counts }),
   });
   return recorderAt({});
@@ -66,19 +66,11 @@ interface Book {
   inFlight: number;
   inFlightWrites: number;
   readonly counts: Record<Ending["kind"], number>;
-  idleWaiters: (() => void)[];
-}
-
-function tellIfIdle(book: Book): void {
-  if (book.inFlight > 0) return;
-  const waiters = book.idleWaiters;
-  book.idleWaiters = [];
-  for (const tell of waiters) tell();
 }
 
 interface UnderWay {
   readonly op: number;
-  readonly f: Choice["f"];
+  readonly choice: Choice;
   readonly ended: (ending: Ending) => void;
 }
 
@@ -93,43 +85,49 @@ class RecordedSlot implements Slot {
     this.#place = labels;
   }
 
-  start(choice: Choice, connection: Connection | null, ended: (ending: Ending) => void): void {
+  start(choice: Choice, session: Session | null, ended: (ending: Ending) => void): void {
     invariant(this.#underWay === null, "a process has one operation under way");
     const book = this.#book;
     this.#process ??= newProcess(book);
     book.operations += 1;
-    const { f, key, value, role } = choice;
     const op = book.operations;
-    this.#underWay = { op, f, ended };
+    this.#underWay = { op, choice, ended };
     book.inFlight += 1;
-    if (isWrite(f)) book.inFlightWrites += 1;
+    if (isWrite(choice)) book.inFlightWrites += 1;
     const process = this.#process;
     const at = book.now();
-    book.write({ type: "invoke", at, process, op, f, key, value, role, ...this.#place });
-    if (connection === null) this.#end({ kind: "fail", error: "NOT_CONNECTED" });
-    else connection.send(commandOf(choice), this.#answered);
+    book.write({ type: "invoke", at, process, op, ...choice, ...this.#place });
+    if (session === null) this.#end({ kind: "fail", error: "NOT_CONNECTED" });
+    else if (choice.workload === undefined)
+      session.invoke(choice.f, argumentsOf(choice), this.#answered);
+    else {
+      // The copy keeps the workload's code from changing the history.
+      const call = { f: choice.f, key: choice.key, value: toJson(choice.value) };
+      session.invoke(OWN_OPERATION, [call], this.#answered);
+    }
   }
 
-  readonly #answered = (answer: Answer): void => {
-    const f = this.#underWay?.f;
-    invariant(f !== undefined, "an operation is answered once");
-    const isLost = answer.kind === "lost";
-    this.#end(isLost ? { kind: "info", error: answer.error } : endingOf(f, answer.reply));
+  readonly #answered = (ending: Ending): void => {
+    const choice = this.#underWay?.choice;
+    invariant(choice !== undefined, "an operation is answered once");
+    const isCas = choice.workload === undefined && choice.f === "cas";
+    if (!isCas || ending.kind !== "ok") this.#end(ending);
+    else if (ending.value === true) this.#end({ kind: "ok", value: null });
+    else this.#end({ kind: "fail", error: `${ABORTED}: the key held another value` });
   };
 
   #end(ending: Ending): void {
     const book = this.#book;
     const [underWay, process] = [this.#underWay, this.#process];
     invariant(underWay !== null && process !== null, "only what was begun ends");
-    const { op, f, ended } = underWay;
+    const { op, choice, ended } = underWay;
     this.#underWay = null;
     if (ending.kind === "info") this.#process = null;
-    book.write(endLine(ending, { at: book.now(), process, op }));
     book.counts[ending.kind] += 1;
     book.inFlight -= 1;
-    if (isWrite(f)) book.inFlightWrites -= 1;
+    if (isWrite(choice)) book.inFlightWrites -= 1;
+    book.write(endLine(ending, choice, { at: book.now(), process, op }));
     ended(ending);
-    tellIfIdle(book);
   }
 }
 
@@ -138,16 +136,24 @@ function newProcess(book: Book): number {
   return book.processes;
 }
 
-function isWrite(f: Choice["f"]): boolean {
-  return f === "write" || f === "append" || f === "delete";
+const UPDATES = ["write", "cas", "append", "delete"];
+
+function isWrite({ f, role, workload }: Choice): boolean {
+  return role === "probe" || (workload === undefined && UPDATES.includes(f));
 }
 
 function endLine(
   ending: Ending,
+  { workload }: Choice,
   common: { readonly at: Micros; readonly process: number; readonly op: number },
 ): HistoryLine {
   return ending.kind === "ok"
-    ? { type: "ok", ...common, value: ending.value }
+    ? {
+        type: "ok",
+        ...common,
+        value: ending.value,
+        ...(workload === undefined ? {} : { workload }),
+      }
     : { type: ending.kind, ...common, error: ending.error };
 }
 
@@ -158,9 +164,9 @@ function endLine(
 export function createSlotPool(recorder: Recorder): Slot {
   const free: Slot[] = [];
   return {
-    start(choice, connection, ended) {
+    start(choice, session, ended) {
       const slot = free.pop() ?? recorder.slot();
-      slot.start(choice, connection, (ending) => {
+      slot.start(choice, session, (ending) => {
         free.push(slot);
         ended(ending);
       });

@@ -4,9 +4,14 @@
  */
 
 import type { Parsed } from "../record/parse.ts";
-import type { Reply } from "../rig/connection.ts";
 
-export type { Reply };
+export type Reply =
+  | { readonly kind: "simple"; readonly text: string }
+  | { readonly kind: "error"; readonly text: string }
+  | { readonly kind: "integer"; readonly value: number }
+  /** Null: no such key. */
+  | { readonly kind: "bulk"; readonly text: string | null }
+  | { readonly kind: "array"; readonly items: readonly Reply[] | null };
 
 export interface ReplyDecoder {
   /**

@@ -1,10 +1,14 @@
 /** The JSON file with which the bed configures the workload process. */
 import { readFileSync } from "node:fs";
 import * as v from "valibot";
-import type { Parsed } from "../record/parse.ts";
+import { isFields, type Parsed } from "../record/parse.ts";
+import { KV_CLIENT } from "./clients/guest-endpoint.ts";
+import type { GuestClient } from "./contract.ts";
 import { VALUE_BYTES } from "./generator.ts";
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+
+const positive = v.pipe(v.number(), v.gtValue(0));
 
 const target = v.object({
   address: v.pipe(v.string(), v.nonEmpty()),
@@ -16,13 +20,17 @@ const WorkloadFileSchema = v.object({
   spec: v.object({
     kind: v.picklist(["reference", "probe", "none"]),
     clients: v.pipe(count, v.maxValue(1_000)),
+    workload: v.optional(v.string()),
+    options: v.optional(v.record(v.string(), v.union([v.string(), v.number()]))),
+    rate: v.optional(positive),
+    timeoutMs: v.optional(positive),
     idleClients: v.optional(count),
     thinkMs: count,
     warmUpMs: count,
     calmMs: count,
     seed: v.pipe(v.number(), v.safeInteger()),
     keys: v.optional(v.picklist(["shared", "disjoint"]), "shared"),
-    probePeriodMs: v.optional(v.pipe(count, v.minValue(1))),
+    probePeriodMs: v.optional(positive),
     valueBytes: v.optional(v.pipe(count, v.minValue(1)), VALUE_BYTES),
   }),
   /** One for each VM and site. */
@@ -30,6 +38,7 @@ const WorkloadFileSchema = v.object({
     v.array(v.object({ site: v.string(), vm: v.optional(v.string()), target })),
     v.minLength(1),
   ),
+  client: v.optional(v.custom<GuestClient>(isFields), KV_CLIENT),
   historyFile: v.pipe(v.string(), v.minLength(1)),
   /** The run clock's zero on the machine's monotonic clock (`process.hrtime`), in microseconds. */
   runStartUs: count,

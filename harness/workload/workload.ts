@@ -1,15 +1,19 @@
 /**
- * The workload of one run. It waits for the guest, applies load, and finally reads every key that
- * may exist.
+ * The client loop of every bed and system. It waits for service, applies the probe and the
+ * workload's clients, and finally reads back what may exist.
  */
 import type { Micros } from "../record/types.ts";
-import type { WorkloadSpec } from "../rig/rig.ts";
-import { createBulk } from "./bulk.ts";
+import { type Clock, type Endpoint, TIMEOUT_MS } from "../rig/connection.ts";
+import type { Workload, WorkloadSpec } from "../rig/rig.ts";
+import { HarnessError } from "../support/errors.ts";
+import { Bulk, inOrder } from "./bulk.ts";
 import type { Choice } from "./choice.ts";
-import { type ClosedLoopClient, startClient } from "./client.ts";
-import { createConnection, type Target } from "./connection.ts";
+import { httpEndpoint } from "./clients/http.ts";
+import { dialFor, hasOwnOperations, type Owner } from "./clients/own-operations.ts";
+import { VALUE_BYTES } from "./generator.ts";
 import { type IdleClient, startIdleClient } from "./idle-client.ts";
-import { startLagMeter } from "./lag-meter.ts";
+import { type LagMeter, startLagMeter } from "./lag-meter.ts";
+import { type Loop, type Seat, startClosedLoop, startOpenLoop } from "./loops.ts";
 import {
   dealt,
   type KeySpace,
@@ -19,180 +23,238 @@ import {
   type SiteTarget,
   sharedProbePeriodMs,
 } from "./places.ts";
-import { PROBE_PERIOD_US, type Probe, startProbe } from "./probe.ts";
-import { type ProbeCleaner, startProbeCleaner } from "./probe-cleaner.ts";
+import { PROBE_PERIOD_US, type Probe, probeWrite, startProbe } from "./probe.ts";
+import { ProbeCleaner } from "./probe-cleaner.ts";
+import { type Reading, readBack } from "./read-back.ts";
+import { awaitService } from "./readiness.ts";
 import type { Recorder } from "./recorder.ts";
+import { isUrl, workloadOf } from "./registry.ts";
+import { Scripts } from "./scripts.ts";
 
-export interface RunningWorkload {
-  /** Marks the phase; a fault window lasts from `fault` to the next `calm` or the end. */
-  phase(name: "calm" | "fault"): void;
-  /**
-   * Stops the load, then reads every key, retrying until `deadline`. Resolves when the history is
-   * complete.
-   */
-  finish(deadline: Micros): Promise<void>;
-}
-
-export interface WorkloadOptions {
+export interface LoadOptions {
   readonly spec: Omit<WorkloadSpec, "sites">;
   /** One entry for each VM and site. */
-  readonly targets: readonly SiteTarget<Target>[];
+  readonly targets: readonly SiteTarget<Endpoint>[];
   readonly recorder: Recorder;
-  readonly now: () => Micros;
-  /** Limit on live probe keys, and separately on live write-once keys. Default 8,000. */
+  readonly clock: Clock;
+  /** The workload broke its contract, so the run must end as broken. */
+  onError(error: HarnessError): void;
+  /** How long the first reply may take, and then the workload's set-up. Default 10 s. */
+  readonly readyMs?: number;
+  /** Limit on live probe keys, and separately on the workload's. Default 8,000. */
   readonly liveMax?: number;
 }
 
+export const READY_MS = 10_000;
 const LIVE_MAX = 8_000;
-const READ_CONNECTIONS = 4;
-const PING_EVERY_MS = 5;
 
-/** Resolves when the guest replies to a PING. Retries indefinitely. */
-export function untilAnswered(target: Target): Promise<void> {
-  return new Promise((resolve) => {
-    const ping = (): void => {
-      connection.send(["PING"], (answer) => {
-        const isAnswered = answer.kind === "reply" && answer.reply.kind === "simple";
-        if (isAnswered) {
-          connection.close();
-          resolve();
-        } else setTimeout(ping, PING_EVERY_MS);
-      });
-    };
-    const connection = createConnection(target);
-    ping();
-  });
-}
+type Space = KeySpace<Endpoint> & { readonly scripts: Scripts | null };
 
-/** The open-loop probe of one place. */
 interface Probing {
-  readonly place: Place<Target>;
+  readonly place: Place<Endpoint>;
   readonly probe: Probe;
-  readonly cleaner: ProbeCleaner;
+  readonly cleaner: ProbeCleaner | null;
 }
 
-/** Starts immediately with the warm-up phase. */
-export function startWorkload(options: WorkloadOptions): RunningWorkload {
-  const { recorder, now, spec, targets, liveMax = LIVE_MAX } = options;
-  recorder.phase("warm-up");
-  let isFaultWindow = false;
-  const lag = startLagMeter(now, (lagUs) => recorder.lag(lagUs));
-  const places = placesOf(targets, recorder);
-  const spaces = keySpacesOf(spec, places, liveMax);
-  const probing = spec.kind === "none" ? [] : startProbes(options, places, (us) => lag.observe(us));
-  const clients = spaces.flatMap((space) =>
-    space.clients.map(({ place, client }) =>
-      startClient({
-        ...place,
-        load: client,
-        thinkMs: spec.thinkMs,
-        isFaultWindow: () => isFaultWindow,
-      }),
-    ),
-  );
-  const idle = dealt(spec.idleClients ?? 0, places).map((place, index) =>
-    startIdleClient(`idle${index}`, place.recorder, (on) => createConnection(place.target, on)),
-  );
-  return {
-    phase(name) {
-      isFaultWindow = name === "fault";
-      for (const { cleaner } of probing) {
-        cleaner.measuring(isFaultWindow);
-      }
-      recorder.phase(name);
-    },
-    async finish(deadline) {
-      await endLoad({ recorder, probing, clients }, deadline - now());
-      recorder.phase("final-reads");
-      const withinUs = deadline - now();
-      await Promise.all(spaces.map((space) => readAll(space, liveKeys(space, probing), withinUs)));
-      await wakeAll(idle, deadline - now());
-      lag.stop();
-      recorder.phase("end");
-    },
-  };
-}
+export class RunningLoad implements Workload {
+  /** When the probe was last served. */
+  lastAckAt: Micros;
+  isWarmingUp = true;
+  readonly #options: LoadOptions;
+  readonly #owner: Owner;
+  readonly #places: readonly Place<Endpoint>[];
+  #spaces: readonly Space[] = [];
+  #probing: readonly Probing[] = [];
+  #loops: readonly Loop[] = [];
+  #idle: readonly IdleClient[] = [];
+  /** Connections of the set-up and the read-back. */
+  readonly #bulks: Bulk[] = [];
+  #lag: LagMeter | null = null;
+  #isFaultWindow = false;
+  #isClosed = false;
 
-function startProbes(
-  { spec, now, liveMax = LIVE_MAX }: WorkloadOptions,
-  places: readonly Place<Target>[],
-  late: (lateUs: number) => void,
-): readonly Probing[] {
-  const vms = new Set(places.map(({ vm }) => vm)).size;
-  const periodUs =
-    1_000 * (spec.probePeriodMs ?? sharedProbePeriodMs(PROBE_PERIOD_US / 1_000, vms));
-  return places.map((place) => {
-    const probe = startProbe({ ...place, now, late, periodUs });
-    const own = Math.ceil((liveMax * vms) / places.length);
-    const cleaner = startProbeCleaner({ ...place, live: probe.live, liveMax: own });
+  /** @throws HarnessError BAD_SCENARIO if the workload is not loaded */
+  constructor(options: LoadOptions) {
+    const { spec, clock, targets, recorder, onError } = options;
+    const { workload = "reference", options: settings = {} } = spec;
+    const hint = "See docs/guides/extending.md.";
+    this.#options = options;
+    this.#owner = {
+      definition: workloadOf(workload),
+      options: settings,
+      clock,
+      onMisuse: (why) =>
+        onError(new HarnessError("WORKLOAD_FAILED", `${workload}: ${why}`, { hint })),
+    };
+    this.#places = placesOf(targets, recorder).map((place) =>
+      isUrl(workload)
+        ? { ...place, target: httpEndpoint(new URL(workload), settings, place.target) }
+        : place,
+    );
+    this.lastAckAt = clock.now();
+  }
+
+  /**
+   * Waits for the first reply at every site, then begins the warm-up.
+   * @throws HarnessError WORKLOAD_FAILED
+   */
+  async start(): Promise<void> {
+    const { spec, clock, recorder, readyMs = READY_MS, liveMax = LIVE_MAX } = this.#options;
+    await awaitService(clock, this.#places, { ...spec, readyMs, isClosed: () => this.#isClosed });
+    if (this.#isClosed) return;
+    recorder.phase("warm-up");
+    if (clock.isReal) this.#lag = startLagMeter(clock.now, (lagUs) => recorder.lag(lagUs));
+    this.#spaces = keySpacesOf(spec, this.#places, liveMax).map((it) => this.#withScripts(it));
+    for (const space of this.#spaces) await this.#setUp(space, readyMs);
+    if (this.#isClosed) return;
+    this.lastAckAt = clock.now();
+    if (spec.kind !== "none") this.#probing = this.#places.map((place) => this.#startProbe(place));
+    this.#idle = dealt(spec.idleClients ?? 0, this.#places).map((place, index) =>
+      startIdleClient(`idle${index}`, this.#systemSeat(place)),
+    );
+    this.#loops = [
+      ...this.#probing.flatMap(({ probe, cleaner }) => [probe, ...(cleaner ? [cleaner] : [])]),
+      ...this.#spaces.flatMap((space) => this.#startClients(space)),
+    ];
+  }
+
+  async phase(name: "calm" | "fault"): Promise<void> {
+    this.isWarmingUp = false;
+    this.#isFaultWindow = name === "fault";
+    for (const { cleaner } of this.#probing) cleaner?.measuring(this.#isFaultWindow);
+    this.#options.recorder.phase(name);
+  }
+
+  inFlightWrites(): number {
+    return this.#options.recorder.inFlightWrites();
+  }
+
+  /** Each reply renews the time until the deadline, since a longer run has more keys to read. */
+  async finish(due: Micros): Promise<void> {
+    const { clock, recorder, spec } = this.#options;
+    const isClosed = (): boolean => this.#isClosed;
+    const deadline = due + 2_000 * Math.max(0, (spec.timeoutMs ?? 0) - TIMEOUT_MS);
+    const patienceUs = deadline - clock.now();
+    for (const loop of this.#loops) loop.stop();
+    await clock.until(() => recorder.inFlight() === 0, deadline);
+    if (isClosed()) return;
+    for (const loop of this.#loops) loop.close();
+    recorder.phase("final-reads");
+    const readings = this.#spaces.flatMap((space) => this.#readingsOf(space));
+    this.#bulks.push(...readings.map(({ bulk }) => bulk));
+    const renewed = await readBack(clock, readings, { deadline, patienceUs, isClosed });
+    if (isClosed()) return;
+    for (const client of this.#idle) client.wake();
+    await clock.until(() => isClosed() || this.#idle.every((it) => it.hasReplied()), renewed);
+    this.close();
+  }
+
+  /** Ends the history, without reading back. Idempotent. */
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    for (const loop of this.#loops) loop.stop();
+    for (const part of [...this.#loops, ...this.#bulks, ...this.#idle]) part.close();
+    this.#lag?.stop();
+    this.#options.recorder.phase("end");
+  }
+
+  /** Connects with the system's client. */
+  #systemSeat({ recorder, target }: Place<Endpoint>): Seat {
+    const { timeoutMs } = this.#options.spec;
+    return { recorder, dial: (events) => target.dial({ ...events, timeoutMs }) };
+  }
+
+  /** Connects for the workload's operations. */
+  #workloadSeat({ recorder, target }: Place<Endpoint>, client?: number): Seat {
+    const { timeoutMs } = this.#options.spec;
+    const hint = client === undefined ? { timeoutMs } : { timeoutMs, client };
+    return { recorder, dial: (events) => dialFor(this.#owner, target, { ...events, ...hint }) };
+  }
+
+  #withScripts(space: KeySpace<Endpoint>): Space {
+    const { seed, thinkMs, valueBytes = VALUE_BYTES } = this.#options.spec;
+    const { members, keysMax, places } = space;
+    const [{ prefix, target }] = places;
+    if (members.length === 0) return { ...space, scripts: null };
+    const { options } = this.#owner;
+    const { operations } = target;
+    const scripts = new Scripts({
+      ...this.#owner,
+      context: { options, operations, seed, clients: members.length, valueBytes, keysMax, prefix },
+      thinkMs,
+      isFaultWindow: () => this.#isFaultWindow,
+    });
+    return { ...space, scripts };
+  }
+
+  async #setUp({ scripts, places: [place] }: Space, withinMs: number): Promise<void> {
+    const { clock, spec } = this.#options;
+    const steps = scripts?.setUp() ?? [];
+    if (steps.length === 0) return;
+    const pace = { ...place.target.pace, connections: 1, window: 1 };
+    const bulk = new Bulk(clock, [this.#workloadSeat(place)], pace);
+    this.#bulks.push(bulk);
+    bulk.start({ next: inOrder(steps), isRetried: true });
+    const isDone = await clock.until(() => bulk.isDone, clock.now() + withinMs * 1_000);
+    const why = bulk.lastError ?? "no connection or no reply";
+    bulk.close();
+    if (isDone) return;
+    throw new HarnessError("WORKLOAD_FAILED", `the set-up of ${spec.workload} failed: ${why}`, {
+      hint: "The history lists each attempt.",
+    });
+  }
+
+  #startProbe(place: Place<Endpoint>): Probing {
+    const { spec, clock, liveMax = LIVE_MAX } = this.#options;
+    const { operations, pace } = place.target;
+    const vms = new Set(this.#places.map(({ vm }) => vm)).size;
+    const periodMs = spec.probePeriodMs ?? sharedProbePeriodMs(PROBE_PERIOD_US / 1_000, vms);
+    const seat = this.#systemSeat(place);
+    const request = { f: "ping", key: "request", value: null, role: "probe" } as const;
+    const probe = startProbe(clock, {
+      seat,
+      connections: pace.connections,
+      periodUs: periodMs * 1_000,
+      choose: (slot) => (operations.includes("write") ? probeWrite(place.prefix, slot) : request),
+      late: (lateUs) => this.#lag?.observe(lateUs),
+      ended: ({ kind }) => {
+        if (kind === "ok") this.lastAckAt = clock.now();
+        cleaner?.clean();
+      },
+    });
+    const own = Math.ceil((liveMax * vms) / this.#places.length);
+    const cleaner = operations.includes("delete")
+      ? new ProbeCleaner(clock, { seat, pace, live: probe.live, liveMax: own })
+      : null;
     return { place, probe, cleaner };
-  });
-}
+  }
 
-async function endLoad(
-  by: {
-    readonly recorder: Recorder;
-    readonly probing: readonly Probing[];
-    readonly clients: readonly ClosedLoopClient[];
-  },
-  withinUs: Micros,
-): Promise<void> {
-  const closeAll = (): void => {
-    for (const { probe, cleaner } of by.probing) {
-      probe.close();
-      cleaner.close();
-    }
-    for (const client of by.clients) client.close();
-  };
-  for (const { probe } of by.probing) probe.stop();
-  for (const client of by.clients) client.stop();
-  const late = setTimeout(closeAll, Math.max(0, withinUs / 1_000));
-  await Promise.all(by.probing.map(({ cleaner }) => cleaner.end()));
-  await by.recorder.idle();
-  clearTimeout(late);
-  closeAll();
-}
+  #startClients({ scripts, members }: Space): readonly Loop[] {
+    const { clock, spec } = this.#options;
+    if (scripts === null) return [];
+    const seats = members.map((place, index) => this.#workloadSeat(place, index));
+    if (spec.rate === undefined)
+      return seats.map((seat, index) => startClosedLoop(clock, seat, scripts.client(index)));
+    const all = this.#spaces.reduce((sum, space) => sum + space.members.length, 0);
+    const periodUs = (1_000_000 * all) / (spec.rate * members.length);
+    return [startOpenLoop(clock, { seats, periodUs, script: (index) => scripts.client(index) })];
+  }
 
-async function wakeAll(idle: readonly IdleClient[], withinUs: Micros): Promise<void> {
-  const replies = idle.map((client) => new Promise<void>((resolve) => client.wake(resolve)));
-  let late: NodeJS.Timeout | undefined;
-  await new Promise((resolve) => {
-    late = setTimeout(resolve, Math.max(0, withinUs / 1_000));
-    void Promise.all(replies).then(resolve);
-  });
-  clearTimeout(late);
-  for (const client of idle) client.close();
-}
-
-function liveKeys(
-  { load, places }: KeySpace<Target>,
-  probing: readonly Probing[],
-): readonly Choice[] {
-  const probed = probing
-    .filter(({ place }) => places.includes(place))
-    .flatMap(({ probe }) => probe.live.items());
-  return [
-    ...(load?.finalReads() ?? []),
-    ...probed.map((key): Choice => ({ f: "read", key, value: null, role: "readback" })),
-  ];
-}
-
-async function readAll(
-  { places }: KeySpace<Target>,
-  keys: readonly Choice[],
-  withinUs: Micros,
-): Promise<void> {
-  if (keys.length === 0) return;
-  const bulk = createBulk(places, READ_CONNECTIONS);
-  const batch = bulk.start(keys, true);
-  const late = setTimeout(
-    () => {
-      batch.abandon();
-      bulk.close();
-    },
-    Math.max(0, withinUs / 1_000),
-  );
-  await batch.served;
-  clearTimeout(late);
-  bulk.close();
+  #readingsOf({ scripts, places }: Space): readonly Reading[] {
+    const own = scripts?.finalReads() ?? [];
+    const probed = this.#probing
+      .filter(({ place }) => places.includes(place))
+      .flatMap(({ probe }) => probe.live.items())
+      .map((key): Choice => ({ f: "read", key, value: null, role: "readback" }));
+    const reading = (seats: readonly Seat[], choices: readonly Choice[]): readonly Reading[] => {
+      if (choices.length === 0) return [];
+      const bulk = new Bulk(this.#options.clock, seats, places[0].target.pace);
+      return [{ bulk, choices, recorder: places[0].recorder }];
+    };
+    const systemSeats = places.map((place) => this.#systemSeat(place));
+    if (!hasOwnOperations(this.#owner.definition)) return reading(systemSeats, [...own, ...probed]);
+    const ownSeats = places.map((place) => this.#workloadSeat(place));
+    return [...reading(ownSeats, own), ...reading(systemSeats, probed)];
+  }
 }

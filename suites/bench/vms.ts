@@ -5,7 +5,6 @@ import { planOfPoint } from "../../chaos/experiments/limits/run-point.ts";
 import { startTestbed, type Testbed } from "../../chaos/experiments/limits/testbed.ts";
 import { openCluster } from "../../chaos/run/suite/cluster.ts";
 import { percentile } from "../../harness/check/stats.ts";
-import { createConnection } from "../../harness/workload/connection.ts";
 import { spanOf } from "../../reports/model/figures.ts";
 import type { Bench } from "./bench.ts";
 import { pidOf, residentMib } from "./memory.ts";
@@ -132,11 +131,9 @@ async function ratesOf(
     if (!(await rig.waitFor(() => rig.isRedundant(), rig.now() + REDUNDANT_WITHIN_US))) {
       throw new Error("the VMs did not become redundant");
     }
-    const [address] = rig.clients?.(vm) ?? [];
-    if (address === undefined) throw new Error(`${vm} has no address`);
     const load = new Load({
       ...bed,
-      connect: (_site, events) => createConnection(address, events),
+      connect: (site, options) => rig.connect(site, options, vm),
     });
     const began = rig.now();
     const { length } = await load.run(load[request], {

@@ -1,5 +1,7 @@
 /** What the bed in memory consists of, and what it can be told to do wrong. */
+
 import type { DiskSource, Hardware, LinkName } from "../../harness/rig/rig.ts";
+import { realClock } from "../../harness/workload/real-clock.ts";
 import { buildDisk } from "../harness/check/disk-builder.ts";
 
 export interface Wrongs {
@@ -125,7 +127,11 @@ function diskOf(host: string, bytes: Buffer): DiskSource {
 const noNetwork = (): never => {
   throw new Error("the fake rig has no network");
 };
-export const NO_NETWORK = { roundTrips: noNetwork, connect: noNetwork };
+export const NO_NETWORK = {
+  roundTrips: noNetwork,
+  connect: noNetwork,
+  clientClock: realClock(() => 0),
+};
 
 /** A plain copy of an instance, as a rig must be. */
 export function withBoundMethods<Instance extends object>(

@@ -1,10 +1,10 @@
 /** The clients of a sweep point. */
 import type { HistoryLine, Micros } from "../../../harness/record/types.ts";
 import type { SiteName } from "../../../harness/rig/rig.ts";
+import { Bulk } from "../../../harness/workload/bulk.ts";
 import type { Choice } from "../../../harness/workload/choice.ts";
-import type { Connection } from "../../../harness/workload/connection.ts";
 import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
-import { createRecorder, createSlotPool, type Slot } from "../../../harness/workload/recorder.ts";
+import { createRecorder, type Recorder } from "../../../harness/workload/recorder.ts";
 import type { Testbed } from "./testbed.ts";
 
 /** The pair stopped serving or did not recover: a finding, not a failure of the harness. */
@@ -12,12 +12,11 @@ export class Incomplete extends Error {
   override readonly name = "Incomplete";
 }
 
-/** Starts one attempt of a request, and reports whether it succeeded. */
-export type Request = (
-  connection: Connection,
-  index: number,
-  ended: (isOk: boolean) => void,
-) => void;
+/** A kind of request, and whether the history has it. */
+export interface Request {
+  readonly isRecorded: boolean;
+  choose(index: number): Choice;
+}
 
 export interface Loop {
   readonly site: SiteName;
@@ -30,44 +29,40 @@ export interface Loop {
 
 const STALLED_AFTER_US = 15_000_000;
 const OVERWRITTEN_KEYS = 256;
+const RETRY_MS = 1;
 
 export class Load {
   /** Writes to new keys and their read-back, for the durability checker. */
   readonly history: HistoryLine[] = [];
   readonly #bed: Testbed;
-  readonly #recorded: Slot;
-  readonly #unrecorded: Slot;
+  readonly #recorded: Recorder;
+  readonly #unrecorded: Recorder;
   #keys = 0;
 
   constructor(bed: Testbed) {
     const now = (): Micros => bed.rig.now();
     this.#bed = bed;
-    this.#recorded = createSlotPool(createRecorder((line) => this.history.push(line), now));
-    this.#unrecorded = createSlotPool(createRecorder(() => undefined, now));
+    this.#recorded = createRecorder((line) => this.history.push(line), now);
+    this.#unrecorded = createRecorder(() => undefined, now);
   }
 
   /** Writes a new key, so that no later write can hide its loss. */
-  readonly write: Request = (connection, _index, ended) => {
-    const choice = writeOf(`k${this.#keys}`);
-    this.#keys += 1;
-    this.#recorded.start(choice, connection, ({ kind }) => ended(kind === "ok"));
-  };
+  readonly write: Request = { isRecorded: true, choose: () => writeOf(`k${this.#keys++}`) };
 
   /** Rewrites a few keys, so that any number of writes fits into the guest. */
-  readonly overwrite: Request = (connection, index, ended) => {
-    const choice = writeOf(`o${index % OVERWRITTEN_KEYS}`);
-    this.#unrecorded.start(choice, connection, ({ kind }) => ended(kind === "ok"));
+  readonly overwrite: Request = {
+    isRecorded: false,
+    choose: (index) => writeOf(`o${index % OVERWRITTEN_KEYS}`),
   };
 
-  readonly read: Request = (connection, index, ended) => {
-    const choice = readOf(`o${index % OVERWRITTEN_KEYS}`);
-    this.#unrecorded.start(choice, connection, ({ kind }) => ended(kind === "ok"));
+  readonly read: Request = {
+    isRecorded: false,
+    choose: (index) => readOf(`o${index % OVERWRITTEN_KEYS}`),
   };
 
   /** Reads every key that `write` used. */
   async readBack(site: SiteName): Promise<void> {
-    const request: Request = (connection, index, ended) =>
-      this.#recorded.start(readOf(`k${index}`), connection, ({ kind }) => ended(kind === "ok"));
+    const request: Request = { isRecorded: true, choose: (index) => readOf(`k${index}`) };
     await this.run(request, { site, inFlight: 32, count: this.#keys });
   }
 
@@ -82,33 +77,31 @@ export class Load {
     const latencies: number[] = [];
     const earliestEnd = rig.now() + minMs * 1_000;
     let issued = 0;
-    const hasMore = (): boolean => issued < count || rig.now() < earliestEnd;
-    const connections = Array.from({ length: inFlight }, () => {
-      let current: { readonly index: number; readonly since: Micros } | null = null;
-      const connection = this.#bed.connect(site, { opened: () => attempt() });
-      const attempt = (): void => {
-        if (!connection.isOpen() || (current === null && !hasMore())) return;
-        current ??= { index: issued++, since: rig.now() };
-        const { index, since } = current;
-        request(connection, index, (isOk) => {
-          if (isOk) {
-            latencies.push((rig.now() - since) / 1_000);
-            current = null;
-          }
-          attempt();
-        });
-      };
-      return connection;
+    const bulk = new Bulk(
+      rig.clientClock,
+      [
+        {
+          recorder: request.isRecorded ? this.#recorded : this.#unrecorded,
+          dial: (events) => this.#bed.connect(site, events),
+        },
+      ],
+      { connections: inFlight, window: 1, retryMs: RETRY_MS },
+    );
+    bulk.start({
+      next: () =>
+        issued < count || rig.now() < earliestEnd ? request.choose(issued++) : undefined,
+      isRetried: true,
+      served: (_choice, since) => latencies.push((rig.now() - since) / 1_000),
     });
     try {
-      const isDone = (): boolean => !hasMore() && latencies.length === issued;
+      const isDone = (): boolean => bulk.isDone;
       for (let seen = 0; !(await rig.waitFor(isDone, rig.now() + STALLED_AFTER_US)); ) {
         if (latencies.length === seen) throw new Incomplete("no request succeeded for 15 s");
         seen = latencies.length;
       }
       return latencies;
     } finally {
-      for (const connection of connections) connection.close();
+      bulk.close();
     }
   }
 }

@@ -1,25 +1,24 @@
 /** A client that writes one key on a fixed schedule, whether or not earlier writes were answered. */
 import type { ClusterStatus } from "../../../harness/cluster/control.ts";
+import type { Session } from "../../../harness/rig/connection.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
-import {
-  type Connection,
-  createConnection,
-  type Target,
-} from "../../../harness/workload/connection.ts";
+import { startTimetable } from "../../../harness/workload/loops.ts";
 import { LatencySeries, PROBE_PERIOD_MS } from "../../../reports/console/latency-series.ts";
 import { seconds } from "../../../reports/model/format.ts";
 import type { LiveContext } from "../context.ts";
 
-/** The key expires, so the console leaves nothing in the user's data. */
-const WRITE = ["SET", "faultline:console", "probe", "EX", "5"];
+/** In a key-value guest it expires, so the console leaves nothing in the user's data. */
+const KEY = "faultline:console";
+
+type Rig = LiveContext["rig"];
 
 /** One stopped probe for each VM at each site. */
-export function probesFor({ vms = [] }: ClusterStatus, rig: LiveContext["rig"]): LatencyProbe[] {
+export function probesFor({ vms = [] }: ClusterStatus, rig: Rig): LatencyProbe[] {
   return vms.flatMap(({ vm, clients }) =>
-    clients.map((client) => {
+    clients.map((client, index) => {
       const site = siteOf(client.site, rig.topology);
       const name = site === null ? vm : `${vm} from site ${site}`;
-      return new LatencyProbe(name, client, () => seconds(rig.now()));
+      return new LatencyProbe(name, rig, () => rig.connect(index === 0 ? "a" : "b", {}, vm));
     }),
   );
 }
@@ -27,36 +26,37 @@ export function probesFor({ vms = [] }: ClusterStatus, rig: LiveContext["rig"]):
 export class LatencyProbe {
   readonly name: string;
   readonly series = new LatencySeries();
-  readonly #target: Target;
-  readonly #now: () => number;
-  #connection: Connection | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  readonly #rig: Rig;
+  readonly #connect: () => Session;
+  #stop: (() => void) | undefined;
 
-  constructor(name: string, target: Target, now: () => number) {
+  constructor(name: string, rig: Rig, connect: () => Session) {
     this.name = name;
-    this.#target = target;
-    this.#now = now;
+    this.#rig = rig;
+    this.#connect = connect;
   }
 
   /** Idempotent, like `stop`. */
   start(): void {
-    if (this.#connection !== undefined) return;
-    this.series.restart(this.#now());
-    this.#connection = createConnection(this.#target);
-    this.#timer = setInterval(() => this.#write(), PROBE_PERIOD_MS);
+    if (this.#stop !== undefined) return;
+    const now = (): number => seconds(this.#rig.now());
+    const session = this.#connect();
+    this.series.restart(now());
+    const stop = startTimetable(this.#rig.clientClock, PROBE_PERIOD_MS * 1_000, () => {
+      const sentAt = now();
+      session.invoke("touch", [KEY], ({ kind }) => {
+        if (kind === "ok") this.series.acknowledge(sentAt, now());
+        else this.series.fail();
+      });
+    });
+    this.#stop = () => {
+      stop();
+      session.close();
+    };
   }
 
   stop(): void {
-    clearInterval(this.#timer);
-    this.#connection?.close();
-    this.#connection = undefined;
-  }
-
-  #write(): void {
-    const sentAt = this.#now();
-    this.#connection?.send(WRITE, (answer) => {
-      if (answer.kind === "lost" || answer.reply.kind === "error") this.series.fail();
-      else this.series.acknowledge(sentAt, this.#now());
-    });
+    this.#stop?.();
+    this.#stop = undefined;
   }
 }

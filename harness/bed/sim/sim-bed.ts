@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { FieldsOf } from "../../record/events.ts";
 import { RUN_FILES } from "../../record/run-folder.ts";
@@ -45,6 +46,7 @@ export class SimBed implements Bed {
   readonly #lives = new Map<string, number>();
   #isOver: ((next: Micros) => boolean) | null = null;
   #steps = 0;
+  #arePromisesPending = false;
   #isTornDown = false;
 
   constructor(options: SimBedOptions) {
@@ -84,11 +86,21 @@ export class SimBed implements Bed {
   }
 
   async until(at: Micros): Promise<void> {
-    this.runUntil(() => false, at);
+    await this.waitFor(() => false, at);
   }
 
   async waitFor(condition: () => boolean, deadline: Micros): Promise<boolean> {
-    return this.runUntil(condition, deadline);
+    for (;;) {
+      const isMet = this.runUntil(() => this.#arePromisesPending || condition(), deadline);
+      if (!isMet || !this.#arePromisesPending) return isMet;
+      this.#arePromisesPending = false;
+      await setImmediate();
+    }
+  }
+
+  /** Makes `waitFor` run all promise callbacks before the next step, as a workload's code needs. */
+  awaitPromises(): void {
+    this.#arePromisesPending = true;
   }
 
   events(): readonly RunEvent[] {

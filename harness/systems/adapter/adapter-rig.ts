@@ -7,9 +7,8 @@ import { invariant } from "../../../node/core/invariant.ts";
 import type { Launcher, RealBed } from "../../bed/local/real-bed.ts";
 import { lastLines } from "../../bed/process/child.ts";
 import { pause } from "../../bed/process/deadline.ts";
-import { RUN_FILES } from "../../record/run-folder.ts";
-import { type Micros, RECORD_SCHEMA } from "../../record/types.ts";
-import { openHistory } from "../../record/writer.ts";
+import type { Micros } from "../../record/types.ts";
+import type { DialOptions } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import {
   type ClientAddress,
@@ -17,21 +16,19 @@ import {
   type HostView,
   type Rig,
   type SystemSpec,
-  type Workload,
   type WorkloadSpec,
 } from "../../rig/rig.ts";
 import { resolveTarget } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
-import type { ConnectionEvents } from "../../workload/connection.ts";
+import { discard, inTime } from "../../workload/clients/driver-session.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
 import type { Adapter, AdapterNode, AdapterOptions, Driver, NodeClient, Role } from "./adapter.ts";
+import { AdapterClients } from "./clients.ts";
 import { NodeNetwork } from "./network.ts";
 import { adapterError, createNodes, inFolder } from "./nodes.ts";
 import { pathOf } from "./programs.ts";
 import { Roles } from "./roles.ts";
 import { pingLink } from "./round-trips.ts";
-import { discard, inTime, Session } from "./session.ts";
-import { RegisterLoad } from "./workload.ts";
 
 const READY_MS = 60_000;
 /** Between two role checks of a node. Clients find a new primary up to this much later. */
@@ -56,11 +53,10 @@ export class AdapterSystem implements Launcher {
   readonly #nodes: readonly AdapterNode[];
   readonly #network: NodeNetwork;
   readonly #roles = new Roles();
-  readonly #followers: Session[] = [];
+  readonly #users: AdapterClients;
   /** The last error of each node's role check and of each hook, for a start that times out. */
   readonly #errors = new Map<string, string>();
   #opened: Driver | null = null;
-  #load: RegisterLoad | null = null;
   #wasRedundant = false;
   #isEnding = false;
 
@@ -69,6 +65,11 @@ export class AdapterSystem implements Launcher {
     this.#settings = settings;
     this.#nodes = createNodes(bed.plan, settings.dataDir);
     this.#network = new NodeNetwork(bed, this.#nodes);
+    this.#users = new AdapterClients(bed, {
+      ...settings,
+      driver: () => this.#driver,
+      node: (name) => this.#node(name ?? this.#roles.primary ?? ""),
+    });
     mkdirSync(bed.real.privateDir, { recursive: true, mode: 0o700 });
   }
 
@@ -90,8 +91,9 @@ export class AdapterSystem implements Launcher {
       release: async () => this.#bed.throwIfBroken(),
       audit: () => this.#network.report(),
       clients: () => this.#clients(),
-      connect: (_site: string, events?: ConnectionEvents) => this.#connect(events),
-      startWorkload: (load: WorkloadSpec) => this.#startWorkload(load),
+      clientClock: this.#users.clock,
+      connect: (_site: string, options?: DialOptions) => this.#users.dial(options),
+      startWorkload: (load: WorkloadSpec) => this.#users.start(load),
       roundTrips: (link: string, count: number) => this.#roundTrips(link, count),
       teardown: () => this.teardown(),
     });
@@ -130,7 +132,7 @@ export class AdapterSystem implements Launcher {
     const driver = this.#driver;
     for (const node of this.#nodes) void this.#watch(node);
     void this.#repeat("sampling", SAMPLE_EVERY_MS, async () => {
-      if (this.#load?.isWarmingUp === true) await this.#network.sample();
+      if (this.#users.load?.isWarmingUp === true) await this.#network.sample();
     });
     void this.#repeat("supervise", POLL_MS, async () => driver.supervise?.());
     const setUp = (): Promise<void> => inTime(async () => driver.setUp?.());
@@ -166,7 +168,7 @@ export class AdapterSystem implements Launcher {
   }
 
   #hasRepliedSince(at: Micros): boolean {
-    return this.#load === null || this.#load.lastAckAt > at;
+    return this.#users.load === null || this.#users.load.lastAckAt > at;
   }
 
   #clients(): readonly ClientAddress[] {
@@ -182,45 +184,10 @@ export class AdapterSystem implements Launcher {
     return samples;
   }
 
-  /** Without `node`, the connection follows the primary. */
-  #connect(events: ConnectionEvents = {}, node?: string): Session {
-    const onMisuse = (message: string): void => this.#fail(message);
-    const session = new Session({ ...events, driver: this.#driver, onMisuse });
-    if (node === undefined) this.#followers.push(session);
-    session.moveTo(this.#node(node ?? this.#roles.primary ?? ""));
-    return session;
-  }
-
-  async #startWorkload(spec: WorkloadSpec): Promise<Workload> {
-    const { adapter, probePeriodMs, scenario } = this.#settings;
-    const { runDir } = this.#bed.real;
-    const probe = this.#connect();
-    await this.#bed.waitFor(() => probe.isOpen(), this.#bed.now() + READY_MS * 1_000);
-    const history = openHistory(join(runDir, RUN_FILES.history));
-    history.write({ type: "header", schema: RECORD_SCHEMA, scenario, seed: spec.seed });
-    const length = spec.kind === "reference" ? spec.clients : 0;
-    const clients = Array.from({ length }, (_, index) => {
-      // A writer and a reader for each node in turn.
-      const node = adapter.nodes[Math.floor(index / 2) % adapter.nodes.length];
-      return this.#connect({}, adapter.servedBy === "any" ? node : undefined);
-    });
-    this.#load = new RegisterLoad({
-      spec,
-      probePeriodMs,
-      history,
-      probe,
-      clients,
-      now: () => this.#bed.now(),
-      onError: (error) => this.#bed.breakBy(error),
-    });
-    return this.#load;
-  }
-
   async teardown(): Promise<readonly string[]> {
     if (this.#isEnding) return this.#bed.teardown();
     this.#isEnding = true;
-    this.#load?.close();
-    for (const session of this.#followers) session.close();
+    this.#users.close();
     this.#network.close();
     const left = await this.#bed.teardown();
     const isClosed = await this.#attempt("close", () =>
@@ -330,7 +297,7 @@ export class AdapterSystem implements Launcher {
     }
     if (this.#roles.primary !== primary) {
       this.#bed.report("promoted", { host: name });
-      for (const session of this.#followers) session.moveTo(node);
+      this.#users.followPrimary();
     }
     const isRedundant = this.#isRedundant();
     if (isRedundant !== this.#wasRedundant) this.#bed.report("redundancy", { isRedundant });

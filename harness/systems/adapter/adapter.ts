@@ -1,5 +1,7 @@
 /** The public adapter API: how to run a system that is not ours. See docs/guides/adapters.md. */
 
+import type { Client } from "../../workload/contract.ts";
+
 export type AdapterOptions = Readonly<Record<string, string | number>>;
 
 export interface Adapter {
@@ -20,6 +22,8 @@ export interface Adapter {
   readonly ping?: string | Uint8Array;
   /** `any`: every node accepts reads and writes, so clients use all of them. Default `primary`. */
   readonly servedBy?: "primary" | "any";
+  /** Methods that its `NodeClient` has besides `read` and `write`. Workloads may need them. */
+  readonly operations?: readonly string[];
   /** A default for each option. A list gives the allowed values, the default first. */
   readonly options?: Readonly<Record<string, string | number | readonly string[]>>;
   /** Sets of options that `faultline compare` offers by name. */
@@ -84,11 +88,6 @@ export interface Driver {
 export type Role = "primary" | "standby" | "waiting";
 
 /** Calls overlap. None may be retried: a repeated write would corrupt the history. */
-export interface NodeClient {
+export interface NodeClient extends Client {
   role(): Promise<Role>;
-  /** Null for a missing key. */
-  read(key: string): Promise<string | null>;
-  /** Resolves when the system has acknowledged the write. */
-  write(key: string, value: string): Promise<unknown>;
-  close(): unknown;
 }

@@ -30,6 +30,7 @@ const adapterSchema = v.pipe(
     links: v.optional(v.pipe(v.array(v.strictTuple([node, node])), v.nonEmpty())),
     ping: v.optional(v.union([v.string(), v.instance(Uint8Array)])),
     servedBy: v.optional(v.picklist(["primary", "any"])),
+    operations: v.optional(v.array(v.string())),
     options: v.optional(v.record(v.string(), v.union([value, words]))),
     variants: v.optional(v.record(v.string(), v.record(v.string(), value))),
     requires: v.optional(

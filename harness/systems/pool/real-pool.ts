@@ -25,7 +25,7 @@ export async function startRealPool(
   }
   const deployment = { members: poolMembersOf(spec), diskOwners: [STORAGE], fileOf: poolFile };
   const nodes = await startNodes(bedName, spec, deployment, context);
-  const system = realSystemOf(nodes, { ...context, seed: spec.seed });
+  const system = realSystemOf(nodes, { ...context, spec });
   const view = new PoolView(nodes.bed, system);
   // An earlier controller may have ended in the middle of an audit.
   if (usesContainers(bedName)) {

@@ -49,7 +49,12 @@ export function startSimPool(spec: ClusterSpec, context: StartContext): Rig {
     if (lan !== undefined) links.push(joinSwitch(world, makeLink(name), { dialler, lan }));
     if (peer !== undefined) links.push(joinPeers(world, makeLink(name), dialler, peer));
   }
-  const system = simSystemOf(bed, { topology, switches, probePeriodMs: context.probePeriodMs });
+  const system = simSystemOf(bed, {
+    spec,
+    topology,
+    switches,
+    probePeriodMs: context.probePeriodMs,
+  });
   const view = new PoolView(bed, system);
   bed.bringUp([...nodes.values(), ...switches.values()], links);
   return createRig(bed, { ...system, isRedundant: () => view.isWhole() });

@@ -91,8 +91,8 @@ await t.test("a write that is acknowledged but not stored is counted as lost", a
       return {
         isOpen: () => real.isOpen(),
         close: () => real.close(),
-        send: (words, done) =>
-          real.send(words.join().startsWith("SET,k7,") ? ["PING"] : words, done),
+        invoke: (method, args, done) =>
+          real.invoke(method === "write" && args[0] === "k7" ? "ping" : method, args, done),
       };
     },
   };

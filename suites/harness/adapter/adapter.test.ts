@@ -1,61 +1,9 @@
-import { setImmediate } from "node:timers/promises";
 import t from "tap";
 import { findServers } from "../../../chaos/cli/start/doctor/servers.ts";
 import { checkProxied } from "../../../harness/check/proxied.ts";
-import type { AdapterNode, NodeClient } from "../../../harness/systems/adapter/adapter.ts";
 import { membersOfAdapter } from "../../../harness/systems/adapter/members.ts";
 import { Roles } from "../../../harness/systems/adapter/roles.ts";
-import { Session } from "../../../harness/systems/adapter/session.ts";
 import { redisSentinel } from "../../../harness/systems/redis-sentinel.ts";
-import type { Answer } from "../../../harness/workload/connection.ts";
-
-const NODE: AdapterNode = { name: "a", dir: "", address: "", advertised: "", linkTo: () => "" };
-
-async function writeThrough(
-  write: NodeClient["write"],
-  isRefusal: boolean,
-  then?: (session: Session) => void,
-): Promise<readonly Answer[]> {
-  const answers: Answer[] = [];
-  const client: NodeClient = {
-    write,
-    read: async () => null,
-    role: async () => "primary",
-    close: () => undefined,
-  };
-  await new Promise<void>((resolve, reject) => {
-    const session: Session = new Session({
-      driver: { connect: () => client, isRefusal: () => isRefusal },
-      onMisuse: (message) => reject(new Error(message)),
-      opened() {
-        session.send(["SET", "k", "v"], (answer) => {
-          answers.push(answer);
-          session.close();
-          resolve();
-        });
-        then?.(session);
-      },
-    });
-    session.moveTo(NODE);
-  });
-  await setImmediate();
-  return answers;
-}
-
-await t.test("a timeout is indeterminate, whatever the adapter says", async (t) => {
-  t.same(await writeThrough(() => new Promise(() => undefined), true), [
-    { kind: "lost", error: "TIMEOUT" },
-  ]);
-});
-
-await t.test("a write that is pending when the primary changes ends once", async (t) => {
-  const answers = await writeThrough(
-    async () => "OK",
-    false,
-    (it) => it.moveTo({ ...NODE, name: "b" }),
-  );
-  t.same(answers, [{ kind: "lost", error: "PRIMARY_CHANGED" }]);
-});
 
 await t.test("clients follow promotions, but not a deposed primary that returns", async (t) => {
   const roles = new Roles();

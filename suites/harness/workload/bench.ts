@@ -1,11 +1,17 @@
 /** A workload beside fake guests, with its history in memory; all of it ends with the test. */
 import type { Test } from "tap";
-import { createRecorder, type Recorder } from "../../../harness/workload/recorder.ts";
+import type { Clock, Endpoint } from "../../../harness/rig/connection.ts";
+import { guestEndpoint, KV_CLIENT } from "../../../harness/workload/clients/guest-endpoint.ts";
+import type { Seat } from "../../../harness/workload/loops.ts";
 import {
-  type RunningWorkload,
-  startWorkload,
-  type WorkloadOptions,
-} from "../../../harness/workload/workload.ts";
+  PROBE_PERIOD_US,
+  type Probe,
+  probeWrite,
+  startProbe,
+} from "../../../harness/workload/probe.ts";
+import { realClock } from "../../../harness/workload/real-clock.ts";
+import { createRecorder, type Recorder } from "../../../harness/workload/recorder.ts";
+import { type LoadOptions, RunningLoad } from "../../../harness/workload/workload.ts";
 import { type FakeGuest, startFakeGuest } from "./fake-guest.ts";
 import { type KeptHistory, keepHistory } from "./kept-history.ts";
 
@@ -22,18 +28,29 @@ export async function guestOf(t: Test, port = 0): Promise<FakeGuest> {
   return guest;
 }
 
-/** As `startWorkload`, ended with the test. */
-export function workloadOf(t: Test, options: WorkloadOptions): RunningWorkload {
-  const workload = startWorkload(options);
-  let isFinished = false;
-  t.teardown(() => (isFinished ? undefined : workload.finish(0)));
-  return {
-    phase: (name) => workload.phase(name),
-    finish(deadline) {
-      isFinished = true;
-      return workload.finish(deadline);
-    },
-  };
+/** A started workload that ends with the test. */
+export async function workloadOf(
+  t: Test,
+  options: Omit<LoadOptions, "clock" | "onError"> & Pick<Clock, "now">,
+): Promise<RunningLoad> {
+  const onError = (error: Error): void => void t.error(error);
+  const workload = new RunningLoad({ ...options, clock: realClock(options.now), onError });
+  t.teardown(() => workload.close());
+  await workload.start();
+  return workload;
+}
+
+export function seatAt({ port }: FakeGuest, recorder: Recorder): Seat {
+  return { recorder, dial: (events) => endpointOf(port).dial(events) };
+}
+
+export function probeOf(guest: FakeGuest, recorder: Recorder, now: Clock["now"]): Probe {
+  return startProbe(realClock(now), {
+    seat: seatAt(guest, recorder),
+    connections: 4,
+    periodUs: PROBE_PERIOD_US,
+    choose: (slot) => probeWrite("", slot),
+  });
 }
 
 export function bench(): Bench {
@@ -48,9 +65,12 @@ export const targetOf = (port: number): { address: string; port: number } => ({
   port,
 });
 
+export const endpointOf = (port: number): Endpoint =>
+  guestEndpoint(targetOf(port), KV_CLIENT, () => undefined);
+
 /** One guest a site: s1, s2. */
-export const at = (...guests: readonly FakeGuest[]): WorkloadOptions["targets"] =>
-  guests.map(({ port }, index) => ({ site: `s${index + 1}`, target: targetOf(port) }));
+export const at = (...guests: readonly FakeGuest[]): LoadOptions["targets"] =>
+  guests.map(({ port }, index) => ({ site: `s${index + 1}`, target: endpointOf(port) }));
 
 export const SPEC = {
   kind: "reference",

@@ -3,7 +3,7 @@
  * Method: draw long sequences, answering each operation at once from a small model of the guest.
  */
 import t from "tap";
-import type { Choice, Outcome } from "../../../harness/workload/choice.ts";
+import type { KeyValueChoice as Choice, Outcome } from "../../../harness/workload/choice.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { createReferenceLoad } from "../../../harness/workload/generator.ts";
 

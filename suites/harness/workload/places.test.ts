@@ -26,7 +26,7 @@ const keysOf = (invokes: readonly Invoke[] | undefined, of: Invoke["role"]): Rea
 await t.test("one site needs no name in the history", async (t) => {
   const guest = await guestOf(t);
   const { history, recorder, now } = bench();
-  const workload = workloadOf(t, { spec: SPEC, targets: at(guest), recorder, now });
+  const workload = await workloadOf(t, { spec: SPEC, targets: at(guest), recorder, now });
   await history.until("200 operations", () => recorder.counts().ok >= 200);
   await workload.finish(now() + 10_000_000);
   t.same([...bySite(history).keys()], [null]);
@@ -37,7 +37,7 @@ await t.test("two sites that share keys each have a probe and half of the client
   const guest = await guestOf(t);
   const { history, recorder, now } = bench();
   // One VM, reached at two addresses.
-  const workload = workloadOf(t, { spec: SPEC, targets: at(guest, guest), recorder, now });
+  const workload = await workloadOf(t, { spec: SPEC, targets: at(guest, guest), recorder, now });
   await history.until("2000 operations", () => recorder.counts().ok >= 2_000);
   await workload.finish(now() + 10_000_000);
   const sites = bySite(history);
@@ -74,7 +74,7 @@ await t.test(
     const guests = await Promise.all([guestOf(t), guestOf(t)]);
     const { history, recorder, now } = bench();
     const spec = { ...SPEC, keys: "disjoint" } as const;
-    const workload = workloadOf(t, { spec, targets: at(...guests), recorder, now });
+    const workload = await workloadOf(t, { spec, targets: at(...guests), recorder, now });
     await history.until("2000 operations", () => recorder.counts().ok >= 2_000);
     await workload.finish(now() + 10_000_000);
     const [first, second] = ["s1", "s2"].map((site) => {

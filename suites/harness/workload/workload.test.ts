@@ -7,12 +7,22 @@ import { checkDurability } from "../../../harness/check/durability/durability.ts
 import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkReplies } from "../../../harness/check/replies.ts";
-import { startClient } from "../../../harness/workload/client.ts";
 import { createConnection } from "../../../harness/workload/connection.ts";
-import { createReferenceLoad } from "../../../harness/workload/generator.ts";
-import { PROBE_PERIOD_US, startProbe } from "../../../harness/workload/probe.ts";
-import { untilAnswered } from "../../../harness/workload/workload.ts";
-import { at, bench, guestOf, SPEC, targetOf, workloadOf } from "./bench.ts";
+import { startClosedLoop } from "../../../harness/workload/loops.ts";
+import { PROBE_PERIOD_US } from "../../../harness/workload/probe.ts";
+import { awaitService } from "../../../harness/workload/readiness.ts";
+import { realClock } from "../../../harness/workload/real-clock.ts";
+import {
+  at,
+  bench,
+  endpointOf,
+  guestOf,
+  probeOf,
+  SPEC,
+  seatAt,
+  targetOf,
+  workloadOf,
+} from "./bench.ts";
 import { brokenRules, endsIn, invokesIn } from "./kept-history.ts";
 
 await t.test(
@@ -21,12 +31,7 @@ await t.test(
     const guest = await guestOf(t);
     const { history, recorder, now } = bench();
     const startedAt = now();
-    const probe = startProbe({
-      target: targetOf(guest.port),
-      recorder,
-      now,
-      late: () => undefined,
-    });
+    const probe = probeOf(guest, recorder, now);
     await history.until("50 acks", () => endsIn(history.lines).length >= 50);
     guest.silence();
     const before = invokesIn(history.lines).length;
@@ -37,7 +42,7 @@ await t.test(
     guest.wake();
     await history.until("the rest", () => endsIn(history.lines).length >= before + issued);
     probe.stop();
-    await recorder.idle();
+    await history.until("the last reply", () => recorder.inFlight() === 0);
     probe.close();
     await guest.close();
     const invokes = invokesIn(history.lines);
@@ -62,12 +67,7 @@ await t.test(
   async (t) => {
     const guest = await guestOf(t);
     const { history, recorder, now } = bench();
-    const probe = startProbe({
-      target: targetOf(guest.port),
-      recorder,
-      now,
-      late: () => undefined,
-    });
+    const probe = probeOf(guest, recorder, now);
     await history.until("an ack", () => endsIn(history.lines).length > 0);
     guest.silence();
     await history.until("10 under way", () => recorder.inFlightWrites() >= 10);
@@ -78,7 +78,7 @@ await t.test(
     const known = recorder.counts().ok;
     await history.until("acks after the reset", () => recorder.counts().ok >= known + 10);
     probe.stop();
-    await recorder.idle();
+    await history.until("the last reply", () => recorder.inFlight() === 0);
     probe.close();
     await back.close();
     const operations = operationsOf(history.lines);
@@ -98,14 +98,10 @@ await t.test(
   "an operation without an answer for 2 s is info, and its late answer is nobody's",
   async (t) => {
     const guest = await guestOf(t);
-    const { history, recorder } = bench();
-    const load = createReferenceLoad({ seed: 1, clients: 1 });
-    const client = startClient({
-      target: targetOf(guest.port),
-      recorder,
-      load: load.client(0),
-      thinkMs: 1,
-      isFaultWindow: () => true,
+    const { history, recorder, now } = bench();
+    const client = startClosedLoop(realClock(now), seatAt(guest, recorder), {
+      next: () => ({ f: "read", key: "k", value: null, role: "load" }),
+      ended: () => 1_000,
     });
     await history.until("20 operations", () => recorder.counts().ok >= 20);
     guest.silence();
@@ -114,7 +110,7 @@ await t.test(
     const known = recorder.counts().ok;
     await history.until("10 more", () => recorder.counts().ok >= known + 10);
     client.stop();
-    await recorder.idle();
+    await history.until("the last reply", () => recorder.inFlight() === 0);
     client.close();
     await guest.close();
     const timeouts = operationsOf(history.lines).filter(({ end }) => end.kind === "info");
@@ -129,14 +125,14 @@ await t.test(
 await t.test("an answer to no command fails the check of replies", async (t) => {
   const guest = await guestOf(t);
   const { history, recorder, now } = bench();
-  const probe = startProbe({ target: targetOf(guest.port), recorder, now, late: () => undefined });
+  const probe = probeOf(guest, recorder, now);
   await history.until("40 answers", () => recorder.counts().ok >= 40);
   t.equal(checkReplies(history.lines).verdict, "pass");
   guest.repeatOne();
   const known = recorder.counts().ok;
   await history.until("answers long after it", () => recorder.counts().ok >= known + 100);
   probe.stop();
-  await recorder.idle();
+  await history.until("the last reply", () => recorder.inFlight() === 0);
   probe.close();
   t.match(checkReplies(history.lines), { verdict: "fail", why: /an answer to no command/ });
   t.equal(recorder.counts().info, 1, "it is told once");
@@ -146,9 +142,9 @@ await t.test("an answer to no command fails the check of replies", async (t) => 
 await t.test("clients come back after a reset under new process numbers", async (t) => {
   const guest = await guestOf(t);
   const { history, recorder, now } = bench();
-  const workload = workloadOf(t, { spec: SPEC, targets: at(guest), recorder, now });
+  const workload = await workloadOf(t, { spec: SPEC, targets: at(guest), recorder, now });
   await history.until("200 operations", () => recorder.counts().ok >= 200);
-  workload.phase("fault");
+  await workload.phase("fault");
   guest.silence();
   await history.until("all clients under way, and no answer on its way", () => {
     const load = operationsOf(history.lines).filter(({ role }) => role === "load");
@@ -172,7 +168,7 @@ await t.test(
   async (t) => {
     const guest = await guestOf(t);
     const { history, recorder, now } = bench();
-    const workload = workloadOf(t, { spec: SPEC, targets: at(guest), recorder, now });
+    const workload = await workloadOf(t, { spec: SPEC, targets: at(guest), recorder, now });
     await history.until("2000 operations", () => recorder.counts().ok >= 2_000);
     guest.refuseKeys("o");
     const finished = workload.finish(now() + 10_000_000);
@@ -209,7 +205,7 @@ await t.test(
 await t.test("a final read without an answer ends with the deadline", async (t) => {
   const guest = await guestOf(t);
   const { history, recorder, now } = bench();
-  const workload = workloadOf(t, {
+  const workload = await workloadOf(t, {
     spec: { ...SPEC, kind: "probe" },
     targets: at(guest),
     recorder,
@@ -232,7 +228,7 @@ await t.test(
   async (t) => {
     const guest = await guestOf(t);
     const { history, recorder, now } = bench();
-    const workload = workloadOf(t, {
+    const workload = await workloadOf(t, {
       spec: { ...SPEC, kind: "probe" },
       targets: at(guest),
       recorder,
@@ -242,7 +238,7 @@ await t.test(
     const sent = (): number => guest.commands.filter(([name]) => name === "SET").length;
     await history.until("600 slots", () => sent() >= 600);
     t.ok(guest.keys.size <= 500, `${guest.keys.size} keys`);
-    workload.phase("fault");
+    await workload.phase("fault");
     await history.until("the last delete", () => recorder.inFlightWrites() === 0);
     const from = history.lines.length;
     await history.until("as many keys as may be", () => guest.keys.size >= 590);
@@ -250,7 +246,7 @@ await t.test(
     const before = sent();
     await history.until("500 slots more", () => sent() >= before + 500);
     t.ok(guest.keys.size <= 700, `${guest.keys.size} keys`);
-    workload.phase("calm");
+    await workload.phase("calm");
     await history.until("fewer keys", () => guest.keys.size <= 450);
     await workload.finish(now() + 10_000_000);
     await guest.close();
@@ -269,7 +265,11 @@ await t.test(
 await t.test("a guest that cannot be reached yet is asked until it answers", async (t) => {
   const gone = await guestOf(t);
   await gone.close();
-  const answered = untilAnswered(targetOf(gone.port));
+  const places = [{ target: endpointOf(gone.port) }];
+  const wait = (readyMs: number): Promise<void> =>
+    awaitService(realClock(bench().now), places, { readyMs, isClosed: () => false });
+  await t.rejects(wait(20), { code: "WORKLOAD_FAILED", message: /NOT_CONNECTED/ });
+  const answered = wait(10_000);
   const refused = createConnection(targetOf(gone.port));
   const answer = await new Promise((resolve) => refused.send(["PING"], resolve));
   t.same(answer, { kind: "lost", error: "NOT_CONNECTED" });
@@ -286,7 +286,7 @@ await t.test(
     for (const isForgetful of [false, true]) {
       const guest = await guestOf(t);
       const { history, recorder, now } = bench();
-      const workload = workloadOf(t, {
+      const workload = await workloadOf(t, {
         spec: SPEC,
         targets: at(guest),
         recorder,
@@ -294,7 +294,7 @@ await t.test(
         liveMax: 200,
       });
       await history.until("3000 operations", () => recorder.counts().ok >= 3_000);
-      workload.phase("fault");
+      await workload.phase("fault");
       guest.silence();
       await history.until("writes under way", () => recorder.inFlightWrites() >= 20);
       guest.reset();

@@ -23,7 +23,7 @@ export const HARNESS_MUTATIONS: readonly Mutation[] = [
     rule: "history",
     edits: [
       {
-        file: "harness/systems/adapter/session.ts",
+        file: "harness/workload/clients/driver-session.ts",
         find: "isRefusal?.(error) === true",
         replace: "isRefusal?.(error) !== false",
       },

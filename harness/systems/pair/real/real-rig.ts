@@ -34,7 +34,7 @@ export function realRigOf(nodes: Nodes, spec: ClusterSpec, options: RealOptions)
     return own;
   };
   const rig: RealPairRig = createRig(bed, {
-    ...realSystemOf(nodes, { ...options, seed: spec.seed }),
+    ...realSystemOf(nodes, { ...options, spec }),
     ...realDisksOf(nodes),
     real: bed.real,
     hardware: realHardwareOf(nodes),

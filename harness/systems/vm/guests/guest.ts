@@ -5,6 +5,7 @@ import type { BedName } from "../../../record/beds.ts";
 import type { CheckResult } from "../../../record/types.ts";
 import type { SystemRecord } from "../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
+import type { GuestClient } from "../../../workload/contract.ts";
 import type { NativeProgram } from "./native/contract.ts";
 
 export interface GuestDefinition {
@@ -27,6 +28,8 @@ export interface GuestDefinition {
   readonly bootMs?: number;
   /** The faults and operator commands that it cannot take, with the reason. */
   readonly unsupported?: Readonly<Record<string, string>>;
+  /** How clients talk to it. Default: the commands of the key-value guest. */
+  readonly client?: GuestClient;
   /** Throws BAD_SCENARIO for a cluster that the guest cannot run on. */
   validate?(spec: ClusterSpec): void;
   /** The guest's own checkers. They run on every record. */

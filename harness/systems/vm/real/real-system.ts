@@ -4,11 +4,13 @@ import { invariant } from "../../../../node/core/invariant.ts";
 import { concerns } from "../../../record/by-vm.ts";
 import { isEvent } from "../../../record/events.ts";
 import type { Client } from "../../../rig/client.ts";
-import type { ClientAddress, Workload, WorkloadSpec } from "../../../rig/rig.ts";
+import type { ClientAddress, ClusterSpec, Workload, WorkloadSpec } from "../../../rig/rig.ts";
 import type { System } from "../../../rig/system.ts";
-import { createConnection } from "../../../workload/connection.ts";
+import { guestEndpoint, KV_CLIENT } from "../../../workload/clients/guest-endpoint.ts";
 import { forkRandom } from "../../../workload/forked-random.ts";
 import { switchesOf } from "../../../workload/places.ts";
+import { realClock } from "../../../workload/real-clock.ts";
+import { guestOf } from "../guests/registry.ts";
 import { placementOf } from "../placement.ts";
 import type { Nodes } from "./nodes.ts";
 import type { RealOptions } from "./start-nodes.ts";
@@ -17,7 +19,7 @@ import { startWorkloadProcess } from "./workload-process.ts";
 const QUIESCE_DEADLINE_MS = 5_000;
 
 type RealSystem = Omit<System, "isRedundant"> & Client & Required<Pick<Client, "clients">>;
-type Run = Pick<RealOptions, "scenario" | "env"> & { readonly seed: number };
+type Run = Pick<RealOptions, "scenario" | "env"> & { readonly spec: ClusterSpec };
 
 export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
   const { bed } = nodes;
@@ -30,7 +32,7 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
       .map(([key, at]) => ({ site: key.split("/")[0] ?? "", ...at }));
   let hasWorkload = false;
   return {
-    ...placementOf(bed, topology, nodes.views, forkRandom(run.seed, "targets")),
+    ...placementOf(bed, topology, nodes.views, forkRandom(run.spec.seed, "targets")),
     clients,
     hasRepliedSince: (at) =>
       vms.every((vm) => {
@@ -46,10 +48,12 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
       await askAll(nodes, helpers, "release");
       await askAll(nodes, hosts, "release");
     },
-    connect(site, events) {
-      const target = clients()[site === "a" ? 0 : 1];
+    clientClock: realClock(() => bed.now()),
+    connect(site, options, vm) {
+      const { client = KV_CLIENT } = guestOf(run.spec);
+      const target = clients(vm)[site === "a" ? 0 : 1];
       invariant(target !== undefined, "the site has a switch");
-      return createConnection(target, events);
+      return guestEndpoint(target, client, (error) => bed.breakBy(error)).dial(options);
     },
     async startWorkload(spec) {
       bed.throwIfBroken();
@@ -89,8 +93,10 @@ function startClients({ bed, options }: Nodes, run: Run, spec: WorkloadSpec): Pr
     runDir: bed.real.runDir,
     clock: bed.clock,
     scenario: run.scenario,
-    seed: run.seed,
+    seed: run.spec.seed,
+    client: guestOf(run.spec).client ?? KV_CLIENT,
     onSpawn: (child) => bed.processes.adopt(child),
+    onError: (error) => bed.breakBy(error),
     onChange: () => bed.log.wake(),
   });
 }

@@ -10,18 +10,21 @@ import { nameOfExit } from "../../../bed/process/ready.ts";
 import { RUN_FILES } from "../../../record/run-folder.ts";
 import { WORKLOAD_PROCESS, type Workload, type WorkloadSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
+import type { GuestClient } from "../../../workload/contract.ts";
 import type { SiteTarget } from "../../../workload/places.ts";
 import { parseWith } from "./control-messages.ts";
 
-/** From the spawn to the guest's first answer. */
-const READY_DEADLINE_MS = 10_000;
-/** Time for the clients to report after their deadline. */
+/** From the spawn to the first operation. The process itself gives up earlier, with a reason. */
+const READY_DEADLINE_MS = 25_000;
+/** After their deadline, the clients may be silent for this long. */
 const FINISH_GRACE_MS = 5_000;
 
 const LineSchema = v.union([
   v.object({ ready: v.literal(true) }),
   v.object({ inFlightWrites: v.pipe(v.number(), v.safeInteger(), v.minValue(0)) }),
   v.object({ done: v.literal(true) }),
+  v.object({ finishing: v.literal(true) }),
+  v.object({ failed: v.string(), hint: v.string() }),
 ]);
 
 export interface WorkloadOptions {
@@ -29,6 +32,7 @@ export interface WorkloadOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly spec: WorkloadSpec;
   readonly targets: readonly SiteTarget<Endpoint>[];
+  readonly client: GuestClient;
   readonly runDir: string;
   readonly clock: RunClock;
   readonly scenario: string;
@@ -36,6 +40,8 @@ export interface WorkloadOptions {
   /** Called with the process as soon as it exists, before it is ready. */
   readonly onSpawn: (child: Child) => void;
   readonly onChange: () => void;
+  /** The workload broke its contract, or found no service. */
+  readonly onError: (error: HarnessError) => void;
 }
 
 /**
@@ -54,7 +60,7 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
     stdout: "pipe",
   });
   options.onSpawn(child);
-  const heard = listen(child, options.onChange);
+  const heard = listen(child, options);
   await within(heard.ready, READY_DEADLINE_MS, () => {
     return failed(child, `no answer of the guest within ${READY_DEADLINE_MS} ms`);
   });
@@ -67,26 +73,44 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
     async finish(deadline) {
       child.stdin.write(`finish ${deadline}\n`);
       const spanMs = Math.max(0, deadline - clock.now()) / 1_000 + FINISH_GRACE_MS;
-      await within(heard.done, spanMs, () => {
-        return failed(child, `not finished ${FINISH_GRACE_MS} ms after its deadline`);
-      });
+      const late = failed(child, `silent for ${FINISH_GRACE_MS} ms after its deadline`);
+      for (let waitMs = spanMs, seen = 0; ; waitMs = FINISH_GRACE_MS, seen = heard.heartbeats()) {
+        try {
+          return await within(heard.done, waitMs, () => late);
+        } catch (error: unknown) {
+          if (error !== late || heard.heartbeats() === seen) throw error;
+        }
+      }
     },
   };
 }
 
-function contentOf({ spec, targets, runDir, clock, scenario, seed }: WorkloadOptions): unknown {
+function contentOf(options: WorkloadOptions): unknown {
+  const { spec, targets, client, runDir, clock, scenario, seed } = options;
   const historyFile = join(runDir, RUN_FILES.history);
-  return { schema: 1, spec, targets, historyFile, runStartUs: clock.startUs, scenario, seed };
+  return {
+    schema: 1,
+    spec,
+    targets,
+    client,
+    historyFile,
+    runStartUs: clock.startUs,
+    scenario,
+    seed,
+  };
 }
 
 interface Heard {
   readonly ready: Promise<void>;
   readonly done: Promise<void>;
   inFlightWrites(): number;
+  /** How often it has reported that it is still reading back. */
+  heartbeats(): number;
 }
 
-function listen(child: Child, onChange: () => void): Heard {
+function listen(child: Child, { onChange, onError }: WorkloadOptions): Heard {
   let inFlightWrites = 0;
+  let heartbeats = 0;
   const ready = settleable();
   const done = settleable();
   const fail = (why: string): void => {
@@ -101,6 +125,13 @@ function listen(child: Child, onChange: () => void): Heard {
     }
     if ("ready" in line.value) ready.resolve();
     if ("inFlightWrites" in line.value) inFlightWrites = line.value.inFlightWrites;
+    if ("finishing" in line.value) heartbeats += 1;
+    if ("failed" in line.value) {
+      const error = new HarnessError("WORKLOAD_FAILED", line.value.failed, line.value);
+      child.expectEnd();
+      for (const waiting of [ready, done]) waiting.reject(error);
+      onError(error);
+    }
     if ("done" in line.value) {
       child.expectEnd();
       done.resolve();
@@ -118,7 +149,12 @@ function listen(child: Child, onChange: () => void): Heard {
     if (stdout.closed) report();
     else stdout.once("close", report);
   });
-  return { ready: ready.promise, done: done.promise, inFlightWrites: () => inFlightWrites };
+  return {
+    ready: ready.promise,
+    done: done.promise,
+    inFlightWrites: () => inFlightWrites,
+    heartbeats: () => heartbeats,
+  };
 }
 
 function settleable(): {

@@ -5,15 +5,18 @@
 
 import { millis, type World } from "../../../bed/sim/world.ts";
 import type { Micros } from "../../../record/types.ts";
+import { TIMEOUT_MS } from "../../../rig/connection.ts";
 import { BAD_REPLY } from "../../../workload/choice.ts";
-import type { Answer, Connection, ConnectionEvents } from "../../../workload/connection.ts";
+import {
+  type Answer,
+  type Connection,
+  type ConnectionEvents,
+  silenceMaxMs,
+} from "../../../workload/connection.ts";
 import { createReplyDecoder, encodeCommand, type ReplyDecoder } from "../../../workload/resp.ts";
 import type { ClientSocket, SimSwitch } from "./sim-switch.ts";
 
-const DEADLINE_US = millis(2_000);
 const RECONNECT_US = millis(5);
-/** The connection counts as dead after this much silence with commands pending. */
-const SILENCE_MAX_US = millis(4_000);
 const WATCH_EVERY_US = millis(50);
 
 interface Waiting {
@@ -136,12 +139,13 @@ class SimConnection implements Connection {
     const line = this.#line;
     const first = line?.waiting[0];
     if (line === null || first === undefined) return;
-    if (clock.now() - Math.max(first.sentAt, line.heardAt) > SILENCE_MAX_US) {
+    const { timeoutMs = TIMEOUT_MS } = this.#events;
+    if (clock.now() - Math.max(first.sentAt, line.heardAt) > millis(silenceMaxMs(timeoutMs))) {
       this.#drop(line, "SILENT");
       return;
     }
     for (const waiting of line.waiting) {
-      if (clock.now() - waiting.sentAt < DEADLINE_US) break;
+      if (clock.now() - waiting.sentAt < millis(timeoutMs)) break;
       end(waiting, "TIMEOUT");
     }
   }

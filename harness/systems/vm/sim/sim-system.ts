@@ -1,21 +1,24 @@
 /** What every simulated system of Faultline VMs provides, whatever protects them. */
 import { invariant } from "../../../../node/core/invariant.ts";
 import type { SimBed } from "../../../bed/sim/sim-bed.ts";
-import { drawsOf, millis } from "../../../bed/sim/world.ts";
+import { drawsOf } from "../../../bed/sim/world.ts";
 import type { HistoryLine } from "../../../record/types.ts";
 import type { Bed } from "../../../rig/bed.ts";
 import type { Client } from "../../../rig/client.ts";
-import type { Topology, Workload, WorkloadSpec } from "../../../rig/rig.ts";
+import type { ClusterSpec, Topology, Workload, WorkloadSpec } from "../../../rig/rig.ts";
 import type { System } from "../../../rig/system.ts";
 import { switchesOf } from "../../../workload/places.ts";
+import { createRecorder } from "../../../workload/recorder.ts";
+import { RunningLoad } from "../../../workload/workload.ts";
+import { guestOf } from "../guests/registry.ts";
 import { createHostViews } from "../host-views.ts";
 import { placementOf } from "../placement.ts";
 import { vmsInTopology } from "../vm-view.ts";
-import { createSimConnection } from "./sim-connection.ts";
 import type { SimSwitch } from "./sim-switch.ts";
-import { startSimWorkload } from "./sim-workload.ts";
+import { simClock, simEndpoint } from "./sim-workload.ts";
 
 export interface SimSystemOptions {
+  readonly spec: ClusterSpec;
   readonly topology: Topology;
   /** What clients connect to, by the names in `topology.switches`. */
   readonly switches: ReadonlyMap<string, SimSwitch>;
@@ -44,31 +47,44 @@ export function simSystemOf(bed: SimBed, options: SimSystemOptions): SimSystem {
     },
     quiesce: () => bed.quiesce(0),
     release: () => bed.release(),
-    connect(site, events) {
+    clientClock: simClock(bed),
+    connect(site, dial, vm = bed.world.vm) {
       const target = [...switches.values()][site === "a" ? 0 : 1];
       invariant(target !== undefined, "the site has a switch");
-      return createSimConnection(bed.world, target, events);
+      return simEndpoint({ ...bed.world, vm }, target, guestOf(options.spec).client).dial(dial);
     },
     async startWorkload(spec) {
       invariant(workload === null, "a run has one workload: it has one history");
-      workload = startClients(bed, options, spec);
-      return workload;
+      const load = loadOf(bed, options, spec);
+      workload = load;
+      await load.start();
+      return load;
     },
     inFlightWrites: () => workload?.inFlightWrites() ?? 0,
   };
 }
 
-function startClients(bed: SimBed, options: SimSystemOptions, spec: WorkloadSpec): Workload {
+function loadOf(bed: SimBed, options: SimSystemOptions, spec: WorkloadSpec): RunningLoad {
   const { topology, switches, probePeriodMs = 10 } = options;
+  const { world } = bed;
+  const { client } = guestOf(options.spec);
   const targets = switchesOf(spec, topology).flatMap((site) => {
-    const target = switches.get(site);
-    invariant(target !== undefined, "every site has its switch");
-    return (topology.vms ?? [undefined]).map((vm) => ({ site, vm, target }));
+    const via = switches.get(site);
+    invariant(via !== undefined, "every site has its switch");
+    return (topology.vms ?? [undefined]).map((vm) => {
+      return { site, vm, target: simEndpoint({ ...world, vm: vm ?? world.vm }, via, client) };
+    });
   });
-  return startSimWorkload(bed.world, {
-    spec,
+  const clock = simClock(bed);
+  return new RunningLoad({
+    spec: { ...spec, probePeriodMs: spec.probePeriodMs ?? probePeriodMs },
     targets,
-    runUntil: (condition, deadline) => bed.runUntil(condition, deadline),
-    probePeriodUs: millis(probePeriodMs),
+    recorder: createRecorder((line) => world.log.record(line), clock.now),
+    clock,
+    // Thrown from a step of its own, so that it ends the run instead of a simulated process.
+    onError: (error) =>
+      clock.after(0, () => {
+        throw error;
+      }),
   });
 }

@@ -1,0 +1,123 @@
+/** The RESP commands with which each kind of guest performs the methods of `SystemClient`. */
+import type { Json } from "../../record/types.ts";
+import type { Reply } from "../resp.ts";
+
+export interface Method {
+  command(...args: never[]): readonly string[];
+  /** Undefined: the reply does not fit the command. */
+  result(reply: Reply): Json | undefined;
+}
+
+export type Dialect = Readonly<Record<string, Method>>;
+
+const nullIf =
+  (kind: Reply["kind"]): Method["result"] =>
+  (reply) =>
+    reply.kind === kind ? null : undefined;
+
+function textsIn(reply: Reply): readonly string[] | undefined {
+  if (reply.kind !== "array") return undefined;
+  const texts = (reply.items ?? []).map((item) => (item.kind === "bulk" ? item.text : null));
+  return texts.every((text) => text !== null) ? texts : undefined;
+}
+
+/** SET replies with nil where its condition does not hold. */
+function wasSet(reply: Reply): boolean | undefined {
+  if (reply.kind === "simple") return true;
+  return reply.kind === "bulk" && reply.text === null ? false : undefined;
+}
+
+const ping: Method = { command: () => ["PING"], result: nullIf("simple") };
+
+const kv = {
+  ping,
+  read: {
+    command: (key: string) => ["GET", key],
+    result: (reply) => (reply.kind === "bulk" ? reply.text : undefined),
+  },
+  write: { command: (key: string, value: string) => ["SET", key, value], result: nullIf("simple") },
+  /** A write that leaves nothing behind, for the console's probe. */
+  touch: { command: (key: string) => ["SET", key, "probe", "EX", "5"], result: nullIf("simple") },
+  cas: {
+    command: (key: string, expected: string | null, value: string) =>
+      expected === null ? ["SET", key, value, "NX"] : ["SET", key, value, "IFEQ", expected],
+    result: wasSet,
+  },
+  append: {
+    command: (key: string, value: string) => ["RPUSH", key, value],
+    result: nullIf("integer"),
+  },
+  list: { command: (key: string) => ["LRANGE", key, "0", "-1"], result: textsIn },
+  delete: { command: (key: string) => ["DEL", key], result: nullIf("integer") },
+} satisfies Dialect;
+
+/** Redis has `SET ... IFEQ` only from version 8.4. */
+export const REDIS_CAS = `if redis.call("GET", KEYS[1]) == ARGV[1] then
+  return redis.call("SET", KEYS[1], ARGV[2])
+end`;
+
+const redis: Dialect = {
+  ...kv,
+  cas: {
+    command: (key: string, expected: string | null, value: string) =>
+      expected === null
+        ? ["SET", key, value, "NX"]
+        : ["EVAL", REDIS_CAS, "1", key, expected, value],
+    result: wasSet,
+  },
+};
+
+const KV_TABLE = "CREATE TABLE IF NOT EXISTS kv (k TEXT PRIMARY KEY, v TEXT)";
+const quote = (text: string): string => `'${text.replaceAll("'", "''")}'`;
+const onTable = (statement: string): readonly string[] => ["SQL", `${KV_TABLE}; ${statement}`];
+const insert = (key: string, value: string, otherwise: string): string =>
+  `INSERT INTO kv VALUES (${quote(key)}, ${quote(value)}) ON CONFLICT (k) DO ${otherwise}`;
+
+function cellOf(reply: Reply): string | number | null | undefined {
+  if (reply.kind === "integer") return reply.value;
+  return reply.kind === "bulk" ? reply.text : undefined;
+}
+
+/** A statement without a result has no rows. */
+function rowsIn(reply: Reply): readonly (readonly (string | number | null)[])[] | undefined {
+  if (reply.kind !== "array") return reply.kind === "bulk" ? undefined : [];
+  const rows = (reply.items ?? []).map((row) =>
+    row.kind === "array" ? (row.items ?? []).map(cellOf) : [undefined],
+  );
+  return rows.every((row) => row.every((cell) => cell !== undefined)) ? rows : undefined;
+}
+
+const sqlWrite = {
+  command: (key: string, value = "probe") =>
+    onTable(insert(key, value, "UPDATE SET v = excluded.v")),
+  result: (reply) => rowsIn(reply) && null,
+} satisfies Method;
+
+const sqlite: Dialect = {
+  ping,
+  read: {
+    command: (key: string) => onTable(`SELECT v FROM kv WHERE k = ${quote(key)}`),
+    result(reply) {
+      const rows = rowsIn(reply);
+      const value = rows?.[0]?.[0] ?? null;
+      return rows === undefined || typeof value === "number" ? undefined : value;
+    },
+  },
+  write: sqlWrite,
+  touch: sqlWrite,
+  cas: {
+    command(key: string, expected: string | null, value: string) {
+      if (expected === null) return onTable(insert(key, value, "NOTHING RETURNING 1"));
+      const condition = `k = ${quote(key)} AND v = ${quote(expected)}`;
+      return onTable(`UPDATE kv SET v = ${quote(value)} WHERE ${condition} RETURNING 1`);
+    },
+    result: (reply) => rowsIn(reply)?.some(() => true),
+  },
+  /** SQLite is always serializable, which satisfies every weaker level. */
+  sql: {
+    command: (statements: readonly string[]) => ["SQL", `BEGIN; ${statements.join("; ")}; COMMIT`],
+    result: rowsIn,
+  },
+};
+
+export const DIALECTS = { kv, redis, sqlite } as const;

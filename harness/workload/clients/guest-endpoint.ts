@@ -1,0 +1,58 @@
+/** Reaches a guest over TCP, through the client that its definition names. */
+
+import type { Endpoint, Pace, Session, SessionDriver } from "../../rig/connection.ts";
+import { HarnessError } from "../../support/errors.ts";
+import { importFile } from "../../support/user-module.ts";
+import { createConnection } from "../connection.ts";
+import type { Address, ClientDriver, GuestClient } from "../contract.ts";
+import { DIALECTS } from "./dialects.ts";
+import { DriverSession, verified } from "./driver-session.ts";
+import { respSession } from "./resp-session.ts";
+
+export const KV_CLIENT = { dialect: "kv" } as const satisfies GuestClient;
+
+const RESP_PACE: Pace = { connections: 4, window: 64, retryMs: 5 };
+/** Many libraries need a connection of their own for each call in flight. */
+export const DRIVER_PACE: Pace = { connections: 1, window: 16, retryMs: 50 };
+
+export function operationsOfClient(client: GuestClient = KV_CLIENT): readonly string[] {
+  if ("dialect" in client) return Object.keys(DIALECTS[client.dialect]);
+  return ["ping", "read", "write", ...(client.operations ?? [])];
+}
+
+/** @param onError told if the guest's client breaks its contract */
+export function guestEndpoint(
+  address: Address,
+  client: GuestClient,
+  onError: (error: HarnessError) => void,
+): Endpoint {
+  return {
+    operations: operationsOfClient(client),
+    pace: "dialect" in client ? RESP_PACE : DRIVER_PACE,
+    address: () => address,
+    dial(options = {}): Session {
+      if (options.driver !== undefined) return new DriverSession(options.driver, address, options);
+      if ("dialect" in client)
+        return respSession(createConnection(address, options), DIALECTS[client.dialect]);
+      return new DriverSession(moduleDriver(client, onError), address, options);
+    },
+  };
+}
+
+function moduleDriver(
+  { module, export: name = "default", settings = null }: Extract<GuestClient, { module: string }>,
+  onError: (error: HarnessError) => void,
+): SessionDriver<Address> {
+  let driver: ClientDriver | undefined;
+  return {
+    async connect(address) {
+      driver ??= (await importFile(module))[name] as ClientDriver;
+      return verified(driver.connect(address, settings), (client) => client.read("ping"));
+    },
+    isRefusal: (error) => driver?.isRefusal?.(error),
+    onMisuse(message) {
+      const hint = "See docs/guides/extending.md.";
+      onError(new HarnessError("WORKLOAD_FAILED", `${module}: ${message}`, { hint }));
+    },
+  };
+}

@@ -1,0 +1,49 @@
+/** Waits for a system's first reply. These pings are not part of the history. */
+
+import type { Clock, Endpoint } from "../rig/connection.ts";
+import { HarnessError } from "../support/errors.ts";
+import { isUrl } from "./registry.ts";
+
+const PING_EVERY_US = 2_000;
+
+export interface Readiness {
+  readonly readyMs: number;
+  readonly timeoutMs?: number | undefined;
+  readonly workload?: string | undefined;
+  isClosed(): boolean;
+}
+
+/** @throws HarnessError WORKLOAD_FAILED unless every place replies in time */
+export async function awaitService(
+  clock: Clock,
+  places: readonly { readonly target: Endpoint }[],
+  { readyMs, timeoutMs, workload = "", isClosed }: Readiness,
+): Promise<void> {
+  let unanswered = places.length;
+  let isOver = false;
+  let why = "no reply";
+  const retryUs = isUrl(workload) ? 25 * PING_EVERY_US : PING_EVERY_US;
+  const sessions = places.map(({ target }) => {
+    const session = target.dial({ timeoutMs });
+    const ping = (): void => {
+      if (isOver) return;
+      session.invoke("ping", [], (ending) => {
+        if (ending.kind === "ok") unanswered -= 1;
+        else clock.after(retryUs, ping);
+        if (ending.kind !== "ok" && !isOver) why = ending.error;
+      });
+    };
+    ping();
+    return session;
+  });
+  const deadline = clock.now() + readyMs * 1_000;
+  const isReady = await clock.until(() => unanswered === 0 || isClosed(), deadline);
+  isOver = true;
+  for (const session of sessions) session.close();
+  if (isReady) return;
+  const [subject, hint] = isUrl(workload)
+    ? [workload, "Check the URL, and the options method, body and status."]
+    : ["the system", "Read the events of the run: it did not start to serve."];
+  const message = `${subject} gave no good reply within ${readyMs / 1_000} s (${why})`;
+  throw new HarnessError("WORKLOAD_FAILED", message, { hint });
+}

@@ -1,0 +1,152 @@
+/** The workloads: built-in ones by name, users' modules by path, and HTTP requests by URL. */
+import { resolve } from "node:path";
+import * as v from "valibot";
+import { checkerSchema } from "../check/checker.ts";
+import { HarnessError } from "../support/errors.ts";
+import {
+  brokenModule,
+  importUserModule,
+  isModulePath,
+  wordSchema,
+} from "../support/user-module.ts";
+import { bank } from "./builtin/bank.ts";
+import { list } from "./builtin/list.ts";
+import { reference } from "./builtin/reference.ts";
+import { register } from "./builtin/register.ts";
+import { hasOwnOperations } from "./clients/own-operations.ts";
+import type { WorkloadDefinition } from "./contract.ts";
+import { VALUE_BYTES } from "./generator.ts";
+import { Scripts } from "./scripts.ts";
+
+/** `probe`, `short` and `bulky` differ from `reference` in their settings (chaos/plan/workloads.ts). */
+export const WORKLOADS: readonly WorkloadDefinition[] = [
+  reference,
+  { ...reference, name: "probe", summary: "only the probe, which writes a new key on a timetable" },
+  { ...reference, name: "short", summary: "reference, for a third of the time" },
+  { ...reference, name: "bulky", summary: "short, with values of 2 KB" },
+  register,
+  list,
+  bank,
+];
+
+/** It has no clients: its request takes the place of the probe's write. */
+export const HTTP_WORKLOAD: WorkloadDefinition = {
+  ...reference,
+  name: "http",
+  summary: "requests to a URL; measures downtime and latency, and checks no data",
+  options: {
+    method: ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"],
+    body: "",
+    contentType: "application/json",
+    status: 200,
+  },
+};
+
+const GUIDE = "docs/guides/extending.md";
+const optional = v.optional(v.function());
+const words = v.pipe(v.array(v.string()), v.nonEmpty());
+
+const workloadSchema = v.pipe(
+  v.strictObject({
+    name: wordSchema,
+    summary: v.optional(v.string()),
+    needs: v.optional(v.array(v.string())),
+    options: v.optional(v.record(v.string(), v.union([v.string(), v.number(), words]))),
+    generator: v.function(),
+    invoke: optional,
+    connect: optional,
+    isRefusal: optional,
+    checkers: v.optional(v.array(checkerSchema)),
+  } satisfies Record<keyof WorkloadDefinition, v.GenericSchema>),
+  v.check(({ invoke, connect }) => !(invoke && connect), "must not have both invoke and connect"),
+);
+
+/** Users' workloads by absolute path, and requests by URL. */
+const loaded = new Map<string, WorkloadDefinition>();
+
+export function isUrl(workload: string): boolean {
+  return /^[a-z]+:\/\//i.test(workload);
+}
+
+/**
+ * Imports a workload file or accepts a URL, and returns the name under which `workloadOf` finds
+ * it. Call it only with what the user typed: data must not run code or send requests.
+ *
+ * @throws HarnessError BAD_SCENARIO
+ */
+export async function loadWorkload(workload: string, cwd: string): Promise<string> {
+  if (!isModulePath(workload)) return workloadOf(workload).name;
+  const name = isUrl(workload) ? checkedUrl(workload) : resolve(cwd, workload);
+  if (!loaded.has(name)) loaded.set(name, isUrl(name) ? HTTP_WORKLOAD : await importWorkload(name));
+  return name;
+}
+
+/** Undefined for a file or URL that the user has not named. */
+export function findWorkload(workload = reference.name): WorkloadDefinition | undefined {
+  return loaded.get(workload) ?? WORKLOADS.find(({ name }) => name === workload);
+}
+
+/** @throws HarnessError BAD_SCENARIO for an unknown name, or a file or URL that is not loaded */
+export function workloadOf(workload = reference.name): WorkloadDefinition {
+  const found = findWorkload(workload);
+  if (found !== undefined) return found;
+  if (isModulePath(workload)) {
+    throw new HarnessError(
+      "BAD_SCENARIO",
+      `the workload ${workload} must be given with --workload`,
+      {
+        hint: "Faultline runs no code and calls no URL that only a scenario or plan names.",
+      },
+    );
+  }
+  const names = WORKLOADS.map(({ name }) => name).join(", ");
+  throw new HarnessError("BAD_SCENARIO", `there is no workload "${workload}": use ${names}`, {
+    hint: "Or give a file such as ./mine.mjs, or a URL. faultline list describes the workloads.",
+  });
+}
+
+/** Records store the URL, so it must not hold a password. */
+function checkedUrl(text: string): string {
+  const url = URL.canParse(text) ? new URL(text) : null;
+  if (url !== null && /^https?:$/.test(url.protocol) && url.username + url.password === "")
+    return url.href;
+  const message = "the workload's URL must be http or https, without a user name or password";
+  throw new HarnessError("BAD_SCENARIO", message, {
+    hint: "Example: --workload http://127.0.0.1:8080/health",
+  });
+}
+
+const TRIAL_OPERATIONS = 50;
+
+/** Also tries the generator, so that most mistakes show before a cluster starts. */
+async function importWorkload(path: string): Promise<WorkloadDefinition> {
+  const kind = { noun: "workload", schema: workloadSchema, guide: GUIDE };
+  const definition = await importUserModule<WorkloadDefinition>(path, kind);
+  const { options = {}, needs = [], checkers = [] } = definition;
+  if (hasOwnOperations(definition) && checkers.length === 0)
+    throw brokenModule(path, kind, "checkers is missing, so nothing would check its operations");
+  const defaults = Object.entries(options).map(
+    ([name, it]) => [name, typeof it === "object" ? (it[0] ?? "") : it] as const,
+  );
+  const scripts = new Scripts({
+    definition,
+    context: {
+      options: Object.fromEntries(defaults),
+      operations: ["read", "write", ...needs],
+      seed: 1,
+      clients: TRIAL_OPERATIONS,
+      valueBytes: VALUE_BYTES,
+      keysMax: TRIAL_OPERATIONS,
+      prefix: "",
+    },
+    thinkMs: 0,
+    isFaultWindow: () => false,
+    onMisuse(message) {
+      throw brokenModule(path, kind, message);
+    },
+  });
+  scripts.setUp();
+  for (let index = 0; index < TRIAL_OPERATIONS; index += 1) scripts.client(index).next();
+  scripts.finalReads();
+  return definition;
+}

@@ -1,0 +1,79 @@
+/** Runs a workload's generator, which may be a user's code, and validates what it returns. */
+import { messageOf } from "../support/errors.ts";
+import { type Choice, choiceOf } from "./choice.ts";
+import { hasOwnOperations } from "./clients/own-operations.ts";
+import type { Call, GeneratorContext, OperationGenerator, WorkloadDefinition } from "./contract.ts";
+import { forkRandom } from "./forked-random.ts";
+import type { Script } from "./loops.ts";
+
+export interface ScriptsOptions {
+  readonly definition: WorkloadDefinition;
+  readonly context: GeneratorContext;
+  /** The usual pause between two operations of a client. */
+  readonly thinkMs: number;
+  isFaultWindow(): boolean;
+  /** The generator threw or returned nonsense. It is not called again. */
+  onMisuse(message: string): void;
+}
+
+export class Scripts {
+  readonly #options: ScriptsOptions;
+  /** See `choiceOf`. */
+  readonly #performer: string | readonly string[];
+  #generator: OperationGenerator | null = null;
+
+  constructor(options: ScriptsOptions) {
+    const { definition, context, onMisuse } = options;
+    this.#options = options;
+    this.#performer = hasOwnOperations(definition) ? definition.name : context.operations;
+    try {
+      const generator = definition.generator(context) as OperationGenerator | undefined;
+      if (typeof generator?.next === "function") this.#generator = generator;
+      else onMisuse("generator() must return an object with a function next");
+    } catch (error: unknown) {
+      onMisuse(`generator(): ${messageOf(error)}`);
+    }
+  }
+
+  setUp(): readonly Choice[] {
+    return this.#attempt("setUp", (it) => this.#choices(it.setUp?.(), "load")) ?? [];
+  }
+
+  /** Call it only when no operation is in flight. */
+  finalReads(): readonly Choice[] {
+    return this.#attempt("finalReads", (it) => this.#choices(it.finalReads?.(), "readback")) ?? [];
+  }
+
+  client(index: number): Script {
+    const { context, thinkMs, isFaultWindow } = this.#options;
+    const random = forkRandom(context.seed, `${context.prefix}client ${index}`);
+    const client = { index, random, isFaultWindow: false };
+    const next = (generator: OperationGenerator): Choice => {
+      client.isFaultWindow = isFaultWindow();
+      return choiceOf(generator.next(client), this.#performer);
+    };
+    return {
+      next: () => this.#attempt("next", next),
+      ended: (ending) => {
+        this.#attempt("ended", (it) => it.ended?.(client, ending));
+        return 1_000 * (this.#attempt("pauseMs", (it) => it.pauseMs?.(client, thinkMs)) ?? thinkMs);
+      },
+    };
+  }
+
+  #choices(calls: readonly Call[] = [], role: "load" | "readback"): readonly Choice[] {
+    if (!Array.isArray(calls)) throw new TypeError("must return an array of operations");
+    return (calls as readonly Call[]).map((call) => choiceOf({ ...call, role }, this.#performer));
+  }
+
+  #attempt<Value>(member: string, call: (generator: OperationGenerator) => Value): Value | null {
+    if (this.#generator === null) return null;
+    try {
+      return call(this.#generator);
+    } catch (error: unknown) {
+      this.#generator = null;
+      this.#options.onMisuse(`generator().${member}(): ${messageOf(error)}`);
+      return null;
+    }
+  }
+}
