@@ -25,6 +25,7 @@ export const etcd: Adapter = {
   ports: [PEER_PORT],
   clientPort: CLIENT_PORT,
   servedBy: "any",
+  operations: ["cas"],
   options: { reads: ["linearizable", "serializable"], heartbeatMs: 100, electionMs: 1_000 },
   requires: {
     programs: ["etcd"],
@@ -78,6 +79,18 @@ function clientOf(client: Etcd3, serializable: boolean): NodeClient {
       return kvs[0]?.value.toString() ?? null;
     },
     write: (key, value) => client.kv.put({ key: Buffer.from(key), value: Buffer.from(value) }),
+    async cas(name, expected, value) {
+      const key = Buffer.from(name);
+      const condition =
+        expected === null
+          ? ({ target: "Version", version: 0 } as const)
+          : ({ target: "Value", value: Buffer.from(expected) } as const);
+      const { succeeded } = await client.kv.txn({
+        compare: [{ key, result: "Equal", ...condition }],
+        success: [{ request_put: { key, value: Buffer.from(value) } }],
+      });
+      return succeeded;
+    },
     close: () => client.close(),
   };
 }

@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Redis } from "ioredis";
+import { REDIS_CAS } from "../workload/clients/dialects.ts";
 import type { Adapter, AdapterCluster, AdapterNode, Role } from "./adapter/adapter.ts";
 import { missingLibrary } from "./adapter/programs.ts";
 
@@ -22,6 +23,7 @@ export const redisSentinel: Adapter = {
       .map((to) => [from, to] as const),
   ),
   ping: "PING\r\n",
+  operations: ["cas", "append", "list"],
   options: { downAfterMs: 1_000, failoverMs: 2_000, appendfsync: ["always", "everysec", "no"] },
   requires: {
     programs: ["redis-server"],
@@ -69,6 +71,12 @@ export const redisSentinel: Adapter = {
           role: () => (isSentinel(node) ? sentinelRole(redis) : serverRole(redis)),
           read: (key) => redis.get(key),
           write: (key, value) => redis.set(key, value),
+          cas: async (key, expected, value) =>
+            (await (expected === null
+              ? redis.set(key, value, "NX")
+              : redis.eval(REDIS_CAS, 1, key, expected, value))) !== null,
+          append: (key, value) => redis.rpush(key, value),
+          list: (key) => redis.lrange(key, 0, -1),
           close: () => redis.disconnect(),
         };
       },

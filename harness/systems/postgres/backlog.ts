@@ -9,6 +9,8 @@ import type { NodeClient } from "../adapter/adapter.ts";
 /** Half of `max_connections`. */
 const ABANDONED_MAX = 100;
 
+const WRITES = ["write", "cas", "append", "sql"] as const;
+
 type Connections = Pick<Pool, "totalCount">;
 
 export class NotSent extends Error {}
@@ -21,12 +23,18 @@ export class Backlog {
   limit(client: NodeClient, node: string, pool: Connections): NodeClient {
     const busy = (): readonly Connections[] =>
       (this.#closed.get(node) ?? []).filter(({ totalCount }) => totalCount > 0);
+    const isFull = (): boolean =>
+      busy().reduce((sum, { totalCount }) => sum + totalCount, 0) >= ABANDONED_MAX;
+    const limited = WRITES.map((name) => [
+      name,
+      (...args: readonly unknown[]): unknown =>
+        isFull()
+          ? Promise.reject(new NotSent("not sent: too many earlier writes are still blocked"))
+          : Reflect.apply(client[name] as () => unknown, client, args),
+    ]);
     return {
       ...client,
-      write: (key, value) =>
-        busy().reduce((sum, { totalCount }) => sum + totalCount, 0) < ABANDONED_MAX
-          ? client.write(key, value)
-          : Promise.reject(new NotSent("not sent: too many earlier writes are still blocked")),
+      ...(Object.fromEntries(limited) as object),
       close: () => {
         this.#closed.set(node, [...busy(), pool]);
         return client.close();

@@ -6,6 +6,7 @@
 import type { Pool } from "pg";
 import { within } from "../../bed/process/deadline.ts";
 import type { AdapterCluster, AdapterNode } from "../adapter/adapter.ts";
+import { TABLES } from "./client.ts";
 
 const QUERY_MAX_MS = 3_000;
 
@@ -54,7 +55,7 @@ export class Failover {
     const streaming =
       "SELECT FROM pg_stat_replication WHERE application_name = 'walreceiver' AND state = 'streaming'";
     if (!(await ask(streaming))) return;
-    await ask("CREATE TABLE IF NOT EXISTS kv (k text PRIMARY KEY, v text)");
+    for (const table of TABLES) await ask(table);
     if (this.#cluster.options["replication"] === "sync") {
       await ask("ALTER SYSTEM SET synchronous_standby_names = 'walreceiver'");
       await ask("SELECT pg_reload_conf()");

@@ -7,6 +7,7 @@ import type { Pool } from "pg";
 import type { Adapter, AdapterNode, NodeClient } from "../adapter/adapter.ts";
 import { missingLibrary } from "../adapter/programs.ts";
 import { Backlog, NotSent } from "./backlog.ts";
+import { clientOf, isRolledBack, OPERATIONS, POOL_SIZE } from "./client.ts";
 import { Failover } from "./failover.ts";
 
 const PORT = 7_482;
@@ -14,9 +15,6 @@ const USER = "faultline";
 /** Debian keeps the server's programs off PATH. */
 const DEBIAN = "/usr/lib/postgresql";
 const SSL_REQUEST = Uint8Array.of(0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f);
-const READ_ONLY_TRANSACTION = "25006";
-/** Enough for the probe's writes in flight at the longest round trip. */
-const POOL_SIZE = 56;
 
 export const postgres: Adapter = {
   name: "postgres",
@@ -24,6 +22,7 @@ export const postgres: Adapter = {
   nodes: ["a", "b"],
   ports: [PORT],
   ping: SSL_REQUEST,
+  operations: OPERATIONS,
   options: { replication: ["sync", "async"], promoteAfterMs: 1_000 },
   variants: { "postgres-async": { replication: "async" } },
   unprivileged: true,
@@ -61,10 +60,9 @@ export const postgres: Adapter = {
       },
       connect: (node) => {
         const pool = dial(node.address);
-        return backlog.limit(clientOf(pool, failover), node.name, pool);
+        return backlog.limit(nodeClientOf(pool, failover), node.name, pool);
       },
-      isRefusal: (error) =>
-        error instanceof NotSent || ("code" in error && error.code === READ_ONLY_TRANSACTION),
+      isRefusal: (error) => error instanceof NotSent || isRolledBack(error),
       supervise: () => failover.step(),
       close() {
         failover.close();
@@ -105,8 +103,9 @@ function releaseLocks({ dir }: AdapterNode): void {
   rmSync(file);
 }
 
-function clientOf(pool: Pool, failover: Failover): NodeClient {
+function nodeClientOf(pool: Pool, failover: Failover): NodeClient {
   return {
+    ...clientOf(pool),
     async role() {
       const { rows } = await pool.query<{ recovering: boolean; status: string | null }>(
         "SELECT pg_is_in_recovery() AS recovering, (SELECT status FROM pg_stat_wal_receiver)",
@@ -114,15 +113,5 @@ function clientOf(pool: Pool, failover: Failover): NodeClient {
       if (rows[0]?.recovering === false) return "primary";
       return rows[0]?.status === "streaming" && failover.isArmed ? "standby" : "waiting";
     },
-    async read(key) {
-      const { rows } = await pool.query<{ v: string }>("SELECT v FROM kv WHERE k = $1", [key]);
-      return rows[0]?.v ?? null;
-    },
-    write: (key, value) =>
-      pool.query("INSERT INTO kv VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = $2", [
-        key,
-        value,
-      ]),
-    close: () => pool.end(),
   };
 }
