@@ -8,7 +8,7 @@ import type { BootBlock, Entry, MachineResult, VolumeShape } from "../core/machi
 import { BLOCK_SIZE } from "../core/units.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { ProgramLog } from "./program-log.ts";
-import { untilReady } from "./readiness.ts";
+import { isPortFree, untilReady } from "./readiness.ts";
 import { Relay } from "./relay.ts";
 import { MirroredVolume } from "./volume.ts";
 
@@ -45,9 +45,14 @@ export class NativeMachine {
   }
 
   /** Mounts the volume and starts the program. */
-  start(): void {
+  async start(): Promise<void> {
     const file = this.#file;
-    if (this.#ending.signal.aborted) return;
+    const isFree = await isPortFree(file.listen);
+    if (this.#ending.signal.aborted || this.#failure !== null) return;
+    if (!isFree) {
+      this.fail(`${file.name} cannot start: another program listens on port ${file.listen.port}`);
+      return;
+    }
     if (!this.volume.claim(file.name)) {
       this.fail(`the volume holds the data of another guest, so ${file.name} was not started`);
       return;

@@ -1,14 +1,32 @@
 /** Waits until a program serves. Many accept connections while they still recover. */
-import { connect } from "node:net";
+import { connect, createServer } from "node:net";
 import { setTimeout } from "node:timers/promises";
-import type { NativeFile } from "../ports/process-file.ts";
+import type { Endpoint, NativeFile } from "../ports/process-file.ts";
 
 /** The pause between attempts adds to the measured downtime, and each attempt slows the program. */
 const PAUSE_MS = 10;
 const ATTEMPT_MS = 1_000;
+const RELEASE_MS = 3_000;
 const REPLY_MAX = 65_536;
 
 type Test = Pick<NativeFile, "listen" | "ping" | "ready">;
+
+/**
+ * False if something else keeps listening there. It would pass for the program, and receive the
+ * clients' writes. The program of a killed host may take a moment to go.
+ */
+export async function isPortFree({ address: host, port }: Endpoint): Promise<boolean> {
+  for (const end = performance.now() + RELEASE_MS; performance.now() < end; ) {
+    const isFree = await new Promise<boolean>((resolve) => {
+      const server = createServer((socket) => socket.destroy());
+      server.on("error", () => resolve(false));
+      server.listen({ host, port }, () => server.close(() => resolve(true)));
+    });
+    if (isFree) return true;
+    await setTimeout(PAUSE_MS);
+  }
+  return false;
+}
 
 /** Resolves when the program is ready, or once `signal` has aborted. */
 export async function untilReady(test: Test, signal: AbortSignal): Promise<void> {
