@@ -40,11 +40,27 @@ export function onGuest(
       hint,
     });
   }
-  // The downtime limits of the built-in scenarios leave no time for an application's recovery.
-  const { interruptionMaxMs: _limit, ...untimed } = scenario.expect;
-  const isSlow = isBuiltIn && guestOf({ guest }).bootMs !== undefined;
-  const moved = { ...scenario, guest, expect: isSlow ? untimed : scenario.expect };
+  const isAdapted = isBuiltIn && guestOf({ guest }).program !== undefined;
+  const moved = { ...scenario, guest, expect: isAdapted ? ofNative(scenario) : scenario.expect };
   const refusals = new Set(refusalsOf(moved).map(({ why }) => why));
   if (refusals.size === 0) return moved;
   throw new HarnessError("BAD_SCENARIO", [...refusals].join("; "), { hint });
+}
+
+/**
+ * The built-in scenarios' downtime limits leave no time for an application's recovery. And where the
+ * active host loses its disk or LAN, a native program is rebooted on the peer, not moved live.
+ */
+function ofNative({ expect, steps }: Scenario): Scenario["expect"] {
+  const { interruptionMaxMs: _limit, ...untimed } = expect;
+  const isMoved = steps.some(
+    (step) =>
+      "fault" in step &&
+      "on" in step &&
+      step.on === "active" &&
+      (step.fault === "break-disk" || ("channels" in step && String(step.channels) === "lan")),
+  );
+  if (!isMoved) return untimed;
+  const { resets: _resets, unserved: _unserved, ...rest } = untimed;
+  return { ...rest, boots: 1 };
 }

@@ -11,6 +11,9 @@
  * ext4 is mounted in a second mount namespace, which nbdfuse is not in. The last process to leave a
  * namespace unmounts it, and nbdfuse would wait for ever for its own reply.
  *
+ * nbdfuse runs single-threaded. The loop device waits for each flush anyway, and with several threads
+ * a reply can overtake nbdfuse's count of the commands in flight, which aborts it.
+ *
  * Each line on stdin names a signal for all processes, and EOF ends them. Fd 4 reports `mounted`,
  * and `exit <status>` when the program or an earlier step ends.
  */
@@ -50,7 +53,7 @@ export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]
     (set -e
     mount -t tmpfs tmpfs ${ROOT}
     mkdir -m 755 ${ROOT}/device ${VOLUME}
-    nbdfuse -P ${ROOT}/nbdfuse.pid ${DISK} --fd 3 4>&- &
+    nbdfuse -s -P ${ROOT}/nbdfuse.pid ${DISK} --fd 3 4>&- &
     exec 3<&-
     ${waitFor(`[ -s ${ROOT}/nbdfuse.pid ]`)}
     ${plan.isBlank ? FORMAT : ""}

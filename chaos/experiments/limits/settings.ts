@@ -104,7 +104,8 @@ export function settingsOf(flags: SweepFlags): Settings {
   if (samples < needed) {
     throw badFlag(`the objectives need at least ${needed} samples`, `--samples ${5 * needed}`);
   }
-  const levels = (flags.level ?? "2,3").split(",").map((level) => read("level", level));
+  const allLevels = guestOf(flags).program === undefined ? "2,3" : "2";
+  const levels = (flags.level ?? allLevels).split(",").map((level) => read("level", level));
   const system = systemFrom(flags);
   if (system.guest !== undefined) requireGuestFits(system, levels, flags);
   return {

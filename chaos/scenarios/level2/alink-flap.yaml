@@ -6,6 +6,8 @@ beds: [local, sim]
 topology:
   quorum: one
   preferred: any
+  # The outages are sized for this timeout, whatever the guest.
+  failureTimeout: 200
 workload: reference
 steps:
   - atMs: { from: 0, to: 500 }

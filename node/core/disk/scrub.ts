@@ -23,6 +23,8 @@ export interface Scrubbed {
 /** Table entries in one read, and in one slice. The latter bounds the work on a sparse volume. */
 const ENTRIES_PER_READ = 256;
 const ENTRIES_MAX = 4_096;
+/** A larger volume gets larger slices, so that its unwritten part does not prolong a pass. */
+const SLICES = 4;
 
 export function scrub(
   {
@@ -32,7 +34,8 @@ export function scrub(
   layout: VolumeLayout,
   { volume, first, count }: ScrubSlice,
 ): Scrubbed {
-  const end = Math.min(layout.blocks, first + ENTRIES_MAX);
+  const span = Math.max(ENTRIES_MAX, Math.ceil(layout.blocks / SLICES));
+  const end = Math.min(layout.blocks, first + span);
   const corrupt: Scrubbed["corrupt"][number][] = [];
   let lba = first;
   for (let left = count; left > 0 && lba < end; ) {
