@@ -62,6 +62,9 @@ export function startDatabase(): void {
   addAnswer(line, db, "PRAGMA integrity_check(1)");
   consoleLine(line.at, line.length);
   line.clear();
+  // Gives the WAL a new salt. Otherwise a client that repeats a lost commit byte for byte would
+  // make the unacknowledged commits behind it valid.
+  exec(db, "PRAGMA wal_checkpoint(TRUNCATE)");
   exec(db, "PRAGMA shrink_memory");
 }
 

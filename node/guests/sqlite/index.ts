@@ -5,10 +5,10 @@
 import { close, now, reset, set_timer } from "../abi";
 import { isWord } from "./bytes";
 import { startDatabase } from "./database";
+import { queueText, sendReplies } from "./replies";
 import { INCOMPLETE, INPUT_BYTES_MAX, MALFORMED, measureCommand, wordsOf } from "./request";
 import { addSession, findSession, longestWaiting, removeSession, Session } from "./sessions";
-import { runSql, sendText } from "./sql";
-import { writeBack } from "./volume";
+import { runSql } from "./sql";
 import { isWriteLocked } from "./wal-index";
 
 export { _localtime_js } from "./local-time";
@@ -30,7 +30,7 @@ export function input_capacity(): i32 {
 
 export function boot(): void {
   startDatabase();
-  writeBack();
+  sendReplies();
 }
 
 export function session_open(id: u32): void {
@@ -64,7 +64,7 @@ export function tick(): void {}
 
 export function settled(): void {
   resumeWaiting();
-  writeBack();
+  sendReplies();
   const waiting = longestWaiting();
   set_timer(waiting === null ? -1 : waiting.waitsUntil);
 }
@@ -89,11 +89,11 @@ function serve(session: Session): void {
     if (isWord(words.at, words.length, "sql") && words.left > 0) {
       if (!runSql(session, words)) return;
     } else if (isWord(words.at, words.length, "ping") && words.left == 0) {
-      sendText(session, "+PONG\r\n");
+      queueText(session.id, "+PONG\r\n");
     } else if (isWord(words.at, words.length, "quit")) {
       return end(session, "+OK\r\n");
     } else {
-      sendText(session, "-ERR unknown command: use SQL <statements>, PING or QUIT\r\n");
+      queueText(session.id, "-ERR unknown command: use SQL <statements>, PING or QUIT\r\n");
     }
     input.dropFirst(length);
   }
@@ -101,7 +101,8 @@ function serve(session: Session): void {
 }
 
 function end(session: Session, lastReply: string): void {
-  sendText(session, lastReply);
+  queueText(session.id, lastReply);
+  sendReplies();
   close(session.id);
   removeSession(session);
 }

@@ -1,5 +1,5 @@
 /** The command `SQL statements [parameter ...]`. */
-import { now, send } from "../abi";
+import { now } from "../abi";
 import {
   SQLITE_BUSY,
   SQLITE_DONE,
@@ -26,8 +26,9 @@ import {
   sqlite3_prepare_v2,
   sqlite3_step,
 } from "./api";
-import { Bytes, cString } from "./bytes";
+import { Bytes } from "./bytes";
 import { exec, openConnection, renewBudget } from "./database";
+import { queueReply, queueText } from "./replies";
 import { Words } from "./request";
 import { longestWaiting, Session } from "./sessions";
 import { isWriteLocked } from "./wal-index";
@@ -63,10 +64,6 @@ export function runSql(session: Session, words: Words): bool {
   else fail(session, status);
   session.reply.clear();
   return true;
-}
-
-export function sendText(session: Session, text: string): void {
-  send(session.id, cString(text), text.length);
 }
 
 function wait(session: Session): bool {
@@ -159,14 +156,14 @@ function addNumberLine(target: Bytes, mark: string, value: i64): void {
 }
 
 function sendRows(session: Session): void {
-  if (session.rows < 0) return sendText(session, "+OK\r\n");
+  if (session.rows < 0) return queueText(session.id, "+OK\r\n");
   const header = changetype<Bytes>(HEADER);
   header.at = HEADER_TEXT;
   header.capacity = 16;
   header.length = 0;
   addNumberLine(header, "*", session.rows);
-  send(session.id, header.at, header.length);
-  send(session.id, session.reply.at, session.reply.length);
+  queueReply(session.id, header.at, header.length);
+  queueReply(session.id, session.reply.at, session.reply.length);
 }
 
 function fail(session: Session, status: i32): void {
@@ -183,8 +180,8 @@ function fail(session: Session, status: i32): void {
     reply.addLine(sqlite3_errmsg(session.db));
   }
   reply.addText("\r\n");
-  if (reply.isCut) sendText(session, "-OOM out of memory\r\n");
-  else send(session.id, reply.at, reply.length);
+  if (reply.isCut) queueText(session.id, "-OOM out of memory\r\n");
+  else queueReply(session.id, reply.at, reply.length);
   if (session.ownsTransaction && sqlite3_get_autocommit(session.db) == 0) rollBack(session);
 }
 

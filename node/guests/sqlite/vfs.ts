@@ -12,7 +12,15 @@ import {
   sqlite3_vfs_register,
 } from "./api";
 import { cString, lengthOf } from "./bytes";
-import { databaseBytes, readVolume, syncVolume, walBytes, writeVolume } from "./volume";
+import {
+  completeSync,
+  databaseBytes,
+  deferSync,
+  readVolume,
+  syncVolume,
+  walBytes,
+  writeVolume,
+} from "./volume";
 import { File, shmBarrier, shmLock, shmMap, shmUnmap } from "./wal-index";
 
 export const DATABASE = "main";
@@ -35,6 +43,8 @@ const METHODS = memory.data(4 * 19, 4);
 const NAME = memory.data<u8>([0x76, 0x6d, 0]);
 const HEADER = memory.data(HEADER_BYTES, 4);
 const ZEROS = memory.data(HEADER_BYTES);
+/** The last write was to a frame of the WAL. */
+const IS_APPENDING = memory.data(1);
 const IS_SHARED = memory.data(1);
 
 export function registerVfs(): i32 {
@@ -137,6 +147,8 @@ function read(file: File, target: usize, length: i32, offset: i64): i32 {
 
 function write(file: File, source: usize, length: i32, offset: i64): i32 {
   if (offset + length > capacityOf(file)) return SQLITE_FULL;
+  store<bool>(IS_APPENDING, file.isWal && offset >= HEADER_BYTES);
+  if (!load<bool>(IS_APPENDING)) completeSync();
   writeVolume(startOf(file) + offset, source, length);
   return SQLITE_OK;
 }
@@ -146,8 +158,13 @@ function truncate(file: File, size: i64): i32 {
   return file.isWal && size == 0 ? write(file, ZEROS, HEADER_BYTES, 0) : SQLITE_OK;
 }
 
-function sync(_file: File, _flags: i32): i32 {
-  syncVolume();
+/**
+ * Group commit: further frames may overtake a commit's sync, because their chained checksums make
+ * recovery keep a prefix. The WAL's header and the database's pages may not.
+ */
+function sync(file: File, _flags: i32): i32 {
+  if (file.isWal && load<bool>(IS_APPENDING)) deferSync();
+  else syncVolume();
   return SQLITE_OK;
 }
 

@@ -9,6 +9,7 @@ const READ_BLOCK = memory.data(BLOCK, 16);
 const DIRTY_BLOCK = memory.data(BLOCK, 16);
 /** The address of the buffered block plus one, or 0 for none. */
 const DIRTY = memory.data(4, 4);
+const IS_SYNC_DEFERRED = memory.data(1);
 
 export function walBytes(): i64 {
   return <i64>(block_count(0) >> 2) * BLOCK;
@@ -49,7 +50,7 @@ export function writeVolume(offset: i64, source: usize, length: u32): void {
   }
 }
 
-export function writeBack(): void {
+function writeBack(): void {
   if (load<i32>(DIRTY) != 0) block_write(0, load<i32>(DIRTY) - 1, DIRTY_BLOCK);
   store<i32>(DIRTY, 0);
 }
@@ -61,4 +62,15 @@ export function writeBack(): void {
 export function syncVolume(): void {
   writeBack();
   flush();
+  store<bool>(IS_SYNC_DEFERRED, false);
+}
+
+/** Call `completeSync` before any reply, and before any write that must not overtake this sync. */
+export function deferSync(): void {
+  store<bool>(IS_SYNC_DEFERRED, true);
+}
+
+export function completeSync(): void {
+  if (load<bool>(IS_SYNC_DEFERRED)) syncVolume();
+  else writeBack();
 }

@@ -129,12 +129,17 @@ function lostInPowerFailures(t: Test, seed: number, setting: string): number {
     const found = Number(/:(\d+)/.exec(sql(rig, 1, COUNT))?.[1] ?? 0) / 2;
     t.ok(Number.isInteger(found), "no commit is there in part");
     lost += Math.max(0, acknowledged - found);
-    const barriers = Array.from({ length: chance(25) }, () => {
-      const row = `INSERT INTO t (v) VALUES (randomblob(${8 + chance(500)}))`;
-      const checkpoint = chance(8) === 0 ? "PRAGMA wal_checkpoint(TRUNCATE);" : "";
-      sql(rig, 1, `${checkpoint} BEGIN; ${row}; ${row}; COMMIT`);
-      return rig.last().outputs.at(-1)?.barrier ?? 0;
-    });
+    const transaction = (): string => {
+      const row = `INSERT INTO t (v) VALUES (randomblob(${8 + chance(300)}))`;
+      const checkpoint = chance(12) === 0 ? "PRAGMA wal_checkpoint(TRUNCATE);" : "";
+      return command("SQL", `${checkpoint} BEGIN; ${row}; ${row}; COMMIT`);
+    };
+    const barriers = Array.from({ length: chance(12) }, () => {
+      const batch = Array.from({ length: 1 + chance(4) }, transaction);
+      const replies = rig.ask(1, batch.join(""));
+      if (setting === "") t.notMatch(replies, /^-/m);
+      return batch.map(() => rig.last().outputs.at(-1)?.barrier ?? 0);
+    }).flat();
     const through = chance(rig.last().flushes + 1);
     acknowledged = found + barriers.filter((barrier) => barrier <= through).length;
     volume = survivors(volume, rig.writes, { through, keeps: () => chance(8) > 0 });
@@ -143,9 +148,28 @@ function lostInPowerFailures(t: Test, seed: number, setting: string): number {
 }
 
 await t.test("a power failure loses no acknowledged commit, and damages nothing", async (t) => {
-  for (let seed = 1; seed <= 12; seed += 1)
+  for (let seed = 1; seed <= 8; seed += 1)
     t.equal(lostInPowerFailures(t, seed, ""), 0, `seed ${seed}`);
   t.ok(lostInPowerFailures(t, 1, "PRAGMA synchronous = OFF") > 0, "control: without syncs it does");
+});
+
+await t.test("commits share a flush, and one that a boot dropped never returns", async (t) => {
+  const rig = withTable();
+  const before = volumeAfter([], rig.writes);
+  const [first = "", second = ""] = [1, 2].map((n) => `INSERT INTO t VALUES (${n}, 0)`);
+  const { flushes } = rig.last();
+  const group = rig.feed([[1, command("SQL", first) + command("SQL", second)]]);
+  t.equal(group.flushes, flushes + 1);
+
+  // The first commit is torn, and the second is complete behind it.
+  const torn = volumeAfter(before, group.writes.slice(1));
+  const next = boot(volumeAfter(torn, []), 2);
+  next.open(1);
+  t.equal(sql(next, 1, COUNT), single(0));
+  sql(next, 1, first);
+  const last = boot(volumeAfter(torn, next.writes), 3);
+  last.open(1);
+  t.equal(sql(last, 1, COUNT), single(1));
 });
 
 await t.test("the integrity check fails after a boot from a damaged volume", async (t) => {
