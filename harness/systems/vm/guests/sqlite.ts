@@ -12,6 +12,7 @@ export const sqlite: GuestDefinition = {
   summary: 'SQLite 3.50 in WebAssembly; reach it with redis-cli SQL "..."',
   beds: BEDS,
   wasm: () => builtFile("node/guests/sqlite.wasm"),
+  client: { dialect: "sqlite" },
   validate(spec) {
     for (const field of ["memoryPages", "volumeBlocks"] as const) {
       if (spec[field] >= MINIMUM[field]) continue;
