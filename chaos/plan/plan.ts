@@ -164,13 +164,13 @@ export function sharedByVms<Load extends { readonly probePeriodMs: number }>(
 }
 
 function loadOf(
-  { clients, calmMs, workload, swarm, system }: Scenario,
+  { clients, calmMs, workload, swarm, system, guest }: Scenario,
   options: PlanOptions,
 ): { readonly probePeriodMs: number; readonly [field: string]: unknown } {
   const { seed, bed } = options;
   const name = options.workload ?? workload;
   const { count, idle = 0, ...places } = clients;
-  const load = workloadFor(name, { bed, seed, clients: places, swarm, system });
+  const load = workloadFor(name, { bed, seed, clients: places, swarm, system, guest });
   const { spec } = load;
   const given = { clients: count ?? spec.clients, calmMs: calmMs ?? spec.calmMs };
   return { name, ...load, spec: { ...spec, ...given, ...(idle > 0 ? { idleClients: idle } : {}) } };

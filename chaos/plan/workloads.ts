@@ -1,6 +1,7 @@
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { WorkloadSpec } from "../../harness/rig/rig.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
+import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
 import type { BedName, WorkloadName } from "./choices.ts";
 
@@ -57,6 +58,7 @@ export function workloadFor(
     readonly clients: Required<Pick<WorkloadSpec, "sites" | "keys">>;
     readonly swarm: boolean;
     readonly system?: string | undefined;
+    readonly guest?: string | undefined;
   },
 ): {
   readonly spec: Required<
@@ -81,6 +83,8 @@ export function workloadFor(
   return {
     spec,
     afterServiceMs,
-    probePeriodMs: isSeldom ? SWARM_PROBE : (systemOf(of).probePeriodMs ?? probePeriodMs),
+    probePeriodMs: isSeldom
+      ? SWARM_PROBE
+      : (guestOf(of).probePeriodMs ?? systemOf(of).probePeriodMs ?? probePeriodMs),
   };
 }

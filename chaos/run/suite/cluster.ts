@@ -167,7 +167,7 @@ class SuiteCluster implements Cluster {
 
   async load(name: WorkloadName = "reference"): Promise<void> {
     const { bed, seed, topology } = this.#session.plan;
-    const workload = loadOf(name, { system: topology.system, bed, seed });
+    const workload = loadOf(name, { ...topology, bed, seed });
     await this.#session.startLoad(sharedByVms(workload, topology));
   }
 

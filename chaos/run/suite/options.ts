@@ -98,7 +98,7 @@ export function planOf(options: ClusterOptions): Plan {
     seed,
     bed,
     topology,
-    workload: sharedByVms(loadOf("short", { system: topology.system, bed, seed }), topology),
+    workload: sharedByVms(loadOf("short", { ...topology, bed, seed }), topology),
     steps: [],
     converge: "duplex",
     budget: "inside",
@@ -111,7 +111,7 @@ export function planOf(options: ClusterOptions): Plan {
 
 export function loadOf(
   name: WorkloadName,
-  by: { readonly bed: BedName; readonly seed: number; readonly system?: string | undefined },
+  by: { readonly bed: BedName; readonly seed: number } & Pick<ClusterSpec, "system" | "guest">,
 ): Plan["workload"] {
   const clients = { sites: ["a"], keys: "shared" } as const;
   const { spec, ...times } = workloadFor(name, { ...by, clients, swarm: false });

@@ -95,7 +95,7 @@ export function putSlot(
   text.copy(disk, slot.offset + 32);
 }
 
-export function putBlock(disk: Buffer, lba: number, fill: number): void {
+export function putBlock(disk: Buffer, lba: number, fill: number | Uint8Array): void {
   const data = Buffer.alloc(4_096, fill);
   data.copy(disk, dataOffset(lba));
   const entry = Buffer.alloc(16);

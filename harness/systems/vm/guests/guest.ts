@@ -26,6 +26,8 @@ export interface GuestDefinition {
   readonly defaults?: { readonly volumeBlocks: number; readonly failureTimeout: number };
   /** How long its own recovery may take. Deadlines allow for it at every boot. */
   readonly bootMs?: number;
+  /** Replaces the bed's time between two writes of the probe. */
+  readonly probePeriodMs?: number;
   /** The faults and operator commands that it cannot take, with the reason. */
   readonly unsupported?: Readonly<Record<string, string>>;
   /** How clients talk to it. Default: the commands of the key-value guest. */

@@ -8,11 +8,12 @@ import type { GuestDefinition } from "./guest.ts";
 import { kv } from "./kv.ts";
 import { recordedNative } from "./native/definition.ts";
 import { isNativeFile, loadNativeGuest } from "./native/module-file.ts";
+import { postgres } from "./native/postgres.ts";
 import { redis } from "./native/redis.ts";
 import { sqlite } from "./sqlite.ts";
 import { loadWasmGuest, recordedGuest } from "./wasm-file.ts";
 
-export const GUESTS: readonly GuestDefinition[] = [kv, sqlite, redis];
+export const GUESTS: readonly GuestDefinition[] = [kv, sqlite, postgres, redis];
 
 export type GuestChoice = Pick<ClusterSpec, "guest">;
 

@@ -22,6 +22,8 @@ export function recordedNative(name: string): GuestDefinition {
       failureTimeout: 600,
     },
     bootMs: 15_000,
+    // As for adapters: many clients need one connection for each write in flight.
+    probePeriodMs: 10,
     unsupported: {
       migrate: NOT_DETERMINISTIC,
       level: NOT_DETERMINISTIC,

@@ -44,5 +44,6 @@ export async function loadNativeGuest(
   const guest = await importUserModule<NativeGuest>(path, kind);
   if (taken.includes(guest.name))
     throw brokenModule(path, kind, `the name ${guest.name} belongs to a built-in guest`);
-  return { ...defineNative(guest), clientCommand: () => null };
+  const client = { module: path, operations: guest.operations ?? [] };
+  return { ...defineNative(guest), client, clientCommand: () => null };
 }

@@ -1,4 +1,6 @@
 /** One PostgreSQL server with its default durability settings. */
+import { fileURLToPath } from "node:url";
+import { OPERATIONS } from "../../../postgres/client.ts";
 import { postgres as replicated } from "../../../postgres/postgres.ts";
 import type { GuestDefinition } from "../guest.ts";
 import { defineNative } from "./definition.ts";
@@ -45,5 +47,11 @@ export const postgres: GuestDefinition = {
     ping: startupMessage(),
     ready: /^R/,
   }),
+  client: {
+    module: fileURLToPath(new URL("../../../postgres/client.js", import.meta.url)),
+    export: "driver",
+    operations: OPERATIONS,
+    settings: { user: USER, database: "postgres" },
+  },
   clientCommand: ({ address, port }) => `psql -h ${address} -p ${port} -U ${USER}`,
 };

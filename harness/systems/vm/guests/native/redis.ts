@@ -21,4 +21,5 @@ export const redis: GuestDefinition = {
     ping: "EXISTS ready\r\n",
     ready: /^:/,
   }),
+  client: { dialect: "redis" },
 };
