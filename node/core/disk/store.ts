@@ -172,7 +172,7 @@ function load(
   const volumes = new Map(
     layout.volumes.map((volume) => [volume.volume, openVolume(medium, volume)]),
   );
-  const written = countWritten(volumes);
+  const written = countWritten({ volumes, appliedSequence: applied?.sequence ?? 0 });
   const disk: OpenDisk = {
     layout,
     count: new WrittenCount(crc32, written),
@@ -199,16 +199,17 @@ function load(
   return { disk, contents };
 }
 
-function countWritten(volumes: OpenDisk["volumes"]): number {
-  let count = 0;
-  for (const { sums } of volumes.values()) count += sums.countWritten();
+/** The applied record counts too, so that even an early page exposes a truncation behind it. */
+function countWritten(disk: Pick<OpenDisk, "volumes" | "appliedSequence">): number {
+  let count = Math.min(disk.appliedSequence, 1);
+  for (const { sums } of disk.volumes.values()) count += sums.countWritten();
   return count;
 }
 
-/** Older releases recorded no count. On their disks, an applied write implies one entry. */
+/** Older releases recorded no count. There, an applied write implies an entry and a record. */
 function recordedCount({ raw, crc32 }: Medium, layout: VmLayout, applied: number): number {
   return Math.max(
-    Math.min(applied, 1),
+    applied > 0 ? 2 : 0,
     ...layout.page.map((at) => readCount(crc32, "page", raw.read(at, SECTOR_SIZE))),
     ...layout.applied.map((at) => readCount(crc32, "applied", raw.read(at, SECTOR_SIZE))),
   );
@@ -253,6 +254,8 @@ function openVolume({ raw, crc32 }: Medium, layout: VolumeLayout): OpenVolume {
 
 type OpOf<Name extends DiskOp["op"]> = Extract<DiskOp, { readonly op: Name }>;
 
+const NOTHING_APPLIED: OpOf<"applied"> = { op: "applied", boot: "0".repeat(32), number: 0 };
+
 /**
  * Sectors that several ops touch are written once, after the blocks. The order does not matter,
  * since nothing is durable before the flush.
@@ -282,7 +285,8 @@ function applyAll(medium: Medium, disk: OpenDisk, ops: readonly DiskOp[]): void 
     }
   }
   for (const volume of disk.volumes.values()) writeTouched(medium.raw, volume);
-  if (applied !== null) writeApplied(medium, disk, applied);
+  const isFirstStart = disk.appliedSequence === 0 && page?.page.startId != null;
+  if (applied !== null || isFirstStart) writeApplied(medium, disk, applied ?? NOTHING_APPLIED);
   if (page !== null) writePage(medium, disk, page.page);
 }
 
@@ -311,7 +315,7 @@ function writeApplied({ raw, crc32 }: Medium, disk: OpenDisk, op: OpOf<"applied"
   const { boot, number } = op;
   const { appliedSequence: sequence, appliedSector } = disk;
   const bytes = encodeApplied(crc32, { sequence, boot, number }, appliedSector);
-  disk.count.stamp("applied", bytes, countWritten(disk.volumes));
+  disk.count.stamp("applied", bytes, countWritten(disk));
   raw.write(turnOf(disk.layout.applied, disk.appliedSequence), bytes);
 }
 
@@ -320,7 +324,7 @@ function writePage({ raw, crc32 }: Medium, disk: OpenDisk, page: Page): void {
   disk.pageSequence += 1;
   const slot = { sequence: disk.pageSequence, json: JSON.stringify(page) };
   const bytes = encodeSlot(crc32, PAGE_MAGIC, slot, disk.layout.pageSize);
-  disk.count.stamp("page", bytes, countWritten(disk.volumes));
+  disk.count.stamp("page", bytes, countWritten(disk));
   raw.write(turnOf(disk.layout.page, disk.pageSequence), bytes);
 }
 

@@ -28,7 +28,7 @@ export function start(host: HostState, event: HostEvent & { kind: "start" }): vo
     note(host, { what: "alert", code: "quarantine", detail: "both metadata pages are unreadable" });
   }
   const stored: Page = disk.page ?? { ...blankPage(identity), copy: "inconsistent" };
-  const found = disk.lostEntries > 0 ? quarantine(host, stored, disk.lostEntries) : stored;
+  const found = disk.lostEntries > 0 ? quarantine(host, stored) : stored;
   host.protection.resume(found);
   loadCopy(host, disk);
   // Until the hosts meet, assume that the restart may have damaged this copy.
@@ -51,8 +51,13 @@ export function start(host: HostState, event: HostEvent & { kind: "start" }): vo
 }
 
 /** A copy that lost checksum entries cannot tell which blocks it lacks, so it needs a full resync. */
-function quarantine(host: HostState, page: Page, lost: number): Page {
-  const detail = `the disk is truncated or damaged and lacks at least ${lost} blocks: start host ${host.config.peer} to resync it, or run force-boot --damaged`;
+function quarantine(host: HostState, page: Page): Page {
+  const { peer } = host.config;
+  const next =
+    page.right === "sole"
+      ? `run force-boot on ${peer} for its older copy, or force-boot --damaged here`
+      : `start host ${peer}, and run force-boot there if it does not take over`;
+  const detail = `the disk is truncated or has lost checksums: ${next}`;
   note(host, { what: "alert", code: "quarantine", detail });
   return {
     ...withoutProtection(page),
@@ -73,7 +78,7 @@ function alertBadBlocks(host: HostState, { torn, rotten }: DiskContents, { right
     right === "sole"
       ? "this copy is the only current one, so acknowledged writes may be lost"
       : `start host ${host.config.peer} to repair them, or run force-boot if it is lost`;
-  const code = rotten.length > 0 ? "bad-block" : "torn-block";
+  const code = torn.length > 0 ? "torn-block" : "bad-block";
   note(host, { what: "alert", code, detail: `${found}: ${next}` });
 }
 

@@ -232,8 +232,11 @@ function beside(low: HelloView, high: HelloView): Verdict | null {
   const lost = [low, high].filter((view) => view.page.right === "none");
   const [first] = lost;
   if (first === undefined) return null;
-  const why = `the copy of ${first.host} is in quarantine`;
-  const survivor = lost.length === 1 ? survivorOf(first === low ? high : low) : null;
+  const other = first === low ? high : low;
+  const survivor = lost.length === 1 ? survivorOf(other) : null;
+  const isStuck = survivor === null && lost.length === 1;
+  const next = isStuck ? `: run force-boot on ${other.host} to continue with its copy` : "";
+  const why = `the copy of ${first.host} is in quarantine${next}`;
   return refusal("D16", "quarantine", why, { survivor });
 }
 
