@@ -8,6 +8,7 @@ import { breakDisk } from "./break-disk.ts";
 import { driftClock, jumpClock } from "./clock-faults.ts";
 import { crashGuest } from "./crash-guest.ts";
 import { cutPower } from "./cut-power.ts";
+import { damageDisk } from "./damage-disk.ts";
 import { delayLink } from "./delay-link.ts";
 import type { ActiveFault, Fault, FaultContext, SpecOf } from "./fault.ts";
 import { flapLink } from "./flap-link.ts";
@@ -56,6 +57,7 @@ const BUILT_IN = [
   driftClock,
   restoreQuorum,
   rotDisk,
+  damageDisk,
   loseFlushes,
   misdirectWrite,
 ] as const;

@@ -1,5 +1,6 @@
 /** Locates the written blocks on a host's disk, which the disk faults target. */
 import * as v from "valibot";
+import { blockSum } from "../../harness/check/disk/block-sum.ts";
 import {
   BLOCK_BYTES,
   readBytes,
@@ -10,8 +11,8 @@ import type { DiskSource, RigWith } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
 
-const SUM_BYTES = 16;
-const PLACES = 1_000;
+export const SUM_BYTES = 16;
+export const PLACES = 1_000;
 
 /** Applies `read` to the host's disk as a power loss would leave it now. */
 export function lookAt<T>(
@@ -38,17 +39,32 @@ export const PLACE_FLAG = { flag: "--place <0-999>", help: "position in the data
  * `place`.
  */
 export function writtenBlocks(disk: DiskSource, place: number): readonly number[] {
-  const all = volumesOf(disk).flatMap(({ blocks, sums, data }) => {
-    const table = readBytes(disk, sums, SUM_BYTES * blocks);
-    return Array.from({ length: blocks }, (_, lba) => lba)
-      .filter((lba) => table.readUInt16LE(SUM_BYTES * lba + 10) !== 0)
-      .map((lba) => data + BLOCK_BYTES * lba);
-  });
+  const all = volumesOf(disk).flatMap((volume) =>
+    writtenIn(disk, volume).map((lba) => volume.data + BLOCK_BYTES * lba),
+  );
   const first = Math.floor((all.length * place) / PLACES);
   return [...all.slice(first), ...all.slice(0, first)];
 }
 
-function volumesOf(disk: DiskSource): readonly VolumeImage[] {
+/** Whether a written block differs from its stored checksum. */
+export function hasBadBlock(disk: DiskSource): boolean {
+  return volumesOf(disk).some((volume) =>
+    writtenIn(disk, volume).some((lba) => {
+      const stored = readBytes(disk, volume.sums + SUM_BYTES * lba, SUM_BYTES).readUInt32LE(0);
+      return stored !== blockSum(readBytes(disk, volume.data + BLOCK_BYTES * lba, BLOCK_BYTES));
+    }),
+  );
+}
+
+/** Addresses of the blocks ever written, ascending. */
+export function writtenIn(disk: DiskSource, { blocks, sums }: VolumeImage): readonly number[] {
+  const table = readBytes(disk, sums, SUM_BYTES * blocks);
+  return Array.from({ length: blocks }, (_, lba) => lba).filter(
+    (lba) => table.readUInt16LE(SUM_BYTES * lba + 10) !== 0,
+  );
+}
+
+export function volumesOf(disk: DiskSource): readonly VolumeImage[] {
   const image = readDisk(disk);
   return image.kind === "blank" ? [] : image.vms.flatMap(({ volumes }) => volumes);
 }

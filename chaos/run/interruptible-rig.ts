@@ -52,6 +52,7 @@ const REFUSED = [
   "saveDisk",
   "replaceDisk",
   "rotDisk",
+  "eraseDisk",
   "operator",
   "command",
 ] as const satisfies readonly (keyof PairRig)[];

@@ -108,6 +108,12 @@ export interface Disks {
   replaceDisk(host: string, by: SavedDisk | null, vm?: string): Promise<number>;
   /** Silently flips one bit at each offset. The host may be running. */
   rotDisk(host: string, offsets: readonly number[], vm?: string): Promise<Micros>;
+  /** Zeroes a range of a dead host's disk. A `length` of null truncates the disk at `offset`. */
+  eraseDisk(
+    host: string,
+    range: { readonly offset: number; readonly length: number | null },
+    vm?: string,
+  ): Promise<void>;
   readonly brokenDisks: BrokenDisks;
 }
 

@@ -127,9 +127,12 @@ function diskOf(host: string, bytes: Buffer): DiskSource {
 const noNetwork = (): never => {
   throw new Error("the fake rig has no network");
 };
-export const NO_NETWORK = {
+export const UNSUPPORTED = {
   roundTrips: noNetwork,
   connect: noNetwork,
+  eraseDisk: (): never => {
+    throw new Error("the fake rig cannot erase a disk");
+  },
   clientClock: realClock(() => 0),
 };
 

@@ -29,7 +29,7 @@ import {
   HOSTS,
   LINKS,
   NO_HARDWARE,
-  NO_NETWORK,
+  UNSUPPORTED,
   type Wrongs,
   withBoundMethods,
 } from "./fake-parts.ts";
@@ -45,7 +45,7 @@ const TAKEOVER = 200_000;
 const REJOIN = 300_000;
 const WRITE = 1_000;
 
-class Bed implements Omit<FakeRig, keyof typeof NO_NETWORK> {
+class Bed implements Omit<FakeRig, keyof typeof UNSUPPORTED> {
   readonly bed = "sim";
   readonly proxy = "none (fake)";
   readonly topology = { hosts: ["a", "b"], services: ["q1"], switches: ["s1"], links: LINKS };
@@ -406,5 +406,5 @@ class Bed implements Omit<FakeRig, keyof typeof NO_NETWORK> {
 }
 
 export function createFakeRig(preferred: string, runDir: string, wrongs: Wrongs): FakeRig {
-  return { ...withBoundMethods(new Bed(preferred, runDir, wrongs)), ...NO_NETWORK };
+  return { ...withBoundMethods(new Bed(preferred, runDir, wrongs)), ...UNSUPPORTED };
 }

@@ -33,6 +33,7 @@ export const HARDWARE_FAULTS = [
   "jump-clock",
   "drift-clock",
   "restore-quorum",
+  "damage-disk",
 ] as const;
 
 /** One for each kind: what a bed is told, and when that does not bite. */

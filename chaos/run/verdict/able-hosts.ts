@@ -47,6 +47,8 @@ interface Cluster {
   readonly down: Set<unknown>;
   /** Hosts that back off after their guest failed. */
   readonly crashed: Set<string>;
+  /** Hosts that started with a block that fails its checksum, and have not been in sync since. */
+  readonly torn: Set<unknown>;
   faults: readonly Impairment[];
   changedAt: Micros;
   /** A host that took the grant under the current faults and then served nothing. */
@@ -59,12 +61,13 @@ export function periodsOf(evidence: Evidence, operations: readonly Operation[]):
   const { plan, events, watchedTo } = evidence;
   if (watchedTo === null || !systemOf(plan.topology).capabilities.includes("pair")) return [];
   const changes = events
-    .filter(({ what, at }) => CHANGES.includes(what) && at <= watchedTo)
+    .filter((event) => (CHANGES.includes(event.what) || isTorn(event)) && event.at <= watchedTo)
     .sort((left, right) => left.at - right.at);
   const impairments = impairmentsOf(evidence);
   const cluster: Cluster = {
     ...{ plan, states: new Map(), pages: new Map(), records: new Map(), arbiters: new Map() },
     ...{ down: new Set(), crashed: new Set(), faults: [], changedAt: 0, blocker: null },
+    torn: new Set(),
   };
   // A host cannot know of a fault that came just before its claim.
   const noticeUs = 1_000 * (timingOf(plan.topology).silence * 0.75);
@@ -103,6 +106,7 @@ function apply(event: RunEvent, cluster: Cluster): void {
   if (what === "started") cluster.down.delete(event["process"]);
   if (what === "exit") {
     cluster.down.add(event["process"]);
+    cluster.torn.delete(event["process"]);
     if (cluster.plan.topology.confirmAfterRestart) cluster.records.delete(String(event["process"]));
   }
   if (service !== null && RECORD_CHANGES.includes(what)) cluster.records.set(service, event);
@@ -110,7 +114,14 @@ function apply(event: RunEvent, cluster: Cluster): void {
   if (host !== null) applyToHost(host, event, cluster);
 }
 
-function applyToHost(host: string, event: RunEvent, { states, pages, crashed }: Cluster): void {
+function isTorn(event: RunEvent): boolean {
+  return event.what === "alert" && event["code"] === "torn-block";
+}
+
+function applyToHost(host: string, event: RunEvent, cluster: Cluster): void {
+  const { states, pages, crashed, torn } = cluster;
+  if (isTorn(event)) torn.add(host);
+  if (event["derived"] === "duplex" || event["derived"] === "pre-elected") torn.delete(host);
   if (event.what === "state") states.set(host, event["derived"]);
   if (event.what === "page") pages.set(host, event);
   if (event.what === "vm" && event.state === "trapped") crashed.add(host);
@@ -165,10 +176,12 @@ function missingRightOf(host: string, peer: string, cluster: Cluster): string | 
   if (pages.get(peer)?.["right"] === "sole" && blocker !== peer) {
     return right === "sole" ? "was in a split brain" : STALE;
   }
-  if (right === "sole" || right === "elected") return null;
+  if (right === "sole") return null;
   // Two healthy hosts that reach each other need no quorum service.
   const isLinked = works("a>b/alink0", cluster) || works("a>b/alink1", cluster);
   if (isLinked && defectOf(peer, cluster) === null) return null;
+  if (cluster.torn.has(host)) return "needed its peer to verify a damaged block";
+  if (right === "elected") return null;
   if (right === "open" && plan.topology.quorum !== "none") return missingGrantOf(host, cluster);
   const mayContinue = right === "open" && plan.topology.peerLoss === "continue";
   return mayContinue ? null : "was not the pre-elected survivor";

@@ -1,4 +1,4 @@
-import { closeSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
+import { closeSync, fstatSync, ftruncateSync, openSync, readSync, writeSync } from "node:fs";
 import type { DiskSource } from "../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../support/errors.ts";
 
@@ -48,6 +48,17 @@ export function flipBits(path: string, offsets: readonly number[]): void {
       byte[0] = withNextFlip(byte[0] ?? 0);
       writeSync(file, byte, 0, 1, offset);
     }
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Zeroes `length` bytes of a disk file, or truncates it at `offset` for null. */
+export function eraseRange(path: string, offset: number, length: number | null): void {
+  const file = openSync(path, "r+");
+  try {
+    if (length === null) ftruncateSync(file, offset);
+    else writeSync(file, new Uint8Array(length), 0, length, offset);
   } finally {
     closeSync(file);
   }

@@ -63,6 +63,7 @@ function createView(rig: Rig, vm: string): Rig {
     operator: (host, command) => pair.operator(host, command, vm),
     disks: () => pair.disks(vm),
     replaceDisk: (host, by) => pair.replaceDisk(host, by, vm),
+    eraseDisk: (host, range) => pair.eraseDisk(host, range, vm),
     rotDisk: (host, offsets) => pair.rotDisk(host, offsets, vm),
   } satisfies Partial<PairRig>;
   const view = {

@@ -256,6 +256,7 @@ class RuleWatch implements Watch {
     host.image = createDiskImage(host.host.disk());
     host.reach.clear();
     host.isForeign = true;
+    host.wasDamaged = true;
     const { blocks } = host.image.land(ranges);
     this.#compare([...this.#completed.keys(), ...blocks]);
   }

@@ -16,6 +16,8 @@ export interface ObservedHost extends Pick<HostLook, "name" | "clock"> {
 
 export interface Watched extends HostLook {
   isForeign: boolean;
+  /** Its disk was damaged or replaced at some time in this run. */
+  wasDamaged: boolean;
   readonly host: ObservedHost;
   peek: HostLook["peek"];
   image: HostLook["image"];
@@ -32,7 +34,7 @@ export function watch(host: ObservedHost): Watched {
   const image = createDiskImage(host.disk());
   const reach: Reach = new Map();
   const nothing = { peek: null, reach, completed: 0, boot: null, isForeign: false };
-  return { host, name, clock, image, repairs: new Set(), ...nothing };
+  return { host, name, clock, image, repairs: new Set(), wasDamaged: false, ...nothing };
 }
 
 export function lookAt(
@@ -73,17 +75,23 @@ export function blocksOf(ops: readonly DiskOp[]): readonly Written[] {
 }
 
 /**
- * A repair writes the peer's durable data to a damaged, in-sync copy. It cannot make the copies
- * differ, so it needs no intent bit.
+ * A repair writes the peer's durable data to a damaged copy that is in sync, or standalone and not
+ * yet booted. If only the checksum was damaged, both disks hold that data already. A repair cannot
+ * make the copies differ, so it needs no intent bit.
  */
 export function noteRepairs(
   host: Watched,
   hosts: readonly Watched[],
   blocks: readonly Written[],
 ): void {
-  if (!host.isForeign || host.image.page()?.copy !== "in-sync") return;
+  const copy = host.image.page()?.copy;
+  const isRepairable = copy === "in-sync" || (copy === "ahead" && host.peek?.running !== true);
+  if (!isRepairable) return;
   const peer = hosts.find((other) => other !== host);
-  for (const { key, sum } of blocks) if (peer?.image.sum(key) === sum) host.repairs.add(key);
+  for (const { key, sum } of blocks) {
+    const isDamaged = host.isForeign || (host.wasDamaged && host.image.sum(key) === sum);
+    if (isDamaged && peer?.image.sum(key) === sum) host.repairs.add(key);
+  }
 }
 
 export function wasForced({ image }: HostLook): boolean {

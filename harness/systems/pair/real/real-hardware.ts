@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { HardwareFaults } from "../../../../node/core/faults/hardware.ts";
 import { invariant } from "../../../../node/core/invariant.ts";
 import { EXIT } from "../../../../node/wire/control.ts";
-import { blankDisk, flipBits, openFileDisk } from "../../../bed/local/file-disk.ts";
+import { blankDisk, eraseRange, flipBits, openFileDisk } from "../../../bed/local/file-disk.ts";
 import type { Micros } from "../../../record/types.ts";
 import type { BrokenDisks, Disks, Hardware, SavedDisk } from "../../../rig/bed.ts";
 import { noHost } from "../../../rig/targets.ts";
@@ -62,6 +62,10 @@ export function realDisksOf(nodes: Nodes): Disks {
       let changed = 0;
       for (const [path, image] of paths) changed += await replaceFile(path, image);
       return changed;
+    },
+    async eraseDisk(host, range, vm) {
+      bed.throwIfBroken();
+      eraseRange(diskOf(nodes, host, vm), range.offset, range.length);
     },
     async rotDisk(host, offsets, vm) {
       bed.throwIfBroken();

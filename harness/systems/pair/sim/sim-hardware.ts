@@ -34,6 +34,12 @@ export function simDisksOf(bed: SimBed, cluster: Cluster): Disks {
         )
         .reduce((sum, blocks) => sum + blocks, 0);
     },
+    async eraseDisk(name, { offset, length }, vm) {
+      const host = hostOf(cluster, name, vm);
+      const bytes = host.rawDisk().save();
+      bytes.write(offset, new Uint8Array(length ?? Math.max(0, bytes.size - offset)));
+      host.replaceDisk(bytes);
+    },
     async rotDisk(name, offsets, vm) {
       for (const offset of offsets) hostOf(cluster, name, vm).rawDisk().rot(offset);
       return bed.now();

@@ -1,0 +1,91 @@
+import * as v from "valibot";
+import type { RigWith } from "../../harness/rig/rig.ts";
+import { cutPower } from "./cut-power.ts";
+import { DISK_PARTS, offsetIn } from "./disk-parts.ts";
+import { defineFault, type Proof, type SpecOf } from "./fault.ts";
+import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
+import { hasBadBlock, lookAt, PLACE_FLAG, placeEntry } from "./written-blocks.ts";
+
+export const DAMAGES = ["flip", "zero", "truncate"] as const;
+const SECTOR_BYTES = 512;
+
+const fields = {
+  on: targetSchema,
+  /** Flips one bit, zeroes one sector, or cuts the file off. */
+  how: v.optional(v.picklist(DAMAGES), "flip"),
+  part: v.optional(v.picklist(DISK_PARTS), "data"),
+  place: placeEntry,
+  ...cutPower.fields,
+};
+
+/** Damages one copy while no host runs, so that neither host has seen the other's copy intact. */
+export const damageDisk = defineFault({
+  name: "damage-disk",
+  needs: ["disks"],
+  summary: "cuts power to both hosts and damages one disk, then restarts them",
+  effect: {
+    local: "SIGKILL of both processes, then the disk file is changed or truncated",
+    sim: "the same with a simulated disk",
+  },
+  proves: "both hosts ended by SIGKILL, and the disk's bytes changed",
+  fields,
+  flags: {
+    ...cutPower.flags,
+    how: { flag: "--how <kind>", help: DAMAGES.join(", ") },
+    part: { flag: "--part <name>", help: DISK_PARTS.join(", ") },
+    place: PLACE_FLAG,
+  },
+  targets: { ...A_HOST, ...cutPower.targets },
+  impairs: itsTarget,
+  vm: "one",
+  damage: "stale",
+  async inject(spec, rig, context) {
+    const host = resolveHost(spec.on, rig);
+    const outage = await cutPower.inject(spec, rig, context);
+    let damage: Proof;
+    try {
+      damage = await damageUnlessLast(host, spec, rig);
+    } catch (error: unknown) {
+      await outage.heal();
+      throw error;
+    }
+    return {
+      ...outage,
+      target: `${host} (${how} in its ${part})`,
+      proof() {
+        const { hasBitten, why } = outage.proof();
+        return { hasBitten: hasBitten && damage.hasBitten, why: `${why}, ${damage.why}` };
+      },
+    };
+  },
+});
+
+/** No guarantee holds for two damaged copies, so the disk is spared if its peer's is torn. */
+async function damageUnlessLast(
+  host: string,
+  { how, part, place }: SpecOf<typeof fields>,
+  rig: RigWith<"disks">,
+): Promise<Proof> {
+  if (hasDamagedPeer(host, rig))
+    return { hasBitten: false, why: `the disk of ${host} was spared: its peer's has a torn block` };
+  const offset = lookAt(host, rig, (disk) => offsetIn(disk, part, place));
+  if (offset === null) return { hasBitten: false, why: `${host} has not written any ${part}` };
+  const sector = offset - (offset % SECTOR_BYTES);
+  const read = (): Buffer =>
+    lookAt(host, rig, (disk) =>
+      Buffer.from(
+        disk.read(sector, how === "truncate" ? Math.max(0, disk.size - sector) : SECTOR_BYTES),
+      ),
+    );
+  const before = read();
+  if (how === "flip") await rig.rotDisk(host, [offset]);
+  else if (how === "zero") await rig.eraseDisk(host, { offset: sector, length: SECTOR_BYTES });
+  else await rig.eraseDisk(host, { offset, length: null });
+  const hasBitten = !before.equals(read());
+  const outcome = hasBitten ? "changed" : "did not change";
+  return { hasBitten, why: `${how} at byte ${offset} ${outcome} the ${part} of ${host}` };
+}
+
+function hasDamagedPeer(host: string, rig: RigWith<"disks">): boolean {
+  return rig.topology.hosts.some((peer) => peer !== host && lookAt(peer, rig, hasBadBlock));
+}

@@ -1,0 +1,107 @@
+/**
+ * One damaged copy never destroys a good one. Each case stops both hosts, damages one disk, starts
+ * them again and reads every key. The seed chooses everything but the part and the kind of damage.
+ */
+import t from "tap";
+import { DAMAGES } from "../../../chaos/faults/damage-disk.ts";
+import { DISK_PARTS } from "../../../chaos/faults/disk-parts.ts";
+import { type Cluster, startCluster } from "../../../chaos/index.ts";
+import { planDraws } from "../../../chaos/random/draws.ts";
+
+const out = t.testdir();
+const ROUNDS = Number(process.env["FAULTLINE_DAMAGE_ROUNDS"] ?? 1);
+t.setTimeout(ROUNDS * 120_000);
+const CASES = DISK_PARTS.flatMap((part) => DAMAGES.map((how) => ({ part, how })));
+const DAMAGE_ALERTS = ["torn-block", "bad-block", "quarantine", "silent-divergence"];
+
+function alertsOf(cluster: Cluster): readonly unknown[] {
+  return cluster.events().flatMap((event) => (event.what === "alert" ? [event["code"]] : []));
+}
+
+/** Without a quorum service, a host that ceded cannot replace the quarantined survivor by itself. */
+async function forceIfTold(cluster: Cluster): Promise<void> {
+  await cluster.run(500);
+  const hosts = cluster.hosts();
+  const ceded = hosts.find(({ right }) => right === "ceded");
+  const isStopped = ceded?.derived === "blocked" && hosts.some(({ right }) => right === "none");
+  const advice = /run force-boot/;
+  if (isStopped && cluster.events().some((event) => advice.test(String(event["detail"]))))
+    await cluster.operate({ operator: "force-boot", on: ceded.host });
+}
+
+async function loaded(options: {
+  seed: number;
+  level: 2 | 3;
+  quorum: "one" | "none";
+}): Promise<Cluster> {
+  const cluster = await startCluster({ bed: "sim", out, ...options });
+  await cluster.load("bulky");
+  await cluster.run(600);
+  return cluster;
+}
+
+for (let seed = 1; seed <= ROUNDS * CASES.length; seed += 1) {
+  const draws = planDraws(seed, "damage test");
+  const damage = {
+    ...CASES[seed % CASES.length],
+    on: draws.pick(["active", "standby"]),
+    place: draws.between(0, 999),
+    first: draws.pick(["a", "b"]),
+    secondAfterMs: draws.pick([0, 800]),
+  };
+  const pair = {
+    seed,
+    level: draws.pick([2, 3] as const),
+    quorum: draws.pick(["one", "one", "none"] as const),
+  };
+  // Without input for 100 ms no write is in flight. After 1.5 s the intent bits are clear too.
+  const idleMs = draws.pick([0, 0, 100, 1_500]);
+  await t.test(JSON.stringify({ ...damage, ...pair, idleMs }), async (t) => {
+    const cluster = await loaded(pair);
+    t.teardown(() => cluster.close());
+    const idle = await cluster.inject({ fault: "jam-link", on: "all", channels: ["lan"] });
+    await cluster.run(idleMs);
+    const fault = await cluster.inject({ fault: "damage-disk", ...damage, forMs: 50 });
+    await idle.heal();
+    await cluster.run(100 + damage.secondAfterMs);
+    await forceIfTold(cluster);
+    await cluster.waitFor("redundant", "30s");
+    await cluster.waitFor("served");
+    const { hasBitten, why } = fault.proof();
+    // The bitmaps of an idle pair may be empty, and a torn peer spares the disk.
+    t.ok(hasBitten || /spared|bitmaps/.test(why), why);
+    // The pages, the applied record and the bitmaps are redundant: no block is at risk.
+    if (hasBitten && (damage.part === "data" || damage.part === "checksums"))
+      t.ok(
+        alertsOf(cluster).some((code) => DAMAGE_ALERTS.includes(String(code))),
+        "an alert",
+      );
+    const { checks, lost } = await cluster.finish();
+    t.same(
+      checks.filter(({ verdict }) => verdict === "fail"),
+      [],
+    );
+    t.match(lost, { acknowledged: 0 });
+    t.match(
+      checks.find(({ name }) => name === "durability"),
+      { verdict: "pass" },
+    );
+  });
+}
+
+await t.test("a damaged host waits for its peer, says so, and boots when forced", async (t) => {
+  const cluster = await loaded({ seed: 1, level: 2, quorum: "one" });
+  t.teardown(() => cluster.close());
+  const stop = { first: "a", forMs: 50, secondAfterMs: 60_000 };
+  await cluster.inject({ fault: "damage-disk", on: "a", place: 500, ...stop });
+  const boots = (): number =>
+    cluster.events().filter((event) => event.what === "vm" && event["state"] === "booting").length;
+  const before = boots();
+  await cluster.run(5_000);
+  t.equal(boots(), before, "it does not boot");
+  const alert = cluster.events().find((event) => event["code"] === "torn-block");
+  t.match(alert?.["detail"], /start host b to repair them, or run force-boot/);
+  await cluster.operate({ operator: "force-boot", on: "a" });
+  await cluster.run(1_000);
+  t.equal(boots(), before + 1);
+});
