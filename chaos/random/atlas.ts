@@ -16,7 +16,7 @@ export const EXCHANGE_WAIT_US: Micros = 10_000_000;
 /** How long a pair must have been duplex before one of its copies is destroyed. */
 export const SETTLED_US: Micros = 1_000_000;
 
-const EXCHANGED: ReadonlySet<string> = new Set(["blank-disk", "old-disk"]);
+const EXCHANGED: ReadonlySet<string> = new Set(["blank-disk", "old-disk", "damage-disk"]);
 
 /**
  * Whether the step damages a copy, leaving the peer's as the only good one until it is repaired.

@@ -3,6 +3,8 @@ import type { BedName } from "../plan/choices.ts";
 import { completePlan, type Plan } from "../plan/plan.ts";
 import type { Protection } from "../plan/steps.ts";
 import { workloadFor } from "../plan/workloads.ts";
+import { drawLoad } from "./draw-load.ts";
+import { drawFailureTimeout } from "./draw-timeout.ts";
 import { type PlanDraws, planDraws } from "./draws.ts";
 import { PROFILE_TABLE } from "./profiles.ts";
 
@@ -25,10 +27,11 @@ export function planDr(seed: number, bed: BedName, level: Protection): Plan {
       switches: sites.length === 2 ? "two" : "one",
       preferred: draws.pick(["a", "b"]),
       dr: draws.pick([0, 20, 80, 200]),
+      ...drawFailureTimeout(seed),
       memoryPages: 64,
       volumeBlocks: name === "bulky" ? 768 : 5_000,
     },
-    workload: { name, ...load },
+    workload: { name, ...load, spec: { ...load.spec, ...drawLoad(seed, load.spec, false) } },
     steps: rounds.flat(),
     converge: "duplex",
     budget: "inside",

@@ -10,6 +10,8 @@ import { completePlan, type Plan } from "../plan/plan.ts";
 import type { Protection } from "../plan/steps.ts";
 import { workloadFor } from "../plan/workloads.ts";
 import { planDr } from "./dr-plan.ts";
+import { drawBurst, drawLoad } from "./draw-load.ts";
+import { drawFailureTimeout } from "./draw-timeout.ts";
 import { type PlanDraws, planDraws } from "./draws.ts";
 import { greySteps } from "./grey-steps.ts";
 import { type Flips, inLockstep } from "./lockstep-steps.ts";
@@ -73,19 +75,21 @@ export function planSwarm(profile: ProfileName, options: SwarmOptions): Plan {
   const isDeserted = drawDeserted(profile, seed, quorum);
   const noDisks = quorum === "none" || shape.confirmAfterRestart || isDeserted;
   const memoryPages = level === 3 ? planDraws(seed, "memory").pick(MEMORY_PAGES) : 64;
-  const isBulky = planDraws(seed, "bulky").chance(BULKY);
-  const hasSpareMemory = memoryPages === 64 && !isBulky;
+  // The steps of `calm` and `grey` last too long for a burst.
+  const isBurst = profile !== "calm" && profile !== "grey" && drawBurst(seed);
+  const isBulky = !isBurst && planDraws(seed, "bulky").chance(BULKY);
+  const hasSpareMemory = memoryPages === 64 && !isBulky && !isBurst;
   const isStopping =
     level === 3 && hasSpareMemory && !maySplit && !isDeserted && drawStopping(seed);
   const flips = !hasSpareMemory ? "never" : isStopping ? "often" : "rarely";
-  const drawn = drawSteps(profile, seed, { level, noDisks, isDeserted, flips });
+  const drawn = drawSteps(profile, seed, { level, noDisks, isDeserted, flips, isBurst });
   const awaited = maySplit ? "split-brain" : isStopping ? "stopped" : null;
   const steps = awaited === null ? drawn : withWords(drawn, awaited, planDraws(seed, "words"));
   // A plan without steps never cuts off the quorum services.
   const isArmed = quorum !== "none" && (!isDeserted || steps.length === 0);
   const name = isBulky ? "bulky" : "short";
   const load = workloadFor(name, { bed, seed, clients, swarm: true });
-  const calmMs = steps.length === 0 ? CALM : load.spec.calmMs;
+  const calmMs = steps.length === 0 && !isBurst ? CALM : load.spec.calmMs;
   return completePlan({
     schema: 1,
     scenario: `${SWARM}/${profile}`,
@@ -94,11 +98,16 @@ export function planSwarm(profile: ProfileName, options: SwarmOptions): Plan {
     bed,
     topology: {
       ...{ ...shape, seed, memoryPages, level, bootDelayMs: drawBootDelay(seed) },
+      ...drawFailureTimeout(seed),
       volumeBlocks: isBulky ? BULKY_VOLUME : VOLUME_BLOCKS,
       release: level === 3 ? drawRelease(seed) : "received",
       mismatch: isStopping ? "stop" : "keep-active",
     },
-    workload: { name, ...load, spec: { ...load.spec, calmMs } },
+    workload: {
+      name,
+      ...load,
+      spec: { ...load.spec, ...drawLoad(seed, load.spec, isBurst), calmMs },
+    },
     steps,
     converge: awaited !== null ? "resolved" : isArmed ? "duplex" : "pre-elected",
     budget: awaited !== null ? "outside" : "inside",
@@ -159,7 +168,9 @@ function familiesOf(profile: ProfileName, seed: number, noDisks: boolean): reado
   const { families } = PROFILE_TABLE[profile];
   return FAMILIES.filter((family) => {
     const isDrawn = planDraws(seed, `family/${family}`).chance(families[family] ?? 0);
-    return isDrawn && !(noDisks && (family === "disks" || family === "disk-lies"));
+    return (
+      isDrawn && !(noDisks && (family === "disks" || family === "disk-lies" || family === "damage"))
+    );
   });
 }
 
@@ -171,13 +182,17 @@ function drawSteps(
     readonly noDisks: boolean;
     readonly isDeserted: boolean;
     readonly flips: Flips;
+    readonly isBurst: boolean;
   },
 ): readonly unknown[] {
-  if (profile === "grey") return greySteps(seed, drawBootDelay(seed));
+  if (profile === "grey") {
+    const { failureTimeout = 0 } = drawFailureTimeout(seed);
+    return greySteps(seed, drawBootDelay(seed) + 2 * failureTimeout);
+  }
   const { level, noDisks, isDeserted, flips } = by;
   const [first, ...others] = familiesOf(profile, seed, noDisks);
   if (first === undefined) return [];
-  const blows = planDraws(seed, "blows").between(BLOWS_MIN, BLOWS_MAX);
+  const blows = by.isBurst ? 1 : planDraws(seed, "blows").between(BLOWS_MIN, BLOWS_MAX);
   const steps: unknown[] = [];
   let at = planDraws(seed, "begin").between(0, 1_000);
   for (let blow = 0; blow < blows && at < FAULTS_MAX; blow += 1) {

@@ -25,14 +25,15 @@ const CHANNELS = [
   ["lan"],
 ] as const;
 
-export function greySteps(seed: number, bootDelayMs: number): readonly DrawnStep[] {
+/** @param extraMs how much a slow boot or a long failure timeout adds to the liveness bound */
+export function greySteps(seed: number, extraMs: number): readonly DrawnStep[] {
   const draws = planDraws(seed, "grey");
   let lastMs = 0;
   const starts = Array.from({ length: draws.pick([1, 1, 2, 2, 3]) }, (_, index) => {
     lastMs += draws.between(0, index > 0 && draws.chance(600) ? 2_500 : 200);
     return lastMs;
   });
-  const healMs = lastMs + bootDelayMs + draws.between(STAY_MS.min, STAY_MS.max);
+  const healMs = lastMs + extraMs + draws.between(STAY_MS.min, STAY_MS.max);
   return starts.map((atMs, index) => {
     const own = planDraws(seed, `grey ${index}`);
     const fault = own.pick([cut, cut, cut, flap, flap, slow, slow, thin, thin, disk, disk, halt]);
@@ -69,9 +70,14 @@ function flap(draws: PlanDraws): DrawnStep {
 function slow(draws: PlanDraws): DrawnStep {
   const latencyMs = degree(draws, 8, 8);
   const delay = draws.chance(250)
-    ? { lossPercent: degree(draws, 1, 5) }
+    ? { lossPercent: degree(draws, 1, 5), ...(draws.chance(500) ? jittery(draws) : {}) }
     : { latencyMs, jitterMs: draws.chance(300) ? draws.between(0, latencyMs) : 0 };
   return { fault: "delay-link", ...links(draws), ...delay };
+}
+
+function jittery(draws: PlanDraws): DrawnStep {
+  const latencyMs = degree(draws, 1, 4);
+  return { latencyMs, jitterMs: draws.between(1, latencyMs) };
 }
 
 function thin(draws: PlanDraws): DrawnStep {

@@ -31,6 +31,9 @@ export const FAMILIES = [
   "doubt",
   "half-copied",
   "aimed",
+  "damage",
+  "lossy",
+  "slow-operator",
 ] as const;
 export type Family = (typeof FAMILIES)[number];
 
@@ -50,8 +53,8 @@ export const PROFILE_TABLE: Readonly<Record<ProfileName, Profile>> = {
     twoSites: 300,
   },
   network: {
-    title: "cut, jammed, slow and flapping links; host stalls",
-    families: { links: 900, flap: 500, pause: 400, quorum: 300 },
+    title: "cut, jammed, slow, lossy and flapping links; host stalls",
+    families: { links: 900, flap: 500, pause: 400, quorum: 300, lossy: 400 },
     twoSites: 300,
   },
   disk: {
@@ -64,19 +67,21 @@ export const PROFILE_TABLE: Readonly<Record<ProfileName, Profile>> = {
       links: 300,
       "half-copied": 300,
       aimed: 300,
+      damage: 600,
+      "slow-operator": 200,
     },
     twoSites: 0,
   },
   power: {
     title: "power loss of hosts and quorum services in any order",
-    families: { power: 900, kill: 800, quorum: 400, pause: 200 },
+    families: { power: 900, kill: 800, quorum: 400, pause: 200, damage: 300 },
     twoSites: 300,
   },
   site: {
     title: "partitions between two sites and the quorum service",
     families: {
       ...{ sites: 900, links: 500, quorum: 400, operator: 400, power: 200, flap: 300 },
-      ...{ doubt: 300, aimed: 300 },
+      ...{ doubt: 300, aimed: 300, lossy: 300, "slow-operator": 300 },
     },
     twoSites: 1_000,
   },
@@ -98,6 +103,9 @@ export const PROFILE_TABLE: Readonly<Record<ProfileName, Profile>> = {
       ...{ kill: 700, pause: 500, links: 700, flap: 300, sites: 400 },
       ...{ quorum: 400, power: 300, operator: 300, disks: 300, "disk-faults": 300 },
       ...{ "disk-lies": 300, doubt: 300, "half-copied": 300, aimed: 300 },
+      damage: 300,
+      lossy: 300,
+      "slow-operator": 300,
     },
     twoSites: 300,
   },

@@ -1,6 +1,8 @@
 /** Steps of a random plan, by family. Each step uses its own random streams. */
 import { aimed } from "./aimed-blows.ts";
 import type { Blow, DrawnStep } from "./blow.ts";
+import { damageWhileStopped } from "./damage-steps.ts";
+import { lossyLink, whileSlow } from "./degraded-steps.ts";
 import type { PlanDraws } from "./draws.ts";
 import type { Family } from "./profiles.ts";
 
@@ -281,6 +283,12 @@ const BLOWS: Readonly<Record<Family, (draws: PlanDraws) => Blow>> = {
     draws.chance(DRAINED)
       ? maintenance(draws)
       : one({ operator: "switch-over", on: draws.pick(HOSTS) }),
+  "slow-operator": (draws) => {
+    const move = { operator: draws.pick(["switch-over", "migrate"]), on: "active" };
+    return whileSlow(draws.chance(DRAINED) ? maintenance(draws) : one(move), draws);
+  },
+  lossy: (draws) => one(lossyLink(draws)),
+  damage: damageWhileStopped,
   "disk-faults": (draws) =>
     one({
       fault: "break-disk",

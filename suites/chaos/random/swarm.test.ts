@@ -45,12 +45,38 @@ await t.test("each profile draws its own families, and everything draws all", (t
   for (const kind of [
     ...["restart-host", "pause-host", "cut-power", "kill-quorum", "isolate-host", "switch-over"],
     ...["refuse-link", "blackhole-link", "jam-link", "delay-link", "blank-disk", "old-disk"],
-    ...["break-disk", "rot-disk", "lose-flushes", "misdirect-write"],
+    ...["break-disk", "rot-disk", "lose-flushes", "misdirect-write", "damage-disk"],
   ]) {
     t.ok(all.has(kind), kind);
   }
   const sizes = SEEDS.map((seed) => new Set(plan("everything", seed).steps.map(kindOf)).size);
   t.ok(Math.min(...sizes) < 4 && Math.max(...sizes) > 6, "seeds differ in what exists at all");
+  t.end();
+});
+
+await t.test("plans vary the load, the timeout and the line", (t) => {
+  const plans = SEEDS.map((seed) => plan("everything", seed));
+  const loads = plans.map(({ workload }) => workload.spec);
+  const steps = plans.flatMap((drawn) => drawn.steps);
+  const drawn = {
+    "one client": loads.some(({ clients }) => clients === 1),
+    "many clients": loads.some(({ clients }) => clients > 48),
+    "a burst": loads.some(({ clients, thinkMs }) => clients >= 8 && thinkMs < 10),
+    "small values": loads.some(({ valueBytes }) => valueBytes < 40),
+    "values larger than a block": loads.some(({ valueBytes }) => valueBytes > 4_096),
+    "idle connections": loads.some(({ idleClients = 0 }) => idleClients > 0),
+    "a long timeout": plans.some(({ topology }) => (topology.failureTimeout ?? 0) >= 1_000),
+    "loss with jitter": steps.some(
+      (step) => "jitterMs" in step && step.jitterMs > 0 && (step.lossPercent ?? 0) > 0,
+    ),
+    "a migration on a slow disk": steps.some((step, index) => {
+      const next = steps[index + 1];
+      return (
+        "how" in step && step.how === "slow" && next !== undefined && kindOf(next) === "migrate"
+      );
+    }),
+  };
+  for (const [what, isDrawn] of Object.entries(drawn)) t.ok(isDrawn, what);
   t.end();
 });
 

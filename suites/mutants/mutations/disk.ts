@@ -3,6 +3,30 @@ import type { Mutation } from "./mutation.ts";
 
 export const DISK_MUTATIONS: readonly Mutation[] = [
   {
+    name: "a bad block in a warm extent is sealed at start",
+    rule: "P34",
+    only: "swarm/disk",
+    edits: [
+      {
+        file: "node/core/pair/host/start.ts",
+        find: "isSealed ? [...sealTorn(host)] : []",
+        replace: "[...sealTorn(host)]",
+      },
+    ],
+  },
+  {
+    name: "a truncated checksum table passes for unwritten blocks",
+    rule: "P34",
+    only: "swarm/disk",
+    edits: [
+      {
+        file: "node/core/pair/host/start.ts",
+        find: "disk.lostEntries > 0",
+        replace: "disk.lostEntries < 0",
+      },
+    ],
+  },
+  {
     name: "the metadata page is overwritten in place",
     rule: "two page slots",
     edits: [

@@ -1,0 +1,37 @@
+/** Steps for a pair that works but is degraded: lossy links, and commands while a part is slow. */
+import type { Blow, DrawnStep } from "./blow.ts";
+import type { PlanDraws } from "./draws.ts";
+
+/** A long-distance line: loss and jitter together, for long enough to overlap later faults. */
+export function lossyLink(draws: PlanDraws): DrawnStep {
+  const latencyMs = draws.between(1, 25);
+  return {
+    fault: "delay-link",
+    on: "a",
+    channels: draws.pick([["alink", "mgmt"], ["alink", "mgmt", "quorum"], ["alink"], ["alink0"]]),
+    way: "both",
+    latencyMs,
+    jitterMs: draws.between(1, latencyMs),
+    lossPercent: draws.pick([0.1, 0.5, 1, 2, 5]),
+    forMs: draws.between(1_000, 5_000),
+  };
+}
+
+/** Writes are still in flight when the command arrives, so a move has to wait for them. */
+export function whileSlow(command: Blow, draws: PlanDraws): Blow {
+  const on = draws.pick(["active", "standby"]);
+  const forMs = draws.between(800, 3_000);
+  const slow = draws.chance(600)
+    ? { fault: "break-disk", on, how: "slow", slowMs: draws.between(10, 120), forMs }
+    : { fault: "delay-link", on, channels: ["alink"], way: "both", forMs, ...slowLine(draws) };
+  const steps = command.steps.map((part, index) =>
+    index === 0 ? { ...part, afterMs: draws.between(50, 600) } : part,
+  );
+  return { steps: [{ afterMs: 0, step: slow }, ...steps] };
+}
+
+function slowLine(draws: PlanDraws): DrawnStep {
+  return draws.chance(500)
+    ? { latencyMs: draws.between(10, 60) }
+    : { rateKBps: draws.between(200, 2_000) };
+}

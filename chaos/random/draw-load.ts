@@ -1,0 +1,50 @@
+/**
+ * Varies the clients of a random plan. Simulation time grows with the number of operations, so many
+ * clients usually think for longer, and only a few short plans get a burst.
+ */
+import type { WorkloadSpec } from "../../harness/rig/rig.ts";
+import { planDraws } from "./draws.ts";
+
+/** Per mille of plans whose clients barely pause. The guest's log wraps and reuses its blocks. */
+const BURST = 30;
+/** Per mille of the other plans that vary each of these. */
+const OTHER_CLIENTS = 400;
+const OTHER_VALUES = 400;
+const IDLE = 250;
+const CLIENTS_MAX = 64;
+/** Shorter values would not be unique. */
+const VALUE_MIN = 24;
+
+type Load = Pick<WorkloadSpec, "clients" | "thinkMs" | "valueBytes" | "idleClients">;
+
+export function drawBurst(seed: number): boolean {
+  return planDraws(seed, "load/burst").chance(BURST);
+}
+
+/** @param preset the load of the named workload. Values grow to at most four times its size. */
+export function drawLoad(
+  seed: number,
+  preset: Load & { valueBytes: number },
+  isBurst: boolean,
+): Load {
+  const idle = planDraws(seed, "load/idle");
+  const idleClients = idle.chance(IDLE) ? { idleClients: idle.between(1, 8) } : {};
+  const draws = planDraws(seed, "load/clients");
+  if (isBurst) {
+    const clients = draws.between(8, 32);
+    const thinkMs = Math.ceil(clients / 4);
+    return { ...idleClients, clients, thinkMs, valueBytes: draws.between(VALUE_MIN, 100) };
+  }
+  const most = draws.pick([3, 8, 16, CLIENTS_MAX]);
+  const clients = draws.chance(OTHER_CLIENTS)
+    ? draws.between(Math.ceil(most / 4), most)
+    : preset.clients;
+  // Up to twice the preset's rate of operations.
+  const thinkMs = Math.ceil(preset.thinkMs * Math.max(1, clients / (2 * preset.clients)));
+  const values = planDraws(seed, "load/values");
+  const largest = preset.valueBytes * values.pick([1, 4]);
+  const valueBytes = values.chance(OTHER_VALUES)
+    ? values.between(VALUE_MIN, largest)
+    : preset.valueBytes;
+  return { ...idleClients, clients, thinkMs, valueBytes };
+}
