@@ -51,7 +51,7 @@ export const damageDisk = defineFault({
     }
     return {
       ...outage,
-      target: `${host} (${how} in its ${part})`,
+      target: `${host} (${spec.how} in its ${spec.part})`,
       proof() {
         const { hasBitten, why } = outage.proof();
         return { hasBitten: hasBitten && damage.hasBitten, why: `${why}, ${damage.why}` };
