@@ -4,7 +4,7 @@ import { isSimulated } from "../../harness/record/beds.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
-import { HarnessError } from "../../harness/support/errors.ts";
+import { encodeError, HarnessError } from "../../harness/support/errors.ts";
 import type { Plan } from "../plan/plan.ts";
 import { Interrupted } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
@@ -97,10 +97,7 @@ function historyOf(
 }
 
 function describeFailure(failure: unknown): VerdictDocument["broken"] {
-  if (failure instanceof HarnessError) {
-    const { code, message, hint } = failure;
-    return { code, message, hint };
-  }
-  const message = failure instanceof Error ? (failure.stack ?? failure.message) : String(failure);
-  return { code: "INTERNAL", message, hint: "This is a bug in Faultline. Please report it." };
+  const sent = encodeError(failure);
+  const isBug = failure instanceof Error && !(failure instanceof HarnessError);
+  return isBug ? { ...sent, message: failure.stack ?? failure.message } : sent;
 }

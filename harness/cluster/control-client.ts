@@ -1,5 +1,5 @@
 import { fetchText } from "../bed/process/fetch-text.ts";
-import { HarnessError, type HarnessErrorCode, messageOf } from "../support/errors.ts";
+import { decodeError, HarnessError, messageOf } from "../support/errors.ts";
 import type { ClusterFile } from "./cluster-file.ts";
 import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./control.ts";
 
@@ -33,6 +33,5 @@ export async function askCluster(cluster: ClusterFile, asked: ControlRequest): P
     );
   }
   if (answer.ok) return answer.value;
-  // The server uses the same error codes.
-  throw new HarnessError(answer.code as HarnessErrorCode, answer.message, { hint: answer.hint });
+  throw decodeError(answer);
 }

@@ -2,7 +2,7 @@ import { timingSafeEqual } from "node:crypto";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import * as v from "valibot";
 import type { Endpoint } from "../../node/ports/process-file.ts";
-import { HarnessError, messageOf } from "../support/errors.ts";
+import { encodeError, HarnessError } from "../support/errors.ts";
 import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./control.ts";
 
 /** A request is a few hundred bytes. */
@@ -113,12 +113,6 @@ export async function answerTo(
   try {
     return { ok: true, value: (await handle(parsed.output)) ?? null };
   } catch (error: unknown) {
-    if (error instanceof HarnessError) {
-      const { code, message, hint } = error;
-      return { ok: false, code, message, hint };
-    }
-    const message = messageOf(error);
-    const hint = "This is a mistake in Faultline: please report it.";
-    return { ok: false, code: "INTERNAL", message, hint };
+    return { ok: false, ...encodeError(error) };
   }
 }

@@ -6,6 +6,7 @@
 import type { Micros } from "../record/types.ts";
 import type { HostView } from "../rig/rig.ts";
 import type { Capacity } from "../rig/system.ts";
+import type { SentError } from "../support/errors.ts";
 import type { DrStatus } from "../systems/pair/dr/dr-status.ts";
 
 /** A request's name and its arguments. `chaos/live/requests.ts` defines them. */
@@ -84,7 +85,7 @@ export interface ClusterStatus {
 
 export type ControlAnswer =
   | { readonly ok: true; readonly value: unknown }
-  | { readonly ok: false; readonly code: string; readonly message: string; readonly hint: string };
+  | ({ readonly ok: false } & SentError);
 
 /** Header that carries the cluster's secret. */
 export const SECRET_HEADER = "x-faultline-secret";

@@ -124,6 +124,24 @@ export class HarnessError extends Error {
   }
 }
 
+/** An error as plain data, for another thread or process. */
+export interface SentError extends Pick<HarnessError, "message" | "hint"> {
+  readonly code: HarnessErrorCode | "INTERNAL";
+}
+
+/** Anything but a HarnessError is a bug, and gets the code INTERNAL. */
+export function encodeError(error: unknown): SentError {
+  if (error instanceof HarnessError) {
+    return { code: error.code, message: error.message, hint: error.hint };
+  }
+  const hint = "This is a bug in Faultline. Please report it.";
+  return { code: "INTERNAL", message: messageOf(error), hint };
+}
+
+export function decodeError({ code, message, hint }: SentError): Error {
+  return code === "INTERNAL" ? new Error(message) : new HarnessError(code, message, { hint });
+}
+
 /** The message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);

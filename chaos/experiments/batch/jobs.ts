@@ -1,7 +1,7 @@
 /** Worker threads for simulated runs, each of which keeps one core busy. */
 import { MessageChannel, type MessagePort } from "node:worker_threads";
 import { Piscina } from "piscina";
-import { HarnessError } from "../../../harness/support/errors.ts";
+import { decodeError, type SentError } from "../../../harness/support/errors.ts";
 import { builtFile } from "../../../harness/support/package-paths.ts";
 import type { RunOutcome } from "../../run/run.ts";
 import type { RunsAsked } from "./scenario-runs.ts";
@@ -20,7 +20,7 @@ export interface JobRequest {
 }
 
 /** A thrown HarnessError would lose its code and hint between threads. */
-export type JobAnswer = RunOutcome | Pick<HarnessError, "code" | "message" | "hint">;
+export type JobAnswer = RunOutcome | SentError;
 
 type RunSeed = (asked: RunsAsked, seed: number) => Promise<RunOutcome>;
 
@@ -57,7 +57,7 @@ export function openJobs(count: number, { cwd, env, signal }: Place): Jobs {
       port1.close();
     });
     if ("verdict" in answer) return answer;
-    throw new HarnessError(answer.code, answer.message, answer);
+    throw decodeError(answer);
   };
   return {
     runners: Array.from({ length: count }, () => run),

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { workerData } from "piscina";
-import { HarnessError } from "../../../harness/support/errors.ts";
+import { encodeError, HarnessError } from "../../../harness/support/errors.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import type { JobAnswer, JobRequest, JobSetting } from "./jobs.ts";
 import { prepareRuns, type ScenarioRuns } from "./scenario-runs.ts";
@@ -22,8 +22,8 @@ export async function runSeed({ asked, seed, stop }: JobRequest): Promise<JobAns
     }
     return await runs.run(runs.planFor(seed), () => undefined);
   } catch (error: unknown) {
+    // Other errors cross to the main thread by themselves, with their stack.
     if (!(error instanceof HarnessError)) throw error;
-    const { code, message, hint } = error;
-    return { code, message, hint };
+    return encodeError(error);
   }
 }

@@ -2,9 +2,7 @@
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { type BirpcReturn, createBirpc } from "birpc";
-import { HarnessError } from "../../support/errors.ts";
-
-type SentError = Pick<HarnessError, "message" | "hint"> & Partial<Pick<HarnessError, "code">>;
+import { decodeError, encodeError, type SentError } from "../../support/errors.ts";
 
 export function connectRpc<Remote extends object, Own extends object>(
   own: Own,
@@ -17,19 +15,16 @@ export function connectRpc<Remote extends object, Own extends object>(
     timeout: -1,
     post: (line: string) => void output.write(`${line}\n`),
     on: (take) => void createInterface({ input }).on("line", take),
-    serialize: (message) => JSON.stringify(message, encodeError),
-    deserialize: (line: string): unknown => JSON.parse(line, decodeError),
+    serialize: (message) => JSON.stringify(message, replace),
+    deserialize: (line: string): unknown => JSON.parse(line, revive),
   });
 }
 
-function encodeError(_key: string, value: unknown): unknown {
-  if (!(value instanceof Error)) return value;
-  const known = value instanceof HarnessError ? { code: value.code, hint: value.hint } : {};
-  return { $error: { message: value.message, ...known } };
+function replace(_key: string, value: unknown): unknown {
+  return value instanceof Error ? { $error: encodeError(value) } : value;
 }
 
-function decodeError(_key: string, value: unknown): unknown {
-  if (typeof value !== "object" || value === null || !("$error" in value)) return value;
-  const { code, message, hint } = value.$error as SentError;
-  return code === undefined ? new Error(message) : new HarnessError(code, message, { hint });
+function revive(_key: string, value: unknown): unknown {
+  const isError = typeof value === "object" && value !== null && "$error" in value;
+  return isError ? decodeError(value.$error as SentError) : value;
 }
