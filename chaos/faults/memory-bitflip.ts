@@ -1,5 +1,6 @@
 import * as v from "valibot";
-import type { Micros, RunEvent } from "../../harness/record/types.ts";
+import { eventsNamed, type StoredEvent } from "../../harness/record/events.ts";
+import type { Micros } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
@@ -40,7 +41,7 @@ export const memoryBitflip = defineFault({
         hint: "At Level 2, target the active host.",
       });
     }
-    const alert = (): RunEvent | undefined => alertSince(at, rig);
+    const alert = (): StoredEvent<"alert"> | undefined => alertSince(at, rig);
     return {
       target,
       at,
@@ -51,17 +52,16 @@ export const memoryBitflip = defineFault({
   },
 });
 
-function alertSince(at: Micros, rig: Rig): RunEvent | undefined {
-  return rig.events().find((event) => {
-    return event.at >= at && event.what === "alert" && event.code === "machines-differ";
-  });
+function alertSince(at: Micros, rig: Rig): StoredEvent<"alert"> | undefined {
+  const alerts = eventsNamed(rig.events(), "alert");
+  return alerts.find((event) => event.at >= at && event.code === "machines-differ");
 }
 
-function proofOf(alert: RunEvent | undefined, at: Micros): Proof {
+function proofOf(alert: StoredEvent<"alert"> | undefined, at: Micros): Proof {
   if (alert === undefined) {
     const why = "no host detected the flip: the bit was overwritten or is not covered by a digest";
     return { hasBitten: false, why };
   }
   const span = ((alert.at - at) / 1_000).toFixed(0);
-  return { hasBitten: true, why: `found after ${span} ms: ${String(alert["detail"])}` };
+  return { hasBitten: true, why: `found after ${span} ms: ${alert.detail}` };
 }

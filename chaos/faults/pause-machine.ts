@@ -1,3 +1,4 @@
+import { eventsNamed } from "../../harness/record/events.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { vmOfView } from "../../harness/systems/vm/vm-view.ts";
@@ -59,8 +60,8 @@ const pausesOf = createOverlaps<{ readonly since: Micros }>();
 
 /** Whether the host has withdrawn. It then serves no clients until its process restarts. */
 function hasGivenUp(host: string, since: Micros, rig: Pick<Rig, "events">): boolean {
-  return rig.events().some((event) => {
-    const isItsAlert = event.source === `host ${host}` && event["code"] === "machine-hangs";
+  return eventsNamed(rig.events(), "alert").some((event) => {
+    const isItsAlert = event.source === `host ${host}` && event.code === "machine-hangs";
     return isItsAlert && event.at >= since;
   });
 }

@@ -1,4 +1,5 @@
 /** Whether the nodes of an adapter's system talked to each other only through the proxies. */
+import { eventsNamed } from "../record/events.ts";
 import type { CheckResult, RunEvent } from "../record/types.ts";
 import { numberField } from "./events.ts";
 import { counted } from "./wording.ts";
@@ -6,8 +7,8 @@ import { counted } from "./wording.ts";
 /** A bypass is the adapter's mistake, not the system's. It makes the run `unknown`. */
 export function checkProxied(events: readonly RunEvent[]): CheckResult {
   const name = "proxied";
-  const last = events.findLast(({ what }) => what === "connections");
-  const direct = last?.["direct"];
+  const last = eventsNamed(events, "connections").at(-1);
+  const direct = last?.direct;
   if (Array.isArray(direct) && direct.length > 0) {
     const why = `link faults and delays miss these direct connections: ${direct.join(", ")}`;
     return { name, verdict: "unknown", why };

@@ -37,8 +37,18 @@ export type RunEvent = {
   [Name in EventName]: Envelope & { readonly what: Name } & Partial<FieldsOf<Name>>;
 }[EventName];
 
-export type EventOf<Name extends EventName> = Extract<RunEvent, { readonly what: Name }> &
-  FieldsOf<Name>;
+export type StoredEvent<Name extends EventName> = Extract<RunEvent, { readonly what: Name }>;
+
+/** An event that has all its fields. */
+export type EventOf<Name extends EventName> = StoredEvent<Name> & FieldsOf<Name>;
+
+/** The events of one name, in their order. */
+export function eventsNamed<Name extends EventName>(
+  events: readonly RunEvent[],
+  what: Name,
+): readonly StoredEvent<Name>[] {
+  return events.filter((event): event is StoredEvent<Name> => event.what === what);
+}
 
 /** Narrows an event of a running cluster, which has all its fields. It tests only the name. */
 export function isEvent<Name extends EventName>(

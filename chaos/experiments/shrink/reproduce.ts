@@ -1,6 +1,7 @@
 /** Tests whether a smaller plan still fails for the same reason. */
 
 import { setImmediate } from "node:timers/promises";
+import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import type { Plan } from "../../plan/plan.ts";
@@ -48,9 +49,9 @@ function takenIn(rig: Rig | null, steps: number): Failure["takenAtMs"] {
   const events = rig?.events() ?? [];
   const end = events.findIndex(({ source }) => source === "invariant");
   const taken = new Map(
-    (end < 0 ? events : events.slice(0, end))
-      .filter(({ what, ...event }) => what === "fault" && event["state"] === "injected")
-      .map((event) => [event["step"], event["atInjectUs"]]),
+    eventsNamed(end < 0 ? events : events.slice(0, end), "fault")
+      .filter(({ state }) => state === "injected")
+      .map((event) => [event.step, event.atInjectUs]),
   );
   return Array.from({ length: steps }, (_, place) => {
     const at = taken.get(place + 1);

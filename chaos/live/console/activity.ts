@@ -19,7 +19,7 @@ type Mark = FaultSpan & { readonly step?: unknown };
 export const logOf = eventFold<readonly LogLine[]>(
   () => [],
   (lines, event) => {
-    const isProgress = event["state"] === "progress";
+    const isProgress = event.what === "resync" && event.state === "progress";
     if (noiseOf(event) !== null || UNLISTED.has(event.what) || isProgress) return lines;
     const { text, mark } = tell(event, namesIn([event]));
     const vm = typeof event.vm === "string" ? `${event.vm}: ` : "";

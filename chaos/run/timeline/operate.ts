@@ -1,6 +1,7 @@
 /** A step in which an operator asks something of a host. */
 
 import { ASKED } from "../../../harness/check/pair/choices.ts";
+import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { OperatorCommand, Rig, RigWith } from "../../../harness/rig/rig.ts";
 import { has } from "../../../harness/rig/rig.ts";
@@ -67,7 +68,7 @@ async function commandVm(
   if (command.op === "resolve")
     rig.report(ASKED, { op: command.op, on: target, keep: command.keep });
   const at = await rig.operator(target, command);
-  const answer = (): RunEvent | undefined => lastAnswer(step.operator, { target, at }, rig);
+  const answer = (): Answer | undefined => lastAnswer(step.operator, { target, at }, rig);
   return {
     target,
     at,
@@ -90,8 +91,8 @@ function unsupported(operator: string): never {
 
 /** Narrows a long command, such as `protect`, to its start: it has succeeded once accepted. */
 export function untilAccepted(given: ActiveFault, step: OperatorStep, rig: Rig): ActiveFault {
-  const answer = (): RunEvent | undefined => lastAnswer(step.operator, given, onVm(rig, step.vm));
-  const isAccepted = (): boolean => answer()?.["state"] === "accepted";
+  const answer = (): Answer | undefined => lastAnswer(step.operator, given, onVm(rig, step.vm));
+  const isAccepted = (): boolean => answer()?.state === "accepted";
   return {
     ...given,
     isSettled: () => isAccepted() || (given.isSettled?.() ?? true),
@@ -99,29 +100,31 @@ export function untilAccepted(given: ActiveFault, step: OperatorStep, rig: Rig):
   };
 }
 
-function isAnswer(last: RunEvent | undefined): boolean {
-  return last?.["state"] === "done" || last?.["state"] === "refused";
+type Answer = StoredEvent<"operator">;
+
+function isAnswer(last: Answer | undefined): boolean {
+  return last?.state === "done" || last?.state === "refused";
 }
 
 /** A host exited after the command was accepted, so it cannot complete. */
 function isCutShort(
   { target, at }: { readonly target: string; readonly at: Micros },
-  last: RunEvent | undefined,
+  last: Answer | undefined,
   rig: Rig,
 ): boolean {
   const until = isAnswer(last) ? (last?.at ?? 0) : Number.POSITIVE_INFINITY;
   const events = rig.events().filter((event) => event.at >= at);
-  const isTaken = events.some((event) => {
-    return event.source === `host ${target}` && event["state"] === "accepted" && event.at <= until;
+  const isTaken = eventsNamed(events, "operator").some((event) => {
+    return event.source === `host ${target}` && event.state === "accepted" && event.at <= until;
   });
-  const ends = events.filter(({ source, what }) => source === "harness" && what === "exit");
+  const ends = eventsNamed(events, "exit");
   return isTaken && ends.some((end) => begunAt(end, events) <= until);
 }
 
 /** Uses the time of the kill, since the peer may react before the harness sees the exit. */
-function begunAt(end: RunEvent, events: readonly RunEvent[]): Micros {
-  const deeds = events
-    .filter(({ what, target }) => what === "fault" && target === end["process"])
+function begunAt(end: StoredEvent<"exit">, events: readonly RunEvent[]): Micros {
+  const deeds = eventsNamed(events, "fault")
+    .filter(({ target }) => target === end.process)
     .map(({ atInjectUs }) => Number(atInjectUs))
     .filter((deed) => deed <= end.at);
   return deeds.length === 0 ? end.at : Math.max(...deeds);
@@ -153,20 +156,14 @@ function lastAnswer(
   op: string,
   { target, at }: { readonly target: string; readonly at: Micros },
   rig: Rig,
-): RunEvent | undefined {
-  return rig
-    .events()
-    .findLast(
-      (event) =>
-        event.at >= at &&
-        event.source === `host ${target}` &&
-        event.what === "operator" &&
-        event.op === op,
-    );
+): Answer | undefined {
+  return eventsNamed(rig.events(), "operator").findLast(
+    (event) => event.at >= at && event.source === `host ${target}` && event.op === op,
+  );
 }
 
-function proofOf(op: string, target: string, last: RunEvent | undefined): Proof {
+function proofOf(op: string, target: string, last: Answer | undefined): Proof {
   if (last === undefined) return { hasBitten: false, why: `${target} did not reply to ${op}` };
-  const why = `${target} replied to ${op}: ${String(last["state"])} (${String(last["why"])})`;
-  return { hasBitten: last["state"] === "done", why };
+  const why = `${target} replied to ${op}: ${last.state} (${last.why})`;
+  return { hasBitten: last.state === "done", why };
 }

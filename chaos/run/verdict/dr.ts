@@ -1,4 +1,5 @@
 /** What disaster recovery changes in a verdict. */
+
 import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
 import { isUpdate } from "../../../harness/check/dr/cut.ts";
 import { lagsBetween } from "../../../harness/check/dr/epochs.ts";
@@ -10,6 +11,7 @@ import { type Operation, phaseStart } from "../../../harness/check/operations.ts
 import { summarize } from "../../../harness/check/stats.ts";
 import { guardChecker, notJudged } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
 import type { Evidence } from "./evidence.ts";
 
@@ -32,7 +34,7 @@ export function judgeDr(evidence: Evidence, operations: readonly Operation[]): D
     const from = phaseStart(lines, "calm") ?? 0;
     const { n, p50, p95 } = summarize(lagsBetween(events, from, phaseStart(lines, "fault") ?? 0));
     // After a disaster the lag of the reverse direction only says how long the run went on.
-    const firstEpoch = events.filter((event) => event["epoch"] === 1);
+    const firstEpoch = eventsNamed(events, "dr-lag").filter((event) => event.epoch === 1);
     const { max } = summarize(lagsBetween(firstEpoch, from, watchedTo ?? from));
     return { ...checkConsistentPrefix(operations, events, budget), lagMs: { n, p50, p95, max } };
   });

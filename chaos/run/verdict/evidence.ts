@@ -1,6 +1,8 @@
 /** The checkers' input. It comes only from the record, so any stored run can be rechecked. */
+
 import { AUDIT, type AuditFigures, auditOf } from "../../../harness/check/disk/audit-event.ts";
 import { numberField, textField } from "../../../harness/check/events.ts";
+import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { ProcessExit } from "../../../harness/rig/rig.ts";
 import type { Proof } from "../../faults/fault.ts";
@@ -62,38 +64,38 @@ export function evidenceOf(
 
 /** Processes that ended, in the order of their ends. */
 export function exitsOf(events: readonly RunEvent[]): readonly ProcessExit[] {
-  return events
-    .filter(({ source, what }) => source === "harness" && what === "exit")
+  return eventsNamed(events, "exit")
+    .filter(({ source }) => source === "harness")
     .map((event) => ({
       process: textField(event, "process"),
-      status: typeof event["status"] === "number" ? event["status"] : null,
-      signal: typeof event["signal"] === "string" ? event["signal"] : null,
-      expected: event["expected"] === true,
+      status: typeof event.status === "number" ? event.status : null,
+      signal: typeof event.signal === "string" ? event.signal : null,
+      expected: event.expected === true,
     }));
 }
 
 function injectedIn(plan: Plan, events: readonly RunEvent[]): readonly InjectedFault[] {
-  const proofs = events.filter(({ what }) => what === "proof");
-  return events
-    .filter(({ what, state }) => what === "fault" && state === "injected")
+  const proofs = eventsNamed(events, "proof");
+  return eventsNamed(events, "fault")
+    .filter(({ state }) => state === "injected")
     .flatMap((event): readonly InjectedFault[] => {
       const step = plan.steps[numberField(event, "step") - 1];
       const [fault, target] = [textField(event, "fault"), textField(event, "target")];
       const at = numberField(event, "atInjectUs");
       const proof = proofs.find(
         (one) =>
-          one["fault"] === fault &&
-          one["target"] === target &&
-          one["atInjectUs"] === at &&
-          (one["step"] ?? event["step"]) === event["step"],
+          one.fault === fault &&
+          one.target === target &&
+          one.atInjectUs === at &&
+          (one.step ?? event.step) === event.step,
       );
       return step === undefined ? [] : [{ step, target, at, proof: proofOf(proof) }];
     });
 }
 
-function proofOf(event: RunEvent | undefined): Proof | null {
+function proofOf(event: StoredEvent<"proof"> | undefined): Proof | null {
   if (event === undefined) return null;
-  return { hasBitten: event["hasBitten"] === true, why: textField(event, "why") };
+  return { hasBitten: event.hasBitten === true, why: textField(event, "why") };
 }
 
 function missedIn(plan: Plan, events: readonly RunEvent[]): MissedStep | null {

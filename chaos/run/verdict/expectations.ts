@@ -1,5 +1,7 @@
 /** Checks a scenario's `expect` section against the record. */
+
 import { redundantAfter } from "../../../harness/check/recovery/stages.ts";
+import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type {
   CheckResult,
   Micros,
@@ -151,7 +153,7 @@ function judgeInterruption({ recovery, calmGapMs }: ExpectationInput, limitMs: n
 const STAGES = 4;
 
 function judgeResync(events: readonly RunEvent[], kind: "delta" | "full"): Found {
-  const done = events.filter((event) => event.what === "resync" && event.state === "done");
+  const done = eventsNamed(events, "resync").filter(({ state }) => state === "done");
   if (done.length === 0) return { verdict: "fail", why: `no ${kind} resync completed` };
   const others = done.filter((event) => isFullAtFirst(event, events) !== (kind === "full"));
   const why = `${done.length} resyncs completed, ${done.length - others.length} of them ${kind}`;
@@ -159,12 +161,12 @@ function judgeResync(events: readonly RunEvent[], kind: "delta" | "full"): Found
 }
 
 /** An interrupted full resync continues as a delta. */
-function isFullAtFirst(end: RunEvent, events: readonly RunEvent[]): boolean {
-  if (end["isFull"] === true) return true;
-  const before = events.filter((it) => it.what === "resync" && it.source === end.source);
+function isFullAtFirst(end: StoredEvent<"resync">, events: readonly RunEvent[]): boolean {
+  if (end.isFull === true) return true;
+  const before = eventsNamed(events, "resync").filter((it) => it.source === end.source);
   const earlier = before.slice(0, before.indexOf(end)).toReversed();
   const last = earlier.find(({ state }) => state === "done" || state === "interrupted");
-  return last?.["state"] === "interrupted" && isFullAtFirst(last, events);
+  return last?.state === "interrupted" && isFullAtFirst(last, events);
 }
 
 /** The target of a step runs no VM from the fault instant until the pair is redundant again. */
@@ -198,9 +200,9 @@ function judgeInstant(
   }: { readonly events: readonly RunEvent[] } & (typeof RESYNC | typeof JOIN),
 ): Found {
   if (fault === undefined) return { verdict: "unknown", why: `step ${step} did not run` };
-  const words = events.filter((event) => event.what === what && event.at <= fault.at);
+  const words = eventsNamed(events, what).filter((event) => event.at <= fault.at);
   const last = words.toSorted((left, right) => left.at - right.at).at(-1);
-  const state = last === undefined ? "not started" : String(last["state"]);
+  const state = last === undefined ? "not started" : String(last.state);
   const isInside = inside.some((word) => word === state);
   return {
     verdict: isInside ? "pass" : "unknown",

@@ -1,6 +1,7 @@
 /** Which processes and links each injected fault impaired, and for how long. */
 
 import { healedAt } from "../../../harness/check/events.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { type AnyFault, faultOf } from "../../faults/registry.ts";
@@ -40,6 +41,8 @@ export function impairmentsOf({ plan, injected, events, vm }: Evidence): readonl
 }
 
 function redundantAfter(from: Micros, events: Evidence["events"]): Micros {
-  const duplex = events.find((event) => event.at > from && event["derived"] === "duplex");
+  const duplex = eventsNamed(events, "state").find(
+    (event) => event.at > from && event.derived === "duplex",
+  );
   return duplex?.at ?? Number.POSITIVE_INFINITY;
 }

@@ -37,6 +37,7 @@ import {
   splitSkipped,
 } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
 import type {
   CheckResult,
   Micros,
@@ -286,9 +287,9 @@ function checkOf(name: CheckName, evidence: Evidence, run: Checked): CheckResult
 /** A fault that was not injected, or had no effect, tests nothing. */
 function checkFaults({ plan, injected, missed, events, vm }: Evidence): CheckResult {
   const name = "faults";
-  const early = events.find(({ source, what }) => source === "harness" && what === "not-redundant");
+  const early = eventsNamed(events, "not-redundant").at(0);
   if (early !== undefined) {
-    const why = `none injected: the pair lost redundancy before the first fault (${String(early["hosts"])})`;
+    const why = `none injected: the pair lost redundancy before the first fault (${early.hosts})`;
     return { name, verdict: "unknown", why };
   }
   if (plan.swarm) {

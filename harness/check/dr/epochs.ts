@@ -1,4 +1,5 @@
 /** Splits a record into epochs: the periods in which one site ran the guest. */
+import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
 import type { Operation } from "../operations.ts";
@@ -78,8 +79,8 @@ function routesIn(events: readonly RunEvent[]): { routes: Route[]; problems: str
  * vouches for the earlier reports that are older than its lag, so no two clocks are compared.
  */
 export function confirmedUntil(epoch: number, events: readonly RunEvent[]): Micros {
-  const reports = events.filter((event) => event.what === "dr-lag" && event.epoch === epoch);
-  const last = reports.findLast((event) => event["isKnown"] === true);
+  const reports = eventsNamed(events, "dr-lag").filter((event) => event.epoch === epoch);
+  const last = reports.findLast((event) => event.isKnown === true);
   if (last === undefined) return 0;
   const since = numberField(last, "clockMs") - numberField(last, "lagMs");
   const isCovered = (event: RunEvent): boolean =>

@@ -1,4 +1,5 @@
 /** What a native guest's commits cost the mirror. */
+import { eventsNamed } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
 import type { AnyOperation } from "../operations.ts";
 
@@ -23,13 +24,13 @@ export function commitCost(
   );
   const since = acknowledged.reduce((first, at) => Math.min(first, at), Number.POSITIVE_INFINITY);
   const total = { commits: 0, flushes: 0, bytes: 0 };
-  for (const event of events) {
-    const from = event.at - Number(event["spanUs"]);
+  for (const event of eventsNamed(events, "guest-io")) {
+    const from = event.at - Number(event.spanUs);
     // The period of the first write includes the creation of tables.
-    if (event.what !== "guest-io" || !(from > since) || event.at > until) continue;
+    if (!(from > since) || event.at > until) continue;
     total.commits += acknowledged.filter((at) => at > from && at <= event.at).length;
-    total.flushes += Number(event["flushes"]);
-    total.bytes += Number(event["bytes"]);
+    total.flushes += Number(event.flushes);
+    total.bytes += Number(event.bytes);
   }
   const { commits, flushes, bytes } = total;
   if (commits === 0) return { flushesPerCommit: null, mirroredBytesPerCommit: null };

@@ -3,6 +3,7 @@
  * a mismatch, and that the hosts obey. The other checks excuse writes lost on the discarded side,
  * so they would miss a wrong choice.
  */
+import { eventsNamed, type StoredEvent } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { nameOf } from "../events.ts";
 import { areSplit, type SolePeriod, solePeriods } from "./sole-periods.ts";
@@ -15,8 +16,8 @@ export function checkChoices(recorded: readonly RunEvent[]): readonly CheckResul
   const name = "choices";
   // Lines of different sources need not be in the order of their times.
   const events = recorded.toSorted((left, right) => left.at - right.at);
-  const words = events.filter(
-    ({ source, what, op }) => source === "harness" && what === ASKED && op === "resolve",
+  const words = eventsNamed(events, ASKED).filter(
+    ({ source, op }) => source === "harness" && op === "resolve",
   );
   const went = unchosen(events, words);
   if (went !== null) return [{ name, verdict: "fail", why: went }];
@@ -72,7 +73,10 @@ function hasToldOfSplit(
 const WHOLE: readonly unknown[] = ["duplex", "joining", "pre-elected"];
 
 /** Finds a halted host that went standalone without being chosen after the mismatch. */
-function unchosen(events: readonly RunEvent[], words: readonly RunEvent[]): string | null {
+function unchosen(
+  events: readonly RunEvent[],
+  words: readonly StoredEvent<"asked">[],
+): string | null {
   const stopped = new Set<string>();
   /** The halted hosts that have persisted the mismatch. */
   const noted = new Set<string>();
@@ -94,7 +98,7 @@ function unchosen(events: readonly RunEvent[], words: readonly RunEvent[]): stri
     }
     if (what !== "page" || right !== "sole" || since === null || !stopped.has(host)) continue;
     const from = since;
-    if (words.some((word) => word["keep"] === host && word.at >= from && word.at <= at)) continue;
+    if (words.some((word) => word.keep === host && word.at >= from && word.at <= at)) continue;
     return `host ${host} left a mismatch stop and became standalone at ${(at / 1_000).toFixed(3)} ms, but no operator had chosen its machine`;
   }
   return null;

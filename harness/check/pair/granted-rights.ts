@@ -4,6 +4,7 @@
  * may serve until they agree on a new generation. The grant applies again if a later claim wins it
  * or the host uses it after all.
  */
+import type { StoredEvent } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
 
@@ -40,20 +41,20 @@ function spansOf(right: Right, events: readonly RunEvent[]): readonly Right[] {
     ({ source, what, process }) =>
       source === `host ${host}` || (source === "harness" && what === "exit" && process === host),
   );
-  const sentAt = own.findIndex((event) => isClaim(event, "sent") && event["gen"] === gen);
+  const sentAt = own.findIndex((event) => isClaim(event, "sent") && event.gen === gen);
   // A host that died while claiming may have logged nothing but its exit.
   const diedAt = own.findLastIndex(({ what, at }) => what === "exit" && at <= right.at);
   const afterwards = sentAt >= 0 ? own.slice(sentAt + 1) : diedAt >= 0 ? own.slice(diedAt) : [];
   const endAt = afterwards.findIndex(
-    (event) => event.what === "exit" || (isClaim(event, "cancelled") && event["gen"] === gen),
+    (event) => event.what === "exit" || (isClaim(event, "cancelled") && event.gen === gen),
   );
   // Receiving a grant is not using it: the disk may fail before it is persisted.
-  const usedAt = afterwards.findIndex((event) => event["gen"] === gen && isSolePage(event));
+  const usedAt = afterwards.findIndex((event) => isSolePage(event) && event.gen === gen);
   if (endAt < 0 || (usedAt >= 0 && usedAt < endAt)) return [right];
   const later = afterwards.slice(endAt + 1);
   const met = later.find(({ what, state }) => what === "session" && state === "open");
   const use = later.find(
-    (event) => event["gen"] === gen && (isClaim(event, "granted") || isSolePage(event)),
+    (event) => (isClaim(event, "granted") || isSolePage(event)) && event.gen === gen,
   );
   if (met === undefined) return [right];
   const first = { ...right, until: met.at };
@@ -63,10 +64,13 @@ function spansOf(right: Right, events: readonly RunEvent[]): readonly Right[] {
   return isAskedAgain && use.what === "claim" ? [first, { ...right, at: use.at }] : [right];
 }
 
-function isSolePage(event: RunEvent): boolean {
+function isSolePage(event: RunEvent): event is StoredEvent<"page"> & { right: "sole" } {
   return event.what === "page" && event.right === "sole";
 }
 
-function isClaim({ what, state }: RunEvent, wanted: string): boolean {
-  return what === "claim" && state === wanted;
+function isClaim<State extends string>(
+  event: RunEvent,
+  state: State,
+): event is StoredEvent<"claim"> & { state: State } {
+  return event.what === "claim" && event.state === state;
 }

@@ -6,6 +6,7 @@
  */
 
 import { RECOVERY_HOST } from "../../record/dr.ts";
+import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
 import { grantedRights, type Right } from "./granted-rights.ts";
@@ -114,10 +115,10 @@ function forbiddenIntake(
  * released after they reconnect.
  */
 function wasInLockstep(host: string, at: Micros, events: readonly RunEvent[]): boolean {
-  const last = events.findLast(
-    (event) => event.source === `host ${host}` && event.what === "lockstep" && event.at <= at,
+  const last = eventsNamed(events, "lockstep").findLast(
+    (event) => event.source === `host ${host}` && event.at <= at,
   );
-  return last?.["state"] === "on" || last?.["state"] === "took";
+  return last?.state === "on" || last?.state === "took";
 }
 
 /** A diskless host may serve from the standalone host's copy until that host boots the VM. */

@@ -1,4 +1,5 @@
 /** The periods in which each host's durable page was standalone. An overlap is a split brain. */
+import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
 
@@ -27,13 +28,13 @@ export interface Split {
 export function solePeriods(events: readonly RunEvent[]): readonly SolePeriod[] {
   const open = new Map<string, SolePeriod>();
   const closed: SolePeriod[] = [];
-  for (const event of events) {
-    const host = event.what === "page" ? nameOf(event.source, "host") : null;
+  for (const event of eventsNamed(events, "page")) {
+    const host = nameOf(event.source, "host");
     if (host === null) continue;
     const known = open.get(host);
-    const isSole = event["right"] === "sole";
-    if (known !== undefined && !(isSole && event["gen"] === known.gen)) {
-      const isGivenUp = event["right"] === "ceded" || event["right"] === "none";
+    const isSole = event.right === "sole";
+    if (known !== undefined && !(isSole && event.gen === known.gen)) {
+      const isGivenUp = event.right === "ceded" || event.right === "none";
       closed.push({ ...known, until: event.at, isGivenUp });
       open.delete(host);
     }

@@ -1,4 +1,5 @@
 /** Derives the stages of a failover and the time to redundancy from the hosts' events. */
+import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent, Stages } from "../../record/types.ts";
 import { type FaultInstant, nameOf } from "../events.ts";
 
@@ -28,7 +29,7 @@ const TELLING: ReadonlySet<string> = new Set([
 export function toldOfRecovery(events: readonly RunEvent[]): readonly RunEvent[] {
   const end = events.find(({ what }) => what === "converged" || what === "not-converged")?.at;
   const isCleanup = (event: RunEvent): boolean =>
-    event.what === "fault" && event["state"] === "healed" && event.at >= (end ?? Infinity);
+    event.what === "fault" && event.state === "healed" && event.at >= (end ?? Infinity);
   const until = events.some(isCleanup) ? end : undefined;
   return events
     .filter(({ what, at }) => TELLING.has(what) && at <= (until ?? Infinity))
@@ -48,8 +49,8 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
   if (survivor === null) return UNSEEN_STAGES;
   const own = window.filter((event) => nameOf(event.source, "host") === survivor);
   const grant =
-    own.find((event) => event.what === "page" && event["right"] === "sole") ??
-    window.find((it) => it.what === "token" && it.state === "granted" && it["host"] === survivor);
+    own.find((event) => event.what === "page" && event.right === "sole") ??
+    window.find((it) => it.what === "token" && it.state === "granted" && it.host === survivor);
   const right = grant?.at ?? null;
   const suspected = own.find(
     (event) => isSuspicion(event) && (right === null || event.at <= right),
@@ -133,10 +134,11 @@ function poolWholeAfter(fault: FaultInstant, sorted: readonly RunEvent[]): numbe
 }
 
 /** The same for a system whose redundancy the harness records directly. */
-function restoredAfter({ at }: FaultInstant, changes: readonly RunEvent[]): number | null {
-  const restored = changes.find((event) => event.at > at && event["isRedundant"] === true);
+function restoredAfter({ at }: FaultInstant, events: readonly RunEvent[]): number | null {
+  const changes = eventsNamed(events, "redundancy");
+  const restored = changes.find((event) => event.at > at && event.isRedundant === true);
   if (restored !== undefined) return (restored.at - at) / 1_000;
-  return changes.at(-1)?.["isRedundant"] === true ? 0 : null;
+  return changes.at(-1)?.isRedundant === true ? 0 : null;
 }
 
 function stateChange(
@@ -144,13 +146,11 @@ function stateChange(
   known: ReadonlyMap<string, string | null>,
 ): { host: string; state: string | null } | null {
   const host = nameOf(event.source, "host");
-  const derived = event["derived"];
-  if (host !== null && event.what === "state" && typeof derived === "string") {
-    return { host, state: derived };
+  if (host !== null && event.what === "state" && typeof event.derived === "string") {
+    return { host, state: event.derived };
   }
-  const process = event["process"];
-  if (event.what !== "exit" || typeof process !== "string") return null;
-  const ended = nameOf(process, "host") ?? process;
+  if (event.what !== "exit" || typeof event.process !== "string") return null;
+  const ended = nameOf(event.process, "host") ?? event.process;
   return known.has(ended) ? { host: ended, state: null } : null;
 }
 
@@ -158,7 +158,7 @@ function stateChange(
 function survivorOf(gap: Gap, window: readonly RunEvent[]): string | null {
   const sole = window.find(
     (event) =>
-      nameOf(event.source, "host") !== null && event.what === "page" && event["right"] === "sole",
+      nameOf(event.source, "host") !== null && event.what === "page" && event.right === "sole",
   );
   const announced = window.find((event) => isAnnouncement(event) && event.at >= gap.from);
   const chosen = sole ?? announced;
@@ -166,12 +166,12 @@ function survivorOf(gap: Gap, window: readonly RunEvent[]): string | null {
 }
 
 function isSuspicion(event: RunEvent): boolean {
-  return event.what === "suspect" || (event.what === "claim" && event["state"] === "sent");
+  return event.what === "suspect" || (event.what === "claim" && event.state === "sent");
 }
 
 function isAnnouncement(event: RunEvent): boolean {
   return (
-    nameOf(event.source, "host") !== null && event.what === "vm" && event["state"] === "announced"
+    nameOf(event.source, "host") !== null && event.what === "vm" && event.state === "announced"
   );
 }
 

@@ -70,10 +70,10 @@ export function recordedSystem(path: string): SystemDefinition {
 
 function check({ events }: SystemRecord): SystemFindings {
   const system = events.find((event) => event.what === "system");
-  const [name, version] = [system?.["name"], system?.["version"]];
+  const [name, version] = [system?.name, system?.version];
   return {
     checks: [checkProxied(events)],
-    notes: [SIGKILL_NOTE, ...(system?.["isOnTmpfs"] === true ? [TMPFS_NOTE] : [])],
+    notes: [SIGKILL_NOTE, ...(system?.isOnTmpfs === true ? [TMPFS_NOTE] : [])],
     ...(typeof name === "string" ? { name } : {}),
     ...(typeof version === "string" ? { version } : {}),
   };

@@ -1,6 +1,8 @@
 /** What a verdict says about a native guest. */
+
 import { commitCost } from "../../../../check/native/commit-cost.ts";
 import { allOperationsOf } from "../../../../check/operations.ts";
+import { eventsNamed } from "../../../../record/events.ts";
 import type { SystemFindings, SystemRecord } from "../../../../rig/definition.ts";
 
 const FUSE2FS_NOTE =
@@ -8,12 +10,12 @@ const FUSE2FS_NOTE =
 
 /** Undefined for any other guest. */
 export function nativeFindings({ events, lines }: SystemRecord): SystemFindings | undefined {
-  const guest = events.find(({ what }) => what === "guest");
+  const guest = eventsNamed(events, "guest").at(0);
   if (guest === undefined) return undefined;
   return {
     checks: [],
-    version: [guest["name"], guest["version"]].filter((it) => typeof it === "string").join(" "),
+    version: [guest.name, guest.version].filter((it) => typeof it === "string").join(" "),
     figures: { ...commitCost(events, allOperationsOf(lines)) },
-    notes: guest["mount"] === "loop" ? [] : [FUSE2FS_NOTE],
+    notes: guest.mount === "loop" ? [] : [FUSE2FS_NOTE],
   };
 }
