@@ -16,9 +16,14 @@ export type {
 
 import { usesContainers } from "../harness/record/beds.ts";
 
+export type { Checker, CheckerInput, Finding } from "../harness/check/checker.ts";
 export type { CheckResult, Gates, Recovery, RunEvent } from "../harness/record/types.ts";
+export type { CustomFault, CustomInjection, FaultScope } from "../harness/rig/custom-fault.ts";
 export type { HostView } from "../harness/rig/rig.ts";
 export { HarnessError, type HarnessErrorCode } from "../harness/support/errors.ts";
+export { etcd } from "../harness/systems/etcd.ts";
+export { postgres } from "../harness/systems/postgres/postgres.ts";
+export { redisSentinel } from "../harness/systems/redis-sentinel.ts";
 export type { GuestNode, NativeGuest } from "../harness/systems/vm/guests/native/contract.ts";
 export type { Proof } from "./faults/fault.ts";
 export type { HandFault, HandOperator } from "./plan/steps.ts";
@@ -30,7 +35,13 @@ export type { ClusterOptions } from "./run/suite/options.ts";
  * Starts a cluster and resolves once it is redundant and serving.
  * @throws HarnessError (docs/reference/errors.md), after stopping everything it started
  */
-export async function startCluster(given: ClusterOptions = {}): Promise<Cluster> {
+export function startCluster<Fault extends string = never>(
+  options: ClusterOptions<Fault> = {},
+): Promise<Cluster<Fault>> {
+  return start(options) as Promise<Cluster<Fault>>;
+}
+
+async function start(given: ClusterOptions): Promise<Cluster> {
   const { system, guest } = given;
   const cwd = process.cwd();
   const options = {

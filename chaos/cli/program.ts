@@ -97,11 +97,12 @@ function addCompletion(program: Command, shell: Shell): void {
 function addList(program: Command, shell: Shell, end: End): void {
   program
     .command("list")
-    .description("List scenarios, faults and systems.")
+    .description("List scenarios, faults, checkers and systems.")
+    .option("--system <name|file>", "add the faults and checkers of this system or adapter")
     .option("--json", "print one JSON document on stdout and nothing else", false)
     .action(async (options) => {
       const { listCommand } = await import("./start/list-command.ts");
-      end(listCommand(options, shell));
+      end(await listCommand(options, shell));
     });
 }
 

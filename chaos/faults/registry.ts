@@ -93,7 +93,7 @@ export function disruptionOf(name: string): Fault["disrupts"] {
 
 export type FaultDescription = Pick<Fault, "summary" | "effect" | "proves"> & {
   readonly fault: string;
-  /** Its fields, other than `forMs`. */
+  /** The fields that a user may set, other than `forMs`. */
   readonly takes: readonly string[];
 };
 
@@ -101,7 +101,7 @@ export type FaultDescription = Pick<Fault, "summary" | "effect" | "proves"> & {
 export function describeFaults(faults = FAULTS): readonly FaultDescription[] {
   return faults
     .map(({ name, summary, effect, proves, fields }) => {
-      const takes = Object.keys(fields).filter((field) => field !== "forMs");
+      const takes = Object.keys(fields).filter((field) => field !== "forMs" && field !== "impairs");
       return { fault: name, summary, effect, proves, takes };
     })
     .sort((left, right) => (left.fault < right.fault ? -1 : 1));

@@ -8,14 +8,14 @@ import { ClusterService } from "./service.ts";
 /** Does nothing for a bed without child processes. The service closes when `use` ends. */
 export async function keepCluster(
   rig: Rig,
-  { verdict: { level, seed }, faults: open }: LeftBehind,
+  { verdict: { level, seed }, faults: open, known }: LeftBehind,
   { out, onError }: { readonly out: string; readonly onError: (message: string) => void },
   use: (kept: ClusterService) => Promise<unknown>,
 ): Promise<void> {
   if (!isReal(rig)) return;
   await rig.release();
   const place = { name: `kept-${seed}`, folder: clusterFolder(out) };
-  const kept = await ClusterService.open(rig, { ...place, level, open, onError });
+  const kept = await ClusterService.open(rig, { ...place, level, open, known, onError });
   try {
     await use(kept);
   } finally {

@@ -7,6 +7,7 @@ import { type ControlServer, startControlServer } from "../../harness/cluster/co
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { type SavedDisk, saveDisks } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
+import type { AnyFault } from "../faults/registry.ts";
 import { HandFaults } from "../run/timeline/by-hand.ts";
 import type { Injection } from "../run/timeline/injections.ts";
 import type { LiveContext } from "./context.ts";
@@ -23,6 +24,8 @@ export interface ServiceOptions {
   readonly routeFactor?: number;
   /** Faults that a run left active. `heal` ends them too. */
   readonly open?: readonly Injection[];
+  /** The faults that can be injected. Default: the built-in ones. */
+  readonly known?: readonly AnyFault[];
   /** Receives errors that no request is waiting for, such as that of a timed heal. */
   readonly onError: (message: string) => void;
 }
@@ -66,11 +69,15 @@ export class ClusterService implements LiveContext {
     this.routeFactor = options.routeFactor ?? ROUTE_FACTOR.default;
     this.planRestart = options.planRestart;
     this.#folder = options.folder;
-    this.faults = new HandFaults(rig, { images, open: options.open ?? [] }, (act) => {
-      this.exclusive(act).catch((error: unknown) => {
-        options.onError(messageOf(error));
-      });
-    });
+    this.faults = new HandFaults(
+      rig,
+      { images, open: options.open ?? [], known: options.known },
+      (act) => {
+        this.exclusive(act).catch((error: unknown) => {
+          options.onError(messageOf(error));
+        });
+      },
+    );
   }
 
   status(): ClusterStatus {

@@ -17,6 +17,7 @@ import { poolConfigOf } from "../../harness/systems/pool/options.ts";
 import { levelOf, startSystem } from "../../harness/systems/registry.ts";
 import { lockDataFolder, storedVmCount } from "../../harness/systems/vm/real/stored-data.ts";
 import { invariant } from "../../node/core/invariant.ts";
+import { faultsOf } from "../faults/custom.ts";
 import type { SiteOptions } from "../plan/sites.ts";
 import { type Level, selectSystem } from "../plan/system.ts";
 import { parseClusterSpec } from "../plan/topology.ts";
@@ -176,6 +177,7 @@ async function runCluster(
       folder,
       level: levelOf(spec),
       planRestart: controller || levelOf(spec) === 0 ? undefined : planRestart,
+      known: faultsOf(spec),
       routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),
       onError,
     });

@@ -5,18 +5,6 @@
 
 export { BEDS, type BedName } from "../../harness/record/beds.ts";
 
-/** Checkers that a scenario may ask for. */
-export const CHECKS = [
-  "linearizability",
-  "durability",
-  "divergence",
-  "one-runner",
-  "invariants",
-  "recovery",
-  "split-brain",
-] as const;
-export type CheckName = (typeof CHECKS)[number];
-
 export const WORKLOADS = ["reference", "probe", "short", "bulky"] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 

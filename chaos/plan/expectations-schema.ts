@@ -64,7 +64,7 @@ const ofOneVm = v.strictObject({
   /** Why the service is meant to stop. Exempts the scenario from gate flags. */
   intendedOutage: v.optional(v.pipe(v.string(), v.nonEmpty("must give the reason"))),
   /** Checks that must fail, in a scenario that shows a known weakness. */
-  violations: v.optional(v.array(v.picklist(["linearizability", "durability"]))),
+  violations: v.optional(v.array(v.string())),
   /** Client sessions that a switch reset. */
   resets: v.optional(countOrRange),
   /** Operations in the whole run that failed (`fail`) or are indeterminate (`info`). */

@@ -8,6 +8,7 @@ import * as v from "valibot";
 import { type Gates, RECORD_SCHEMA } from "../../harness/record/types.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
+import { wordSchema } from "../../harness/support/user-module.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
@@ -28,7 +29,6 @@ import { type Expectations, expectationsSchema, gatesSchema } from "./expectatio
 import { policySchema } from "./policy.ts";
 import {
   budgetSchema,
-  checksSchema,
   clientsEntries,
   convergeSchema,
   deadlineSchema,
@@ -94,7 +94,7 @@ const planSchema = v.strictObject({
   converge: convergeSchema,
   budget: budgetSchema,
   deadlineMs: deadlineSchema,
-  checks: checksSchema,
+  checks: v.pipe(v.array(wordSchema), v.minLength(1)),
   expect: v.optional(expectationsSchema, {}),
   /** Limits from the command line. */
   gates: v.exactOptional(gatesSchema),

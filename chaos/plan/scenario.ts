@@ -2,17 +2,19 @@
 
 import { parse } from "node:path";
 import * as v from "valibot";
+import { CHECKERS } from "../../harness/check/registry.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf, requireGuestLoaded } from "../../harness/systems/vm/guests/registry.ts";
 import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
+import { faultsOf } from "../faults/custom.ts";
 import { FAULTS, isSilentOnDisk } from "../faults/registry.ts";
-import { BEDS, CHECKS, WORKLOADS } from "./choices.ts";
+import { BEDS, WORKLOADS } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
 import { expectationsSchema } from "./expectations-schema.ts";
 import { parseOptions } from "./problems.ts";
-import { scenarioStepsSchema, spanSchema } from "./steps.ts";
+import { scenarioStepsSchemaOf, spanSchema } from "./steps.ts";
 import {
   clusterLevelSchema,
   type Demands,
@@ -63,7 +65,9 @@ const CONVERGENCES = [
 ] as const;
 export const convergeSchema = v.picklist(CONVERGENCES);
 export const budgetSchema = v.picklist(["inside", "outside"]);
-export const checksSchema = v.pipe(v.array(v.picklist(CHECKS)), v.minLength(1));
+/** The built-in checks, and these. */
+export const checksSchemaOf = (own: readonly { readonly name: string }[] = []) =>
+  v.pipe(v.array(v.picklist([...CHECKERS, ...own].map(({ name }) => name))), v.minLength(1));
 export const deadlineSchema = duration({ min: 1 });
 export const nameSchema = v.pipe(
   v.string(),
@@ -94,13 +98,13 @@ export const scenarioFields = v.strictObject({
   calmMs: v.optional(spanSchema),
   /** As in random plans: skip steps without a target, and allow faults that have no effect. */
   swarm: v.optional(v.boolean(), false),
-  steps: scenarioStepsSchema,
+  steps: scenarioStepsSchemaOf(FAULTS),
   converge: v.optional(convergeSchema),
   /** `inside`: the pair must tolerate these faults. `outside`: it must only stay safe. */
   budget: v.optional(budgetSchema),
   /** Longest time from the last fault to convergence. */
   deadlineMs: v.optional(deadlineSchema, DEADLINE_MS),
-  checks: v.optional(checksSchema),
+  checks: v.optional(checksSchemaOf()),
   expect: v.nullish(expectationsSchema, {}),
 });
 
@@ -108,8 +112,21 @@ const SILENT_FAULTS = FAULTS.flatMap(({ name }) => (isSilentOnDisk(name) ? name 
   .join(", ")
   .replace(/, (?=[^,]*$)/, " and ");
 
+/** Adds the faults and checkers of the scenario's system. An invalid system is refused later. */
+function fieldsFor(input: unknown): typeof scenarioFields {
+  const choice = v.is(v.object({ system: v.string() }), input) ? input : {};
+  if (mistakeOf(() => systemOf(choice)) !== null) return scenarioFields;
+  const { faults, checkers } = systemOf(choice);
+  if (faults === undefined && checkers === undefined) return scenarioFields;
+  return v.strictObject({
+    ...scenarioFields.entries,
+    steps: scenarioStepsSchemaOf(faultsOf(choice)),
+    checks: v.optional(checksSchemaOf(checkers)),
+  });
+}
+
 const scenarioSchema = v.pipe(
-  scenarioFields,
+  v.lazy(fieldsFor),
   refusing((given) => {
     const why = mistakeOf(() => selectSystem(given));
     return why === null ? [] : [{ keys: ["level"], why }];

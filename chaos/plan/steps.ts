@@ -6,6 +6,7 @@ import {
   valueOrMapping,
   wholeNumber,
 } from "../../harness/support/input/quantities.ts";
+import { customStepEntries } from "../faults/custom.ts";
 import { span } from "../faults/fault.ts";
 import { type AnyFault, type BuiltInFault, FAULTS, faultOf } from "../faults/registry.ts";
 import { targetSchema } from "../faults/target.ts";
@@ -170,11 +171,17 @@ const scenarioFault = faultSchema(scenarioFaultTiming, drawnSpan);
 const scenarioOperator = v.strictObject({ ...scenarioTiming, ...operatorEntries });
 
 const planFault = faultSchema(planFaultTiming, countSchema);
+const planCustomFault = v.objectWithRest(
+  { ...planFaultTiming, ...customStepEntries },
+  v.union([v.string(), v.number()]),
+) as unknown as typeof planFault;
 const planOperator = v.strictObject({ ...planTiming, ...operatorEntries });
 
 const handTiming = { vm, forMs: v.optional(spanSchema) };
 /** A fault injected into a running cluster. Without `forMs` it lasts until it is healed. */
-export const handFaultSchema = faultSchema(handTiming, v.optional(spanSchema, 0));
+export const handFaultSchemaOf = (faults: readonly AnyFault[]) =>
+  faultSchema(handTiming, v.optional(spanSchema, 0), faults);
+export const handFaultSchema = handFaultSchemaOf(FAULTS);
 /** An operator command sent manually to a host of a running cluster. */
 export const handOperatorSchema = v.strictObject(operatorEntries);
 export type HandFault = v.InferInput<typeof handFaultSchema>;
@@ -200,55 +207,71 @@ export function nameOfStep(step: PlanStep): string {
   return isFaultStep(step) ? step.fault : step.operator;
 }
 
-const isOperator = (input: unknown): boolean =>
-  typeof input === "object" && input !== null && "operator" in input;
+const hasField = (input: unknown, field: string): input is object =>
+  typeof input === "object" && input !== null && field in input;
 
 /** A step as a person writes it. */
-const scenarioStepSchema = v.pipe(
-  v.lazy((input) => (isOperator(input) ? scenarioOperator : scenarioFault)),
-  v.check(hasOneInstant, "needs either `atMs` or `when`"),
-  v.check(
-    (step) => !("force" in step) || step.operator.startsWith("dr-"),
-    "`force` needs `operator: dr-failover` or `dr-failback`",
-  ),
-  v.check(
-    ({ when }) => when?.atPercent === undefined || when.after === "resync",
-    "`atPercent` needs `after: resync`",
-  ),
-  v.check(
-    ({ when }) => when?.step === undefined || when.after === "injected" || when.after === "healed",
-    "`step` needs `after: injected` or `after: healed`",
-  ),
-  v.check(
-    (step) => !("operator" in step) || (step.operator === "resolve") === (step.keep !== undefined),
-    "`keep` and `operator: resolve` must be used together",
-  ),
-  v.check(
-    (step) =>
-      !("operator" in step) ||
-      step.operator === "protect" ||
-      (step.operator === "level") === (step.level !== undefined),
-    "`level` and `operator: level` must be used together",
-  ),
-  v.check(
-    (step) => conflictIn(step) === null,
-    ({ input }) => conflictIn(input) ?? "",
-  ),
-  v.check(
-    (step) => !("fault" in step) || step.intoWriteUs === undefined || step.during !== undefined,
-    "`intoWriteUs` needs `during: unfinished-write`",
-  ),
-);
+const scenarioStepSchema = (fault: typeof scenarioFault) =>
+  v.pipe(
+    v.lazy((input) => (hasField(input, "operator") ? scenarioOperator : fault)),
+    v.check(hasOneInstant, "needs either `atMs` or `when`"),
+    v.check(
+      (step) => !("force" in step) || step.operator.startsWith("dr-"),
+      "`force` needs `operator: dr-failover` or `dr-failback`",
+    ),
+    v.check(
+      ({ when }) => when?.atPercent === undefined || when.after === "resync",
+      "`atPercent` needs `after: resync`",
+    ),
+    v.check(
+      ({ when }) =>
+        when?.step === undefined || when.after === "injected" || when.after === "healed",
+      "`step` needs `after: injected` or `after: healed`",
+    ),
+    v.check(
+      (step) =>
+        !("operator" in step) || (step.operator === "resolve") === (step.keep !== undefined),
+      "`keep` and `operator: resolve` must be used together",
+    ),
+    v.check(
+      (step) =>
+        !("operator" in step) ||
+        step.operator === "protect" ||
+        (step.operator === "level") === (step.level !== undefined),
+      "`level` and `operator: level` must be used together",
+    ),
+    v.check(
+      (step) => conflictIn(step) === null,
+      ({ input }) => conflictIn(input) ?? "",
+    ),
+    v.check(
+      (step) => !("fault" in step) || step.intoWriteUs === undefined || step.during !== undefined,
+      "`intoWriteUs` needs `during: unfinished-write`",
+    ),
+  );
 
 /** All steps of a scenario; each names only steps before it. */
-export const scenarioStepsSchema = v.pipe(
-  v.array(scenarioStepSchema),
-  v.maxLength(STEPS_MAX, ({ received }) => `must have at most ${STEPS_MAX} steps, got ${received}`),
-  v.check((steps) => steps.every(namesEarlierSteps), "a step can refer only to steps before it"),
-);
+export const scenarioStepsSchemaOf = (faults: readonly AnyFault[]) =>
+  v.pipe(
+    v.array(
+      scenarioStepSchema(
+        faults === FAULTS ? scenarioFault : faultSchema(scenarioFaultTiming, drawnSpan, faults),
+      ),
+    ),
+    v.maxLength(
+      STEPS_MAX,
+      ({ received }) => `must have at most ${STEPS_MAX} steps, got ${received}`,
+    ),
+    v.check((steps) => steps.every(namesEarlierSteps), "a step can refer only to steps before it"),
+  );
 
 export const planStepsSchema = v.array(
-  v.lazy((input) => (isOperator(input) ? planOperator : planFault)),
+  v.lazy((input) => {
+    if (hasField(input, "operator")) return planOperator;
+    const isBuiltIn =
+      hasField(input, "fault") && faultOf(String(Reflect.get(input, "fault"))) !== undefined;
+    return !isBuiltIn && hasField(input, "impairs") ? planCustomFault : planFault;
+  }),
 );
 
 function conflictIn(step: ScenarioStep): string | null {

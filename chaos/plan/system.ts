@@ -1,6 +1,7 @@
 /** The `system`, `options` and `guest` fields, and what a scenario needs of its system. */
 
 import * as v from "valibot";
+import { CHECKERS, checkerOf } from "../../harness/check/registry.ts";
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
@@ -12,7 +13,6 @@ import {
   requireGuestLoaded,
 } from "../../harness/systems/vm/guests/registry.ts";
 import { faultOf } from "../faults/registry.ts";
-import { CHECKS, type CheckName } from "./choices.ts";
 import type { Expectations } from "./expectations-schema.ts";
 import { parseOptions } from "./problems.ts";
 import type { PlanStep, Protection, ScenarioStep } from "./steps.ts";
@@ -90,12 +90,6 @@ export function refusalByGuest(choice: GuestChoice, step: string): string | null
 
 type Needs<Name extends string> = Readonly<Partial<Record<Name, Capability>>>;
 
-const CHECK_NEEDS: Needs<CheckName> = {
-  divergence: "disks",
-  "one-runner": "pair",
-  "split-brain": "pair",
-  invariants: "vm",
-};
 const EXPECTATION_NEEDS: Needs<string> = {
   boots: "vm",
   resets: "vm",
@@ -117,12 +111,16 @@ const PAIR_STATES = [
   "split-brain",
 ];
 
-/** Every check that the system supports, but `split-brain`, which requires that one occurs. */
-export function defaultChecks({ capabilities }: SystemDefinition): CheckName[] {
-  return CHECKS.filter((name) => {
-    const need = CHECK_NEEDS[name];
-    return name !== "split-brain" && (need === undefined || capabilities.includes(need));
-  });
+/** Built-in checks that a scenario may expect to fail. So may any of the system's own. */
+const MAY_BE_VIOLATED = ["linearizability", "durability"];
+
+/** The built-in checks that the system supports, other than those that are opt-in, and its own. */
+export function defaultChecks({ capabilities, checkers = [] }: SystemDefinition): string[] {
+  const builtIn = CHECKERS.filter(
+    ({ needs, isOptIn = false }) =>
+      !isOptIn && (needs === undefined || capabilities.includes(needs)),
+  );
+  return [...builtIn, ...checkers].map(({ name }) => name);
 }
 
 export interface Refusal {
@@ -133,7 +131,7 @@ export interface Refusal {
 
 export interface Demands {
   readonly steps: readonly (ScenarioStep | PlanStep)[];
-  readonly checks: readonly CheckName[];
+  readonly checks: readonly string[];
   readonly converge: string;
   readonly expect: Expectations;
 }
@@ -164,14 +162,24 @@ export function unsupportedIn(asked: Demands, system: SystemDefinition): readonl
       for (const need of faultOf(step.fault)?.needs ?? [])
         demand(step.fault, need, "steps", index, "fault");
   }
-  for (const name of asked.checks) demand(`the check ${name}`, CHECK_NEEDS[name], "checks");
+  for (const name of asked.checks) demand(`the check ${name}`, checkerOf(name)?.needs, "checks");
   for (const name of Object.keys(asked.expect)) {
     demand(`expect.${name}`, EXPECTATION_NEEDS[name], "expect", name);
   }
-  for (const name of asked.expect.violations ?? []) {
-    if (asked.checks.includes(name)) continue;
-    refusals.push({ keys: ["expect", "violations"], why: `${name} must be among the checks` });
-  }
+  refusals.push(...refusedViolations(asked));
   state(asked.converge, "converge");
   return refusals;
+}
+
+function refusedViolations({ expect, checks }: Demands): readonly Refusal[] {
+  const keys = ["expect", "violations"];
+  const names = [expect, ...Object.values(expect.vms ?? {})].flatMap((it) => it.violations ?? []);
+  return names.flatMap((name) => {
+    if (!checks.includes(name)) return { keys, why: `${name} must be among the checks` };
+    if (checkerOf(name) === undefined || MAY_BE_VIOLATED.includes(name)) return [];
+    return {
+      keys,
+      why: `must be ${MAY_BE_VIOLATED.join(", ")} or a checker of the system, got ${name}`,
+    };
+  });
 }

@@ -7,8 +7,9 @@ import type { ClusterSpec, Topology } from "../../harness/rig/rig.ts";
 import { nodesOf, resolveTarget } from "../../harness/rig/targets.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
+import { faultsOf } from "../faults/custom.ts";
 import { resolvePromoted } from "../faults/lose-site.ts";
-import { faultOf } from "../faults/registry.ts";
+import { type AnyFault, faultOf } from "../faults/registry.ts";
 import { type Places, resolveHost } from "../faults/target.ts";
 import { checkVmTarget, scopeOfCommand } from "../faults/vm-target.ts";
 import type { ScenarioStep } from "./steps.ts";
@@ -34,10 +35,11 @@ export function missingTargets(scenario: {
     quorumSite: topology.quorumSite,
   });
   const { operators = [] } = systemOf(topology);
+  const faults = faultsOf(topology);
   const isOwnCommand = (step: ScenarioStep): boolean =>
     "operator" in step && operators.includes(step.operator);
   return steps.flatMap((step, index) =>
-    (isOwnCommand(step) ? [] : lookups(step)).flatMap(
+    (isOwnCommand(step) ? [] : lookups(step, faults)).flatMap(
       ({ field, look }): readonly MissingTarget[] => {
         const why = mistakeOf(() => look(places));
         return why === null ? [] : [{ step: index, field, why }];
@@ -51,12 +53,12 @@ interface Lookup {
   readonly look: (places: Places) => unknown;
 }
 
-function lookups(step: ScenarioStep): readonly Lookup[] {
-  const scope = "operator" in step ? scopeOfCommand(step.operator) : faultOf(step.fault);
+function lookups(step: ScenarioStep, faults: readonly AnyFault[]): readonly Lookup[] {
+  const scope = "operator" in step ? scopeOfCommand(step.operator) : faultOf(step.fault, faults);
   if (scope === undefined) return [];
   const vm: Lookup = { field: "vm", look: (it) => checkVmTarget(scope, step.vm, it.topology) };
   if ("fault" in step) {
-    const own = Object.entries(faultOf(step.fault)?.targets ?? {});
+    const own = Object.entries(faultOf(step.fault, faults)?.targets ?? {});
     return [
       ...own.map(([field, resolve]): Lookup => ({ field, look: (it) => resolve(step, it) })),
       vm,

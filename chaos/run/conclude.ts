@@ -3,11 +3,14 @@ import { existsSync, statfsSync } from "node:fs";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
+import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { encodeError, HarnessError } from "../../harness/support/errors.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 import { Interrupted } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
+import { runCustomCheckers } from "./verdict/custom-checks.ts";
 import { evidenceOf } from "./verdict/evidence.ts";
 import { judge, judgeUnfinished, NOTHING_JUDGED } from "./verdict/judge.ts";
 import { identityOf } from "./verdict/system.ts";
@@ -22,6 +25,8 @@ export interface EndedRun extends Pick<VerdictDocument, "commit" | "replay"> {
   readonly rig: Rig | null;
   /** The error that stopped the run or its teardown. Null for a complete run. */
   readonly failure: unknown;
+  /** A suite's checkers. Those of the system need not be given. */
+  readonly checkers?: Extensions["checkers"];
 }
 
 export function conclude(run: EndedRun): VerdictDocument {
@@ -43,6 +48,9 @@ export function conclude(run: EndedRun): VerdictDocument {
   };
   const full = isSimulated(bed) ? null : spaceFailure(record.folder);
   if (failure === null) {
+    const checkers = [...(systemOf(plan.topology).checkers ?? []), ...(run.checkers ?? [])];
+    const seen = { lines: history.lines, events: record.events() };
+    for (const result of runCustomCheckers(checkers, plan, seen)) record.add(result);
     const judged = judge(evidenceOf(plan, history.lines, record.events()));
     if (judged.verdict !== "pass" && full !== null) return broken(full);
     return { ...head, ...judged, broken: null };

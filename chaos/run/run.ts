@@ -5,6 +5,8 @@
 import type { Micros, VerdictDocument } from "../../harness/record/types.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
+import { faultsOf } from "../faults/custom.ts";
+import type { AnyFault } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 import { conclude, type EndedRun } from "./conclude.ts";
 import { Interrupted } from "./interruptible-rig.ts";
@@ -53,6 +55,8 @@ export interface RunOptions {
 export interface LeftBehind {
   readonly verdict: VerdictDocument;
   readonly faults: readonly Injection[];
+  /** The faults that can be injected. */
+  readonly known: readonly AnyFault[];
 }
 
 export interface RunOutcome {
@@ -106,8 +110,9 @@ async function perform(
   let session: RunSession | null = null;
   try {
     const start = { runDir: record.folder, scenario: plan.scenario, plan, onProgress, signal };
+    const faults = faultsOf(plan.topology);
     const rig = await startBed(plan.topology, start);
-    session = new RunSession(rig, { plan, record, onProgress, signal });
+    session = new RunSession(rig, { plan, record, faults, onProgress, signal });
     await session.untilRedundant();
     const workload = await session.startLoad();
     await takeSteps(session, workload);
@@ -147,7 +152,7 @@ async function handOver(
   }
   if (verdict.verdict === "pass") return null;
   rig.report(HANDED_OVER, {});
-  const left = { verdict, faults: injections.open() };
+  const left = { verdict, faults: injections.open(), known: injections.faults };
   // An error here must not prevent the teardown.
   await keep(rig, left).catch((error: unknown) => onProgress(messageOf(error)));
   return verdict;

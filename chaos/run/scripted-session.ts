@@ -5,22 +5,22 @@
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { has, type Rig } from "../../harness/rig/rig.ts";
 import type { Plan } from "../plan/plan.ts";
-import { conclude } from "./conclude.ts";
+import { conclude, type EndedRun } from "./conclude.ts";
 import { Interrupted } from "./interruptible-rig.ts";
 import { RunSession, type SessionOptions } from "./session.ts";
 
 /** Replaces the replay command in the verdict, since a plan cannot express the code. */
 export const SUITE_REPLAY = "run the suite again";
 
-type Origin = Pick<VerdictDocument, "commit" | "replay">;
+type Origin = Pick<EndedRun, "commit" | "replay" | "checkers">;
 
 export class ScriptedSession extends RunSession {
   readonly #origin: Origin;
   #isEnded = false;
 
-  constructor(rig: Rig, { commit, replay, ...options }: SessionOptions & Origin) {
+  constructor(rig: Rig, { commit, replay, checkers, ...options }: SessionOptions & Origin) {
     super(rig, options);
-    this.#origin = { commit, replay };
+    this.#origin = { commit, replay, checkers };
   }
 
   /** The `atMs` of a step that is taken now. */

@@ -6,7 +6,8 @@
 import type { Micros } from "../../harness/record/types.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { isSilentOnDisk } from "../faults/registry.ts";
+import { faultsOf } from "../faults/custom.ts";
+import { type AnyFault, isSilentOnDisk } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 import { nameOfStep } from "../plan/steps.ts";
 import { recordAudit } from "./compare-disks.ts";
@@ -22,6 +23,8 @@ const ANSWERING_WITHIN_US = 2_000_000;
 const ANSWERING_FOR_US = 20_000;
 
 export interface SessionOptions {
+  /** Default: the built-in faults and those of the system. */
+  readonly faults?: readonly AnyFault[];
   readonly plan: Plan;
   readonly record: RunRecord;
   /** Receives progress lines, without the newline. */
@@ -41,12 +44,15 @@ export class RunSession {
   #workload: Workload | null = null;
 
   /** Takes over a started rig. The caller must `stop` the session. */
-  constructor(rig: Rig, { plan, record, onProgress = () => undefined, signal }: SessionOptions) {
+  constructor(rig: Rig, options: SessionOptions) {
+    const { plan, record, onProgress = () => undefined, signal } = options;
     this.plan = plan;
     this.record = record;
     this.unguardedRig = rig;
     this.rig = signal === undefined ? rig : interruptibleRig(rig, signal);
-    this.injections = new Injections(this.rig);
+    this.injections = new Injections(this.rig, {
+      faults: options.faults ?? faultsOf(plan.topology),
+    });
     this.onProgress = onProgress;
     record.follow(() => rig.events());
   }

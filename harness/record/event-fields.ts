@@ -37,6 +37,8 @@ interface HarnessEvents {
   "never-served": { why: string };
   "passed-over": { step: number; name: string; why: string };
   "handed-over": None;
+  /** The result of a checker that an adapter or a suite added. */
+  check: { name: string; verdict: "pass" | "fail" | "unknown"; why: string };
   distance: { miles: number; rttMs: number };
   teardown: None;
   "stray-output": { process: string; text: string };

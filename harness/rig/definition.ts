@@ -4,9 +4,10 @@ import type { Disruption } from "../check/events.ts";
 import type { Operation } from "../check/operations.ts";
 import type { BedName } from "../record/beds.ts";
 import type { CheckResult, HistoryLine, Outage, RunEvent } from "../record/types.ts";
+import type { Extensions } from "./custom-fault.ts";
 import type { Capability, ClusterSpec, Rig, Topology } from "./rig.ts";
 
-export interface SystemDefinition {
+export interface SystemDefinition extends Extensions {
   readonly name: string;
   /** One line for `faultline list`. */
   readonly summary: string;

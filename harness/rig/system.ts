@@ -32,6 +32,8 @@ export interface System {
    * when the fault phase ends and as `divergence-at-end` after the final reads.
    */
   audit?(name: string): Promise<void>;
+  /** Absent for a system that no adapter runs. Throws for an unknown name. */
+  node?(name: string): NodePlace;
   /** Starts one of the definition's `operators`. Null for any other command. */
   command?(step: CommandStep): Promise<Command | null>;
 }
@@ -48,6 +50,14 @@ export interface Capacity {
     readonly priority: string;
     readonly memoryMiB: number;
   }[];
+}
+
+export interface NodePlace {
+  readonly name: string;
+  /** Its working directory, which survives restarts. */
+  readonly dir: string;
+  /** The IP address at which clients reach it. */
+  readonly address: string;
 }
 
 /** An operator step of a plan. `on` may be a target word. */

@@ -10,6 +10,7 @@ import { fieldsOfFlags, flagsOf } from "./fault-flags.ts";
 
 export interface FaultOptions extends ClusterOptions {
   readonly vm?: string | undefined;
+  readonly option?: Readonly<Record<string, string>> | undefined;
   readonly on?: string | undefined;
   /** Unit: milliseconds; undefined: until it is healed. */
   readonly for?: number | undefined;
@@ -28,7 +29,7 @@ export async function faultCommand(
   const given = Object.fromEntries(
     Object.entries(fields).filter(([, value]) => value !== undefined),
   );
-  const asked = { fields: given, forMs: options.for ?? null };
+  const asked = { fields: { ...options.option, ...given }, forMs: options.for ?? null };
   const view = await connect(options, shell).ask("fault", asked);
   if (options.json) shell.out(`${canonicalJson(view, 2)}\n`);
   else {

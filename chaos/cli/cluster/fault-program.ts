@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError } from "@commander-js/extra-typings";
 import type { End } from "../shared/exit-status.ts";
 import type { Shell } from "../shared/shell.ts";
+import { addOption } from "../shared/system-options.ts";
 import { parseDuration } from "../shared/values.ts";
 import { CLUSTER, JSON_ONLY, OUT } from "./cluster-options.ts";
 import type { FaultOptions } from "./fault-command.ts";
@@ -23,7 +24,8 @@ export async function addFaultFlags(program: Command): Promise<void> {
   const command = program.commands.find((it) => it.name() === "fault");
   for (const option of faultOptions()) command?.addOption(option);
   command
-    ?.option(...CLUSTER)
+    ?.option("--option <name=value>", "a field of an adapter's fault; repeatable", addOption)
+    .option(...CLUSTER)
     .option(...OUT)
     .option(...JSON_ONLY);
 }

@@ -1,39 +1,40 @@
-import { SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
+import { CHECKERS } from "../../../harness/check/registry.ts";
+import { escapeControls } from "../../../harness/support/input/escape.ts";
+import { loadSystem, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
 import { wrap } from "../../../reports/support/screen.ts";
+import { faultsOf } from "../../faults/custom.ts";
 import { describeFaults } from "../../faults/registry.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 
 /** @throws HarnessError BAD_SCENARIO if a built-in scenario is invalid */
-export function listCommand(options: { readonly json: boolean }, shell: Shell): number {
+export async function listCommand(
+  options: { readonly json: boolean; readonly system?: string | undefined },
+  shell: Shell,
+): Promise<number> {
+  const choice =
+    options.system === undefined ? {} : { system: await loadSystem(options.system, shell.cwd) };
+  const checkers = [...CHECKERS, ...(systemOf(choice).checkers ?? [])].map(
+    ({ name, summary = "" }) => ({ name, summary }),
+  );
   const scenarios = scenarioNames().map((name) => {
     const scenario = loadScenario(name);
     const { name: system, level = scenario.level } = systemOf(scenario);
     return { name, title: scenario.title, level, beds: scenario.beds, system };
   });
-  const faults = describeFaults().map(({ fault, summary }) => ({ fault, summary }));
+  const faults = describeFaults(faultsOf(choice)).map(({ fault, summary }) => ({ fault, summary }));
   const systems = SYSTEMS.map(({ name, summary, options: own, contenders = {} }) => {
     return { name, summary, options: Object.keys(own), compare: Object.keys(contenders) };
   });
   const guests = GUESTS.map(({ name, summary, beds }) => ({ name, summary, beds }));
   if (options.json) {
-    shell.out(`${JSON.stringify({ schema: 1, scenarios, faults, systems, guests }, null, 2)}\n`);
+    shell.out(
+      `${JSON.stringify({ schema: 1, scenarios, faults, checkers, systems, guests }, null, 2)}\n`,
+    );
     return STATUS.done;
   }
-  const { width } = shell.outScreen;
-  const rows = (items: readonly { readonly name: string; readonly text: string }[]): string => {
-    const column = Math.max(...items.map(({ name }) => name.length)) + 4;
-    return items
-      .map(({ name, text }) => {
-        const [first = "", ...rest] = wrap(text, width - column);
-        const margin = " ".repeat(column);
-        return [`  ${name.padEnd(column - 2)}${first}`, ...rest.map((line) => margin + line)].join(
-          "\n",
-        );
-      })
-      .join("\n");
-  };
+  const rows = (items: readonly Row[]): string => tableOf(items, shell.outScreen.width);
   const listed = scenarios.map(({ name, title, level, beds }) => {
     const notes = [
       ...(level === 0 || name.includes(`level${level}`) || name.startsWith("any/")
@@ -50,7 +51,23 @@ export function listCommand(options: { readonly json: boolean }, shell: Shell): 
   });
   const hosted = guests.map(({ name, summary }) => ({ name, text: summary }));
   shell.out(
-    `Scenarios:\n${rows(listed)}\n\nFaults:\n${rows(broken)}\n\nSystems:\n${rows(tested)}\n\nGuests:\n${rows(hosted)}\n`,
+    `Scenarios:\n${rows(listed)}\n\nFaults:\n${rows(broken)}\n\nCheckers:\n${rows(checkers.map(({ name, summary }) => ({ name, text: summary })))}\n\nSystems:\n${rows(tested)}\n\nGuests:\n${rows(hosted)}\n`,
   );
   return STATUS.done;
+}
+
+interface Row {
+  readonly name: string;
+  readonly text: string;
+}
+
+function tableOf(rows: readonly Row[], width: number): string {
+  const column = Math.max(...rows.map(({ name }) => name.length)) + 4;
+  const margin = " ".repeat(column);
+  return rows
+    .flatMap(({ name, text }) => {
+      const [first = "", ...rest] = wrap(escapeControls(text), width - column);
+      return [`  ${name.padEnd(column - 2)}${first}`, ...rest.map((line) => margin + line)];
+    })
+    .join("\n");
 }

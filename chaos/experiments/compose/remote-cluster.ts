@@ -31,8 +31,11 @@ export async function openRemoteCluster(
 ): Promise<Cluster> {
   const { scenario, seed, topology } = planOf(options);
   const { onProgress = () => undefined, out = env[OUT_VARIABLE] ?? ".faultline" } = options;
-  if (options.hostCommand !== undefined) {
-    throw new HarnessError("BAD_SCENARIO", "hostCommand cannot run in a container", {
+  const code = (["hostCommand", "faults", "checkers"] as const).find(
+    (it) => options[it] !== undefined,
+  );
+  if (code !== undefined) {
+    throw new HarnessError("BAD_SCENARIO", `${code} cannot run in a container`, {
       hint: 'Use bed "local".',
     });
   }

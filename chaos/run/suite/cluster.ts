@@ -14,6 +14,7 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { duration } from "../../../harness/support/input/quantities.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { vmsInTopology } from "../../../harness/systems/vm/vm-view.ts";
+import { faultsOf } from "../../faults/custom.ts";
 import type { Proof } from "../../faults/fault.ts";
 import { isSilentOnDisk } from "../../faults/registry.ts";
 import type { WorkloadName } from "../../plan/choices.ts";
@@ -22,7 +23,7 @@ import { parseOptions } from "../../plan/problems.ts";
 import {
   type HandFault,
   type HandOperator,
-  handFaultSchema,
+  handFaultSchemaOf,
   handOperatorSchema,
   nameOfStep,
 } from "../../plan/steps.ts";
@@ -54,8 +55,16 @@ export interface Verdict extends VerdictDocument {
   readonly folder: string;
 }
 
+/** A step with one of the faults that the suite or its adapter added. */
+export interface CustomStep<Name extends string> {
+  readonly fault: Name;
+  readonly on?: string;
+  readonly forMs?: number | string;
+  readonly [field: string]: unknown;
+}
+
 /** Every call is awaited before the next one: there is one flow of control. */
-export interface Cluster {
+export interface Cluster<Fault extends string = never> {
   /** Folder of the record. */
   readonly folder: string;
   /** Where clients reach the VM, by site; empty in `sim`. */
@@ -81,7 +90,9 @@ export interface Cluster {
    */
   waitFor(what: "redundant" | "served" | (() => boolean), within?: number | string): Promise<void>;
   /** @throws HarnessError BAD_SCENARIO for a target that does not exist */
-  inject(fault: HandFault): Promise<Injected>;
+  inject(
+    fault: HandFault | ([Fault] extends [never] ? never : CustomStep<Fault>),
+  ): Promise<Injected>;
   /** Gives a host an operator's command, and waits for its answer. */
   operate(command: HandOperator): Promise<Proof>;
   /** Pauses client input and compares the disks. Blocks that await resync are not a failure. */
@@ -103,6 +114,7 @@ type Env = Readonly<Record<string, string | undefined>>;
 /** As `startCluster`. `env` locates Toxiproxy and is passed to the processes. */
 export async function openCluster(options: ClusterOptions, env: Env): Promise<Cluster> {
   const plan = planOf(options);
+  const faults = faultsOf(plan.topology, options.faults);
   const root = packageRoot();
   const record = openRunRecord({
     root: resolve(options.out ?? env[OUT_VARIABLE] ?? ".faultline"),
@@ -113,9 +125,9 @@ export async function openCluster(options: ClusterOptions, env: Env): Promise<Cl
   const { hostCommand, onProgress = () => undefined } = options;
   const run = { runDir: record.folder, scenario: plan.scenario, plan, onProgress };
   const rig = await bedStarter(plan.bed, { env, hostCommand })(plan.topology, run);
-  const origin = { commit: commitOf(root), replay: SUITE_REPLAY };
+  const origin = { commit: commitOf(root), replay: SUITE_REPLAY, checkers: options.checkers };
   const cluster = new SuiteCluster(
-    new ScriptedSession(rig, { plan, record, onProgress, ...origin }),
+    new ScriptedSession(rig, { plan, record, faults, onProgress, ...origin }),
   );
   try {
     await cluster.begin();
@@ -167,7 +179,8 @@ class SuiteCluster implements Cluster {
 
   async load(name: WorkloadName = "reference"): Promise<void> {
     const { bed, seed, topology } = this.#session.plan;
-    const workload = loadOf(name, { ...topology, bed, seed });
+    const { sites, keys } = this.#session.plan.workload.spec;
+    const workload = loadOf(name, { ...topology, bed, seed, clients: { sites, keys } });
     await this.#session.startLoad(sharedByVms(workload, topology));
   }
 
@@ -196,7 +209,10 @@ class SuiteCluster implements Cluster {
 
   async inject(fault: HandFault): Promise<Injected> {
     const { injections } = this.#session;
-    const step = stepOf(parseOptions(handFaultSchema, fault, HINT), this.#session.elapsedMs());
+    const step = stepOf(
+      parseOptions(handFaultSchemaOf(injections.faults), fault, HINT),
+      this.#session.elapsedMs(),
+    );
     const isTimed = fault.forMs !== undefined;
     const injection = await injections.inject(step, { images: this.#images, isTimed });
     const { target, at, active } = injection;

@@ -1,25 +1,31 @@
 /** Options of `startCluster`, validated and turned into a plan without steps. */
 import { randomInt } from "node:crypto";
 import * as v from "valibot";
+import { type Extensions, extensionEntries } from "../../../harness/rig/custom-fault.ts";
+import type { SystemDefinition } from "../../../harness/rig/definition.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { starterOf, systemOf } from "../../../harness/systems/registry.ts";
 import { BEDS, type BedName, SWITCHES, type WorkloadName } from "../../plan/choices.ts";
 import { didYouMean } from "../../plan/nearest.ts";
 import { type Plan, seedSchema, sharedByVms } from "../../plan/plan.ts";
 import { parseOptions } from "../../plan/problems.ts";
-import { DEADLINE_MS, nameSchema } from "../../plan/scenario.ts";
+import { checksSchemaOf, clientsEntries, DEADLINE_MS, nameSchema } from "../../plan/scenario.ts";
 import {
   clusterLevelSchema,
   defaultChecks,
   type Level,
   selectSystem,
   systemEntries,
+  unsupportedIn,
 } from "../../plan/system.ts";
 import { parseClusterSpec, type TopologyOptions, topologyEntries } from "../../plan/topology.ts";
 import { workloadFor } from "../../plan/workloads.ts";
 
-export interface ClusterOptions extends TopologyOptions {
+export interface ClusterOptions<Fault extends string = string>
+  extends TopologyOptions,
+    Extensions<Fault> {
   /** Names the run record: words of a-z, 0-9 and -, separated by /. Default `suite`. */
   readonly name?: string;
   /** A built-in system, or the path of an adapter file. Default `pair`. */
@@ -28,6 +34,13 @@ export interface ClusterOptions extends TopologyOptions {
   readonly options?: Readonly<Record<string, unknown>>;
   /** A built-in guest, or the path of a guest's file. Default `kv`. */
   readonly guest?: string;
+  /** The checks to run besides `checkers`, as in a scenario. Default: all but `split-brain`. */
+  readonly checks?: readonly string[];
+  /** Where the clients are, and whether the sites use the same keys. Default: at site a. */
+  readonly clients?: {
+    readonly sites?: readonly ("a" | "b")[];
+    readonly keys?: "shared" | "disjoint";
+  };
   /** The test bed. Default `local`. */
   readonly bed?: BedName;
   /** Seeds the clients and `random` targets. Default: random, and stored in the record. */
@@ -49,11 +62,15 @@ export interface ClusterOptions extends TopologyOptions {
 /** `faultline suite` passes its output folder to the tests in this variable. */
 export const OUT_VARIABLE = "FAULTLINE_OUT";
 
+const HINT = "See docs/guides/suites.md.";
 const SEEDS = 1_000_000;
 
 const optionsSchema = v.object({
   name: v.nullish(nameSchema, "suite"),
   ...systemEntries,
+  ...extensionEntries,
+  clients: v.nullish(v.strictObject(clientsEntries), {}),
+  checks: v.optional(v.array(v.string())),
   bed: v.optional(v.picklist(BEDS), "local"),
   seed: v.optional(seedSchema, () => randomInt(SEEDS)),
   level: v.optional(clusterLevelSchema, 2),
@@ -83,14 +100,17 @@ function knownOptions(options: object, known: object): object {
 
 /** @throws HarnessError BAD_SCENARIO for an invalid option */
 export function planOf(options: ClusterOptions): Plan {
-  const parsed = selectSystem(parseOptions(optionsSchema, options, "See docs/guides/suites.md."));
-  const { name, bed, seed, level } = parsed;
+  const parsed = selectSystem(parseOptions(optionsSchema, options, HINT));
+  const { name, bed, seed, level, clients } = parsed;
   const fields = {
     ...knownOptions(parsed.topology, topologyEntries),
     ...knownOptions(options, { ...optionsSchema.entries, ...topologyEntries }),
   };
   const topology = parseClusterSpec(fields, parsed);
   starterOf(topology, bed);
+  if (clients.sites.includes("b") && topology.switches !== "two") {
+    throw new HarnessError("BAD_SCENARIO", "clients at site b need two sites", { hint: HINT });
+  }
   return {
     schema: 1,
     scenario: name,
@@ -98,22 +118,42 @@ export function planOf(options: ClusterOptions): Plan {
     seed,
     bed,
     topology,
-    workload: sharedByVms(loadOf("short", { ...topology, bed, seed }), topology),
+    workload: sharedByVms(loadOf("short", { ...topology, bed, seed, clients }), topology),
     steps: [],
     converge: "duplex",
     budget: "inside",
     deadlineMs: DEADLINE_MS,
-    checks: defaultChecks(systemOf(topology)),
+    checks: checksOf(parsed, systemOf(topology)),
     expect: {},
     swarm: false,
   };
 }
 
+function checksOf(given: v.InferOutput<typeof optionsSchema>, system: SystemDefinition): string[] {
+  const { checks = defaultChecks(system), checkers = [] } = given;
+  const ofSystem = system.checkers ?? [];
+  const twice = checkers.find(({ name }) => ofSystem.some((it) => it.name === name));
+  const all = [...new Set([...checks, ...checkers.map(({ name }) => name)])];
+  const schema = v.object({ checks: checksSchemaOf([...ofSystem, ...checkers]) });
+  parseOptions(schema, { checks: all }, HINT);
+  const [refusal] = unsupportedIn(
+    { checks: all, steps: [], converge: "service", expect: {} },
+    system,
+  );
+  const why = twice === undefined ? refusal?.why : `there is already a checker named ${twice.name}`;
+  if (why !== undefined) throw new HarnessError("BAD_SCENARIO", why, { hint: HINT });
+  return all;
+}
+
 export function loadOf(
   name: WorkloadName,
-  by: { readonly bed: BedName; readonly seed: number } & Pick<ClusterSpec, "system" | "guest">,
+  by: {
+    readonly bed: BedName;
+    readonly seed: number;
+    readonly clients?: Pick<Plan["workload"]["spec"], "sites" | "keys">;
+  } & Pick<ClusterSpec, "system" | "guest">,
 ): Plan["workload"] {
-  const clients = { sites: ["a"], keys: "shared" } as const;
+  const clients = by.clients ?? ({ sites: ["a"], keys: "shared" } as const);
   const { spec, ...times } = workloadFor(name, { ...by, clients, swarm: false });
   return { name, ...times, spec: { ...spec, sites: [...spec.sites] } };
 }

@@ -3,10 +3,11 @@ import * as v from "valibot";
 import type { FaultView } from "../../../harness/cluster/control.ts";
 import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { faultOf } from "../../faults/registry.ts";
+import { type AnyFault, FAULTS } from "../../faults/registry.ts";
 import { problemsOf } from "../../plan/problems.ts";
 import {
-  handFaultSchema,
+  type handFaultSchema,
+  handFaultSchemaOf,
   handOperatorSchema,
   isFaultStep,
   nameOfStep,
@@ -17,6 +18,7 @@ import { commandHost, untilAccepted } from "./operate.ts";
 
 /** From a command to its answer; those that move a VM take a boot. */
 const SETTLED_WITHIN_US = 10_000_000;
+const LIST_HINT = "faultline fault list shows the faults and their options.";
 
 /** The plan's form of a fault that is injected now, as opposed to at a planned time. */
 export function stepOf(fault: v.InferOutput<typeof handFaultSchema>, atMs: number): PlanStep {
@@ -38,14 +40,19 @@ export class HandFaults {
   /**
    * @param by.images snapshots of the hosts' disks, for `old-disk`
    * @param by.open faults that a scenario left active
+   * @param by.known the faults that can be injected. Default: the built-in ones
    */
   constructor(
     rig: Rig,
-    by: { readonly images: readonly SavedDisk[]; readonly open: readonly Injection[] },
+    by: {
+      readonly images: readonly SavedDisk[];
+      readonly open: readonly Injection[];
+      readonly known?: readonly AnyFault[] | undefined;
+    },
     whenFree: (act: () => Promise<void>) => void,
   ) {
     this.#rig = rig;
-    this.#injections = new Injections(rig, { restartsKilled: true });
+    this.#injections = new Injections(rig, { faults: by.known ?? FAULTS, restartsKilled: true });
     this.#images = by.images;
     this.#whenFree = whenFree;
     for (const injection of by.open) this.#injections.adopt(injection);
@@ -56,7 +63,12 @@ export class HandFaults {
     fields: Readonly<Record<string, unknown>>,
     forMs: number | null,
   ): Promise<FaultView> {
-    const step = stepOf(read(handFaultSchema, fields, forMs), 0);
+    const { faults } = this.#injections;
+    if (!faults.some(({ name }) => name === fields["fault"])) {
+      const message = `there is no fault "${String(fields["fault"])}"`;
+      throw new HarnessError("BAD_SCENARIO", message, { hint: LIST_HINT });
+    }
+    const step = stepOf(read(handFaultSchemaOf(faults), fields, forMs), 0);
     const isTimed = forMs !== null;
     const injection = await this.#injections.inject(step, { images: this.#images, isTimed });
     if (isTimed) this.#timed.add(injection);
@@ -148,12 +160,8 @@ function read<Schema extends v.GenericSchema>(
   const parsed = v.safeParse(schema, timed);
   if (parsed.success) return parsed.output;
   const what = String(fields["fault"] ?? fields["operator"]);
-  const isKnown = faultOf(what) !== undefined || "operator" in fields;
   const why = problemsOf(schema, parsed.issues)
     .map(({ text }) => text)
     .join("; ");
-  const message = isKnown ? `${what}: ${why}` : `there is no fault "${what}"`;
-  throw new HarnessError("BAD_SCENARIO", message, {
-    hint: "faultline fault list shows the faults and their options.",
-  });
+  throw new HarnessError("BAD_SCENARIO", `${what}: ${why}`, { hint: LIST_HINT });
 }

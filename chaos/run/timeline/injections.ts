@@ -6,7 +6,7 @@ import type { InjectionFields } from "../../../harness/record/event-fields.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
 import type { ActiveFault, Proof } from "../../faults/fault.ts";
-import { inject } from "../../faults/registry.ts";
+import { type AnyFault, FAULTS, inject } from "../../faults/registry.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import { commandHost } from "./operate.ts";
 
@@ -44,6 +44,8 @@ interface Entry extends Injection {
 
 /** Calls must not overlap: a rig has one flow of control. */
 export class Injections {
+  /** The faults that this cluster knows. */
+  readonly faults: readonly AnyFault[];
   readonly #rig: Rig;
   readonly #restartsKilled: boolean;
   readonly #entries: Entry[] = [];
@@ -52,7 +54,8 @@ export class Injections {
    * @param options.restartsKilled A heal also restarts a process that the fault ended for good.
    * Plans use `restart-host` for this, but a user who heals a kill expects the host back.
    */
-  constructor(rig: Rig, { restartsKilled = false } = {}) {
+  constructor(rig: Rig, { faults = FAULTS, restartsKilled = false } = {}) {
+    this.faults = faults;
     this.#rig = rig;
     this.#restartsKilled = restartsKilled;
   }
@@ -73,7 +76,7 @@ export class Injections {
   async inject(step: PlanStep, options: InjectOptions = {}): Promise<Injection> {
     const { number, images = [], isTimed = true } = options;
     const active = isFaultStep(step)
-      ? await inject(step, this.#rig, { images })
+      ? await inject(step, this.#rig, { images }, this.faults)
       : await commandHost(step, this.#rig);
     const entry = this.#add(step, active, number);
     if (isTimed) entry.due = this.#scheduleOf(entry);

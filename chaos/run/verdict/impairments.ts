@@ -4,6 +4,7 @@ import { healedAt } from "../../../harness/check/events.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { impairedByCustom } from "../../faults/custom.ts";
 import { type AnyFault, faultOf } from "../../faults/registry.ts";
 import type { Places } from "../../faults/target.ts";
 import { scopeOfCommand } from "../../faults/vm-target.ts";
@@ -32,7 +33,8 @@ export function impairmentsOf({ plan, injected, events, vm }: Evidence): readonl
     if (vm !== undefined && step.vm !== vm && isInsideVm) return [];
     // A target reads like "a" or "a (alink, mgmt)".
     const [on = target] = target.split(" (");
-    const parts = definition?.impairs({ ...step, on }, places) ?? [];
+    const parts =
+      definition?.impairs({ ...step, on }, places) ?? impairedByCustom({ ...step, on }, places);
     const { damage, isPowerLoss = false, unnoticedMs = 0 } = definition ?? {};
     const healed = healedAt({ fault, target, at }, events);
     const to = damage === undefined ? healed : redundantAfter(healed, events);

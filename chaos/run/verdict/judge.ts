@@ -7,27 +7,22 @@ import {
 import { judgeWrites } from "../../../harness/check/durability/read-back.ts";
 import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
 import { checkInvariants, INVARIANT_STATUS } from "../../../harness/check/invariants.ts";
-import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import {
   countOperations,
   type Operation,
   operationsOf,
 } from "../../../harness/check/operations.ts";
 import { checkChoices } from "../../../harness/check/pair/choices.ts";
-import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import { findSplit, solePeriods } from "../../../harness/check/pair/sole-periods.ts";
 import {
   checkSplitBrain,
   type SplitBrainFigures,
 } from "../../../harness/check/pair/split-brain.ts";
-import {
-  durabilityBySide,
-  linearizabilityBySide,
-  writesBySide,
-} from "../../../harness/check/pair/split-judge.ts";
+import { durabilityBySide, writesBySide } from "../../../harness/check/pair/split-judge.ts";
 import { splitSides } from "../../../harness/check/pair/split-sides.ts";
 import { overloadIn } from "../../../harness/check/recovery/overload.ts";
 import { checkRecovery, type RecoveryFigures } from "../../../harness/check/recovery/recovery.ts";
+import { checkerOf, type RunFacts } from "../../../harness/check/registry.ts";
 import { checkReplies } from "../../../harness/check/replies.ts";
 import {
   composeVerdict,
@@ -45,9 +40,7 @@ import type {
   VerdictDocument,
 } from "../../../harness/record/types.ts";
 import { type ProcessExit, WORKLOAD_PROCESS } from "../../../harness/rig/rig.ts";
-import { unreachable } from "../../../harness/support/errors.ts";
 import { faultOf } from "../../faults/registry.ts";
-import type { CheckName } from "../../plan/choices.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
 import type { InjectedFault } from "../timeline/injections.ts";
@@ -55,6 +48,7 @@ import type { MissedStep } from "../timeline/timeline.ts";
 import { isOwed } from "../timeline/waits.ts";
 import { type Period, periodsOf } from "./able-hosts.ts";
 import { type Judged, judgeByVm } from "./by-vm.ts";
+import { customChecksIn } from "./custom-checks.ts";
 import { type DrFindings, judgeDr } from "./dr.ts";
 import { type Evidence, exitsOf } from "./evidence.ts";
 import { checkExpectations } from "./expectations.ts";
@@ -82,9 +76,10 @@ function judgeOneVm(evidence: Evidence): Judged {
   const dr = judgeDr(evidence, operations);
   const run = runCheckers(evidence, operations, dr);
   const recovery = run.recovery.figures?.recovery ?? [];
-  const builtIn = plan.checks.map((name) =>
-    expectingViolation(checkOf(name, evidence, run), plan.expect.violations),
-  );
+  const asExpected = (check: CheckResult): CheckResult =>
+    expectingViolation(check, plan.expect.violations);
+  const builtIn = selectedChecks(evidence, run).map(asExpected);
+  const custom = customChecksIn(plan, events).map(asExpected);
   const own = withSystemChecks(builtIn, evidence, operations);
   const counts = countOperations(operations);
   const expected = checkExpectations({
@@ -123,7 +118,7 @@ function judgeOneVm(evidence: Evidence): Judged {
     checkConvergence(evidence),
     checkProcesses(exits, { areRulesChecked: plan.checks.includes("invariants") }),
   ];
-  const checks = [...split, ...own.checks, ...dr.checks, ...premises];
+  const checks = [...split, ...own.checks, ...custom, ...dr.checks, ...premises];
   return {
     ...own,
     verdict: composeVerdict(checks),
@@ -249,39 +244,30 @@ export const NOTHING_JUDGED: Omit<Judged, "verdict"> = {
 
 const NOT_INJECTED = "no fault was injected";
 
-function checkOf(name: CheckName, evidence: Evidence, run: Checked): CheckResult {
+/** Runs the built-in checkers that the plan names. */
+function selectedChecks(evidence: Evidence, run: Checked): readonly CheckResult[] {
   const { plan, events, audit, injected } = evidence;
-  switch (name) {
-    case "linearizability": {
-      const sides = run.split.figures?.sides ?? null;
-      // A seed's verdict must not depend on the speed of this machine.
-      const budget = isSimulated(plan.bed) ? { budgetMs: Number.POSITIVE_INFINITY } : {};
-      return guardChecker(name, () =>
-        sides === null
-          ? judgeLinearizability(run.operations, budget)
-          : linearizabilityBySide(sides, budget),
-      ).check;
-    }
-    case "durability":
-      return run.durability.check;
-    case "divergence":
-      return audit?.check ?? { name, verdict: "unknown", why: "the disks were not audited" };
-    case "one-runner": {
-      const options = { isSplitExpected: isSplitExpected(plan) };
-      return guardChecker(name, () => checkOneRunner(events, options)).check;
-    }
-    case "invariants":
-      return guardChecker(name, () => ({ check: checkInvariants(events) })).check;
-    case "recovery":
-      return run.recovery.check;
-    case "split-brain":
-      // No split is expected without a fault.
-      return injected.length === 0 && run.split.figures?.splitBrain === null
-        ? { name, verdict: "unknown", why: NOT_INJECTED }
-        : run.split.check;
-    default:
-      return unreachable(name);
-  }
+  const unknown = (name: string, why: string): CheckResult => ({ name, verdict: "unknown", why });
+  // No split is expected without a fault.
+  const isUntested = injected.length === 0 && run.split.figures?.splitBrain === null;
+  const facts: RunFacts = {
+    operations: run.operations,
+    events,
+    isSimulated: isSimulated(plan.bed),
+    isSplitExpected: isSplitExpected(plan),
+    sides: run.split.figures?.sides ?? null,
+    measured: {
+      durability: run.durability.check,
+      recovery: run.recovery.check,
+      split: isUntested ? unknown("split-brain", NOT_INJECTED) : run.split.check,
+      audit: audit?.check ?? unknown("divergence", "the disks were not audited"),
+    },
+  };
+  return plan.checks
+    .flatMap((name) => checkerOf(name) ?? [])
+    .map(
+      (it) => guardChecker(it.name, () => ({ check: { ...it.check(facts), name: it.name } })).check,
+    );
 }
 
 /** A fault that was not injected, or had no effect, tests nothing. */

@@ -84,6 +84,7 @@ export class AdapterSystem implements Launcher {
       hosts: () => this.#hosts(),
       resolve: (target: string) =>
         resolveTarget(target, { topology, active: this.#active(), random }),
+      node: (name: string) => this.#node(name),
       isRedundant: () => this.#isRedundant(),
       hasRepliedSince: (at: Micros) => this.#hasRepliedSince(at),
       // Nothing reads a server's files, so it need not stand still.

@@ -1,10 +1,11 @@
 /** The public adapter API: how to run a system that is not ours. See docs/guides/adapters.md. */
 
+import type { Extensions } from "../../rig/custom-fault.ts";
 import type { Client } from "../../workload/contract.ts";
 
 export type AdapterOptions = Readonly<Record<string, string | number>>;
 
-export interface Adapter {
+export interface Adapter extends Extensions {
   /** Lower-case letters, digits and `-`. */
   readonly name: string;
   readonly summary?: string;

@@ -44,6 +44,8 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
           ...context,
         }),
     },
+    faults: adapter.faults,
+    checkers: adapter.checkers,
     contenders: Object.fromEntries(contenders),
     timeouts,
     // Election timeouts are commonly drawn from up to twice their setting.

@@ -1,5 +1,6 @@
 /** Imports and validates a user's adapter file. */
 import * as v from "valibot";
+import { extensionEntries } from "../../rig/custom-fault.ts";
 import { importUserModule, wordSchema } from "../../support/user-module.ts";
 import type { Adapter } from "./adapter.ts";
 
@@ -38,6 +39,7 @@ const adapterSchema = v.pipe(
     ),
     unprivileged: v.optional(v.boolean()),
     timeouts: v.optional(v.function()),
+    ...extensionEntries,
     open: v.function(),
   } satisfies Record<keyof Adapter, v.GenericSchema>),
   v.check(
