@@ -11,7 +11,8 @@ export const aimed = (draws: PlanDraws): Blow =>
 /** Wraps the steps in two host restarts. The steps and the last restart each wait for duplex. */
 function undisturbed(draws: PlanDraws, steps: Blow["steps"]): Blow {
   const death = (): DrawnStep => ({
-    ...{ fault: "restart-host", on: draws.pick(["active", "standby"]) },
+    fault: "restart-host",
+    on: draws.pick(["active", "standby"]),
     forMs: draws.between(10, 400),
   });
   const whole = (): DrawnStep => ({ after: "duplex", plusMs: draws.between(0, 200) });

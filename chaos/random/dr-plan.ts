@@ -21,9 +21,19 @@ export function planDr(seed: number, bed: BedName, level: Protection): Plan {
     drawRound(planDraws(seed, `dr/round ${round}`), round % 2 === 0),
   );
   return completePlan({
-    ...{ schema: 1, scenario: "swarm/dr", level, seed, bed, swarm: true },
+    schema: 1,
+    scenario: "swarm/dr",
+    level,
+    seed,
+    bed,
+    swarm: true,
     topology: {
-      ...{ seed, level, quorum: "one", peerLoss: "preferred", bootDelayMs: 0, linkDelayMs: 0 },
+      seed,
+      level,
+      quorum: "one",
+      peerLoss: "preferred",
+      bootDelayMs: 0,
+      linkDelayMs: 0,
       switches: sites.length === 2 ? "two" : "one",
       preferred: draws.pick(["a", "b"]),
       dr: draws.pick([0, 20, 80, 200]),
@@ -44,7 +54,9 @@ export function planDr(seed: number, bed: BedName, level: Protection): Plan {
 function drawRound(draws: PlanDraws, isFailover: boolean): readonly Step[] {
   const after = (event: string, maxMs: number, step: Step): Step => ({
     ...("fault" in step ? { intoWriteUs: null, forMs: draws.between(50, 1_500) } : {}),
-    ...{ atMs: null, when: { after: event, plusMs: draws.between(0, maxMs) }, ...step },
+    atMs: null,
+    when: { after: event, plusMs: draws.between(0, maxMs) },
+    ...step,
   });
   const force = draws.chance(600);
   const command = isFailover

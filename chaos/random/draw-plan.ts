@@ -97,7 +97,11 @@ export function planSwarm(profile: ProfileName, options: SwarmOptions): Plan {
     seed,
     bed,
     topology: {
-      ...{ ...shape, seed, memoryPages, level, bootDelayMs: drawBootDelay(seed) },
+      ...shape,
+      seed,
+      memoryPages,
+      level,
+      bootDelayMs: drawBootDelay(seed),
       ...drawFailureTimeout(seed),
       volumeBlocks: isBulky ? BULKY_VOLUME : VOLUME_BLOCKS,
       release: level === 3 ? drawRelease(seed) : "received",
@@ -231,8 +235,11 @@ function withWords(
 ): readonly unknown[] {
   if (steps.length === 0) return steps;
   const words = Array.from({ length: draws.between(0, WORDS_MAX) }, () => ({
-    ...{ operator: "resolve", on: draws.pick(["a", "b"]), keep: draws.pick(["a", "b"]) },
-    ...{ atMs: null, when: { after, plusMs: draws.between(0, 400) } },
+    operator: "resolve",
+    on: draws.pick(["a", "b"]),
+    keep: draws.pick(["a", "b"]),
+    atMs: null,
+    when: { after, plusMs: draws.between(0, 400) },
   }));
   return words.reduce((all, word) => all.toSpliced(draws.between(1, all.length), 0, word), steps);
 }

@@ -190,13 +190,19 @@ function halfCopied(draws: PlanDraws): Blow {
   const parting = draws.chance(700)
     ? {
         fault: draws.pick(["jam-link", "refuse-link", "blackhole-link"]),
-        ...{ on: "a", channels: ["alink", "mgmt"], forMs },
+        on: "a",
+        channels: ["alink", "mgmt"],
+        forMs,
       }
     : { fault: "restart-host", on: draws.pick(["active", "standby"]), forMs };
   const when = { after: "resync", atPercent: draws.between(0, 90), plusMs: draws.between(0, 20) };
   const death = { fault: "restart-host", on: "standby", forMs: draws.between(200, 1_500) };
   const distance = {
-    ...{ fault: "delay-link", on: "a", channels: ["alink"], way: "both", forMs: 6_000 },
+    fault: "delay-link",
+    on: "a",
+    channels: ["alink"],
+    way: "both",
+    forMs: 6_000,
     latencyMs: draws.between(2, 30),
   };
   return {

@@ -14,9 +14,15 @@ export function renderTraceJson(trace: Trace): string {
     schema: RECORD_SCHEMA,
     ...head,
     gaps: record.gaps,
-    ...{ vm, ...processes },
-    ...{ filter: options.filter, around: options.around, target: trace.target },
-    ...{ kept, total, leftOut: Object.fromEntries(leftOut), okOperations },
+    vm,
+    ...processes,
+    filter: options.filter,
+    around: options.around,
+    target: trace.target,
+    kept,
+    total,
+    leftOut: Object.fromEntries(leftOut),
+    okOperations,
   };
   const lines = rows.map((row) => `    ${canonicalJson(documentOf(row, trace))}`);
   const opened = canonicalJson(document, 2).replace(/\n\}$/, "");
@@ -26,7 +32,14 @@ export function renderTraceJson(trace: Trace): string {
 function documentOf(row: Row, trace: Trace): object {
   const { id, at, sinceUs, mark, active, who, what, text, after, event } = row;
   return {
-    ...{ id, atUs: at, sinceUs, mark, activeFaults: active, who, what, text },
+    id,
+    atUs: at,
+    sinceUs,
+    mark,
+    activeFaults: active,
+    who,
+    what,
+    text,
     ...statesOf(after, trace),
     event,
   };

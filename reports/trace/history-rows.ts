@@ -121,7 +121,11 @@ function probeEntries(lines: readonly HistoryLine[], until: Micros): readonly Hi
       .flatMap(({ from, to, span }): readonly HistoryEntry[] => [
         lastAck(from, { site, text: `${whose}: last ok, none for ${ms(span)} ms` }),
         {
-          ...{ at: to.value.at, line: to.line, what: "served-again", site, mark: null },
+          at: to.value.at,
+          line: to.line,
+          what: "served-again",
+          site,
+          mark: null,
           text: `${whose}: ok again after ${ms(span)} ms`,
         },
       ]);

@@ -57,7 +57,12 @@ export function traceOf(
   const window = around === null ? null : windowOf(around, every, kept);
   if (window?.ok === false) return window;
   const value: Trace = {
-    ...{ record, options, processes, vm, vms, leftOut },
+    record,
+    options,
+    processes,
+    vm,
+    vms,
+    leftOut,
     rows: window?.value.rows ?? kept,
     kept: kept.length,
     total: every.filter(isShown).length,

@@ -51,11 +51,23 @@ export class Campaign {
     if (of.isResumed) return new Campaign(file, readState(file, commit));
     makeFolder(dirname(file));
     return new Campaign(file, {
-      ...{ schema: 1, profile, level, commit, first, last },
+      schema: 1,
+      profile,
+      level,
+      commit,
+      first,
+      last,
       ...(guest === undefined ? {} : { guest }),
       ...(workload === undefined ? {} : { workload }),
-      ...{ done: 0, next: first, early: [], failures: [] },
-      ...{ marks: {}, simulatedUs: 0, steps: 0, busyMs: 0, tookMs: 0 },
+      done: 0,
+      next: first,
+      early: [],
+      failures: [],
+      marks: {},
+      simulatedUs: 0,
+      steps: 0,
+      busyMs: 0,
+      tookMs: 0,
     });
   }
 
@@ -97,7 +109,9 @@ export class Campaign {
     );
     this.#state = {
       ...state,
-      ...{ marks, failures, done: state.done + 1 },
+      marks,
+      failures,
+      done: state.done + 1,
       ...advance(state, seed),
       simulatedUs: state.simulatedUs + covered.us,
       steps: state.steps + covered.steps,

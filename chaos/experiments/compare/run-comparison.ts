@@ -80,7 +80,10 @@ export async function runComparison(
   }
   const comparison: SystemComparison = {
     schema: 1,
-    ...{ fault, on, bed, commit },
+    fault,
+    on,
+    bed,
+    commit,
     ...(request.for === undefined ? {} : { forMs: request.for }),
     rttMs: 2 * parseSites(request).linkDelayMs,
     writesPerSecond: 1_000 / probePeriodMs,

@@ -52,6 +52,6 @@ function testbedOf(rig: Rig): Testbed {
     rig,
     isRealTime: !isSimulated(rig.bed),
     roundTrips: (count) => rig.roundTrips(spanOf(rig), count),
-    connect: rig.connect,
+    connect: (site, events) => rig.connect(site, events),
   };
 }

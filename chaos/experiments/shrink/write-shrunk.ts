@@ -51,7 +51,8 @@ export async function writeShrunk(
   });
   writeDocument(planPath, plan, false);
   const again = planRun(loadScenario(scenarioPath), {
-    ...{ seed, bed: "sim" as const },
+    seed,
+    bed: "sim" as const,
     bootDelayMs: topology.bootDelayMs,
   });
   // Nothing runs after Ctrl-C, but a scenario that omits no field gives the same run.

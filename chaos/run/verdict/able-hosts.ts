@@ -65,8 +65,16 @@ export function periodsOf(evidence: Evidence, operations: readonly Operation[]):
     .sort((left, right) => left.at - right.at);
   const impairments = impairmentsOf(evidence);
   const cluster: Cluster = {
-    ...{ plan, states: new Map(), pages: new Map(), records: new Map(), arbiters: new Map() },
-    ...{ down: new Set(), crashed: new Set(), faults: [], changedAt: 0, blocker: null },
+    plan,
+    states: new Map(),
+    pages: new Map(),
+    records: new Map(),
+    arbiters: new Map(),
+    down: new Set(),
+    crashed: new Set(),
+    faults: [],
+    changedAt: 0,
+    blocker: null,
     torn: new Set(),
   };
   // A host cannot know of a fault that came just before its claim.

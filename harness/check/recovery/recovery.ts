@@ -102,8 +102,13 @@ export function checkRecovery(
   const calmGapMs = Math.max(period, ...calmLongest) / 1_000;
   const calmWriteMs = calmWrites(writes, calmPhase(lines));
   return {
-    ...{ check, recovery, availability, availabilityOverMs },
-    ...{ durableAcks, calmGapMs, calmWriteMs },
+    check,
+    recovery,
+    availability,
+    availabilityOverMs,
+    durableAcks,
+    calmGapMs,
+    calmWriteMs,
   };
 }
 

@@ -42,7 +42,12 @@ export const postgres: Adapter = {
     for (const { dir } of cluster.nodes) writeFileSync(join(dir, "password"), password);
     const dial = (host: string, timeoutMs = 0): Pool =>
       new library.Pool({
-        ...{ host, port: PORT, user: USER, password, database: "postgres", ssl: false },
+        host,
+        port: PORT,
+        user: USER,
+        password,
+        database: "postgres",
+        ssl: false,
         // Takes the place of the user's PGOPTIONS.
         options: "-c synchronous_commit=on",
         max: POOL_SIZE,

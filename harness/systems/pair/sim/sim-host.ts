@@ -374,7 +374,8 @@ class Host implements SimHost {
     return createMachineRoom(this.#world, {
       draws: this.#draws,
       stalls: drawsOf(this.#world, `${this.source}/machine`),
-      ...{ factory, ...machines },
+      factory,
+      ...machines,
       tell: (news) => {
         if (news.kind === "machine-result") watch.result(this.name, news.vmBoot, news.result);
         this.#tell(news);
