@@ -24,6 +24,7 @@ import { limits } from "./limits.ts";
 import { lockstepCases } from "./lockstep.ts";
 import { lockstepLatency } from "./lockstep-latency.ts";
 import { mirrorWrites } from "./mirror-write.ts";
+import { native, nativeSizes } from "./native.ts";
 import { planted } from "./planted.ts";
 import { pool } from "./pool.ts";
 import { queueOverhead } from "./queue.ts";
@@ -52,6 +53,11 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "lockstep-kills": { title: "Host crashes at Level 3, `local`", measure: lockstepKills },
   compare: { title: "A host crash in four systems, `local`", measure: compareSystems },
   adapters: { title: "Lost writes and distance on real servers, `local`", measure: adapters },
+  native: { title: "Failover, latency and throughput, `local`", measure: native },
+  "native-size": {
+    title: "Memory and downtime by size of the data, `local`",
+    measure: nativeSizes,
+  },
   "bare-kill": { title: "Process exit time", measure: bareKills },
   lockstep: {
     title: "Hangs, blackholes and migration at Level 3, `local`",

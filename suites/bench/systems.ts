@@ -56,7 +56,8 @@ export async function adapters(bench: Bench): Promise<readonly Row[]> {
   ];
 }
 
-function faultline(words: string): Promise<unknown> {
+/** Runs a command, and returns its JSON. */
+export function faultline(words: string): Promise<unknown> {
   return withRecords(async (out) => {
     const command = [
       join(packageRoot(), "harness/cli/bin.js"),

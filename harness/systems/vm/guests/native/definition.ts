@@ -6,6 +6,7 @@ import type { GuestDefinition } from "../guest.ts";
 import type { NativeProgram } from "./contract.ts";
 
 const NOT_DETERMINISTIC = "a native program is not deterministic, so it cannot run in lockstep";
+const VOLUME_BLOCKS_MIN = 4_096;
 
 /** Enough to check the record of a native guest's run without executing its file. */
 export function recordedNative(name: string): GuestDefinition {
@@ -48,6 +49,10 @@ function refuseUnfit(name: string, spec: ClusterSpec): void {
   };
   if (level === 3 || vms.some((vm) => vm.level === 3))
     refuse("at Level 3", NOT_DETERMINISTIC, "Use --level 2, or --guest sqlite.");
+  if (spec.volumeBlocks < VOLUME_BLOCKS_MIN) {
+    const hint = `Give topology.volumeBlocks at least ${VOLUME_BLOCKS_MIN}.`;
+    refuse(`on ${spec.volumeBlocks} blocks`, "ext4 needs room for its journal", hint);
+  }
   const hint = "Use a WebAssembly guest, such as sqlite.";
   if (system !== undefined && system !== "pair")
     refuse("at Level 1", "only a pair's hosts mount volumes", hint);
