@@ -14,6 +14,8 @@ import { integerBytes, isInteger, isWord, readInteger, writeInteger } from "./te
 const ALWAYS: u32 = 0;
 const IF_ABSENT: u32 = 1;
 const IF_PRESENT: u32 = 2;
+/** IFEQ. The condition is this plus the number of the argument that holds the expected value. */
+const IF_EQUAL: u32 = 3;
 
 /** Longest time to live. Unit: microseconds. */
 const TTL_MAX: i64 = i64.MAX_VALUE >> 2;
@@ -51,10 +53,13 @@ export function set(): void {
   for (let i: u32 = 3; i < count; i++) {
     const at = argumentAt(i);
     const bytes = argumentBytes(i);
-    if (isWord(at, bytes, "NX") && condition != IF_PRESENT) {
+    if (isWord(at, bytes, "NX") && condition <= IF_ABSENT) {
       condition = IF_ABSENT;
-    } else if (isWord(at, bytes, "XX") && condition != IF_ABSENT) {
+    } else if (isWord(at, bytes, "XX") && (condition == ALWAYS || condition == IF_PRESENT)) {
       condition = IF_PRESENT;
+    } else if (isWord(at, bytes, "IFEQ") && i + 1 < count && condition == ALWAYS) {
+      i++;
+      condition = IF_EQUAL + i;
     } else if (isWord(at, bytes, "GET")) {
       wantsOld = true;
     } else if (isWord(at, bytes, "KEEPTTL") && timeAt == 0) {
@@ -104,11 +109,11 @@ function expiryIn(argument: u32, unit: i64): i64 {
 function setWhen(condition: u32, wantsOld: bool, keepsExpiry: bool, expireAt: i64): void {
   if (!isKeyAllowed(argumentBytes(1)) || !isValueAllowed(argumentBytes(2))) return;
   const slot = lookup(argumentAt(1), argumentBytes(1));
-  if (wantsOld && slot != 0 && !isText(slot)) {
+  if ((wantsOld || condition > IF_EQUAL) && slot != 0 && !isText(slot)) {
     wrongKind();
     return;
   }
-  const isWanted = condition == ALWAYS || (condition == IF_PRESENT) == (slot != 0);
+  const isWanted = holds(condition, slot);
   if (isWanted && !canSet(slot)) return;
   if (wantsOld) replyTextAt(slot);
   else if (!isWanted) replyNull();
@@ -116,6 +121,15 @@ function setWhen(condition: u32, wantsOld: bool, keepsExpiry: bool, expireAt: i6
   if (keepsExpiry && slot != 0) expireAt = entryAt(entryOf(slot)).expireAt;
   change(slot, expireAt);
   if (!wantsOld) replyOk();
+}
+
+function holds(condition: u32, slot: usize): bool {
+  if (condition < IF_EQUAL) return condition == ALWAYS || (condition == IF_PRESENT) == (slot != 0);
+  if (slot == 0) return false;
+  const entry = entryOf(slot);
+  const expected = condition - IF_EQUAL;
+  const bytes = argumentBytes(expected);
+  return entryAt(entry).valueBytes == bytes && memory.compare(valueOf(entry), argumentAt(expected), bytes) == 0;
 }
 
 /** Whether the key in argument 1 can take the value in argument 2. False: an error was replied. */
