@@ -2,6 +2,7 @@
 
 import { loadSystem } from "../harness/systems/registry.ts";
 import { loadGuest } from "../harness/systems/vm/guests/registry.ts";
+import { loadWorkload } from "../harness/workload/registry.ts";
 import { type Cluster, openCluster } from "./run/suite/cluster.ts";
 import type { ClusterOptions } from "./run/suite/options.ts";
 
@@ -17,6 +18,7 @@ export type {
 import { usesContainers } from "../harness/record/beds.ts";
 
 export type { Checker, CheckerInput, Finding } from "../harness/check/checker.ts";
+export type { AnyOperation as Operation } from "../harness/check/operations.ts";
 export type { CheckResult, Gates, Recovery, RunEvent } from "../harness/record/types.ts";
 export type { CustomFault, CustomInjection, FaultScope } from "../harness/rig/custom-fault.ts";
 export type { HostView } from "../harness/rig/rig.ts";
@@ -25,6 +27,15 @@ export { etcd } from "../harness/systems/etcd.ts";
 export { postgres } from "../harness/systems/postgres/postgres.ts";
 export { redisSentinel } from "../harness/systems/redis-sentinel.ts";
 export type { GuestNode, NativeGuest } from "../harness/systems/vm/guests/native/contract.ts";
+export type {
+  Call,
+  Client,
+  ClientState,
+  GeneratorContext,
+  OperationGenerator,
+  SystemClient,
+  WorkloadDefinition as Workload,
+} from "../harness/workload/contract.ts";
 export type { Proof } from "./faults/fault.ts";
 export type { HandFault, HandOperator } from "./plan/steps.ts";
 export { assertGates } from "./run/suite/assert-gates.ts";
@@ -42,12 +53,15 @@ export function startCluster<Fault extends string = never>(
 }
 
 async function start(given: ClusterOptions): Promise<Cluster> {
-  const { system, guest } = given;
+  const { system, guest, workload } = given;
   const cwd = process.cwd();
   const options = {
     ...given,
     ...(typeof system === "string" ? { system: await loadSystem(system, cwd) } : {}),
     ...(typeof guest === "string" ? { guest: (await loadGuest(guest, cwd)) ?? guest } : {}),
+    ...(typeof workload === "string"
+      ? { workload: (await loadWorkload(workload, cwd)) ?? workload }
+      : {}),
   };
   if (!usesContainers(options.bed)) return openCluster(options, process.env);
   const { openRemoteCluster } = await import("./experiments/compose/remote-cluster.ts");

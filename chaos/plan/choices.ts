@@ -5,9 +5,6 @@
 
 export { BEDS, type BedName } from "../../harness/record/beds.ts";
 
-export const WORKLOADS = ["reference", "probe", "short", "bulky"] as const;
-export type WorkloadName = (typeof WORKLOADS)[number];
-
 /** Quorum services, and sites' switches. */
 export const QUORUMS = ["one", "two", "none"] as const;
 export const SWITCHES = ["one", "two"] as const;

@@ -1,6 +1,5 @@
 /** Applies `--guest` and `--workload` to a random plan. Its faults stay the same. */
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
-import type { WorkloadName } from "./choices.ts";
 import { completePlan, type Plan, sharedByVms } from "./plan.ts";
 import { parseGuest } from "./system.ts";
 import { MEMORY_PAGES, withGuestDefaults } from "./topology.ts";
@@ -21,7 +20,7 @@ export function withGuest(plan: Plan, guest: string | undefined): Plan {
   return { ...plan, topology };
 }
 
-export function withWorkload(plan: Plan, name: WorkloadName | undefined): Plan {
+export function withWorkload(plan: Plan, name: string | undefined): Plan {
   if (name === undefined) return plan;
   const { bed, seed, swarm, topology } = plan;
   const { sites, keys, warmUpMs, calmMs } = plan.workload.spec;

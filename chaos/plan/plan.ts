@@ -13,19 +13,12 @@ import { systemOf } from "../../harness/systems/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
 import { sharedProbePeriodMs } from "../../harness/workload/places.ts";
-import {
-  BEDS,
-  type BedName,
-  MISMATCHES,
-  QUORUMS,
-  RELEASES,
-  SWITCHES,
-  WORKLOADS,
-  type WorkloadName,
-} from "./choices.ts";
+import { BEDS, type BedName, MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
 import { drEntries } from "./dr.ts";
 import { type Expectations, expectationsSchema, gatesSchema } from "./expectations-schema.ts";
+import { type LoadSettings, mergeLoads, withLoad } from "./load.ts";
+import { LOAD_QUANTITIES } from "./load-quantities.ts";
 import { policySchema } from "./policy.ts";
 import {
   budgetSchema,
@@ -75,9 +68,13 @@ const planSchema = v.strictObject({
     stallMs: v.optional(countSchema, 0),
   }),
   workload: v.strictObject({
-    name: v.picklist(WORKLOADS),
+    name: v.string(),
     spec: v.strictObject({
       kind: v.picklist(["reference", "probe", "none"]),
+      workload: v.exactOptional(v.string()),
+      options: v.exactOptional(v.record(v.string(), v.union([v.string(), v.number()]))),
+      rate: v.exactOptional(LOAD_QUANTITIES.rate),
+      timeoutMs: v.exactOptional(LOAD_QUANTITIES.timeoutMs),
       clients: countSchema,
       idleClients: v.exactOptional(countSchema),
       thinkMs: countSchema,
@@ -88,7 +85,7 @@ const planSchema = v.strictObject({
       ...clientsEntries,
     }),
     afterServiceMs: countSchema,
-    probePeriodMs: countSchema,
+    probePeriodMs: v.pipe(v.number(), v.minValue(0.1)),
   }),
   steps: planStepsSchema,
   converge: convergeSchema,
@@ -113,7 +110,9 @@ export interface PlanOptions {
   /** Overrides the scenario's level. Must not be lower. */
   readonly level?: Protection;
   /** Overrides the scenario's workload. */
-  readonly workload?: WorkloadName;
+  readonly workload?: string;
+  /** Overrides fields of the scenario's `load`. */
+  readonly load?: LoadSettings | undefined;
   /** If above 0, replaces the scenario's boot delay. */
   readonly bootDelayMs?: number;
   readonly gates?: Gates;
@@ -124,11 +123,14 @@ export function completePlan(drawn: unknown): Plan {
   return v.parse(planSchema, drawn);
 }
 
-/** Equal arguments give equal plans. */
+/**
+ * Equal arguments give equal plans.
+ * @throws HarnessError BAD_SCENARIO if the workload does not fit
+ */
 export function planRun(scenario: Scenario, options: PlanOptions): Plan {
   const { seed, bed } = options;
   const topology = clusterOf(scenario, options);
-  return v.parse(planSchema, {
+  const plan = v.parse(planSchema, {
     schema: RECORD_SCHEMA,
     scenario: scenario.name,
     level: options.level ?? scenario.level,
@@ -145,6 +147,10 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
     ...(options.gates === undefined ? {} : { gates: options.gates }),
     swarm: scenario.swarm,
   });
+  // If the scenario names a workload, its options belong to that one.
+  const isReplaced = ![plan.workload.name, "reference"].includes(scenario.workload);
+  const own = isReplaced ? { ...scenario.load, options: {} } : scenario.load;
+  return withLoad(plan, mergeLoads(own, options.load));
 }
 
 /** Level 3 takes over from memory where Level 2 boots, unless lockstep was off at that moment. */

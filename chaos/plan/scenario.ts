@@ -8,11 +8,13 @@ import { duration, wholeNumber } from "../../harness/support/input/quantities.ts
 import { requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf, requireGuestLoaded } from "../../harness/systems/vm/guests/registry.ts";
 import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
+import { WORKLOADS } from "../../harness/workload/registry.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { FAULTS, isSilentOnDisk } from "../faults/registry.ts";
-import { BEDS, WORKLOADS } from "./choices.ts";
+import { BEDS } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
 import { expectationsSchema } from "./expectations-schema.ts";
+import { loadSchema } from "./load.ts";
 import { parseOptions } from "./problems.ts";
 import { scenarioStepsSchemaOf, spanSchema } from "./steps.ts";
 import {
@@ -92,7 +94,8 @@ export const scenarioFields = v.strictObject({
   /** The first is used unless `--bed` selects another. */
   beds: v.optional(v.pipe(v.array(v.picklist(BEDS)), v.minLength(1))),
   topology: v.nullish(topologySchema, {}),
-  workload: v.optional(v.picklist(WORKLOADS), "reference"),
+  workload: v.optional(v.picklist(WORKLOADS.map(({ name }) => name)), "reference"),
+  load: v.nullish(loadSchema, {}),
   clients: v.nullish(clientsSchema, {}),
   /** Length of the baseline phase. The default depends on the workload. */
   calmMs: v.optional(spanSchema),

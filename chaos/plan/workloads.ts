@@ -3,7 +3,8 @@ import type { WorkloadSpec } from "../../harness/rig/rig.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
-import type { BedName, WorkloadName } from "./choices.ts";
+import { isUrl, workloadOf } from "../../harness/workload/registry.ts";
+import type { BedName } from "./choices.ts";
 
 interface Shape {
   readonly kind: "reference" | "probe";
@@ -20,13 +21,21 @@ interface Shape {
 /** For smoke tests. */
 const SHORT = { kind: "reference", warmUpMs: 300, calmMs: 700, afterServiceMs: 1_000 } as const;
 
-const SHAPES = {
-  reference: { kind: "reference", warmUpMs: 1_000, calmMs: 2_000, afterServiceMs: 3_000 },
-  probe: { kind: "probe", warmUpMs: 1_000, calmMs: 2_000, afterServiceMs: 3_000 },
-  short: SHORT,
-  /** Write-heavy: the guest's log advances, and so do the extents in the intent log. */
-  bulky: { ...SHORT, thinkMs: 40, valueBytes: 2_000 },
-} satisfies Record<WorkloadName, Shape>;
+const FULL = { kind: "reference", warmUpMs: 1_000, calmMs: 2_000, afterServiceMs: 3_000 } as const;
+
+/** The variants of `reference`. Any other workload has its times. */
+const SHAPES = new Map<string, Shape>(
+  Object.entries({
+    reference: FULL,
+    probe: { ...FULL, kind: "probe" },
+    short: SHORT,
+    /** Write-heavy: the guest's log advances, and so do the extents in the intent log. */
+    bulky: { ...SHORT, thinkMs: 40, valueBytes: 2_000 },
+  } as const),
+);
+
+/** An HTTP request costs more than a write, and may go to a service that others use. */
+const REQUEST_PERIOD_MS = 10;
 
 /**
  * Simulated clients are few and slow: each operation costs a dozen core steps, and more seeds are
@@ -49,9 +58,11 @@ const SWARM_PROBE = 50;
 /**
  * The parameters of a named workload in this bed. `afterServiceMs` is how long the fault phase
  * continues after service is restored; `probePeriodMs` is the interval between probe writes.
+ *
+ * @throws HarnessError BAD_SCENARIO for a workload that is unknown or not loaded
  */
 export function workloadFor(
-  name: WorkloadName,
+  name: string,
   of: {
     readonly bed: BedName;
     readonly seed: number;
@@ -61,16 +72,16 @@ export function workloadFor(
     readonly guest?: string | undefined;
   },
 ): {
-  readonly spec: Required<
-    Omit<
-      WorkloadSpec,
-      "probePeriodMs" | "idleClients" | "workload" | "options" | "rate" | "timeoutMs"
-    >
-  >;
+  readonly spec: Omit<
+    WorkloadSpec,
+    "probePeriodMs" | "idleClients" | "options" | "rate" | "timeoutMs" | "workload"
+  > &
+    Required<Pick<WorkloadSpec, "sites" | "keys" | "valueBytes">> & { readonly workload?: string };
   readonly afterServiceMs: number;
   readonly probePeriodMs: number;
 } {
-  const shape: Shape = SHAPES[name];
+  workloadOf(name);
+  const shape: Shape = SHAPES.get(name) ?? (isUrl(name) ? { ...FULL, kind: "probe" } : FULL);
   const { kind, warmUpMs, calmMs, afterServiceMs, valueBytes = VALUE_BYTES } = shape;
   const { clients, probePeriodMs, ...bed } = CLIENTS[of.bed];
   const thinkMs = Math.max(
@@ -78,8 +89,9 @@ export function workloadFor(
     isSimulated(of.bed) ? SIM_THINK_MIN_MS : 0,
   );
   const load = { kind, clients, thinkMs, valueBytes, warmUpMs, calmMs, seed: of.seed };
-  const spec = { ...load, ...of.clients };
+  const spec = { ...load, ...of.clients, ...(SHAPES.has(name) ? {} : { workload: name }) };
   const isSeldom = of.swarm && isSimulated(of.bed);
+  if (isUrl(name)) return { spec, afterServiceMs, probePeriodMs: REQUEST_PERIOD_MS };
   return {
     spec,
     afterServiceMs,

@@ -14,6 +14,7 @@ import { runCustomCheckers } from "./verdict/custom-checks.ts";
 import { evidenceOf } from "./verdict/evidence.ts";
 import { judge, judgeUnfinished, NOTHING_JUDGED } from "./verdict/judge.ts";
 import { identityOf } from "./verdict/system.ts";
+import { runWorkloadCheckers } from "./verdict/workload.ts";
 
 /** Less than this left in a run's file system may have failed any write of the run. Unit: bytes. */
 const SPACE_LEFT_MIN = 256 * 1024;
@@ -51,6 +52,11 @@ export function conclude(run: EndedRun): VerdictDocument {
     const checkers = [...(systemOf(plan.topology).checkers ?? []), ...(run.checkers ?? [])];
     const seen = { lines: history.lines, events: record.events() };
     for (const result of runCustomCheckers(checkers, plan, seen)) record.add(result);
+    for (const result of runWorkloadCheckers(plan, {
+      lines: history.lines,
+      events: record.events(),
+    }))
+      record.add(result);
     const judged = judge(evidenceOf(plan, history.lines, record.events()));
     if (judged.verdict !== "pass" && full !== null) return broken(full);
     return { ...head, ...judged, broken: null };

@@ -6,6 +6,7 @@
 import type { Micros } from "../../harness/record/types.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { isUrl } from "../../harness/workload/registry.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { type AnyFault, isSilentOnDisk } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -168,7 +169,11 @@ async function untilAnswering(rig: Rig, since: Micros): Promise<void> {
   await rig.waitFor(isAnswering, rig.now() + ANSWERING_WITHIN_US);
 }
 
-function describeLoad({ spec: { kind, clients } }: Plan["workload"]): string {
+function describeLoad({ name, spec, probePeriodMs }: Plan["workload"]): string {
+  const { kind, clients, rate } = spec;
+  if (isUrl(name))
+    return `${Math.round(1_000 / probePeriodMs)} requests a second; no data is checked`;
+  if (rate !== undefined) return `the probe and ${rate} operations a second`;
   return kind === "reference"
     ? `the probe and ${clients} client${clients === 1 ? "" : "s"}`
     : "the probe only";

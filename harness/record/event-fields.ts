@@ -26,6 +26,8 @@ export interface InjectionFields {
 interface HarnessEvents {
   fault: InjectionFields & { state: "injected" | "healed" };
   proof: InjectionFields & { hasBitten: boolean; why: string };
+  /** The result of a checker of a user's workload. */
+  "workload-check": { name: string; verdict: "pass" | "fail" | "unknown"; why: string };
   exit: { process: string; status: number | null; signal: string | null; expected: boolean };
   asked: { op: string; on: string; keep: string | undefined };
   audit: AuditFields;

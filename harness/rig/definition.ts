@@ -21,6 +21,8 @@ export interface SystemDefinition extends Extensions {
    * ignoring it would mislead. Default: all, subject to `validate`.
    */
   readonly settings?: readonly (keyof ClusterSpec)[];
+  /** The methods of its client. Absent for a system of VMs, whose guest decides. */
+  readonly operations?: readonly string[];
   /** Operator steps that the rig's `command` handles. */
   readonly operators?: readonly string[];
   /** Throws BAD_SCENARIO for a cluster whose options are valid alone but not together. */

@@ -78,7 +78,7 @@ async function startLoad(
 ): Promise<RunningLoad | null> {
   try {
     // The harness wrote the file, and has checked that the user named this workload.
-    if (spec.workload !== undefined) await loadWorkload(spec.workload, process.cwd());
+    await loadWorkload(spec.workload, process.cwd());
     const endpoints = targets.map((it) => ({
       ...it,
       target: guestEndpoint(it.target, client, by.onError),

@@ -2,6 +2,7 @@
 import { resolve } from "node:path";
 import * as v from "valibot";
 import { checkerSchema } from "../check/checker.ts";
+import { checkerOf } from "../check/registry.ts";
 import { HarnessError } from "../support/errors.ts";
 import {
   brokenModule,
@@ -74,7 +75,12 @@ export function isUrl(workload: string): boolean {
  *
  * @throws HarnessError BAD_SCENARIO
  */
-export async function loadWorkload(workload: string, cwd: string): Promise<string> {
+export async function loadWorkload(
+  workload: string | undefined,
+  cwd: string,
+): Promise<string | undefined> {
+  if (workload === undefined) return undefined;
+  if (workload === HTTP_WORKLOAD.name) checkedUrl(workload);
   if (!isModulePath(workload)) return workloadOf(workload).name;
   const name = isUrl(workload) ? checkedUrl(workload) : resolve(cwd, workload);
   if (!loaded.has(name)) loaded.set(name, isUrl(name) ? HTTP_WORKLOAD : await importWorkload(name));
@@ -125,6 +131,12 @@ async function importWorkload(path: string): Promise<WorkloadDefinition> {
   const { options = {}, needs = [], checkers = [] } = definition;
   if (hasOwnOperations(definition) && checkers.length === 0)
     throw brokenModule(path, kind, "checkers is missing, so nothing would check its operations");
+  const taken = checkers.find(
+    ({ name }, index) =>
+      checkerOf(name) !== undefined || checkers.findIndex((it) => it.name === name) < index,
+  );
+  if (taken !== undefined)
+    throw brokenModule(path, kind, `there is already a checker named ${taken.name}`);
   const defaults = Object.entries(options).map(
     ([name, it]) => [name, typeof it === "object" ? (it[0] ?? "") : it] as const,
   );

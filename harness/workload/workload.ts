@@ -83,8 +83,7 @@ export class RunningLoad implements Workload {
       definition: workloadOf(workload),
       options: settings,
       clock,
-      onMisuse: (why) =>
-        onError(new HarnessError("WORKLOAD_FAILED", `${workload}: ${why}`, { hint })),
+      onMisuse: (why) => onError(new HarnessError("BAD_SCENARIO", `${workload}: ${why}`, { hint })),
     };
     this.#places = placesOf(targets, recorder).map((place) =>
       isUrl(workload)
@@ -96,7 +95,7 @@ export class RunningLoad implements Workload {
 
   /**
    * Waits for the first reply at every site, then begins the warm-up.
-   * @throws HarnessError WORKLOAD_FAILED
+   * @throws HarnessError WORKLOAD_FAILED without a reply; BAD_SCENARIO if the set-up fails
    */
   async start(): Promise<void> {
     const { spec, clock, recorder, readyMs = READY_MS, liveMax = LIVE_MAX } = this.#options;
@@ -200,7 +199,7 @@ export class RunningLoad implements Workload {
     const why = bulk.lastError ?? "no connection or no reply";
     bulk.close();
     if (isDone) return;
-    throw new HarnessError("WORKLOAD_FAILED", `the set-up of ${spec.workload} failed: ${why}`, {
+    throw new HarnessError("BAD_SCENARIO", `the set-up of ${spec.workload} failed: ${why}`, {
       hint: "The history lists each attempt.",
     });
   }

@@ -37,6 +37,10 @@ Exit status:
 const OUT = ["--out <dir>", "folder for run folders, which go to <dir>/runs/", OUT_FOLDER] as const;
 const JSON_ONLY = ["--json", "print one JSON document on stdout and nothing else", false] as const;
 
+const WORKLOAD_FILE = [
+  "--workload <file>",
+  "the workload's file of the run, if it had one",
+] as const;
 const GUEST_FILE = ["--guest <file>", "the guest's file of the run, if it had one"] as const;
 
 export function addPlanCommands(program: Command, shell: Shell, end: End): void {
@@ -54,6 +58,7 @@ function addReplay(program: Command, shell: Shell, end: End): void {
     .option("--times <n>", "number of runs (local; default: 5)", parseTimes)
     .option("--system <file>", "the adapter file of the run, if it had one")
     .option(...GUEST_FILE)
+    .option(...WORKLOAD_FILE)
     .option("--host-command <command>", "run this instead of the built-in host (local)")
     .option(...OUT)
     .option(...JSON_ONLY)
@@ -71,6 +76,7 @@ function addShrink(program: Command, shell: Shell, end: End): void {
     .argument("<run>", "folder of a simulated run that failed")
     .option("--seconds <n>", "time limit", parseSeconds, 60)
     .option(...GUEST_FILE)
+    .option(...WORKLOAD_FILE)
     .option(...JSON_ONLY)
     .addHelpText("after", SHRINK_HELP)
     .action(async (run, options) => {

@@ -20,7 +20,7 @@ import {
   replayExactly,
 } from "../../experiments/replay/replay.ts";
 import {
-  loadStoredGuest,
+  loadStoredFiles,
   openStoredRun,
   type StoredRun,
 } from "../../experiments/replay/stored-run.ts";
@@ -41,6 +41,7 @@ export interface ReplayCommandOptions {
   readonly times?: number | undefined;
   readonly system?: string | undefined;
   readonly guest?: string | undefined;
+  readonly workload?: string | undefined;
   readonly hostCommand?: string | undefined;
   readonly out: string;
   readonly json: boolean;
@@ -64,7 +65,7 @@ export async function replayCommand(
   const { plan } = stored;
   refuseOtherBed(plan, options);
   if (options.system !== undefined) await loadSystem(options.system, shell.cwd);
-  await loadStoredGuest(plan, options.guest, shell.cwd);
+  await loadStoredFiles(plan, options, shell.cwd);
   requireLoaded(plan.topology);
   const replay = String(stored.verdict?.document["replay"]);
   if (replay === SUITE_REPLAY || replay.startsWith(POINT_REPLAY)) {

@@ -15,18 +15,19 @@ export interface ShrinkCommandOptions {
   /** No run starts after this time. */
   readonly seconds: number;
   readonly guest?: string | undefined;
+  readonly workload?: string | undefined;
   readonly json: boolean;
 }
 
 /** @returns the exit status */
 export async function shrinkCommand(
   given: string,
-  { seconds, guest, json }: ShrinkCommandOptions,
+  { seconds, guest, workload, json }: ShrinkCommandOptions,
   shell: Shell,
 ): Promise<number> {
   const commit = commitOf(shell.packageRoot);
   const progress = progressTo(shell, { isQuiet: json });
-  const shrunk = await shrinkRun(given, { commit, seconds, guest, progress }, shell);
+  const shrunk = await shrinkRun(given, { commit, seconds, guest, workload, progress }, shell);
   if (shrunk === null) return STATUS.interrupted;
   shell.out(json ? renderJson(shrunk) : render(shrunk, shell));
   return shell.signal.aborted ? STATUS.interrupted : STATUS.done;

@@ -1,12 +1,14 @@
 /** Options and help of the commands that run tests: `run`, `sim`, `suite` and `merge`. */
 import { type Command, Option } from "@commander-js/extra-typings";
-import { BEDS, WORKLOADS } from "../../plan/choices.ts";
+import { BEDS } from "../../plan/choices.ts";
+import { LOAD_QUANTITIES } from "../../plan/load-quantities.ts";
 import { PROFILES } from "../../random/profiles.ts";
 import { type End, EXIT_HELP } from "../shared/exit-status.ts";
 import { BASELINE, parseLimit, parseShare, REPORTER, SHARD } from "../shared/report-options.ts";
 import type { Shell } from "../shared/shell.ts";
-import { GUEST, OPTION, SYSTEM } from "../shared/system-options.ts";
+import { addOption, GUEST, OPTION, SYSTEM } from "../shared/system-options.ts";
 import {
+  flagOf,
   OUT_FOLDER,
   parseCount,
   parseJobs,
@@ -25,6 +27,7 @@ Examples:
   faultline run level2/kill-active
   faultline run level2/kill-active --bed sim --seeds 1..200
   faultline run any/kill-primary --system etcd --option electionMs=500
+  faultline run level3/kill-active --workload register --rate 200
   faultline run ./my-scenario.yaml --seed 7 --json
   faultline run 'level2/*' --max-downtime 2s --reporter junit:junit.xml
   faultline run --all --bed sim --baseline last/summary.json
@@ -63,7 +66,15 @@ export function addRun(program: Command, shell: Shell, end: End): void {
     .option("--jobs <n>", "parallel simulated runs (default: all cores)", parseJobs)
     .addOption(new Option("--bed <bed>", "test bed (default: the scenario's first)").choices(BEDS))
     .option("--level <n>", "override the protection level: 2 or 3", parseLevel)
-    .addOption(new Option("--workload <load>", "override the workload").choices(WORKLOADS))
+    .option("--workload <name|file|url>", "override the workload (see `list`)")
+    .option("--workload-option <name=value>", "an option of that workload; repeatable", addOption)
+    .option("--rate <n>", "operations a second, in an open loop", flagOf(LOAD_QUANTITIES.rate))
+    .option("--value-bytes <n>", "size of the values written", flagOf(LOAD_QUANTITIES.valueBytes))
+    .option(
+      "--client-timeout <time>",
+      "how long clients wait (default: 2s)",
+      flagOf(LOAD_QUANTITIES.timeoutMs),
+    )
     .option("--boot-ms <ms>", "extra boot time of the guest", parseSpan, 0)
     .option("--plan <file>", "reuse the plan.json of an earlier run")
     .option("--host-command <command>", "run this program as the host (bed local)")
@@ -99,7 +110,7 @@ export function addSim(program: Command, shell: Shell, end: End): void {
     )
     .option("--level <n>", "protection: 1 (profile pool), 2 (default) or 3", parseLevel)
     .option(...GUEST)
-    .addOption(new Option("--workload <load>", "override the workload").choices(WORKLOADS))
+    .option("--workload <name|file>", "override the workload (see `list`)")
     .option("--jobs <n>", "parallel runs (default: all cores)", parseJobs)
     .addOption(
       new Option("--queue <url>", "run on workers, through redis://host:6379")

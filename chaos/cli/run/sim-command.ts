@@ -4,8 +4,10 @@ import type { CampaignFailure } from "../../../harness/record/campaign-file.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { isModulePath } from "../../../harness/support/user-module.ts";
 import { listedMarks } from "../../../harness/systems/pair/sim/marks.ts";
-import { isGuestFile, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
+import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
+import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { summarizeCampaign } from "../../../reports/model/campaign.ts";
 import { renderCampaign } from "../../../reports/text/campaign.ts";
 import {
@@ -38,10 +40,20 @@ const TELL_EVERY = { tty: 2_000, log: 30_000 } as const;
  * @throws UsageError when there is nothing to resume; HarnessError RUN_FOLDER, NOT_BUILT
  */
 export async function simCommand(given: SimCommandOptions, shell: Shell): Promise<number> {
-  const options = { ...given, guest: await loadGuest(given.guest, shell.cwd) };
+  const options = {
+    ...given,
+    workload: await loadWorkload(given.workload, shell.cwd),
+    guest: await loadGuest(given.guest, shell.cwd),
+  };
   const { level, json, shard, requireMarks, queue } = options;
-  if (queue !== undefined && isGuestFile(options.guest ?? "")) {
-    throw new UsageError("a queue's workers run only built-in guests", "Leave --queue out.");
+  if (
+    queue !== undefined &&
+    [options.guest, options.workload].some((name = "") => isModulePath(name))
+  ) {
+    throw new UsageError(
+      "a queue's workers run only built-in guests and workloads",
+      "Leave --queue out.",
+    );
   }
   const files = prepareReports(options, shell);
   const { campaign, asked, seeds } = openCampaign(options, shell);

@@ -95,6 +95,11 @@ export function parsePercent(text: string): number {
   return parseFlag(percentage, text);
 }
 
+/** The parser of a flag that has a scenario field's range. */
+export function flagOf(schema: Quantity): (text: string) => number {
+  return (text) => parseFlag(schema, text);
+}
+
 function parseWhole(text: string, min: number, max: number): number {
   return parseFlag(wholeNumber(min, max), text);
 }

@@ -2,6 +2,7 @@ import { CHECKERS } from "../../../harness/check/registry.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { loadSystem, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
+import { HTTP_WORKLOAD, WORKLOADS } from "../../../harness/workload/registry.ts";
 import { wrap } from "../../../reports/support/screen.ts";
 import { faultsOf } from "../../faults/custom.ts";
 import { describeFaults } from "../../faults/registry.ts";
@@ -28,9 +29,13 @@ export async function listCommand(
     return { name, summary, options: Object.keys(own), compare: Object.keys(contenders) };
   });
   const guests = GUESTS.map(({ name, summary, beds }) => ({ name, summary, beds }));
+  const workloads = [...WORKLOADS, HTTP_WORKLOAD].map((workload) => {
+    const { name, summary = name, needs = [], options: own = {} } = workload;
+    return { name, summary, needs, options: Object.keys(own) };
+  });
   if (options.json) {
     shell.out(
-      `${JSON.stringify({ schema: 1, scenarios, faults, checkers, systems, guests }, null, 2)}\n`,
+      `${JSON.stringify({ schema: 1, scenarios, faults, checkers, systems, guests, workloads }, null, 2)}\n`,
     );
     return STATUS.done;
   }
@@ -51,7 +56,7 @@ export async function listCommand(
   });
   const hosted = guests.map(({ name, summary }) => ({ name, text: summary }));
   shell.out(
-    `Scenarios:\n${rows(listed)}\n\nFaults:\n${rows(broken)}\n\nCheckers:\n${rows(checkers.map(({ name, summary }) => ({ name, text: summary })))}\n\nSystems:\n${rows(tested)}\n\nGuests:\n${rows(hosted)}\n`,
+    `Scenarios:\n${rows(listed)}\n\nFaults:\n${rows(broken)}\n\nCheckers:\n${rows(checkers.map(({ name, summary }) => ({ name, text: summary })))}\n\nSystems:\n${rows(tested)}\n\nGuests:\n${rows(hosted)}\n\nWorkloads:\n${rows(workloads.map(workloadRow))}\n`,
   );
   return STATUS.done;
 }
@@ -70,4 +75,18 @@ function tableOf(rows: readonly Row[], width: number): string {
       return [`  ${name.padEnd(column - 2)}${first}`, ...rest.map((line) => margin + line)];
     })
     .join("\n");
+}
+
+function workloadRow(workload: {
+  readonly name: string;
+  readonly summary: string;
+  readonly needs: readonly string[];
+  readonly options: readonly string[];
+}): Row {
+  const { name, summary, needs, options } = workload;
+  const notes = Object.entries({ needs, options }).flatMap(([label, words]) =>
+    words.length === 0 ? [] : `${label}: ${words.join(", ")}`,
+  );
+  const shown = name === HTTP_WORKLOAD.name ? "http://..." : name;
+  return { name: shown, text: [summary, ...notes].join("; ") };
 }

@@ -4,9 +4,9 @@ import { join, resolve } from "node:path";
 import type { CampaignState } from "../../../harness/record/campaign-file.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
+import { workloadOf } from "../../../harness/workload/registry.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
-import type { WorkloadName } from "../../plan/choices.ts";
 import type { Level } from "../../plan/system.ts";
 import type { ProfileName } from "../../random/profiles.ts";
 import { Campaign } from "./campaign.ts";
@@ -25,7 +25,7 @@ export interface CampaignRequest extends ReportOptions {
   readonly level: Level;
   /** As `loadGuest` returned it. */
   readonly guest?: string | undefined;
-  readonly workload?: WorkloadName | undefined;
+  readonly workload?: string | undefined;
   readonly resume: boolean;
   /** Every coverage point must be reached, however few seeds there are. */
   readonly requireMarks: boolean;
@@ -42,7 +42,7 @@ export function openCampaign(
   const variant = [
     level === 2 ? undefined : `level${level}`,
     guest === undefined ? undefined : guestOf({ guest }).name,
-    workload,
+    workload === undefined ? undefined : workloadOf(workload).name,
   ].filter((word) => word !== undefined);
   const words = [profile, ...variant, seeds.first, seeds.last];
   const file = join(resolve(place.cwd, out), "sim", `${words.join("-")}.json`);

@@ -4,14 +4,18 @@ import { resolve } from "node:path";
 import { isSimulated, usesChildProcesses } from "../../../harness/record/beds.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { isModulePath } from "../../../harness/support/user-module.ts";
 import { loadSystem, requireLoaded, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
-import type { BedName, WorkloadName } from "../../plan/choices.ts";
+import { loadWorkload } from "../../../harness/workload/registry.ts";
+import type { BedName } from "../../plan/choices.ts";
 import { readDataFile } from "../../plan/data-file.ts";
+import { requireFittingWorkload } from "../../plan/load.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
 import type { Level } from "../../plan/system.ts";
 import type { Baseline } from "./baseline.ts";
 import { type GateOptions, gatesFrom, withGates } from "./gate-flags.ts";
+import { type LoadFlags, loadFrom } from "./load-flags.ts";
 import { loadSelection, type Selection } from "./plan-batch.ts";
 import type { ReportOptions } from "./reporters.ts";
 import { prepareRuns, type ScenarioRuns } from "./scenario-runs.ts";
@@ -19,7 +23,7 @@ import { allScenarios, expandPattern } from "./select.ts";
 import { readIntactSummary } from "./summary-file.ts";
 import type { Place, SeedRange } from "./types.ts";
 
-export interface RunFlags extends ReportOptions, GateOptions {
+export interface RunFlags extends ReportOptions, GateOptions, LoadFlags {
   readonly system?: string | undefined;
   readonly option?: Readonly<Record<string, string>> | undefined;
   readonly guest?: string | undefined;
@@ -31,7 +35,7 @@ export interface RunFlags extends ReportOptions, GateOptions {
   readonly jobs?: number | undefined;
   readonly bed?: BedName | undefined;
   readonly level?: Level | undefined;
-  readonly workload?: WorkloadName | undefined;
+  readonly workload?: string | undefined;
   readonly bootMs: number;
   readonly plan?: string | undefined;
   readonly hostCommand?: string | undefined;
@@ -53,7 +57,12 @@ export async function readRequest(
   place: Place & { readonly packageRoot: string },
 ): Promise<RunRequest> {
   const system = flags.system === undefined ? undefined : await loadSystem(flags.system, place.cwd);
-  const options = { ...flags, system, guest: await loadGuest(flags.guest, place.cwd) };
+  const options = {
+    ...flags,
+    system,
+    workload: await loadWorkload(flags.workload, place.cwd),
+    guest: await loadGuest(flags.guest, place.cwd),
+  };
   const names = patterns.flatMap((pattern) => expandPattern(pattern, place.cwd));
   if (options.all === true) names.push(...allScenarios(options.system));
   const [name] = names;
@@ -77,6 +86,7 @@ export async function readRequest(
     bed,
     level,
     workload,
+    load: loadFrom(options),
     bootMs,
     out,
     commit,
@@ -103,10 +113,13 @@ function refuseConflicts(options: RunFlags, isSingle: boolean): void {
   if (seeds !== undefined && (seed !== undefined || plan !== undefined)) {
     throw new UsageError("--seeds cannot be combined with --seed or --plan", "Give one of them.");
   }
-  if (plan !== undefined && (level !== undefined || workload !== undefined || bootMs !== 0)) {
+  // A workload's file or URL must be named again, since a plan cannot load it.
+  const isOtherLoad =
+    (workload !== undefined && !isModulePath(workload)) || loadFrom(options) !== undefined;
+  if (plan !== undefined && (level !== undefined || isOtherLoad || bootMs !== 0)) {
     throw new UsageError(
       "--plan holds the level, the workload and the boot delay already",
-      "Leave --level, --workload and --boot-ms out, or change the plan file.",
+      "Leave --level, --boot-ms and the workload's flags out, or change the plan file.",
     );
   }
 }
@@ -168,5 +181,12 @@ export function readPlan(
       "Leave --system and --option out, or leave --plan out.",
     );
   }
+  if ((options.workload ?? plan.workload.name) !== plan.workload.name) {
+    throw new UsageError(
+      `${given} is a plan for the workload ${plan.workload.name}`,
+      "Name that workload, or leave --plan out.",
+    );
+  }
+  requireFittingWorkload(plan);
   return withGates(plan, gatesFrom(options));
 }

@@ -7,10 +7,12 @@ import type { Gates } from "../../../harness/record/types.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { isModulePath } from "../../../harness/support/user-module.ts";
 import { SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
-import type { BedName, WorkloadName } from "../../plan/choices.ts";
+import type { BedName } from "../../plan/choices.ts";
+import { type LoadSettings, UnfitWorkload, withLoad } from "../../plan/load.ts";
 import { withGuest, withWorkload } from "../../plan/on-profile.ts";
 import { onGuest, onSystem } from "../../plan/on-system.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
@@ -19,6 +21,7 @@ import { type Level, parseSystem, type SystemChoice } from "../../plan/system.ts
 import { planSwarm, profileNamed } from "../../random/draw-plan.ts";
 import type { RunOptions, RunOutcome } from "../../run/run.ts";
 import { gateArguments, withGates } from "./gate-flags.ts";
+import { loadArguments } from "./load-flags.ts";
 import { planRunner } from "./plan-runs.ts";
 import type { Place } from "./types.ts";
 
@@ -29,7 +32,9 @@ export interface RunsAsked extends SystemChoice {
   readonly bed?: BedName | undefined;
   /** Undefined: the scenario's own; of a profile: 2. */
   readonly level?: Level | undefined;
-  readonly workload?: WorkloadName | undefined;
+  /** As `loadWorkload` returned it. */
+  readonly workload?: string | undefined;
+  readonly load?: LoadSettings | undefined;
   /** Unit: milliseconds. */
   readonly bootMs: number;
   readonly gates?: Gates;
@@ -72,6 +77,7 @@ export class NotRunnable extends UsageError {
 export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
   const { cwd } = place;
   const plans = plansOf(asked, cwd);
+  refuseUnfitWorkload(plans);
   const runPlan = planRunner(asked, place);
   return {
     asked,
@@ -90,6 +96,15 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
   };
 }
 
+function refuseUnfitWorkload({ name, planFor }: Pick<ScenarioRuns, "name" | "planFor">): void {
+  try {
+    planFor(1);
+  } catch (error: unknown) {
+    if (!(error instanceof UnfitWorkload)) throw error;
+    throw new NotRunnable(name, `${name}: ${error.message}`, error.hint);
+  }
+}
+
 /** A simulated seed repeats exactly. If the two runs differ, neither result can be trusted. */
 async function runLean(run: (isRecorded: boolean) => Promise<RunOutcome>): Promise<RunOutcome> {
   const first = await run(false);
@@ -105,7 +120,7 @@ async function runLean(run: (isRecorded: boolean) => Promise<RunOutcome>): Promi
 
 /** A scenario's plans, or those that a profile draws. */
 function plansOf(
-  { name, bed: asked, level, workload, bootMs, ...rest }: RunsAsked,
+  { name, bed: asked, level, workload, load, bootMs, ...rest }: RunsAsked,
   cwd: string,
 ): Pick<ScenarioRuns, "name" | "title" | "bed" | "planFor"> {
   const profile = profileNamed(name);
@@ -134,7 +149,7 @@ function plansOf(
       return planRun(scenarioFrom(name, fields), { seed, bed });
     };
     const planFor = (seed: number): Plan =>
-      withWorkload(withGuest(draw(seed), rest.guest), workload);
+      withLoad(withWorkload(withGuest(draw(seed), rest.guest), workload), load);
     return { name, title: "Random faults", bed, planFor };
   }
   const scenario = scenarioFor(name, rest, cwd);
@@ -148,7 +163,7 @@ function plansOf(
     name: scenario.name,
     title: scenario.title,
     bed,
-    planFor: (seed) => planRun(scenario, { seed, bed, bootDelayMs: bootMs, ...options }),
+    planFor: (seed) => planRun(scenario, { seed, bed, bootDelayMs: bootMs, load, ...options }),
   };
 }
 
@@ -208,6 +223,9 @@ function replayCommand(asked: RunsAsked, { seed, bed, gates }: Plan, folder: str
   const words = ["run", asked.name, "--seed", String(seed), "--bed", bed];
   if (asked.system !== undefined) words.push("--system", asked.system);
   if (asked.guest !== undefined) words.push("--guest", asked.guest);
+  const { workload } = asked;
+  if (workload !== undefined && (isSimulated(bed) || isModulePath(workload)))
+    words.push("--workload", workload);
   if (!isSimulated(bed)) {
     words.push("--plan", `${folder}/plan.json`);
     if (asked.hostCommand !== undefined) words.push("--host-command", asked.hostCommand.join(" "));
@@ -215,7 +233,7 @@ function replayCommand(asked: RunsAsked, { seed, bed, gates }: Plan, folder: str
     const isOwn =
       asked.level === undefined || (profileNamed(asked.name) !== null && asked.level === 2);
     if (!isOwn) words.push("--level", String(asked.level));
-    if (asked.workload !== undefined) words.push("--workload", asked.workload);
+    words.push(...loadArguments(asked.load));
     if (asked.bootMs !== 0) words.push("--boot-ms", String(asked.bootMs));
     for (const option of Object.entries(asked.options ?? {}))
       words.push("--option", option.join("="));

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { workerData } from "piscina";
 import { encodeError, HarnessError } from "../../../harness/support/errors.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
+import { loadWorkload } from "../../../harness/workload/registry.ts";
 import type { JobAnswer, JobRequest, JobSetting } from "./jobs.ts";
 import { prepareRuns, type ScenarioRuns } from "./scenario-runs.ts";
 
@@ -16,8 +17,9 @@ export async function runSeed({ asked, seed, stop }: JobRequest): Promise<JobAns
   stop.once("message", () => interruption.abort());
   try {
     if (runs === undefined || !isDeepStrictEqual(runs.asked, asked)) {
-      // Each thread loads the file that the user named.
+      // Each thread loads the files that the user named.
       await loadGuest(asked.guest, cwd);
+      await loadWorkload(asked.workload, cwd);
       runs = prepareRuns(asked, { cwd, env, signal: interruption.signal });
     }
     return await runs.run(runs.planFor(seed), () => undefined);

@@ -1,7 +1,6 @@
 /** Jobs and results. Both cross the network, so neither can name a command or a path. */
 
 import * as v from "valibot";
-import { WORKLOADS } from "../../plan/choices.ts";
 import { clusterLevelSchema } from "../../plan/system.ts";
 import type { SeedRange } from "../batch/types.ts";
 
@@ -13,7 +12,7 @@ export const jobSchema = v.object({
   profile: v.pipe(v.string(), v.regex(/^[a-z0-9-]+$/)),
   level: clusterLevelSchema,
   guest: v.optional(v.pipe(v.string(), v.regex(/^[a-z0-9-]+$/))),
-  workload: v.optional(v.picklist(WORKLOADS)),
+  workload: v.optional(v.pipe(v.string(), v.regex(/^[a-z0-9-]+$/))),
   commit: v.string(),
   first: count,
   last: count,

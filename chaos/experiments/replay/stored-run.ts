@@ -2,6 +2,7 @@
 
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { isSimulated } from "../../../harness/record/beds.ts";
 import { readDocument } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
@@ -11,7 +12,9 @@ import {
   loadGuest,
   requireGuestLoaded,
 } from "../../../harness/systems/vm/guests/registry.ts";
+import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { readDataFile } from "../../plan/data-file.ts";
+import { requireFittingWorkload } from "../../plan/load.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
 import { planIn } from "../../run/verdict/recheck.ts";
 import { reasonOf } from "./reason.ts";
@@ -53,16 +56,17 @@ export function openStoredRun(given: string, cwd: string): StoredRun {
 }
 
 /**
- * Loads the guest's file of a stored run, which the user must name again.
+ * Loads the guest's and the workload's file of a stored run, which the user must name again.
  *
- * @throws UsageError if it is another guest; HarnessError BAD_SCENARIO if none is named
+ * @throws UsageError if it is another one; HarnessError BAD_SCENARIO if none is named
  */
-export async function loadStoredGuest(
-  { topology }: Plan,
-  typed: string | undefined,
+export async function loadStoredFiles(
+  plan: Plan,
+  typed: { readonly guest?: string | undefined; readonly workload?: string | undefined },
   cwd: string,
 ): Promise<void> {
-  const guest = await loadGuest(typed, cwd);
+  const { topology } = plan;
+  const guest = await loadGuest(typed.guest, cwd);
   if (guest !== undefined && guestOf({ guest }) !== guestOf(topology)) {
     throw new UsageError(
       `the run had the guest ${topology.guest ?? guestOf({}).name}`,
@@ -70,6 +74,11 @@ export async function loadStoredGuest(
     );
   }
   requireGuestLoaded(topology);
+  const { name } = plan.workload;
+  if (((await loadWorkload(typed.workload, cwd)) ?? name) !== name) {
+    throw new UsageError(`the run had the workload ${name}`, "Name that workload, or none.");
+  }
+  if (isSimulated(plan.bed)) requireFittingWorkload(plan);
 }
 
 function recordIn(folder: string): Pick<StoredRun, "folder" | "verdict"> {

@@ -1,9 +1,14 @@
 /** Renders a plan as a scenario with no random values. Other fields become comments. */
+
+import * as v from "valibot";
 import { stringify } from "yaml";
 import { canonicalJson } from "../../../harness/record/json.ts";
+import { isModulePath } from "../../../harness/support/user-module.ts";
+import { LOAD_QUANTITIES } from "../../plan/load-quantities.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
 import { parseScenario } from "../../plan/scenario.ts";
 import { isFaultStep, type PlanStep } from "../../plan/steps.ts";
+import { workloadFor } from "../../plan/workloads.ts";
 
 export interface ScenarioText {
   readonly text: string;
@@ -19,7 +24,12 @@ export function scenarioText(plan: Plan, name: string, head: readonly string[]):
   const body = stringify(scenarioOf(plan, name), { flowCollectionPadding: false, lineWidth: 0 });
   const { seed, bed, topology } = plan;
   const { bootDelayMs } = topology;
-  const again = planRun(parseScenario(body, name), { seed, bed, bootDelayMs });
+  const again = planRun(parseScenario(body, name), {
+    seed,
+    bed,
+    bootDelayMs,
+    workload: plan.workload.name,
+  });
   const unsaid = differences({ ...again, scenario: plan.scenario }, plan, "");
   const comments = [...head, ...unsaid.map((field) => `Omitted: ${field}`)];
   return { text: `${comments.map((line) => `# ${line}\n`).join("")}${body}`, unsaid };
@@ -43,7 +53,9 @@ function scenarioOf(plan: Plan, name: string): object {
     ...(guest === undefined ? {} : { guest }),
     beds: [bed],
     topology: cluster,
-    workload: workload.name,
+    // A scenario cannot name a file. The command that runs it does.
+    ...(isModulePath(workload.name) ? {} : { workload: workload.name }),
+    ...loadOf(plan),
     clients: { sites, keys, ...(count >= 1 ? { count } : {}), idle },
     calmMs,
     ...(plan.swarm ? { swarm: true } : {}),
@@ -54,6 +66,14 @@ function scenarioOf(plan: Plan, name: string): object {
     checks,
     ...(Object.keys(expect).length === 0 ? {} : { expect }),
   };
+}
+
+function loadOf({ workload: { name, spec }, bed, seed, swarm }: Plan): object {
+  const { rate, valueBytes, timeoutMs, options, sites, keys } = spec;
+  const usual = workloadFor(name, { bed, seed, swarm, clients: { sites, keys } }).spec.valueBytes;
+  const isSized = valueBytes !== usual && v.is(LOAD_QUANTITIES.valueBytes, valueBytes);
+  const load = { rate, timeoutMs, options, ...(isSized ? { valueBytes } : {}) };
+  return Object.values(load).some((value) => value !== undefined) ? { load } : {};
 }
 
 function stepOf(step: PlanStep): object {

@@ -4,7 +4,7 @@ import { isSimulated } from "../../../harness/record/beds.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { planRunner } from "../batch/plan-runs.ts";
 import type { Place } from "../batch/types.ts";
-import { loadStoredGuest, openStoredRun, type StoredRun } from "../replay/stored-run.ts";
+import { loadStoredFiles, openStoredRun, type StoredRun } from "../replay/stored-run.ts";
 import { failsFor } from "./reproduce.ts";
 import { type Shrunk, shrinkPlan } from "./shrink-plan.ts";
 import { type Written, writeShrunk } from "./write-shrunk.ts";
@@ -13,8 +13,9 @@ export interface ShrinkRunOptions {
   readonly commit: string;
   /** No run starts after this time. */
   readonly seconds: number;
-  /** The guest's file, as typed. */
+  /** Users' files, as typed. */
   readonly guest?: string | undefined;
+  readonly workload?: string | undefined;
   readonly progress: (line: string) => void;
 }
 
@@ -34,13 +35,13 @@ const PROGRESS_MS = 2_000;
  */
 export async function shrinkRun(
   given: string,
-  { commit, seconds, guest, progress }: ShrinkRunOptions,
+  { commit, seconds, progress, ...typed }: ShrinkRunOptions,
   place: Place,
 ): Promise<ShrunkRun | null> {
   const stored = openStoredRun(given, place.cwd);
   const { folder, reason } = failedIn(stored, given);
   const { plan } = stored;
-  await loadStoredGuest(plan, guest, place.cwd);
+  await loadStoredFiles(plan, typed, place.cwd);
   const fails = failsFor(reason, planRunner({ out: "", commit }, place));
   const began = performance.now();
   const before = plan.steps.length;

@@ -4,7 +4,7 @@ import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
-import { isGuestFile } from "../../../harness/systems/vm/guests/registry.ts";
+import { isModulePath } from "../../../harness/support/user-module.ts";
 import { loadScenario } from "../../plan/catalogue.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
 import { NAME_MAX } from "../../plan/scenario.ts";
@@ -38,8 +38,9 @@ export async function writeShrunk(
   const short = (path: string): string => shortPath(path, place.cwd);
   const { scenario: origin, seed, topology } = plan;
   const boot = topology.bootDelayMs === 0 ? "" : ` --boot-ms ${topology.bootDelayMs}`;
-  const { guest = "" } = topology;
-  const file = isGuestFile(guest) ? ` --guest ${quoted(short(guest))}` : "";
+  const file = Object.entries({ guest: topology.guest ?? "", workload: plan.workload.name })
+    .map(([flag, name]) => (isModulePath(name) ? ` --${flag} ${quoted(short(name))}` : ""))
+    .join("");
   const bySeed = `${FAULTLINE} run ${quoted(short(scenarioPath))} --seed ${seed} --bed sim${boot}${file}`;
   const byPlan = `${FAULTLINE} replay ${quoted(short(planPath))}${file}`;
   const head = [`Reduced from ${origin}, seed ${seed}. Fails: ${reason.join(", ")}`];
@@ -52,7 +53,8 @@ export async function writeShrunk(
   writeDocument(planPath, plan, false);
   const again = planRun(loadScenario(scenarioPath), {
     seed,
-    bed: "sim" as const,
+    bed: "sim",
+    workload: plan.workload.name,
     bootDelayMs: topology.bootDelayMs,
   });
   // Nothing runs after Ctrl-C, but a scenario that omits no field gives the same run.

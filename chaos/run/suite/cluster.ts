@@ -14,11 +14,10 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { duration } from "../../../harness/support/input/quantities.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { vmsInTopology } from "../../../harness/systems/vm/vm-view.ts";
+import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { faultsOf } from "../../faults/custom.ts";
 import type { Proof } from "../../faults/fault.ts";
 import { isSilentOnDisk } from "../../faults/registry.ts";
-import type { WorkloadName } from "../../plan/choices.ts";
-import { sharedByVms } from "../../plan/plan.ts";
 import { parseOptions } from "../../plan/problems.ts";
 import {
   type HandFault,
@@ -33,7 +32,7 @@ import { openRunRecord } from "../run-record.ts";
 import { ScriptedSession, SUITE_REPLAY } from "../scripted-session.ts";
 import { stepOf } from "../timeline/by-hand.ts";
 import { describeHosts, isServed } from "../timeline/converge.ts";
-import { type ClusterOptions, loadOf, OUT_VARIABLE, planOf } from "./options.ts";
+import { type ClusterOptions, OUT_VARIABLE, planOf, workloadOfSuite } from "./options.ts";
 
 const HINT = "See docs/guides/suites.md.";
 const SPAN = duration({ max: 365 * 86_400_000, fractions: true });
@@ -80,8 +79,8 @@ export interface Cluster<Fault extends string = never> {
   events(): readonly RunEvent[];
   /** Run clock. Unit: microseconds. */
   now(): Micros;
-  /** Starts the workload whose history is checked. Call once per cluster. */
-  load(name?: WorkloadName): Promise<void>;
+  /** Starts the workload whose history is checked. Call once. Default: the cluster's `workload`. */
+  load(name?: string): Promise<void>;
   /** Lets the cluster run. Unit: milliseconds. */
   run(ms: number | string): Promise<void>;
   /**
@@ -128,6 +127,7 @@ export async function openCluster(options: ClusterOptions, env: Env): Promise<Cl
   const origin = { commit: commitOf(root), replay: SUITE_REPLAY, checkers: options.checkers };
   const cluster = new SuiteCluster(
     new ScriptedSession(rig, { plan, record, faults, onProgress, ...origin }),
+    options,
   );
   try {
     await cluster.begin();
@@ -143,9 +143,11 @@ class SuiteCluster implements Cluster {
   readonly clients: Cluster["clients"];
   readonly #session: ScriptedSession;
   readonly #rig: Rig;
+  readonly #options: ClusterOptions;
   readonly #images: SavedDisk[] = [];
 
-  constructor(session: ScriptedSession) {
+  constructor(session: ScriptedSession, options: ClusterOptions) {
+    this.#options = options;
     this.folder = session.record.folder;
     this.clients = session.rig.clients?.() ?? [];
     this.#session = session;
@@ -177,11 +179,10 @@ class SuiteCluster implements Cluster {
     return this.#rig.now();
   }
 
-  async load(name: WorkloadName = "reference"): Promise<void> {
-    const { bed, seed, topology } = this.#session.plan;
-    const { sites, keys } = this.#session.plan.workload.spec;
-    const workload = loadOf(name, { ...topology, bed, seed, clients: { sites, keys } });
-    await this.#session.startLoad(sharedByVms(workload, topology));
+  async load(name?: string): Promise<void> {
+    const workload = await loadWorkload(name ?? undefined, process.cwd());
+    const chosen = workload === undefined ? this.#options : { ...this.#options, workload };
+    await this.#session.startLoad(workloadOfSuite(this.#session.plan, chosen));
   }
 
   async run(ms: number | string): Promise<void> {

@@ -7,7 +7,8 @@ import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { starterOf, systemOf } from "../../../harness/systems/registry.ts";
-import { BEDS, type BedName, SWITCHES, type WorkloadName } from "../../plan/choices.ts";
+import { BEDS, type BedName, SWITCHES } from "../../plan/choices.ts";
+import { type LoadOptions, loadSchema, withLoad } from "../../plan/load.ts";
 import { didYouMean } from "../../plan/nearest.ts";
 import { type Plan, seedSchema, sharedByVms } from "../../plan/plan.ts";
 import { parseOptions } from "../../plan/problems.ts";
@@ -41,6 +42,10 @@ export interface ClusterOptions<Fault extends string = string>
     readonly sites?: readonly ("a" | "b")[];
     readonly keys?: "shared" | "disjoint";
   };
+  /** What `load()` starts: a built-in workload, the path of a file, or a URL. Default `reference`. */
+  readonly workload?: string;
+  /** Its rate, value size, timeout and options, as in a scenario. */
+  readonly load?: LoadOptions;
   /** The test bed. Default `local`. */
   readonly bed?: BedName;
   /** Seeds the clients and `random` targets. Default: random, and stored in the record. */
@@ -71,6 +76,8 @@ const optionsSchema = v.object({
   ...extensionEntries,
   clients: v.nullish(v.strictObject(clientsEntries), {}),
   checks: v.optional(v.array(v.string())),
+  workload: v.nullish(v.string()),
+  load: v.nullish(loadSchema),
   bed: v.optional(v.picklist(BEDS), "local"),
   seed: v.optional(seedSchema, () => randomInt(SEEDS)),
   level: v.optional(clusterLevelSchema, 2),
@@ -111,7 +118,7 @@ export function planOf(options: ClusterOptions): Plan {
   if (clients.sites.includes("b") && topology.switches !== "two") {
     throw new HarnessError("BAD_SCENARIO", "clients at site b need two sites", { hint: HINT });
   }
-  return {
+  const plan: Plan = {
     schema: 1,
     scenario: name,
     level,
@@ -127,6 +134,21 @@ export function planOf(options: ClusterOptions): Plan {
     expect: {},
     swarm: false,
   };
+  // Refuses a workload that does not fit before the cluster starts.
+  workloadOfSuite(plan, options);
+  return plan;
+}
+
+/** @throws HarnessError BAD_SCENARIO if the workload or its settings do not fit the plan */
+export function workloadOfSuite(
+  plan: Plan,
+  { workload: name, load }: Pick<ClusterOptions, "workload" | "load">,
+): Plan["workload"] {
+  const { bed, seed, topology } = plan;
+  const { sites, keys } = plan.workload.spec;
+  const given = loadOf(name ?? "reference", { ...topology, bed, seed, clients: { sites, keys } });
+  const settings = parseOptions(loadSchema, load ?? {}, HINT);
+  return withLoad({ ...plan, workload: sharedByVms(given, topology) }, settings).workload;
 }
 
 function checksOf(given: v.InferOutput<typeof optionsSchema>, system: SystemDefinition): string[] {
@@ -146,7 +168,7 @@ function checksOf(given: v.InferOutput<typeof optionsSchema>, system: SystemDefi
 }
 
 export function loadOf(
-  name: WorkloadName,
+  name: string,
   by: {
     readonly bed: BedName;
     readonly seed: number;

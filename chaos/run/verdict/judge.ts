@@ -7,11 +7,7 @@ import {
 import { judgeWrites } from "../../../harness/check/durability/read-back.ts";
 import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
 import { checkInvariants, INVARIANT_STATUS } from "../../../harness/check/invariants.ts";
-import {
-  countOperations,
-  type Operation,
-  operationsOf,
-} from "../../../harness/check/operations.ts";
+import { countOperations, isKeyValue, type Operation } from "../../../harness/check/operations.ts";
 import { checkChoices } from "../../../harness/check/pair/choices.ts";
 import { findSplit, solePeriods } from "../../../harness/check/pair/sole-periods.ts";
 import {
@@ -58,6 +54,14 @@ import { outagesByDesign } from "./outages.ts";
 import { checkUnexpectedSplit } from "./split.ts";
 import { withSystemChecks } from "./system.ts";
 import { expectingViolation } from "./violations.ts";
+import {
+  accountedWrites,
+  checkWorkload,
+  isUndeclined,
+  readOperations,
+  servedRequests,
+  unlessWithoutData,
+} from "./workload.ts";
 
 /** Judges a run that went to its end. */
 export function judge(evidence: Evidence): Judged {
@@ -67,21 +71,20 @@ export function judge(evidence: Evidence): Judged {
 
 function judgeOneVm(evidence: Evidence): Judged {
   const { plan, lines, events, audit } = evidence;
-  const read = guardChecker("history", () => {
-    const operations = operationsOf(lines);
-    const why = `${operations.length} operations`;
-    return { operations, check: { name: "history", verdict: "pass", why } as const };
-  });
-  const operations = read.figures?.operations ?? [];
+  const { all, problems } = readOperations(lines);
+  const operations = all.filter(isKeyValue);
   const dr = judgeDr(evidence, operations);
   const run = runCheckers(evidence, operations, dr);
   const recovery = run.recovery.figures?.recovery ?? [];
   const asExpected = (check: CheckResult): CheckResult =>
     expectingViolation(check, plan.expect.violations);
-  const builtIn = selectedChecks(evidence, run).map(asExpected);
-  const custom = customChecksIn(plan, events).map(asExpected);
+  const builtIn = selectedChecks(evidence, run).map((check) =>
+    asExpected(unlessWithoutData(plan, check)),
+  );
+  const hasSplit = (run.split.figures?.sides ?? null) !== null;
+  const ofWorkload = checkWorkload(plan, { operations: all, events }, hasSplit);
+  const custom = [...ofWorkload, ...customChecksIn(plan, events).map(asExpected)];
   const own = withSystemChecks(builtIn, evidence, operations);
-  const counts = countOperations(operations);
   const expected = checkExpectations({
     bed: plan.bed,
     expect: plan.expect,
@@ -89,7 +92,7 @@ function judgeOneVm(evidence: Evidence): Judged {
     faults: evidence.injected,
     recovery,
     calmGapMs: isSimulated(plan.bed) ? 0 : (run.recovery.figures?.calmGapMs ?? 0),
-    operations: counts,
+    operations: countOperations(all.filter(isUndeclined)),
   });
   const availability = run.recovery.figures?.availability ?? null;
   const figures = {
@@ -108,7 +111,7 @@ function judgeOneVm(evidence: Evidence): Judged {
       : [evidence.auditAtEnd.check]),
     ...expected,
     ...checkGates(gates),
-    ...(read.figures === null ? [read.check] : []),
+    ...problems,
     checkReplies(lines),
     ...checkIdleClients(operations, events),
     ...checkChoices(events),
@@ -124,7 +127,7 @@ function judgeOneVm(evidence: Evidence): Judged {
     verdict: composeVerdict(checks),
     checks,
     ...figures,
-    operations: counts,
+    operations: countOperations(all),
     divergence: audit?.found?.divergence ?? NO_DIVERGENCE,
     ...(gates.length === 0 ? {} : { gates }),
     ...circumstancesOf(evidence, recovery, operations, periods),
@@ -191,14 +194,22 @@ function runCheckers(
   const sides = split.figures?.sides ?? null;
   const writes = sides === null ? judgeWrites(dr.surviving) : writesBySide(sides);
   const durability = guardChecker("durability", () =>
-    sides === null ? durabilityOf(writes, events) : durabilityBySide(sides, events),
+    sides === null
+      ? durabilityOf(accountedWrites(plan, writes), events)
+      : durabilityBySide(sides, events),
   );
   const recovery = guardChecker("recovery", () =>
     checkRecovery(
-      { lines, operations, events, writes: dr.served ?? writes },
+      {
+        lines,
+        operations,
+        events,
+        writes: servedRequests(plan, operations) ?? dr.served ?? writes,
+      },
       {
         convergedAt: evidence.watchedTo,
         probePeriodUs: plan.workload.probePeriodMs * 1_000,
+        timeoutMs: plan.workload.spec.timeoutMs,
         isServiceOwed: plan.budget === "inside",
       },
     ),

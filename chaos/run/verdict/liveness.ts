@@ -52,8 +52,8 @@ export function checkLiveness(
 /** A write that takes longer than a client waits is not service. */
 function timelyWrites(operations: readonly Operation[], withinUs: Micros): readonly Span[] {
   return operations
-    .flatMap(({ f, invokedAt, end }) =>
-      f === "write" && end.kind === "ok" && end.at - invokedAt <= withinUs
+    .flatMap(({ f, role, invokedAt, end }) =>
+      (f === "write" || role === "probe") && end.kind === "ok" && end.at - invokedAt <= withinUs
         ? { from: invokedAt, to: end.at }
         : [],
     )

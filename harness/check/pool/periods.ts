@@ -56,7 +56,9 @@ export function poolPeriods(
     .sort((left, right) => left - right);
   return vms.flatMap((vm) => {
     const acks = operationsOf([...linesOfVm(lines, vm)])
-      .flatMap(({ f, end }) => (f === "write" && end.kind === "ok" ? [end.at] : []))
+      .flatMap(({ f, role, end }) =>
+        (f === "write" || role === "probe") && end.kind === "ok" ? [end.at] : [],
+      )
       .sort((left, right) => left - right);
     const boots = bootsIn(events).filter((boot) => boot.vm === vm);
     return changes.map((from, index) => {

@@ -3,16 +3,18 @@ import type { FaultLatency, Latency, Micros } from "../../record/types.ts";
 import type { Operation } from "../operations.ts";
 import { summarize } from "../stats.ts";
 
-/** The probe times out after this long. */
+/** The probe's usual timeout. Availability counts only replies within it. */
 export const PROBE_DEADLINE_US = 2_000_000;
 /** Real timers may fire slightly early. */
-const TIMED_OUT_US = 0.99 * PROBE_DEADLINE_US;
+const TIMED_OUT_SHARE = 0.99;
 
 export interface LatencyRecord {
   /** The writes of one site's probe, in the order sent. */
   readonly sent: readonly Operation[];
   /** When each indeterminate operation ended, by operation number. */
   readonly givenUp: ReadonlyMap<number, Micros>;
+  /** Of the probe. Default `PROBE_DEADLINE_US`. */
+  readonly timeoutUs?: Micros;
   readonly baselineAt: Micros;
   /** Injection times of all faults, ascending. */
   readonly faultsAt: readonly Micros[];
@@ -54,12 +56,13 @@ function latencyOf(writes: readonly Operation[], record: LatencyRecord): Latency
   const timedOut: number[] = [];
   const pending: number[] = [];
   let failed = 0;
+  const timeoutUs = Math.min(record.timeoutUs ?? PROBE_DEADLINE_US, PROBE_DEADLINE_US);
   for (const write of writes) {
     const endedAt = endOf(write, record);
     const waited = Math.min(endedAt, record.until) - write.invokedAt;
     if (endedAt > record.until) pending.push(waited);
     else if (write.end.kind === "ok") answered.push(waited);
-    else if (waited >= TIMED_OUT_US) timedOut.push(waited);
+    else if (waited >= TIMED_OUT_SHARE * timeoutUs) timedOut.push(waited);
     else failed += 1;
   }
   // Some writes are always in flight at the end. Only those that are clearly overdue count.

@@ -17,6 +17,8 @@ export interface RecoveryOptions {
   readonly convergedAt: Micros | null;
   /** Period of the probe's timetable. Unit: microseconds. Default 2,000. */
   readonly probePeriodUs?: number;
+  /** How long the probe waited for a reply. Default 2,000. */
+  readonly timeoutMs?: number | undefined;
   /** The plan's faults are inside the budget, so the service must come back. Default true. */
   readonly isServiceOwed?: boolean;
 }
@@ -67,6 +69,7 @@ export function checkRecovery(
     baselineAt: calmPhase(lines).from,
     faultsAt: faults.map(({ at }) => at),
     until: faultPhaseEnd,
+    ...(options.timeoutMs === undefined ? {} : { timeoutUs: options.timeoutMs * 1_000 }),
   };
   const told = toldOfRecovery(events);
   const calmLongest = probes.map(({ acks }) => Math.max(longestCalmGap(acks, lines), period));

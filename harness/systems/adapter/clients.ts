@@ -12,11 +12,8 @@ import { realClock } from "../../workload/real-clock.ts";
 import { createRecorder } from "../../workload/recorder.ts";
 import { RunningLoad } from "../../workload/workload.ts";
 import type { Adapter, AdapterNode, Driver } from "./adapter.ts";
+import { operationsOfAdapter } from "./members.ts";
 import { adapterError } from "./nodes.ts";
-
-export function operationsOfAdapter({ operations = [] }: Adapter): readonly string[] {
-  return ["ping", "read", "write", ...operations];
-}
 
 export interface ClientsOptions {
   readonly adapter: Adapter;

@@ -11,7 +11,7 @@ import type {
 } from "../../rig/definition.ts";
 import { duration, quantity } from "../../support/input/quantities.ts";
 import type { Adapter, AdapterOptions } from "./adapter.ts";
-import { membersOfAdapter } from "./members.ts";
+import { membersOfAdapter, operationsOfAdapter } from "./members.ts";
 import { installedVersion } from "./programs.ts";
 
 /** Slower than the pair's probe: many clients need one connection for each write in flight. */
@@ -35,6 +35,7 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
   return {
     ...recordedSystem(name),
     summary,
+    operations: operationsOfAdapter(adapter),
     options: optionSchemasOf(options),
     topology: (spec) => topologyOf(membersOfAdapter(adapter, spec)),
     start: {

@@ -26,3 +26,8 @@ export function membersOfAdapter(adapter: Adapter, geography: Geography): Member
   });
   return { hosts: nodes, services: witnesses, switches: [], vms: [], sites, routes };
 }
+
+/** The methods that its clients can call. */
+export function operationsOfAdapter({ operations = [] }: Adapter): readonly string[] {
+  return ["ping", "read", "write", ...operations];
+}

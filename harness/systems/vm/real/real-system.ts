@@ -10,6 +10,7 @@ import { guestEndpoint, KV_CLIENT } from "../../../workload/clients/guest-endpoi
 import { forkRandom } from "../../../workload/forked-random.ts";
 import { switchesOf } from "../../../workload/places.ts";
 import { realClock } from "../../../workload/real-clock.ts";
+import { workloadOf } from "../../../workload/registry.ts";
 import { guestOf } from "../guests/registry.ts";
 import { placementOf } from "../placement.ts";
 import type { Nodes } from "./nodes.ts";
@@ -59,6 +60,8 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
       bed.throwIfBroken();
       invariant(!hasWorkload, "a run has one workload: it has one history");
       hasWorkload = true;
+      // The clients' process imports what the spec names, so the user must have named it.
+      workloadOf(spec.workload);
       return startClients(nodes, run, spec);
     },
   };

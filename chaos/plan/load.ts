@@ -1,0 +1,131 @@
+/** The `load` settings of a plan, and whether its system, guest and bed can run its workload. */
+import * as v from "valibot";
+import { isSimulated, usesContainers } from "../../harness/record/beds.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { isModulePath } from "../../harness/support/user-module.ts";
+import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
+import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
+import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
+import { operationsOfClient } from "../../harness/workload/clients/guest-endpoint.ts";
+import { hasOwnOperations } from "../../harness/workload/clients/own-operations.ts";
+import type { WorkloadOptions } from "../../harness/workload/contract.ts";
+import { isUrl, workloadOf } from "../../harness/workload/registry.ts";
+import { LOAD_QUANTITIES } from "./load-quantities.ts";
+import type { Plan } from "./plan.ts";
+import { parseOptions } from "./problems.ts";
+
+export const loadSchema = v.strictObject({
+  rate: v.optional(LOAD_QUANTITIES.rate),
+  valueBytes: v.optional(LOAD_QUANTITIES.valueBytes),
+  timeoutMs: v.optional(LOAD_QUANTITIES.timeoutMs),
+  /** The workload's own options. */
+  options: v.optional(v.record(v.string(), v.union([v.string(), v.number()]))),
+});
+
+export type LoadOptions = v.InferInput<typeof loadSchema>;
+export type LoadSettings = v.InferOutput<typeof loadSchema>;
+
+/** A workload does not fit the system, guest, bed or scenario. */
+export class UnfitWorkload extends HarnessError {
+  constructor(name: string, why: string, hint: string) {
+    super("BAD_SCENARIO", `the workload ${name} ${why}`, { hint });
+  }
+}
+
+/** The default guest accepts 256, and the probes and the read-back need some. */
+const CONNECTIONS_MAX = 240;
+
+/** `later` overrides `earlier`, field by field. */
+export function mergeLoads(earlier: LoadSettings, later: LoadSettings = {}): LoadSettings {
+  const given = Object.entries(later).filter(([, value]) => value !== undefined);
+  const options = { ...earlier.options, ...later.options };
+  return { ...earlier, ...Object.fromEntries(given), options };
+}
+
+/**
+ * Applies the settings to a plan's workload.
+ *
+ * @throws HarnessError BAD_SCENARIO for a setting or a workload that cannot be honoured
+ */
+export function withLoad(plan: Plan, settings: LoadSettings = {}): Plan {
+  const { name, spec, probePeriodMs } = plan.workload;
+  const { rate, valueBytes, timeoutMs } = settings;
+  const hasClients = spec.kind === "reference";
+  const isBuiltIn = !isModulePath(name);
+  if (
+    valueBytes !== undefined &&
+    (!hasClients || (isBuiltIn && hasOwnOperations(workloadOf(name))))
+  )
+    throw new UnfitWorkload(name, "writes no values of a chosen size", "Leave valueBytes out.");
+  const options = parseWorkloadOptions(name, settings.options);
+  const workload = {
+    ...plan.workload,
+    // Without clients, the probe is the load.
+    probePeriodMs: rate === undefined || hasClients ? probePeriodMs : 1_000 / rate,
+    spec: {
+      ...spec,
+      ...(rate === undefined || !hasClients ? {} : { rate }),
+      ...(valueBytes === undefined ? {} : { valueBytes }),
+      ...(timeoutMs === undefined ? {} : { timeoutMs }),
+      ...(Object.keys(options).length === 0 ? {} : { options }),
+    },
+  };
+  const loaded = { ...plan, workload };
+  requireFittingWorkload(loaded);
+  return loaded;
+}
+
+function parseWorkloadOptions(name: string, given: WorkloadOptions = {}): WorkloadOptions {
+  const { options = {} } = workloadOf(name);
+  const hint = `The options of the workload ${name}: ${Object.keys(options).join(", ") || "none"}.`;
+  const status: v.ObjectEntries = isUrl(name)
+    ? { status: v.optional(LOAD_QUANTITIES.status, 200) }
+    : {};
+  const schema = v.strictObject({ ...optionSchemasOf(options), ...status });
+  return parseOptions(schema, given, hint) as WorkloadOptions;
+}
+
+/** @throws HarnessError BAD_SCENARIO, also for a file or URL that the user has not named */
+export function requireFittingWorkload(plan: Plan): void {
+  const { workload: name = plan.workload.name } = plan.workload.spec;
+  const problem =
+    problemOfClient(name, plan) ?? problemOfBed(name, plan) ?? problemOfPlan(name, plan);
+  if (problem !== null) throw new UnfitWorkload(name, ...problem);
+}
+
+type Problem = readonly [why: string, hint: string] | null;
+
+function problemOfClient(name: string, { topology }: Plan): Problem {
+  const system = systemOf(topology);
+  const offered = system.operations ?? operationsOfClient(guestOf(topology).client);
+  const missing = (workloadOf(name).needs ?? []).filter((method) => !offered.includes(method));
+  if (missing.length === 0) return null;
+  const owner = system.operations ? system.name : `the guest ${guestOf(topology).name}`;
+  const hint = missing.includes("sql")
+    ? "Add --guest sqlite, --guest postgres or --system postgres."
+    : "docs/guides/extending.md lists what each client offers.";
+  return [`needs ${missing.join(" and ")}, which ${owner} does not offer`, hint];
+}
+
+function problemOfBed(name: string, { bed }: Plan): Problem {
+  if (isSimulated(bed) && (isUrl(name) || workloadOf(name).connect !== undefined))
+    return ["opens real connections, which bed sim does not have", "Use --bed local."];
+  if (usesContainers(bed) && isModulePath(name))
+    return ["cannot be reached from the containers of bed compose", "Use --bed local."];
+  return null;
+}
+
+function problemOfPlan(name: string, { topology, checks, workload: { spec } }: Plan): Problem {
+  const { idleClients = 0, clients } = spec;
+  if (idleClients > 0 && (isUrl(name) || !hasCapability(topology, "vm")))
+    return ["can have idle clients only on a VM's own connections", "Leave clients.idle out."];
+  if (idleClients > 0 && clients + idleClients > CONNECTIONS_MAX)
+    return [`has more than ${CONNECTIONS_MAX} connections`, "Lower clients.count or clients.idle."];
+  const isOpaque = isUrl(name) || hasOwnOperations(workloadOf(name));
+  // The built-in checkers know which writes these scenarios may lose. Others would not.
+  if (isOpaque && (checks.includes("split-brain") || topology.dr !== undefined)) {
+    const hint = "Use reference, register or list.";
+    return ["cannot be checked across a split brain or at a recovery site", hint];
+  }
+  return null;
+}

@@ -1,0 +1,131 @@
+/** What the workload changes in a verdict. */
+import { type Checker, runChecker } from "../../../harness/check/checker.ts";
+import type { AcknowledgedWrite } from "../../../harness/check/durability/read-back.ts";
+import {
+  type AnyOperation,
+  allOperationsOf,
+  type Operation,
+} from "../../../harness/check/operations.ts";
+import { guardChecker, notJudged } from "../../../harness/check/verdict.ts";
+import { concerns, linesOfVm } from "../../../harness/record/by-vm.ts";
+import { isEvent } from "../../../harness/record/events.ts";
+import {
+  ABORTED,
+  type CheckResult,
+  type HistoryLine,
+  type RunEvent,
+} from "../../../harness/record/types.ts";
+import { isModulePath } from "../../../harness/support/user-module.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
+import { findWorkload, isUrl } from "../../../harness/workload/registry.ts";
+import type { Plan } from "../../plan/plan.ts";
+
+interface Seen {
+  readonly operations: readonly AnyOperation[];
+  readonly events: readonly RunEvent[];
+}
+
+/** A history that cannot be read has no operations, and a check that says why. */
+export function readOperations(lines: readonly HistoryLine[]): {
+  readonly all: readonly AnyOperation[];
+  readonly problems: readonly CheckResult[];
+} {
+  const { figures, check } = guardChecker("history", () => {
+    return {
+      all: allOperationsOf(lines),
+      check: { name: "history", verdict: "pass", why: "" } as const,
+    };
+  });
+  return figures === null ? { all: [], problems: [check] } : { all: figures.all, problems: [] };
+}
+
+/**
+ * Runs the checkers of a user's workload, for each VM, and returns their results as events. A
+ * stored run can then be checked again without their code.
+ */
+export function runWorkloadCheckers(
+  plan: Plan,
+  {
+    lines,
+    events,
+  }: { readonly lines: readonly HistoryLine[]; readonly events: readonly RunEvent[] },
+): readonly RunEvent[] {
+  const { workload = "" } = plan.workload.spec;
+  const checkers = isModulePath(workload) ? (findWorkload(workload)?.checkers ?? []) : [];
+  const head = { at: events.at(-1)?.at ?? 0, source: "harness", what: "workload-check" } as const;
+  const { vms = [undefined] } = systemOf(plan.topology).topology(plan.topology);
+  return vms.flatMap((vm) =>
+    checkers.map((checker): RunEvent => {
+      // Each gets a copy, so that it cannot change what the other checkers read.
+      const seen = structuredClone({
+        operations: allOperationsOf(vm === undefined ? lines : [...linesOfVm(lines, vm)]),
+        events: events.filter((event) => vm === undefined || concerns(event, vm)),
+      });
+      const { name, verdict, why } = resultOf(checker, plan, seen);
+      return { ...head, name, verdict, why, ...(vm === undefined ? {} : { vm }) };
+    }),
+  );
+}
+
+/** @param hasSplit a split brain occurred that the plan allows, so each side had its own data */
+export function checkWorkload(plan: Plan, seen: Seen, hasSplit: boolean): readonly CheckResult[] {
+  const { workload = "reference" } = plan.workload.spec;
+  const results: readonly CheckResult[] = isModulePath(workload)
+    ? seen.events
+        .filter((event) => isEvent(event, "workload-check"))
+        .map(({ name, verdict, why }) => ({ name, verdict, why }))
+    : (findWorkload(workload)?.checkers ?? []).map((checker) => resultOf(checker, plan, seen));
+  if (hasSplit) return results.map(({ name }) => notJudged(name, "the run had a split brain"));
+  if (results.length > 0 || seen.operations.every((it) => it.workload === undefined))
+    return results;
+  return [{ name: "workload", verdict: "unknown", why: `no checker of ${workload} has run` }];
+}
+
+function resultOf(checker: Checker, { workload }: Plan, seen: Seen): CheckResult {
+  const operations = seen.operations.filter(
+    ({ role, f, workload: owner }) => role !== "probe" && (owner !== undefined || f !== "ping"),
+  );
+  const result = runChecker(checker, { ...seen, operations, options: workload.spec.options ?? {} });
+  if (result.verdict !== "pass" || operations.some(({ end }) => end.kind === "ok")) return result;
+  return { ...result, verdict: "unknown", why: "none of the workload's operations succeeded" };
+}
+
+/** An HTTP workload has no data, so the checks of data do not apply. */
+export function unlessWithoutData({ workload }: Plan, check: CheckResult): CheckResult {
+  if (!isUrl(workload.name)) return check;
+  if (check.name === "linearizability" || check.name === "durability")
+    return notJudged(check.name, "an HTTP workload checks no data");
+  return { ...check, why: check.why.replace("durable probe writes", "requests served") };
+}
+
+/** The requests of an HTTP workload that got the expected status. Null for any other workload. */
+export function servedRequests(
+  { workload }: Plan,
+  operations: readonly Operation[],
+): readonly AcknowledgedWrite[] | null {
+  if (!isUrl(workload.name)) return null;
+  return operations.flatMap((operation) => {
+    const { end } = operation;
+    return end.kind === "ok" ? { operation, ackedAt: end.at, judgement: { kind: "kept" } } : [];
+  });
+}
+
+/**
+ * The writes that the durability check must account for. It wants half of them to be checkable,
+ * which the presets ensure. A chosen workload or rate may overwrite keys as often as it likes:
+ * linearizability covers those writes.
+ */
+export function accountedWrites(
+  { workload: { spec } }: Plan,
+  writes: readonly AcknowledgedWrite[],
+): readonly AcknowledgedWrite[] {
+  if ((spec.workload ?? spec.rate) === undefined) return writes;
+  return writes.filter(
+    ({ operation, judgement }) => operation.role === "probe" || judgement.kind !== "unjudged",
+  );
+}
+
+/** False for an operation that was served but declined, which is no sign of an outage. */
+export function isUndeclined({ end }: AnyOperation): boolean {
+  return end.kind !== "fail" || !end.error.startsWith(ABORTED);
+}
