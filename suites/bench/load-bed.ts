@@ -31,9 +31,9 @@ export async function startLoadBed(
   root: string = packageRoot(),
 ): Promise<LoadBed> {
   type Local = typeof import("../../harness/systems/pair/real/start-real.ts");
-  // Released builds have the beds directly below `harness`.
-  const beds = existsSync(join(root, "dist/harness/bed")) ? "dist/harness/bed" : "dist/harness";
-  const local = pathToFileURL(join(root, beds, "local/start-local.js"));
+  const current = join(root, "dist/harness/systems/pair/real/start-real.js");
+  const released = join(root, "dist/harness/local/start-local.js");
+  const local = pathToFileURL(existsSync(current) ? current : released);
   const { startLocal } = (await import(local.href)) as Local;
   const runDir = mkdtempSync(join(tmpdir(), `faultline-${program}-`));
   const main = join(root, `dist/suites/bench/${program}.js`);

@@ -38,6 +38,7 @@ const ROOMS = [
   ["wasm:", "the guest"],
   ["harness/systems/pair/invariants/", "rules"],
   ["harness/bed/sim/", "clock, links, disks"],
+  ["harness/systems/", "simulated drivers"],
   ["harness/check/", "checkers"],
   ["harness/workload/", "clients"],
 ] as const;

@@ -127,7 +127,7 @@ function diskOf(host: string, bytes: Buffer): DiskSource {
 const noNetwork = (): never => {
   throw new Error("the fake rig has no network");
 };
-export const UNSUPPORTED = {
+const UNSUPPORTED = {
   roundTrips: noNetwork,
   connect: noNetwork,
   eraseDisk: (): never => {
@@ -137,13 +137,13 @@ export const UNSUPPORTED = {
 };
 
 /** A plain copy of an instance, as a rig must be. */
-export function withBoundMethods<Instance extends object>(
+export function plainRig<Instance extends object>(
   instance: Instance,
-): Pick<Instance, keyof Instance> {
+): Pick<Instance, keyof Instance> & typeof UNSUPPORTED {
   const prototype: Record<string, () => unknown> = Object.getPrototypeOf(instance);
   const methods = Object.getOwnPropertyNames(prototype).map((name) => [
     name,
     prototype[name]?.bind(instance),
   ]);
-  return { ...instance, ...Object.fromEntries(methods) };
+  return { ...instance, ...Object.fromEntries(methods), ...UNSUPPORTED };
 }

@@ -24,18 +24,10 @@ import type {
 import { HarnessError } from "../../harness/support/errors.ts";
 import { isRedundant } from "../../harness/systems/pair/pair-state.ts";
 import { type FakeLoad, startFakeLoad } from "./fake-load.ts";
-import {
-  disksOf,
-  HOSTS,
-  LINKS,
-  NO_HARDWARE,
-  UNSUPPORTED,
-  type Wrongs,
-  withBoundMethods,
-} from "./fake-parts.ts";
+import { disksOf, HOSTS, LINKS, NO_HARDWARE, plainRig, type Wrongs } from "./fake-parts.ts";
 
 export interface FakeRig extends PairRig {
-  /** Calls in their order, with what they were given. */
+  /** Every call in order, with its arguments. */
   readonly calls: readonly string[];
   readonly cutLinks: ReadonlyMap<string, string>;
   readonly slowLinks: ReadonlyMap<string, LinkDelay>;
@@ -45,7 +37,7 @@ const TAKEOVER = 200_000;
 const REJOIN = 300_000;
 const WRITE = 1_000;
 
-class Bed implements Omit<FakeRig, keyof typeof UNSUPPORTED> {
+class Bed implements Partial<FakeRig> {
   readonly bed = "sim";
   readonly proxy = "none (fake)";
   readonly topology = { hosts: ["a", "b"], services: ["q1"], switches: ["s1"], links: LINKS };
@@ -394,8 +386,7 @@ class Bed implements Omit<FakeRig, keyof typeof UNSUPPORTED> {
 
   #announce(host: string): void {
     this.#say(`host ${host}`, "vm", { state: "announced", boot: `boot ${host}`, why: "boot" });
-    const [firstAtUs, lastAtUs, maxIntakeAtUs] = [this.#now, this.#now, this.#now];
-    const counts = { firstAtUs, lastAtUs, maxIntakeAtUs };
+    const counts = { firstAtUs: this.#now, lastAtUs: this.#now, maxIntakeAtUs: this.#now };
     const [gen, n] = this.#now === 0 ? ["g1", 1] : ["g2", 2];
     this.#say("switch s1", "outputs", { boot: `boot ${host}`, gen, n, host, ...counts });
   }
@@ -406,5 +397,5 @@ class Bed implements Omit<FakeRig, keyof typeof UNSUPPORTED> {
 }
 
 export function createFakeRig(preferred: string, runDir: string, wrongs: Wrongs): FakeRig {
-  return { ...withBoundMethods(new Bed(preferred, runDir, wrongs)), ...UNSUPPORTED };
+  return plainRig(new Bed(preferred, runDir, wrongs));
 }

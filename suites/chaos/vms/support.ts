@@ -4,7 +4,7 @@ import type { OperatorStep } from "../../../chaos/plan/steps.ts";
 import { parseClusterSpec, type TopologyOptions } from "../../../chaos/plan/topology.ts";
 import { commandHost } from "../../../chaos/run/timeline/operate.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
-import type { SimRigMore } from "../../../harness/systems/pair/sim/sim-rig.ts";
+import type { SimPairRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 
 const PATIENCE_US = 20_000_000;
@@ -27,7 +27,7 @@ export async function settle(rig: Rig): Promise<void> {
 }
 
 /** A simulated pair without clients, active on host a. */
-export async function startPair(topology: TopologyOptions): Promise<SimRigMore> {
+export async function startPair(topology: TopologyOptions): Promise<SimPairRig> {
   const spec = parseClusterSpec(topology, { seed: 1, level: 2 });
   const rig = await startSim(spec, { scenario: "vms", runDir: null });
   await settle(rig);

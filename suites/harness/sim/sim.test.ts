@@ -9,14 +9,14 @@ import t from "tap";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { type RunOutcome, runScenario } from "../../../chaos/run/run.ts";
-import type { SimRigMore } from "../../../harness/systems/pair/sim/sim-rig.ts";
+import type { SimPairRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
 import { type SimOptions, startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-sim-"));
 process.once("exit", () => rmSync(root, { recursive: true, force: true }));
 
 interface Ran extends RunOutcome {
-  readonly rig: SimRigMore;
+  readonly rig: SimPairRig;
 }
 
 async function run(
@@ -24,7 +24,7 @@ async function run(
   seed: number,
   options: Partial<SimOptions> = {},
 ): Promise<Ran> {
-  const rigs: SimRigMore[] = [];
+  const rigs: SimPairRig[] = [];
   const plan = planRun(loadScenario(scenario), { seed, bed: "sim" });
   const outcome = await runScenario(plan, {
     async startBed(spec, { runDir }) {

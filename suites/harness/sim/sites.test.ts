@@ -13,7 +13,7 @@ import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { ClusterSpec, Workload, WorkloadSpec } from "../../../harness/rig/rig.ts";
 import { distanceOf } from "../../../harness/rig/sites.ts";
-import type { SimRigMore } from "../../../harness/systems/pair/sim/sim-rig.ts";
+import type { SimPairRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
@@ -22,7 +22,7 @@ const SPEC = { ...BASE_SPEC, switches: "two", volumeBlocks: 16_384 } as const sa
 const LOAD = { kind: "reference", clients: 4, thinkMs: 100, warmUpMs: 0, calmMs: 0 } as const;
 
 interface Scene {
-  readonly rig: SimRigMore;
+  readonly rig: SimPairRig;
   readonly workload: Workload;
 }
 
@@ -42,14 +42,14 @@ async function scene(
   return { rig, workload };
 }
 
-async function until(rig: SimRigMore, holds: () => boolean, what: string): Promise<void> {
+async function until(rig: SimPairRig, holds: () => boolean, what: string): Promise<void> {
   if (await rig.waitFor(holds, rig.now() + 5_000 * MS)) return;
   throw new Error(`not within 5 s: ${what}; last events ${JSON.stringify(rig.events().slice(-5))}`);
 }
 
-const pass = (rig: SimRigMore, ms: number): Promise<void> => rig.until(rig.now() + ms * MS);
+const pass = (rig: SimPairRig, ms: number): Promise<void> => rig.until(rig.now() + ms * MS);
 
-function isServedBy(rig: SimRigMore, host: string): boolean {
+function isServedBy(rig: SimPairRig, host: string): boolean {
   const quorum = rig.topology.services.length > 0;
   return rig.hosts().some((view) => {
     const isReady = quorum ? view.derived !== "pre-elected" : true;
@@ -58,14 +58,14 @@ function isServedBy(rig: SimRigMore, host: string): boolean {
 }
 
 /** Writes acknowledged at a site inside a window. */
-function acksAt(rig: SimRigMore, site: string, from: Micros, to: Micros): number {
+function acksAt(rig: SimPairRig, site: string, from: Micros, to: Micros): number {
   const isAck = (it: Operation): boolean =>
     it.site === site && it.role === "probe" && it.end.kind === "ok" && it.invokedAt >= from;
   return operationsOf(rig.history).filter((it) => isAck(it) && it.invokedAt < to).length;
 }
 
 /** What a switch said since then of its way to the VM's host, in order. */
-function waysOf(rig: SimRigMore, name: string, since: Micros): readonly unknown[] {
+function waysOf(rig: SimPairRig, name: string, since: Micros): readonly unknown[] {
   return rig
     .events()
     .filter(({ at, source, what }) => at >= since && source === `switch ${name}` && what === "way")
@@ -78,7 +78,7 @@ async function end({ rig, workload }: Scene): Promise<void> {
 }
 
 /** No rule broken, nothing lost, nothing twice, nothing out of order. */
-function isSound(t: Test, rig: SimRigMore, what: string): void {
+function isSound(t: Test, rig: SimPairRig, what: string): void {
   const events = rig.events();
   const operations = operationsOf(rig.history);
   const checks = [
@@ -235,7 +235,7 @@ await t.test(
   },
 );
 
-const arbiterOf = (rig: SimRigMore, host: string): string | undefined =>
+const arbiterOf = (rig: SimPairRig, host: string): string | undefined =>
   rig.peek(host)?.page.arbiter?.service;
 
 await t.test("the second quorum service arbitrates when the first is gone", async (t) => {

@@ -13,7 +13,7 @@ import { checkLinearizability } from "../../../harness/check/linearizability/lin
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
-import type { SimRigMore } from "../../../harness/systems/pair/sim/sim-rig.ts";
+import type { SimPairRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
@@ -23,7 +23,7 @@ const SECOND_US = 1_000_000;
 const KINDS = ["refuse", "blackhole", "jam"] as const;
 const DIRECTIONS = ["both", "forward", "backward"] as const;
 
-async function storm(seed: number): Promise<SimRigMore> {
+async function storm(seed: number): Promise<SimPairRig> {
   const draws = forkDraws(seed, "storm");
   const rig = await startSim(
     {
@@ -56,7 +56,7 @@ async function storm(seed: number): Promise<SimRigMore> {
   return rig;
 }
 
-async function strike(rig: SimRigMore, draws: Draws): Promise<void> {
+async function strike(rig: SimPairRig, draws: Draws): Promise<void> {
   const { links, hosts, services } = rig.topology;
   const blow = draws.below(10);
   if (blow < 3) {
@@ -77,14 +77,14 @@ async function strike(rig: SimRigMore, draws: Draws): Promise<void> {
 }
 
 /** Two living hosts that see each other have a session, whatever it allows them; one that barred itself keeps silent. */
-function isTogether(rig: SimRigMore): boolean {
+function isTogether(rig: SimPairRig): boolean {
   const peeks = rig.topology.hosts.map((host) => rig.peek(host));
   if (peeks.some((peek) => peek === null || peek.barred !== null)) return true;
   const [low, high] = peeks.map((peek) => peek?.session?.id);
   return low !== undefined && low === high;
 }
 
-function judge(rig: SimRigMore): readonly CheckResult[] {
+function judge(rig: SimPairRig): readonly CheckResult[] {
   const [left, right] = rig.disks();
   if (left === undefined || right === undefined) throw new Error("there are not two disks");
   const events = rig.events();

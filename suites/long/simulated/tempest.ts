@@ -5,11 +5,11 @@
  * Each kind of blow is drawn from one stream in a fixed order, so that a seed keeps its meaning.
  */
 import { type Draws, forkDraws } from "../../../harness/bed/sim/draws.ts";
-import type { SimRigMore } from "../../../harness/systems/pair/sim/sim-rig.ts";
+import type { SimPairRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 
 export interface Tempest {
-  readonly rig: SimRigMore;
+  readonly rig: SimPairRig;
   /** Redundant and served again, in time. */
   readonly isWhole: boolean;
   /** Nothing promised before it counts: both went on alone, by policy, and an operator chose. */
@@ -86,7 +86,7 @@ export async function rage(seed: number): Promise<Tempest> {
 }
 
 async function strikeAll(
-  rig: SimRigMore,
+  rig: SimPairRig,
   draws: Draws,
   log: string[],
   families: Families,
@@ -100,7 +100,7 @@ async function strikeAll(
   }
 }
 
-async function healAll(rig: SimRigMore): Promise<void> {
+async function healAll(rig: SimPairRig): Promise<void> {
   await rig.mend(rig.topology.links.map(({ id }) => id));
   for (const name of [...rig.topology.hosts, ...rig.topology.services]) {
     if (!rig.alive(name)) await rig.start(name);
@@ -109,7 +109,7 @@ async function healAll(rig: SimRigMore): Promise<void> {
 }
 
 async function untilWhole(
-  rig: SimRigMore,
+  rig: SimPairRig,
   draws: Draws,
   log: string[],
   by: { readonly isArmed: boolean; readonly split: boolean },
@@ -132,7 +132,7 @@ async function untilWhole(
   return { isWhole: false, resolves: RESOLVES_MAX };
 }
 
-async function strike(rig: SimRigMore, draws: Draws, families: Families): Promise<string> {
+async function strike(rig: SimPairRig, draws: Draws, families: Families): Promise<string> {
   const host = rig.topology.hosts[draws.below(2)] ?? "a";
   const blow = draws.below(12);
   if (blow < 2) {
@@ -150,11 +150,11 @@ async function strike(rig: SimRigMore, draws: Draws, families: Families): Promis
   return families.cut ? cut(rig, draws) : "nothing";
 }
 
-function isDuplex(rig: SimRigMore): boolean {
+function isDuplex(rig: SimPairRig): boolean {
   return rig.hosts().every(({ alive, derived }) => alive && derived === "duplex");
 }
 
-async function revive(rig: SimRigMore, draws: Draws): Promise<string> {
+async function revive(rig: SimPairRig, draws: Draws): Promise<string> {
   for (const name of [...rig.topology.hosts, ...rig.topology.services]) {
     if (!rig.alive(name) && draws.chance(700)) await rig.start(name);
     else await rig.resume(name);
@@ -162,7 +162,7 @@ async function revive(rig: SimRigMore, draws: Draws): Promise<string> {
   return "revive";
 }
 
-async function kill(rig: SimRigMore, draws: Draws, host: string): Promise<string> {
+async function kill(rig: SimPairRig, draws: Draws, host: string): Promise<string> {
   await rig.kill(host);
   if (!draws.chance(500)) return `kill ${host}`;
   await rig.until(rig.now() + draws.below(400_000));
@@ -170,7 +170,7 @@ async function kill(rig: SimRigMore, draws: Draws, host: string): Promise<string
   return `kill and start ${host}`;
 }
 
-async function pause(rig: SimRigMore, draws: Draws, host: string): Promise<string> {
+async function pause(rig: SimPairRig, draws: Draws, host: string): Promise<string> {
   if (rig.alive(host)) {
     await rig.pause(host);
     await rig.until(rig.now() + draws.below(700_000));
@@ -179,7 +179,7 @@ async function pause(rig: SimRigMore, draws: Draws, host: string): Promise<strin
   return `pause ${host}`;
 }
 
-async function cutPower(rig: SimRigMore, draws: Draws): Promise<string> {
+async function cutPower(rig: SimPairRig, draws: Draws): Promise<string> {
   const { hosts } = rig.topology;
   await rig.kill(...hosts);
   await rig.until(rig.now() + draws.below(300_000));
@@ -192,7 +192,7 @@ async function cutPower(rig: SimRigMore, draws: Draws): Promise<string> {
   return `power, ${first} first`;
 }
 
-async function turnService(rig: SimRigMore): Promise<string> {
+async function turnService(rig: SimPairRig): Promise<string> {
   const [service] = rig.topology.services;
   if (service === undefined) return "nothing";
   if (rig.alive(service)) await rig.kill(service);
@@ -200,14 +200,14 @@ async function turnService(rig: SimRigMore): Promise<string> {
   return `turn ${service}`;
 }
 
-async function switchOver(rig: SimRigMore, host: string): Promise<string> {
+async function switchOver(rig: SimPairRig, host: string): Promise<string> {
   if (!rig.alive(host)) return "nothing";
   await rig.operator(host, { op: "switch-over" });
   return `switch over from ${host}`;
 }
 
 /** Only beside a good copy: the last one is nobody's to lose here. */
-async function changeDisk(rig: SimRigMore, draws: Draws, host: string): Promise<string> {
+async function changeDisk(rig: SimPairRig, draws: Draws, host: string): Promise<string> {
   const image = await rig.saveDisk(host);
   const isBlank = draws.chance(500);
   if (!isBlank) await rig.until(rig.now() + draws.below(2_000_000));
@@ -221,7 +221,7 @@ async function changeDisk(rig: SimRigMore, draws: Draws, host: string): Promise<
 }
 
 /** The links are mended if the hosts do not meet by themselves. */
-async function untilMet(rig: SimRigMore, host: string): Promise<void> {
+async function untilMet(rig: SimPairRig, host: string): Promise<void> {
   const isMet = (): boolean =>
     isDuplex(rig) || rig.hosts().some((view) => view.host === host && view.right === "none");
   if (await rig.waitFor(isMet, rig.now() + 2 * SECOND_US)) return;
@@ -229,7 +229,7 @@ async function untilMet(rig: SimRigMore, host: string): Promise<void> {
   await rig.waitFor(isMet, rig.now() + 10 * SECOND_US);
 }
 
-async function cut(rig: SimRigMore, draws: Draws): Promise<string> {
+async function cut(rig: SimPairRig, draws: Draws): Promise<string> {
   const share = draws.chance(500) ? 250 : 900;
   const chosen = rig.topology.links.filter(({ channel }) => channel !== "lan" || draws.chance(100));
   const kind = KINDS[draws.below(KINDS.length)] ?? "jam";

@@ -16,7 +16,7 @@ import type { SimHost } from "./sim-host.ts";
 import { SimMachines } from "./sim-machines.ts";
 
 /** The rig, with the simulator's extra introspection. */
-export interface SimRigMore extends PairRig {
+export interface SimPairRig extends PairRig {
   readonly history: readonly HistoryLine[];
   /** How often each coverage point of the core was reached. */
   readonly marks: ReadonlyMap<string, number>;
@@ -37,7 +37,7 @@ const ARMED_KILL_MAX_US = millis(25);
 /** A heartbeat period is half of the longest round trip that the timeouts allow. */
 const QUIET_HEARTBEATS = 4;
 
-export function simRigOf(bed: SimBed, cluster: Cluster, options: SimRigOptions): SimRigMore {
+export function simRigOf(bed: SimBed, cluster: Cluster, options: SimRigOptions): SimPairRig {
   const { inFlightWrites, ...system } = simSystemOf(bed, { ...cluster, ...options });
   const living = (name: string, vm?: string): SimHost => {
     const host = hostOf(cluster, name, vm);
@@ -60,7 +60,7 @@ export function simRigOf(bed: SimBed, cluster: Cluster, options: SimRigOptions):
     const host = cluster.vms.find(({ world }) => world.vm === vm)?.hosts.get(name);
     return host?.core()?.peek() ?? null;
   };
-  const rig: SimRigMore = createRig(bed, {
+  const rig: SimPairRig = createRig(bed, {
     ...system,
     ...quiescenceOf(bed, cluster),
     ...simDisksOf(bed, cluster),
@@ -78,7 +78,7 @@ export function simRigOf(bed: SimBed, cluster: Cluster, options: SimRigOptions):
       living(name, vm).operate(command.op === "force-boot" ? { ...command, wallMs } : command);
       return at;
     },
-  } satisfies Partial<SimRigMore>);
+  } satisfies Partial<SimPairRig>);
   return rig;
 }
 

@@ -6,7 +6,7 @@ import { builtFactory } from "../../vm/sim/guest.ts";
 import { createRuleWatch } from "../invariants/rule-watch.ts";
 import { buildCluster, type Cluster, type ClusterOptions } from "./cluster.ts";
 import { type MakeCore, makeCore } from "./core.ts";
-import { type SimRigMore, simRigOf } from "./sim-rig.ts";
+import { type SimPairRig, simRigOf } from "./sim-rig.ts";
 
 export interface SimOptions extends Omit<SimBedOptions, "seed"> {
   /** Period of the probe in milliseconds. Default 10. */
@@ -23,12 +23,12 @@ export interface SimOptions extends Omit<SimBedOptions, "seed"> {
  * Starts a simulated pair. The same seed gives the same record, byte for byte.
  * @throws HarnessError NOT_BUILT if the guest is not built
  */
-export function startSim(spec: ClusterSpec, options: SimOptions): Promise<SimRigMore> {
+export function startSim(spec: ClusterSpec, options: SimOptions): Promise<SimPairRig> {
   return Promise.resolve(startParts(spec, options).rig);
 }
 
 export interface SimParts {
-  readonly rig: SimRigMore;
+  readonly rig: SimPairRig;
   readonly world: World;
   readonly cluster: Cluster;
 }
@@ -62,7 +62,7 @@ export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
     watchOf,
     exited: (name, status) => bed.endedByItself(name, status),
   });
-  const rig: SimRigMore = simRigOf(bed, cluster, {
+  const rig: SimPairRig = simRigOf(bed, cluster, {
     spec,
     probePeriodMs: options.probePeriodMs,
     killAtEffectPerMille: options.killAtEffectPerMille ?? 500,
