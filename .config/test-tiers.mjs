@@ -5,7 +5,7 @@ import { readdirSync } from "node:fs";
 const SLOW = [
   /^e2e\/(?!cli\/local\.)/,
   /^chaos\/(compare|dr|limits|shrink|random|vms)\//,
-  /^chaos\/cli\/(baseline-guards|cli|sim|workloads)\./,
+  /^chaos\/cli\/(baseline-guards|cli|sim|sqlite|workloads)\./,
   /^chaos\/(batch\/commands|grey-links|partial-outages|scenarios|faults\/hardware-faults|verdict\/gates)\./,
   /^harness\/(adapter|systems)\//,
   /^reports\/(browser|limits\/page)\./,

@@ -60,6 +60,8 @@ export function checkArguments(method: string, args: readonly unknown[]): void {
   const [first] = args;
   if (method === "sql" && !(Array.isArray(first) && first.every((it) => typeof it === "string")))
     throw new TypeError(`sql() takes an array of statements, got ${inspect(first)}`);
+  if (method === "execute" && typeof first !== "string")
+    throw new TypeError(`execute() takes a string of SQL, got ${inspect(first)}`);
   if (!isKeyValueMethod(method)) return;
   for (const [index, name] of PARAMETERS[method].entries()) {
     const given = args[index];

@@ -104,6 +104,8 @@ export interface SystemClient {
   delete(key: string): Promise<unknown>;
   /** Runs the statements as one transaction, and resolves to the rows of the last. */
   sql(statements: readonly string[], isolation?: Isolation): Promise<readonly Row[]>;
+  /** Runs SQL on the client's own connection, where a transaction can stay open between calls. */
+  execute(sql: string): Promise<readonly Row[]>;
 }
 
 /** A connection to a system or guest. Calls overlap, and none may be retried. */

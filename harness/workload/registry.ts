@@ -1,4 +1,5 @@
 /** The workloads: built-in ones by name, users' modules by path, and HTTP requests by URL. */
+
 import { resolve } from "node:path";
 import * as v from "valibot";
 import { checkerSchema } from "../check/checker.ts";
@@ -12,6 +13,7 @@ import {
 } from "../support/user-module.ts";
 import { bank } from "./builtin/bank.ts";
 import { list } from "./builtin/list.ts";
+import { openTransaction } from "./builtin/open-transaction.ts";
 import { reference } from "./builtin/reference.ts";
 import { register } from "./builtin/register.ts";
 import { hasOwnOperations } from "./clients/own-operations.ts";
@@ -28,6 +30,7 @@ export const WORKLOADS: readonly WorkloadDefinition[] = [
   register,
   list,
   bank,
+  openTransaction,
 ];
 
 /** It has no clients: its request takes the place of the probe's write. */

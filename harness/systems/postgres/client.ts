@@ -24,7 +24,7 @@ export function isRolledBack(error: Error): boolean {
   return "code" in error && ROLLED_BACK.test(String(error.code));
 }
 
-export type PostgresClient = Omit<SystemClient, "delete"> & { close(): Promise<void> };
+export type PostgresClient = Omit<SystemClient, "delete" | "execute"> & { close(): Promise<void> };
 
 export function clientOf(pool: Pool): PostgresClient {
   const value = async <Value>(table: string, key: string): Promise<Value | undefined> =>

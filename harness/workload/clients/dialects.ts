@@ -113,6 +113,7 @@ const sqlite: Dialect = {
     },
     result: (reply) => rowsIn(reply)?.some(() => true),
   },
+  execute: { command: (text: string) => ["SQL", text], result: rowsIn },
   /** SQLite is always serializable, which satisfies every weaker level. */
   sql: {
     command: (statements: readonly string[]) => ["SQL", `BEGIN; ${statements.join("; ")}; COMMIT`],

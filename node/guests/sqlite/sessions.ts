@@ -20,6 +20,8 @@ export class Session {
   rows: i32;
   /** The command began the current transaction, so an error rolls it back. */
   ownsTransaction: bool;
+  /** A transaction was open when the last command began. */
+  wasInTransaction: bool;
   /** The client half-closed the session. */
   isFinished: bool;
 

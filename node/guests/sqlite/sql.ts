@@ -52,9 +52,10 @@ export function runSql(session: Session, words: Words): bool {
   renewBudget();
   if (session.db == 0) session.db = openConnection();
   if (session.waitsUntil == 0) {
+    // After a long transaction, the sessions that waited for it go first.
+    const mustYield = session.wasInTransaction && !isWriteLocked() && longestWaiting() !== null;
     begin(session);
-    // A pipelined command must not take the lock before the sessions that wait for it.
-    if (!isWriteLocked() && longestWaiting() !== null) return wait(session);
+    if (mustYield) return wait(session);
   }
   const status = session.db == 0 ? SQLITE_NOMEM : runStatements(session, words);
   const hasTime = session.waitsUntil == 0 || now() < session.waitsUntil;
@@ -76,6 +77,7 @@ function begin(session: Session): void {
   session.parametersDone = 0;
   session.rows = -1;
   session.ownsTransaction = false;
+  session.wasInTransaction = session.db != 0 && sqlite3_get_autocommit(session.db) == 0;
 }
 
 function runStatements(session: Session, words: Words): i32 {
