@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs";
 
 /** Paths below suites/ that start clusters, servers or a browser, or simulate many runs. */
 const SLOW = [
-  /^e2e\/(?!cli\/local\.)/,
+  /^e2e\/(?!failover\/quick\.|cli\/local\.)/,
   /^chaos\/(compare|dr|limits|shrink|random|vms)\//,
   /^chaos\/cli\/(baseline-guards|cli|sim|sqlite|workloads)\./,
   /^chaos\/(batch\/commands|grey-links|partial-outages|scenarios|faults\/hardware-faults|verdict\/gates)\./,

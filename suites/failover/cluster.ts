@@ -1,18 +1,70 @@
-/** Shared setup of the failover suites. In your own project, import from "faultline". */
+/** Shared setup of the failover suites. They use only the public API, so you can copy this folder. */
+import {
+  assertGates,
+  type Cluster,
+  type ClusterOptions,
+  type Gates,
+  type Injected,
+  startCluster,
+  type Verdict,
+} from "faultline";
 import t, { type Test } from "tap";
-import { type Cluster, type ClusterOptions, startCluster } from "../../chaos/index.ts";
 
 t.setTimeout(900_000);
 
-/** `sim`, `local` or `compose`. `startCluster` rejects any other value. */
-const bed = (process.env["FAULTLINE_TEST_BED"] ?? "sim") as NonNullable<ClusterOptions["bed"]>;
+/** `sim`, `local` (real processes behind Toxiproxy) or `compose`. */
+const BED = (process.env["FAULTLINE_TEST_BED"] ?? "sim") as NonNullable<ClusterOptions["bed"]>;
+/** A regular expression that selects cases by name. */
+const CASES = new RegExp(process.env["FAULTLINE_TEST_CASES"] ?? "");
 
-/** Starts a redundant pair under load, with the VM on host a. It stops when the test ends. */
-export async function startLoaded(test: Test, options: ClusterOptions): Promise<Cluster> {
-  const cluster = await startCluster({ bed, seed: 1, ...options });
-  test.teardown(() => cluster.close());
-  await cluster.load("short");
-  return cluster;
+export interface Case extends ClusterOptions {
+  readonly name: string;
+  readonly title: string;
+}
+
+/** Runs one case on a redundant pair under load, with the VM on host a. */
+export async function failover(
+  { title, ...options }: Case,
+  body: (t: Test, cluster: Cluster) => Promise<void>,
+): Promise<void> {
+  if (!CASES.test(options.name)) return;
+  await t.test(`${options.name}: ${title}`, async (t) => {
+    const cluster = await startCluster({ bed: BED, seed: 1, ...options });
+    t.teardown(() => cluster.close());
+    await cluster.load("short");
+    await cluster.waitFor("redundant");
+    await body(t, cluster);
+  });
+}
+
+/**
+ * Ends the run, prints its figures, and requires every check to pass: a linearizable history, no
+ * lost write, equal disks, and proof that each fault took effect.
+ *
+ * @param gates apply only in the simulator, because real times depend on the machine
+ */
+export async function finish(
+  t: Test,
+  cluster: Cluster,
+  gates: Gates,
+  state: "redundant" | "served" = "redundant",
+): Promise<Verdict> {
+  const result = await cluster.finish(state);
+  t.comment(`${BED} ${result.scenario}: ${figuresOf(result)}`);
+  assertGates(result, BED === "sim" ? gates : {});
+  t.equal(result.lost.acknowledged, 0);
+  return result;
+}
+
+function figuresOf({ recovery, lost, divergence, splitBrain }: Verdict): string {
+  const downtimeMs = Math.max(...recovery.map(({ measuredMs }) => measuredMs ?? Infinity));
+  const discarded = splitBrain?.sides.find(({ host }) => host === splitBrain.discarded);
+  return [
+    `downtime ${downtimeMs.toFixed(0)} ms`,
+    `lost writes ${lost.acknowledged}`,
+    ...(discarded === undefined ? [] : [`discarded writes ${discarded.acknowledged}`]),
+    `divergent blocks ${divergence.knownBlocks} known, ${divergence.silentBlocks} undetected`,
+  ].join("; ");
 }
 
 /** The hosts that run the VM and accept input. */
@@ -20,8 +72,16 @@ export function serving(cluster: Cluster): readonly string[] {
   return cluster.hosts().flatMap(({ host, runs, suspended }) => (runs && !suspended ? host : []));
 }
 
-/** How often the guest has booted, including its first boot. */
-export function boots(cluster: Cluster): number {
-  return cluster.events().filter((event) => event.what === "vm" && event["state"] === "booting")
-    .length;
+/** Waits until another host than the fault's target serves, and the fault has left its proof. */
+export function takeoverFrom(cluster: Cluster, failure: Injected): Promise<void> {
+  const isServedElsewhere = () => serving(cluster).some((host) => host !== failure.target);
+  return cluster.waitFor(() => isServedElsewhere() && failure.proof().hasBitten);
+}
+
+/** How often the guest has booted since this fault. */
+export function bootsSince(cluster: Cluster, { at }: { at: number }): number {
+  const boots = cluster
+    .events()
+    .filter((event) => event.what === "vm" && event.state === "booting");
+  return boots.filter((boot) => boot.at >= at).length;
 }

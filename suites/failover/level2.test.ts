@@ -1,36 +1,45 @@
-/**
- * Level 2: the disk is mirrored, and the standby boots the VM after a failure. `assertGates` also
- * requires every check to pass: linearizable history, no lost write, no undetected divergence.
- */
-import t from "tap";
-import { assertGates } from "../../chaos/index.ts";
-import { boots, serving, startLoaded } from "./cluster.ts";
+/** Level 2: the disk is mirrored, and after a failure the standby boots the VM. */
+import { bootsSince, failover, finish, serving, takeoverFrom } from "./cluster.ts";
 
-for (const fault of ["restart-host", "pause-host", "isolate-host"] as const) {
-  await t.test(`after ${fault} of the active host, the standby boots the VM`, async (t) => {
-    const cluster = await startLoaded(t, { name: `level2/${fault}` });
+// A crash closes the links, so the standby notices at once. The others need a timeout.
+for (const [name, fault, maxDowntimeMs] of [
+  ["crash", "restart-host", 240],
+  ["hang", "pause-host", 300],
+  ["partition", "isolate-host", 300],
+] as const) {
+  const title = `after a ${name} of the active host, the standby boots the VM`;
+  await failover({ name: `level2/${name}`, title }, async (t, cluster) => {
     const failure = await cluster.inject({ fault, on: "active" });
-    await cluster.waitFor(() => serving(cluster).includes("b"));
-    t.equal(boots(cluster), 2);
+    await takeoverFrom(cluster, failure);
+    t.equal(bootsSince(cluster, failure), 1);
 
     await failure.heal();
-    const result = await cluster.finish();
-    t.equal(result.lost.acknowledged, 0);
-    assertGates(result, { maxDowntimeMs: 3_000, maxRedundancyMs: 10_000 });
+    await finish(t, cluster, { maxDowntimeMs, maxRedundancyMs: 1_400 });
   });
 }
 
-await t.test("a resynced host has the writes that it missed", async (t) => {
-  const cluster = await startLoaded(t, { name: "level2/resync" });
-  const outage = await cluster.inject({ fault: "restart-host", on: "standby" });
-  await cluster.run("1s");
-  t.same(serving(cluster), ["a"]);
-  await outage.heal();
-  await cluster.waitFor("redundant");
-  t.equal((await cluster.audit()).verdict, "pass");
+await failover(
+  { name: "level2/disk", title: "the VM keeps running on the standby's disk when its own fails" },
+  async (t, cluster) => {
+    const failure = await cluster.inject({ fault: "break-disk", on: "active", forMs: "500ms" });
+    await cluster.run("400ms");
+    t.same(serving(cluster), [failure.target]);
+    t.equal(bootsSince(cluster, failure), 0);
 
-  await cluster.inject({ fault: "kill-host", on: "a" });
-  const result = await cluster.finish("served");
-  t.equal(result.lost.acknowledged, 0);
-  assertGates(result, { maxDowntimeMs: 2_000 });
-});
+    await finish(t, cluster, { maxDowntimeMs: 50, maxRedundancyMs: 2_500 });
+  },
+);
+
+await failover(
+  { name: "level2/resync", title: "a resynced host has the writes that it missed" },
+  async (t, cluster) => {
+    await cluster.inject({ fault: "restart-host", on: "standby", forMs: "500ms" });
+    await cluster.run("500ms");
+    await cluster.waitFor("redundant");
+    t.equal((await cluster.audit()).verdict, "pass");
+    await cluster.run("200ms");
+
+    await cluster.inject({ fault: "kill-host", on: "active" });
+    await finish(t, cluster, { maxDowntimeMs: 240 }, "served");
+  },
+);

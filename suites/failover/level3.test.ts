@@ -1,33 +1,44 @@
 /** Level 3: both hosts execute the VM in lockstep, so it survives a failure without a reboot. */
-import t from "tap";
-import { assertGates } from "../../chaos/index.ts";
-import { boots, serving, startLoaded } from "./cluster.ts";
+import { bootsSince, failover, finish, serving, takeoverFrom } from "./cluster.ts";
 
-for (const [on, survivor] of [
-  ["active", "b"],
-  ["standby", "a"],
+for (const [name, fault, on, maxDowntimeMs] of [
+  ["crash", "restart-host", "active", 30],
+  ["hang", "pause-host", "active", 220],
+  ["partition", "isolate-host", "active", 220],
+  ["standby-crash", "restart-host", "standby", 30],
 ] as const) {
-  await t.test(`clients stay connected when the ${on} host crashes`, async (t) => {
-    const cluster = await startLoaded(t, { name: `level3/crash-${on}`, level: 3 });
-    const crash = await cluster.inject({ fault: "restart-host", on });
-    await cluster.waitFor("served");
-    t.same(serving(cluster), [survivor]);
+  const title = `clients stay connected through ${fault} of the ${on} host`;
+  await failover({ name: `level3/${name}`, title, level: 3 }, async (t, cluster) => {
+    const failure = await cluster.inject({ fault, on });
+    await takeoverFrom(cluster, failure);
 
-    await crash.heal();
-    const result = await cluster.finish();
-    t.equal(boots(cluster), 1);
-    t.equal(result.operations.info, 0, "every operation got its reply");
-    assertGates(result, { maxDowntimeMs: 500, maxRedundancyMs: 10_000 });
+    await failure.heal();
+    const { operations } = await finish(t, cluster, { maxDowntimeMs, maxRedundancyMs: 1_300 });
+    t.equal(bootsSince(cluster, failure), 0);
+    t.has(operations, { fail: 0, info: 0 }, "every operation got its reply");
   });
 }
 
-await t.test("a live migration moves the VM without a reboot", async (t) => {
-  const cluster = await startLoaded(t, { name: "level3/migrate", level: 3 });
-  await cluster.operate({ operator: "migrate", on: "active" });
-  await cluster.waitFor(() => serving(cluster).includes("b"));
+await failover(
+  { name: "level3/disk", title: "clients stay connected when the active disk fails", level: 3 },
+  async (t, cluster) => {
+    const failure = await cluster.inject({ fault: "break-disk", on: "active", forMs: "500ms" });
 
-  const result = await cluster.finish();
-  t.equal(boots(cluster), 1);
-  t.equal(result.operations.info, 0, "every operation got its reply");
-  t.equal(result.verdict, "pass", result.folder);
-});
+    const { operations } = await finish(t, cluster, { maxDowntimeMs: 30, maxRedundancyMs: 2_500 });
+    t.equal(bootsSince(cluster, failure), 0);
+    t.has(operations, { fail: 0, info: 0 }, "every operation got its reply");
+  },
+);
+
+await failover(
+  { name: "level3/migrate", title: "a live migration moves the VM without a reboot", level: 3 },
+  async (t, cluster) => {
+    const before = { host: serving(cluster)[0], at: cluster.now() };
+    await cluster.operate({ operator: "migrate", on: "active" });
+    await cluster.waitFor(() => serving(cluster).some((host) => host !== before.host));
+
+    const { operations } = await finish(t, cluster, { maxDowntimeMs: 30 });
+    t.equal(bootsSince(cluster, before), 0);
+    t.has(operations, { fail: 0, info: 0 }, "every operation got its reply");
+  },
+);

@@ -1,41 +1,52 @@
-/** SplitSite: the hosts are 150 miles apart, with the quorum service at a third site. */
-import t from "tap";
-import { assertGates } from "../../chaos/index.ts";
-import { boots, serving, startLoaded } from "./cluster.ts";
+/**
+ * SplitSite: the hosts are 150 miles apart, with the quorum service at a third site. The clients
+ * are at site b, so that they outlive the loss of site a.
+ */
+import { bootsSince, failover, finish, serving, takeoverFrom } from "./cluster.ts";
 
-const distance = "150mi";
+const SITES = { distance: "150mi", clients: { sites: ["b"] } } as const;
 
-for (const level of [2, 3] as const) {
-  await t.test(`Level ${level} survives a power cut at the active site`, async (t) => {
-    const cluster = await startLoaded(t, { name: `splitsite/level${level}`, level, distance });
-    const outage = await cluster.inject({ fault: "cut-site-power", on: "active" });
-    await cluster.waitFor(() => serving(cluster).includes("b"));
-    t.equal(boots(cluster), level === 2 ? 2 : 1);
+for (const [name, fault, level, maxDowntimeMs] of [
+  ["power-level2", "cut-site-power", 2, 300],
+  ["power-level3", "cut-site-power", 3, 240],
+  ["crash", "restart-host", 3, 30],
+  ["hang", "pause-host", 2, 300],
+  ["partition", "isolate-site", 2, 300],
+] as const) {
+  const title = `at Level ${level}, the other site takes over after ${fault}`;
+  await failover({ ...SITES, name: `splitsite/${name}`, title, level }, async (t, cluster) => {
+    const failure = await cluster.inject({ fault, on: "active" });
+    await takeoverFrom(cluster, failure);
+    t.equal(bootsSince(cluster, failure), level === 2 ? 1 : 0);
 
-    await outage.heal();
-    const result = await cluster.finish();
-    t.equal(result.lost.acknowledged, 0);
-    assertGates(result, { maxRedundancyMs: 10_000 });
+    await failure.heal();
+    await finish(t, cluster, { maxDowntimeMs, maxRedundancyMs: 1_400 });
   });
 }
 
-await t.test("an isolated site stops serving before the other site takes over", async (t) => {
-  const cluster = await startLoaded(t, { name: "splitsite/partition", distance });
-  const partition = await cluster.inject({ fault: "isolate-site", on: "active" });
-  await cluster.waitFor(() => serving(cluster).includes("b"));
-  t.same(serving(cluster), ["b"]);
+await failover(
+  { ...SITES, name: "splitsite/disk", title: "the VM runs on the remote disk when its own fails" },
+  async (t, cluster) => {
+    const failure = await cluster.inject({ fault: "break-disk", on: "active", forMs: "500ms" });
 
-  await partition.heal();
-  assertGates(await cluster.finish(), { maxRedundancyMs: 10_000 });
-});
+    await finish(t, cluster, { maxDowntimeMs: 60, maxRedundancyMs: 2_500 });
+    t.equal(bootsSince(cluster, failure), 0);
+  },
+);
 
-await t.test("the standby waits if the quorum service was at the lost site", async (t) => {
-  const cluster = await startLoaded(t, { name: "splitsite/no-quorum", distance, quorumSite: "a" });
-  const outage = await cluster.inject({ fault: "cut-site-power", on: "active" });
-  await cluster.run("2s");
-  t.notOk(serving(cluster).includes("b"), "the standby cannot tell this from a partition");
+await failover(
+  {
+    ...SITES,
+    name: "splitsite/quorum-lost",
+    title: "the standby waits if the quorum service was at the lost site",
+    quorumSite: "a",
+  },
+  async (t, cluster) => {
+    const outage = await cluster.inject({ fault: "cut-site-power", on: "site-a" });
+    await cluster.run("1s");
+    t.notOk(serving(cluster).includes("b"), "the standby cannot tell this from a partition");
 
-  await outage.heal();
-  const result = await cluster.finish();
-  t.equal(result.verdict, "pass", result.folder);
-});
+    await outage.heal();
+    await finish(t, cluster, { maxRedundancyMs: 1_400 });
+  },
+);

@@ -1,0 +1,3 @@
+import { QUICK, runOnProcesses } from "./on-processes.ts";
+
+await runOnProcesses(QUICK);
