@@ -3,15 +3,17 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { truncationCheck } from "../../../harness/check/history/check-history.ts";
 import { checkFileSize } from "../../../harness/check/history/size-limit.ts";
+import { phaseStart } from "../../../harness/check/operations.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { isFields } from "../../../harness/record/parse.ts";
 import { readDocument, readEvents, readHistory } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import { hasCapability } from "../../../harness/systems/registry.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
-import { evidenceOf } from "./evidence.ts";
+import { type Evidence, evidenceOf } from "./evidence.ts";
 import { judge, judgeUnfinished, NOTHING_JUDGED } from "./judge.ts";
 
 export interface Recheck extends VerdictDocument {
@@ -29,7 +31,7 @@ export function recheckRun(path: string, given: string): Recheck {
   const history = existsSync(historyPath) ? readHistory(historyPath) : NO_HISTORY;
   const events = readEvents(join(path, RUN_FILES.events));
   const evidence = evidenceOf(plan, history.lines, events.lines);
-  const isWhole = evidence.audit !== null && stored.broken === null;
+  const isWhole = hasFinished(evidence) && stored.broken === null;
   const judged = isWhole ? judge(evidence) : judgeRest(stored, evidence.events);
   const cut =
     truncationCheck(RUN_FILES.history, history.truncated) ??
@@ -47,6 +49,12 @@ export function recheckRun(path: string, given: string): Recheck {
     stored: differences === null ? null : { isSame: differences.length === 0, differences },
     truncated: cut?.why ?? null,
   };
+}
+
+/** A run ends with the audit of its disks or, for a system without them, with its read-back. */
+function hasFinished({ plan, lines, audit, watchedTo }: Evidence): boolean {
+  if (hasCapability(plan.topology, "disks")) return audit !== null;
+  return watchedTo !== null && phaseStart(lines, "end") !== null;
 }
 
 const NO_HISTORY = { lines: [], truncated: null } as const;

@@ -49,11 +49,21 @@ await t.test("a suite's fault and checkers are in its verdict and its record", a
   t.match((await commandHere(out, "trace", folder)).out, /brownout/);
   await commandHere(out, "report", folder, "--output", "page.html");
   const page = readFileSync(join(out, "page.html"), "utf8");
-  for (const text of ["brownout", "boots-1", "2 boots &lt;b&gt;"]) t.ok(page.includes(text), text);
+  for (const text of ["brownout", "boots-1", "2 boots &#60;b&#62;"])
+    t.ok(page.includes(text), text);
 
   const events = join(folder, "events.ndjson");
   writeFileSync(events, readFileSync(events, "utf8").replace(/^.*"boots-1".*\n/m, ""));
   t.equal((await commandHere(out, "check", folder)).status, 2, "a missing result is no pass");
+});
+
+await t.test("a stored run of a system without mirrored disks is checked again", async (t) => {
+  const out = t.testdir({});
+  const cluster = await startCluster({ ...SIM, out, level: 1, checkers: [bootsAtMost(0)] });
+  await cluster.load("short");
+  await cluster.inject({ fault: "pause-host", on: "active", forMs: "100ms" });
+  const checked = await commandHere(out, "check", (await cluster.finish()).folder, "--json");
+  t.has(JSON.parse(checked.out), { verdict: "fail", stored: { isSame: true } });
 });
 
 await t.test("a fault without proof, and a checker that throws, prove nothing", async (t) => {
