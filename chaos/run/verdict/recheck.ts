@@ -15,6 +15,7 @@ import { readDataFile } from "../../plan/data-file.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
 import { judge, judgeUnfinished, NOTHING_JUDGED } from "./judge.ts";
+import { identityOf } from "./system.ts";
 
 export interface Recheck extends VerdictDocument {
   /** Null if the run has no stored verdict. */
@@ -103,7 +104,7 @@ export function planIn(path: string, given: string): Plan {
 }
 
 function headOf(
-  { scenario, seed, bed, level, schema }: Plan,
+  plan: Plan,
   stored: Stored["document"],
 ): Pick<
   VerdictDocument,
@@ -112,8 +113,7 @@ function headOf(
   const [proxy, commit, replay] = ["proxy", "commit", "replay"].map((name) =>
     textOf(stored?.[name] ?? "unknown"),
   );
-  const head = { schema, scenario, seed, bed, level };
-  return { ...head, proxy: proxy ?? "", commit: commit ?? "", replay: replay ?? "" };
+  return { ...identityOf(plan), proxy: proxy ?? "", commit: commit ?? "", replay: replay ?? "" };
 }
 
 /** Ignores fields added since the run was stored, and the wording of checks. */

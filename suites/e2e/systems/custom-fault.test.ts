@@ -2,7 +2,6 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { BIN, needs, nodeIn, problemsOf, runIn, userProject } from "../../support/servers.ts";
 
@@ -36,5 +35,6 @@ await t.test("the guide's fault stops etcd's writes, and is reported", needs("et
 
   rmSync(join(project, "etcd-quota.mjs"));
   const checked = await nodeIn(project, BIN, "check", ".faultline/runs/latest", "--json");
-  t.same((JSON.parse(checked) as VerdictDocument).checks, run.checks, "check needs no user code");
+  const same = { checks: run.checks, stored: { isSame: true } };
+  t.has(JSON.parse(checked), same, "check needs no user code");
 });
