@@ -13,7 +13,8 @@ import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts
 import type { QuorumEvent } from "../../../../node/core/quorum/service.ts";
 import type { ToSwitch } from "../../../../node/core/switch/frames.ts";
 import { BLOCK_SIZE, type Milliseconds } from "../../../../node/core/units.ts";
-import { apply, blockOf } from "./world-disk.ts";
+import { blockOf } from "./world-disk.ts";
+import { invariantsOf } from "./world-invariants.ts";
 import {
   after,
   at,
@@ -42,7 +43,12 @@ export function tell(world: World, host: WorldHost, event: HostInput): void {
   if (!host.isAlive) return;
   const { now } = world;
   const wallMs = now + world.wallAhead(host.name);
-  for (const effect of host.core.step({ ...event, now, wallMs })) perform(world, host, effect);
+  const { watch } = invariantsOf(world);
+  for (const effect of host.core.step({ ...event, now, wallMs })) {
+    watch.effect(host.name, effect);
+    perform(world, host, effect);
+  }
+  if (host.isAlive) watch.stepped(host.name);
 }
 
 function perform(world: World, host: WorldHost, effect: HostEffect): void {
@@ -68,8 +74,8 @@ function perform(world: World, host: WorldHost, effect: HostEffect): void {
     case "check-disk":
     case "probe-disk":
     case "reload-disk":
-      // These need a formatted disk, and are tested in the simulator.
-      return;
+    case "send-wan":
+      return; // These need a formatted disk or a recovery site, and are tested in the simulator.
     case "read-blocks":
       readBlocks(world, host, effect);
       return;
@@ -105,8 +111,6 @@ function perform(world: World, host: WorldHost, effect: HostEffect): void {
       return;
     case "mark":
       world.marks.add(effect.mark);
-      return;
-    case "send-wan":
       return;
     default:
       unreachable(effect);
@@ -175,8 +179,11 @@ const delayOf = ({ serviceDelays, serviceDelay }: World, service: Service): Mill
 export function tellService(world: World, service: Service, event: QuorumEvent): void {
   for (const effect of world.services[service].step(event)) {
     if (effect.kind === "persist") {
-      const { token } = effect;
-      after(world, COMMIT_MS, () => tellService(world, service, { kind: "persisted", token }));
+      const { token, records } = effect;
+      after(world, COMMIT_MS, () => {
+        invariantsOf(world).persisted(world.services[service], records);
+        tellService(world, service, { kind: "persisted", token });
+      });
     } else if (effect.kind === "send") {
       const { conn, frame } = effect;
       after(world, delayOf(world, service), () => {
@@ -200,7 +207,7 @@ function commit(
       tell(world, host, { kind: "disk-failed", token, code: "EIO" });
       return;
     }
-    for (const op of ops) apply(host.disk, op);
+    invariantsOf(world).commit(host.name, ops);
     tell(world, host, { kind: "disk-done", token });
   });
 }
@@ -284,7 +291,10 @@ function runMachine(world: World, host: WorldHost, entries: readonly Entry[]): v
         .map(({ i }) => ({ i, sum: world.sumOf(host.name, i) })),
       pages: [],
     };
-    tell(world, host, { kind: "machine-result", vmBoot: guest.vmBoot, result });
+    const { vmBoot } = guest;
+    const reported = world.resultOf(host.name, result, vmBoot.n);
+    invariantsOf(world).result(host.name, vmBoot, reported);
+    tell(world, host, { kind: "machine-result", vmBoot, result: reported });
   });
 }
 

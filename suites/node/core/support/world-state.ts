@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { blankPage, type Page } from "../../../../node/core/disk/page.ts";
 import type { RandomId, VmBoot, VolumeId } from "../../../../node/core/identity.ts";
-import type { GuestWrite } from "../../../../node/core/machine/entry.ts";
+import type { GuestWrite, MachineResult } from "../../../../node/core/machine/entry.ts";
 import type { HostMark } from "../../../../node/core/marks.ts";
 import type { HostConfig, HostNote } from "../../../../node/core/pair/contract/contract.ts";
 import type { BlockRuns, PeerFrame } from "../../../../node/core/pair/contract/frames.ts";
@@ -23,7 +23,7 @@ export type Service = "q1" | "q2";
 export const SERVICES: readonly Service[] = ["q1", "q2"];
 export const HOSTS: readonly Host[] = ["a", "b"];
 export const BLOCKS = 1_024;
-const VOLUMES = [{ id: 0, blocks: BLOCKS }];
+export const VOLUMES = [{ id: 0, blocks: BLOCKS }];
 export const LAN_MS = 0.3;
 const COMMIT_MS = 0.5;
 const RUN_MS = 0.1;
@@ -131,6 +131,8 @@ export interface World {
   trapsIn: (host: Host, entry: number) => boolean;
   /** Of a machine's chain after an entry. */
   sumOf: (host: Host, entry: number) => number;
+  /** Changes what a machine reports, before its host and the invariants see it. */
+  resultOf: (host: Host, result: MachineResult, bootN: number) => MachineResult;
   onMachineReady: (host: Host) => void;
   /** After each thing that happened. */
   afterEach: () => void;
@@ -173,6 +175,7 @@ export function createWorld(
     runTime: () => RUN_MS,
     trapsIn: () => false,
     sumOf: (_, entry) => entry,
+    resultOf: (_, result) => result,
     onMachineReady: () => undefined,
     afterEach: () => undefined,
   };

@@ -9,9 +9,12 @@
  * - a guest that writes one block, flushes once and sends one byte for each input, and one block at its boot;
  * - services that store each change before they answer, and can be cut off from both hosts; the second one is out of reach until a schedule mends it.
  *
+ * The simulator's invariants run on every step (world-invariants.ts).
+ *
  * It leaves out codecs, sectors and torn writes, clocks that differ, late ticks, redials (a way comes back when the schedule says so), switches
  * and clients beyond a byte now and then. harness/bed/sim has those, with chance.
  */
+
 import type { RandomId } from "../../../../node/core/identity.ts";
 import {
   BLOCK_SIZE,
@@ -22,6 +25,7 @@ import {
 } from "../../../../node/core/units.ts";
 import { sumsOf, writeIn } from "./world-disk.ts";
 import { closeEnd, tell, tellService } from "./world-effects.ts";
+import { invariantsOf } from "./world-invariants.ts";
 import {
   after,
   at,
@@ -44,6 +48,7 @@ const SWITCH_ASKS: Milliseconds = 50;
 /** Starts a host's process on its disk; its ways stay closed, the service and the switch are there at once. */
 export function boot(world: World, name: Host): void {
   const host = world.hosts[name];
+  invariantsOf(world).noticeEdits();
   host.process += 1;
   host.isAlive = true;
   host.core = coreOf(name, world.timing, world.policies);
@@ -88,6 +93,8 @@ export function boot(world: World, name: Host): void {
 export function kill(world: World, name: Host): void {
   const host = world.hosts[name];
   host.isAlive = false;
+  invariantsOf(world).noticeEdits();
+  invariantsOf(world).watch.died(name);
   for (const way of WAYS) world.ways[way][name] = null;
   for (const service of SERVICES) {
     const conn = host.serviceConns[service];

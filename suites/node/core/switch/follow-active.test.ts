@@ -2,6 +2,7 @@
  * Goal: the switch leads clients to the only host that runs the VM, whatever it followed before; no session goes on with the other side of a split brain.
  * Method: host cores in the small world of world.ts, and a switch of the real kind (real-switch.ts). Times are milliseconds of virtual time.
  */
+
 import t, { type Test } from "tap";
 import { createQuorumService } from "../../../../node/core/quorum/service.ts";
 import { sessionOf } from "../../../../node/core/switch/home.ts";
@@ -19,6 +20,7 @@ import {
 } from "../support/courses.ts";
 import { addSwitch } from "../support/real-switch.ts";
 import { boot, cutService, inputEvery, mendService, openAll, stand } from "../support/world.ts";
+import { allowViolations } from "../support/world-invariants.ts";
 import { at, blankDisk, createWorld, HOSTS, type Host, runTo } from "../support/world-state.ts";
 
 const SEVEN = sessionOf(1, 7);
@@ -117,6 +119,8 @@ for (const isStoreNew of [false, true]) {
   await t.test(`a VM that is protected anew on blank disks is followed${also}`, (t) => {
     // Its generations began with 1, and the switch, which lived on, followed no lower number than that of the disks that were replaced.
     const world = written();
+    // Both disks are replaced.
+    allowViolations(world, "no-lost-ack");
     const lan = addSwitch(world);
     for (let time = 1_000; time < 9_000; time += 2_000) {
       at(world, time, () => cut(world));
@@ -152,6 +156,8 @@ await t.test(
   (t) => {
     // As above, but no service is configured: the pair stays pre-elected, and only an `open` host armed anew until its number was high enough.
     const world = written(createWorld(undefined, NO_SERVICE));
+    // Both disks are replaced.
+    allowViolations(world, "no-lost-ack");
     const lan = addSwitch(world);
     at(world, 2_000, () => cut(world));
     at(world, 3_000, () => openAll(world));

@@ -2,14 +2,18 @@
  * Goal: a machine that hangs, or went wrong before it did, costs neither the service nor an acknowledged write.
  * Method: as lockstep/progress.test.ts. Times are milliseconds of virtual time.
  */
+
 import t from "tap";
 import { ask, codesOf, cut, die, locked, watchAnswers, written } from "../../support/courses.ts";
 import { blocksOf, completeOf, input, lackedBy, openAll, stand } from "../../support/world.ts";
 import { READ, tell } from "../../support/world-effects.ts";
+import { allowViolations } from "../../support/world-invariants.ts";
 import { after, at, type Host, runTo, type World } from "../../support/world-state.ts";
 
 /** The standby's machine writes w to block 500, not 400, in the first of two entries that are one run at the runner, and hangs in the second. */
 function writeElsewhereAndHang(world: World): void {
+  // A machine that writes to another block breaks the assumption of determinism.
+  allowViolations(world, "peer-current", "epoch-order");
   const w = (world.hosts.a.guest?.writes.length ?? 0) + 1;
   let machine: Host = "a";
   world.trapsIn = (host) => {

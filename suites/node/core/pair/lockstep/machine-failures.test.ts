@@ -2,6 +2,7 @@
  * Goal: a VM in lockstep loses neither a write, nor time, nor its service, when one of its machines makes something else, hangs, or is gone.
  * Method: as lockstep/progress.test.ts. Times are milliseconds of virtual time.
  */
+
 import t from "tap";
 import {
   ask,
@@ -28,6 +29,7 @@ import {
 } from "../../support/world.ts";
 import { sumsOf } from "../../support/world-disk.ts";
 import { tell } from "../../support/world-effects.ts";
+import { allowViolations } from "../../support/world-invariants.ts";
 import { at, createWorld, HOSTS, type Host, runTo, type World } from "../../support/world-state.ts";
 
 /** The standby's machine writes w to block 500, not 400, and its sums differ from then on until 1,700. Returns whether it has. */
@@ -101,6 +103,8 @@ await t.test("an elected standby whose machine wrote elsewhere gets the runner's
   // 3. The chains differ; the copies are compared, and `b` finds the copy of `a` wrong. 4. `b` has ceded and cannot go alone; `a` does not know, and arms nothing.
   // 5. Whenever `b` dies from now on, `a` boots without w.
   const world = written(createWorld(undefined, NO_SERVICE));
+  // A machine that writes to another block breaks the assumption of determinism.
+  allowViolations(world, "peer-current");
   at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
   at(world, 1_500, () => ask(world, "a", { op: "migrate" }));
   runTo(world, 2_000);

@@ -15,6 +15,7 @@ import {
   restart,
   stand,
 } from "../../support/world.ts";
+import { allowViolations } from "../../support/world-invariants.ts";
 import { at, HOSTS, otherOf, type Policies, runTo } from "../../support/world-state.ts";
 import { differ, locked, STOP, serves, standsStill, stopped } from "./mismatch-setup.ts";
 
@@ -172,6 +173,8 @@ await t.test(
       turns.map((turn) => [host, turn] as const),
     )) {
       const world = stopped(t);
+      // The operator may keep the damaged copy.
+      allowViolations(world, "no-lost-ack", "peer-current");
       at(world, 2_000, () => {
         // As its start leaves a block that rotted: sealed, like one that the power failure tore.
         for (const lba of world.hosts.b.disk.blocks.keys())

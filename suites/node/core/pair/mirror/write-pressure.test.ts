@@ -21,22 +21,12 @@ import {
 } from "../../support/world.ts";
 import { at, HOSTS, runTo, type World } from "../../support/world-state.ts";
 
-/** What `a`'s machine says, as its core hears it. */
+/** Changes what the machine of `a` reports. */
 function changeResults(
   world: World,
   change: (result: MachineResult, bootN: number) => MachineResult,
 ): void {
-  const host = world.hosts.a;
-  const { core } = host;
-  host.core = {
-    peek: () => core.peek(),
-    step: (event) =>
-      core.step(
-        event.kind === "machine-result"
-          ? { ...event, result: change(event.result, event.vmBoot.n) }
-          : event,
-      ),
-  };
+  world.resultOf = (host, result, bootN) => (host === "a" ? change(result, bootN) : result);
 }
 
 /** The first write from `since` on comes with `more` others in its epoch, each to a block of its own. */

@@ -9,7 +9,7 @@ import { createBlockCache } from "../../../../../node/machine/block-cache.ts";
 import { createBlockDevice } from "../../../../../node/machine/block-device.ts";
 import { die, isDuplex, resyncing } from "../../support/courses.ts";
 import { blocksOf, inputEvery, stand } from "../../support/world.ts";
-import { HOSTS, runTo, type World } from "../../support/world-state.ts";
+import { runTo, type World } from "../../support/world-state.ts";
 
 /** What a real machine says of a block that its guest writes. */
 function sumOf(data: Uint8Array): number {
@@ -23,25 +23,17 @@ function sumOf(data: Uint8Array): number {
 
 /** Pages of `size` bytes, each with its own checksum behind it. */
 function sealPages(world: World, size: number): void {
-  for (const name of HOSTS) {
-    const host = world.hosts[name];
-    const { core } = host;
-    host.core = {
-      peek: () => core.peek(),
-      step: (event) => {
-        if (event.kind !== "machine-result") return core.step(event);
-        const writes = event.result.writes.map((write) => {
-          const data = write.data.slice();
-          for (let at = 0; at < BLOCK_SIZE; at += size) {
-            const sum = crc32(data.subarray(at, at + size - 4));
-            new DataView(data.buffer).setUint32(at + size - 4, sum, true);
-          }
-          return { ...write, data, sum: sumOf(data) };
-        });
-        return core.step({ ...event, result: { ...event.result, writes } });
-      },
-    };
-  }
+  world.resultOf = (_, result) => {
+    const writes = result.writes.map((write) => {
+      const data = write.data.slice();
+      for (let at = 0; at < BLOCK_SIZE; at += size) {
+        const sum = crc32(data.subarray(at, at + size - 4));
+        new DataView(data.buffer).setUint32(at + size - 4, sum, true);
+      }
+      return { ...write, data, sum: sumOf(data) };
+    });
+    return { ...result, writes };
+  };
 }
 
 for (const size of [BLOCK_SIZE, 512]) {
