@@ -117,14 +117,19 @@ async function injectCustom(
     await healParts();
     throw error;
   }
-  let healing: Promise<unknown> | undefined;
+  let isHealed = false;
   return {
     target,
     at,
     proof: () => proofOf(injection),
     async heal() {
-      healing ??= call(custom.name, "heal", async () => injection.heal?.()).finally(healParts);
-      await healing;
+      if (isHealed) return;
+      isHealed = true;
+      try {
+        await call(custom.name, "heal", async () => injection.heal?.());
+      } finally {
+        await healParts();
+      }
     },
   };
 }

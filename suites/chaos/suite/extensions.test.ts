@@ -98,7 +98,7 @@ await t.test("a fault that throws is named, and its parts are healed", async (t)
 });
 
 const adapterWith = (members: string): string =>
-  `import { etcd } from "${pathToFileURL(builtFile("chaos/index.js"))}";
+  `import { etcd } from "${pathToFileURL(builtFile("chaos/index.js")).href}";
    export default { ...etcd, ${members} };`;
 const FAULT = 'name: "wipe", summary: "wipes a node", fields: { files: 1 }, inject() {}';
 
