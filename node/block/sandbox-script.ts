@@ -75,7 +75,13 @@ const MOUNT_FUSE2FS = `e2fsck -fy ${DISK} >/dev/null 2>&1 || [ $? -lt 4 ]
     fuse2fs -f -o fakeroot ${DISK} ${VOLUME} 4>&- &
     ${waitFor(`[ -d ${VOLUME}/lost+found ]`)}`;
 
-const MOUNT_LOOP = `mount -t ext4 -o loop,noatime,noinit_itable ${DISK} ${VOLUME}
+/**
+ * `mount` queries the file of every loop device in /sys/block, which blocks while another sandbox is
+ * stopped. Hiding that folder keeps a hung host from delaying its peer's takeover.
+ */
+const MOUNT_LOOP = `mount -t tmpfs tmpfs /sys/block
+    mount -t ext4 -o loop,noatime,noinit_itable ${DISK} ${VOLUME}
+    umount /sys/block
     losetup --direct-io=on "$(findmnt -no SOURCE ${VOLUME})"`;
 
 function programScript(plan: SandboxPlan, owner: number): string {

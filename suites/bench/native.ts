@@ -62,7 +62,7 @@ async function besideReplication(bench: Bench): Promise<readonly Row[]> {
 function kills(bench: Bench): Promise<readonly Row[]> {
   const count = bench.count(5, 50);
   return withPostgres({}, async (cluster) => {
-    await cluster.load("reference");
+    await cluster.load("bank");
     for (let kill = 1; kill <= count; kill += 1) {
       bench.say(`native: kill ${kill} of ${count}`);
       await cluster.run(1_000);
@@ -73,7 +73,7 @@ function kills(bench: Bench): Promise<readonly Row[]> {
       await cluster.waitFor("redundant", RECOVERED_WITHIN);
     }
     const { checks, lost, recovery } = await cluster.finish();
-    const wanted = ["durability", "file-system", "divergence-at-end"];
+    const wanted = ["durability", "bank", "file-system", "divergence-at-end"];
     const passed = checks.filter(({ verdict }) => verdict === "pass").map(({ name }) => name);
     const problems = checks.filter(({ verdict }) => verdict !== "pass");
     const found = [

@@ -1,7 +1,9 @@
 /** The fault of a sweep point: the active site is lost while the probe writes. */
+
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { ScriptedSession } from "../../run/scripted-session.ts";
 import { redundantWithinMs } from "../../run/timeline/spans.ts";
 import { Incomplete } from "./load.ts";
@@ -31,7 +33,9 @@ export async function loseActiveSite(session: ScriptedSession): Promise<number> 
     on: "site-a",
   });
   const withinMs =
-    TAKEOVER_ALLOWANCE_MS + 2 * (systemOf(spec).unnoticedMs?.(spec) ?? timingOf(spec).silence);
+    TAKEOVER_ALLOWANCE_MS +
+    bootMsOf(spec) +
+    2 * (systemOf(spec).unnoticedMs?.(spec) ?? timingOf(spec).silence);
   const hasTakenOver = (): boolean =>
     rig.hosts().some(({ host, runs }) => host !== loss.target && runs);
   if (!(await rig.waitFor(hasTakenOver, rig.now() + withinMs * 1_000))) {

@@ -79,10 +79,10 @@ await t.test("Redis loses writes unless it syncs them", needsGuest("redis-sentin
 });
 
 await t.test("PostgreSQL recovers on the peer", needsGuest("postgres"), async (t) => {
-  const run = await runIn(project(t), "kill.yaml --guest postgres");
+  const run = await runIn(project(t), "kill.yaml --guest postgres --workload bank");
   t.same(problemsOf(run), []);
   const passed = run.checks.filter(({ verdict }) => verdict === "pass").map(({ name }) => name);
-  for (const name of ["durability", "file-system"]) t.ok(passed.includes(name), name);
+  for (const name of ["durability", "bank", "file-system"]) t.ok(passed.includes(name), name);
   t.match(run.recovery[0]?.stages, { loadMs: Number, mountMs: Number, recoverMs: Number });
   t.match(run.system, { version: /^postgres \d+/ });
   t.ok(Number(run.system?.figures?.["flushesPerCommit"]) > 0);

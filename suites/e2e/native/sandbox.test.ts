@@ -1,4 +1,5 @@
 /** The NBD server against libnbd's clients, and programs on ext4 on top of it. */
+
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -6,6 +7,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
+import { pause } from "../../../harness/bed/process/deadline.ts";
 import { withSystemFolders } from "../../../harness/systems/vm/guests/native/tools.ts";
 import { serveNbd } from "../../../node/block/nbd-server.ts";
 import { type Sandbox, startSandbox } from "../../../node/block/sandbox.ts";
@@ -92,4 +94,16 @@ await t.test("an interrupted install starts again in an empty folder", needsMoun
   await second.ended;
   t.same(second.lines.slice(-2), ["whole", "exit status 0"]);
   t.notOk(second.lines.includes("half"));
+});
+
+await t.test("a stopped sandbox does not delay the mount of another", needsMount(), async (t) => {
+  const first = run([], "echo runs; sleep 600");
+  t.teardown(() => cutAfter(first, "runs"));
+  await waitFor(() => first.lines.includes("runs"));
+  first.setFrozen(true);
+  // The kernel caches the attributes of a FUSE file for a second.
+  await pause(1_200);
+  const second = run([], "echo mounted; sleep 600");
+  t.teardown(() => second.cutPower());
+  await t.resolves(cutAfter(second, "mounted"));
 });
