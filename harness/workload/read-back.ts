@@ -32,7 +32,10 @@ export async function readBack(
     return { ...reading, unsent };
   });
   const isDone = (): boolean => readings.every(({ bulk }) => bulk.isDone);
-  while (!(await clock.until(isDone, deadline)) && clock.now() < deadline);
+  // A stopped simulation returns before the deadline, so only a reply may prolong the wait.
+  let awaited: Micros;
+  do awaited = deadline;
+  while (!(await clock.until(isDone, awaited)) && deadline > awaited);
   if (by.isClosed()) return deadline;
   for (const { bulk, recorder, unsent } of started) {
     bulk.close();
