@@ -82,8 +82,10 @@ export function checkWorkload(plan: Plan, seen: Seen, hasSplit: boolean): readon
 }
 
 function resultOf(checker: Checker, { workload }: Plan, seen: Seen): CheckResult {
+  // The probe's keys are also read back and deleted, in other roles.
+  const probed = new Set(seen.operations.flatMap(({ role, key }) => (role === "probe" ? key : [])));
   const operations = seen.operations.filter(
-    ({ role, f, workload: owner }) => role !== "probe" && (owner !== undefined || f !== "ping"),
+    ({ f, key, workload: owner }) => owner !== undefined || (f !== "ping" && !probed.has(key)),
   );
   const result = runChecker(checker, { ...seen, operations, options: workload.spec.options ?? {} });
   if (result.verdict !== "pass" || operations.some(({ end }) => end.kind === "ok")) return result;
