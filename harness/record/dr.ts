@@ -20,6 +20,8 @@ export interface Promotion {
 
 export interface DrFigures {
   readonly promotions: readonly Promotion[];
+  /** When the alert `dr-copy-stale` was first raised. Absent if it was not. */
+  readonly staleAtMs?: number;
   /** The highest lag of each 250 ms. Percentiles cover the baseline, `max` the first epoch. */
   readonly lagMs: {
     readonly n: number;

@@ -101,7 +101,11 @@ const verdict = v.looseObject({
   vms: v.exactOptional(v.array(v.object({ vm: text, level: figure, ...outcome }))),
   splitBrain: v.exactOptional(v.nullable(splitBrain)),
   dr: v.exactOptional(
-    v.object({ promotions: v.array(promotion), lagMs: v.omit(percentiles, ["p99"]) }),
+    v.object({
+      promotions: v.array(promotion),
+      staleAtMs: v.exactOptional(number),
+      lagMs: v.omit(percentiles, ["p99"]),
+    }),
   ),
   availabilityOverMs: v.exactOptional(figure),
   calmWriteMs: v.exactOptional(percentiles),

@@ -1,6 +1,12 @@
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import type { Fact } from "./fact.ts";
-import { counted, ms } from "./format.ts";
+import { counted, instant, ms } from "./format.ts";
+
+export function drWarnings({ dr }: VerdictDocument): readonly Fact[] {
+  if (dr?.staleAtMs === undefined) return [];
+  const value = `dr-copy-stale at ${instant(dr.staleAtMs)}: the other site's copy fell behind`;
+  return [{ label: "alert", value, tone: "unknown" }];
+}
 
 /** The promotions and the lag of a run with a recovery site. */
 export function drFacts({ dr, checks }: VerdictDocument): readonly Fact[] {

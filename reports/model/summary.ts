@@ -3,7 +3,7 @@
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { CheckResult, GateName, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
-import { drFacts } from "./dr.ts";
+import { drFacts, drWarnings } from "./dr.ts";
 import { type Fact, optional, unknown } from "./fact.ts";
 import { figuresOf, isExpectedViolation } from "./figures.ts";
 import { counted, instant, labelOfKey, ms, whole } from "./format.ts";
@@ -57,6 +57,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
       ...expectedViolations(document),
       ...(system?.notes ?? []).map((value) => ({ label: "note", value })),
       ...outages(document),
+      ...drWarnings(document),
     ],
     details: [
       ...systemFigures(document),

@@ -41,13 +41,14 @@ export function judgeDr(evidence: Evidence, operations: readonly Operation[]): D
   if (figures === null) return { ...none, checks: [check] };
   const { surviving, promotions, lagMs } = figures;
   const rpoMs = Math.max(0, ...promotions.map((promotion) => promotion.rpoMs));
+  const stale = events.find((event) => event.what === "alert" && event.code === "dr-copy-stale");
   const isUnexamined = check.verdict === "pass" && promotions.length === 0;
   return {
     checks: [isUnexamined ? notJudged(check.name, check.why) : check],
     surviving,
     served: servedWrites(operations, surviving),
     figures: ({ acknowledged, oldestMs }) => ({
-      dr: { promotions, lagMs },
+      dr: { promotions, lagMs, ...(stale === undefined ? {} : { staleAtMs: stale.at / 1_000 }) },
       lost: {
         acknowledged: acknowledged + figures.lost,
         oldestMs: figures.lost === 0 ? oldestMs : Math.max(oldestMs ?? 0, rpoMs),

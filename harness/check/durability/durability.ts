@@ -102,11 +102,11 @@ function summarize(found: {
     const why = `${looked}: no reply to the read-back of ${counted(found.unanswered.length, "write")}, e.g. key ${key}`;
     return { name, verdict: "unknown", why };
   }
-  const kept = `all ${counted(found.judged, "acknowledged write")} that can be checked read back intact`;
+  const kept = `${counted(found.judged, "acknowledged write")} read back intact`;
   const rest = found.acknowledged - found.judged;
   const why =
     rest === 0
       ? `${looked}: none missing or changed`
-      : `${kept}; ${grouped(rest)} more were overwritten, deleted or never read, and cannot show a loss`;
+      : `${kept}; ${grouped(rest)} others cannot be checked: overwritten, deleted or not read`;
   return { name, verdict: "pass", why };
 }

@@ -20,7 +20,7 @@ import { WAN_TIMEOUT_MS, type Wan, type WanLink } from "./wan.ts";
 const REPORT_EVERY_MS = 250;
 const SAVE_RETRY_MS = 5_000;
 /** A lag above this raises an alert. It is longer than a reconnection or a failover in the pair. */
-const STALE_LAG_MS = 5_000;
+export const STALE_LAG_MS = 5_000;
 
 interface Session {
   readonly link: WanLink;

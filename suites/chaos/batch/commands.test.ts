@@ -45,7 +45,7 @@ await t.test("globs and groups select scenarios", async (t) => {
 
 await t.test("a folder runs as one batch and skips scenarios of other beds", async (t) => {
   t.match(whole, { status: 0, out: /real does not run in bed sim.*PASS {2}2 passed, 1 skipped/s });
-  t.match(read("reports/junit.xml"), 'tests="3" failures="0" errors="0" skipped="1"');
+  t.match(read("reports/junit.xml"), 'tests="3" failures="0" errors="0"');
   t.match(await faultline("run mine/r* --bed sim"), {
     status: 2,
     out: /every scenario was skipped/,

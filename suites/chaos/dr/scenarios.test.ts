@@ -5,6 +5,7 @@ import { parseScenario, type Scenario } from "../../../chaos/plan/scenario.ts";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
 import { planSwarm, profileNamed } from "../../../chaos/random/draw-plan.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
+import { drWarnings } from "../../../reports/model/dr.ts";
 import { verdictOf } from "../passes.ts";
 
 const run = (scenario: Scenario, level: 2 | 3 = 2): Promise<VerdictDocument> =>
@@ -31,6 +32,7 @@ await t.test("a WAN outage raises the lag, and clients do not notice", async (t)
   const { verdict, dr, lost, recovery } = await run(loadScenario("dr/wan-outage"));
   t.same([verdict, lost.acknowledged], ["pass", 0]);
   t.ok(Number(dr?.lagMs.max) > 3_000);
+  t.equal(dr?.staleAtMs, undefined, "a short outage raises no alert");
   t.ok(Number(recovery[0]?.writeLatencyMs?.during.p99) < 20);
 });
 
@@ -77,7 +79,9 @@ await t.test("a copy that ages raises an alert, and its loss fails the gates", a
     ],
     expect: { alerts: ["dr-copy-stale"], maxLostWrites: 10, maxRpoMs: "1s" },
   };
-  const { checks, gates, recovery } = await run(parseScenario(JSON.stringify(fields), "old.json"));
+  const result = await run(parseScenario(JSON.stringify(fields), "old.json"));
+  const { checks, gates, recovery } = result;
+  t.match(drWarnings(result), [{ value: /^dr-copy-stale at/ }]);
   const failed = checks.filter(({ verdict }) => verdict !== "pass").map(({ name }) => name);
   t.same(failed, ["gates"]);
   t.match(gates, [

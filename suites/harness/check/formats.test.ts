@@ -1,5 +1,6 @@
 /** A history gets the same verdict in every format, and never passes when it is truncated. */
 import t from "tap";
+import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkHistory } from "../../../harness/check/history/check-history.ts";
 import { parseHistory } from "../../../harness/check/history/formats.ts";
 import {
@@ -113,6 +114,19 @@ await t.test("an initial value is honoured, suggested and not overstretched", as
   );
   t.equal(from("7", call("write", "1", "1", "info")), "unknown");
   t.throws(() => from("7", call("append", "1") + call("read", "nil", "[1]")), /has lists/);
+});
+
+await t.test("durability says why some writes cannot be checked", async (t) => {
+  const writes = call("write", "[:x 1]") + call("write", "[:x 2]");
+  const kept = ["[:y 1]", "[:z 1]"].map((it) => call("write", it) + call("read", it)).join("");
+  const { operations } = parseHistory(writes + kept, "h");
+  const read = operations.map(
+    (it): Operation => (it.f === "read" ? { ...it, role: "readback" } : it),
+  );
+  t.match(checkDurability(read, []).check, {
+    verdict: "pass",
+    why: /^2 acknowledged writes read back intact; 2 others cannot be checked: overwritten/,
+  });
 });
 
 await t.test("a failed write that was read is named", async (t) => {
