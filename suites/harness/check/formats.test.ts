@@ -120,10 +120,8 @@ await t.test("durability says why some writes cannot be checked", async (t) => {
   const writes = call("write", "[:x 1]") + call("write", "[:x 2]");
   const kept = ["[:y 1]", "[:z 1]"].map((it) => call("write", it) + call("read", it)).join("");
   const { operations } = parseHistory(writes + kept, "h");
-  const read = operations.map(
-    (it): Operation => (it.f === "read" ? { ...it, role: "readback" } : it),
-  );
-  t.match(checkDurability(read, []).check, {
+  const read = operations.map((it) => (it.f === "read" ? { ...it, role: "readback" } : it));
+  t.match(checkDurability(read as Operation[], []).check, {
     verdict: "pass",
     why: /^2 acknowledged writes read back intact; 2 others cannot be checked: overwritten/,
   });
