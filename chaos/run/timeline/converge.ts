@@ -8,6 +8,7 @@ import { unreachable } from "../../../harness/support/errors.ts";
 import { hasRecoverySite } from "../../../harness/systems/pair/dr/dr-site.ts";
 import { drStatusOf } from "../../../harness/systems/pair/dr/dr-status.ts";
 import { isPreElected, isUnprotected } from "../../../harness/systems/pair/pair-state.ts";
+import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { eachVm, vmOfView } from "../../../harness/systems/vm/vm-view.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { unnoticedUs } from "./spans.ts";
@@ -66,7 +67,7 @@ export async function waitForConvergence(
   deadline: Micros,
 ): Promise<Micros | null> {
   const { topology, workload } = plan;
-  const holdUs = unnoticedUs(topology);
+  const holdUs = Math.max(unnoticedUs(topology), 1_000 * (guestOf(topology).warmUpMs ?? 0));
   switch (plan.converge) {
     case "redundant":
     case "duplex":

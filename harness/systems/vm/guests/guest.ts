@@ -26,6 +26,8 @@ export interface GuestDefinition {
   readonly defaults?: { readonly volumeBlocks: number; readonly failureTimeout: number };
   /** How long its own recovery may take. Deadlines allow for it at every boot. */
   readonly bootMs?: number;
+  /** How long clients may need to reconnect after a boot. A converged state must last so long. */
+  readonly warmUpMs?: number;
   /** Replaces the bed's time between two writes of the probe. */
   readonly probePeriodMs?: number;
   /** The faults and operator commands that it cannot take, with the reason. */

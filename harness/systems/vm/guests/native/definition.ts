@@ -23,6 +23,8 @@ export function recordedNative(name: string): GuestDefinition {
       failureTimeout: 600,
     },
     bootMs: 15_000,
+    // PostgreSQL starts a process for each connection, and its caches are cold.
+    warmUpMs: 4_000,
     // As for adapters: many clients need one connection for each write in flight.
     probePeriodMs: 10,
     unsupported: {
