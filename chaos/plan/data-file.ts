@@ -72,7 +72,7 @@ function withPlainSpace(text: string): string {
 /** Fails on an undefined alias, or on aliases that expand too far. */
 function contentOf(document: Document, path: string): object {
   try {
-    return document.toJS({ maxAliasCount: ALIASES_MAX });
+    return document.toJS({ maxAliasCount: ALIASES_MAX }) as object;
   } catch (error: unknown) {
     throw badFile([`${path}: ${messageOf(error)}`]);
   }

@@ -1,6 +1,7 @@
 /** The `load` settings of a plan, and whether its system, guest and bed can run its workload. */
 import * as v from "valibot";
-import { isSimulated, usesContainers } from "../../harness/record/beds.ts";
+import { type BedName, isSimulated, usesContainers } from "../../harness/record/beds.ts";
+import type { ClusterSpec, WorkloadSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { isModulePath } from "../../harness/support/user-module.ts";
 import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
@@ -11,7 +12,6 @@ import { hasOwnOperations } from "../../harness/workload/clients/own-operations.
 import type { WorkloadOptions } from "../../harness/workload/contract.ts";
 import { isUrl, workloadOf } from "../../harness/workload/registry.ts";
 import { LOAD_QUANTITIES } from "./load-quantities.ts";
-import type { Plan } from "./plan.ts";
 import { parseOptions } from "./problems.ts";
 
 export const loadSchema = v.strictObject({
@@ -24,6 +24,18 @@ export const loadSchema = v.strictObject({
 
 export type LoadOptions = v.InferInput<typeof loadSchema>;
 export type LoadSettings = v.InferOutput<typeof loadSchema>;
+
+/** The parts of a plan that decide which load fits. */
+interface Plan {
+  readonly bed: BedName;
+  readonly topology: ClusterSpec;
+  readonly checks: readonly string[];
+  readonly workload: {
+    readonly name: string;
+    readonly probePeriodMs?: number | undefined;
+    readonly spec: WorkloadSpec;
+  };
+}
 
 /** A workload does not fit the system, guest, bed or scenario. */
 export class UnfitWorkload extends HarnessError {
@@ -47,7 +59,7 @@ export function mergeLoads(earlier: LoadSettings, later: LoadSettings = {}): Loa
  *
  * @throws HarnessError BAD_SCENARIO for a setting or a workload that cannot be honoured
  */
-export function withLoad(plan: Plan, settings: LoadSettings = {}): Plan {
+export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings = {}): Whole {
   const { name, spec, probePeriodMs } = plan.workload;
   const { rate, valueBytes, timeoutMs } = settings;
   const hasClients = spec.kind === "reference";

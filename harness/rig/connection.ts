@@ -18,7 +18,7 @@ export interface Address {
 export interface Clock {
   /** In real time the clients can lag, and the history records by how much. */
   readonly isReal: boolean;
-  now(): Micros;
+  readonly now: () => Micros;
   /** Cannot be cancelled, so `act` must check whether it is still wanted. */
   after(span: Micros, act: () => void): void;
   /** Lets time pass until the condition holds. False if the deadline came first. */
@@ -42,7 +42,7 @@ export interface Session {
 
 export interface DialOptions {
   /** Called after each successful connect. */
-  opened?(): void;
+  readonly opened?: () => void;
   /** Default `TIMEOUT_MS`. */
   readonly timeoutMs?: number | undefined;
   /** The index of a load client. A system may spread these over its nodes. */
@@ -58,7 +58,7 @@ export interface SessionDriver<Where> {
   /** Only `true` makes an error a definite failure. */
   isRefusal?(error: Error): boolean | undefined;
   /** The client broke its contract, so the history cannot be trusted. */
-  onMisuse(message: string): void;
+  readonly onMisuse: (message: string) => void;
 }
 
 /** Where the clients of one site reach one VM, or a whole system. */
@@ -66,7 +66,7 @@ export interface Endpoint {
   /** The methods of its client. */
   readonly operations: readonly string[];
   readonly pace: Pace;
-  dial(options?: DialOptions): Session;
+  readonly dial: (options?: DialOptions) => Session;
   /** Where a client should connect now. Absent in the simulator. */
   address?(): Address;
 }

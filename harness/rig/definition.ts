@@ -42,7 +42,7 @@ export interface SystemDefinition extends Extensions {
   /** Replaces the bed's time between two writes of the probe. */
   readonly probePeriodMs?: number;
   /** The version of the external server that the system needs. Throws SERVER_NOT_FOUND. */
-  installed?(env: StartContext["env"]): Promise<string | undefined>;
+  readonly installed?: (env: StartContext["env"]) => Promise<string | undefined>;
   /** The timeouts that decide how long a failover takes, in milliseconds by name. */
   timeouts?(spec: ClusterSpec): Readonly<Record<string, number>>;
 }

@@ -77,7 +77,13 @@ export function checkArguments(method: string, args: readonly unknown[]): void {
  * @throws TypeError
  */
 export function choiceOf(call: Call, by: string | readonly string[]): Choice {
-  const { f, key = "", value = null, expected, role = "load" } = (call ?? {}) as Partial<Call>;
+  const {
+    f,
+    key = "",
+    value = null,
+    expected,
+    role = "load",
+  } = (call as Partial<Call> | undefined) ?? {};
   if (typeof f !== "string" || typeof key !== "string" || !["load", "readback"].includes(role))
     throw new TypeError(`expected an operation such as { f, key, value }, got ${inspect(call)}`);
   if (typeof by === "string") return { workload: by, f, key, value: toJson(value), role };
@@ -97,5 +103,5 @@ export function choiceOf(call: Call, by: string | readonly string[]): Choice {
  * @throws TypeError for a BigInt or a cycle
  */
 export function toJson(value: unknown): Json {
-  return JSON.parse(JSON.stringify(value) ?? "null") as Json;
+  return JSON.parse((JSON.stringify(value) as string | undefined) ?? "null") as Json;
 }

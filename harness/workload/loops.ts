@@ -26,7 +26,7 @@ export interface Script {
 /** Where a client connects, and where its operations are recorded. */
 export interface Seat {
   readonly recorder: Recorder;
-  dial(events: Pick<DialOptions, "opened">): Session;
+  readonly dial: (events: Pick<DialOptions, "opened">) => Session;
 }
 
 /** One operation in flight. Waiting for a connection does not count as an operation. */

@@ -20,10 +20,10 @@ export interface ProbeOptions {
   readonly connections: number;
   readonly periodUs: number;
   /** The operation of each slot. */
-  choose(slot: number): Choice;
+  readonly choose: (slot: number) => Choice;
   /** Called on each wake-up with its lateness. */
-  late?(lateUs: Micros): void;
-  ended?(ending: Ending): void;
+  readonly late?: (lateUs: Micros) => void;
+  readonly ended?: (ending: Ending) => void;
 }
 
 export const PROBE_PERIOD_US = 2_000;

@@ -10,7 +10,7 @@ export interface Readiness {
   readonly readyMs: number;
   readonly timeoutMs?: number | undefined;
   readonly workload?: string | undefined;
-  isClosed(): boolean;
+  readonly isClosed: () => boolean;
 }
 
 /** @throws HarnessError WORKLOAD_FAILED unless every place replies in time */

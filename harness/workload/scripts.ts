@@ -11,9 +11,9 @@ export interface ScriptsOptions {
   readonly context: GeneratorContext;
   /** The usual pause between two operations of a client. */
   readonly thinkMs: number;
-  isFaultWindow(): boolean;
+  readonly isFaultWindow: () => boolean;
   /** The generator threw or returned nonsense. It is not called again. */
-  onMisuse(message: string): void;
+  readonly onMisuse: (message: string) => void;
 }
 
 export class Scripts {

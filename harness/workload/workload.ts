@@ -38,7 +38,7 @@ export interface LoadOptions {
   readonly recorder: Recorder;
   readonly clock: Clock;
   /** The workload broke its contract, so the run must end as broken. */
-  onError(error: HarnessError): void;
+  readonly onError: (error: HarnessError) => void;
   /** How long the first reply may take, and then the workload's set-up. Default 10 s. */
   readonly readyMs?: number;
   /** Limit on live probe keys, and separately on the workload's. Default 8,000. */
@@ -99,13 +99,14 @@ export class RunningLoad implements Workload {
    */
   async start(): Promise<void> {
     const { spec, clock, recorder, readyMs = READY_MS, liveMax = LIVE_MAX } = this.#options;
-    await awaitService(clock, this.#places, { ...spec, readyMs, isClosed: () => this.#isClosed });
-    if (this.#isClosed) return;
+    const isClosed = (): boolean => this.#isClosed;
+    await awaitService(clock, this.#places, { ...spec, readyMs, isClosed });
+    if (isClosed()) return;
     recorder.phase("warm-up");
     if (clock.isReal) this.#lag = startLagMeter(clock.now, (lagUs) => recorder.lag(lagUs));
     this.#spaces = keySpacesOf(spec, this.#places, liveMax).map((it) => this.#withScripts(it));
     for (const space of this.#spaces) await this.#setUp(space, readyMs);
-    if (this.#isClosed) return;
+    if (isClosed()) return;
     this.lastAckAt = clock.now();
     if (spec.kind !== "none") this.#probing = this.#places.map((place) => this.#startProbe(place));
     this.#idle = dealt(spec.idleClients ?? 0, this.#places).map((place, index) =>

@@ -115,7 +115,7 @@ function replier(socket: Duplex, request: Buffer): (error?: number, data?: Uint8
   const head = Buffer.allocUnsafe(16);
   head.writeUInt32BE(REPLY_MAGIC);
   request.copy(head, 8, 8, 16);
-  return (error = 0, data = undefined) => {
+  return (error = 0, data?) => {
     head.writeUInt32BE(error, 4);
     socket.cork();
     socket.write(head);

@@ -140,10 +140,10 @@ const UNSUPPORTED = {
 export function plainRig<Instance extends object>(
   instance: Instance,
 ): Pick<Instance, keyof Instance> & typeof UNSUPPORTED {
-  const prototype: Record<string, () => unknown> = Object.getPrototypeOf(instance);
+  const prototype = Object.getPrototypeOf(instance) as Record<string, () => unknown>;
   const methods = Object.getOwnPropertyNames(prototype).map((name) => [
     name,
     prototype[name]?.bind(instance),
   ]);
-  return { ...instance, ...Object.fromEntries(methods), ...UNSUPPORTED };
+  return { ...instance, ...(Object.fromEntries(methods) as object), ...UNSUPPORTED };
 }

@@ -62,7 +62,7 @@ export interface Platform {
   readonly supervisor: Supervisor;
   /** Where the nodes find their configuration. Default: the bed's private folder. */
   readonly configDir?: string;
-  dataDirOf(node: string): string;
+  readonly dataDirOf: (node: string) => string;
   logFileOf(node: string): string;
   /** Starts the proxy, the links and every node. */
   bringUp(bed: RealBed, launcher: Launcher): Promise<void>;

@@ -63,7 +63,9 @@ export function jsonOf(value: EDNVal): Json {
   if ("key" in value) return value.key;
   if ("set" in value && Array.isArray(value.set)) return value.set.map(jsonOf);
   if (!("map" in value)) return toEDNString(value);
-  return Object.fromEntries(value.map.map(([key, field]) => [String(jsonOf(key)), jsonOf(field)]));
+  return Object.fromEntries(value.map.map(([key, field]) => [keyOf(jsonOf(key)), jsonOf(field)]));
 }
+
+const keyOf = (key: Json): string => (typeof key === "string" ? key : JSON.stringify(key));
 
 const isWrapped = (value: unknown): boolean => isNested(value) || typeof value === "bigint";

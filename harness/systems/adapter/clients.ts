@@ -21,7 +21,7 @@ export interface ClientsOptions {
   readonly probePeriodMs: number;
   driver(): Driver;
   /** Without a name: the primary. */
-  node(name?: string): AdapterNode;
+  readonly node: (name?: string) => AdapterNode;
 }
 
 type Node = AdapterNode & { readonly port: number };

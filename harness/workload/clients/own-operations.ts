@@ -23,11 +23,11 @@ export interface Owner {
   readonly options: WorkloadOptions;
   readonly clock: Clock;
   /** The workload broke its contract. */
-  onMisuse(message: string): void;
+  readonly onMisuse: (message: string) => void;
 }
 
-export function hasOwnOperations({ invoke, connect }: WorkloadDefinition): boolean {
-  return (invoke ?? connect) !== undefined;
+export function hasOwnOperations(definition: WorkloadDefinition): boolean {
+  return definition.invoke !== undefined || definition.connect !== undefined;
 }
 
 /** The returned session performs the workload's operations, whoever defines them. */

@@ -33,7 +33,7 @@ await t.test("only a run with proxied and no direct connections counts", async (
 });
 
 await t.test("a link's delay follows from the sites of its ends", async (t) => {
-  const { routes = [] } = membersOfAdapter(redisSentinel, { linkDelayMs: 5, quorumRtt: 30 });
+  const { routes } = membersOfAdapter(redisSentinel, { linkDelayMs: 5, quorumRtt: 30 });
   const delays = Object.fromEntries(
     routes.map((it) => [`${it.dialler}>${it.listener}`, it.delayMs]),
   );

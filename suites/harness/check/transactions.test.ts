@@ -21,7 +21,7 @@ function check(calls: readonly Call[], options: Partial<HistoryOptions>) {
 function transaction(text: string): Call {
   const micros = [...text.matchAll(/(\w)([+=])(\d*)/g)].map(
     ([, key = "", f, digits = ""]): Micro =>
-      f === "+" ? ["append", key, Number(digits)] : ["r", key, [...digits].map(Number)],
+      f === "+" ? ["append", key, Number(digits)] : ["r", key, Array.from(digits, Number)],
   );
   return ["txn", micros, text.startsWith("!") ? "fail" : text.startsWith("?") ? "info" : "ok"];
 }

@@ -72,7 +72,7 @@ await t.test("a command returns the rows of its last statement with columns", as
     t.match(sql(rig, 1, ...words), reply, `${words[0]}`.replace("\0", " "));
   t.match(rig.ask(1, command("GET", "k")), /^-ERR unknown command: use SQL/);
   const pipelined = command("ping") + command("sql", COUNT);
-  t.equal([...pipelined].map((byte) => rig.ask(1, byte)).join(""), `+PONG\r\n${single(1)}`);
+  t.equal(Array.from(pipelined, (byte) => rig.ask(1, byte)).join(""), `+PONG\r\n${single(1)}`);
   t.match(rig.ask(1, "*1\r\n$99999999999\r\n"), /^-ERR Protocol error/);
   t.equal(rig.outputs.at(-1)?.what, "fin");
 });

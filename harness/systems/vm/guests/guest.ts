@@ -21,7 +21,7 @@ export interface GuestDefinition {
   /** A native guest's program. Absent from one that only a stored plan names. */
   readonly program?: NativeProgram;
   /** A command with which a user can connect to it. Default: `redis-cli`. Null: there is none. */
-  clientCommand?(vm: Endpoint): string | null;
+  readonly clientCommand?: (vm: Endpoint) => string | null;
   /** For the topology fields that the user leaves out. `failureTimeout` is a minimum. */
   readonly defaults?: { readonly volumeBlocks: number; readonly failureTimeout: number };
   /** How long its own recovery may take. Deadlines allow for it at every boot. */

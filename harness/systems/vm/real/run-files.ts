@@ -41,7 +41,7 @@ export interface FileContext {
 export interface NodeFiles {
   /** The nodes that have a disk. */
   readonly diskOwners: readonly string[];
-  fileOf(name: string, base: FileBase, context: FileContext): ProcessFile;
+  readonly fileOf: (name: string, base: FileBase, context: FileContext) => ProcessFile;
 }
 
 /**

@@ -29,7 +29,7 @@ export interface SimSystemOptions {
 export interface SimSystem extends Omit<System, "isRedundant">, Client, Pick<Bed, "start"> {
   readonly history: readonly HistoryLine[];
   /** Of the workload; 0 before it starts. */
-  inFlightWrites(): number;
+  readonly inFlightWrites: () => number;
 }
 
 /** Call it before the nodes start, so that it sees all their events. */

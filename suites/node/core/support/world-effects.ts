@@ -48,6 +48,7 @@ export function tell(world: World, host: WorldHost, event: HostInput): void {
     watch.effect(host.name, effect);
     perform(world, host, effect);
   }
+  // oxlint-disable-next-line typescript/no-unnecessary-condition -- an effect can kill the host
   if (host.isAlive) watch.stepped(host.name);
 }
 
