@@ -74,12 +74,25 @@ export function encodeHistoryLine(line: HistoryLine): string {
     }
     case "invoke": {
       // An absent field stays absent.
-      const { type, at, process, op, f, key, value, expected, role, site, vm } = line;
-      return JSON.stringify({ type, at, process, op, f, key, value, expected, role, site, vm });
+      const { type, at, process, op, f, key, value, expected, role, site, vm, workload } = line;
+      return JSON.stringify({
+        type,
+        at,
+        process,
+        op,
+        workload,
+        f,
+        key,
+        value,
+        expected,
+        role,
+        site,
+        vm,
+      });
     }
     case "ok": {
-      const { type, at, process, op, value } = line;
-      return JSON.stringify({ type, at, process, op, value });
+      const { type, at, process, op, workload, value } = line;
+      return JSON.stringify({ type, at, process, op, workload, value });
     }
     case "fail":
     case "info": {
