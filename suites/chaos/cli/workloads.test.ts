@@ -23,6 +23,13 @@ await t.test("the guide's workload passes, repeats exactly and is in the report"
   t.match(await commandHere(dir, ...RUN, ...flag, "--reporter", "html:r.html"), { status: 0 });
   t.match(readFileSync(join(dir, "r.html"), "utf8"), /\d+ reads in bounds/);
   t.match(await commandHere(dir, "replay", LATEST, ...flag), { status: 0 });
+  t.match(await commandHere(dir, "check", LATEST), { status: 0, out: /counter/ });
+});
+
+await t.test("bank passes on SQLite, and its stored run can be checked", async (t) => {
+  const dir = t.testdir({ "kill.yaml": `${KILL}guest: sqlite\nworkload: bank` });
+  t.match(await commandHere(dir, ...RUN), { status: 0, out: /bank,\s+transfers/ });
+  t.match(await commandHere(dir, "check", LATEST), { status: 0 });
 });
 
 await t.test("its checker fails a counter that loses updates, also in TypeScript", async (t) => {
