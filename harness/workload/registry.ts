@@ -13,9 +13,11 @@ import {
 } from "../support/user-module.ts";
 import { bank } from "./builtin/bank.ts";
 import { list } from "./builtin/list.ts";
+import { listAppend } from "./builtin/list-append.ts";
 import { openTransaction } from "./builtin/open-transaction.ts";
 import { reference } from "./builtin/reference.ts";
 import { register } from "./builtin/register.ts";
+import { set } from "./builtin/set.ts";
 import { hasOwnOperations } from "./clients/own-operations.ts";
 import type { WorkloadDefinition } from "./contract.ts";
 import { VALUE_BYTES } from "./generator.ts";
@@ -30,6 +32,8 @@ export const WORKLOADS: readonly WorkloadDefinition[] = [
   register,
   list,
   bank,
+  set,
+  listAppend,
   openTransaction,
 ];
 

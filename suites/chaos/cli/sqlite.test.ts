@@ -78,3 +78,9 @@ await t.test("the check fails a lost commit, and a rollback on a live connection
   t.equal(verdictOf(false, [], [kill]), "fail", "rolled back on a live connection");
   t.equal(verdictOf(true, [2], []), "unknown");
 });
+
+await t.test("a set and lists keep their commits through a reboot", async (t) => {
+  const line = "level2/kill-active --guest sqlite --workload";
+  t.match(await run(t.testdir({}), `${line} set`), { verdict: "pass", set: /has all of/ });
+  t.match(await run(t.testdir({}), `${line} list-append`), { verdict: "pass", isolation: /holds/ });
+});
