@@ -47,6 +47,8 @@ export interface RealFacilities {
   geography(): Geography;
   /** Gives every link the delay of a new distance. Active faults stay on top of it. */
   move(geography: Geography): Promise<void>;
+  /** Adjusts the proxy's delays until the links have the round trips of their distances. */
+  calibrate(): Promise<void>;
 }
 
 /** A virtual clock moves only inside `until` and `waitFor`. */

@@ -6,6 +6,7 @@ import { distanceOf } from "../../rig/sites.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { ProxyLink, ProxyLinks } from "../proxy/proxy-links.ts";
 import type { AddressPlan, LinkPlan } from "./address-plan.ts";
+import { calibrate } from "./calibrate.ts";
 import { type CutWatch, watchCut } from "./cut-watch.ts";
 import { type DelayWatch, watchDelay } from "./delay-watch.ts";
 import { proxyNameOf } from "./link-names.ts";
@@ -16,11 +17,17 @@ import { measureRoundTrips } from "./round-trips.ts";
 const SILENT_AFTER_MS = 200;
 /** Generous, because a cut can be proven only on a link that was seen working. */
 const WHOLE_WITHIN_MS = 1_000;
+/** On a longer link the proxy's own time is about 1 %, and pings would delay the start. */
+const CALIBRATED_MAX_MS = 120;
+
+type Pinger = (link: LinkPlan["listen"], count: number) => Promise<readonly number[]>;
 
 interface LinkState {
   readonly plan: LinkPlan;
   /** The one-way delay of the distance alone, without faults. */
   ownMs: number;
+  /** The part of `ownMs` that the proxy is told to add. Its own time makes up the rest. */
+  setMs: number;
   /** The link passed a probe before the cut, so silence proves the cut. */
   answered: boolean;
   watch: CutWatch | null;
@@ -45,6 +52,7 @@ export class LocalLinks {
   readonly #topology: Topology;
   readonly #links: ReadonlyMap<string, LinkState>;
   #geography: Geography;
+  #ping: Pinger = measureRoundTrips;
 
   constructor({ links, topology }: AddressPlan, geography: Geography, bed: LinkHost) {
     this.#geography = geography;
@@ -72,7 +80,31 @@ export class LocalLinks {
     for (const state of this.#links.values()) {
       const before = state.ownMs;
       state.ownMs = distanceOf(state.plan, this.#topology, geography);
-      if (state.ownMs !== before) await this.#applyDelay(state);
+      if (state.ownMs === before) continue;
+      state.setMs = state.ownMs;
+      await this.#applyDelay(state);
+    }
+    await this.calibrate();
+  }
+
+  /**
+   * Measures one healthy link of each length, and adjusts all links of that length.
+   * @param ping replaces the WebSocket ping from now on
+   */
+  async calibrate(ping: Pinger = this.#ping): Promise<void> {
+    this.#ping = ping;
+    const all = [...this.#links.values()];
+    for (const ownMs of new Set(all.map((state) => state.ownMs))) {
+      const states = all.filter((state) => state.ownMs === ownMs);
+      const healthy = states.find(({ watch, delayWatch }) => (watch ?? delayWatch) === null);
+      if (healthy === undefined || ownMs === 0 || 2 * ownMs > CALIBRATED_MAX_MS) continue;
+      const set = async (delayMs: number): Promise<void> => {
+        for (const state of states) state.setMs = delayMs / 2;
+        await Promise.all(states.map((state) => this.#applyDelay(state)));
+      };
+      // A listener that is down leaves the delay as it is, which errs on the long side.
+      const measure = (count: number) => ping(healthy.plan.listen, count).catch(() => [2 * ownMs]);
+      await calibrate({ set, measure }, 2 * ownMs, Math.round(2 * healthy.setMs));
     }
   }
 
@@ -185,8 +217,8 @@ export class LocalLinks {
     return SILENT_AFTER_MS + 6 * (ownMs + added);
   }
 
-  #applyDelay({ plan, ownMs, forward, backward }: LinkState): Promise<void> {
-    const withOwn = (by: LinkDelay): LinkDelay => ({ ...by, latencyMs: ownMs + by.latencyMs });
+  #applyDelay({ plan, setMs, forward, backward }: LinkState): Promise<void> {
+    const withOwn = (by: LinkDelay): LinkDelay => ({ ...by, latencyMs: setMs + by.latencyMs });
     return this.#bed.proxy().delay(proxyNameOf(plan), withOwn(forward), withOwn(backward));
   }
 }
@@ -196,6 +228,7 @@ function newState(plan: LinkPlan, ownMs: number): LinkState {
   return {
     plan,
     ownMs,
+    setMs: ownMs,
     ...cut,
     forward: NO_DELAY,
     backward: NO_DELAY,

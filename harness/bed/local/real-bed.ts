@@ -106,6 +106,7 @@ export class RealBed implements Bed {
       control: plan.clusterControl,
       geography: () => this.links.geography,
       move: (to) => this.links.move(to),
+      calibrate: () => this.links.calibrate(),
     };
     process.once("exit", this.#killAll);
   }

@@ -39,8 +39,11 @@ export function isCut({ name }: ToxicSpec): boolean {
  * is rounded once and split, unequally if need be.
  */
 export function delayToxics(forward: LinkDelay, backward: LinkDelay): readonly ToxicSpec[] {
-  const out = Math.round(forward.latencyMs);
-  const back = Math.round(forward.latencyMs + backward.latencyMs) - out;
+  // It draws jitter from -j to j - 1, which is half a millisecond short on average.
+  const meanOf = ({ latencyMs, jitterMs }: LinkDelay): number =>
+    latencyMs + (jitterMs > 0 ? 0.5 : 0);
+  const out = Math.round(meanOf(forward));
+  const back = Math.round(meanOf(forward) + meanOf(backward)) - out;
   return [
     ...streamToxics("upstream", { ...forward, latencyMs: out }),
     ...streamToxics("downstream", { ...backward, latencyMs: back }),

@@ -35,3 +35,10 @@ export async function pingLink(link: ProbeTarget): Promise<number> {
     socket.destroy();
   }
 }
+
+/** Each ping needs a connection of its own, so this takes fewer than asked for. */
+export async function pingSeveral(link: ProbeTarget, count: number): Promise<readonly number[]> {
+  const samples: number[] = [];
+  while (samples.length < Math.min(count, 7)) samples.push(await pingLink(link));
+  return samples;
+}

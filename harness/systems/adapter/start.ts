@@ -12,6 +12,7 @@ import { membersOfAdapter } from "./members.ts";
 import { adapterError } from "./nodes.ts";
 import { treeSupervisor } from "./process-tree.ts";
 import { installedVersion } from "./programs.ts";
+import { pingSeveral } from "./round-trips.ts";
 
 const TMPFS_MAGIC = 0x0102_1994;
 
@@ -49,6 +50,7 @@ export async function startAdapter(
     context.onProgress?.(`cluster ${bed.plan.number}: starting ${name} in ${dataDir}`);
     await bed.bringUp(system);
     await system.untilRedundant(context.signal);
+    await bed.links.calibrate(pingSeveral);
     return system.toRig();
   } catch (error: unknown) {
     await (system ?? bed).teardown();

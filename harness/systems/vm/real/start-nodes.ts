@@ -59,6 +59,10 @@ export async function startNodes(
   const cluster = `cluster ${bed.plan.number}`;
   if (!isInContainers) onProgress?.(`${cluster}: starting`);
   await bed.bringUp(nodes);
+  await bed.links.calibrate().catch(async (error: unknown) => {
+    await bed.teardown();
+    throw error;
+  });
   onProgress?.(
     isInContainers
       ? `containers are up, linked through ${bed.proxy}`
