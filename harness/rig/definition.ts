@@ -23,6 +23,8 @@ export interface SystemDefinition extends Extensions {
   readonly settings?: readonly (keyof ClusterSpec)[];
   /** The methods of its client. Absent for a system of VMs, whose guest decides. */
   readonly operations?: readonly string[];
+  /** False if no other site takes over from a lost one. `limits` then measures no site loss. */
+  readonly hasTakeover?: boolean;
   /** Operator steps that the rig's `command` handles. */
   readonly operators?: readonly string[];
   /** Throws BAD_SCENARIO for a cluster whose options are valid alone but not together. */

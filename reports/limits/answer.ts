@@ -3,7 +3,6 @@
 import { isSimulated } from "../../harness/record/beds.ts";
 import { KM_PER_MILE, milesOfRtt } from "../../harness/record/fibre.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
-import { samplesNeeded } from "./objective.ts";
 import type { Sweep } from "./sweep.ts";
 import { subjectOf } from "./sweep.ts";
 
@@ -14,12 +13,18 @@ export function distanceOfRtt(rttMs: number, { unit, routeFactor }: Scale): numb
   return milesOfRtt(rttMs, routeFactor) * (unit === "km" ? KM_PER_MILE : 1);
 }
 
+/** A round trip as the user gave it: a distance, or milliseconds. */
+export function describeAsGiven(rttMs: number, sweep: Sweep): string {
+  const isDistance = (sweep.given ?? "distance") === "distance";
+  return isDistance ? describeDistance(rttMs, sweep) : `${Number(rttMs.toFixed(2))} ms round trip`;
+}
+
 export function describeDistance(rttMs: number, scale: Scale): string {
   return `${distanceOfRtt(rttMs, scale).toFixed(0)} ${scale.unit}`;
 }
 
-/** One sentence for all levels. */
-export function answerOf(findings: Findings): string {
+/** The limit of each level, in one sentence. */
+export function describeLimits(findings: Findings): string {
   const goals = findings.objectives.map(({ text }) => text).join(" and ");
   const clauses = findings.curves.map(
     (curve) => `${subjectOf(curve.level, findings.sweep)} ${clause(curve, findings)}`,
@@ -49,48 +54,12 @@ function whyUnknown(points: readonly Point[]): string {
   return "the sweep has too few samples for that percentile";
 }
 
-/** What a reader must know before trusting the answer. */
-export function warningsOf({ sweep, curves, objectives }: Findings): readonly string[] {
-  const planned = sweep.levels.length * sweep.rttsMs.length;
-  const done = sweep.measurements.length;
-  const warnings = done < planned ? [`The sweep stopped after ${done} of ${planned} points.`] : [];
-  // Below four samples in the tail, the true percentile may well exceed every sample.
-  const wanted = 4 * Math.max(...objectives.map(({ metric }) => samplesNeeded(metric)));
-  if (sweep.measurements.some(({ writesMs }) => writesMs.length > 0 && writesMs.length < wanted)) {
-    warnings.push(`With fewer than ${wanted} samples per point, the interval is too narrow.`);
-  }
-  for (const { level, points, marginal } of curves) {
-    for (const { setRttMs, overload, incomplete, violations, falseFailovers } of points) {
-      const where = `${subjectOf(level, sweep)} at ${describeDistance(setRttMs, sweep)}`;
-      warnings.push(...violations.map((why) => `${where} FAILED a safety check: ${why}.`));
-      if (incomplete !== null) warnings.push(`${where}: ${incomplete}.`);
-      if (falseFailovers > 0) {
-        warnings.push(
-          `${where} lost protection without a failure, so its latencies may include unmirrored requests. Try a longer ${level === 0 ? "timeout in --option" : "--failure-timeout"}.`,
-        );
-      }
-      if (overload.length > 0) {
-        warnings.push(`${where} is left out, machine overloaded: ${overload.join("; ")}.`);
-      }
-    }
-    const results = points.filter(({ usable }) => usable).map(({ meets }) => meets);
-    if (results.includes(false) && results.lastIndexOf(true) > results.indexOf(false)) {
-      warnings.push(
-        `${subjectOf(level, sweep)} passes again beyond its first failing point, so noise may have set the limit. Repeat with more --samples.`,
-      );
-    } else if (marginal) {
-      warnings.push(
-        `${subjectOf(level, sweep)}: the limit's interval crosses an end of the measured range. Repeat with a wider range or more --samples.`,
-      );
-    }
-  }
-  return warnings;
-}
-
-export function describeFit({ fit }: Curve): string {
-  if (fit === null) return "too few usable points for a fit";
-  const offset = `${fit.offsetMs < 0 ? "-" : "+"} ${Math.abs(fit.offsetMs).toFixed(2)} ms`;
-  return `write p50 = ${fit.slope.toFixed(2)} × round trip ${offset}`;
+export function describeFit({ fit, requestFit }: Curve): string {
+  const line = requestFit ?? fit;
+  if (line === null) return "too few usable points for a fit";
+  const offset = `${line.offsetMs < 0 ? "-" : "+"} ${Math.abs(line.offsetMs).toFixed(2)} ms`;
+  const kind = requestFit === null ? "write" : "request";
+  return `${kind} p50 = ${line.slope.toFixed(2)} × round trip ${offset}`;
 }
 
 export function describeSetup({ bed, proxy, routeFactor, conditions, system }: Sweep): string {

@@ -2,11 +2,11 @@
 import * as Plot from "@observablehq/plot";
 import { rttOfMiles } from "../../harness/record/fibre.ts";
 import { svg } from "../html/chart.ts";
-import { describeDistance, distanceOfRtt } from "./answer.ts";
+import { describeAsGiven, describeDistance, distanceOfRtt } from "./answer.ts";
 import type { Findings } from "./curves.ts";
 import { drPanel } from "./dr-chart.ts";
 import { type Estimate, estimateOf, type Metric, nameOf, type Objective } from "./objective.ts";
-import { isUsable, measuredRtt, type Sweep } from "./sweep.ts";
+import { askedRtt, isUsable, measuredRtt, type Sweep } from "./sweep.ts";
 
 export const PANEL_HEIGHT = 420;
 const WIDTH = 760;
@@ -70,7 +70,7 @@ export function panel(of: Panel): Plot.PlotOptions {
   const { sweep } = of.findings;
   const { metric, bound } = of.objective;
   const data = sweep.levels.flatMap((level) => seriesOf(sweep, level, metric));
-  const xMax = 1.05 * Math.max(10, ...data.map(({ rtt }) => rtt));
+  const xMax = 1.05 * Math.max(10, askedRtt(sweep) ?? 0, ...data.map(({ rtt }) => rtt));
   const yMax = 1.2 * Math.max(bound, ...data.map(({ value }) => value));
   const perMs = distanceOfRtt(1, sweep);
   const unit = metric.kind === "throughput" ? "writes/s" : "ms";
@@ -117,16 +117,32 @@ function outline({ background }: Palette): Plot.TextOptions {
 function guides({ findings: { sweep }, objective, colours }: Panel, frame: Frame): Plot.Markish {
   const { metric, bound, text } = objective;
   const { guide, objective: red } = colours;
+  const asked = askedRtt(sweep);
   const landmarks = [
     { rtt: rttOfMiles(150, sweep.routeFactor), name: "150 miles", dy: 6 },
     { rtt: 10, name: "10 ms", dy: 20 },
-  ];
+  ].filter(() => asked === null);
   const floorEnd = 0.9 * Math.min(frame.xMax, frame.yMax);
   return [
     landmarks.map(({ rtt, name, dy }) => [
       Plot.ruleX([rtt], { stroke: guide, strokeDasharray: "2 3" }),
       Plot.text([name], { x: rtt, frameAnchor: "top", dy, fill: guide, ...outline(colours) }),
     ]),
+    asked === null
+      ? null
+      : [
+          Plot.ruleX([asked], { strokeWidth: 2, strokeDasharray: "6 3" }),
+          Plot.text([`your ${describeAsGiven(asked, sweep)}`], {
+            x: asked,
+            frameAnchor: "top",
+            textAnchor: asked > frame.xMax / 2 ? "end" : "start",
+            dx: asked > frame.xMax / 2 ? -5 : 5,
+            dy: 6,
+            fill: "currentColor",
+            fontWeight: "bold",
+            ...outline(colours),
+          }),
+        ],
     Plot.ruleY([0]),
     Plot.ruleY([bound], { stroke: red }),
     Plot.text([text], {
@@ -137,7 +153,7 @@ function guides({ findings: { sweep }, objective, colours }: Panel, frame: Frame
       fill: red,
       ...outline(colours),
     }),
-    "percentile" in metric
+    "percentile" in metric && metric.kind !== "request"
       ? [
           Plot.areaY([0, frame.xMax], {
             x: Plot.identity,
@@ -194,8 +210,8 @@ function legend({ findings, objective, colours }: Panel, data: readonly Datum[])
   const { sweep } = findings;
   const { metric } = objective;
   const notes = [
-    ...(hasMedian(metric) ? ["dashed: p50"] : []),
-    ...("percentile" in metric ? ["bars: 95 % interval"] : []),
+    ...(hasMedian(metric) ? ["dashed: median"] : []),
+    ...("percentile" in metric ? ["bars: 95% confidence"] : []),
     ...(data.every(({ usable }) => usable) ? [] : ["hollow: left out"]),
   ];
   const corner = { frameAnchor: "bottom-left" } as const;

@@ -9,10 +9,8 @@ export interface ColumnGroup {
 }
 
 export const LEGEND =
-  "Set: requested. Real: from the measured round trip (RTT), which the limit uses. " +
-  "Latency: one client at the active site. " +
-  "@1, @32: writes in flight. Down: downtime after a silent loss of the active site. " +
-  "Sync: from its restart to redundancy. F/L/D: false failovers, lost writes, divergent blocks.";
+  "The answer uses the measured round trip. Clients are at the active site. " +
+  "Resync: from the lost site's restart to redundancy. A dash: not measured.";
 
 export const whole = (value: number | null): string => value?.toFixed(0) ?? "-";
 const ms = (value: number | null): string => value?.toFixed(value < 99.95 ? 1 : 0) ?? "-";
@@ -21,29 +19,47 @@ export function group(title: string, cells: Record<string, (point: Point) => str
   return { title, columns: Object.entries(cells).map(([head, cell]) => ({ head, cell })) };
 }
 
-function resultOf({ usable, meets, violations }: Point): string {
-  if (!usable && violations.length === 0) return "busy";
-  if (meets === null) return "-";
-  return meets ? "yes" : "no";
+function resultOf({ usable, answer, violations }: Point): string {
+  return !usable && violations.length === 0 ? "busy" : (answer ?? "-");
 }
 
+function placeOf(sweep: Sweep): ColumnGroup {
+  return group("", { [sweep.unit]: (it) => whole(distanceOfRtt(it.setRttMs, sweep)) });
+}
+
+function latency(kind: "write" | "read" | "request"): ColumnGroup {
+  const cell = (rank: "p50" | "p99") => (it: Point) => ms(it[`${kind}Ms`]?.[rank] ?? null);
+  return group(`${kind} ms`, { p50: cell("p50"), p99: cell("p99") });
+}
+
+/** Normal operation. */
 export function columnsOf(sweep: Sweep): readonly ColumnGroup[] {
+  const rates = group("writes/s", {
+    "1 client": (it) => whole(it.writesPerSecond.at1),
+    "32 clients": (it) => whole(it.writesPerSecond.at32),
+  });
   return [
-    group(sweep.unit, {
-      set: (it) => whole(distanceOfRtt(it.setRttMs, sweep)),
-      real: (it) => whole(distanceOfRtt(it.rttMs, sweep)),
-    }),
-    group("RTT ms", { set: (it) => ms(it.setRttMs), real: (it) => ms(it.rttMs) }),
-    group("write ms", { p50: (it) => ms(it.writeMs.p50), p99: (it) => ms(it.writeMs.p99) }),
-    group("read ms", { p50: (it) => ms(it.readMs.p50), p99: (it) => ms(it.readMs.p99) }),
-    group("writes/s", {
-      "@1": (it) => whole(it.writesPerSecond.at1),
-      "@32": (it) => whole(it.writesPerSecond.at32),
-    }),
-    group("time ms", { down: (it) => whole(it.downtimeMs), sync: (it) => whole(it.resyncMs) }),
-    group("", {
-      "F/L/D": (it) => [it.falseFailovers, it.lostWrites, it.divergentBlocks].map(whole).join("/"),
-    }),
+    placeOf(sweep),
+    group("round trip ms", { set: (it) => ms(it.setRttMs), measured: (it) => ms(it.rttMs) }),
+    ...(sweep.request === undefined
+      ? [latency("write"), latency("read"), rates]
+      : [latency("request"), latency("write"), latency("read")]),
     group("", { meets: resultOf }),
   ];
+}
+
+/** The loss of the active site. */
+export function lossColumnsOf(sweep: Sweep): readonly ColumnGroup[] {
+  return [
+    placeOf(sweep),
+    group("downtime", { ms: (it) => whole(it.downtimeMs) }),
+    group("resync", { ms: (it) => whole(it.resyncMs) }),
+    group("lost", { writes: (it) => whole(it.lostWrites) }),
+    group("divergent", { blocks: (it) => whole(it.divergentBlocks) }),
+    group("false", { failovers: (it) => whole(it.falseFailovers) }),
+  ];
+}
+
+export function nearestFirst(points: readonly Point[]): readonly Point[] {
+  return points.toSorted((left, right) => left.setRttMs - right.setRttMs);
 }

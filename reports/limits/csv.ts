@@ -30,8 +30,18 @@ const DR_COLUMNS: typeof COLUMNS = {
   rpo_ms: (it) => it.dr?.rpoMs ?? null,
 };
 
-export function renderLimitsCsv({ curves, dr }: Findings): string {
-  const columns = dr.length === 0 ? COLUMNS : { ...COLUMNS, ...DR_COLUMNS };
+const REQUEST_COLUMNS: typeof COLUMNS = {
+  request_p50_ms: (it) => it.requestMs?.p50 ?? null,
+  request_p99_ms: (it) => it.requestMs?.p99 ?? null,
+};
+
+export function renderLimitsCsv({ sweep, curves, dr }: Findings): string {
+  const columns: typeof COLUMNS = {
+    ...COLUMNS,
+    ...(dr.length === 0 ? {} : DR_COLUMNS),
+    ...(sweep.request === undefined ? {} : REQUEST_COLUMNS),
+    answer: (it) => it.answer,
+  };
   const rows = [...curves, { level: "dr", points: dr }].flatMap(({ level, points }) =>
     points.map((point) => [level, ...Object.values(columns).map((read) => csvField(read(point)))]),
   );

@@ -1,8 +1,9 @@
 /** A sweep checked against objectives: what `limits --json` prints and every other format shows. */
 import { milesOfRtt } from "../../harness/record/fibre.ts";
+import { type Answer, decide, type Judgement } from "./decision.ts";
 import { brokenRequirement, countedPoints, findLimit, fitLine, type Line, meets } from "./limit.ts";
-import { estimateOf, type Metric, type Objective } from "./objective.ts";
-import { isUsable, type Measurement, measuredRtt, type Sweep } from "./sweep.ts";
+import { estimateOf, type Metric, type Objective, type Timed } from "./objective.ts";
+import { askedRtt, isUsable, type Measurement, measuredRtt, type Sweep } from "./sweep.ts";
 
 interface Latency {
   readonly n: number;
@@ -11,7 +12,7 @@ interface Latency {
 }
 
 export interface Point
-  extends Omit<Measurement, "level" | "writesMs" | "readsMs" | "writesPerSecondAt32"> {
+  extends Omit<Measurement, "level" | "writesMs" | "readsMs" | "requests" | "writesPerSecondAt32"> {
   /** The measured round trip: the x axis. */
   readonly rttMs: number;
   /** The requested distance. */
@@ -20,9 +21,12 @@ export interface Point
   readonly usable: boolean;
   readonly writeMs: Latency;
   readonly readMs: Latency;
+  readonly requestMs?: Latency & { readonly failed: number };
   readonly writesPerSecond: { readonly at1: number | null; readonly at32: number | null };
   /** Whether all objectives and requirements are met; null where one was not measured. */
   readonly meets: boolean | null;
+  /** Unlike `meets`, it allows for sampling error. */
+  readonly answer: Answer | null;
 }
 
 export interface Limit {
@@ -33,11 +37,21 @@ export interface Limit {
   readonly high: number;
 }
 
+/** The answer of one level at the distance that was asked about. */
+export interface Decision extends Judgement {
+  /** For a yes, the round trip up to which it holds. Null if nothing farther was measured. */
+  readonly holdsUpToRttMs: number | null;
+}
+
 export interface Curve {
   readonly level: number;
   readonly points: readonly Point[];
   /** Write p50 against measured round trip, over usable points. */
   readonly fit: Line | null;
+  /** The same for request p50. Its slope is the number of round trips in a request. */
+  readonly requestFit: Line | null;
+  /** Null unless the sweep asks about one distance, and has measured it. */
+  readonly decision: Decision | null;
   /** Where the limit lies, relative to `range`. */
   readonly outcome: "within" | "beyond" | "below" | "unknown";
   /** Measured round trips of the nearest and the farthest point that counts. */
@@ -57,28 +71,68 @@ export interface Findings {
 }
 
 export function findingsOf(sweep: Sweep, objectives: readonly Objective[]): Findings {
-  const curves = sweep.levels.map((level): Curve => {
-    const measured = sweep.measurements.filter((point) => point.level === level);
-    const points = measured.map((point) => pointOf(point, objectives, sweep.routeFactor));
-    // After a false failover writes are no longer mirrored, and so look fast.
-    const mirrored = points.filter((point) => point.usable && point.falseFailovers === 0);
-    const fit = fitLine(
-      mirrored.flatMap(({ rttMs, writeMs: { p50 } }) => (p50 === null ? [] : [[rttMs, p50]])),
-    );
-    return { level, points, fit, ...limitOf(measured, objectives, sweep.routeFactor) };
-  });
+  const curves = sweep.levels.map((level) => curveOf(sweep, level, objectives));
   const dr = (sweep.drMeasurements ?? []).map((point) => ({
     ...pointOf(point, [], sweep.routeFactor),
     meets: null,
+    answer: null,
   }));
   return { sweep, objectives, curves, dr };
+}
+
+export function curveOf(sweep: Sweep, level: number, objectives: readonly Objective[]): Curve {
+  const own = sweep.measurements.filter((point) => point.level === level);
+  // The point that was asked about stays first.
+  const measured = askedRtt(sweep) === null ? own.toSorted((a, b) => a.setRttMs - b.setRttMs) : own;
+  const points = measured.map((point) => pointOf(point, objectives, sweep.routeFactor));
+  // After a false failover writes are no longer mirrored, and so look fast.
+  const mirrored = points.filter((point) => point.usable && point.falseFailovers === 0);
+  const fitOf = (kind: "writeMs" | "requestMs"): Line | null =>
+    fitLine(
+      mirrored.flatMap((point) => {
+        const p50 = point[kind]?.p50 ?? null;
+        return p50 === null ? [] : [[point.rttMs, p50]];
+      }),
+    );
+  const fits = { fit: fitOf("writeMs"), requestFit: fitOf("requestMs") };
+  const curve = { level, points, ...fits, ...limitOf(measured, objectives, sweep.routeFactor) };
+  return { ...curve, decision: decisionOf(sweep, measured, objectives, curve) };
+}
+
+/** Whether the requests were seen to take longer with distance. */
+export function crossesLink({ requestFit }: Pick<Curve, "requestFit">): boolean {
+  return (requestFit?.slope ?? 0) >= 0.5;
+}
+
+function decisionOf(
+  sweep: Sweep,
+  measured: readonly Measurement[],
+  objectives: readonly Objective[],
+  curve: Omit<Curve, "decision">,
+): Decision | null {
+  const asked = measured.find(({ setRttMs }) => setRttMs === askedRtt(sweep));
+  if (asked === undefined) return null;
+  const unsafe = measured.find(({ violations }) => violations.length > 0);
+  const judgement = { ...decide(unsafe ?? asked, objectives), holdsUpToRttMs: null };
+  if (judgement.answer !== "yes") return judgement;
+  if (sweep.isExternal === true && !crossesLink(curve)) {
+    const why = "the URL's requests were not seen to cross the link between the sites";
+    return { ...judgement, answer: "undecided", why };
+  }
+  if (countedPoints(measured).length < 2) return judgement;
+  // The last yes in an unbroken row, or the low end of the limit's interval.
+  const answers = curve.points.filter(({ usable }) => usable).sort((a, b) => a.rttMs - b.rttMs);
+  const firstOther = answers.findIndex(({ answer }) => answer !== "yes");
+  const confirmed = (firstOther < 0 ? answers.at(-1) : answers[firstOther - 1])?.rttMs ?? 0;
+  const holds = Math.max(measuredRtt(asked), confirmed, curve.limit?.low ?? 0);
+  return { ...judgement, holdsUpToRttMs: round(holds) };
 }
 
 function limitOf(
   measured: readonly Measurement[],
   objectives: readonly Objective[],
   routeFactor: number,
-): Omit<Curve, "level" | "points" | "fit"> {
+): Pick<Curve, "outcome" | "range" | "limit" | "breaksFirst" | "marginal"> {
   const counted = countedPoints(measured);
   const crossing = findLimit(counted, objectives);
   if (crossing === null) {
@@ -109,12 +163,12 @@ function limitOf(
 }
 
 function pointOf(point: Measurement, objectives: readonly Objective[], routeFactor: number): Point {
-  const { level: _level, writesMs, readsMs, writesPerSecondAt32: _rate, ...rest } = point;
+  const { level: _level, writesMs, readsMs, requests, writesPerSecondAt32: _rate, ...rest } = point;
   const value = (metric: Metric): number | null => {
     const estimate = estimateOf(metric, point);
     return estimate === null ? null : round(estimate.value);
   };
-  const latency = (kind: "write" | "read", n: number): Latency => ({
+  const latency = (kind: Timed, n: number): Latency => ({
     n,
     p50: value({ kind, percentile: 50 }),
     p99: value({ kind, percentile: 99 }),
@@ -128,11 +182,15 @@ function pointOf(point: Measurement, objectives: readonly Objective[], routeFact
     usable: isUsable(point),
     writeMs: latency("write", writesMs.length),
     readMs: latency("read", readsMs.length),
+    ...(requests && {
+      requestMs: { ...latency("request", requests.ms.length), failed: requests.failed },
+    }),
     writesPerSecond: {
       at1: value({ kind: "throughput", inFlight: 1 }),
       at32: value({ kind: "throughput", inFlight: 32 }),
     },
     meets: results.includes(false) ? false : results.includes(null) ? null : true,
+    answer: decide(point, objectives).answer,
   };
 }
 

@@ -18,7 +18,7 @@ export function drColumnsOf(sweep: Sweep): readonly ColumnGroup[] {
       writes: (it) => whole(it.lostWrites),
       ms: (it) => whole(it.dr?.rpoMs ?? null),
     }),
-    group("time ms", { down: (it) => whole(it.downtimeMs) }),
+    group("downtime", { ms: (it) => whole(it.downtimeMs) }),
     group("", { "": (it) => (it.usable ? "" : "busy") }),
   ];
 }

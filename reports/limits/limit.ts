@@ -6,8 +6,10 @@ import { linearRegression, sum } from "simple-statistics";
 import { type Estimate, estimateOf, type Objective } from "./objective.ts";
 import { isUsable, type Measurement, measuredRtt } from "./sweep.ts";
 
+type Interval = Omit<Estimate, "isBounded">;
+
 /** Round trips in milliseconds. -Infinity: broken at the nearest point; Infinity: at none. */
-export interface Crossing extends Estimate {
+export interface Crossing extends Interval {
   readonly objective: string;
 }
 
@@ -17,6 +19,9 @@ export interface Line {
   /** Residual standard deviation; 0 for two points. */
   readonly scatterMs: number;
 }
+
+/** Farther from the limit, a curve may bend without being noisy. */
+const SCATTER_POINTS = 5;
 
 type Pair = [rttMs: number, value: number];
 
@@ -80,23 +85,26 @@ function isMet(excess: number, { isInclusive }: Objective): boolean {
 }
 
 function crossingOf(points: readonly Measurement[], objective: Objective): Crossing | null {
-  const series: (Estimate & { rtt: number })[] = [];
+  const series: (Interval & { rtt: number })[] = [];
   for (const point of points) {
     const estimate = estimateOf(objective.metric, point);
     if (estimate === null) return null;
-    const excess = (key: keyof Estimate): number => excessOf(estimate[key], objective);
+    const excess = (key: keyof Interval): number => excessOf(estimate[key], objective);
     const rtt = measuredRtt(point);
     series.push({ rtt, value: excess("value"), low: excess("low"), high: excess("high") });
   }
-  const curve = (of: (point: Estimate) => number): Pair[] => series.map((it) => [it.rtt, of(it)]);
-  const measured = curve(({ value }) => value);
+  const curve = (of: (point: Interval) => number): Pair[] => series.map((it) => [it.rtt, of(it)]);
+  const measured = curve((it) => it.value);
   // Each point is another cluster. Their scatter shows noise that one point's samples cannot.
-  const margin = 2 * (fitLine(measured)?.scatterMs ?? 0);
-  const worst = curve(({ value, high }) => Math.max(high, value + margin));
-  const best = curve(({ value, low }) => Math.min(low, value - margin));
+  const value = firstCrossing(measured, objective);
+  const centre = Math.min(Math.max(value, 0), measured.at(-1)?.[0] ?? 0);
+  const near = measured.toSorted(([a], [b]) => Math.abs(a - centre) - Math.abs(b - centre));
+  const margin = 2 * (fitLine(near.slice(0, SCATTER_POINTS))?.scatterMs ?? 0);
+  const worst = curve((it) => Math.max(it.high, it.value + margin));
+  const best = curve((it) => Math.min(it.low, it.value - margin));
   return {
     objective: objective.text,
-    value: firstCrossing(measured, objective),
+    value,
     low: firstCrossing(worst, objective),
     high: firstCrossing(best, objective),
   };

@@ -1,10 +1,12 @@
 /** Service objectives such as `write p99 < 15ms`, and their values at a point of a sweep. */
-import { mean } from "simple-statistics";
-import { percentile } from "../../harness/check/stats.ts";
+import { mean, median } from "simple-statistics";
+import { type Estimate, estimatePercentile, isGrowing } from "./confidence.ts";
 import type { Measurement } from "./sweep.ts";
 
+export type Timed = "write" | "read" | "request";
+
 export type Metric =
-  | { readonly kind: "write" | "read"; readonly percentile: number }
+  | { readonly kind: Timed; readonly percentile: number }
   | { readonly kind: "throughput"; readonly inFlight: 1 | 32 }
   | { readonly kind: "downtime" };
 
@@ -17,22 +19,16 @@ export interface Objective {
   readonly isInclusive: boolean;
 }
 
-/** A measured value with its 95 % sampling interval. */
-export interface Estimate {
-  readonly value: number;
-  readonly low: number;
-  readonly high: number;
-}
+export type { Estimate };
 
 const NUMBER = String.raw`\d+(?:\.\d+)?`;
 const TIME = new RegExp(
-  `^(?:(write|read)s? ?(?:latency )?p(${NUMBER})|downtime) ?(<=?) ?(${NUMBER}) ?(us|µs|ms|s)$`,
+  `^(?:(write|read|request)s? ?(?:latency )?p(${NUMBER})|downtime) ?(<=?) ?(${NUMBER}) ?(us|µs|ms|s)$`,
 );
 const RATE = new RegExp(
   `^throughput(?: ?@ ?(1|32))? ?(>=?) ?(${NUMBER}) ?(?:(?:ops|writes)?/s|ops)?$`,
 );
 const PERCENTILE_MAX = 99.9;
-const Z_95 = 1.96;
 
 /** Null where the text is no objective. */
 export function parseObjective(typed: string): Objective | null {
@@ -47,7 +43,8 @@ export function parseObjective(typed: string): Objective | null {
   if (time === null) return null;
   const [, kind, rank, sign = "", amount, unit] = time;
   const bound = Number(`${amount}e${unit === "s" ? 3 : unit === "ms" ? 0 : -3}`);
-  if (kind !== "write" && kind !== "read") return objectiveOf({ kind: "downtime" }, sign, bound);
+  if (kind !== "write" && kind !== "read" && kind !== "request")
+    return objectiveOf({ kind: "downtime" }, sign, bound);
   if (Number(rank) < 1 || Number(rank) > PERCENTILE_MAX) return null;
   return objectiveOf({ kind, percentile: Number(rank) }, sign, bound);
 }
@@ -70,22 +67,44 @@ export function samplesNeeded(metric: Metric): number {
 }
 
 /** Null where the point has too few samples. */
-export function estimateOf(metric: Metric, point: Measurement): Estimate | null {
+export function estimateOf(metric: Metric, point: Measurement, bound = Infinity): Estimate | null {
   if (metric.kind === "downtime") return single(point.downtimeMs);
   if (metric.kind === "throughput") {
     if (metric.inFlight === 32) return single(point.writesPerSecondAt32);
-    return single(point.writesMs.length === 0 ? null : 1_000 / mean(point.writesMs));
+    const { ms, openLoop } = latenciesOf("write", point);
+    return single(ms.length === 0 || openLoop !== undefined ? null : 1_000 / mean([...ms]));
   }
-  const samples = metric.kind === "write" ? point.writesMs : point.readsMs;
-  if (samples.length < samplesNeeded(metric)) return null;
-  // The rank of a true percentile is binomial, whatever the distribution of the latencies.
-  const share = metric.percentile / 100;
-  const spread = Z_95 * Math.sqrt((share * (1 - share)) / samples.length);
-  const at = (rank: number): number =>
-    percentile(samples, Math.min(1, Math.max(1 / samples.length, rank))) ?? Number.NaN;
-  return { value: at(share), low: at(share - spread), high: at(share + spread) };
+  const { ms, ownMs, openLoop } = latenciesOf(metric.kind, point);
+  if (ms.length < samplesNeeded(metric)) return null;
+  const estimate = estimatePercentile(ms, metric.percentile / 100, {
+    overlap: overlapOf(metric.kind, point),
+    bound,
+  });
+  const isQueueing = openLoop !== undefined && isGrowing(ms.map((total) => total - ownMs));
+  return isQueueing ? { ...estimate, isBounded: false } : estimate;
+}
+
+interface Latencies {
+  readonly ms: readonly number[];
+  /** The application's share of each. */
+  readonly ownMs: number;
+  readonly openLoop: Measurement["openLoop"];
+}
+
+export function latenciesOf(kind: Timed, point: Measurement): Latencies {
+  const { requests, openLoop } = point;
+  if (kind === "request") return { ms: requests?.ms ?? [], ownMs: requests?.ownMs ?? 0, openLoop };
+  const ms = kind === "write" ? point.writesMs : point.readsMs;
+  return { ms, ownMs: 0, openLoop: requests === undefined ? openLoop : undefined };
+}
+
+/** In an open loop, a stall delays all that are in flight and all that arrive during it. */
+export function overlapOf(kind: Timed, point: Measurement): number {
+  const { ms, ownMs, openLoop } = latenciesOf(kind, point);
+  if (openLoop === undefined || ms.length === 0) return 1;
+  return 1 + (openLoop.perSecond * (median([...ms]) - ownMs + openLoop.meanStallMs)) / 1_000;
 }
 
 function single(value: number | null): Estimate | null {
-  return value === null ? null : { value, low: value, high: value };
+  return value === null ? null : { value, low: value, high: value, isBounded: true };
 }

@@ -9,6 +9,12 @@ const level = v.picklist([0, 2, 3]);
 /** The load under which the DR curve measures lag and loss. */
 export const DR_WRITES_PER_SECOND = 500;
 
+/** In `incomplete`: a check reached no verdict, which says nothing against the system. */
+export const UNCHECKED = "could not be checked";
+
+/** The latency that a failed request of a workload counts as. */
+export const FAILED_REQUEST_MS = 60_000;
+
 const measurementSchema = v.object({
   level,
   /** The requested round trip. */
@@ -18,9 +24,13 @@ const measurementSchema = v.object({
   rttAfterMs: amount,
   /** Evidence that the machine was overloaded. Empty for a usable point. */
   overload: v.array(v.string()),
-  /** Latencies with one request in flight. */
+  /** Latencies in the order of their start, with one in flight unless `openLoop` says otherwise. */
   writesMs: samples,
   readsMs: samples,
+  /** Whole requests, with the application's own time `ownMs`. */
+  requests: v.optional(v.object({ ms: samples, ownMs: amount, failed: amount })),
+  /** Applies to the requests, or without them to the writes and reads. */
+  openLoop: v.optional(v.object({ perSecond: amount, meanStallMs: amount })),
   writesPerSecondAt32: v.nullable(amount),
   downtimeMs: v.nullable(amount),
   resyncMs: v.nullable(amount),
@@ -51,8 +61,21 @@ export const sweepSchema = v.object({
   conditions: v.array(v.string()),
   objectives: v.pipe(v.array(v.string()), v.minLength(1)),
   levels: v.pipe(v.array(level), v.minLength(1)),
-  /** The planned round trips. An interrupted sweep has fewer measurements. */
+  /** The planned round trips. A search adds others, and an interruption leaves some out. */
   rttsMs: samples,
+  /** How the distance was given. Absent in older sweeps. */
+  given: v.optional(v.picklist(["distance", "rtt", "link"])),
+  /** What a request is: the text of `--request`, or the workload. */
+  request: v.optional(v.string()),
+  /** The requests go to an address that need not belong to the cluster. */
+  isExternal: v.optional(v.boolean()),
+  bootMs: v.optional(amount),
+  /** Jitter or loss was applied. */
+  isImpaired: v.optional(v.boolean()),
+  /** Warnings that follow from the settings. */
+  cautions: v.optional(v.array(v.string())),
+  /** The sweep ended before its search did. */
+  isCutShort: v.optional(v.boolean()),
   measurements: v.array(measurementSchema),
   /** The DR curve. Its round trips are those to the recovery site. */
   drMeasurements: v.optional(v.array(measurementSchema)),
@@ -64,6 +87,11 @@ export type Sweep = v.InferOutput<typeof sweepSchema>;
 /** What a curve is about, as reports name it. */
 export function subjectOf(protection: number, { system }: Sweep): string {
   return system ?? `Level ${protection}`;
+}
+
+/** The round trip of a sweep that asks about one distance. Null for a range or a list. */
+export function askedRtt({ rttsMs: [only, other] }: Sweep): number | null {
+  return other === undefined ? (only ?? null) : null;
 }
 
 export function measuredRtt({ rttBeforeMs, rttAfterMs }: Measurement): number {

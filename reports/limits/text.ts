@@ -1,35 +1,48 @@
 /** A sweep in the terminal: the answer, then a table per level. */
 import { plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
-import { answerOf, describeFit, describeSetup, warningsOf } from "./answer.ts";
-import { columnsOf, LEGEND } from "./columns.ts";
-import type { Findings, Point } from "./curves.ts";
+import { describeFit, describeSetup } from "./answer.ts";
+import { columnsOf, LEGEND, lossColumnsOf, nearestFirst } from "./columns.ts";
+import type { Curve, Findings, Point } from "./curves.ts";
+import { answerOf, reasonsOf } from "./direct-answer.ts";
 import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
 import { subjectOf } from "./sweep.ts";
+import { warningsOf } from "./warnings.ts";
 
 export function renderLimits(findings: Findings, screen: Screen): string {
   const paint = painter(screen);
   const paragraph = (text: string): string => wrap(plainText(text), screen.width).join("\n");
   const blocks = [
-    paint("bold", paragraph(answerOf(findings))),
-    ...findings.curves
-      .filter(({ points }) => points.length > 0)
-      .map(
-        (it) =>
-          `${subjectOf(it.level, findings.sweep)}: ${describeFit(it)}\n${table(it.points, findings, screen)}`,
-      ),
+    [paint("bold", paragraph(answerOf(findings))), ...reasonsOf(findings).map(paragraph)].join(
+      "\n",
+    ),
+    warningsOf(findings)
+      .map((warning) => paint("yellow", paragraph(warning)))
+      .join("\n"),
+    ...findings.curves.flatMap((curve) => tablesOf(curve, findings, screen)),
     ...(findings.dr.length === 0
       ? []
       : [
           `${DR_TITLE}\n${table(findings.dr, findings, screen, drColumnsOf)}`,
           paragraph(`${describeTradeOff(findings)} ${DR_LEGEND}`.trim()),
         ]),
-    warningsOf(findings)
-      .map((warning) => paint("yellow", paragraph(warning)))
-      .join("\n"),
     paint("dim", paragraph(`${LEGEND} ${describeSetup(findings.sweep)}`)),
   ];
   return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;
+}
+
+function tablesOf(curve: Curve, findings: Findings, screen: Screen): readonly string[] {
+  const subject = plainText(subjectOf(curve.level, findings.sweep));
+  const points = nearestFirst(curve.points);
+  if (points.length === 0) return [];
+  const fit = (curve.requestFit ?? curve.fit) === null ? "" : `: ${describeFit(curve)}`;
+  const lost = points.filter((it) => it.downtimeMs !== null || it.falseFailovers > 0);
+  return [
+    `${subject}${fit}\n${table(points, findings, screen)}`,
+    lost.length === 0
+      ? ""
+      : `${subject}: loss of the active site\n${table(lost, findings, screen, lossColumnsOf)}`,
+  ];
 }
 
 function table(

@@ -13,7 +13,7 @@ import { fact, type Row } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
 
 const OBJECTIVE = "write p50 < 10ms";
-const PRINT_PEAK =
+export const PRINT_PEAK =
   "data:text/javascript,process.on('exit',()=>console.error(process.resourceUsage().maxRSS))";
 
 interface Swept {
@@ -61,13 +61,13 @@ export async function limits(bench: Bench): Promise<readonly Row[]> {
   const [seconds, peaks] = [local.map((it) => it.seconds), [sim, ...local].map((it) => it.peakMB)];
   return [
     ...rows,
-    within("Default sweep in `sim`, seconds", [sim.seconds], 0, 30),
-    within("Default sweep in `local`, seconds", seconds, 0, 180),
+    within("Five distances in `sim`, seconds", [sim.seconds], 0, 30),
+    within("Five distances in `local`, seconds", seconds, 0, 180),
     within("Peak memory of the harness, MB (`sim`, then `local`)", peaks, 0, 500),
   ];
 }
 
-function within(what: string, values: readonly number[], min: number, max: number): Row {
+export function within(what: string, values: readonly number[], min: number, max: number): Row {
   return fact(what, values.map((value) => value.toFixed(max < 10 ? 2 : 0)).join(", "), {
     target: min === 0 ? `≤ ${max}` : `${min} to ${max}`,
     isMet: values.every((value) => value >= min && value <= max),
@@ -75,7 +75,15 @@ function within(what: string, values: readonly number[], min: number, max: numbe
 }
 
 async function sweep(bed: string): Promise<Swept> {
-  const command = [join(packageRoot(), "harness/cli/bin.js"), "limits", "--bed", bed, "--json"];
+  const command = [
+    join(packageRoot(), "harness/cli/bin.js"),
+    "limits",
+    "--bed",
+    bed,
+    "--points",
+    "5",
+    "--json",
+  ];
   const ended = await execa(process.execPath, ["--import", PRINT_PEAK, ...command]);
   const { folder } = JSON.parse(ended.stdout) as { folder: string };
   const { curves } = findingsOf(loadSweep(folder), objectivesOf([OBJECTIVE]));

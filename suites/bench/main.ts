@@ -25,6 +25,7 @@ import { lockstepCases } from "./lockstep.ts";
 import { lockstepLatency } from "./lockstep-latency.ts";
 import { mirrorWrites } from "./mirror-write.ts";
 import { native, nativeSizes } from "./native.ts";
+import { planning, sweepTime } from "./planning.ts";
 import { planted } from "./planted.ts";
 import { pool } from "./pool.ts";
 import { queueOverhead } from "./queue.ts";
@@ -95,6 +96,8 @@ const GROUPS: Readonly<Record<string, Group>> = {
   pool: { title: "Restarts in a pool", measure: pool },
   compose: { title: "The compose cluster", measure: compose },
   limits: { title: "Distance sweeps", measure: limits },
+  planning: { title: "A planner's question", measure: planning },
+  "sweep-time": { title: "The default sweep against 90e8012, `local`", measure: sweepTime },
   runs: { title: "Whole runs", measure: runs },
   batches: { title: "All scenarios, `sim`", measure: batches },
   baseline: { title: "Baselines, `local`", measure: localBaseline },

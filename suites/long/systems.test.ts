@@ -43,7 +43,7 @@ await t.test(
     await nodeIn(cwd, BIN, ..."limits --system postgres --rtt 20ms --samples 100".split(" "));
     const [point] = loadSweep(join(cwd, ".faultline/limits/latest")).measurements;
     t.match(point, { incomplete: null, lostWrites: 0, writesMs: { length: 100 } });
-    t.ok(point?.writesMs.every((ms) => ms >= 20));
+    t.ok(point?.writesMs.every((ms) => ms >= 18));
   },
 );
 

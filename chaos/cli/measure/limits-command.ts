@@ -8,11 +8,14 @@ import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-l
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { loadSystem, starterOf } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
+import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { findingsOf } from "../../../reports/limits/curves.ts";
-import type { Sweep } from "../../../reports/limits/sweep.ts";
+import { answerAt } from "../../../reports/limits/direct-answer.ts";
+import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
 import { renderLimits } from "../../../reports/limits/text.ts";
 import { runSweep } from "../../experiments/batch/run-sweep.ts";
 import { pointReplay } from "../../experiments/limits/failed-point.ts";
+import { badFlag, flagOf, type SweepFlags } from "../../experiments/limits/flags.ts";
 import {
   documentOf,
   loadSweep,
@@ -20,13 +23,11 @@ import {
   saveSweep,
   writeReports,
 } from "../../experiments/limits/folder.ts";
-import {
-  flagOf,
-  objectivesOf,
-  type SweepFlags,
-  settingsOf,
-} from "../../experiments/limits/settings.ts";
+import { withLink } from "../../experiments/limits/link.ts";
+import { objectivesOf, requireMeasured, settingsOf } from "../../experiments/limits/settings.ts";
+import type { WorkloadChoice } from "../../experiments/limits/workload-requests.ts";
 import type { BedName } from "../../plan/choices.ts";
+import { planOf, workloadOfSuite } from "../../run/suite/options.ts";
 import { reportFailure } from "../shared/failure.ts";
 import { progressTo } from "../shared/progress.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
@@ -55,7 +56,7 @@ export async function limitsCommand(options: LimitsOptions, shell: Shell): Promi
   const findings = findingsOf(sweep, objectivesOf(sweep.objectives));
   // Drawing takes a second or more, which an interrupted command does not have.
   const isDrawn = !shell.signal.aborted;
-  if (isDrawn) await writeReports(folder, findings);
+  if (isDrawn) await writeReports(folder, findings, shell.cwd);
   else saveSweep(folder, sweep);
   const redraw = `To draw it: ${FAULTLINE} limits --from ${quoted(shortPath(folder, shell.cwd))}\n`;
   const paths = (["chart", "csv", "page"] as const).map(
@@ -63,14 +64,16 @@ export async function limitsCommand(options: LimitsOptions, shell: Shell): Promi
   );
   shell.out(
     options.json
-      ? `${JSON.stringify(documentOf(findings, folder), null, 2)}\n`
+      ? `${JSON.stringify(documentOf(findings, folder, shell.cwd), null, 2)}\n`
       : `${renderLimits(findings, shell.outScreen)}\n${commands}${isDrawn ? paths.join("") : redraw}`,
   );
   if (failure !== null) return reportFailure(failure, shell);
   if (shell.signal.aborted) return STATUS.interrupted;
   if ([...sweep.measurements, ...findings.dr].some(({ violations }) => violations.length > 0))
     return EXIT_STATUS.fail;
-  const isAnswered = findings.curves.every(({ outcome }) => outcome !== "unknown");
+  const isAnswered = findings.curves.every((curve) =>
+    askedRtt(sweep) === null ? curve.outcome !== "unknown" : answerAt(curve) !== "undecided",
+  );
   return isAnswered ? STATUS.done : EXIT_STATUS.unknown;
 }
 
@@ -78,8 +81,11 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
   const system =
     options.system === undefined ? undefined : await loadSystem(options.system, shell.cwd);
   const guest = await loadGuest(options.guest, shell.cwd);
-  const settings = settingsOf({ ...options, system, guest });
   const { bed = "local", seed = 1 } = options;
+  const { flags, cautions } = withLink(options, shell.cwd);
+  const workload = await workloadFrom({ ...options, system, guest }, bed, shell.cwd);
+  const settings = settingsOf({ ...flags, system, guest }, workload);
+  settings.description.cautions?.push(...cautions);
   starterOf({ system, guest }, bed);
   const origin = { bed, seed, commit: commitOf(shell.packageRoot), environment: factsOfMachine() };
   const folder = newFolder(origin, resolve(shell.cwd, options.out));
@@ -91,8 +97,33 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
     commands += `trace  ${FAULTLINE} trace ${path}\nreplay ${replay}\n\n`;
   };
   const run = { settings, origin, folder, env, signal, onProgress, onFailed };
-  const swept = await runSweep({ ...run, replayOf: (spec) => pointReplay(options, spec) });
+  const swept = await runSweep({ ...run, replayOf: (spec) => pointReplay(flags, spec) });
   return { ...swept, folder, commands };
+}
+
+/** @throws HarnessError BAD_SCENARIO if the workload does not fit the system, guest or bed */
+async function workloadFrom(
+  flags: SweepFlags,
+  bed: BedName,
+  cwd: string,
+): Promise<WorkloadChoice | undefined> {
+  const { system, guest, option, workloadOption: options } = flags;
+  const name = await loadWorkload(flags.workload, cwd);
+  if (name === undefined) {
+    if (options === undefined) return undefined;
+    throw badFlag(
+      "--workload-option needs --workload",
+      "--workload ./mine.mjs --workload-option a=1",
+    );
+  }
+  const plan = planOf({
+    bed,
+    ...(system && { system }),
+    ...(guest && { guest }),
+    ...(option && { options: option }),
+  });
+  const { spec } = workloadOfSuite(plan, { workload: name, load: { options } });
+  return { name, options: spec.options ?? {} };
 }
 
 /** The reports go to a new folder, so the stored ones stay as they are. */
@@ -106,7 +137,10 @@ function load(options: LimitsOptions & { readonly from: string }, shell: Shell):
     );
   }
   const stored = loadSweep(resolve(shell.cwd, from));
-  const objectives = objectivesOf(objective ?? stored.objectives).map(({ text }) => text);
+  const parsed = objectivesOf(objective ?? stored.objectives);
+  const hasRate = stored.measurements.some(({ openLoop }) => openLoop !== undefined);
+  requireMeasured(parsed, stored.request !== undefined, hasRate);
+  const objectives = parsed.map(({ text }) => text);
   const folder = newFolder(stored, resolve(shell.cwd, out));
   return { sweep: { ...stored, objectives }, folder, failure: null, commands: "" };
 }

@@ -4,32 +4,42 @@ import { BEDS } from "../../plan/choices.ts";
 import type { End } from "../shared/exit-status.ts";
 import type { Shell } from "../shared/shell.ts";
 import { SITE_FLAGS } from "../shared/site-options.ts";
-import { GUEST, OPTION, SYSTEM } from "../shared/system-options.ts";
+import { addOption, GUEST, OPTION, SYSTEM } from "../shared/system-options.ts";
 import { OUT_FOLDER, parseSeed } from "../shared/values.ts";
 
 const HELP = `
 Objectives:
   "write p99 < 15ms"   "throughput > 2000/s"    (32 writes in flight)
   "read p50 < 2ms"     "throughput@1 > 150/s"   "downtime < 500ms"
+  "request p99 < 200ms"   (with --request or --workload)
 
 Examples:
+  faultline limits --km 365 --loss 0.1% --failure-timeout 1s \\
+    --request "12 writes, 3 reads, 40ms" --objective "request p99 < 200ms"
+  faultline limits --link ping.txt --request "5 writes" --rate 50
   faultline limits --miles 0..600 --level 2,3 --objective "write p99 < 15ms"
   faultline limits --km 0,100,250 --loss 0.1% --bed sim
   faultline limits --system postgres --rtt 0..20ms
   faultline limits --from .faultline/limits/latest --objective "read p50 < 2ms"
 
 Exit status:
-  0 answered   1 a safety check failed   2 no answer   3 the harness failed
+  0 answered   1 a safety check failed   2 undecided   3 the harness failed
   4 wrong usage   130 interrupted (the points so far are kept)`;
 
 export function addLimits(program: Command, shell: Shell, end: End): void {
   program
     .command("limits")
     .description("Find how far apart two sites can be and still meet your objectives.")
-    .option("--miles <range>", "distances, as a range or list (default: 0..600)")
+    .option("--miles <range>", "a distance, list or range (default: 0..600)")
     .option("--km <range>", "the same in kilometres")
     .option("--rtt <range>", "the same as round trips: 0..20ms")
-    .option("--points <n>", "distances in a range (default: 5)")
+    .option("--link <file>", "the output of ping between your two sites")
+    .option("--points <n>", "evenly spaced distances, instead of a search")
+    .option("--request <text>", 'one request: "12 writes, 3 reads, 40ms"')
+    .option("--workload <name|file|url>", "time its operations as the requests")
+    .option("--workload-option <name=value>", "an option of that workload; repeatable", addOption)
+    .option("--rate <n>", "requests a second, in an open loop")
+    .option("--boot-ms <ms>", "extra boot time of the guest")
     .option(...SITE_FLAGS.routeFactor)
     .option(...SYSTEM)
     .option(...OPTION)
@@ -49,7 +59,7 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
     .option(...SITE_FLAGS.failureTimeout)
     .option(...SITE_FLAGS.lease)
     .option(...SITE_FLAGS.assumedRtt)
-    .option("--samples <n>", "timed writes and reads per point (default: 500)")
+    .option("--samples <n>", "of each latency per point (default: as needed)")
     .option("--seed <n>", "seed of the simulated hardware (default: 1)", parseSeed)
     .option("--from <folder>", "report on a stored sweep instead of measuring")
     .option("--out <dir>", "results go to <dir>/limits/", OUT_FOLDER)

@@ -1,4 +1,4 @@
-/** Measures every point of a sweep on a cluster of its own. */
+/** Measures every point of a sweep on a cluster of its own, and adds points near the limit. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
@@ -6,12 +6,23 @@ import { usesContainers } from "../../../harness/record/beds.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
-import type { Sweep } from "../../../reports/limits/sweep.ts";
-import { subjectOf } from "../../../reports/limits/sweep.ts";
+import { DOUBTS, decide } from "../../../reports/limits/decision.ts";
+import { brokenRequirement } from "../../../reports/limits/limit.ts";
+import {
+  askedRtt,
+  isUsable,
+  type Measurement,
+  type Sweep,
+  subjectOf,
+} from "../../../reports/limits/sweep.ts";
+import { samplesTaken, samplesWanted } from "../../../reports/limits/warnings.ts";
+import type { Sites } from "../../plan/sites.ts";
 import { planOf } from "../../run/suite/options.ts";
 import { startSession } from "../compose/session.ts";
+import type { Method } from "../limits/experiment.ts";
 import { saveSweep } from "../limits/folder.ts";
 import { type PointJob, type PointResult, runPoint } from "../limits/run-point.ts";
+import { nextRtt } from "../limits/search.ts";
 import type { Settings } from "../limits/settings.ts";
 import type { Context } from "../limits/testbed.ts";
 
@@ -24,47 +35,31 @@ export interface SweepRun extends Context {
   readonly onFailed: (runDir: string, replay: string) => void;
 }
 
+/** After this many repeats that were disturbed too, the machine is taken to stay busy. */
+const FUTILE_REPEATS_MAX = 2;
+/** Bounds the time that an undecided point gets without `--samples`. */
+const MORE_OPERATIONS_MAX = 60_000;
+
 /** Saves the sweep after each point. An interruption or a `failure` keeps the points so far. */
 export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: unknown }> {
-  const { sites, levels, objectives, routeFactor, unit, conditions } = run.settings;
-  const { system } = run.settings;
+  const { sites, levels, method, system, description } = run.settings;
   const sweep: Sweep = {
     schema: 1,
     ...run.origin,
     proxy: "not started",
-    routeFactor,
-    unit,
-    conditions,
+    ...description,
     levels,
-    objectives: objectives.map(({ text }) => text),
+    objectives: method.objectives.map(({ text }) => text),
     rttsMs: sites.map(({ linkDelayMs }) => 2 * linkDelayMs),
     measurements: [],
     ...(systemOf(system).level === 0 ? await describeSystem(run) : {}),
+    isCutShort: true,
   };
-  // The levels take turns, so that a change in the machine's speed affects both alike.
-  const specs = sites.flatMap((site) =>
-    sweep.levels.map((level) => ({
-      ...planOf({ seed: sweep.seed, ...(level === 0 ? {} : { level }) }).topology,
-      ...site,
-      ...system,
-    })),
-  );
-  if (run.settings.hasDr) {
-    const { topology } = planOf({ seed: sweep.seed, level: levels[0] === 3 ? 3 : 2 });
-    specs.push(...sweep.rttsMs.map((dr) => ({ ...topology, ...system, dr })));
-    specs.sort((left, right) => rttOf(left) - rttOf(right));
-  }
   try {
-    for (const [index, spec] of specs.entries()) {
-      // A simulated point never yields to the event loop, which delivers signals.
-      await setImmediate(undefined, { signal: run.signal });
-      const rtt = rttOf(spec);
-      const where = `${describeDistance(rtt, sweep)} (${rtt.toFixed(1)} ms round trip)`;
-      run.onProgress(
-        `point ${index + 1} of ${specs.length}: ${subjectOf(spec.level, sweep)}${spec.dr === undefined ? "" : " with DR"} at ${where}`,
-      );
-      await addPoint(sweep, spec, run);
-    }
+    const sweeper = new Sweeper(sweep, run);
+    await sweeper.measurePlanned();
+    if (run.settings.isSearch) await sweeper.search();
+    sweep.isCutShort = false;
     return { sweep, failure: null };
   } catch (failure: unknown) {
     return { sweep, failure: run.signal.aborted ? null : failure };
@@ -81,30 +76,125 @@ async function describeSystem({
   return {
     system: system.name,
     levels: [0],
-    conditions: [version, ...options, ...settings.conditions],
+    conditions: [version, ...options, ...settings.description.conditions],
   };
 }
 
 const rttOf = ({ dr, linkDelayMs }: ClusterSpec): number => dr ?? 2 * linkDelayMs;
 
-async function addPoint(sweep: Sweep, spec: ClusterSpec, run: SweepRun): Promise<void> {
-  const runDir = join(
-    run.folder,
-    "points",
-    `${sweep.system ?? `level${spec.level}`}${spec.dr === undefined ? "" : "-dr"}-${rttOf(spec)}ms`,
-  );
-  const { impairment, samples } = run.settings;
-  const job = { bed: run.origin.bed, spec, impairment, samples, replay: run.replayOf(spec) };
-  // Only the first start has news, such as the installation of Toxiproxy.
-  const context = sweep.measurements.length === 0 ? run : { ...run, onProgress: () => undefined };
-  const measure = usesContainers(job.bed) ? runPointInCompose : runPoint;
-  const { measurement, proxy } = await measure(job, runDir, context);
-  sweep.proxy = proxy;
-  if (spec.dr === undefined) sweep.measurements.push(measurement);
-  else sweep.drMeasurements = [...(sweep.drMeasurements ?? []), measurement];
-  saveSweep(run.folder, sweep);
-  if (measurement.violations.length > 0) run.onFailed(runDir, job.replay);
-  else rmSync(join(runDir, "disks"), { recursive: true, force: true });
+class Sweeper {
+  readonly #sweep: Sweep;
+  readonly #run: SweepRun;
+  #futileRepeats = 0;
+
+  constructor(sweep: Sweep, run: SweepRun) {
+    this.#sweep = sweep;
+    this.#run = run;
+  }
+
+  /** The levels take turns, so that a change in the machine's speed affects both alike. */
+  async measurePlanned(): Promise<void> {
+    const { sites, hasDr, method } = this.#run.settings;
+    const { levels } = this.#sweep;
+    const specs = sites.flatMap((site) => [
+      ...levels.map((level) => this.#specOf(level, site)),
+      ...(hasDr ? [{ ...this.#specOf(levels[0] ?? 2), dr: 2 * site.linkDelayMs }] : []),
+    ]);
+    for (const [index, spec] of specs.entries()) {
+      const own = spec.dr === undefined ? method : { ...method, objectives: [] };
+      const point = await this.#addUndisturbed(spec, own, `point ${index + 1} of ${specs.length}`);
+      const samples = spec.dr === undefined ? this.#moreSamples(point) : null;
+      if (samples !== null)
+        await this.#addUndisturbed(spec, { ...own, samples }, `undecided, so ${samples} samples`);
+    }
+  }
+
+  async search(): Promise<void> {
+    const { method, sitesAt } = this.#run.settings;
+    const sweep = this.#sweep;
+    const isLatency = method.objectives.every(({ metric }) => "percentile" in metric);
+    const searching = new Set(sweep.levels);
+    while (searching.size > 0) {
+      for (const level of searching) {
+        const rtt = nextRtt(sweep, level, method.objectives);
+        const sites = rtt === null ? null : sitesAt(rtt);
+        if (sites === null) {
+          searching.delete(level);
+          continue;
+        }
+        // A site loss need not be tried again below a distance at which it went well.
+        const isCovered = sweep.measurements.some(
+          (it) =>
+            it.level === level && it.setRttMs > 2 * sites.linkDelayMs && it.downtimeMs !== null,
+        );
+        const isSound = sweep.measurements.every((it) => brokenRequirement(it) === null);
+        const isLatencyOnly = isLatency && isCovered && isSound;
+        await this.#addUndisturbed(
+          this.#specOf(level, sites),
+          { ...method, isLatencyOnly },
+          "search",
+        );
+      }
+    }
+  }
+
+  #specOf(level: number, sites?: Sites): ClusterSpec {
+    const { topology } = planOf({ seed: this.#sweep.seed, level: level === 3 ? 3 : 2 });
+    const { system, description } = this.#run.settings;
+    return { ...topology, ...sites, ...system, bootDelayMs: description.bootMs ?? 0 };
+  }
+
+  /** The samples with which to repeat the asked distance. Null if more would not help. */
+  #moreSamples(point: Measurement): number | null {
+    const { objectives, isAdaptive, request } = this.#run.settings.method;
+    const { why } = decide(point, objectives);
+    if (isAdaptive !== true || askedRtt(this.#sweep) === null) return null;
+    if (why !== DOUBTS.few && why !== DOUBTS.close) return null;
+    const wanted = Math.max(4 * samplesTaken(point), 2 * samplesWanted(point, objectives));
+    const samples = Math.min(wanted, MORE_OPERATIONS_MAX / (request?.operations.length ?? 1));
+    const isEnough =
+      samples > Math.max(1.5 * samplesTaken(point), samplesWanted(point, objectives));
+    return isEnough ? Math.floor(samples) : null;
+  }
+
+  /** Measures a point, and once more if other work on the machine disturbed it. */
+  async #addUndisturbed(spec: ClusterSpec, method: Method, label: string): Promise<Measurement> {
+    const first = await this.#add(spec, method, label);
+    const isFinal = isUsable(first) || first.violations.length > 0;
+    if (isFinal || this.#futileRepeats >= FUTILE_REPEATS_MAX) return first;
+    const second = await this.#add(spec, method, "the machine was busy, so again");
+    this.#futileRepeats = isUsable(second) ? 0 : this.#futileRepeats + 1;
+    return second;
+  }
+
+  /** Replaces an earlier measurement of the same point. */
+  async #add(spec: ClusterSpec, method: Method, label: string): Promise<Measurement> {
+    const [sweep, run] = [this.#sweep, this.#run];
+    // A simulated point never yields to the event loop, which delivers signals.
+    await setImmediate(undefined, { signal: run.signal });
+    const [rtt, isDr] = [rttOf(spec), spec.dr !== undefined];
+    const where = `${describeDistance(rtt, sweep)} (${rtt.toFixed(1)} ms round trip)`;
+    run.onProgress(
+      `${label}: ${subjectOf(spec.level, sweep)}${isDr ? " with DR" : ""} at ${where}`,
+    );
+    const name = `${sweep.system ?? `level${spec.level}`}${isDr ? "-dr" : ""}-${rtt}ms`;
+    const runDir = join(run.folder, "points", name);
+    rmSync(runDir, { recursive: true, force: true });
+    const job = { ...method, bed: run.origin.bed, spec, replay: run.replayOf(spec) };
+    // Only the first start has news, such as the installation of Toxiproxy.
+    const context = sweep.measurements.length === 0 ? run : { ...run, onProgress: () => undefined };
+    const measure = usesContainers(job.bed) ? runPointInCompose : runPoint;
+    const { measurement, proxy } = await measure(job, runDir, context);
+    const isOther = (it: Measurement): boolean =>
+      it.level !== measurement.level || it.setRttMs !== measurement.setRttMs;
+    const key = isDr ? "drMeasurements" : "measurements";
+    sweep[key] = [...(sweep[key] ?? []).filter(isOther), measurement];
+    sweep.proxy = proxy;
+    saveSweep(run.folder, sweep);
+    if (measurement.violations.length > 0) run.onFailed(runDir, job.replay);
+    else rmSync(join(runDir, "disks"), { recursive: true, force: true });
+    return measurement;
+  }
 }
 
 async function runPointInCompose(

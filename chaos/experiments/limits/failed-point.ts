@@ -5,23 +5,35 @@ import { makeFolder } from "../../../harness/record/make-folder.ts";
 import type { ClusterSpec, DiskSource } from "../../../harness/rig/rig.ts";
 import { FAULTLINE, quoted } from "../../../harness/support/command-line.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { flagOf, type SweepFlags } from "./settings.ts";
+import { flagOf, type SweepFlags } from "./flags.ts";
 
 /** The start of a point's replay command. Its plan cannot express the experiment. */
 export const POINT_REPLAY = `${FAULTLINE} limits `;
 
 /** The flags that select points or outputs. All others are repeated as typed. */
-const NOT_REPEATED = new Set(["miles", "km", "rtt", "points", "level", "dr", "out", "json"]);
+const NOT_REPEATED = new Set([
+  "miles",
+  "km",
+  "rtt",
+  "link",
+  "points",
+  "level",
+  "dr",
+  "out",
+  "json",
+]);
 const CHUNK = 64 * 1024;
 const ZEROS = Buffer.alloc(CHUNK);
 
 /** The command that measures only this distance and level again. */
 export function pointReplay(typed: SweepFlags, spec: ClusterSpec): string {
-  const { option = {}, ...rest } = typed;
+  const { option = {}, workloadOption = {}, ...rest } = typed;
   const words = ["--rtt", `${spec.dr ?? 2 * spec.linkDelayMs}ms`];
   if (systemOf(spec).level !== 0) words.push("--level", String(spec.level));
   if (spec.dr !== undefined) words.push("--dr");
   for (const entry of Object.entries(option)) words.push("--option", entry.join("="));
+  for (const entry of Object.entries(workloadOption))
+    words.push("--workload-option", entry.join("="));
   for (const [name, values] of Object.entries(rest)) {
     if (NOT_REPEATED.has(name)) continue;
     for (const value of [values ?? []].flat()) words.push(flagOf(name), String(value));

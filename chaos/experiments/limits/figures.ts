@@ -6,7 +6,7 @@ import { isSimulated } from "../../../harness/record/beds.ts";
 import type { CheckResult, HistoryLine, VerdictDocument } from "../../../harness/record/types.ts";
 import { has } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import type { Measurement } from "../../../reports/limits/sweep.ts";
+import { type Measurement, UNCHECKED } from "../../../reports/limits/sweep.ts";
 import type { RunSession } from "../../run/session.ts";
 
 /** A failure of one of these checks loses service, not data. */
@@ -60,7 +60,7 @@ export function checkTimedWrites(
 
 function addCheck(point: Measurement, { name, verdict, why }: CheckResult): void {
   if (verdict === "pass") return;
-  if (verdict === "unknown") point.incomplete ??= `${name} could not be checked: ${why}`;
+  if (verdict === "unknown") point.incomplete ??= `${name} ${UNCHECKED}: ${why}`;
   else if (SERVICE_CHECKS.includes(name)) point.incomplete ??= `${name}: ${why}`;
   else point.violations.push(`${name}: ${why}`);
 }

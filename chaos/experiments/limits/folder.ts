@@ -1,15 +1,16 @@
 /** The folder of a sweep: its raw samples, and the reports made from them. */
 import { statSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import * as v from "valibot";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { MIB } from "../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { answerOf, warningsOf } from "../../../reports/limits/answer.ts";
 import { renderLimitsCsv } from "../../../reports/limits/csv.ts";
 import type { Findings } from "../../../reports/limits/curves.ts";
+import { answerOf, reasonsOf } from "../../../reports/limits/direct-answer.ts";
 import { type Sweep, sweepSchema } from "../../../reports/limits/sweep.ts";
+import { warningsOf } from "../../../reports/limits/warnings.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 
 export const SWEEP_FILES = {
@@ -43,23 +44,25 @@ export function loadSweep(path: string): Sweep {
 }
 
 /** What `--json` prints and `limits.json` holds. */
-export function documentOf(findings: Findings, folder: string): object {
+export function documentOf(findings: Findings, folder: string, cwd: string): object {
   const { measurements: _measurements, drMeasurements, ...settings } = findings.sweep;
   const { curves } = findings;
   return {
     ...settings,
     answer: answerOf(findings),
+    reasons: reasonsOf(findings),
     warnings: warningsOf(findings),
     curves,
     ...(drMeasurements === undefined ? {} : { dr: findings.dr }),
     folder,
+    relativeFolder: relative(cwd, folder),
   };
 }
 
 /** @throws HarnessError RUN_FOLDER */
-export async function writeReports(folder: string, findings: Findings): Promise<void> {
+export async function writeReports(folder: string, findings: Findings, cwd: string): Promise<void> {
   saveSweep(folder, findings.sweep);
-  writeDocument(join(folder, SWEEP_FILES.json), documentOf(findings, folder));
+  writeDocument(join(folder, SWEEP_FILES.json), documentOf(findings, folder, cwd));
   // The chart library is large: it is loaded only after the measurements.
   const { renderChart } = await import("../../../reports/limits/chart.ts");
   const { renderLimitsPage } = await import("../../../reports/limits/page.ts");

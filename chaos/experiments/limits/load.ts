@@ -1,9 +1,10 @@
 /** The clients of a sweep point. */
 import type { HistoryLine, Micros } from "../../../harness/record/types.ts";
-import type { SiteName } from "../../../harness/rig/rig.ts";
+import type { Rig, SiteName } from "../../../harness/rig/rig.ts";
 import { Bulk } from "../../../harness/workload/bulk.ts";
 import type { Choice } from "../../../harness/workload/choice.ts";
 import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
+import type { Seat } from "../../../harness/workload/loops.ts";
 import { createRecorder, type Recorder } from "../../../harness/workload/recorder.ts";
 import type { Testbed } from "./testbed.ts";
 
@@ -15,7 +16,7 @@ export class Incomplete extends Error {
 /** A kind of request, and whether the history has it. */
 export interface Request {
   readonly isRecorded: boolean;
-  choose(index: number): Choice;
+  readonly choose: (index: number) => Choice;
 }
 
 export interface Loop {
@@ -25,6 +26,8 @@ export interface Loop {
   /** The loop ends when it has made `count` requests and has run for `minMs`. */
   readonly count: number;
   readonly minMs?: number;
+  /** The guest may still be booting for this long. */
+  readonly bootMs?: number;
 }
 
 const STALLED_AFTER_US = 15_000_000;
@@ -60,6 +63,13 @@ export class Load {
     choose: (index) => readOf(`o${index % OVERWRITTEN_KEYS}`),
   };
 
+  seatOf({ isRecorded }: Request, site: SiteName): Seat {
+    return {
+      recorder: isRecorded ? this.#recorded : this.#unrecorded,
+      dial: (events) => this.#bed.connect(site, events),
+    };
+  }
+
   /** Reads every key that `write` used. */
   async readBack(site: SiteName): Promise<void> {
     const request: Request = { isRecorded: true, choose: (index) => readOf(`k${index}`) };
@@ -72,21 +82,16 @@ export class Load {
    *
    * @throws Incomplete when no request succeeds for 15 s
    */
-  async run(request: Request, { site, inFlight, count, minMs = 0 }: Loop): Promise<number[]> {
+  async run(
+    request: Request,
+    { site, inFlight, count, minMs = 0, bootMs = 0 }: Loop,
+  ): Promise<number[]> {
     const { rig } = this.#bed;
     const latencies: number[] = [];
     const earliestEnd = rig.now() + minMs * 1_000;
     let issued = 0;
-    const bulk = new Bulk(
-      rig.clientClock,
-      [
-        {
-          recorder: request.isRecorded ? this.#recorded : this.#unrecorded,
-          dial: (events) => this.#bed.connect(site, events),
-        },
-      ],
-      { connections: inFlight, window: 1, retryMs: RETRY_MS },
-    );
+    const pace = { connections: inFlight, window: 1, retryMs: RETRY_MS };
+    const bulk = new Bulk(rig.clientClock, [this.seatOf(request, site)], pace);
     bulk.start({
       next: () =>
         issued < count || rig.now() < earliestEnd ? request.choose(issued++) : undefined,
@@ -94,15 +99,30 @@ export class Load {
       served: (_choice, since) => latencies.push((rig.now() - since) / 1_000),
     });
     try {
-      const isDone = (): boolean => bulk.isDone;
-      for (let seen = 0; !(await rig.waitFor(isDone, rig.now() + STALLED_AFTER_US)); ) {
-        if (latencies.length === seen) throw new Incomplete("no request succeeded for 15 s");
-        seen = latencies.length;
-      }
+      await untilDone(
+        rig,
+        () => bulk.isDone,
+        () => latencies.length,
+        bootMs,
+      );
       return latencies;
     } finally {
       bulk.close();
     }
+  }
+}
+
+/** @throws Incomplete when `progress` stays the same for 15 s */
+export async function untilDone(
+  rig: Rig,
+  isDone: () => boolean,
+  progress: () => number,
+  bootMs = 0,
+): Promise<void> {
+  const patienceUs = STALLED_AFTER_US + 1_000 * bootMs;
+  for (let seen = progress(); !(await rig.waitFor(isDone, rig.now() + patienceUs)); ) {
+    if (progress() === seen) throw new Incomplete("no request succeeded for 15 s");
+    seen = progress();
   }
 }
 

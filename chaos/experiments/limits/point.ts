@@ -1,33 +1,28 @@
 /** The experiment at one distance and level (docs/reference/limits.md, "Method"). */
 import { median } from "simple-statistics";
 import type { Micros } from "../../../harness/record/types.ts";
-import type { LinkDelay } from "../../../harness/rig/rig.ts";
-import { has } from "../../../harness/rig/rig.ts";
+import { type ClusterSpec, has } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
-import type { ScriptedSession } from "../../run/scripted-session.ts";
+import type { Experiment, Method } from "./experiment.ts";
 import { addFigures, checkTimedWrites } from "./figures.ts";
-import { Incomplete, type Load } from "./load.ts";
+import { measureOperations, measureRequests, prepareRequests } from "./latency.ts";
+import { Incomplete } from "./load.ts";
 import { MachineWatch } from "./overload.ts";
 import { loseActiveSite, losePrimarySite, untilRedundant } from "./site-loss.ts";
-import type { Testbed } from "./testbed.ts";
-
-export interface Experiment {
-  readonly bed: Testbed;
-  readonly load: Load;
-  readonly session: ScriptedSession;
-  /** Jitter, loss and bandwidth limit between the sites. */
-  readonly impairment: LinkDelay | null;
-  /** Of each latency phase. */
-  readonly samples: number;
-}
+import { operationsOf } from "./workload-requests.ts";
 
 const ROUND_TRIPS = 15;
-const IDLE_US = 250_000;
+const IDLE_US = 200_000;
 /** Real hosts need thousands of requests until their hot code is optimised. */
-const WARM_UP_MS = 2_000;
-const THROUGHPUT = { inFlight: 32, rounds: 20, minMs: 1_000 } as const;
+const WARM_UP_MS = 1_200;
+const THROUGHPUT = { inFlight: 32, rounds: 20, lossyRounds: 100, minMs: 1_000 } as const;
+
+export function losesSite(spec: ClusterSpec, { isLatencyOnly }: Partial<Method>): boolean {
+  return isLatencyOnly !== true && systemOf(spec).hasTakeover !== false;
+}
 
 /** Ends the session. */
 export async function measurePoint(experiment: Experiment): Promise<Measurement> {
@@ -52,12 +47,16 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
   };
   try {
     await measureSteadyState(experiment, point);
+    const isSiteLost = losesSite(spec, experiment);
     await impaired(experiment, async () => {
-      if (spec.dr === undefined) point.resyncMs = await loseActiveSite(session);
-      else await losePrimarySite(session);
+      if (spec.dr !== undefined) await losePrimarySite(session);
+      else if (isSiteLost) point.resyncMs = await loseActiveSite(session);
+      else await session.startLoad();
     });
-    await load.readBack(spec.dr === undefined ? "b" : "a");
-    checkTimedWrites(point, load.history, session);
+    if (canWrite(experiment)) {
+      await load.readBack(spec.dr === undefined && isSiteLost ? "b" : "a");
+      checkTimedWrites(point, load.history, session);
+    }
   } catch (error: unknown) {
     if (!(error instanceof Incomplete)) throw error;
     point.incomplete = error.message;
@@ -67,7 +66,7 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
 }
 
 async function measureSteadyState(experiment: Experiment, point: Measurement): Promise<void> {
-  const { bed, load, session, samples } = experiment;
+  const { bed, session } = experiment;
   const { rig } = bed;
   const machine = new MachineWatch();
   // Without the impairment: the x axis is the distance, and its drift is the machine's doing.
@@ -80,21 +79,18 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
   let before: number | undefined;
   try {
     await untilRedundant(session, "its start");
-    await warmUp(experiment);
+    if (canWrite(experiment)) await warmUp(experiment);
+    const requests = await prepareRequests(experiment);
+    // The start-up, during which the links were first calibrated, is the busiest time.
+    await rig.real?.calibrate();
     before = await roundTrip();
     await impaired(experiment, async () => {
-      const one = { site: "a", inFlight: 1, count: samples } as const;
       await machine.whileMeasuring(async () => {
-        point.writesMs = await load.run(load.write, one);
-        point.readsMs = await load.run(load.read, one);
+        if (canWrite(experiment)) await measureOperations(experiment, point);
+        if (requests !== null) await measureRequests(experiment, point, requests);
       });
-      // Stalls are rare and long, so a lossy link needs many more rounds for a steady mean.
-      const { inFlight, rounds } = THROUGHPUT;
-      const count = inFlight * ((experiment.impairment?.lossPercent ?? 0) > 0 ? samples : rounds);
-      const began = rig.now();
-      const minMs = bed.isRealTime ? THROUGHPUT.minMs : 0;
-      const { length } = await load.run(load.overwrite, { inFlight, count, site: "a", minMs });
-      point.writesPerSecondAt32 = (length * 1e6) / (rig.now() - began);
+      if (canWrite(experiment) && experiment.isLatencyOnly !== true)
+        point.writesPerSecondAt32 = await measureThroughput(experiment);
     });
   } finally {
     point.falseFailovers = countFailovers(experiment, startedAt);
@@ -105,11 +101,31 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
   }
 }
 
-async function warmUp({ bed, load }: Experiment): Promise<void> {
-  const loop = { site: "a", inFlight: 8, count: 256 } as const;
+/** A system that is reached only through a URL has no client for writes and reads. */
+function canWrite({ session }: Experiment): boolean {
+  return operationsOf(session.plan.topology).includes("write");
+}
+
+async function warmUp({ bed, load, session }: Experiment): Promise<void> {
+  const bootMs = bootMsOf(session.plan.topology);
+  const loop = { site: "a", inFlight: bed.isRealTime ? 32 : 8, count: 256, bootMs } as const;
   const minMs = bed.isRealTime ? WARM_UP_MS : 0;
   await load.run(load.read, { ...loop, minMs: minMs / 4 });
   await load.run(load.overwrite, { ...loop, minMs });
+}
+
+/** Writes a second. */
+async function measureThroughput(experiment: Experiment): Promise<number> {
+  const { bed, load, samples, impairment, objectives = [] } = experiment;
+  const { inFlight, rounds, lossyRounds } = THROUGHPUT;
+  // Stalls are rare and long, so a lossy link needs many more rounds for a steady mean.
+  const isAsked = objectives.some(({ metric }) => metric.kind === "throughput");
+  const many = Math.min(samples, isAsked ? 10_000 : lossyRounds);
+  const count = inFlight * ((impairment?.lossPercent ?? 0) > 0 ? many : rounds);
+  const began = bed.rig.now();
+  const minMs = bed.isRealTime ? THROUGHPUT.minMs : 0;
+  const { length } = await load.run(load.overwrite, { inFlight, count, site: "a", minMs });
+  return (length * 1e6) / (bed.rig.now() - began);
 }
 
 async function impaired({ bed, impairment }: Experiment, work: () => Promise<void>): Promise<void> {

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import { openHistory } from "../../../harness/record/writer.ts";
-import { type ClusterSpec, has, type LinkDelay } from "../../../harness/rig/rig.ts";
+import { type ClusterSpec, has } from "../../../harness/rig/rig.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { DR_WRITES_PER_SECOND, type Measurement } from "../../../reports/limits/sweep.ts";
@@ -13,12 +13,14 @@ import { defaultChecks } from "../../plan/system.ts";
 import { recordIn } from "../../run/run-record.ts";
 import { ScriptedSession } from "../../run/scripted-session.ts";
 import { loadOf, planOf } from "../../run/suite/options.ts";
+import type { Method } from "./experiment.ts";
 import { writeDisks } from "./failed-point.ts";
 import { Load } from "./load.ts";
-import { type Experiment, measurePoint } from "./point.ts";
+import { losesSite, measurePoint } from "./point.ts";
 import { type Context, startTestbed } from "./testbed.ts";
+import { operationsOf } from "./workload-requests.ts";
 
-export interface PointJob extends Pick<Experiment, "impairment" | "samples"> {
+export interface PointJob extends Method {
   readonly bed: BedName;
   readonly spec: ClusterSpec;
   /** The command that measures this point again. */
@@ -32,6 +34,9 @@ export interface PointResult {
 
 /** The timed writes and their read-back. `history.ndjson` holds the probe's operations. */
 const LATENCY_HISTORY = "latency-history.ndjson";
+
+/** The checks that have nothing to judge without a site loss. */
+const AFTER_FAULT = ["recovery", "convergence"];
 
 /** The probe's period is the resolution of the downtime. */
 const SITE_LOSS = { probePeriodMs: 5, warmUpMs: 300, calmMs: 300 } as const;
@@ -47,7 +52,7 @@ export async function runPoint(
   context: Context,
 ): Promise<PointResult> {
   makeFolder(runDir);
-  const plan = planOfPoint(job.bed, job.spec, job.impairment);
+  const plan = planOfPoint(job.bed, job.spec, job);
   const started = await startTestbed(plan, { ...context, runDir });
   let session: ScriptedSession;
   try {
@@ -80,23 +85,28 @@ export async function runPoint(
 export function planOfPoint(
   bed: BedName,
   topology: ClusterSpec,
-  impairment: LinkDelay | null = null,
+  method: Partial<Method> = {},
 ): Plan {
   const { seed, level, system, dr } = topology;
+  const { impairment, workload } = method;
   const plan = planOf({ name: "limits", bed, seed, level });
   const siteLoss = (impairment?.rateKBps ?? 0) > 0 ? SITE_LOSS_ON_THIN_LINK : SITE_LOSS;
   const { probePeriodMs, ...times } = dr === undefined ? siteLoss : DISASTER;
-  const { name, spec } = loadOf("probe", { bed, seed, system });
+  // Without a client that writes, the URL is the probe.
+  const url = operationsOf(topology).includes("write") ? undefined : workload;
+  const { name, spec } = loadOf(url?.name ?? "probe", { bed, seed, system });
   const sites = topology.switches === "two" ? (["a", "b"] as const) : (["a"] as const);
   return {
     ...plan,
     topology,
     workload: {
       name,
-      spec: { ...spec, ...times, sites: [...sites] },
+      spec: { ...spec, ...times, ...(url && { options: url.options }), sites: [...sites] },
       probePeriodMs,
       afterServiceMs: 300,
     },
-    checks: defaultChecks(systemOf(topology)),
+    checks: defaultChecks(systemOf(topology)).filter(
+      (it) => !AFTER_FAULT.includes(it) || losesSite(topology, method),
+    ),
   };
 }

@@ -1,130 +1,194 @@
 /** The flags of `faultline limits`, checked before anything starts. */
 
-import { KM_PER_MILE, ROUTE_FACTOR, rttOfMiles } from "../../../harness/record/fibre.ts";
-import type { LinkDelay } from "../../../harness/rig/rig.ts";
+import { ROUTE_FACTOR } from "../../../harness/record/fibre.ts";
+import { LOSS_STALL_MAX_MS } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import { readDuration } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
+import { CLUSTER_HOST } from "../../../harness/workload/clients/http.ts";
+import { isUrl } from "../../../harness/workload/registry.ts";
 import {
   type Objective,
   parseObjective,
   samplesNeeded,
 } from "../../../reports/limits/objective.ts";
+import type { Sweep } from "../../../reports/limits/sweep.ts";
 import { DR_RTT_MAX_MS } from "../../plan/dr.ts";
 import { parseSites, type Sites } from "../../plan/sites.ts";
 import { parseSystem, type SystemChoice } from "../../plan/system.ts";
 import { parseClusterSpec } from "../../plan/topology.ts";
-
-const AXES = ["miles", "km", "rtt"] as const;
-const SITE_FLAGS = ["quorumRtt", "failureTimeout", "lease", "assumedRtt"] as const;
-const LINK_FLAGS = ["jitter", "loss", "bandwidth"] as const;
-
-type Units = Readonly<Record<string, number>>;
-const MS: Units = { "": 1, ms: 1, s: 1_000, us: 0.001 };
-/** In kilobytes per second. A bare number is refused: it could mean bits or bytes. */
-const RATES: Units = {
-  kbit: 0.125,
-  mbit: 125,
-  gbit: 125_000,
-  kbps: 0.125,
-  mbps: 125,
-  gbps: 125_000,
-  "kbit/s": 0.125,
-  "mbit/s": 125,
-  "gbit/s": 125_000,
-  "kB/s": 1,
-  "KB/s": 1,
-  "MB/s": 1_000,
-  "GB/s": 1_000_000,
-  kBps: 1,
-  KBps: 1,
-  MBps: 1_000,
-  "kb/s": 0.125,
-  "Mb/s": 125,
-  "Gb/s": 125_000,
-  GBps: 1_000_000,
-};
-const POINTS_MAX = 40;
-
-interface Quantity {
-  readonly example: string;
-  readonly min?: number;
-  readonly max: number;
-  /** The unit of `min` and `max`. */
-  readonly unit?: string;
-  /** Absent: a whole number. */
-  readonly units?: Units;
-}
-
-const QUANTITIES = {
-  miles: { example: "0..600", max: 20_000, units: { "": 1, mi: 1, miles: 1 } },
-  km: { example: "0,100,250", max: 32_000, units: { "": 1, km: 1 } },
-  rtt: { example: "0..20ms", max: 500, unit: "ms", units: MS },
-  points: { example: "7", min: 2, max: POINTS_MAX },
-  routeFactor: { example: "2.1", ...ROUTE_FACTOR, units: { "": 1 } },
-  level: { example: "2,3", min: 2, max: 3 },
-  samples: { example: "2000", min: 20, max: 10_000 },
-  jitter: { example: "1ms", max: 1_000, unit: "ms", units: MS },
-  loss: { example: "0.1%", max: 50, unit: "%", units: { "": 1, "%": 1 } },
-  bandwidth: { example: "100Mbit", min: 1, max: 100_000_000, unit: " kB/s", units: RATES },
-} as const satisfies Record<string, Quantity>;
-
-type Flag = keyof typeof QUANTITIES;
-
-/** As typed. */
-export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]?: string } & {
-  readonly system?: string | undefined;
-  readonly option?: Readonly<Record<string, string>> | undefined;
-  readonly guest?: string | undefined;
-  readonly dr?: boolean;
-  readonly objective?: readonly string[] | undefined;
-};
+import type { Method } from "./experiment.ts";
+import {
+  badFlag,
+  flagOf,
+  impairmentOf,
+  LINK_FLAGS,
+  read,
+  roundTripsOf,
+  SITE_FLAGS,
+  type SweepFlags,
+} from "./flags.ts";
+import { parseRequest, REQUEST_EXAMPLE } from "./request.ts";
+import { operationsOf } from "./workload-requests.ts";
 
 export interface Settings {
   readonly system: SystemChoice;
-  /** One per point, nearest first. */
+  /** One per planned point, nearest first. */
   readonly sites: readonly Sites[];
+  /** Whether points are added to find the limit. */
+  readonly isSearch: boolean;
+  /** For an added point. Null if the timeouts do not allow that round trip. */
+  readonly sitesAt: (rttMs: number) => Sites | null;
   readonly levels: (2 | 3)[];
-  readonly objectives: readonly Objective[];
   readonly hasDr: boolean;
-  readonly routeFactor: number;
-  readonly unit: "miles" | "km";
-  readonly samples: number;
-  readonly impairment: LinkDelay | null;
-  readonly conditions: string[];
+  readonly method: Method & Required<Pick<Method, "objectives">>;
+  /** What the stored sweep says about its settings. */
+  readonly description: Pick<
+    Sweep,
+    | "routeFactor"
+    | "unit"
+    | "conditions"
+    | "given"
+    | "request"
+    | "isExternal"
+    | "bootMs"
+    | "isImpaired"
+    | "cautions"
+  >;
 }
 
-/** @throws UsageError with a correct example as its hint */
-export function settingsOf(flags: SweepFlags): Settings {
-  const objectives = objectivesOf(flags.objective ?? ["write p99 < 15ms"]);
+/**
+ * @param workload the one that `flags.workload` names, loaded
+ * @throws UsageError with a correct example as its hint
+ */
+export function settingsOf(flags: SweepFlags, workload?: Method["workload"]): Settings {
   const routeFactor = read("routeFactor", flags.routeFactor ?? String(ROUTE_FACTOR.default));
+  const isNative = guestOf(flags).program !== undefined;
+  const levels = (flags.level ?? (isNative ? "2" : "2,3"))
+    .split(",")
+    .map((it) => read("level", it));
+  const system = systemFrom(flags);
+  if (system.guest !== undefined) requireGuestFits(system, levels, flags);
+  const method = methodOf(flags, workload);
+  requireMeasurable(method, system);
+  const rtts = roundTripsOf(flags, routeFactor);
+  const description = descriptionOf(flags, method, routeFactor);
+  const hasRequest = description.request !== undefined;
+  const isRange = (flags.miles ?? flags.km ?? flags.rtt ?? "..").includes("..");
+  // The page of a planner's question compares all three options.
+  const isQuestion = rtts.length === 1 && (hasRequest || flags.link !== undefined);
+  const canDr = systemOf(system).level !== 0 && !isNative && (rtts[0] ?? 0) <= DR_RTT_MAX_MS;
+  return {
+    system,
+    sites: rtts.map((rtt) => sitesAt(rtt, flags)),
+    isSearch:
+      flags.points === undefined &&
+      (rtts.length === 1 ? hasRequest || description.given === "distance" : isRange),
+    sitesAt(rtt) {
+      try {
+        return sitesAt(rtt, { ...flags, dr: false });
+      } catch (error: unknown) {
+        if (error instanceof UsageError) return null;
+        throw error;
+      }
+    },
+    levels: ([2, 3] as const).filter((level) => levels.includes(level)),
+    hasDr: flags.dr === true || (isQuestion && canDr && flags.level === undefined),
+    method,
+    description,
+  };
+}
+
+function methodOf(flags: SweepFlags, workload: Method["workload"]): Settings["method"] {
+  const request = flags.request === undefined ? undefined : parseRequest(flags.request);
+  if (request !== undefined && workload !== undefined)
+    throw badFlag("give only one of --request and --workload", REQUEST_EXAMPLE);
+  const usual = (request ?? workload) === undefined ? "write p99 < 15ms" : "request p99 < 200ms";
+  const objectives = objectivesOf(flags.objective ?? [usual]);
   const needed = Math.max(...objectives.map(({ metric }) => samplesNeeded(metric)));
   const samples = read("samples", flags.samples ?? String(5 * Math.max(100, needed)));
   if (samples < needed) {
     throw badFlag(`the objectives need at least ${needed} samples`, `--samples ${5 * needed}`);
   }
-  const allLevels = guestOf(flags).program === undefined ? "2,3" : "2";
-  const levels = (flags.level ?? allLevels).split(",").map((level) => read("level", level));
-  const system = systemFrom(flags);
-  if (system.guest !== undefined) requireGuestFits(system, levels, flags);
+  const rate = flags.rate === undefined ? undefined : read("rate", flags.rate);
+  const isAdaptive = flags.samples === undefined;
   return {
-    system,
-    sites: roundTripsOf(flags, routeFactor).map((rtt) => sitesAt(rtt, flags)),
-    levels: ([2, 3] as const).filter((level) => levels.includes(level)),
     objectives,
-    hasDr: flags.dr === true,
-    routeFactor,
     samples,
+    isAdaptive,
+    request,
+    workload,
+    rate,
     impairment: impairmentOf(flags),
+  };
+}
+
+function descriptionOf(
+  flags: SweepFlags,
+  method: Method,
+  routeFactor: number,
+): Settings["description"] {
+  const { impairment, workload } = method;
+  const request = flags.request ?? flags.workload;
+  const hasLoss = (impairment?.lossPercent ?? 0) > 0;
+  const timeoutMs = readDuration(flags.failureTimeout ?? "0") ?? 0;
+  const isHasty = hasLoss && systemOf(flags).level !== 0 && timeoutMs <= LOSS_STALL_MAX_MS;
+  const shown = ["link", "rate", "bootMs", ...LINK_FLAGS, ...SITE_FLAGS] as const;
+  const url = workload !== undefined && isUrl(workload.name) ? new URL(workload.name) : null;
+  const given = flags.rtt === undefined ? "distance" : "rtt";
+  return {
+    routeFactor,
     unit: flags.km === undefined ? "miles" : "km",
+    given: flags.link === undefined ? given : "link",
     conditions: [
-      ...(system.guest === undefined ? [] : [`--guest ${guestOf(system).name}`]),
-      ...[...LINK_FLAGS, ...SITE_FLAGS].flatMap((name) =>
+      ...(guestOf(flags) === guestOf({}) ? [] : [`--guest ${guestOf(flags).name}`]),
+      ...shown.flatMap((name) =>
         flags[name] === undefined ? [] : `${flagOf(name)} ${flags[name]}`,
       ),
     ],
+    ...(request === undefined ? {} : { request }),
+    ...(url === null || url.hostname === CLUSTER_HOST ? {} : { isExternal: true }),
+    bootMs: Math.round(read("bootMs", flags.bootMs ?? "0")),
+    isImpaired: hasLoss || (impairment?.jitterMs ?? 0) > 0,
+    cautions: isHasty ? [HASTY] : [],
   };
+}
+
+const HASTY = `A lost packet can stall for ${LOSS_STALL_MAX_MS} ms, and so cause false failovers that a short test misses. Try --failure-timeout 1s.`;
+
+function requireMeasurable(
+  { objectives, request, workload, rate }: Settings["method"],
+  system: SystemChoice,
+): void {
+  const { name, hasTakeover } = systemOf(system);
+  requireMeasured(objectives, (request ?? workload) !== undefined, rate !== undefined);
+  const kinds = objectives.map(({ metric }) => metric.kind);
+  const example = '--workload http://127.0.0.1:8080/order --objective "request p99 < 200ms"';
+  if (hasTakeover === false && kinds.includes("downtime"))
+    throw badFlag(`${name} has no takeover, so no downtime to measure`, example);
+  const needsWrites =
+    workload === undefined || kinds.some((it) => it !== "request" && it !== "downtime");
+  if (needsWrites && !operationsOf(system).includes("write"))
+    throw badFlag(`${name} has no client for writes and reads`, example);
+}
+
+/** @throws UsageError for an objective that such a sweep does not measure */
+export function requireMeasured(
+  objectives: readonly Objective[],
+  hasRequest: boolean,
+  hasRate: boolean,
+): void {
+  for (const { metric, text } of objectives) {
+    if (metric.kind === "request" && !hasRequest)
+      throw badFlag(`"${text}" needs a sweep with --request or --workload`, REQUEST_EXAMPLE);
+    const isUnloaded = hasRequest
+      ? metric.kind === "write" || metric.kind === "read"
+      : metric.kind === "throughput" && metric.inFlight === 1;
+    if (hasRate && isUnloaded)
+      throw badFlag(`"${text}" is not measured under this --rate`, `${REQUEST_EXAMPLE} --rate 50`);
+  }
 }
 
 /** @throws HarnessError BAD_SCENARIO if the guest cannot run at one of the levels */
@@ -144,7 +208,7 @@ export function objectivesOf(texts: readonly string[]): readonly Objective[] {
     const objective = parseObjective(text);
     if (objective !== null) return objective;
     throw badFlag(
-      `cannot read the objective ${JSON.stringify(text)}.\nLatency (write or read, p1 to p99.9) and downtime take < and a time with a unit.\nThroughput takes > and a number without commas.`,
+      `cannot read the objective ${JSON.stringify(text)}.\nLatency (write, read or request; p1 to p99.9) and downtime take < and a time with a unit.\nThroughput takes > and a number without commas.`,
       '--objective "write p99 < 15ms"',
     );
   });
@@ -156,7 +220,7 @@ function systemFrom(flags: SweepFlags): SystemChoice {
   if (capabilities.includes("pair")) return choice;
   const example = "--system postgres --option promoteAfterMs=500";
   if (level !== 0) throw badFlag(`${name} has one site, so no distance to sweep`, example);
-  const surplus = (["level", ...SITE_FLAGS] as const).find(
+  const surplus = (["level", "bootMs", ...SITE_FLAGS] as const).find(
     (it) => it !== "quorumRtt" && flags[it] !== undefined,
   );
   if (surplus === undefined) return choice;
@@ -177,82 +241,4 @@ function sitesAt(rtt: number, flags: SweepFlags): Sites {
     const why = error.message.replace(/\b[a-z]+[A-Z]\w+/g, flagOf);
     throw badFlag(`at ${rtt}ms round trip: ${why}`, "--rtt 0..20ms --failure-timeout 500ms");
   }
-}
-
-function roundTripsOf(flags: SweepFlags, routeFactor: number): readonly number[] {
-  const [axis = "miles", second] = AXES.filter((name) => flags[name] !== undefined);
-  const example = `--${axis} ${QUANTITIES[axis].example}`;
-  if (second !== undefined) throw badFlag("give only one of --miles, --km and --rtt", example);
-  const text = flags[axis] ?? QUANTITIES.miles.example;
-  if (hasThousandsComma(text, QUANTITIES[axis].max)) {
-    const advice = 'write 1200 for one number, or "1, 200" for two points';
-    throw badFlag(`--${axis} ${text} is ambiguous: ${advice}`, example);
-  }
-  if (text.includes("...")) {
-    throw badFlag(`--${axis} ${text} is ambiguous: a range has two dots`, example);
-  }
-  const points = read("points", flags.points ?? "5");
-  const values = withTrailingUnit(text, ",").flatMap((item) => {
-    const [from = 0, to, extra] = withTrailingUnit(item, "..").map((end) => read(axis, end));
-    if (to === undefined) return from;
-    if (to <= from || extra !== undefined) {
-      throw badFlag(`--${axis} ${item}: a range is <nearest>..<farthest>`, example);
-    }
-    return Array.from(
-      { length: points },
-      (_, index) => from + ((to - from) * index) / (points - 1),
-    );
-  });
-  const perMile = rttOfMiles(1, routeFactor);
-  const factor = { miles: perMile, km: perMile / KM_PER_MILE, rtt: 1 }[axis];
-  const rtts = new Set(values.map((value) => Number((value * factor).toFixed(3))));
-  if (rtts.size <= POINTS_MAX) return [...rtts].sort((left, right) => left - right);
-  throw badFlag(`a sweep takes at most ${POINTS_MAX} distances, got ${rtts.size}`, example);
-}
-
-/** Whether a comma may group the digits of one number, as in `1,000`, `1,200` or `0..12,500`. */
-function hasThousandsComma(text: string, max: number): boolean {
-  if (/\d,0\d\d|^\s*[1-9],\d{3}\D*$/.test(text)) return true;
-  const inRanges = text.match(/(?<=\.\.)[1-9]\d?,\d{3}(?!\d)|(?<![\d.])[1-9]\d?,\d{3}(?=\.\.)/g);
-  return (inRanges ?? []).some((number) => Number(number.replace(",", "")) <= Math.max(max, 9_999));
-}
-
-/** Splits the text. If only the last part has a unit, it applies to all of them. */
-function withTrailingUnit(text: string, separator: string): readonly string[] {
-  const parts = text.split(separator).map((part) => part.trim());
-  const unit = /[a-z]*$/i.exec(parts.at(-1) ?? "")?.[0] ?? "";
-  if (parts.slice(0, -1).some((part) => /[a-z]/i.test(part))) return parts;
-  return parts.map((part, index) => (index < parts.length - 1 ? part + unit : part));
-}
-
-function impairmentOf(flags: SweepFlags): LinkDelay | null {
-  const [jitterMs = 0, lossPercent = 0, rate = 0] = LINK_FLAGS.map((name) =>
-    flags[name] === undefined ? 0 : read(name, flags[name]),
-  );
-  if (jitterMs + lossPercent + rate === 0) return null;
-  return { latencyMs: 0, jitterMs, lossPercent, rateKBps: Math.round(rate) };
-}
-
-function read(name: Flag, text: string): number {
-  const { example, min = 0, max, unit = "", units }: Quantity = QUANTITIES[name];
-  const refuse = (why: string): UsageError =>
-    badFlag(`${flagOf(name)} ${why}, got ${JSON.stringify(text)}`, `${flagOf(name)} ${example}`);
-  const [, amount, typed = ""] = /^(\d*\.?\d+)\s*([a-z%/]*)$/i.exec(text.trim()) ?? [];
-  const factors = new Map(Object.entries(units ?? { "": 1 }));
-  const factor = factors.get(typed) ?? factors.get(typed.toLowerCase());
-  if (factor === undefined) throw refuse(typed === "" ? "needs a unit" : "has an unknown unit");
-  const value = Number(amount) * factor;
-  if (value >= min && value <= max && (units !== undefined || Number.isInteger(value)))
-    return value;
-  throw refuse(
-    `must be a ${units === undefined ? "whole " : ""}number from ${min} to ${max}${unit}`,
-  );
-}
-
-export function flagOf(name: string): string {
-  return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-}
-
-function badFlag(message: string, example: string): UsageError {
-  return new UsageError(message, `Example: faultline limits ${example}`);
 }

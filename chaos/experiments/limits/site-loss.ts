@@ -66,8 +66,9 @@ export async function losePrimarySite(session: ScriptedSession): Promise<void> {
     damaged: false,
   });
   const isDone = (): boolean => promotion.proof().hasBitten;
-  if (await rig.waitFor(isDone, rig.now() + TAKEOVER_ALLOWANCE_MS * 1_000)) return;
-  throw new Incomplete(`the recovery site did not take over within ${TAKEOVER_ALLOWANCE_MS} ms`);
+  const withinMs = TAKEOVER_ALLOWANCE_MS + bootMsOf(session.plan.topology);
+  if (await rig.waitFor(isDone, rig.now() + withinMs * 1_000)) return;
+  throw new Incomplete(`the recovery site did not take over within ${withinMs} ms`);
 }
 
 /** @throws Incomplete */

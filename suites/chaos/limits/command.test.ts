@@ -25,6 +25,7 @@ await t.test("a sweep answers, stores its reports and can be checked again", asy
   t.equal(swept.status, 0);
   const { curves, folder } = parse(swept.out);
   t.equal(curves.length, 2);
+  t.match(swept.out, /"relativeFolder": "\.faultline.limits/);
   for (const { fit, points, outcome } of curves) {
     t.equal(outcome, "within");
     t.ok(Math.abs((fit?.slope ?? 0) - 1) < 0.05, "a write takes one round trip");
@@ -63,7 +64,7 @@ await t.test("Ctrl-C keeps the points so far", async (t) => {
     runProgram(QUICK, "0", { ...shell, err, signal: stop.signal }),
   );
   t.equal(status, 130);
-  t.match((await commandHere(dir, ...STORED)).out, /stopped after 1 of 10 points/);
+  t.match((await commandHere(dir, ...STORED)).out, /stopped after 1 of 4 points/);
 });
 
 await t.test("packet loss lengthens the tail, and a thin link lowers throughput", async (t) => {
@@ -108,7 +109,8 @@ await t.test("a write that is acknowledged but not stored is counted as lost", a
 
 await t.test("flags take lists, ranges and units", async (t) => {
   const rtts = (flags: object) => settingsOf(flags).sites.map((it) => 2 * it.linkDelayMs);
-  t.same(rtts({}), [0, 3.549, 7.097, 10.646, 14.194]);
+  t.same(rtts({}), [0, 14.194], "a search starts at the ends");
+  t.same(rtts({ points: "5" }), [0, 3.549, 7.097, 10.646, 14.194]);
   t.same(rtts({ rtt: "0.1s, 0..4ms,2", points: "3" }), [0, 2, 4, 100]);
   t.same(rtts({ rtt: "0.1..0.4s", points: "2" }), [100, 400], "a trailing unit applies to both");
   t.same(rtts({ rtt: "0.1,0.4s" }), [100, 400]);
@@ -117,7 +119,7 @@ await t.test("flags take lists, ranges and units", async (t) => {
   for (const miles of ["0..1,200", "1,200..2,400", "0..12,500", "1,200", "0...600"])
     t.throws(() => rtts({ miles }), /is ambiguous/, miles);
   t.same(rtts({ km: "100", routeFactor: "1" }), [0.98]);
-  const rate = (bandwidth: string) => settingsOf({ bandwidth }).impairment?.rateKBps;
+  const rate = (bandwidth: string) => settingsOf({ bandwidth }).method.impairment?.rateKBps;
   t.same(["8Mbit", "8Mb/s", "8MB/s"].map(rate), [1_000, 1_000, 8_000]);
 });
 
@@ -139,6 +141,19 @@ await t.test("bad input gets exit 4 and an example, and starts nothing", async (
     "--samples=50",
     "--rtt=0..100 --failure-timeout=200",
     "--lease=soon",
+    "--objective=request\tp99<1s",
+    "--request=12",
+    "--request=40ms",
+    "--request=1,200writes",
+    "--request=2000writes",
+    "--request=1write --workload=list",
+    "--request=1write --rate=10 --objective=write\tp50<1s",
+    "--rate=0",
+    "--boot-ms=soon",
+    "--system=etcd --boot-ms=1s",
+    "--workload-option=a=1",
+    "--link=nowhere",
+    "--link=nowhere --km=1",
     "--from=nowhere",
     "--from=. --miles=1",
   ]) {

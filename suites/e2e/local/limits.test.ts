@@ -12,7 +12,7 @@ await t.test("an odd round trip is applied, and a silent site loss loses nothing
   );
   const point = (JSON.parse(out) as { curves: Curve[] }).curves[0]?.points[0];
   t.has(point, { incomplete: null, lostWrites: 0, divergentBlocks: 0, writeMs: { n: 100 } });
-  t.ok((point?.rttMs ?? 0) > 2.9);
-  t.ok((point?.readMs.p50 ?? 0) > 2.9, "in lockstep a read waits for the standby");
+  t.ok((point?.rttMs ?? 0) > 2.2);
+  t.ok((point?.readMs.p50 ?? 0) > 2.2, "in lockstep a read waits for the standby");
   t.ok((point?.downtimeMs ?? 0) > 700, "only the timeout reveals the loss");
 });

@@ -3,46 +3,14 @@ import fc from "fast-check";
 import t from "tap";
 import { overloadOf } from "../../../chaos/experiments/limits/overload.ts";
 import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
-import { answerOf, warningsOf } from "../../../reports/limits/answer.ts";
 import { findingsOf } from "../../../reports/limits/curves.ts";
-import type { Measurement, Sweep } from "../../../reports/limits/sweep.ts";
-
-/** Writes take the round trip plus 2 ms. The proxy adds 1 ms to what was requested. */
-const point = (rtt: number, more: Partial<Measurement> = {}): Measurement => ({
-  level: 2,
-  setRttMs: rtt - 1,
-  rttBeforeMs: rtt,
-  rttAfterMs: rtt,
-  overload: [],
-  writesMs: Array<number>(100).fill(rtt + 2),
-  readsMs: [1, 1],
-  writesPerSecondAt32: 32_000 / (rtt + 2),
-  downtimeMs: 200 + 10 * rtt,
-  resyncMs: 1_000,
-  falseFailovers: 0,
-  lostWrites: 0,
-  divergentBlocks: 0,
-  incomplete: null,
-  violations: [],
-  ...more,
-});
+import { answerOf } from "../../../reports/limits/direct-answer.ts";
+import type { Measurement } from "../../../reports/limits/sweep.ts";
+import { warningsOf } from "../../../reports/limits/warnings.ts";
+import { point, sweepOf } from "./support.ts";
 
 function check(measurements: Measurement[], ...objectives: string[]) {
-  const sweep: Sweep = {
-    schema: 1,
-    commit: "",
-    environment: {},
-    bed: "sim",
-    proxy: "",
-    seed: 1,
-    routeFactor: 1.5,
-    unit: "miles",
-    conditions: [],
-    objectives,
-    levels: [2],
-    rttsMs: [],
-    measurements,
-  };
+  const sweep = sweepOf(measurements, { objectives });
   const findings = findingsOf(sweep, objectivesOf(objectives));
   return { ...findings.curves[0], answer: answerOf(findings), warnings: warningsOf(findings) };
 }

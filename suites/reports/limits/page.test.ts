@@ -24,3 +24,19 @@ await t.test("the page shows answer and chart, and fits the screen", NEEDS_BROWS
     t.same(problems, []);
   }
 });
+
+await t.test("the answer for one distance prints on one sheet", NEEDS_BROWSER, async (t) => {
+  const dir = t.testdir({});
+  const flags = "--bed sim --km 365 --points 2 --loss 1% --samples 100 --request 2writes";
+  await commandHere(dir, "limits", ...flags.split(" "));
+  const browser = await launchBrowser();
+  t.teardown(() => browser.close());
+  const { page } = await openFile(browser, join(dir, ".faultline/limits/latest/report.html"), {});
+  t.match(await page.innerText("h1"), /^365 km: /);
+  t.match(await page.innerText("main"), /your 365 km[^$]*Asynchronous copy[^$]*Not measured/);
+  for (const format of ["A4", "Letter"]) {
+    const margin = { top: "1cm", bottom: "1cm", left: "1cm", right: "1cm" };
+    const pdf = (await page.pdf({ format, margin })).toString("latin1");
+    t.equal(pdf.match(/\/Type \/Page\b/g)?.length, 1, format);
+  }
+});

@@ -1,0 +1,153 @@
+/** The flags of `faultline limits` as typed, and the quantities in them. */
+import { KM_PER_MILE, ROUTE_FACTOR, rttOfMiles } from "../../../harness/record/fibre.ts";
+import type { LinkDelay } from "../../../harness/rig/rig.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+
+const AXES = ["miles", "km", "rtt"] as const;
+export const SITE_FLAGS = ["quorumRtt", "failureTimeout", "lease", "assumedRtt"] as const;
+export const LINK_FLAGS = ["jitter", "loss", "bandwidth"] as const;
+
+type Units = Readonly<Record<string, number>>;
+const MS: Units = { "": 1, ms: 1, s: 1_000, us: 0.001 };
+/** In kilobytes per second. A bare number is refused: it could mean bits or bytes. */
+const RATES: Units = {
+  kbit: 0.125,
+  mbit: 125,
+  gbit: 125_000,
+  kbps: 0.125,
+  mbps: 125,
+  gbps: 125_000,
+  "kbit/s": 0.125,
+  "mbit/s": 125,
+  "gbit/s": 125_000,
+  "kB/s": 1,
+  "KB/s": 1,
+  "MB/s": 1_000,
+  "GB/s": 1_000_000,
+  kBps: 1,
+  KBps: 1,
+  MBps: 1_000,
+  "kb/s": 0.125,
+  "Mb/s": 125,
+  "Gb/s": 125_000,
+  GBps: 1_000_000,
+};
+const POINTS_MAX = 40;
+
+interface Quantity {
+  readonly example: string;
+  readonly min?: number;
+  readonly max: number;
+  /** The unit of `min` and `max`. */
+  readonly unit?: string;
+  /** Absent: a whole number. */
+  readonly units?: Units;
+}
+
+const QUANTITIES = {
+  miles: { example: "0..600", max: 20_000, units: { "": 1, mi: 1, miles: 1 } },
+  km: { example: "0,100,250", max: 32_000, units: { "": 1, km: 1 } },
+  rtt: { example: "0..20ms", max: 500, unit: "ms", units: MS },
+  points: { example: "7", min: 2, max: POINTS_MAX },
+  routeFactor: { example: "2.1", ...ROUTE_FACTOR, units: { "": 1 } },
+  level: { example: "2,3", min: 2, max: 3 },
+  samples: { example: "2000", min: 20, max: 200_000 },
+  rate: { example: "200", min: 1, max: 10_000, unit: "/s", units: { "": 1, "/s": 1 } },
+  bootMs: { example: "30s", max: 600_000, unit: "ms", units: MS },
+  jitter: { example: "1ms", max: 1_000, unit: "ms", units: MS },
+  loss: { example: "0.1%", max: 50, unit: "%", units: { "": 1, "%": 1 } },
+  bandwidth: { example: "100Mbit", min: 1, max: 100_000_000, unit: " kB/s", units: RATES },
+} as const satisfies Record<string, Quantity>;
+
+type Flag = keyof typeof QUANTITIES;
+
+/** As typed. */
+export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]?: string } & {
+  readonly system?: string | undefined;
+  readonly option?: Readonly<Record<string, string>> | undefined;
+  readonly guest?: string | undefined;
+  readonly request?: string;
+  readonly workload?: string | undefined;
+  readonly workloadOption?: Readonly<Record<string, string>> | undefined;
+  readonly link?: string;
+  readonly dr?: boolean;
+  readonly objective?: readonly string[] | undefined;
+};
+
+export function roundTripsOf(flags: SweepFlags, routeFactor: number): readonly number[] {
+  const [axis = "miles", second] = AXES.filter((name) => flags[name] !== undefined);
+  const example = `--${axis} ${QUANTITIES[axis].example}`;
+  if (second !== undefined) throw badFlag("give only one of --miles, --km and --rtt", example);
+  const text = flags[axis] ?? QUANTITIES.miles.example;
+  if (hasThousandsComma(text, QUANTITIES[axis].max)) {
+    const advice = 'write 1200 for one number, or "1, 200" for two points';
+    throw badFlag(`--${axis} ${text} is ambiguous: ${advice}`, example);
+  }
+  if (text.includes("...")) {
+    throw badFlag(`--${axis} ${text} is ambiguous: a range has two dots`, example);
+  }
+  const points = read("points", flags.points ?? "2");
+  const values = withTrailingUnit(text, ",").flatMap((item) => {
+    const [from = 0, to, extra] = withTrailingUnit(item, "..").map((end) => read(axis, end));
+    if (to === undefined) return from;
+    if (to <= from || extra !== undefined) {
+      throw badFlag(`--${axis} ${item}: a range is <nearest>..<farthest>`, example);
+    }
+    return Array.from(
+      { length: points },
+      (_, index) => from + ((to - from) * index) / (points - 1),
+    );
+  });
+  const perMile = rttOfMiles(1, routeFactor);
+  const factor = { miles: perMile, km: perMile / KM_PER_MILE, rtt: 1 }[axis];
+  const rtts = new Set(values.map((value) => Number((value * factor).toFixed(3))));
+  if (rtts.size <= POINTS_MAX) return [...rtts].sort((left, right) => left - right);
+  throw badFlag(`a sweep takes at most ${POINTS_MAX} distances, got ${rtts.size}`, example);
+}
+
+/** Whether a comma may group the digits of one number, as in `1,000`, `1,200` or `0..12,500`. */
+function hasThousandsComma(text: string, max: number): boolean {
+  if (/\d,0\d\d|^\s*[1-9],\d{3}\D*$/.test(text)) return true;
+  const inRanges = text.match(/(?<=\.\.)[1-9]\d?,\d{3}(?!\d)|(?<![\d.])[1-9]\d?,\d{3}(?=\.\.)/g);
+  return (inRanges ?? []).some((number) => Number(number.replace(",", "")) <= Math.max(max, 9_999));
+}
+
+/** Splits the text. If only the last part has a unit, it applies to all of them. */
+function withTrailingUnit(text: string, separator: string): readonly string[] {
+  const parts = text.split(separator).map((part) => part.trim());
+  const unit = /[a-z]*$/i.exec(parts.at(-1) ?? "")?.[0] ?? "";
+  if (parts.slice(0, -1).some((part) => /[a-z]/i.test(part))) return parts;
+  return parts.map((part, index) => (index < parts.length - 1 ? part + unit : part));
+}
+
+export function impairmentOf(flags: SweepFlags): LinkDelay | null {
+  const [jitterMs = 0, lossPercent = 0, rate = 0] = LINK_FLAGS.map((name) =>
+    flags[name] === undefined ? 0 : read(name, flags[name]),
+  );
+  if (jitterMs + lossPercent + rate === 0) return null;
+  return { latencyMs: 0, jitterMs, lossPercent, rateKBps: Math.round(rate) };
+}
+
+export function read(name: Flag, text: string): number {
+  const { example, min = 0, max, unit = "", units }: Quantity = QUANTITIES[name];
+  const refuse = (why: string): UsageError =>
+    badFlag(`${flagOf(name)} ${why}, got ${JSON.stringify(text)}`, `${flagOf(name)} ${example}`);
+  const [, amount, typed = ""] = /^(\d*\.?\d+)\s*([a-z%/]*)$/i.exec(text.trim()) ?? [];
+  const factors = new Map(Object.entries(units ?? { "": 1 }));
+  const factor = factors.get(typed) ?? factors.get(typed.toLowerCase());
+  if (factor === undefined) throw refuse(typed === "" ? "needs a unit" : "has an unknown unit");
+  const value = Number(amount) * factor;
+  if (value >= min && value <= max && (units !== undefined || Number.isInteger(value)))
+    return value;
+  throw refuse(
+    `must be a ${units === undefined ? "whole " : ""}number from ${min} to ${max}${unit}`,
+  );
+}
+
+export function flagOf(name: string): string {
+  return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}
+
+export function badFlag(message: string, example: string): UsageError {
+  return new UsageError(message, `Example: faultline limits ${example}`);
+}

@@ -1,0 +1,101 @@
+/** `--workload` as a source of requests: each operation of the workload is one request. */
+import type { Endpoint } from "../../../harness/rig/connection.ts";
+import type { ClusterSpec, Rig } from "../../../harness/rig/rig.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
+import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
+import {
+  DRIVER_PACE,
+  operationsOfClient,
+} from "../../../harness/workload/clients/guest-endpoint.ts";
+import { httpEndpoint } from "../../../harness/workload/clients/http.ts";
+import { dialFor } from "../../../harness/workload/clients/own-operations.ts";
+import type { WorkloadOptions } from "../../../harness/workload/contract.ts";
+import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
+import type { Script, Seat } from "../../../harness/workload/loops.ts";
+import { createRecorder } from "../../../harness/workload/recorder.ts";
+import { isUrl, workloadOf } from "../../../harness/workload/registry.ts";
+import { Scripts } from "../../../harness/workload/scripts.ts";
+import type { Chain } from "./timed.ts";
+
+export interface WorkloadChoice {
+  readonly name: string;
+  /** With the defaults filled in. */
+  readonly options: WorkloadOptions;
+}
+
+export interface RequestSource {
+  readonly seat: Seat;
+  /** To perform once, before the requests. */
+  readonly setUp: Chain;
+  next(): Chain;
+  /** @throws HarnessError BAD_SCENARIO if the workload has broken its contract */
+  throwIfMisused?(): void;
+}
+
+/** Workloads give their clients different roles, so these take turns. */
+const CLIENTS = 8;
+const KEYS_MAX = 2_000;
+/** Apart from the keys of the sweep's own writes. */
+const PREFIX = "w";
+const TIMEOUT_MS = 10_000;
+const PING = { f: "ping", key: "request", value: null, role: "load" } as const;
+
+export function operationsOf(spec: Pick<ClusterSpec, "system" | "guest">): readonly string[] {
+  return systemOf(spec).operations ?? operationsOfClient(guestOf(spec).client);
+}
+
+export function workloadSource(rig: Rig, spec: ClusterSpec, choice: WorkloadChoice): RequestSource {
+  const { name, options } = choice;
+  const recorder = createRecorder(() => undefined, rig.now);
+  const endpoint = endpointOf(rig, spec);
+  if (isUrl(name)) {
+    const http = httpEndpoint(new URL(name), options, endpoint);
+    return {
+      seat: { recorder, dial: () => http.dial({ timeoutMs: TIMEOUT_MS }) },
+      setUp: { choices: [] },
+      next: () => ({ choices: [PING], ended: () => undefined }),
+    };
+  }
+  let misuse: string | undefined;
+  const onMisuse = (why: string): void => {
+    misuse ??= why;
+  };
+  const owner = { definition: workloadOf(name), options, clock: rig.clientClock, onMisuse };
+  const { operations } = endpoint;
+  const sizes = { clients: CLIENTS, valueBytes: VALUE_BYTES, keysMax: KEYS_MAX };
+  const context = { ...sizes, options, operations, seed: spec.seed, prefix: PREFIX };
+  const scripts = new Scripts({ ...owner, context, thinkMs: 0, isFaultWindow: () => false });
+  const idle: Script[] = Array.from({ length: CLIENTS }, (_, index) => scripts.client(index));
+  let clients = CLIENTS;
+  return {
+    seat: { recorder, dial: () => dialFor(owner, endpoint, { timeoutMs: TIMEOUT_MS }) },
+    setUp: { choices: scripts.setUp() },
+    next() {
+      const script = idle.shift() ?? scripts.client(clients++);
+      const ended: Chain["ended"] = (ending) => {
+        script.ended(ending);
+        idle.push(script);
+      };
+      // A generator that has failed is reported after the phase.
+      return { choices: [script.next() ?? PING], ended };
+    },
+    throwIfMisused() {
+      if (misuse === undefined) return;
+      const hint = "See docs/guides/extending.md.";
+      throw new HarnessError("BAD_SCENARIO", `${name}: ${misuse}`, { hint });
+    },
+  };
+}
+
+function endpointOf(rig: Rig, spec: ClusterSpec): Endpoint {
+  const endpoint = {
+    operations: operationsOf(spec),
+    pace: DRIVER_PACE,
+    dial: (options) => rig.connect("a", options),
+  } satisfies Endpoint;
+  const addresses = rig.clients?.() ?? [];
+  const active = rig.hosts().find(({ runs }) => runs)?.host;
+  const address = addresses.find(({ site }) => site === active) ?? addresses[0];
+  return address === undefined ? endpoint : { ...endpoint, address: () => address };
+}

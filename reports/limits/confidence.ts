@@ -1,0 +1,85 @@
+/** Confidence bounds of a percentile, whatever the distribution, for samples that come in bursts. */
+import { median, sampleVariance } from "simple-statistics";
+
+/** A measured value with its sampling interval. */
+export interface Estimate {
+  readonly value: number;
+  readonly low: number;
+  readonly high: number;
+  /** False if the samples cannot rule out a value above `high`. */
+  readonly isBounded: boolean;
+}
+
+/** For each bound. A point is judged at most three times, so the total stays below 5 %. */
+const RISK = 0.01;
+const BATCHES = 20;
+/** Independent samples seldom seem to come in larger bursts than this. */
+const CHANCE_BURST = 2.5;
+
+/** The fewest independent samples that can bound a percentile from above. */
+export function samplesToBound(share: number): number {
+  return Math.ceil(Math.log(RISK) / Math.log(share));
+}
+
+/**
+ * The rank of a true percentile among independent samples is binomial. Samples that one stall
+ * delays together count as one.
+ *
+ * @param samples in the order in which they started; not empty
+ * @param known.overlap how many samples one stall can delay, even if none was seen
+ * @param known.bound the value that the percentile will be compared with
+ */
+export function estimatePercentile(
+  samples: readonly number[],
+  share: number,
+  known: { readonly overlap?: number; readonly bound?: number } = {},
+): Estimate {
+  const sorted = Float64Array.from(samples).sort();
+  const at = (rank: number): number =>
+    sorted[Math.max(0, Math.ceil(Number((rank * sorted.length).toFixed(9))) - 1)] ?? Number.NaN;
+  const { overlap = 1, bound = Infinity } = known;
+  const inTail = [share, (1 + share) / 2].map((rank) => burstSize(samples, at(rank)));
+  const bursts = [burstSize(samples, bound), ...inTail.filter((size) => size > CHANCE_BURST)];
+  const count = Math.max(1, Math.floor(samples.length / Math.max(1, overlap, ...bursts)));
+  const [above, below] = [fewestHits(count, 1 - share), fewestHits(count, share)];
+  return {
+    value: at(share),
+    low: at(Math.min(share, below / count)),
+    high: above === 0 ? at(1) : at(Math.max(share, 1 - (above - 1) / count)),
+    isBounded: above > 0,
+  };
+}
+
+/** The largest number of hits that `count` trials reach with a probability of `1 - RISK`. */
+function fewestHits(count: number, chance: number): number {
+  // In logarithms, because the first terms underflow.
+  let term = count * Math.log(1 - chance);
+  let total = 0;
+  for (let hits = 0; hits < count; hits += 1) {
+    total += Math.exp(term);
+    if (total > RISK) return hits;
+    term += Math.log(((count - hits) * chance) / ((hits + 1) * (1 - chance)));
+  }
+  return count;
+}
+
+/** Batch means: how much more the slow samples vary over time than independent ones would. */
+function burstSize(samples: readonly number[], threshold: number): number {
+  const slow = partsOf(samples, BATCHES).map((part) => part.filter((ms) => ms > threshold).length);
+  const share = slow.reduce((sum, count) => sum + count, 0) / samples.length;
+  const independent = (samples.length / BATCHES) * share * (1 - share);
+  return independent === 0 ? 1 : sampleVariance(slow) / independent;
+}
+
+/** Whether a queue built up throughout, so that a longer run would be slower still. */
+export function isGrowing(samples: readonly number[]): boolean {
+  if (samples.length < BATCHES) return false;
+  const medians = partsOf(samples, 4).map((part) => median(part));
+  const [first = 0, , , last = 0] = medians;
+  return last > 1.5 * first && medians.every((ms, index) => ms > (medians[index - 1] ?? 0));
+}
+
+function partsOf(samples: readonly number[], count: number): readonly number[][] {
+  const edge = (index: number): number => Math.round((index * samples.length) / count);
+  return Array.from({ length: count }, (_, index) => samples.slice(edge(index), edge(index + 1)));
+}

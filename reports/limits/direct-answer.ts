@@ -1,0 +1,80 @@
+/** The first lines of a report: "365 km: yes", with the margin and what breaks first. */
+import { describeAsGiven, describeDistance, describeLimits } from "./answer.ts";
+import type { Curve, Decision, Findings } from "./curves.ts";
+import type { Answer } from "./decision.ts";
+import { nameOf, type Objective } from "./objective.ts";
+import { askedRtt, subjectOf } from "./sweep.ts";
+
+export function answerAt({ decision }: Curve): Answer {
+  return decision?.answer ?? "undecided";
+}
+
+/** For one distance, the answer there. For several, the limit. */
+export function answerOf(findings: Findings): string {
+  const { sweep, curves } = findings;
+  const asked = askedRtt(sweep);
+  if (asked === null) return describeLimits(findings);
+  const [only, other] = new Set(curves.map(answerAt));
+  const each = curves.map((curve) => `${answerAt(curve)} at ${subjectOf(curve.level, sweep)}`);
+  return `${describeAsGiven(asked, sweep)}: ${other === undefined ? only : each.join(", ")}`;
+}
+
+/** A paragraph for each level that has something to add to the answer. */
+export function reasonsOf(findings: Findings): readonly string[] {
+  return findings.curves.flatMap((curve) => {
+    const reason = reasonOf(curve, findings);
+    return reason === "" ? [] : `${subjectOf(curve.level, findings.sweep)}: ${reason}`;
+  });
+}
+
+export function reasonOf(curve: Curve, findings: Findings): string {
+  const { decision, requestFit } = curve;
+  const trips = Math.max(0, requestFit?.slope ?? 0).toFixed(1);
+  const perRequest = requestFit === null ? [] : [`A request takes ${trips} round trips.`];
+  if (decision === null) return perRequest.join("");
+  const sentences = [describeMargin(decision, findings), describeReach(curve, findings)];
+  return [...sentences, ...perRequest].filter((it) => it !== "").join(" ");
+}
+
+function describeMargin(decision: Decision, { objectives }: Findings): string {
+  const { answer, estimate, margin, why, objective: text } = decision;
+  const objective = objectives.find((it) => it.text === text);
+  if (objective === undefined || estimate === null || margin === null)
+    return `"${text}" ${answer === "no" ? "is broken" : "is undecided"}: ${why}.`;
+  const { metric, bound } = objective;
+  const amount = (value: number): string => amountOf(value, objective);
+  const range = estimate.isBounded
+    ? `${amount(estimate.low)} to ${amount(estimate.high)}`
+    : `at least ${amount(estimate.low)}`;
+  const interval = "percentile" in metric ? ` (95% confidence: ${range})` : "";
+  const gap = `${amount(Math.abs(margin * bound))} (${Math.abs(100 * margin).toFixed(0)}%)`;
+  const side = estimate.value > bound ? "over" : "under";
+  const figure = `${nameOf(metric)} is ${amount(estimate.value)}${interval}, ${gap} ${side} the ${amount(bound)} objective.`;
+  if (answer === "undecided") return `${figure} Undecided: ${why}.`;
+  return objectives.length === 1 ? figure : `${figure} This objective has the least margin.`;
+}
+
+export function amountOf(value: number, { metric }: Objective): string {
+  const digits = Number(value.toFixed(value < 99.95 ? 1 : 0));
+  return metric.kind === "throughput" ? `${digits}/s` : `${digits} ms`;
+}
+
+/** What the points around the asked distance add. */
+function describeReach(curve: Curve, { sweep, objectives }: Findings): string {
+  const { decision, limit, outcome, range, breaksFirst } = curve;
+  const holds = decision?.holdsUpToRttMs ?? null;
+  if (holds !== null) {
+    const rtt = `${(Math.floor(10 * holds) / 10).toFixed(1)} ms`;
+    if (limit === null) return `It holds up to a measured round trip of at least ${rtt}.`;
+    const isObvious = objectives.every(({ text }) => text === breaksFirst);
+    const cause = isObvious ? "" : `; beyond that, "${breaksFirst}" breaks first`;
+    return `It holds up to a measured round trip of ${rtt}${cause}.`;
+  }
+  const asked = askedRtt(sweep) ?? 0;
+  if (decision?.answer === "yes" || range === null || range.from >= asked) return "";
+  if (limit !== null && limit.rttMs < range.to)
+    return `The limit is near ${limit.rttMs.toFixed(1)} ms round trip (${describeDistance(limit.rttMs, sweep)}).`;
+  const nearest = curve.points.find(({ rttMs }) => rttMs === range.from);
+  if (outcome !== "below" || nearest?.answer !== "no" || nearest.setRttMs > 0) return "";
+  return "It also fails at zero distance, so moving the sites closer does not help.";
+}

@@ -1,0 +1,101 @@
+/** What a reader must know before trusting the answer of a sweep. */
+import { describeDistance } from "./answer.ts";
+import { samplesToBound } from "./confidence.ts";
+import { type Curve, crossesLink, type Findings, type Point } from "./curves.ts";
+import { DOUBTS } from "./decision.ts";
+import { estimateOf, type Objective, overlapOf } from "./objective.ts";
+import { askedRtt, FAILED_REQUEST_MS, type Measurement, subjectOf } from "./sweep.ts";
+
+const OPTIMISTIC =
+  "Distance alone is optimistic: real links can take twice the estimated round trip. " +
+  "Measure yours with ping, and pass the output to --link.";
+
+export function warningsOf(findings: Findings): readonly string[] {
+  const { sweep, curves } = findings;
+  const planned = sweep.levels.length * sweep.rttsMs.length;
+  const done = sweep.measurements.filter((it) => sweep.rttsMs.includes(it.setRttMs)).length;
+  const stopped = sweep.isCutShort === true ? ["The sweep stopped before its search ended."] : [];
+  return [
+    ...(done < planned ? [`The sweep stopped after ${done} of ${planned} points.`] : stopped),
+    ...curves.flatMap((curve) => [
+      ...curve.points.flatMap((point) => ofPoint(point, curve, findings)),
+      ...ofCurve(curve, findings),
+    ]),
+    ...ofSamples(findings),
+    ...(sweep.cautions ?? []),
+    ...(sweep.given === "distance" ? [OPTIMISTIC] : []),
+  ];
+}
+
+function ofPoint(point: Point, { level }: Curve, { sweep }: Findings): readonly string[] {
+  const { setRttMs, overload, incomplete, violations, falseFailovers, requestMs } = point;
+  const where = `${subjectOf(level, sweep)} at ${describeDistance(setRttMs, sweep)}`;
+  const warnings = violations.map((why) => `${where} FAILED a safety check: ${why}.`);
+  if (incomplete !== null) warnings.push(`${where}: ${incomplete}.`);
+  if (falseFailovers > 0) {
+    warnings.push(
+      `${where} lost protection without a failure, so its latencies may include unmirrored requests. Try a longer ${level === 0 ? "timeout in --option" : "--failure-timeout"}.`,
+    );
+  }
+  if (requestMs !== undefined && requestMs.failed > 0) {
+    warnings.push(
+      `${where}: ${requestMs.failed} of ${requestMs.n} requests failed. Each counts as ${FAILED_REQUEST_MS / 1_000} s.`,
+    );
+  }
+  if (overload.length > 0)
+    warnings.push(`${where} is left out, machine overloaded: ${overload.join("; ")}.`);
+  return warnings;
+}
+
+function ofCurve(curve: Curve, { sweep }: Findings): readonly string[] {
+  const subject = subjectOf(curve.level, sweep);
+  const usable = curve.points.filter((it) => it.usable).sort((a, b) => a.rttMs - b.rttMs);
+  const answers = usable.map(({ answer }) => answer);
+  if (curve.requestFit !== null && !crossesLink(curve) && sweep.isExternal === true) {
+    return [
+      `${subject}: the requests do not slow down with distance. Check that the URL's service writes to the cluster under test.`,
+    ];
+  }
+  if (answers.includes("no") && answers.lastIndexOf("yes") > answers.indexOf("no")) {
+    return [
+      `${subject} passes again beyond its first failing point, so noise may have set the limit. Repeat with more --samples.`,
+    ];
+  }
+  if (!curve.marginal || askedRtt(sweep) !== null) return [];
+  return [
+    `${subject}: the limit's interval crosses an end of the measured range. Repeat with a wider range or more --samples.`,
+  ];
+}
+
+/** The samples of a point that can bound every percentile objective. 0 without one. */
+export function samplesWanted(point: Measurement, objectives: readonly Objective[]): number {
+  const counts = objectives.map(({ metric }) =>
+    "percentile" in metric
+      ? samplesToBound(metric.percentile / 100) * overlapOf(metric.kind, point)
+      : 0,
+  );
+  return Math.ceil(Math.max(0, ...counts));
+}
+
+export function samplesTaken({ writesMs, readsMs, requests }: Measurement): number {
+  return Math.max(writesMs.length, readsMs.length, requests?.ms.length ?? 0);
+}
+
+function ofSamples({ sweep, curves, objectives }: Findings): readonly string[] {
+  const asked = askedRtt(sweep);
+  const isShort = (point: Measurement): boolean =>
+    objectives.some(({ metric, bound }) => {
+      const estimate = estimateOf(metric, point);
+      return estimate?.isBounded === false && estimate.low < bound;
+    });
+  const isInDoubt = (point: Measurement): boolean => {
+    const why = curves.find(({ level }) => level === point.level)?.decision?.why;
+    return point.setRttMs === asked && (why === DOUBTS.few || why === DOUBTS.close);
+  };
+  const points = sweep.measurements.filter(asked === null ? isShort : isInDoubt);
+  if (points.length === 0) return [];
+  const counts = points.map((it) => Math.max(samplesWanted(it, objectives), samplesTaken(it)));
+  const advice = `Try --samples ${Number((2 * Math.max(...counts)).toPrecision(2))}.`;
+  if (asked !== null) return [`More samples may decide it. ${advice}`];
+  return [`Some points have too few independent samples, so the interval is too narrow. ${advice}`];
+}

@@ -1,0 +1,105 @@
+/** A yes needs confidence, and the search ends near the limit. */
+import t from "tap";
+import { nextRtt } from "../../../chaos/experiments/limits/search.ts";
+import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
+import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { findingsOf } from "../../../reports/limits/curves.ts";
+import { DOUBTS, decide } from "../../../reports/limits/decision.ts";
+import { answerOf, reasonsOf } from "../../../reports/limits/direct-answer.ts";
+import type { Measurement, Sweep } from "../../../reports/limits/sweep.ts";
+import { point, sweepOf } from "./support.ts";
+
+const P99 = objectivesOf(["write p99 < 15ms"]);
+const series = (length: number, isSlow: (index: number) => boolean = () => false): number[] =>
+  Array.from({ length }, (_, index) => (isSlow(index) ? 300 : 7));
+const decided = (more: Partial<Measurement>, objectives = P99) =>
+  decide(point(5, more), objectives);
+
+await t.test("a p99 needs 459 samples for a yes, but few for a no", async (t) => {
+  t.has(decided({ writesMs: series(458) }), { answer: "undecided", why: DOUBTS.few });
+  t.has(decided({ writesMs: series(459) }), { answer: "yes", margin: 8 / 15 });
+  t.has(decided({ writesMs: series(500, (it) => it === 9) }), { why: DOUBTS.close });
+  t.has(decided({ writesMs: series(100, (it) => it % 10 === 0) }), { answer: "no" });
+});
+
+await t.test("slow samples in one burst count as one", async (t) => {
+  t.equal(decided({ writesMs: series(4_000, (it) => it % 200 === 0) }).answer, "yes");
+  t.equal(decided({ writesMs: series(4_000, (it) => it < 20) }).answer, "undecided");
+});
+
+await t.test("an open loop must run long enough to meet a stall, and must keep up", async (t) => {
+  const openLoop = { perSecond: 100, meanStallMs: 200 };
+  t.equal(decided({ openLoop, writesMs: series(2_000) }).why, DOUBTS.few);
+  t.equal(decided({ openLoop, writesMs: series(10_000) }).answer, "yes");
+  const writesMs = series(10_000).map((ms, index) => ms + index / 100);
+  t.equal(decided({ openLoop, writesMs }, objectivesOf(["write p50 < 1s"])).answer, "undecided");
+});
+
+await t.test("a system that just misses its objective seldom gets a yes", async (t) => {
+  const random = forkRandom(1, "stalls");
+  const yeses = (perMille: number): number =>
+    Array.from({ length: 200 }, () =>
+      decided({ writesMs: series(2_000, () => random.below(1_000) < perMille) }),
+    ).filter(({ answer }) => answer === "yes").length;
+  t.ok(yeses(11) <= 4);
+  t.ok(yeses(2) >= 180);
+});
+
+await t.test(
+  "a short link, a busy machine or a single sample cannot give a close yes",
+  async (t) => {
+    const close = objectivesOf(["write p99 < 7.5ms"]);
+    t.equal(decided({ setRttMs: 5 }, close).answer, "yes");
+    t.equal(decided({ setRttMs: 5.5 }, close).why, DOUBTS.short);
+    t.equal(decided({ overload: ["busy"] }).why, DOUBTS.busy);
+    t.equal(decided({ downtimeMs: 250 }, objectivesOf(["downtime < 260ms"])).why, DOUBTS.single);
+    t.equal(decided({ falseFailovers: 1 }).answer, "no");
+    t.equal(
+      decided({ incomplete: "durability could not be checked: no reads" }).answer,
+      "undecided",
+    );
+  },
+);
+
+await t.test("one distance gets a direct answer, and how far it holds", async (t) => {
+  const asked = { rttsMs: [4], unit: "km" } satisfies Partial<Sweep>;
+  const findings = findingsOf(sweepOf([point(5), point(20)], asked), P99);
+  t.equal(answerOf(findings), "272 km: yes");
+  t.match(reasonsOf(findings), [/8 ms \(53%\) under .* measured round trip of 13.0 ms/]);
+  const slow = point(5, { level: 3, writesMs: series(500, () => true) });
+  const both = sweepOf([point(5), slow], { ...asked, levels: [2, 3] });
+  t.equal(answerOf(findingsOf(both, P99)), "272 km: yes at Level 2, no at Level 3");
+  const unsafe = sweepOf([point(5), point(20, { violations: ["lost"] })], asked);
+  t.equal(answerOf(findingsOf(unsafe, P99)), "272 km: no");
+});
+
+await t.test("a URL that does not slow down with distance proves nothing", async (t) => {
+  const answer = (trips: number): string => {
+    const points = [5, 20].map((rtt) => {
+      const ms = Array<number>(500).fill(1 + trips * rtt);
+      return point(rtt, { requests: { ms, ownMs: 0, failed: 0 } });
+    });
+    const sweep = sweepOf(points, { rttsMs: [4], given: "rtt", isExternal: true });
+    return answerOf(findingsOf(sweep, objectivesOf(["request p99 < 1s"])));
+  };
+  t.same([0, 2].map(answer), ["4 ms round trip: undecided", "4 ms round trip: yes"]);
+});
+
+await t.test("the search closes in on a straight line, a bend and a cliff", async (t) => {
+  const shapes: Record<string, (rtt: number) => Partial<Measurement>> = {
+    line: () => ({}),
+    bend: (rtt) => ({ writesMs: Array<number>(500).fill(15 * (rtt / 13) ** 2) }),
+    cliff: (rtt) => ({ writesMs: series(500), falseFailovers: rtt > 13 ? 1 : 0 }),
+  };
+  for (const [name, shape] of Object.entries(shapes)) {
+    const measure = (set: number): Measurement => point(set + 1, shape(set + 1));
+    const sweep = sweepOf([0, 40].map(measure), { rttsMs: [0, 40] });
+    for (let rtt = nextRtt(sweep, 2, P99); rtt !== null; rtt = nextRtt(sweep, 2, P99))
+      sweep.measurements.push(measure(rtt));
+    const { rttMs = 0, low = 0, high = 0 } = findingsOf(sweep, P99).curves[0]?.limit ?? {};
+    t.ok(
+      Math.abs(rttMs - 13) <= 2 && low <= 13.01 && high >= 12.99,
+      `${name}: ${low} ${rttMs} ${high}`,
+    );
+  }
+});
