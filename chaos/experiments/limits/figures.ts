@@ -12,8 +12,15 @@ import type { RunSession } from "../../run/session.ts";
 /** A failure of one of these checks loses service, not data. */
 const SERVICE_CHECKS = ["recovery", "liveness", "convergence", "processes"];
 
+/** These have nothing to judge at a point without a site loss. */
+const AFTER_FAULT = ["recovery", "convergence"];
+
 /** @throws HarnessError if the harness failed, or the system bypassed the proxies */
-export function addFigures(point: Measurement, run: VerdictDocument, { rig }: RunSession): void {
+export function addFigures(
+  point: Measurement,
+  run: VerdictDocument,
+  { rig, plan }: RunSession,
+): void {
   const { checks, broken, recovery, lost, divergence, dr } = run;
   if (broken !== null) throw new HarnessError("RUN_FOLDER", broken.message, { hint: broken.hint });
   const proxied = checks.find(({ name }) => name === "proxied");
@@ -21,7 +28,9 @@ export function addFigures(point: Measurement, run: VerdictDocument, { rig }: Ru
     const hint = "Without the proxies there is no distance. See docs/guides/adapters.md.";
     throw new HarnessError("ADAPTER_FAILED", proxied.why, { hint });
   }
-  for (const check of checks) addCheck(point, check);
+  const isMoot = ({ name, verdict }: CheckResult): boolean =>
+    plan.steps.length === 0 && verdict === "unknown" && AFTER_FAULT.includes(name);
+  for (const check of checks) if (!isMoot(check)) addCheck(point, check);
   if (
     checks.some(({ name, verdict }) => name === "invariants" && verdict === "fail") &&
     isSimulated(rig.bed)

@@ -1,12 +1,12 @@
 /** The experiment at one distance and level (docs/reference/limits.md, "Method"). */
 import { median } from "simple-statistics";
 import type { Micros } from "../../../harness/record/types.ts";
-import { type ClusterSpec, has } from "../../../harness/rig/rig.ts";
+import { has } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
-import type { Experiment, Method } from "./experiment.ts";
+import type { Experiment } from "./experiment.ts";
 import { addFigures, checkTimedWrites } from "./figures.ts";
 import { measureOperations, measureRequests, prepareRequests } from "./latency.ts";
 import { Incomplete } from "./load.ts";
@@ -19,10 +19,6 @@ const IDLE_US = 200_000;
 /** Real hosts need thousands of requests until their hot code is optimised. */
 const WARM_UP_MS = 1_200;
 const THROUGHPUT = { inFlight: 32, rounds: 20, lossyRounds: 100, minMs: 1_000 } as const;
-
-export function losesSite(spec: ClusterSpec, { isLatencyOnly }: Partial<Method>): boolean {
-  return isLatencyOnly !== true && systemOf(spec).hasTakeover !== false;
-}
 
 /** Ends the session. */
 export async function measurePoint(experiment: Experiment): Promise<Measurement> {
@@ -47,7 +43,7 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
   };
   try {
     await measureSteadyState(experiment, point);
-    const isSiteLost = losesSite(spec, experiment);
+    const isSiteLost = experiment.isLatencyOnly !== true && systemOf(spec).hasTakeover !== false;
     await impaired(experiment, async () => {
       if (spec.dr !== undefined) await losePrimarySite(session);
       else if (isSiteLost) point.resyncMs = await loseActiveSite(session);

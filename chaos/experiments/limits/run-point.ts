@@ -16,7 +16,7 @@ import { loadOf, planOf } from "../../run/suite/options.ts";
 import type { Method } from "./experiment.ts";
 import { writeDisks } from "./failed-point.ts";
 import { Load } from "./load.ts";
-import { losesSite, measurePoint } from "./point.ts";
+import { measurePoint } from "./point.ts";
 import { type Context, startTestbed } from "./testbed.ts";
 import { operationsOf } from "./workload-requests.ts";
 
@@ -34,9 +34,6 @@ export interface PointResult {
 
 /** The timed writes and their read-back. `history.ndjson` holds the probe's operations. */
 const LATENCY_HISTORY = "latency-history.ndjson";
-
-/** The checks that have nothing to judge without a site loss. */
-const AFTER_FAULT = ["recovery", "convergence"];
 
 /** The probe's period is the resolution of the downtime. */
 const SITE_LOSS = { probePeriodMs: 5, warmUpMs: 300, calmMs: 300 } as const;
@@ -105,8 +102,6 @@ export function planOfPoint(
       probePeriodMs,
       afterServiceMs: 300,
     },
-    checks: defaultChecks(systemOf(topology)).filter(
-      (it) => !AFTER_FAULT.includes(it) || losesSite(topology, method),
-    ),
+    checks: defaultChecks(systemOf(topology)),
   };
 }
