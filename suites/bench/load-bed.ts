@@ -1,11 +1,11 @@
 /** A cluster whose hosts write blocks on demand: the product's hosts, or the bare loop's, behind the same proxy. */
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { isServed } from "../../chaos/run/timeline/converge.ts";
 import type { PairRig } from "../../harness/rig/rig.ts";
 import { packageRoot } from "../../harness/support/package-paths.ts";
+import { startLocal } from "../../harness/systems/pair/real/start-real.ts";
 import { askLoad, loadSocketOf, type Usage } from "./load-port.ts";
 import { REFERENCE } from "./pair.ts";
 
@@ -25,16 +25,8 @@ export interface LoadBed {
 
 export type LoadProgram = "block-host" | "bare-host";
 
-/** @param root the build to start */
-export async function startLoadBed(
-  program: LoadProgram,
-  root: string = packageRoot(),
-): Promise<LoadBed> {
-  type Local = typeof import("../../harness/systems/pair/real/start-real.ts");
-  const current = join(root, "dist/harness/systems/pair/real/start-real.js");
-  const released = join(root, "dist/harness/local/start-local.js");
-  const local = pathToFileURL(existsSync(current) ? current : released);
-  const { startLocal } = (await import(local.href)) as Local;
+export async function startLoadBed(program: LoadProgram): Promise<LoadBed> {
+  const root = packageRoot();
   const runDir = mkdtempSync(join(tmpdir(), `faultline-${program}-`));
   const main = join(root, `dist/suites/bench/${program}.js`);
   const rig = await startLocal(REFERENCE, {

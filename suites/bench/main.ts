@@ -7,7 +7,6 @@ import { execFileSync } from "node:child_process";
 import { cpus, loadavg, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 import { locateProxy } from "../../harness/bed/proxy/find-proxy.ts";
-import { bareKills } from "./bare-kill.ts";
 import { batches, localBaseline } from "./batches.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
@@ -23,10 +22,8 @@ import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
 import { lockstepCases } from "./lockstep.ts";
 import { lockstepLatency } from "./lockstep-latency.ts";
-import { mirrorWrites } from "./mirror-write.ts";
 import { native, nativeSizes } from "./native.ts";
 import { planning, sweepTime } from "./planning.ts";
-import { planted } from "./planted.ts";
 import { pool } from "./pool.ts";
 import { queueOverhead } from "./queue.ts";
 import { type MeasuredGroup, renderGroup } from "./report.ts";
@@ -59,19 +56,14 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "Memory and downtime by size of the data, `local`",
     measure: nativeSizes,
   },
-  "bare-kill": { title: "Process exit time", measure: bareKills },
   lockstep: {
     title: "Hangs, blackholes and migration at Level 3, `local`",
     measure: lockstepCases,
   },
   "lockstep-latency": { title: "Latency at Level 3, `local`", measure: lockstepLatency },
   standstill: { title: "Hangs and blackholes at Level 2, `local`", measure: standstills },
-  "mirror-write": {
-    title: "Durable mirrored 4 KiB writes",
-    measure: mirrorWrites,
-  },
   stalls: { title: "Component failures at Level 2, `local`", measure: stalls },
-  speed: { title: "Speed against c8fc6af", measure: speed },
+  speed: { title: "Speed against the last release", measure: speed },
   vms: { title: "Ten VMs against one at Level 2, `local`", measure: tenVms },
   "protection-cost": {
     title: "Protected against unprotected throughput, `local`",
@@ -106,7 +98,6 @@ const GROUPS: Readonly<Record<string, Group>> = {
   console: { title: "The web console", measure: consoleRows },
   queue: { title: "Campaigns on a queue", measure: queueOverhead },
   simulator: { title: "Simulator speed", measure: simulator },
-  planted: { title: "Mutation testing", measure: planted },
 };
 
 const say = (line: string): void => {

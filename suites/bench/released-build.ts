@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { execa } from "execa";
 import { packageRoot } from "../../harness/support/package-paths.ts";
 
-export const RELEASED = "c8fc6af";
+export const RELEASED = "90e8012";
 
 /**
  * `FAULTLINE_RELEASED`, or for another commit `FAULTLINE_RELEASED_<commit>`, names a built checkout.

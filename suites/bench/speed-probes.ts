@@ -1,24 +1,19 @@
 /** The measurements of the `speed` group. Each drives one build through that build's own harness. */
 import { mkdtempSync } from "node:fs";
 import { createRequire } from "node:module";
-import { cpus } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { execa } from "execa";
-import { median, sum } from "simple-statistics";
+import { median } from "simple-statistics";
 import type { Cluster } from "../../chaos/index.ts";
-import { VOLUME_BLOCKS } from "../../chaos/plan/choices.ts";
 import { operationsOf } from "../../harness/check/operations.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { Endpoint } from "../../node/ports/process-file.ts";
-import { spanOf } from "../../reports/model/figures.ts";
 import { freeEndpoint } from "../e2e/node/small-cluster.ts";
-import { type LoadBed, type LoadProgram, startLoadBed } from "./load-bed.ts";
 import { pidOf, residentMib } from "./memory.ts";
-import { oneBare, oneFull } from "./resync.ts";
 
-export type Measure = "set" | "write" | "cpu" | "rss2" | "downtime" | "rss3" | "resync" | "sim";
+export type Measure = "set" | "write" | "rss" | "seconds" | "peak";
 export type Samples = Partial<Record<Measure, readonly number[]>>;
 
 export interface Build {
@@ -29,9 +24,6 @@ export interface Build {
 
 const SETS = 30_000;
 const WRITE_WINDOW_MS = 3_000;
-const KILLS = 4;
-const RESYNCS = 3;
-const SIM_SEEDS = "1..16";
 const COMMAND_TIMEOUT_MS = 180_000;
 
 async function withCluster(
@@ -91,67 +83,37 @@ function largestHostMib(cluster: Cluster): number {
   return Math.max(...sizes);
 }
 
-const idleMs = (): number => sum(cpus().map(({ times }) => times.idle));
-
 export const writeLatency = (build: Build): Promise<Samples> =>
   withCluster(build, 2, async (cluster) => {
     await cluster.load("reference");
-    const [from, idleBefore] = [cluster.now(), idleMs()];
+    const from = cluster.now();
     await cluster.run(WRITE_WINDOW_MS);
     const to = cluster.now();
-    const idle = (idleMs() - idleBefore) / cpus().length / ((to - from) / 1_000);
-    const rss2 = [largestHostMib(cluster)];
+    const rss = [largestHostMib(cluster)];
     const { folder } = await cluster.finish();
     const latencies = operationsOf(readHistory(join(folder, RUN_FILES.history)).lines)
       .filter(({ f, invokedAt }) => f === "write" && invokedAt >= from && invokedAt < to)
       .map(({ invokedAt, end }) => (end.kind === "ok" ? (end.at - invokedAt) / 1_000 : Infinity));
-    return { write: [median(latencies)], cpu: [100 * (1 - idle)], rss2 };
+    return { write: [median(latencies)], rss };
   });
 
-/** Each kill gets a new cluster, because a host's return would add pauses of its own. */
-export async function lockstepDowntime(build: Build): Promise<Samples> {
-  const [downtime, rss3]: [number[], number[]] = [[], []];
-  for (let kill = 0; kill < KILLS; kill += 1) {
-    await withCluster(build, 3, async (cluster) => {
-      await cluster.load("short");
-      await cluster.run(1_000);
-      rss3.push(largestHostMib(cluster));
-      await cluster.inject({ fault: "kill-host", on: "active" });
-      await cluster.run(200);
-      downtime.push(...(await cluster.finish("served")).recovery.map(spanOf));
-      return {};
-    });
-  }
-  return { downtime, rss3 };
-}
+/** Prints the process's peak RSS in KiB as the last line of its standard error. */
+const REPORT_PEAK = 'process.on("exit",()=>console.error(process.resourceUsage().maxRSS))';
 
-async function copyRate(
-  build: Build,
-  program: LoadProgram,
-  copy: (bed: LoadBed) => Promise<number>,
-): Promise<Samples> {
-  const bed = await startLoadBed(program, build.root);
-  try {
-    const blocks = VOLUME_BLOCKS;
-    await bed.ask({ count: blocks, inFlight: 64, order: "sequential", blocks, seed: 0 });
-    const resync: number[] = [];
-    for (let turn = 0; turn < RESYNCS; turn += 1) resync.push(await copy(bed));
-    return { resync };
-  } finally {
-    await bed.close();
-  }
-}
-
-export const fullResync = (build: Build): Promise<Samples> =>
-  copyRate(build, "block-host", oneFull);
-export const bareCopy = (build: Build): Promise<Samples> => copyRate(build, "bare-host", oneBare);
-
-export async function simulation({ root, out }: Build): Promise<Samples> {
-  const args = `sim --profile everything --seeds ${SIM_SEEDS} --jobs 1 --json`.split(" ");
-  const bin = join(root, "harness/cli/bin.js");
-  const { stdout } = await execa(process.execPath, [bin, ...args, "--out", out], {
+export async function wholeRun({ root, out }: Build, line: string): Promise<Samples> {
+  const hook = `--import=data:text/javascript,${REPORT_PEAK}`;
+  const seed = line.includes("--seeds") ? [] : ["--seed", "1"];
+  const args = [
+    hook,
+    join(root, "harness/cli/bin.js"),
+    "run",
+    ...line.split(" "),
+    ...seed,
+    "--out",
+    out,
+  ];
+  const { stderr, durationMs } = await execa(process.execPath, args, {
     timeout: COMMAND_TIMEOUT_MS,
   });
-  const { speed } = JSON.parse(stdout) as { speed: { timesRealTimePerThread: number } };
-  return { sim: [speed.timesRealTimePerThread] };
+  return { seconds: [durationMs / 1_000], peak: [Number(stderr.split("\n").at(-1)) / 1_024] };
 }

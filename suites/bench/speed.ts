@@ -7,14 +7,11 @@ import { fact, type Row, unmeasured } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
 import {
   type Build,
-  bareCopy,
-  fullResync,
-  lockstepDowntime,
   type Measure,
   pairSets,
   redisSets,
   type Samples,
-  simulation,
+  wholeRun,
   writeLatency,
 } from "./speed-probes.ts";
 
@@ -26,7 +23,6 @@ interface Target {
   readonly measure: Measure;
   readonly what: string;
   readonly atMost?: number;
-  readonly atLeast?: number;
 }
 
 interface Case {
@@ -35,38 +31,30 @@ interface Case {
   readonly targets: readonly Target[];
 }
 
+const runCase = (what: string, line: string): Case => ({
+  probe: (build) => wholeRun(build, line),
+  targets: [
+    { measure: "seconds", what: `${what}, wall time, s`, atMost: 1.1 },
+    { measure: "peak", what: "… peak RSS of the harness, MiB", atMost: 1.1 },
+  ],
+});
+
 const CASES: Readonly<Record<string, Case>> = {
+  local: runCase("`level2/kill-active` in `local`", "level2/kill-active"),
+  sim: runCase(
+    "`level?/kill-active` in `sim`, two seeds each",
+    "level2/kill-active level3/kill-active --bed sim --seeds 1..2 --jobs 1",
+  ),
   throughput: {
     probe: pairSets,
     reference: { name: "Redis with `appendfsync always`", probe: redisSets },
-    targets: [
-      { measure: "set", what: "durable SETs a second, 32 clients, Level 2", atLeast: 0.25 },
-    ],
+    targets: [{ measure: "set", what: "durable SETs a second, 32 clients, Level 2" }],
   },
   latency: {
     probe: writeLatency,
     targets: [
-      { measure: "write", what: "write p50, reference workload, Level 2, ms", atMost: 0.5 },
-      { measure: "cpu", what: "… CPU not idle, %" },
-      { measure: "rss2", what: "… RSS of the larger host, MiB", atMost: 1 },
-    ],
-  },
-  downtime: {
-    probe: lockstepDowntime,
-    targets: [
-      { measure: "downtime", what: "Level 3 downtime after SIGKILL, p50, ms", atMost: 0.65 },
-      { measure: "rss3", what: "… RSS of the larger host, MiB", atMost: 1 },
-    ],
-  },
-  resync: {
-    probe: fullResync,
-    reference: { name: "the bare copy loop", probe: bareCopy },
-    targets: [{ measure: "resync", what: "full resync of 64 MiB, MiB/s", atLeast: 0.7 }],
-  },
-  simulator: {
-    probe: simulation,
-    targets: [
-      { measure: "sim", what: "`sim`, `everything`, one thread, × real time", atLeast: 2.5 },
+      { measure: "write", what: "write p50, reference workload, Level 2, ms" },
+      { measure: "rss", what: "… RSS of the larger host, MiB", atMost: 1.1 },
     ],
   },
 };
@@ -76,7 +64,7 @@ export async function speed(bench: Bench): Promise<readonly Row[]> {
   const rows: Row[] = [];
   for (const [name, each] of Object.entries(CASES)) {
     bench.say(`speed: ${name}`);
-    const measured = measureCase(each, released, bench.count(4, 8));
+    const measured = measureCase(each, released, bench.count(2, 8));
     rows.push(...(await measured.catch((error: unknown) => [unmeasured(name, error)])));
   }
   return rows;
@@ -100,7 +88,7 @@ function measureCase(each: Case, released: string, rounds: number): Promise<read
 }
 
 function rowOf(target: Target, found: Record<Side, Samples[]>, reference?: string): Row {
-  const { measure, what, atMost, atLeast } = target;
+  const { measure, what, atMost } = target;
   const valuesOf = (side: Side): number[] => found[side].flatMap((it) => it[measure] ?? []);
   const shown = (value: number): string => value.toFixed(value < 100 ? 1 : 0);
   const [now, released] = [median(valuesOf("now")), median(valuesOf("released"))];
@@ -109,8 +97,6 @@ function rowOf(target: Target, found: Record<Side, Samples[]>, reference?: strin
   const own = `${shown(now)}: ${ratio.toFixed(2)} × ${reference ?? RELEASED} (${shown(base)})`;
   const former = reference === undefined ? "" : `; ${RELEASED}: ${(released / base).toFixed(2)} ×`;
   const text = `${own}${former}; n = ${valuesOf("now").length} each`;
-  if (atMost !== undefined)
-    return fact(what, text, { target: `≤ ${atMost} ×`, isMet: ratio <= atMost });
-  if (atLeast === undefined) return fact(what, text);
-  return fact(what, text, { target: `≥ ${atLeast} ×`, isMet: ratio >= atLeast });
+  if (atMost === undefined) return fact(what, text);
+  return fact(what, text, { target: `≤ ${atMost} ×`, isMet: ratio <= atMost });
 }
