@@ -89,3 +89,11 @@ await t.test("with no able host the outage is by design", async (t) => {
     t.match(result, { verdict: "pass", byDesign: [why] });
   }
 });
+
+await t.test("a torn block excuses a host only until it is in sync again", async (t) => {
+  const source = "host b";
+  const torn: RunEvent = { at: 1, source, what: "alert", code: "torn-block", detail: "" };
+  const inSync: RunEvent = { at: 2, source, what: "state", derived: "duplex" };
+  t.match(check([DEAF], { more: [torn] }), { verdict: "pass", byDesign: [/damaged block/] });
+  t.equal(check([DEAF], { more: [torn, inSync] }).verdict, "fail");
+});
