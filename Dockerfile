@@ -6,7 +6,7 @@ COPY package*.json ./
 RUN npm pkg delete peerDependencies peerDependenciesMeta $(node -p " \
       Object.keys(require('./package.json').devDependencies) \
         .filter((name) => !['typescript-native', '@types/node', 'esbuild', 'preact', 'uplot'].includes(name)) \
-        .map((name) => 'devDependencies.' + name).join(' ')") \
+        .map((name) => 'devDependencies[' + name + ']').join(' ')") \
  && if [ -f package-lock.json ]; then npm ci --ignore-scripts --no-audit --no-fund; fi
 COPY . .
 RUN if [ -f package-lock.json ]; then npm run build; fi \
