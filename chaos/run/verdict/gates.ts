@@ -154,7 +154,7 @@ function compareRpo(figures: GatedFigures, limit: number): Compared {
 
 function isLossKnown({ checks }: GatedFigures): boolean {
   const verdictOf = (wanted: string): string | undefined =>
-    checks.find(({ name }) => name === wanted)?.verdict;
+    checks.find(({ name, isSkipped }) => name === wanted && isSkipped !== true)?.verdict;
   const isCopySound = (verdictOf("consistent-prefix") ?? "pass") === "pass";
   return isCopySound && (verdictOf("durability") ?? "unknown") !== "unknown";
 }

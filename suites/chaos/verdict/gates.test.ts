@@ -8,6 +8,7 @@ import t from "tap";
 import { assertGates } from "../../../chaos/index.ts";
 import { checkGates, evaluateGates, gatesOfRun } from "../../../chaos/run/verdict/gates.ts";
 import { overloadIn } from "../../../harness/check/recovery/overload.ts";
+import { notJudged } from "../../../harness/check/verdict.ts";
 import type { Gates, Recovery, VerdictDocument } from "../../../harness/record/types.ts";
 import { commandHere } from "../cli/here.ts";
 
@@ -129,6 +130,8 @@ await t.test("lost data is gated even if the outage is intended", async (t) => {
   const none = { maxLostWrites: 0, maxRpoMs: 0 };
   const lost = { acknowledged: 5, oldestMs: 80 };
   t.equal(verdicts(none, {}), "pass,pass");
+  const checks = [notJudged("durability", "an HTTP workload checks no data")];
+  t.equal(verdicts(none, { checks }), "unknown,unknown");
   t.equal(verdicts({ maxLostWrites: 5, maxRpoMs: 80 }, { lost }), "pass,pass");
   t.equal(verdicts({ maxLostWrites: 4, maxRpoMs: 79 }, { lost }), "fail,fail");
   const dr = { promotions: [], lagMs: { n: 1, p50: 90, p95: 90, max: 3_000 } };
