@@ -5,10 +5,9 @@ import { packageRoot } from "../../harness/support/package-paths.ts";
 import type { Curve } from "../../reports/limits/curves.ts";
 import type { Bench } from "./bench.ts";
 import { PRINT_PEAK, within } from "./limits.ts";
-import { releasedRoot } from "./released-build.ts";
+import { RELEASED, releasedRoot } from "./released-build.ts";
 import { fact, type Row } from "./row.ts";
 
-const BEFORE_SEARCH = "90e8012";
 const REQUEST = ["--request", "12 writes, 3 reads, 40ms", "--objective"];
 
 export async function planning(bench: Bench): Promise<readonly Row[]> {
@@ -33,7 +32,7 @@ export async function planning(bench: Bench): Promise<readonly Row[]> {
 }
 
 export async function sweepTime(bench: Bench): Promise<readonly Row[]> {
-  const before = await limitsIn(await releasedRoot(bench.say, BEFORE_SEARCH), []);
+  const before = await limitsIn(await releasedRoot(bench.say), []);
   bench.say("sweep-time: this build");
   const now = await limitsIn(packageRoot(), []);
   const widthOf = (curve?: Curve): number =>
@@ -41,7 +40,7 @@ export async function sweepTime(bench: Bench): Promise<readonly Row[]> {
   const widths = now.curves.map((curve, index) => widthOf(curve) / widthOf(before.curves[index]));
   return [
     fact(
-      `Default sweep, seconds (${BEFORE_SEARCH}, then this build)`,
+      `Default sweep, seconds (${RELEASED}, then this build)`,
       [before, now].map(({ seconds }) => seconds.toFixed(0)).join(", "),
     ),
     within("Ratio of the times", [now.seconds / before.seconds], 0, 0.6),
