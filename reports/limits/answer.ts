@@ -38,13 +38,16 @@ function clause(curve: Curve, { sweep, objectives }: Findings): string {
   if (range === null) return `has no answer: ${whyUnknown(points)}`;
   const isObvious = objectives.every(({ text }) => text === breaksFirst);
   const cause = isObvious ? "" : `, where "${breaksFirst}" breaks first`;
+  const doubt = points.some(({ answer }) => answer === "yes")
+    ? ""
+    : ", but that is undecided: no measured point is a yes with 95% confidence";
   if (limit !== null) {
     const interval = `${distanceOfRtt(limit.low, sweep).toFixed(0)} to ${at(limit.high)}`;
-    return `reaches ${at(limit.rttMs)} (${limit.rttMs.toFixed(1)} ms round trip, interval ${interval})${cause}`;
+    return `reaches ${at(limit.rttMs)} (${limit.rttMs.toFixed(1)} ms round trip, interval ${interval})${cause}${doubt}`;
   }
   const end = (rttMs: number): string => `${at(rttMs)} (${rttMs.toFixed(1)} ms round trip)`;
   return curve.outcome === "beyond"
-    ? `passes up to ${end(range.to)}, so its limit is beyond the measured range`
+    ? `passes up to ${end(range.to)}, so its limit is beyond the measured range${doubt}`
     : `fails at the nearest measured point, ${end(range.from)}${cause}`;
 }
 

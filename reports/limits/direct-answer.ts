@@ -30,7 +30,10 @@ export function reasonsOf(findings: Findings): readonly string[] {
 export function reasonOf(curve: Curve, findings: Findings): string {
   const { decision, requestFit } = curve;
   const trips = Math.max(0, requestFit?.slope ?? 0).toFixed(1);
-  const perRequest = requestFit === null ? [] : [`A request takes ${trips} round trips.`];
+  // Under an open loop the slope also holds queueing.
+  const isLoaded = curve.points.some(({ openLoop }) => openLoop !== undefined);
+  const perRequest =
+    requestFit === null || isLoaded ? [] : [`A request takes ${trips} round trips.`];
   if (decision === null) return perRequest.join("");
   const sentences = [describeMargin(decision, findings), describeReach(curve, findings)];
   return [...sentences, ...perRequest].filter((it) => it !== "").join(" ");
@@ -72,7 +75,8 @@ function describeReach(curve: Curve, { sweep, objectives }: Findings): string {
   }
   const asked = askedRtt(sweep) ?? 0;
   if (decision?.answer === "yes" || range === null || range.from >= asked) return "";
-  if (limit !== null && limit.rttMs < range.to)
+  const hasYes = curve.points.some(({ answer }) => answer === "yes");
+  if (limit !== null && limit.rttMs < range.to && hasYes)
     return `The limit is near ${limit.rttMs.toFixed(1)} ms round trip (${describeDistance(limit.rttMs, sweep)}).`;
   const nearest = curve.points.find(({ rttMs }) => rttMs === range.from);
   if (outcome !== "below" || nearest?.answer !== "no" || nearest.setRttMs > 0) return "";

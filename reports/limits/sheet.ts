@@ -9,7 +9,8 @@ const OPTIONS = { 2: "Level 2: mirrored disk, VM restarts", 3: "Level 3: lockste
 export function questionOf({ sweep, objectives }: Findings): string {
   const asked = askedRtt(sweep);
   const goals = objectives.map(({ text }) => text).join(" and ");
-  const request = sweep.request === undefined ? "" : ` A request is: ${sweep.request}.`;
+  const link = sweep.isImpaired === true ? ` With ${sweep.conditions.join(", ")}.` : "";
+  const request = (sweep.request === undefined ? "" : ` A request is: ${sweep.request}.`) + link;
   const rate = sweep.measurements[0]?.openLoop?.perSecond;
   const load = rate === undefined ? "" : ` at ${rate} a second`;
   if (asked === null) return `How far apart can two sites be and meet ${goals}${load}?${request}`;

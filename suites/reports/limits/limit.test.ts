@@ -37,6 +37,12 @@ await t.test("the objective that breaks first is named", async (t) => {
   });
 });
 
+await t.test("a limit that no point confirms is called undecided", async (t) => {
+  const few = LINE.map((it) => ({ ...it, writesMs: it.writesMs.slice(0, 100) }));
+  t.match(check(few, "write p99 < 10ms").answer, /reaches .* undecided/);
+  t.notMatch(check(few, "write p50 < 10ms").answer, /undecided/);
+});
+
 await t.test("a limit outside the range is not extrapolated", async (t) => {
   t.has(check(LINE, "write p99 < 1s"), { outcome: "beyond", limit: null });
   t.has(check(LINE, "write p99 < 3ms"), { outcome: "below", limit: null });
