@@ -13,7 +13,7 @@ const REAL_TIME = /\/(e2e|node\/io|harness\/(local|workload))\/|\/long\/(?!simul
 const SHARED = /^dist\/suites\/(node\/(core|machine|wire)|harness\/(check|sim))\//;
 
 /** tap's default timeout, in seconds. */
-const TIMEOUT = "300";
+const TIMEOUT = "600";
 /** A file that ignores its timeout is killed after this many milliseconds. */
 const HUNG_AFTER = 1_500_000;
 

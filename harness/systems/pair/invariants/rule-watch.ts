@@ -1,7 +1,4 @@
-/**
- * Checks each invariant when its inputs change: after steps, effects and durable writes. The first
- * violation ends the run.
- */
+/** Checks each invariant when its inputs change. The first violation ends the run. */
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
 import type { VmBoot } from "../../../../node/core/identity.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
