@@ -175,10 +175,14 @@ function loadOf(
 ): { readonly probePeriodMs: number; readonly [field: string]: unknown } {
   const { seed, bed } = options;
   const name = options.workload ?? workload;
-  const { count, idle = 0, ...places } = clients;
+  const { count, thinkMs, idle = 0, ...places } = clients;
   const load = workloadFor(name, { bed, seed, clients: places, swarm, system, guest });
   const { spec } = load;
-  const given = { clients: count ?? spec.clients, calmMs: calmMs ?? spec.calmMs };
+  const given = {
+    clients: count ?? spec.clients,
+    thinkMs: thinkMs ?? spec.thinkMs,
+    calmMs: calmMs ?? spec.calmMs,
+  };
   return { name, ...load, spec: { ...spec, ...given, ...(idle > 0 ? { idleClients: idle } : {}) } };
 }
 

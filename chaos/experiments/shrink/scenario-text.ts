@@ -45,7 +45,7 @@ function scenarioOf(plan: Plan, name: string): object {
     plan;
   const { seed: _seed, bootDelayMs: _boot, level: _level, ...given } = topology;
   const { system, options, guest, ...cluster } = given;
-  const { clients: count, idleClients: idle, calmMs, sites, keys } = workload.spec;
+  const { clients: count, idleClients: idle, thinkMs, calmMs, sites, keys } = workload.spec;
   return {
     name,
     title: `Minimal failing case of ${plan.scenario}, seed ${seed}`,
@@ -56,7 +56,13 @@ function scenarioOf(plan: Plan, name: string): object {
     // A scenario cannot name a file. The command that runs it does.
     ...(isModulePath(workload.name) ? {} : { workload: workload.name }),
     ...loadOf(plan),
-    clients: { sites, keys, ...(count >= 1 ? { count } : {}), idle },
+    clients: {
+      sites,
+      keys,
+      ...(count >= 1 ? { count } : {}),
+      ...(thinkMs >= 1 ? { thinkMs } : {}),
+      idle,
+    },
     calmMs,
     ...(plan.swarm ? { swarm: true } : {}),
     steps: plan.steps.map(stepOf),

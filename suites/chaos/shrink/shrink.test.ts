@@ -251,11 +251,11 @@ await t.test("a scenario says all of any random plan, and names what it cannot s
   const { spec } = own.workload;
   const changed = completePlan({
     ...own,
-    workload: { ...own.workload, spec: { ...spec, thinkMs: 7 } },
+    workload: { ...own.workload, spec: { ...spec, warmUpMs: 7 } },
   });
   const { text, unsaid } = scenarioText(changed, "x", []);
-  t.same(unsaid, ["workload.spec.thinkMs is 7 in the plan, 100 in this scenario"]);
-  t.match(text, /^# Omitted: workload\.spec\.thinkMs is 7/);
+  t.same(unsaid, [`workload.spec.warmUpMs is 7 in the plan, ${spec.warmUpMs} in this scenario`]);
+  t.match(text, /^# Omitted: workload\.spec\.warmUpMs is 7/);
   t.end();
 });
 
