@@ -129,6 +129,7 @@ export function plantTree(...parts: readonly Sources[]): string {
     "@biomejs/biome",
     "@types/node",
     "assemblyscript",
+    "binaryen",
     "esbuild",
     "tap",
     "tap-parser",
