@@ -2,7 +2,7 @@
 import type { Mutation } from "./mutation.ts";
 
 const PAIRING = "node/core/pair/resync/pairing.ts";
-const RECONNECT = "node/core/pair/reconnect/source.ts";
+const RECONNECT = "node/core/pair/reconnect/reconnect.ts";
 const SOURCE = "node/core/pair/resync/source.ts";
 
 export const RESYNC_MUTATIONS: readonly Mutation[] = [
@@ -50,7 +50,7 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     rule: "P19",
     edits: [
       {
-        file: RECONNECT,
+        file: "node/core/pair/reconnect/source.ts",
         find: "return isLowAnew ? high : low;",
         replace: "return isLowAnew ? low : high;",
       },
