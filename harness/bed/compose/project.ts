@@ -122,12 +122,16 @@ export class Project {
   /**
    * Removes containers, networks and volumes. Idempotent.
    *
-   * @throws HarnessError LEFTOVERS
+   * @throws HarnessError LEFTOVERS if a container remains
    */
   async remove(): Promise<void> {
     if ((await this.#remove())[0] === 0) return;
-    throw new HarnessError("LEFTOVERS", `Compose project ${this.name} could not be removed`, {
-      hint: `Run docker compose -p ${this.name} down -v.`,
-    });
+    const hint = `Run docker compose -p ${this.name} down -v.`;
+    if ((await this.compose("--profile=*", "ps", "-aq").catch(() => null)) !== "") {
+      const message = `Compose project ${this.name} could not be removed`;
+      throw new HarnessError("LEFTOVERS", message, { hint });
+    }
+    // An engine can miscount a network's endpoints, and then keeps the network until it restarts.
+    this.#context.onProgress(`Docker kept a network or volume of ${this.name}. ${hint}`);
   }
 }
