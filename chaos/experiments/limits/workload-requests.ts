@@ -47,7 +47,10 @@ export function operationsOf(spec: Pick<ClusterSpec, "system" | "guest">): reado
 
 export function workloadSource(rig: Rig, spec: ClusterSpec, choice: WorkloadChoice): RequestSource {
   const { name, options } = choice;
-  const recorder = createRecorder(() => undefined, rig.now);
+  const recorder = createRecorder(
+    () => undefined,
+    () => rig.now(),
+  );
   const endpoint = endpointOf(rig, spec);
   if (isUrl(name)) {
     const http = httpEndpoint(new URL(name), options, endpoint);
