@@ -87,7 +87,7 @@ export class AdapterSystem implements Launcher {
       node: (name: string) => this.#node(name),
       isRedundant: () => this.#isRedundant(),
       hasRepliedSince: (at: Micros) => this.#hasRepliedSince(at),
-      // Nothing reads a server's files, so it need not stand still.
+      // Nothing reads a server's files, so it need not be paused.
       quiesce: async () => this.#bed.throwIfBroken(),
       release: async () => this.#bed.throwIfBroken(),
       audit: () => this.#network.report(),

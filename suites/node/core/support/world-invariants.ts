@@ -145,7 +145,7 @@ class ShadowDisk {
     // There is no file.
   }
 
-  /** Formats the shadow anew with the contents of `disk`, and returns all of it. */
+  /** Reformats the shadow with the contents of `disk`, and returns all of it. */
   load(disk: Disk): readonly LandedRange[] {
     this.#bytes = createBytes();
     const identity = { cluster: "c", host: this.host, vm: "vm1", volumes: VOLUMES };
