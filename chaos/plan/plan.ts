@@ -9,7 +9,7 @@ import { type Gates, RECORD_SCHEMA } from "../../harness/record/types.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import { wordSchema } from "../../harness/support/user-module.ts";
-import { systemOf } from "../../harness/systems/registry.ts";
+import { failoverMsOf, systemOf } from "../../harness/systems/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
 import { sharedProbePeriodMs } from "../../harness/workload/places.ts";
@@ -150,7 +150,21 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
   // If the scenario names a workload, its options belong to that one.
   const isReplaced = ![plan.workload.name, "reference"].includes(scenario.workload);
   const own = isReplaced ? { ...scenario.load, options: {} } : scenario.load;
-  return withLoad(plan, mergeLoads(own, options.load));
+  return withLoad(scaled(plan, scenario), mergeLoads(own, options.load));
+}
+
+/** A fault that ends before the system has noticed it tests no failover. */
+function scaled(plan: Plan, { scaleFromFailoverMs }: Scenario): Plan {
+  if (scaleFromFailoverMs === undefined) return plan;
+  const factor = Math.max(1, failoverMsOf(plan.topology) / scaleFromFailoverMs);
+  const longer = (ms: number): number => Math.round(ms * factor);
+  const steps = plan.steps.map((step) => ({
+    ...step,
+    atMs: step.atMs && longer(step.atMs),
+    when: step.when && { ...step.when, plusMs: longer(step.when.plusMs) },
+    ...("forMs" in step && step.forMs !== null ? { forMs: longer(step.forMs) } : {}),
+  }));
+  return { ...plan, steps, deadlineMs: longer(plan.deadlineMs) };
 }
 
 /** Level 3 takes over from memory where Level 2 boots, unless lockstep was off at that moment. */

@@ -108,6 +108,8 @@ export const scenarioFields = v.strictObject({
   budget: v.optional(budgetSchema),
   /** Longest time from the last fault to convergence. */
   deadlineMs: v.optional(deadlineSchema, DEADLINE_MS),
+  /** The times above suit this failover time. On a slower system they grow in proportion. */
+  scaleFromFailoverMs: v.optional(duration({ min: 1 })),
   checks: v.optional(checksSchemaOf()),
   expect: v.nullish(expectationsSchema, {}),
 });

@@ -31,6 +31,8 @@ export interface SystemDefinition extends Extensions {
   validate?(spec: ClusterSpec): void;
   /** How long a fault can go unnoticed. A state counts as converged once it has lasted so long. */
   unnoticedMs?(spec: ClusterSpec): number;
+  /** The longest time from a primary's failure until another node serves. See `failoverMsOf`. */
+  failoverMs?(spec: ClusterSpec): number;
   /** Lets a scenario's targets be checked before anything starts. */
   topology(spec: ClusterSpec): Topology;
   /** One entry for each bed that the system runs on. Import the bed lazily. */

@@ -33,6 +33,8 @@ export const redisSentinel: Adapter = {
     "down after": Number(downAfterMs),
     failover: Number(failoverMs),
   }),
+  // Sentinels ping once a second, and wait up to another second before they ask for votes.
+  failoverMs: ({ downAfterMs }) => Number(downAfterMs) + 2_000,
   async open(cluster) {
     const library = await import("ioredis").catch(missingLibrary("ioredis"));
     // Written once: Redis keeps its role in this file, and a restart must find it there.

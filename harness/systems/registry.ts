@@ -4,6 +4,7 @@ import { resolve } from "node:path";
 import { BEDS, type BedName } from "../record/beds.ts";
 import type { StartContext, StartSystem, SystemDefinition } from "../rig/definition.ts";
 import type { Capability, ClusterSpec, Rig } from "../rig/rig.ts";
+import { timingOf } from "../rig/sites.ts";
 import { HarnessError } from "../support/errors.ts";
 import { defineSystem, recordedSystem } from "./adapter/definition.ts";
 import { importAdapter } from "./adapter/load.ts";
@@ -47,6 +48,12 @@ export function hasCapability(choice: Pick<ClusterSpec, "system">, need: Capabil
 /** The protection level that results name. It is 0 for a system that has no levels. */
 export function levelOf(spec: Pick<ClusterSpec, "system" | "level">): number {
   return systemOf(spec).level ?? spec.level;
+}
+
+/** The longest time from a primary's failure until another node serves, in milliseconds. */
+export function failoverMsOf(spec: ClusterSpec): number {
+  const system = systemOf(spec);
+  return system.failoverMs?.(spec) ?? system.unnoticedMs?.(spec) ?? 2 * timingOf(spec).silence;
 }
 
 /** @throws HarnessError BAD_SCENARIO for an adapter or guest file that the user has not named */

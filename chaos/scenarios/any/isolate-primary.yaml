@@ -1,6 +1,7 @@
 # Runs against every system: choose one with --system.
 name: any/isolate-primary
 title: The primary is cut off and rejoins
+scaleFromFailoverMs: 2s
 steps:
   - atMs: { from: 0, to: 500 }
     fault: isolate-host

@@ -1,6 +1,7 @@
 # Runs against every system: choose one with --system.
 name: any/pause-primary
 title: The primary hangs and resumes
+scaleFromFailoverMs: 2s
 steps:
   - atMs: { from: 0, to: 500 }
     fault: pause-host

@@ -1,6 +1,7 @@
 # Runs against every system: choose one with --system.
 name: any/restart-primary
 title: The primary crashes and rejoins
+scaleFromFailoverMs: 2s
 steps:
   - atMs: { from: 0, to: 500 }
     fault: restart-host

@@ -34,6 +34,11 @@ export interface Adapter extends Extensions {
   readonly unprivileged?: boolean;
   /** The timeouts that decide how long a failover takes, in milliseconds by name. */
   timeouts?(options: AdapterOptions): Readonly<Record<string, number>>;
+  /**
+   * The longest time from a primary's failure until another node serves. The scenarios `any/*` and
+   * random plans scale with it. Default: twice the longest of `timeouts`, and at least 2,000.
+   */
+  failoverMs?(options: AdapterOptions): number;
   /** Called once per cluster, before any node starts. */
   open(cluster: AdapterCluster): Driver | Promise<Driver>;
 }

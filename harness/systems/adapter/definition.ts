@@ -13,6 +13,7 @@ import { duration, quantity } from "../../support/input/quantities.ts";
 import type { Adapter, AdapterOptions } from "./adapter.ts";
 import { membersOfAdapter, operationsOfAdapter } from "./members.ts";
 import { installedVersion } from "./programs.ts";
+import { failoverMsOfAdapter } from "./settings.ts";
 
 /** Slower than the pair's probe: many clients need one connection for each write in flight. */
 const PROBE_PERIOD_MS = 10;
@@ -49,8 +50,8 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
     checkers: adapter.checkers,
     contenders: Object.fromEntries(contenders),
     timeouts,
-    // Election timeouts are commonly drawn from up to twice their setting.
-    unnoticedMs: (spec) => 2 * Math.max(1_000, ...Object.values(timeouts(spec))),
+    failoverMs: (spec) => failoverMsOfAdapter(adapter, spec.options as AdapterOptions),
+    unnoticedMs: (spec) => failoverMsOfAdapter(adapter, spec.options as AdapterOptions),
     installed: (env) => installedVersion(adapter, env),
   };
 }

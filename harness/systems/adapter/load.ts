@@ -39,6 +39,7 @@ const adapterSchema = v.pipe(
     ),
     unprivileged: v.optional(v.boolean()),
     timeouts: v.optional(v.function()),
+    failoverMs: v.optional(v.function()),
     ...extensionEntries,
     open: v.function(),
   } satisfies Record<keyof Adapter, v.GenericSchema>),
