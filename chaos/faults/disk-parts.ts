@@ -1,4 +1,4 @@
-/** Locates a byte in each part of a host's disk (docs/protocol/disk-format.md). */
+/** Locates a byte in each part of a host's disk (docs/internals/protocol/disk-format.md). */
 import { BLOCK_BYTES, readBytes } from "../../harness/check/disk/disk-image.ts";
 import type { DiskSource } from "../../harness/rig/rig.ts";
 import { PLACES, SUM_BYTES, volumesOf, writtenIn } from "./written-blocks.ts";

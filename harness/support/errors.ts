@@ -54,7 +54,7 @@ export const HARNESS_ERRORS = {
   },
   BAD_DISK: {
     meaning:
-      "a disk is missing or not in the [disk format](../protocol/disk-format.md) (`audit` reports `unknown`), or the disks are not a pair (`broken`)",
+      "a disk is missing or not in the [disk format](../internals/protocol/disk-format.md) (`audit` reports `unknown`), or the disks are not a pair (`broken`)",
     todo: "name the disks of two hosts of one cluster",
   },
   NO_CLUSTER: {

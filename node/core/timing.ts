@@ -1,7 +1,9 @@
 import { invariant } from "./invariant.ts";
 import type { Milliseconds } from "./units.ts";
 
-/** The pair's timeouts (docs/protocol/timeouts.md), on each host's own monotonic clock. */
+/**
+ * The pair's timeouts (docs/internals/protocol/timeouts.md), on each host's own monotonic clock.
+ */
 export interface Timing {
   /** Heartbeat interval on every path. */
   readonly beat: Milliseconds;

@@ -1,8 +1,8 @@
 /**
- * A WebSocket server that delivers no message until the handshake completes (docs/protocol/wire.md,
- * "Handshake"). A pending connection costs at most one slot (of 16 by default), 4 KiB and one
- * second. When the slots are full, a new connection evicts the oldest, so idle connections cannot
- * lock out a peer.
+ * A WebSocket server that delivers no message until the handshake completes
+ * (docs/internals/protocol/wire.md, "Handshake"). A pending connection costs at most one slot (of
+ * 16 by default), 4 KiB and one second. When the slots are full, a new connection evicts the
+ * oldest, so idle connections cannot lock out a peer.
  */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { Socket } from "node:net";

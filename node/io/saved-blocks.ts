@@ -1,6 +1,7 @@
 /**
  * Saves the blocks that an operator discards to a file beside the disk
- * (docs/protocol/disk-format.md, "Saved blocks"), so that a split brain's losses can be inspected.
+ * (docs/internals/protocol/disk-format.md, "Saved blocks"), so that a split brain's losses can be
+ * inspected.
  */
 import { open, rm } from "node:fs/promises";
 import { dirname } from "node:path";

@@ -24,7 +24,10 @@ interface ProcessFileBase {
   readonly cluster: string;
   /** File with the run's 128-bit secret as 32 hexadecimal digits; mode 0600. */
   readonly secretFile: string;
-  /** Where the harness attaches (docs/protocol/wire.md, "Control channel"); not through a proxy. */
+  /**
+   * Where the harness attaches (docs/internals/protocol/wire.md, "Control channel"); not through a
+   * proxy.
+   */
   readonly control: Endpoint;
   /** The process's own log, NDJSON. */
   readonly logFile: string;

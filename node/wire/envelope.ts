@@ -1,7 +1,7 @@
 /**
- * The envelope of every binary frame (docs/protocol/wire.md): a CRC-32 of the rest, a type byte,
- * then JSON or a header with payload. A cut link loses bytes, and without the checksum the bytes
- * that follow would be misparsed.
+ * The envelope of every binary frame (docs/internals/protocol/wire.md): a CRC-32 of the rest, a
+ * type byte, then JSON or a header with payload. A cut link loses bytes, and without the checksum
+ * the bytes that follow would be misparsed.
  */
 import { crc32 } from "node:zlib";
 import { invariant } from "../core/invariant.ts";

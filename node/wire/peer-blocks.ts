@@ -1,7 +1,7 @@
 /**
  * Peer frames that carry blocks: the common header (peer-head.ts), then the blocks.
- * docs/protocol/wire.md has the offsets. A block that goes straight to disk is a view of the
- * received frame, since it is too short-lived to need a copy.
+ * docs/internals/protocol/wire.md has the offsets. A block that goes straight to disk is a view of
+ * the received frame, since it is too short-lived to need a copy.
  */
 import { sumOfBlock } from "../core/block-sum.ts";
 import { COPY_MAX, type CopiedBlock, type PeerFrame } from "../core/pair/contract/frames.ts";

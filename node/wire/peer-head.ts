@@ -1,4 +1,4 @@
-/** The common header of binary peer frames. docs/protocol/wire.md has the offsets. */
+/** The common header of binary peer frames. docs/internals/protocol/wire.md has the offsets. */
 import type { RandomId } from "../core/identity.ts";
 import type { PeerBody, PeerFrame } from "../core/pair/contract/frames.ts";
 import { countAt, firstUnsafe, ID_BYTES, idAt, nameAt, putCount, putId, putName } from "./bytes.ts";

@@ -1,6 +1,7 @@
 /**
- * Binary lockstep frames: log entries, and parts of a machine snapshot. docs/protocol/wire.md has
- * the offsets. Client data and snapshot parts are views of the received frame.
+ * Binary lockstep frames: log entries, and parts of a machine snapshot.
+ * docs/internals/protocol/wire.md has the offsets. Client data and snapshot parts are views of the
+ * received frame.
  */
 import { invariant } from "../core/invariant.ts";
 import type { Entry, EntryPayload, Segment } from "../core/machine/entry.ts";

@@ -48,7 +48,7 @@ function linkResolves(link: string, page: string): boolean {
 }
 
 const PAGES = ["README.md", "CHANGELOG.md", "reports/README.md", ...filesIn("docs", /\.md$/)];
-const PROTOCOL = filesIn("docs/protocol", /\.md$/);
+const PROTOCOL = filesIn("docs/internals/protocol", /\.md$/);
 const SOURCES = ["node", "harness", "chaos", "reports", "suites", ".config"].flatMap((folder) =>
   filesIn(folder, /\.(ts|mjs|yaml)$/),
 );
@@ -73,7 +73,8 @@ await t.test("links, cited pages and cited tests exist", (t) => {
 });
 
 await t.test("every cited rule number is defined once and indexed", (t) => {
-  const index = read("docs/protocol/README.md").split("## Rule index")[1]?.split("\n") ?? [];
+  const index =
+    read("docs/internals/protocol/README.md").split("## Rule index")[1]?.split("\n") ?? [];
   const defined = PROTOCOL.flatMap((page) => {
     const rules = captures(read(page), /\*\*([A-Z]+\d+)\*\*/g);
     const row = index.find((line) => line.includes(`(${basename(page)})`)) ?? "";
@@ -89,9 +90,9 @@ await t.test("every cited rule number is defined once and indexed", (t) => {
 });
 
 await t.test("the documented invariants and LAN timeouts are the program's", (t) => {
-  const names = captures(read("docs/protocol/invariants.md"), /^\| `([\w-]+)` \|/gm);
+  const names = captures(read("docs/internals/protocol/invariants.md"), /^\| `([\w-]+)` \|/gm);
   t.same(names.toSorted(), RULES.toSorted());
-  const rows = read("docs/protocol/timeouts.md").matchAll(/^\| `(\w+)` \|.* (\d+) \|$/gm);
+  const rows = read("docs/internals/protocol/timeouts.md").matchAll(/^\| `(\w+)` \|.* (\d+) \|$/gm);
   const timeouts = Object.fromEntries(
     [...rows].map(([, name = "", ms]) => [name, Number(ms)] as const),
   );

@@ -20,7 +20,7 @@ import {
 
 t.setTimeout(180_000);
 
-/** Of the reference layout, docs/protocol/disk-format.md. */
+/** Of the reference layout, docs/internals/protocol/disk-format.md. */
 const PAGE_SLOTS = [4_096, 12_288] as const;
 const PAGE_BYTES = 8_192;
 

@@ -1,8 +1,11 @@
 /**
- * Plants every mistake of the list into a copy of the program, one at a time, and counts how many random plans it takes until one fails.
- * Usage: npm run mutants [-- --tries 20] [--resume] [--plans 500] [--minutes 60] [--jobs 2] [--only <part of a name>]. `--plans`: at most, in each
- * try; `--minutes`: no mistake is begun after so long. With `--tries` what is found goes to docs/reference/mutation-testing.md, and with `--resume` mistakes that
- * have as many tries there are left out, but for those that fewer plans did not find. Exit 1 when one was not found, or what was found fails without it, too.
+ * Plants every mistake of the list into a copy of the program, one at a time, and counts how many
+ * random plans it takes until one fails.
+ * Usage: npm run mutants [-- --tries 20] [--resume] [--plans 500] [--minutes 60] [--jobs 2] [--only
+ * <part of a name>]. `--plans`: at most, in each try; `--minutes`: no mistake is begun after so
+ * long. With `--tries` what is found goes to docs/internals/mutation-testing.md, and with
+ * `--resume` mistakes that have as many tries there are left out, but for those that fewer plans
+ * did not find. Exit 1 when one was not found, or what was found fails without it, too.
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -22,7 +25,7 @@ const PLANS_MAX = 500;
 /** Between the first seeds of two tries: they share no plan. */
 const TRY_SEEDS = 10_000;
 const ROOT = resolve(import.meta.dirname, "../../..");
-const TABLE = resolve(ROOT, "docs/reference/mutation-testing.md");
+const TABLE = resolve(ROOT, "docs/internals/mutation-testing.md");
 const MISSED_STATUS = 1;
 
 async function huntOne(mutation: Mutation, tries: number, runsMax: number) {

@@ -1,4 +1,6 @@
-/** Renders and parses docs/reference/mutation-testing.md, which also stores progress for --resume. */
+/**
+ * Renders and parses docs/internals/mutation-testing.md, which also stores progress for --resume.
+ */
 import type { Mutation } from "./mutations/mutation.ts";
 import type { Sought } from "./plant.ts";
 
@@ -81,7 +83,7 @@ export function isSettled(
 const INTRODUCTION = `# Mutation testing
 
 A passing run means something only if the checkers can fail. Each *mutant* in
-\`suites/mutants/mutations/\` is a small edit that breaks a [protocol rule](../protocol/README.md) or
+\`suites/mutants/mutations/\` is a small edit that breaks a [protocol rule](protocol/README.md) or
 the harness.
 \`npm run mutants\` applies one at a time to a copy of the program, then simulates random plans and a
 few scenarios until a check fails. It exits 1 if a mutant survives, or if the plan also fails without

@@ -1,6 +1,6 @@
 /**
- * MurmurHash3 (x86, 32 bits, seed 0) of a block; see docs/protocol/disk-format.md. It is separate
- * from the hosts' implementation so that the audit can detect a bug there.
+ * MurmurHash3 (x86, 32 bits, seed 0) of a block; see docs/internals/protocol/disk-format.md. It is
+ * separate from the hosts' implementation so that the audit can detect a bug there.
  */
 export function blockSum(bytes: Buffer): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -1,7 +1,7 @@
 /**
  * Reads a host's disk in any state, without writing. This is a second implementation of
- * docs/protocol/disk-format.md and imports nothing from `node/`, so it cannot share a parser bug
- * with the hosts.
+ * docs/internals/protocol/disk-format.md and imports nothing from `node/`, so it cannot share a
+ * parser bug with the hosts.
  */
 
 import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
@@ -119,7 +119,7 @@ export function readDisk(disk: DiskBytes): DiskImage {
   if (!parsed.ok) {
     throw badDisk(
       `invalid superblock: ${parsed.why}`,
-      "Compare it with docs/protocol/disk-format.md.",
+      "Compare it with docs/internals/protocol/disk-format.md.",
     );
   }
   const { cluster, host, blocksPerExtent } = parsed.value;
@@ -166,7 +166,7 @@ function pageOf(json: string, vm: string): DiskPage {
   // The checksum is valid, so this is not a torn write.
   throw badDisk(
     `invalid metadata page of ${vm}: ${parsed.why}`,
-    "Compare it with docs/protocol/disk-format.md.",
+    "Compare it with docs/internals/protocol/disk-format.md.",
   );
 }
 

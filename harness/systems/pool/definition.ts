@@ -38,7 +38,7 @@ export const pool: SystemDefinition = {
   unnoticedMs: (spec) => 2 * poolConfigOf(spec).timeout,
 };
 
-/** The longest downtime after a host failure, as derived in docs/protocol/pool.md. */
+/** The longest downtime after a host failure, as derived in docs/internals/protocol/pool.md. */
 export function restartBoundMs(spec: ClusterSpec): number {
   const { timeout, vms, bootDelay } = poolConfigOf(spec);
   const exchange = poolTiming(timeout).heartbeat + POOL_TICK + 2 * spec.linkDelayMs;

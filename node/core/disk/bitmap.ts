@@ -1,6 +1,6 @@
 /**
- * An on-disk bitmap (docs/protocol/disk-format.md, "Bitmaps"). It is held in memory in full, and
- * only changed sectors are written.
+ * An on-disk bitmap (docs/internals/protocol/disk-format.md, "Bitmaps"). It is held in memory in
+ * full, and only changed sectors are written.
  */
 import { invariant } from "../invariant.ts";
 import { SECTOR_SIZE } from "../units.ts";

@@ -1,6 +1,6 @@
 /**
- * The on-disk layout (docs/protocol/disk-format.md, "Superblock"). It is computed once, when a disk
- * is formatted. After that the superblock is authoritative.
+ * The on-disk layout (docs/internals/protocol/disk-format.md, "Superblock"). It is computed once,
+ * when a disk is formatted. After that the superblock is authoritative.
  */
 import type { HostId, VmId, VolumeId } from "../identity.ts";
 import type { VolumeShape } from "../machine/entry.ts";

@@ -1,7 +1,7 @@
 import type { Generation, HostId, RandomId, ServiceId, VmBoot, VmId } from "../identity.ts";
 import type { VolumeShape } from "../machine/entry.ts";
 
-/** What a host may do without its peer; see docs/protocol/authority.md. */
+/** What a host may do without its peer; see docs/internals/protocol/authority.md. */
 export type Right = "open" | "elected" | "ceded" | "sole" | "none";
 /** State of a host's copy of the volumes. `ahead` goes with right `sole` and nothing else. */
 export type CopyState = "in-sync" | "ahead" | "behind" | "inconsistent" | "blank";
@@ -33,8 +33,8 @@ export interface Lineage {
 }
 
 /**
- * A host's metadata page for one VM, as stored (docs/protocol/disk-format.md). Immutable: each
- * change creates a new page.
+ * A host's metadata page for one VM, as stored (docs/internals/protocol/disk-format.md). Immutable:
+ * each change creates a new page.
  */
 export interface Page {
   readonly cluster: string;

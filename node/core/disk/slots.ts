@@ -1,4 +1,4 @@
-/** The record slots and the applied record as bytes (docs/protocol/disk-format.md). */
+/** The record slots and the applied record as bytes (docs/internals/protocol/disk-format.md). */
 import type { RandomId } from "../identity.ts";
 import { invariant } from "../invariant.ts";
 import { SECTOR_SIZE } from "../units.ts";

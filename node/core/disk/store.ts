@@ -1,5 +1,6 @@
 /**
- * Translates between the host core's `DiskOp`s and sectors (docs/protocol/disk-format.md).
+ * Translates between the host core's `DiskOp`s and sectors
+ * (docs/internals/protocol/disk-format.md).
  *
  * The store neither orders nor flushes writes. Until the caller's flush completes, the writes of
  * one `apply` may reach the disk in any order, in part, or torn at sector boundaries. The caller

@@ -1,6 +1,6 @@
 /**
- * The checksum table (docs/protocol/disk-format.md, "Checksum table"). It is stored apart from the
- * blocks, so that lost and misdirected writes are detected.
+ * The checksum table (docs/internals/protocol/disk-format.md, "Checksum table"). It is stored apart
+ * from the blocks, so that lost and misdirected writes are detected.
  */
 import type { VolumeId } from "../identity.ts";
 import { invariant } from "../invariant.ts";

@@ -1,6 +1,7 @@
 /**
- * A lower bound on the checksum entries that a disk holds (docs/protocol/disk-format.md, "Written
- * count"). An erased entry looks like a block that was never written, so only a count exposes it.
+ * A lower bound on the checksum entries that a disk holds (docs/internals/protocol/disk-format.md,
+ * "Written count"). An erased entry looks like a block that was never written, so only a count
+ * exposes it.
  */
 import { type Crc32, viewOf } from "./slots.ts";
 

@@ -1,4 +1,7 @@
-/** The pool's timeouts (docs/protocol/pool.md). All of them follow from the failure timeout. */
+/**
+ * The pool's timeouts (docs/internals/protocol/pool.md). All of them follow from the failure
+ * timeout.
+ */
 import type { Milliseconds } from "../units.ts";
 
 /** The bound of each clock's rate error. */

@@ -1,7 +1,7 @@
 /**
  * The switch's interface: events in, effects out. A switch is part of the environment. It survives
  * host failures, follows the hosts' announcements and carries clients' TCP streams. It does no
- * fencing, so an observer sees both sides of a split brain. See docs/protocol/switch.md.
+ * fencing, so an observer sees both sides of a split brain. See docs/internals/protocol/switch.md.
  */
 
 import type { HostId, RandomId, VmId } from "../identity.ts";

@@ -1,6 +1,8 @@
 /**
- * Goal: the embedded proxy answers and acts like Toxiproxy, as far as the client and this project use it; docs/reference/toxiproxy.md lists the rest.
- * Method: every assertion runs against both servers, through the unmodified toxiproxy-node-client, and by plain HTTP where that hides the answer.
+ * Goal: the embedded proxy answers and acts like Toxiproxy, as far as the client and this project
+ * use it; docs/internals/toxiproxy.md lists the rest.
+ * Method: every assertion runs against both servers, through the unmodified toxiproxy-node-client,
+ * and by plain HTTP where that hides the answer.
  */
 
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
  * Goal: the audit finds every block that differs, tells what a side admits from what none does, and gives a clear answer on any bytes.
- * Method: disks built byte by byte from docs/protocol/disk-format.md, then damaged.
+ * Method: disks built byte by byte from docs/internals/protocol/disk-format.md, then damaged.
  */
 import { ftruncateSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** Disks made byte by byte from docs/protocol/disk-format.md. Shares no code with the reader. */
+/**
+ * Disks made byte by byte from docs/internals/protocol/disk-format.md. Shares no code with the
+ * reader.
+ */
 import { crc32 } from "node:zlib";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
 

@@ -9,7 +9,7 @@ export interface Edit {
 export interface Mutation {
   /** What the program does, as a reviewer of it would say. */
   readonly name: string;
-  /** The rules it breaks; see docs/protocol/README.md. */
+  /** The rules it breaks; see docs/internals/protocol/README.md. */
   readonly rule: string;
   /** The profile or scenario to search with. Default: all of its level, in turns. */
   readonly only?: string;

@@ -1,4 +1,4 @@
-/** The REST API of Toxiproxy, as toxiproxy-node-client uses it (docs/reference/toxiproxy.md). */
+/** The REST API of Toxiproxy, as toxiproxy-node-client uses it (docs/internals/toxiproxy.md). */
 
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import * as v from "valibot";

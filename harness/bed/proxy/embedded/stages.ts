@@ -1,6 +1,6 @@
 /**
  * The effect of each toxic on one direction of a connection, following Toxiproxy 2.12.0
- * (docs/reference/toxiproxy.md lists the differences). A stage receives chunks and the end of the
+ * (docs/internals/toxiproxy.md lists the differences). A stage receives chunks and the end of the
  * stream, and decides when to forward them.
  */
 export interface Chunk {

@@ -1,6 +1,6 @@
 /** Which rules there are. */
 
-/** Described in docs/protocol/invariants.md. */
+/** Described in docs/internals/protocol/invariants.md. */
 export const RULES = [
   "one-runner",
   "intake-has-right",

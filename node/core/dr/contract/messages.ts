@@ -1,4 +1,4 @@
-/** The data types of disaster recovery (docs/protocol/disaster-recovery.md). */
+/** The data types of disaster recovery (docs/internals/protocol/disaster-recovery.md). */
 import type { Lba, Milliseconds } from "../../units.ts";
 
 export interface DrConfig {

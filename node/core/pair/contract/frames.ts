@@ -80,7 +80,7 @@ export interface HelloView {
   readonly intents: readonly ExtentList[];
   /**
    * Digest of each extent's checksums, in the order of the volumes and their extents
-   * (docs/protocol/wire.md).
+   * (docs/internals/protocol/wire.md).
    */
   readonly digests: readonly number[];
   readonly diskGood: boolean;

@@ -23,7 +23,7 @@ export const HINTS = {
   "config-mismatch": "Give both hosts the same settings and hardware.",
   "not-redundant": "Restore any failed host or component. The resync starts by itself.",
   "not-in-lockstep": "If this lasts, check the A-links' bandwidth and the standby's CPU.",
-  "needs-operator": "See docs/protocol/operations.md.",
+  "needs-operator": "See docs/internals/protocol/operations.md.",
 } as const;
 
 export type DiskUpkeepEffect =

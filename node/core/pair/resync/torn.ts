@@ -1,7 +1,7 @@
 /**
- * Resolves blocks that may be torn (docs/protocol/storage.md, "Damage found at start"). *Sealing*
- * accepts such a block by rewriting its checksum. It is the last resort, because a sealed corrupt
- * block would be booted and copied over the peer's good one.
+ * Resolves blocks that may be torn (docs/internals/protocol/storage.md, "Damage found at start").
+ * *Sealing* accepts such a block by rewriting its checksum. It is the last resort, because a sealed
+ * corrupt block would be booted and copied over the peer's good one.
  */
 
 import type { DiskOp, ReadBlock } from "../../disk/ops.ts";

@@ -116,7 +116,10 @@ await t.test("the runner wrote to the same extent while the standby was away", (
   t.end();
 });
 
-/** Each applied record goes to the slot that is not in force, as docs/protocol/disk-format.md says. */
+/**
+ * Each applied record goes to the slot that is not in force, as
+ * docs/internals/protocol/disk-format.md says.
+ */
 function appliedOf(disk: Disk): { readonly rotNewest: () => void } {
   let [older, newest]: Disk["applied"][] = [null, disk.applied];
   Object.defineProperty(disk, "applied", {

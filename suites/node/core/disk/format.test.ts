@@ -28,7 +28,7 @@ const MANY_VOLUMES: DiskIdentity = {
   volumes: [1, 2, 3, 4, 5].map((id) => ({ id, blocks: 70 })),
 };
 
-await t.test("the layout is the one of docs/protocol/disk-format.md", (t) => {
+await t.test("the layout is the one of docs/internals/protocol/disk-format.md", (t) => {
   t.same(layoutOf({ ...IDENTITY, volumes: [{ id: 0, blocks: 16_384 }] }), {
     vm: "vm1",
     page: [4_096, 12_288],
