@@ -22,6 +22,7 @@ const CHANNELS = [
 export const linkTargetEntries = {
   /**
    * A link id (`a>b/alink0`), a process name or role (all its links), `between-sites`, or `all`.
+   * On a server with client proxies also `clients`, `clients-a` or `clients-b`.
    */
   on: targetSchema,
   /** Only these channels; `alink` means every A-link. */
@@ -67,11 +68,14 @@ export function resolveLinks(
   { on, channels, way = "both" }: LinkTargetSpec,
   rig: Places,
 ): LinkTarget {
-  const { links } = rig.topology;
-  const named = links.find(({ id }) => id === on);
-  const isWhole = named !== undefined || on === "all" || on === "between-sites";
+  const { clientLinks = [] } = rig.topology;
+  const links = [...rig.topology.links, ...clientLinks];
+  const named = links.filter(({ id }) => id === on);
+  const chosen = [...named, ...linksOfClients(on, rig.topology)];
+  const isWhole = chosen.length > 0 || on === "all" || on === "between-sites";
   const target = isWhole ? on : rig.resolve(on);
-  const own = named === undefined ? linksOf(target, rig.topology) : [named];
+  const among = channels?.includes("lan") === true ? { ...rig.topology, links } : rig.topology;
+  const own = chosen.length > 0 ? chosen : linksOf(target, among);
   const meant = own.filter(({ channel }) => channels?.some((word) => isOf(word, channel)) ?? true);
   if (meant.length === 0) {
     const of = channels === undefined ? "" : ` of ${channels.join(", ")}`;
@@ -92,6 +96,14 @@ export function resolveLinks(
 /** The `impairs` of a fault that affects the links it hits, in either direction. */
 export function itsLinks(spec: LinkTargetSpec, places: Places): readonly string[] {
   return resolveLinks(spec, places).links.map(({ id }) => id);
+}
+
+/** Empty unless `on` names clients. */
+function linksOfClients(on: string, { clientLinks }: Topology): readonly LinkName[] {
+  if (!/^clients(-[ab])?$/.test(on)) return [];
+  if (clientLinks !== undefined) return clientLinks.filter((it) => it.dialler.startsWith(on));
+  const message = `${on} have no links of their own here: an adapter needs \`clientProxies\`, and a VM has the channel lan`;
+  throw new HarnessError("BAD_SCENARIO", message, { hint: "See docs/guides/adapters.md." });
 }
 
 function linksOf(target: string, { links, ...topology }: Topology): readonly LinkName[] {

@@ -25,6 +25,7 @@ import {
   parseSystem,
   type Refusal,
   refusalByGuest,
+  refusalOfClients,
   selectSystem,
   systemEntries,
   unsupportedIn,
@@ -207,6 +208,8 @@ export function refusalsOf(
   if (noGuest !== null) return [{ keys: ["guest"], why: noGuest }];
   const unsupported = unsupportedIn(given, systemOf(given));
   if (unsupported.length > 0) return unsupported;
+  const unplaced = refusalOfClients(given, given.clients.sites);
+  if (unplaced !== null) return [{ keys: ["clients", "sites"], why: unplaced }];
   const untaken = given.steps.flatMap((step, index): Refusal[] => {
     const [field, name] = "operator" in step ? ["operator", step.operator] : ["fault", step.fault];
     const why = refusalByGuest(given, name);

@@ -88,6 +88,13 @@ export function refusalByGuest(choice: GuestChoice, step: string): string | null
   return why === undefined ? null : `the guest ${name} does not support ${step}: ${why}`;
 }
 
+/** Why the system cannot have clients at these sites, or null. */
+export function refusalOfClients(choice: SystemChoice, sites: readonly string[]): string | null {
+  const { name, hasDirectClients = false } = systemOf(choice);
+  if (!hasDirectClients || !sites.includes("b")) return null;
+  return `the clients of ${name} connect directly, so they cannot be at site b: its adapter needs \`clientProxies\``;
+}
+
 type Needs<Name extends string> = Readonly<Partial<Record<Name, Capability>>>;
 
 const EXPECTATION_NEEDS: Needs<string> = {

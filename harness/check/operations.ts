@@ -26,6 +26,8 @@ export interface Operation {
   readonly role: "probe" | "load" | "readback";
   /** Null if not recorded. */
   readonly site: string | null;
+  /** The server that the client sent it to, if recorded. */
+  readonly node?: string;
   readonly invokedAt: Micros;
   readonly end: OperationEnd;
 }
@@ -86,6 +88,7 @@ export function allOperationsOf(lines: readonly HistoryLine[]): readonly AnyOper
     site: invoke.site ?? null,
     invokedAt: invoke.at,
     end: end ?? { kind: "info" },
+    ...(invoke.node === undefined ? {} : { node: invoke.node }),
     ...(invoke.workload === undefined ? {} : { workload: invoke.workload }),
   }));
 }

@@ -51,6 +51,12 @@ interface HarnessEvents {
   /** `skipped`: the copy does not claim to be complete, or a fault has damaged its blocks. */
   fsck: { host: string; result: "clean" | "errors" | "skipped" | "failed"; why: string };
   promoted: { host: string };
+  /** `leader` led at the start, so it changed sites with the first node. */
+  placed: { leader: string; first: string };
+  "ping-unanswered": { ports: readonly number[] };
+  "no-baseline": { why: string };
+  /** Output of an adapter's node, stamped when the harness read it. Its source is `server a`. */
+  log: { process: string; line: string };
   redundancy: { isRedundant: boolean };
   connections: { samples: number; proxied: number; direct: readonly string[] };
 }

@@ -88,6 +88,7 @@ export function encodeHistoryLine(line: HistoryLine): string {
         role,
         site,
         vm,
+        node: line.node,
       });
     }
     case "ok": {

@@ -121,14 +121,19 @@ function parseInvoke(
   fields: Fields,
   common: { readonly at: number; readonly process: number; readonly op: number },
 ): Parsed<HistoryLine> {
-  const { f, key, expected, site, vm, workload } = fields;
+  const { f, key, expected, site, vm, node, workload } = fields;
   const value = fields["value"] ?? null;
   const role = fields["role"] ?? "load";
   if (typeof key !== "string") return wrong('"key" must be a string');
   if (!isOneOf(ROLES, role)) return wrong(`"role" must be one of ${names(ROLES)}`);
   if (site !== undefined && typeof site !== "string") return wrong('"site" must be a string');
   if (vm !== undefined && typeof vm !== "string") return wrong('"vm" must be a string');
-  const labels = { ...(site === undefined ? {} : { site }), ...(vm === undefined ? {} : { vm }) };
+  if (node !== undefined && typeof node !== "string") return wrong('"node" must be a string');
+  const labels = {
+    ...(site === undefined ? {} : { site }),
+    ...(vm === undefined ? {} : { vm }),
+    ...(node === undefined ? {} : { node }),
+  };
   if (typeof workload === "string") {
     if (typeof f !== "string") return wrong('"f" must be a string');
     const call = { f, key, value: value as Json, role, workload };

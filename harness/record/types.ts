@@ -68,6 +68,8 @@ interface Invocation {
   readonly site?: string;
   /** Absent if the cluster has one VM. */
   readonly vm?: string;
+  /** The server that the client sent it to. Absent without a connection, and for a VM. */
+  readonly node?: string;
 }
 
 /** A history line that marks the start of a workload phase. */
@@ -259,6 +261,8 @@ export interface VerdictDocument {
     readonly version?: string;
     readonly figures?: Readonly<Record<string, number | null>>;
     readonly notes?: readonly string[];
+    /** What the run does not show, such as a failover. */
+    readonly warnings?: readonly string[];
   };
   /** Which proxy ran: `toxiproxy 2.12.0`, `none (sim)`. */
   readonly proxy: string;

@@ -90,6 +90,7 @@ const verdict = v.looseObject({
       version: v.exactOptional(text),
       figures: v.exactOptional(v.record(text, figure)),
       notes: v.exactOptional(v.array(text)),
+      warnings: v.exactOptional(v.array(text)),
     }),
   ),
   proxy: text,

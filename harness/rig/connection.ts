@@ -29,6 +29,8 @@ export interface Clock {
 
 /** A connection that reconnects by itself, times calls out, and never retries one. */
 export interface Session {
+  /** The node that it connects to. Absent where a switch decides that. */
+  readonly node?: string | undefined;
   isOpen(): boolean;
   /**
    * Calls a method of the client (see `SystemClient`), `ping`, or `touch`: a write of a key
@@ -47,6 +49,8 @@ export interface DialOptions {
   readonly timeoutMs?: number | undefined;
   /** The index of a load client. A system may spread these over its nodes. */
   readonly client?: number;
+  /** It performs the final reads, for which a client may have a stronger `readBack`. */
+  readonly isReadBack?: boolean;
   /** Replaces the system's own client. */
   readonly driver?: SessionDriver<Address>;
 }
@@ -55,6 +59,7 @@ export interface DialOptions {
 export interface SessionDriver<Where> {
   /** Resolves when the connection is known to work. */
   connect(where: Where): Promise<{ close(): unknown }>;
+  readonly nodeOf?: (where: Where) => string;
   /** Only `true` makes an error a definite failure. */
   isRefusal?(error: Error): boolean | undefined;
   /** The client broke its contract, so the history cannot be trusted. */

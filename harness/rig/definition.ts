@@ -25,6 +25,8 @@ export interface SystemDefinition extends Extensions {
   readonly operations?: readonly string[];
   /** False if no other site takes over from a lost one. `limits` then measures no site loss. */
   readonly hasTakeover?: boolean;
+  /** Its clients bypass the proxies, so they cannot be placed at a site. */
+  readonly hasDirectClients?: boolean;
   /** Operator steps that the rig's `command` handles. */
   readonly operators?: readonly string[];
   /** Throws BAD_SCENARIO for a cluster whose options are valid alone but not together. */
@@ -98,4 +100,6 @@ export interface SystemFindings {
   readonly version?: string;
   /** Sentences that reports print with the figures. */
   readonly notes?: readonly string[];
+  /** Sentences that say what the run does not show. Every report format repeats them. */
+  readonly warnings?: readonly string[];
 }

@@ -106,6 +106,11 @@ export interface Topology {
   readonly sites?: Readonly<Record<string, SiteName | "third">> | undefined;
   /** All proxied links. An `id` is `dialler>listener/channel`, such as `a>b/alink0`. */
   readonly links: readonly LinkName[];
+  /**
+   * From the clients of a site to a node, such as `clients-a>b/lan`. Only a fault that names these
+   * links hits them. Absent where clients connect to a switch, or directly.
+   */
+  readonly clientLinks?: readonly LinkName[];
 }
 
 export interface LinkName {

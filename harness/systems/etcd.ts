@@ -25,11 +25,19 @@ export const etcd: Adapter = {
   ports: [PEER_PORT],
   clientPort: CLIENT_PORT,
   servedBy: "any",
+  clientProxies: true,
   operations: ["cas"],
-  options: { reads: ["linearizable", "serializable"], heartbeatMs: 100, electionMs: 1_000 },
+  options: {
+    reads: ["linearizable", "serializable"],
+    heartbeatMs: 100,
+    electionMs: 1_000,
+    preVote: ["on", "off"],
+  },
   requires: {
     programs: ["etcd"],
-    install: "Run apt install etcd-server, or install etcd from conda-forge.",
+    minVersion: "3.4",
+    install:
+      "Run apt install etcd-server (Debian 12, Ubuntu 24.04), or install etcd from conda-forge.",
   },
   timeouts: ({ heartbeatMs, electionMs }) => ({
     heartbeat: Number(heartbeatMs),
@@ -37,12 +45,13 @@ export const etcd: Adapter = {
   }),
   async open(cluster) {
     const library = await import("etcd3").catch(missingLibrary("etcd3"));
-    const dial = ({ address }: AdapterNode): Etcd3 =>
+    const dial = (address: string): Etcd3 =>
       new library.Etcd3({ ...CLIENT_OPTIONS, hosts: `${address}:${CLIENT_PORT}` });
     return {
       command: (node) => commandOf(node, cluster),
-      connect: (node) => clientOf(dial(node), cluster.options["reads"] === "serializable"),
-      setUp: () => makeFirstLeader(cluster.nodes.map(dial)),
+      connect: (node, address = node.address) =>
+        clientOf(dial(address), cluster.options["reads"] === "serializable"),
+      setUp: () => makeFirstLeader(cluster.nodes.map(({ address }) => dial(address))),
     };
   },
 };
@@ -63,7 +72,7 @@ function commandOf(node: AdapterNode, { nodes, options }: AdapterCluster): reado
     `--heartbeat-interval=${options["heartbeatMs"]}`,
     `--election-timeout=${options["electionMs"]}`,
     // The default since 3.5. Without it a returning member forces an election.
-    "--pre-vote=true",
+    `--pre-vote=${options["preVote"] !== "off"}`,
   ];
 }
 

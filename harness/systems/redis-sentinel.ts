@@ -23,6 +23,7 @@ export const redisSentinel: Adapter = {
       .map((to) => [from, to] as const),
   ),
   ping: "PING\r\n",
+  clientProxies: true,
   operations: ["cas", "append", "list"],
   options: { downAfterMs: 1_000, failoverMs: 2_000, appendfsync: ["always", "everysec", "no"] },
   requires: {
@@ -46,8 +47,8 @@ export const redisSentinel: Adapter = {
       const lines = [...source, `bind ${node.address}`, `port ${PORT}`, ...own, ""];
       writeFileSync(join(node.dir, "redis.conf"), lines.join("\n"));
     }
-    const dial = async (node: AdapterNode) => {
-      const redis = new library.Redis(PORT, node.address, {
+    const dial = async (address: string) => {
+      const redis = new library.Redis(PORT, address, {
         protocol: 2,
         lazyConnect: true,
         retryStrategy: () => null,
@@ -67,10 +68,11 @@ export const redisSentinel: Adapter = {
         "./redis.conf",
         ...(isSentinel(node) ? ["--sentinel"] : []),
       ],
-      async connect(node) {
-        const redis = await dial(node);
+      async connect(node, address = node.address) {
+        const redis = await dial(address);
         return {
           role: () => (isSentinel(node) ? sentinelRole(redis) : serverRole(redis)),
+          ...(isSentinel(node) ? { primary: () => namedPrimary(redis, cluster) } : {}),
           read: (key) => redis.get(key),
           write: (key, value) => redis.set(key, value),
           cas: async (key, expected, value) =>
@@ -85,7 +87,7 @@ export const redisSentinel: Adapter = {
       async setUp() {
         const setting = ["down-after-milliseconds", `${cluster.options["downAfterMs"]}`];
         for (const node of cluster.nodes.filter(isSentinel)) {
-          const redis = await dial(node);
+          const redis = await dial(node.address);
           await redis.call("SENTINEL", "SET", GROUP, ...setting).finally(() => redis.disconnect());
         }
       },
@@ -132,8 +134,19 @@ async function serverRole(redis: Pick<Redis, "info">): Promise<Role> {
   return info.includes("master_link_status:up") ? "standby" : "waiting";
 }
 
-/** A Sentinel is ready when it knows a replica that it could promote. */
+/**
+ * A Sentinel is ready when it reaches a replica. Whether that replica is in sync, its own role says:
+ * the Sentinel learns it up to ten seconds later, or at once when the primary fails.
+ */
 async function sentinelRole(redis: Pick<Redis, "call">): Promise<Role> {
   const fields = ((await redis.call("SENTINEL", "REPLICAS", GROUP)) as string[][]).flat().join(" ");
-  return /flags slave .* master-link-status ok/.test(fields) ? "standby" : "waiting";
+  return fields.includes(" flags slave ") ? "standby" : "waiting";
+}
+
+async function namedPrimary(
+  redis: Pick<Redis, "call">,
+  { nodes }: AdapterCluster,
+): Promise<string | null> {
+  const [host] = (await redis.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", GROUP)) as string[];
+  return nodes.find(({ advertised }) => advertised === host)?.name ?? null;
 }

@@ -11,6 +11,40 @@ export interface Reading {
   readonly recorder: Recorder;
 }
 
+/** For a system whose reads may come from a replica that is still catching up. */
+export interface Replicas {
+  /** How long catching up may take without any progress. */
+  readonly lagMs: number;
+  readonly isRedundant: () => boolean;
+  /** The keys whose acknowledged writes the last reads did not find. */
+  readonly missingKeys: () => ReadonlySet<string>;
+}
+
+const REREADS_MAX = 5;
+
+/**
+ * Waits for redundancy and reads every key. Then it waits and reads the missing keys again, for as
+ * long as some of them appear. A stale read is no lost write.
+ */
+export async function readFromReplicas(
+  clock: Clock,
+  { lagMs, isRedundant, missingKeys }: Replicas,
+  by: { read(keys?: ReadonlySet<string>): Promise<void>; isClosed(): boolean },
+): Promise<void> {
+  const wait = (isOver: () => boolean): Promise<boolean> =>
+    clock.until(() => by.isClosed() || isOver(), clock.now() + lagMs * 1_000);
+  await wait(isRedundant);
+  await by.read();
+  let before = Number.POSITIVE_INFINITY;
+  for (let round = 0; round < REREADS_MAX && !by.isClosed(); round += 1) {
+    const missing = missingKeys();
+    if (missing.size === 0 || missing.size >= before) return;
+    before = missing.size;
+    await wait(() => false);
+    await by.read(missing);
+  }
+}
+
 /**
  * Reads that were never sent are recorded as failed, so that durability is unknown.
  *

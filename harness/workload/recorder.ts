@@ -96,7 +96,9 @@ class RecordedSlot implements Slot {
     if (isWrite(choice)) book.inFlightWrites += 1;
     const process = this.#process;
     const at = book.now();
-    book.write({ type: "invoke", at, process, op, ...choice, ...this.#place });
+    const place =
+      session?.node === undefined ? this.#place : { ...this.#place, node: session.node };
+    book.write({ type: "invoke", at, process, op, ...choice, ...place });
     if (session === null) this.#end({ kind: "fail", error: "NOT_CONNECTED" });
     else if (choice.workload === undefined)
       session.invoke(choice.f, argumentsOf(choice), this.#answered);

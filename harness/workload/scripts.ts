@@ -21,6 +21,8 @@ export class Scripts {
   /** See `choiceOf`. */
   readonly #performer: string | readonly string[];
   #generator: OperationGenerator | null = null;
+  /** Missing keys are read again, but the generator is asked once. */
+  #finalReads: readonly Choice[] | undefined;
 
   constructor(options: ScriptsOptions) {
     const { definition, context, onMisuse } = options;
@@ -41,7 +43,9 @@ export class Scripts {
 
   /** Call it only when no operation is in flight. */
   finalReads(): readonly Choice[] {
-    return this.#attempt("finalReads", (it) => this.#choices(it.finalReads?.(), "readback")) ?? [];
+    this.#finalReads ??=
+      this.#attempt("finalReads", (it) => this.#choices(it.finalReads?.(), "readback")) ?? [];
+    return this.#finalReads;
   }
 
   client(index: number): Script {

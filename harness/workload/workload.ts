@@ -3,7 +3,7 @@
  * workload's clients, and finally reads back what may exist.
  */
 import type { Micros } from "../record/types.ts";
-import { type Clock, type Endpoint, TIMEOUT_MS } from "../rig/connection.ts";
+import { type Clock, type DialOptions, type Endpoint, TIMEOUT_MS } from "../rig/connection.ts";
 import type { Workload, WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
 import { Bulk, inOrder } from "./bulk.ts";
@@ -25,7 +25,7 @@ import {
 } from "./places.ts";
 import { PROBE_PERIOD_US, type Probe, probeWrite, startProbe } from "./probe.ts";
 import { ProbeCleaner } from "./probe-cleaner.ts";
-import { type Reading, readBack } from "./read-back.ts";
+import { type Reading, type Replicas, readBack, readFromReplicas } from "./read-back.ts";
 import { awaitService } from "./readiness.ts";
 import type { Recorder } from "./recorder.ts";
 import { isUrl, workloadOf } from "./registry.ts";
@@ -43,6 +43,7 @@ export interface LoadOptions {
   readonly readyMs?: number;
   /** Limit on live probe keys, and separately on the workload's. Default 8,000. */
   readonly liveMax?: number;
+  readonly replicas?: Replicas;
 }
 
 export const READY_MS = 10_000;
@@ -131,7 +132,7 @@ export class RunningLoad implements Workload {
 
   /** Each reply renews the time until the deadline, since a longer run has more keys to read. */
   async finish(due: Micros): Promise<void> {
-    const { clock, recorder, spec } = this.#options;
+    const { clock, recorder, spec, replicas } = this.#options;
     const isClosed = (): boolean => this.#isClosed;
     const deadline = due + 2_000 * Math.max(0, (spec.timeoutMs ?? 0) - TIMEOUT_MS);
     const patienceUs = deadline - clock.now();
@@ -140,9 +141,15 @@ export class RunningLoad implements Workload {
     if (isClosed()) return;
     for (const loop of this.#loops) loop.close();
     recorder.phase("final-reads");
-    const readings = this.#spaces.flatMap((space) => this.#readingsOf(space));
-    this.#bulks.push(...readings.map(({ bulk }) => bulk));
-    const renewed = await readBack(clock, readings, { deadline, patienceUs, isClosed });
+    let renewed = deadline;
+    const read = async (keys?: ReadonlySet<string>): Promise<void> => {
+      if (isClosed()) return;
+      if (replicas !== undefined) renewed = clock.now() + patienceUs;
+      const readings = this.#spaces.flatMap((space) => this.#readingsOf(space, keys));
+      this.#bulks.push(...readings.map(({ bulk }) => bulk));
+      renewed = await readBack(clock, readings, { deadline: renewed, patienceUs, isClosed });
+    };
+    await (replicas === undefined ? read() : readFromReplicas(clock, replicas, { read, isClosed }));
     if (isClosed()) return;
     for (const client of this.#idle) client.wake();
     await clock.until(() => isClosed() || this.#idle.every((it) => it.hasReplied()), renewed);
@@ -160,16 +167,18 @@ export class RunningLoad implements Workload {
   }
 
   /** Connects with the system's client. */
-  #systemSeat({ recorder, target }: Place<Endpoint>): Seat {
+  #systemSeat({ recorder, target }: Place<Endpoint>, hint: DialOptions = {}): Seat {
     const { timeoutMs } = this.#options.spec;
-    return { recorder, dial: (events) => target.dial({ ...events, timeoutMs }) };
+    return { recorder, dial: (events) => target.dial({ ...events, ...hint, timeoutMs }) };
   }
 
   /** Connects for the workload's operations. */
-  #workloadSeat({ recorder, target }: Place<Endpoint>, client?: number): Seat {
+  #workloadSeat({ recorder, target }: Place<Endpoint>, hint: DialOptions = {}): Seat {
     const { timeoutMs } = this.#options.spec;
-    const hint = client === undefined ? { timeoutMs } : { timeoutMs, client };
-    return { recorder, dial: (events) => dialFor(this.#owner, target, { ...events, ...hint }) };
+    return {
+      recorder,
+      dial: (events) => dialFor(this.#owner, target, { ...events, ...hint, timeoutMs }),
+    };
   }
 
   #withScripts(space: KeySpace<Endpoint>): Space {
@@ -233,7 +242,7 @@ export class RunningLoad implements Workload {
   #startClients({ scripts, members }: Space): readonly Loop[] {
     const { clock, spec } = this.#options;
     if (scripts === null) return [];
-    const seats = members.map((place, index) => this.#workloadSeat(place, index));
+    const seats = members.map((place, index) => this.#workloadSeat(place, { client: index }));
     if (spec.rate === undefined)
       return seats.map((seat, index) => startClosedLoop(clock, seat, scripts.client(index)));
     const all = this.#spaces.reduce((sum, space) => sum + space.members.length, 0);
@@ -241,20 +250,22 @@ export class RunningLoad implements Workload {
     return [startOpenLoop(clock, { seats, periodUs, script: (index) => scripts.client(index) })];
   }
 
-  #readingsOf({ scripts, places }: Space): readonly Reading[] {
+  /** @param keys only these. Default: all */
+  #readingsOf({ scripts, places }: Space, keys?: ReadonlySet<string>): readonly Reading[] {
     const own = scripts?.finalReads() ?? [];
     const probed = this.#probing
       .filter(({ place }) => places.includes(place))
       .flatMap(({ probe }) => probe.live.items())
       .map((key): Choice => ({ f: "read", key, value: null, role: "readback" }));
-    const reading = (seats: readonly Seat[], choices: readonly Choice[]): readonly Reading[] => {
+    const reading = (seats: readonly Seat[], all: readonly Choice[]): readonly Reading[] => {
+      const choices = all.filter(({ key }) => keys?.has(key) ?? true);
       if (choices.length === 0) return [];
       const bulk = new Bulk(this.#options.clock, seats, places[0].target.pace);
       return [{ bulk, choices, recorder: places[0].recorder }];
     };
-    const systemSeats = places.map((place) => this.#systemSeat(place));
+    const systemSeats = places.map((place) => this.#systemSeat(place, { isReadBack: true }));
     if (!hasOwnOperations(this.#owner.definition)) return reading(systemSeats, [...own, ...probed]);
-    const ownSeats = places.map((place) => this.#workloadSeat(place));
+    const ownSeats = places.map((place) => this.#workloadSeat(place, { isReadBack: true }));
     return [...reading(ownSeats, own), ...reading(systemSeats, probed)];
   }
 }

@@ -56,13 +56,23 @@ function bars(operations: readonly ConflictOperation[]): Html {
 }
 
 function listing(operations: readonly ConflictOperation[]): Html {
+  const hasNodes = operations.some(({ node }) => node !== undefined);
   return table(
-    ["Number", "Role", "Operation", "Client", "Start (s)", "End (s)"],
-    operations.map(({ op, role, text, client, from, to }) => [
+    [
+      "Number",
+      "Role",
+      "Operation",
+      "Client",
+      ...(hasNodes ? ["Node"] : []),
+      "Start (s)",
+      "End (s)",
+    ],
+    operations.map(({ op, role, text, client, node, from, to }) => [
       `#${op}`,
       html`<strong style="color:${COLOURS[role]}">${role}</strong>`,
       html`<code>${text}</code>`,
       client,
+      ...(hasNodes ? [node] : []),
       from.toFixed(6),
       to?.toFixed(6) ?? "unknown",
     ]),

@@ -1,7 +1,8 @@
 /** Host states, latency and throughput on one time axis, with faults shaded. */
 import * as Plot from "@observablehq/plot";
-import { ms, whole } from "../model/format.ts";
+import { clipped, ms, whole } from "../model/format.ts";
 import { DOWN, STATE_GROUPS } from "../model/host-states.ts";
+import { groupBy } from "../model/lists.ts";
 import type { FaultSpan, HostSpan, Span, Timeline } from "../model/timeline.ts";
 import type { Interval, Traffic } from "../model/traffic.ts";
 import { chart, decades } from "./chart.ts";
@@ -10,6 +11,12 @@ import { type Content, type Html, html } from "./template.ts";
 
 const RUNS_VM = { label: "runs the VM", colour: "linear-gradient(transparent 65%, var(--text) 0)" };
 const AUDIT = { label: "paused for the disk audit", colour: "var(--line)" };
+
+const LEADER = { label: "new primary", colour: "var(--purple)" };
+const NODE_COLOURS = ["blue", "teal", "amber", "purple", "green", "grey", "red", "text", "muted"];
+/** Log lines within this share of the run get one mark. */
+const LOG_SLOTS = 150;
+const LOG_LINES_SHOWN = 4;
 
 const LATENCIES = [
   { field: "writeMaxMs", label: "slowest write", colour: "var(--purple)" },
@@ -33,16 +40,18 @@ export function timeCharts(recorded: Timeline, { intervals, intervalMs }: Traffi
   return section(
     "Timeline",
     timeline.states.length > 0 && hostLanes(timeline),
+    serverLogs(timeline),
     intervals.length > 0 && [
       latency(timeline, intervals),
       throughput(timeline, intervals),
+      servedBy(timeline, intervals),
       note(`Each point covers ${whole(intervalMs)} ms. Verification reads are not shown.`),
     ],
   );
 }
 
 function overTime(
-  { end, faults, auditPauses }: Timeline,
+  { end, faults, auditPauses, leaders }: Timeline,
   width: number,
   options: Plot.PlotOptions,
 ): Plot.PlotOptions {
@@ -67,6 +76,7 @@ function overTime(
       }),
       Plot.ruleX(faults, { x: "from", stroke: DOWN.colour, strokeDasharray: "3 3" }),
       options.marks,
+      Plot.ruleX(leaders, { x: "at", stroke: LEADER.colour, strokeWidth: 2, title: "text" }),
     ],
   };
 }
@@ -121,8 +131,44 @@ function hostLanes(timeline: Timeline): Html {
     ...new Set(states.map(({ state }) => STATE_GROUPS[state])),
     ...(states.some(({ runsVm }) => runsVm) ? [RUNS_VM] : []),
     { label: "fault active", colour: "color-mix(in srgb, var(--red) 20%, transparent)" },
+    ...(timeline.leaders.length > 0 ? [LEADER] : []),
     ...(timeline.auditPauses.length > 0 ? [AUDIT] : []),
   ])}${lanes}`;
+}
+
+function serverLogs(timeline: Timeline): Content {
+  const { serverLogs: lines, end } = timeline;
+  if (lines.length === 0) return null;
+  const slots = groupBy(lines, ({ host, at }) => `${host} ${Math.floor((at / end) * LOG_SLOTS)}`);
+  const marks = [...slots.values()].map((group) => {
+    const hidden = group.length - LOG_LINES_SHOWN;
+    const shown = group.slice(0, LOG_LINES_SHOWN).map(({ text }) => clipped(text, 200));
+    return {
+      ...group[0],
+      text: [...shown, ...(hidden > 0 ? [`and ${hidden} more`] : [])].join("\n"),
+    };
+  });
+  const nodes = [...new Set(lines.map(({ host }) => host))].sort();
+  const drawing = chart("Log lines of each server over time", (width) =>
+    overTime(timeline, width, {
+      height: 36 + 18 * nodes.length,
+      y: { domain: nodes, label: null, tickSize: 0, type: "band", padding: 0.25 },
+      marks: [Plot.tickX(marks, { x: "at", y: "host", strokeWidth: width / 300, title: "text" })],
+    }),
+  );
+  return html`<h3>Server logs (point at a mark, or search the events)</h3>${drawing}`;
+}
+
+function servedBy(timeline: Timeline, intervals: readonly Interval[]): Content {
+  const nodes = [...new Set(intervals.flatMap(({ byNode }) => Object.keys(byNode)))].sort();
+  if (nodes.length === 0) return null;
+  const series = nodes.map((node, index) => ({
+    label: `node ${node}`,
+    colour: `var(--${NODE_COLOURS[index % NODE_COLOURS.length]})`,
+    rateIn: ({ byNode }: Interval) => byNode[node] ?? 0,
+  }));
+  const drawing = stacked("Operations served by each node over time", series, timeline, intervals);
+  return html`<h3>Served by (successful operations per second)</h3>${legend(series)}${drawing}`;
 }
 
 function latency(timeline: Timeline, intervals: readonly Interval[]): Content {
@@ -161,14 +207,24 @@ function latency(timeline: Timeline, intervals: readonly Interval[]): Content {
 }
 
 function throughput(timeline: Timeline, intervals: readonly Interval[]): Html {
-  const points = OUTCOMES.flatMap(({ field, colour }) =>
-    intervals.map(({ from, to, perSecond }) => ({
-      at: (from + to) / 2,
-      rate: perSecond[field],
-      colour,
-    })),
+  const series = OUTCOMES.map(({ field, colour }) => ({
+    colour,
+    rateIn: ({ perSecond }: Interval) => perSecond[field],
+  }));
+  const drawing = stacked("Throughput over time", series, timeline, intervals);
+  return html`<h3>Throughput (operations per second)</h3>${legend(OUTCOMES)}${drawing}`;
+}
+
+function stacked(
+  title: string,
+  series: readonly { readonly colour: string; readonly rateIn: (interval: Interval) => number }[],
+  timeline: Timeline,
+  intervals: readonly Interval[],
+): Content {
+  const points = series.flatMap(({ colour, rateIn }) =>
+    intervals.map((it) => ({ at: (it.from + it.to) / 2, rate: rateIn(it), colour })),
   );
-  const drawing = chart("Throughput over time", (width) =>
+  return chart(title, (width) =>
     overTime(timeline, width, {
       height: 140,
       y: { grid: true, label: null, ticks: 4, nice: true },
@@ -177,7 +233,6 @@ function throughput(timeline: Timeline, intervals: readonly Interval[]): Html {
       ],
     }),
   );
-  return html`<h3>Throughput (operations per second)</h3>${legend(OUTCOMES)}${drawing}`;
 }
 
 function during(label: string, { from, to }: Span): string {

@@ -15,6 +15,8 @@ import { seconds } from "./format.ts";
 export interface ConflictOperation {
   readonly op: number;
   readonly client: number;
+  /** The server that it was sent to, if recorded. */
+  readonly node: string | undefined;
   readonly text: string;
   readonly role: "impossible result" | "conflicts with it" | "context";
   /** In seconds. `to` is null if the outcome is indeterminate. */
@@ -58,6 +60,7 @@ function viewOf({ key, reason, operations }: Violation, all: readonly Operation[
   const shown = [...new Set([...operations, ...context.slice(-CONTEXT)])].map((operation) => ({
     op: operation.op,
     client: operation.process,
+    node: operation.node,
     text: describe(operation),
     role: roleOf(operation),
     from: seconds(operation.invokedAt),

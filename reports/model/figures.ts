@@ -10,7 +10,8 @@ export interface Caveat {
     | "intended outage"
     | "unavailable by design"
     | "exempt from a gate"
-    | "overloaded machine";
+    | "overloaded machine"
+    | "not fully tested";
   readonly why: string;
 }
 
@@ -84,6 +85,7 @@ function caveatsOf(run: VerdictDocument): readonly Caveat[] {
     ...of("unavailable by design", byDesign),
     ...of("exempt from a gate", exempt),
     ...of("overloaded machine", [overload]),
+    ...of("not fully tested", run.system?.warnings ?? []),
   ];
 }
 

@@ -55,6 +55,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
       ...optional("warning", document.overload, "unknown"),
       ...optional("outage", intendedOutage && `intended: ${intendedOutage}`, "unknown"),
       ...expectedViolations(document),
+      ...(system?.warnings ?? []).flatMap((text) => optional("warning", text, "unknown")),
       ...(system?.notes ?? []).map((value) => ({ label: "note", value })),
       ...outages(document),
       ...drWarnings(document),

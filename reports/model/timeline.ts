@@ -20,6 +20,12 @@ export interface FaultSpan extends Span {
   readonly label: string;
 }
 
+export interface Moment {
+  readonly at: number;
+  readonly host: string;
+  readonly text: string;
+}
+
 export interface Timeline {
   readonly end: number;
   readonly hosts: readonly string[];
@@ -28,6 +34,10 @@ export interface Timeline {
   readonly faults: readonly FaultSpan[];
   /** The harness pauses the hosts to compare their disks. Clients stall, but it is not downtime. */
   readonly auditPauses: readonly Span[];
+  /** Each node that took over from another. */
+  readonly leaders: readonly Moment[];
+  /** The output of an adapter's nodes, by the time at which it was read. */
+  readonly serverLogs: readonly Moment[];
   readonly log: readonly Row[];
 }
 
@@ -47,13 +57,23 @@ export function timelineOf(events: readonly RunEvent[]): Timeline {
     states: processes.hosts.flatMap((host, lane) => hostSpans(shown, host, lane, end)),
     faults: faultSpans(shown, end),
     auditPauses: auditPauses(events),
-    log: rows.filter(({ noise }) => noise === null),
+    leaders: shown
+      .filter(({ event }) => event?.what === "promoted")
+      .slice(1)
+      .map(({ at, event, text }) => ({ at: seconds(at), host: wordOf(event?.["host"]), text })),
+    serverLogs: shown
+      .filter(({ what }) => what === "log")
+      .map(({ at, who, text }) => ({ at: seconds(at), host: who, text })),
+    log: rows.filter(({ noise }) => noise === null || noise === "log"),
   };
 }
 
-/** At most `limit` rows in their original order. Problems are kept first, then faults. */
+/** At most `limit` rows in their original order. It keeps problems first, and logs last. */
 export function mostImportant(log: readonly Row[], limit: number): readonly Row[] {
-  const rank = ({ mark }: Row): number => (mark === null ? 2 : mark === "trouble" ? 0 : 1);
+  const rank = ({ mark, noise }: Row): number => {
+    if (mark === null) return noise === null ? 2 : 3;
+    return mark === "trouble" ? 0 : 1;
+  };
   const kept = new Set(log.toSorted((left, right) => rank(left) - rank(right)).slice(0, limit));
   return log.filter((row) => kept.has(row));
 }

@@ -9,6 +9,8 @@ export type Outcome = "ok" | "fail" | "info";
 export interface Interval extends Span {
   /** Operations that ended in this interval. One that never ended counts where it started. */
   readonly perSecond: Readonly<Record<Outcome, number>>;
+  /** Successful operations a second, by the node that served them, if the history names it. */
+  readonly byNode: Readonly<Record<string, number>>;
   /** Latency of the successful operations that started in this interval; null if none did. */
   readonly writeP50Ms: number | null;
   readonly writeMaxMs: number | null;
@@ -21,6 +23,7 @@ export interface Traffic {
 }
 
 interface Bucket extends Record<Outcome, number> {
+  readonly served: Map<string, number>;
   readonly writeMs: number[];
   readonly readMs: number[];
 }
@@ -33,7 +36,10 @@ const READS: ReadonlySet<string> = new Set(["read", "list", "ping"]);
 /** Leaves out verification reads: their burst at the end of a run would dwarf the client load. */
 export function trafficOf(history: Iterable<HistoryLine>): Traffic {
   const buckets = new Buckets();
-  const pending = new Map<number, { readonly at: Micros; readonly f: string }>();
+  const pending = new Map<
+    number,
+    { readonly at: Micros; readonly f: string; readonly node?: string }
+  >();
   for (const line of history) {
     if (!("op" in line)) continue;
     if (line.type === "invoke") {
@@ -45,6 +51,7 @@ export function trafficOf(history: Iterable<HistoryLine>): Traffic {
     pending.delete(line.op);
     buckets.at(line.at)[line.type] += 1;
     if (line.type !== "ok") continue;
+    if (start.node !== undefined) addTo(buckets.at(line.at).served, start.node, 1);
     const { readMs, writeMs } = buckets.at(start.at);
     (READS.has(start.f) ? readMs : writeMs).push((line.at - start.at) / 1_000);
   }
@@ -67,10 +74,11 @@ class Buckets {
   intervals(): readonly Interval[] {
     const width = seconds(this.widthUs);
     const buckets = Array.from(this.#buckets, (bucket) => bucket ?? emptyBucket());
-    return buckets.map(({ ok, fail, info, writeMs, readMs }, index) => ({
+    return buckets.map(({ ok, fail, info, served, writeMs, readMs }, index) => ({
       from: index * width,
       to: (index + 1) * width,
       perSecond: { ok: ok / width, fail: fail / width, info: info / width },
+      byNode: Object.fromEntries([...served].map(([node, count]) => [node, count / width])),
       writeP50Ms: percentile(writeMs, 0.5),
       writeMaxMs: percentile(writeMs, 1),
       readP50Ms: percentile(readMs, 0.5),
@@ -86,12 +94,19 @@ class Buckets {
   }
 }
 
+function addTo(counts: Map<string, number>, name: string, count: number): void {
+  counts.set(name, (counts.get(name) ?? 0) + count);
+}
+
 function emptyBucket(): Bucket {
-  return { ok: 0, fail: 0, info: 0, writeMs: [], readMs: [] };
+  return { ok: 0, fail: 0, info: 0, served: new Map(), writeMs: [], readMs: [] };
 }
 
 function merged(left: Bucket = emptyBucket(), right: Bucket = emptyBucket()): Bucket {
+  const served = new Map(left.served);
+  for (const [node, count] of right.served) addTo(served, node, count);
   return {
+    served,
     ok: left.ok + right.ok,
     fail: left.fail + right.fail,
     info: left.info + right.info,

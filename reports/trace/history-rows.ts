@@ -92,7 +92,9 @@ function lineEntries(lines: readonly HistoryLine[]): readonly HistoryEntry[] {
 }
 
 function nameOfOperation(invoke: Invoke | undefined, { op }: { readonly op: number }): string {
-  return invoke === undefined ? `operation ${op}` : `${invoke.role} ${invoke.f} ${invoke.key}`;
+  if (invoke === undefined) return `operation ${op}`;
+  const { role, f, key, node } = invoke;
+  return `${role} ${f} ${key}${node === undefined ? "" : ` on ${node}`}`;
 }
 
 interface Acks {

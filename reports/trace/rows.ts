@@ -112,7 +112,8 @@ function count(event: RunEvent, active: Set<string>): void {
   else active.add(fault);
 }
 
-function whoSays({ source }: RunEvent): string {
+function whoSays({ source, ...event }: RunEvent): string {
+  if (event.what === "log") return wordOf(event["process"]);
   if (source === "harness" || source === "invariant") return "";
   const kinds = ["host", "quorum", "switch", "shared"] as const;
   return kinds.map((kind) => nameOf(source, kind)).find((name) => name !== null) ?? source;

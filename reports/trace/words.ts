@@ -38,6 +38,7 @@ export function noiseOf(event: RunEvent): string | null {
   if (
     event.what === "outputs" ||
     event.what === "mark" ||
+    event.what === "log" ||
     event.what === "dr-lag" ||
     event.what === "health"
   )
@@ -60,6 +61,7 @@ export function tell(event: RunEvent, names: Names): Told {
 function tellersOf({ source }: RunEvent): Tellers | undefined {
   if (source === "harness") return HARNESS;
   if (source === "invariant") return RULES;
+  if (source.startsWith("server ")) return SERVER;
   if (nameOf(source, "host") !== null || source === RECOVERY_SOURCE) return HOST;
   if (nameOf(source, "shared") !== null) return HOST;
   if (nameOf(source, "quorum") !== null) return QUORUM;
@@ -284,6 +286,11 @@ const HARNESS: Tellers = new Map<string, Teller>([
     },
   ],
   ["promoted", (it) => `clients now use ${wordOf(it["host"])}`],
+  [
+    "placed",
+    (it) => `${wordOf(it["leader"])} leads, so it changes sites with ${wordOf(it["first"])}`,
+  ],
+  ["no-baseline", (it) => trouble(`NO BASELINE${because(it)}`)],
   ["redundancy", (it) => (it["isRedundant"] === true ? "redundant" : "redundancy lost")],
   ["converged", (it) => `converged (${wordOf(it["converge"])}): ${wordOf(it["hosts"])}`],
   [
@@ -318,6 +325,8 @@ const HARNESS: Tellers = new Map<string, Teller>([
   ["not-quiet", (it) => trouble(`not quiet within ${ms(numberIn(it, "withinUs") ?? 0)} ms`)],
   ["stray-output", (it) => `stray output of ${wordOf(it["process"])}: ${wordOf(it["text"])}`],
 ]);
+
+const SERVER: Tellers = new Map<string, Teller>([["log", (it) => `log: ${wordOf(it["line"])}`]]);
 
 const RULES: Tellers = new Map<string, Teller>([
   ["violation", (it) => trouble(`VIOLATION ${wordOf(it["name"])}: ${wordOf(it["detail"])}`)],

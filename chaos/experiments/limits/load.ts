@@ -16,6 +16,7 @@ export class Incomplete extends Error {
 /** A kind of request, and whether the history has it. */
 export interface Request {
   readonly isRecorded: boolean;
+  readonly isReadBack?: boolean;
   readonly choose: (index: number) => Choice;
 }
 
@@ -63,16 +64,20 @@ export class Load {
     choose: (index) => readOf(`o${index % OVERWRITTEN_KEYS}`),
   };
 
-  seatOf({ isRecorded }: Request, site: SiteName): Seat {
+  seatOf({ isRecorded, isReadBack = false }: Request, site: SiteName): Seat {
     return {
       recorder: isRecorded ? this.#recorded : this.#unrecorded,
-      dial: (events) => this.#bed.connect(site, events),
+      dial: (events) => this.#bed.connect(site, { ...events, isReadBack }),
     };
   }
 
   /** Reads every key that `write` used. */
   async readBack(site: SiteName): Promise<void> {
-    const request: Request = { isRecorded: true, choose: (index) => readOf(`k${index}`) };
+    const request: Request = {
+      isRecorded: true,
+      isReadBack: true,
+      choose: (index) => readOf(`k${index}`),
+    };
     await this.run(request, { site, inFlight: 32, count: this.#keys });
   }
 

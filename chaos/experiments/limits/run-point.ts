@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import { openHistory } from "../../../harness/record/writer.ts";
-import { type ClusterSpec, has } from "../../../harness/rig/rig.ts";
+import { type ClusterSpec, has, type SiteName } from "../../../harness/rig/rig.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { DR_WRITES_PER_SECOND, type Measurement } from "../../../reports/limits/sweep.ts";
@@ -92,16 +92,27 @@ export function planOfPoint(
   // Without a client that writes, the URL is the probe.
   const url = operationsOf(topology).includes("write") ? undefined : workload;
   const { name, spec } = loadOf(url?.name ?? "probe", { bed, seed, system });
-  const sites = topology.switches === "two" ? (["a", "b"] as const) : (["a"] as const);
   return {
     ...plan,
     topology,
     workload: {
       name,
-      spec: { ...spec, ...times, ...(url && { options: url.options }), sites: [...sites] },
+      spec: {
+        ...spec,
+        ...times,
+        ...(url && { options: url.options }),
+        sites: probedSites(topology),
+      },
       probePeriodMs,
       afterServiceMs: 300,
     },
     checks: defaultChecks(systemOf(topology)),
   };
+}
+
+/** Downtime is that of the surviving site's clients. Only a VM needs a probe at the lost site too. */
+function probedSites(spec: ClusterSpec): SiteName[] {
+  const system = systemOf(spec);
+  if (spec.switches !== "two" || system.hasDirectClients === true) return ["a"];
+  return system.topology(spec).clientLinks === undefined ? ["a", "b"] : ["b"];
 }

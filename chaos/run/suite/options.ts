@@ -17,6 +17,7 @@ import {
   clusterLevelSchema,
   defaultChecks,
   type Level,
+  refusalOfClients,
   selectSystem,
   systemEntries,
   unsupportedIn,
@@ -118,6 +119,8 @@ export function planOf(options: ClusterOptions): Plan {
   if (clients.sites.includes("b") && topology.switches !== "two") {
     throw new HarnessError("BAD_SCENARIO", "clients at site b need two sites", { hint: HINT });
   }
+  const unplaced = refusalOfClients(topology, clients.sites);
+  if (unplaced !== null) throw new HarnessError("BAD_SCENARIO", unplaced, { hint: HINT });
   const plan: Plan = {
     schema: 1,
     scenario: name,

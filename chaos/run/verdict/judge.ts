@@ -1,12 +1,13 @@
 /** Computes a run's verdict from the plan's checkers and the checks that apply to every run. */
 
+import { checkBaseline } from "../../../harness/check/baseline.ts";
 import {
   type DurabilityFigures,
   durabilityOf,
 } from "../../../harness/check/durability/durability.ts";
 import { judgeWrites } from "../../../harness/check/durability/read-back.ts";
 import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
-import { checkInvariants, INVARIANT_STATUS } from "../../../harness/check/invariants.ts";
+import { checkInvariants } from "../../../harness/check/invariants.ts";
 import { countOperations, isKeyValue, type Operation } from "../../../harness/check/operations.ts";
 import { checkChoices } from "../../../harness/check/pair/choices.ts";
 import { findSplit, solePeriods } from "../../../harness/check/pair/sole-periods.ts";
@@ -35,8 +36,7 @@ import type {
   RunEvent,
   VerdictDocument,
 } from "../../../harness/record/types.ts";
-import { type ProcessExit, WORKLOAD_PROCESS } from "../../../harness/rig/rig.ts";
-import { faultOf } from "../../faults/registry.ts";
+import { WORKLOAD_PROCESS } from "../../../harness/rig/rig.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
 import type { InjectedFault } from "../timeline/injections.ts";
@@ -51,6 +51,7 @@ import { checkExpectations } from "./expectations.ts";
 import { checkGates, gatesOfRun } from "./gates.ts";
 import { checkLiveness } from "./liveness.ts";
 import { outagesByDesign } from "./outages.ts";
+import { checkProcesses, isDueToFault } from "./processes.ts";
 import { checkUnexpectedSplit } from "./split.ts";
 import { withSystemChecks } from "./system.ts";
 import { expectingViolation } from "./violations.ts";
@@ -218,8 +219,8 @@ function runCheckers(
 }
 
 /**
- * Checks a run that the harness could not finish. Only violations reported by the system count,
- * since they may be the cause. Null if there are none.
+ * Checks a run that the harness could not finish. Only a missing baseline and violations reported
+ * by the system count, since they may be the cause. Null if there are none.
  */
 export function judgeUnfinished(events: readonly RunEvent[]): Judged | null {
   const checks = [
@@ -233,7 +234,8 @@ export function judgeUnfinished(events: readonly RunEvent[]): Judged | null {
       { areRulesChecked: true },
     ),
   ].filter(({ verdict }) => verdict === "fail");
-  return checks.length === 0 ? null : { ...NOTHING_JUDGED, verdict: "fail", checks };
+  const all = [...checks, ...checkBaseline(events)];
+  return all.length === 0 ? null : { ...NOTHING_JUDGED, verdict: composeVerdict(all), checks: all };
 }
 
 const NOTHING_LOST: VerdictDocument["lost"] = { acknowledged: 0, oldestMs: null };
@@ -370,30 +372,4 @@ function checkConvergence({ plan, injected, missed, convergedAt }: Evidence): Ch
 function describeMissed({ number, step }: MissedStep): string {
   const { when } = step;
   return `${number} (${nameOfStep(step)}) timed out waiting for "${when?.after ?? "its start time"}"`;
-}
-
-/** Such as the exit of a host that starts on a disk which a fault has broken. */
-function isDueToFault({ status, process }: ProcessExit, { injected }: Evidence): boolean {
-  return injected.some(
-    ({ step, target }) => target === process && faultOf(nameOfStep(step))?.exitStatus === status,
-  );
-}
-
-/**
- * Fails on any unrequested exit, even a clean one.
- * @param by with `areRulesChecked`, exits on a violation are left to the `invariants` check
- */
-function checkProcesses(
-  exits: readonly ProcessExit[],
-  by: { readonly areRulesChecked: boolean },
-): CheckResult {
-  const name = "processes";
-  const surprising = exits.filter(
-    ({ expected, status }) => !expected && !(by.areRulesChecked && status === INVARIANT_STATUS),
-  );
-  const said = surprising.map(({ process, status, signal }) => {
-    return `${process} ended with ${signal ?? `status ${status}`}`;
-  });
-  if (said.length > 0) return { name, verdict: "fail", why: `unexpected exit: ${said.join("; ")}` };
-  return { name, verdict: "pass", why: `${exits.length} exited, all as expected` };
 }

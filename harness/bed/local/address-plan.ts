@@ -36,8 +36,9 @@ const PORT = {
 export const CLUSTER_NUMBER_MAX = 250;
 
 /** The nodes and links that a system asks of a bed. */
-export interface Members extends Omit<Topology, "links" | "vms"> {
+export interface Members extends Omit<Topology, "links" | "clientLinks" | "vms"> {
   readonly routes: readonly Route[];
+  readonly clientRoutes?: readonly Route[];
   /** Each has a client address on every switch. */
   readonly vms: readonly string[];
 }
@@ -48,8 +49,13 @@ export interface Route extends Omit<LinkName, "id"> {
   readonly port: number;
 }
 
-export function topologyOf({ vms, routes, ...nodes }: Members): Topology {
-  return { ...nodes, ...(vms.length > 1 ? { vms } : {}), links: routes.map(nameOfLink) };
+export function topologyOf({ vms, routes, clientRoutes, ...nodes }: Members): Topology {
+  return {
+    ...nodes,
+    ...(vms.length > 1 ? { vms } : {}),
+    links: routes.map(nameOfLink),
+    ...(clientRoutes === undefined ? {} : { clientLinks: clientRoutes.map(nameOfLink) }),
+  };
 }
 
 export interface LinkPlan extends LinkName {
@@ -135,9 +141,10 @@ function placeOf({ hosts, services, switches, others = [] }: Members): Place {
   return (name) => places.get(name) ?? 0;
 }
 
-function planLinks(number: number, { routes }: Members, place: Place): readonly LinkPlan[] {
+function planLinks(number: number, members: Members, place: Place): readonly LinkPlan[] {
+  const { routes, clientRoutes = [] } = members;
   const used = new Map<number, number>();
-  return routes.map((route) => {
+  return [...routes, ...clientRoutes].map((route) => {
     const { dialler, listener, network, port } = route;
     const nth = (used.get(network) ?? 0) + 1;
     used.set(network, nth);

@@ -4,7 +4,7 @@
  * `refuse` refuses the connection. `blackhole` and `jam` leave it silent, in either direction. A
  * close without data means that the listener is dead or that `blackhole` dropped its reply.
  */
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 
 export type ProbeResult = "answered" | "closed" | "refused" | "silent";
@@ -12,6 +12,25 @@ export type ProbeResult = "answered" | "closed" | "refused" | "silent";
 export interface ProbeTarget extends Endpoint {
   /** Replaces the default request for a third-party listener. */
   readonly ping?: string | Uint8Array | undefined;
+  /** By port, for listeners that speak first: the text that ends their greeting. */
+  readonly greetings?: ReadonlyMap<number, string> | undefined;
+}
+
+/** Calls `then` once the socket is open and any greeting has ended, so that it is no reply. */
+export function afterGreeting(socket: Socket, link: ProbeTarget, then: () => void): void {
+  const end = link.greetings?.get(link.port);
+  if (end === undefined) {
+    socket.once("connect", then);
+    return;
+  }
+  let heard = Buffer.alloc(0);
+  const listen = (chunk: Buffer): void => {
+    heard = Buffer.concat([heard, chunk]);
+    if (!heard.includes(end)) return;
+    socket.off("data", listen);
+    then();
+  };
+  socket.on("data", listen);
 }
 
 export function questionFor({ ping }: ProbeTarget): string | Uint8Array {
@@ -28,8 +47,9 @@ export function probeLink(link: ProbeTarget, silentAfterMs: number): Promise<Pro
       resolve(result);
     };
     const timer = setTimeout(() => end("silent"), silentAfterMs);
-    socket.on("connect", () => socket.write(questionFor(link)));
-    socket.on("data", () => end("answered"));
+    afterGreeting(socket, link, () => {
+      socket.on("data", () => end("answered")).write(questionFor(link));
+    });
     socket.on("end", () => end("closed"));
     socket.on("error", (error: NodeJS.ErrnoException) => {
       end(error.code === "ECONNREFUSED" ? "refused" : "closed");

@@ -1,7 +1,14 @@
 /** Cuts and delays links through the proxy, and probes them to prove the effect. */
 
 import type { Micros } from "../../record/types.ts";
-import type { CutKind, Direction, Geography, LinkDelay, Topology } from "../../rig/rig.ts";
+import type {
+  CutKind,
+  Direction,
+  Geography,
+  LinkDelay,
+  LinkName,
+  Topology,
+} from "../../rig/rig.ts";
 import { distanceOf } from "../../rig/sites.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { ProxyLink, ProxyLinks } from "../proxy/proxy-links.ts";
@@ -48,6 +55,8 @@ interface LinkHost {
 
 /** Implements the link methods of the bed. */
 export class LocalLinks {
+  /** Set by a system that gives its links their own `delayMs`, so that `move` can change those. */
+  linksAt: (geography: Geography) => readonly LinkName[] = () => [];
   readonly #bed: LinkHost;
   readonly #topology: Topology;
   readonly #links: ReadonlyMap<string, LinkState>;
@@ -76,10 +85,12 @@ export class LocalLinks {
 
   /** Gives every link the delay of a new distance. Active faults stay on top of it. */
   async move(geography: Geography): Promise<void> {
+    const moved = this.linksAt(geography);
     this.#geography = geography;
     for (const state of this.#links.values()) {
       const before = state.ownMs;
-      state.ownMs = distanceOf(state.plan, this.#topology, geography);
+      const link = moved.find(({ id }) => id === state.plan.id) ?? state.plan;
+      state.ownMs = distanceOf(link, this.#topology, geography);
       if (state.ownMs === before) continue;
       state.setMs = state.ownMs;
       await this.#applyDelay(state);

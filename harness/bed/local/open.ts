@@ -15,6 +15,8 @@ export interface LocalSetup extends BedSetup {
   readonly supervise?: (base: Supervisor) => Supervisor;
   /** The bytes that probe a link. Default: a WebSocket upgrade. */
   readonly ping?: ProbeTarget["ping"];
+  /** May be filled in later, once the listeners run. */
+  readonly greetings?: ProbeTarget["greetings"];
   /** The folder to remove if the harness is killed. Default: the bed's private folder. */
   readonly trash?: string;
   /** Nodes start only once their links exist. Default: at once, and they redial. */
@@ -26,7 +28,7 @@ export interface LocalSetup extends BedSetup {
  * @throws HarnessError (docs/reference/errors.md), or the signal's reason
  */
 export async function openLocalBed(setup: LocalSetup): Promise<RealBed> {
-  const { runDir, env, signal, ping, onProgress = () => undefined } = setup;
+  const { runDir, env, signal, ping, greetings, onProgress = () => undefined } = setup;
   const { dataDir = join(runDir, "disks"), supervise = (base) => base } = setup;
   requireLinux();
   const cache = setup.cacheDir === undefined ? {} : { cacheDir: setup.cacheDir };
@@ -34,7 +36,9 @@ export async function openLocalBed(setup: LocalSetup): Promise<RealBed> {
   makeFolder(runDir);
   const number = await reserveProxiedNumber(source, setup.members, setup.port, setup.number);
   const links = number.plan.links.map((link) =>
-    ping === undefined ? link : { ...link, listen: { ...link.listen, ping } },
+    (ping ?? greetings) === undefined
+      ? link
+      : { ...link, listen: { ...link.listen, ping, greetings } },
   );
   return new RealBed(
     {

@@ -44,9 +44,10 @@ export function explainRegister(
     if (origins.some((writtenBy) => overwriterOf(writtenBy, read, writes) === null)) continue;
     const killer = overwriterOf(origins[0] ?? Number.NEGATIVE_INFINITY, read, writes);
     if (killer === null) continue;
+    const witness = witnessOf(killer, steps);
     return conflict(
-      [read, early.at(-1), killer],
-      `${returned(read, value)}, but that was overwritten before it began, by ${named(killer)}`,
+      [read, early.at(-1), killer, witness],
+      `${returned(read, value)}, but that was overwritten before it began, by ${named(killer, witness)}`,
     );
   }
   return null;
@@ -80,9 +81,10 @@ export function explainList(steps: readonly Step[], all: readonly Operation[]): 
         !deletes.some((gone) => gone.invokedAt <= read.endedAt && gone.endedAt >= append.invokedAt),
     );
     if (missing !== undefined) {
+      const witness = witnessOf(missing, steps);
       return conflict(
-        [read, missing],
-        `${returned(read, elements)}, but it lacks an earlier append, ${named(missing)}`,
+        [read, missing, witness],
+        `${returned(read, elements)}, but it lacks an earlier append, ${named(missing, witness)}`,
       );
     }
   }
@@ -167,6 +169,16 @@ function overwriterOf(writtenBy: number, read: Step, writes: readonly Step[]): S
   return between ?? null;
 }
 
+/** The first read that saw an indeterminate write. Only that read shows that the write happened. */
+function witnessOf({ operation: write }: Step, steps: readonly Step[]): Step | undefined {
+  if (write.end.kind !== "info") return undefined;
+  return readsByEnd(steps).find(({ operation }) =>
+    operation.f === "list"
+      ? listValue(operation).includes(write.value ?? "")
+      : seenValue(operation) === write.value,
+  );
+}
+
 function readsByEnd(steps: readonly Step[]): readonly Step[] {
   return steps
     .filter(isOwed)
@@ -182,15 +194,24 @@ function returned(read: Step, value: string | null | readonly string[]): string 
   const { f, line } = read.operation;
   const verb = f === "cas" ? "found" : "returned";
   const when = line === undefined ? ` at ${span} ms` : "";
-  return `${subject(read.operation)}${when} ${verb} ${shortened(value)}`;
+  return `${subject(read.operation)}${onNode(read)}${when} ${verb} ${shortened(value)}`;
 }
 
-function named(step: Step): string {
-  const { op, f, value, line } = step.operation;
-  const end = step.endedAt === Infinity ? "?" : milliseconds(step.endedAt);
+function named(step: Step, witness?: Step): string {
+  const { op, f, value, line, end } = step.operation;
+  const endMs = end.kind === "info" ? "?" : milliseconds(step.endedAt);
   const what = f === "delete" ? "" : ` of ${shortened(value)}`;
-  if (line !== undefined) return `the ${f}${what} on line ${line}`;
-  return `operation ${op} (${f}${what} at ${milliseconds(step.invokedAt)}…${end} ms)`;
+  const name =
+    line === undefined
+      ? `operation ${op} (${f}${what}${onNode(step)} at ${milliseconds(step.invokedAt)}…${endMs} ms)`
+      : `the ${f}${what} on line ${line}`;
+  if (witness === undefined) return name;
+  const when = line === undefined ? ` by ${milliseconds(witness.endedAt)} ms` : "";
+  return `${name}, which was indeterminate until ${subject(witness.operation)}${onNode(witness)} saw it${when}`;
+}
+
+function onNode({ operation: { node } }: Step): string {
+  return node === undefined ? "" : ` on node ${node}`;
 }
 
 /** A value as JSON of at most `length` characters. */

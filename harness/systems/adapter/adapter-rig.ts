@@ -4,8 +4,8 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { invariant } from "../../../node/core/invariant.ts";
+import { topologyOf } from "../../bed/local/address-plan.ts";
 import type { Launcher, RealBed } from "../../bed/local/real-bed.ts";
-import { lastLines } from "../../bed/process/child.ts";
 import { pause } from "../../bed/process/deadline.ts";
 import type { Micros } from "../../record/types.ts";
 import type { DialOptions } from "../../rig/connection.ts";
@@ -13,33 +13,38 @@ import type { StartContext } from "../../rig/definition.ts";
 import {
   type ClientAddress,
   createRig,
+  type Geography,
   type HostView,
   type Rig,
+  type SiteName,
   type SystemSpec,
+  type Topology,
   type WorkloadSpec,
 } from "../../rig/rig.ts";
 import { resolveTarget } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
-import { discard, inTime } from "../../workload/clients/driver-session.ts";
+import { inTime } from "../../workload/clients/driver-session.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
-import type { Adapter, AdapterNode, AdapterOptions, Driver, NodeClient, Role } from "./adapter.ts";
+import type { Adapter, AdapterNode, AdapterOptions, Driver } from "./adapter.ts";
 import { AdapterClients } from "./clients.ts";
+import { causeIn, LogTail } from "./logs.ts";
+import { membersOfAdapter } from "./members.ts";
 import { NodeNetwork } from "./network.ts";
 import { adapterError, createNodes, inFolder } from "./nodes.ts";
 import { pathOf } from "./programs.ts";
 import { Roles } from "./roles.ts";
-import { pingLink } from "./round-trips.ts";
+import { roundTripsOf } from "./round-trips.ts";
+import { clientPortOf, startMsOf } from "./settings.ts";
+import { RoleWatch } from "./watch.ts";
 
-const READY_MS = 60_000;
 /** Between two role checks of a node. Clients find a new primary up to this much later. */
 const POLL_MS = 25;
 /** Sampling connections delays the clients, so it repeats only during their warm-up. */
 const SAMPLE_EVERY_MS = 100;
 /** A primary that acknowledges no probe for this long is not serving, whatever it reports. */
 const STALLED_US = 750_000;
-const ROLES: readonly unknown[] = ["primary", "standby", "waiting"] satisfies Role[];
 
-interface Settings extends Pick<StartContext, "scenario" | "env"> {
+interface Settings extends Pick<StartContext, "scenario" | "env" | "isKept"> {
   readonly spec: SystemSpec;
   readonly adapter: Adapter;
   readonly version: string | undefined;
@@ -53,11 +58,13 @@ export class AdapterSystem implements Launcher {
   readonly #nodes: readonly AdapterNode[];
   readonly #network: NodeNetwork;
   readonly #roles = new Roles();
+  readonly #watch: RoleWatch;
   readonly #users: AdapterClients;
   /** The last error of each node's role check and of each hook, for a start that times out. */
   readonly #errors = new Map<string, string>();
   #opened: Driver | null = null;
-  #wasRedundant = false;
+  /** The node at site a, if that is not the first. */
+  #firstLeader: string | undefined;
   #isEnding = false;
 
   constructor(bed: RealBed, settings: Settings) {
@@ -65,10 +72,26 @@ export class AdapterSystem implements Launcher {
     this.#settings = settings;
     this.#nodes = createNodes(bed.plan, settings.dataDir);
     this.#network = new NodeNetwork(bed, this.#nodes);
+    bed.links.linksAt = (geography) => {
+      const { links, clientLinks = [] } = this.#topologyAt(geography);
+      return [...links, ...clientLinks];
+    };
     this.#users = new AdapterClients(bed, {
       ...settings,
+      options: this.#options,
+      roles: this.#roles,
       driver: () => this.#driver,
-      node: (name) => this.#node(name ?? this.#roles.primary ?? ""),
+      node: (name) => this.#node(name),
+      isRedundant: () => this.#watch.isRedundant(),
+      onBaseline: () => this.#network.checkClients(),
+    });
+    this.#watch = new RoleWatch(bed, {
+      adapter: settings.adapter,
+      nodes: this.#nodes,
+      roles: this.#roles,
+      connect: (node) => this.#users.connect(node),
+      onPromoted: () => this.#users.followPrimary(),
+      onRedundant: () => void this.#attempt("sampling", () => this.#network.sample()),
     });
     mkdirSync(bed.real.privateDir, { recursive: true, mode: 0o700 });
   }
@@ -76,7 +99,7 @@ export class AdapterSystem implements Launcher {
   /** Call it once the bed is up, when the proxy's name is known. */
   toRig(): Rig {
     const { adapter, spec } = this.#settings;
-    const { topology } = this.#bed.plan;
+    const topology = this.#topologyAt(spec);
     const random = forkRandom(spec.seed, "targets");
     return createRig(this.#bed, {
       topology,
@@ -85,7 +108,7 @@ export class AdapterSystem implements Launcher {
       resolve: (target: string) =>
         resolveTarget(target, { topology, active: this.#active(), random }),
       node: (name: string) => this.#node(name),
-      isRedundant: () => this.#isRedundant(),
+      isRedundant: () => this.#watch.isRedundant(),
       hasRepliedSince: (at: Micros) => this.#hasRepliedSince(at),
       // Nothing reads a server's files, so it need not be paused.
       quiesce: async () => this.#bed.throwIfBroken(),
@@ -93,7 +116,7 @@ export class AdapterSystem implements Launcher {
       audit: () => this.#network.report(),
       clients: () => this.#clients(),
       clientClock: this.#users.clock,
-      connect: (_site: string, options?: DialOptions) => this.#users.dial(options),
+      connect: (site: SiteName, options?: DialOptions) => this.#users.dial(site, options),
       startWorkload: (load: WorkloadSpec) => this.#users.start(load),
       roundTrips: (link: string, count: number) => this.#roundTrips(link, count),
       teardown: () => this.teardown(),
@@ -131,26 +154,58 @@ export class AdapterSystem implements Launcher {
 
   async untilRedundant(signal: AbortSignal | undefined): Promise<void> {
     const driver = this.#driver;
-    for (const node of this.#nodes) void this.#watch(node);
+    for (const node of this.#nodes) {
+      void this.#repeat(node.name, POLL_MS, () => this.#watch.check(node));
+      // A cluster that stays up writes no report, and its events would grow without limit.
+      if (this.#settings.isKept !== true) this.#followLog(node);
+    }
     void this.#repeat("sampling", SAMPLE_EVERY_MS, async () => {
       if (this.#users.load?.isWarmingUp === true) await this.#network.sample();
     });
     void this.#repeat("supervise", POLL_MS, async () => driver.supervise?.());
+    const until = async (isDone: () => boolean | Promise<boolean>): Promise<void> => {
+      while (!(await isDone())) {
+        signal?.throwIfAborted();
+        this.#throwIfStartFailed();
+        await this.#bed.until(this.#bed.now() + POLL_MS * 1_000);
+      }
+    };
+    await until(this.#untilSuccess("form", async () => driver.form?.()));
     const setUp = (): Promise<void> => inTime(async () => driver.setUp?.());
-    while (!(this.#isRedundant() && (await this.#attempt("setUp", setUp)))) {
-      signal?.throwIfAborted();
-      this.#throwIfStartFailed();
-      await this.#bed.until(this.#bed.now() + POLL_MS * 1_000);
-    }
-    // Lets the role checks see what the set-up has changed.
-    await pause(4 * POLL_MS);
+    await until(() => this.#watch.isRedundant() && this.#attempt("setUp", setUp));
+    // The set-up may have changed the roles.
+    const setUpAt = this.#bed.now() + 3 * POLL_MS * 1_000;
+    await until(() => this.#watch.isCurrent(setUpAt) && this.#watch.isRedundant());
   }
 
-  #isRedundant(): boolean {
-    const { primary } = this.#roles;
-    const isReady = ({ name }: AdapterNode): boolean =>
-      this.#roles.of(name) === (name === primary ? "primary" : "standby") && this.#isRunning(name);
-    return primary !== null && this.#nodes.every(isReady);
+  /** Site faults and sweeps expect the primary at site a, whichever node won the first election. */
+  async placeLeader(): Promise<void> {
+    const { adapter, spec } = this.#settings;
+    const [leader, first = ""] = [this.#roles.primary, adapter.nodes[0]];
+    if (leader === null || leader === first || !adapter.nodes.includes(leader)) return;
+    this.#firstLeader = leader;
+    await this.#bed.links.move(spec);
+    this.#bed.report("placed", { leader, first });
+  }
+
+  #followLog({ name }: AdapterNode): void {
+    const tail = new LogTail(join(this.#bed.real.runDir, `${name}.stderr`));
+    void this.#repeat(`log of ${name}`, POLL_MS, async () => {
+      const at = this.#bed.now();
+      for (const line of tail.take(at))
+        this.#bed.log.add({ at, source: `server ${name}`, what: "log", process: name, line });
+    });
+  }
+
+  /** Repeats `act` in the background, so that a start can fail while it hangs. */
+  #untilSuccess(source: string, act: () => Promise<unknown>): () => boolean {
+    let isDone = false;
+    this.#errors.set(source, "has not returned");
+    void (async () => {
+      while (!this.#isEnding && !(await this.#attempt(source, act))) await pause(4 * POLL_MS);
+      isDone = true;
+    })();
+    return () => isDone;
   }
 
   #hosts(): readonly HostView[] {
@@ -173,22 +228,28 @@ export class AdapterSystem implements Launcher {
   }
 
   #clients(): readonly ClientAddress[] {
-    const { nodes, ports, clientPort: port = ports[0] ?? 0 } = this.#settings.adapter;
-    return nodes.map((site) => ({ site, address: this.#node(site).address, port }));
+    const { adapter } = this.#settings;
+    const port = clientPortOf(adapter);
+    return adapter.nodes.map((site) => ({ site, address: this.#node(site).address, port }));
+  }
+
+  #topologyAt(geography: Geography): Topology {
+    return topologyOf(membersOfAdapter(this.#settings.adapter, geography, this.#firstLeader));
   }
 
   async #roundTrips(id: string, count: number): Promise<readonly number[]> {
     const link = this.#bed.plan.links.find((it) => it.id === id);
     invariant(link !== undefined, "round trips are measured on a link of the cluster");
-    const samples: number[] = [];
-    while (samples.length < count) samples.push(await pingLink(link.listen));
-    return samples;
+    const { linksAt, geography } = this.#bed.links;
+    const { delayMs = 0 } = linksAt(geography).find((it) => it.id === id) ?? link;
+    return roundTripsOf(link.listen, count, 2 * delayMs);
   }
 
   async teardown(): Promise<readonly string[]> {
     if (this.#isEnding) return this.#bed.teardown();
     this.#isEnding = true;
     this.#users.close();
+    this.#watch.close();
     this.#network.close();
     const left = await this.#bed.teardown();
     const isClosed = await this.#attempt("close", () =>
@@ -196,6 +257,10 @@ export class AdapterSystem implements Launcher {
     );
     rmSync(this.#settings.dataDir, { recursive: true, force: true, maxRetries: 3 });
     return isClosed ? left : [...left, `the adapter (${this.#errors.get("close")})`];
+  }
+
+  get #options(): AdapterOptions {
+    return this.#settings.spec.options as AdapterOptions;
   }
 
   get #driver(): Driver {
@@ -213,15 +278,11 @@ export class AdapterSystem implements Launcher {
     return this.#bed.alive(name) && !this.#bed.isPaused(name);
   }
 
-  #fail(message: string): void {
-    this.#bed.breakBy(adapterError(this.#settings.adapter, message));
-  }
-
   async #spawn(node: AdapterNode): Promise<void> {
     const { adapter } = this.#settings;
     await this.#bed.processes.spawn({
       name: node.name,
-      command: inFolder(this.#driver.command(node), node, adapter),
+      command: inFolder(this.#driver.command(node), node, adapter, this.#settings.env),
       // Variables such as PGHOST or ETCD_DATA_DIR could point a node at the user's real data.
       env: { PATH: pathOf(adapter, this.#settings.env), HOME: node.dir },
       stderrFile: join(this.#bed.real.runDir, `${node.name}.stderr`),
@@ -233,17 +294,18 @@ export class AdapterSystem implements Launcher {
     if (exit !== undefined) {
       const { name, stderrFile } = this.#bed.processes.child(exit.process);
       const how = exit.signal ?? `status ${exit.status}`;
-      const message = `${name} exited with ${how} during startup: ${lastLines(stderrFile)}`;
+      const message = `${name} exited with ${how} during startup: ${causeIn(stderrFile)}`;
       throw new HarnessError("PROCESS_EXITED", message, { hint: `Read ${stderrFile}.` });
     }
-    if (this.#bed.now() < READY_MS * 1_000) return;
+    const startMs = startMsOf(this.#settings.adapter, this.#options);
+    if (this.#bed.now() < startMs * 1_000) return;
     const states = [
       ...this.#nodes.map(({ name }) => `${name} ${this.#roles.of(name) ?? "silent"}`),
       ...[...this.#errors].map(([source, error]) => `${source}: ${error}`),
     ];
-    const message = `not redundant within ${READY_MS} ms: ${states.join("; ")}`;
+    const message = `not redundant within ${startMs} ms: ${states.join("; ")}`;
     throw new HarnessError("PROCESS_NOT_READY", message, {
-      hint: `One node must be primary and all others standby. Read their logs in ${this.#bed.real.runDir}.`,
+      hint: `One node must be primary and all others standby. The adapter's \`startMs\` sets the limit. Read their logs in ${this.#bed.real.runDir}.`,
     });
   }
 
@@ -261,49 +323,5 @@ export class AdapterSystem implements Launcher {
   async #repeat(source: string, everyMs: number, act: () => Promise<unknown>): Promise<void> {
     for (; !this.#isEnding; await sleep(everyMs, null, { ref: false }))
       await this.#attempt(source, act);
-  }
-
-  async #watch(node: AdapterNode): Promise<void> {
-    let client: NodeClient | Promise<NodeClient> | null = null;
-    const disconnect = (): void => {
-      if (client !== null) discard(client);
-      client = null;
-    };
-    const ask = async (): Promise<Role> => {
-      client ??= this.#driver.connect(node);
-      const role = await (await client).role();
-      if (!ROLES.includes(role))
-        this.#fail(`role() returned ${role}, not one of ${ROLES.join(", ")}`);
-      return role;
-    };
-    await this.#repeat(node.name, POLL_MS, async () => {
-      let role: Role | null = null;
-      try {
-        if (this.#bed.alive(node.name)) role = await inTime(ask);
-      } finally {
-        if (role === null) disconnect();
-        if (!this.#isEnding) this.#takeRole(node, role);
-      }
-    });
-    disconnect();
-  }
-
-  #takeRole(node: AdapterNode, role: Role | null): void {
-    const { name } = node;
-    const [before, primary] = [this.#roles.of(name), this.#roles.primary];
-    this.#roles.take(name, role);
-    if (role !== before && this.#bed.alive(name) && this.#bed.plan.topology.hosts.includes(name)) {
-      const derived = role ?? "waiting";
-      this.#bed.log.add({ at: this.#bed.now(), source: `host ${name}`, what: "state", derived });
-    }
-    if (this.#roles.primary !== primary) {
-      this.#bed.report("promoted", { host: name });
-      this.#users.followPrimary();
-    }
-    const isRedundant = this.#isRedundant();
-    if (isRedundant !== this.#wasRedundant) this.#bed.report("redundancy", { isRedundant });
-    if (isRedundant && !this.#wasRedundant)
-      void this.#attempt("sampling", () => this.#network.sample());
-    this.#wasRedundant = isRedundant;
   }
 }

@@ -5,6 +5,8 @@ import type { Client } from "../../workload/contract.ts";
 
 export type AdapterOptions = Readonly<Record<string, string | number>>;
 
+export type ServedBy = "primary" | "any";
+
 export interface Adapter extends Extensions {
   /** Lower-case letters, digits and `-`. */
   readonly name: string;
@@ -21,8 +23,17 @@ export interface Adapter extends Extensions {
   readonly links?: readonly (readonly [from: string, to: string])[];
   /** Bytes that get any reply on `ports`. They prove link faults. Default: an HTTP request. */
   readonly ping?: string | Uint8Array;
+  /**
+   * For a server that speaks first: the text that ends its greeting. `ping` is sent after it.
+   * Default: the greeting is whatever the server sends within 100 ms.
+   */
+  readonly greetingEnd?: string;
   /** `any`: every node accepts reads and writes, so clients use all of them. Default `primary`. */
-  readonly servedBy?: "primary" | "any";
+  readonly servedBy?: ServedBy | ((options: AdapterOptions) => ServedBy);
+  /** `connect` uses the address that it is given, so clients can be far away, slow or cut off. */
+  readonly clientProxies?: boolean;
+  /** How long the cluster may take to become ready. Default: 60 s, or ten times `failoverMs`. */
+  readonly startMs?: number;
   /** Methods that its `NodeClient` has besides `read` and `write`. Workloads may need them. */
   readonly operations?: readonly string[];
   /** A default for each option. A list gives the allowed values, the default first. */
@@ -46,6 +57,8 @@ export interface Adapter extends Extensions {
 export interface Requirements {
   /** Must be on PATH. The first one's `--version` goes into reports. */
   readonly programs: readonly string[];
+  /** The oldest version of the first program that works, such as `3.4`. */
+  readonly minVersion?: string;
   /** Folders to search after PATH. */
   folders?(): readonly string[];
   /** How to get the programs. */
@@ -78,10 +91,15 @@ export interface AdapterNode {
 export interface Driver {
   /** The program and arguments of a node, for each start. It must stay in the foreground. */
   command(node: AdapterNode): readonly string[];
-  /** Opens a connection. After an error the harness closes it and opens another. */
-  connect(node: AdapterNode): NodeClient | Promise<NodeClient>;
+  /**
+   * Opens a connection. After an error the harness closes it and opens another.
+   * @param address given with `clientProxies`: the IP address to use in place of `node.address`
+   */
+  connect(node: AdapterNode, address?: string): NodeClient | Promise<NodeClient>;
   /** True if the error proves that a write had no effect. All other errors are indeterminate. */
   isRefusal?(error: Error): boolean;
+  /** Joins the nodes into a cluster. Called once they have started, and again if it throws. */
+  form?(): Promise<void>;
   /** Called once when the cluster is first redundant, and again if it throws. */
   setUp?(): Promise<void>;
   /** Called in a loop, for a system that needs an external failover manager. It may throw. */
@@ -96,4 +114,11 @@ export type Role = "primary" | "standby" | "waiting";
 /** Calls overlap. None may be retried: a repeated write would corrupt the history. */
 export interface NodeClient extends Client {
   role(): Promise<Role>;
+  /**
+   * For a node that clients ask where to connect: the name of the primary, or null. Clients then
+   * use the node that most of these nodes name, whatever `role` reports.
+   */
+  primary?(): Promise<string | null>;
+  /** The strongest read, for the final read-back. Default: `read`. */
+  readBack?(key: string): Promise<string | null>;
 }

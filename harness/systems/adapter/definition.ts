@@ -2,7 +2,9 @@
 import { parse } from "node:path";
 import * as v from "valibot";
 import { topologyOf } from "../../bed/local/address-plan.ts";
+import { leadersIn } from "../../check/leaders.ts";
 import { checkProxied } from "../../check/proxied.ts";
+import { eventsNamed } from "../../record/events.ts";
 import type {
   Contender,
   SystemDefinition,
@@ -46,6 +48,7 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
           ...context,
         }),
     },
+    hasDirectClients: adapter.clientProxies !== true,
     faults: adapter.faults,
     checkers: adapter.checkers,
     contenders: Object.fromEntries(contenders),
@@ -72,12 +75,29 @@ export function recordedSystem(path: string): SystemDefinition {
   };
 }
 
-function check({ events }: SystemRecord): SystemFindings {
+function check({ events, lines }: SystemRecord): SystemFindings {
   const system = events.find((event) => event.what === "system");
   const [name, version] = [system?.name, system?.version];
+  const { changes, warning } = leadersIn(events, lines);
+  const warnings = [
+    ...(warning === undefined ? [] : [warning]),
+    ...eventsNamed(events, "ping-unanswered").map(
+      ({ ports }) =>
+        `the adapter's ping got no reply on port ${ports?.join(", ")}, so link faults and round trips there may not be proven`,
+    ),
+  ];
   return {
     checks: [checkProxied(events)],
-    notes: [SIGKILL_NOTE, ...(system?.isOnTmpfs === true ? [TMPFS_NOTE] : [])],
+    figures: { leaderChanges: changes },
+    ...(warnings.length === 0 ? {} : { warnings }),
+    notes: [
+      SIGKILL_NOTE,
+      ...(system?.isOnTmpfs === true ? [TMPFS_NOTE] : []),
+      ...eventsNamed(events, "placed").map(
+        ({ leader, first }) =>
+          `Node ${leader} led at the start, so it changed sites with ${first}.`,
+      ),
+    ],
     ...(typeof name === "string" ? { name } : {}),
     ...(typeof version === "string" ? { version } : {}),
   };

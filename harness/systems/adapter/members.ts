@@ -1,30 +1,55 @@
 /** The processes and links of an adapter's cluster. */
 import type { Members, Route } from "../../bed/local/address-plan.ts";
-import type { Geography } from "../../rig/rig.ts";
+import type { Geography, SiteName } from "../../rig/rig.ts";
 import type { Adapter } from "./adapter.ts";
+import { clientPortOf } from "./settings.ts";
 
 /** The one network of an adapter's nodes. */
 export const NETWORK = 4;
 
-export function membersOfAdapter(adapter: Adapter, geography: Geography): Members {
+const SITES = ["a", "b"] as const;
+
+/** The dialler of the links from a site's clients. */
+export function clientsAt(site: SiteName): string {
+  return `clients-${site}`;
+}
+
+/** @param leader changes places with the first node, so that it is at site a */
+export function membersOfAdapter(adapter: Adapter, geography: Geography, leader?: string): Members {
   const { nodes, witnesses = [], ports } = adapter;
   const { linkDelayMs, quorumRtt = 2 * linkDelayMs } = geography;
+  const hosts =
+    leader === undefined
+      ? nodes
+      : nodes.with(nodes.indexOf(leader), nodes[0] ?? leader).with(0, leader);
   const names = [...nodes, ...witnesses];
   const sites = Object.fromEntries(
-    names.map((name, index) => [name, (["a", "b"] as const)[index] ?? "third"] as const),
+    [...hosts, ...witnesses].map((name, index) => [name, SITES[index] ?? "third"] as const),
   );
+  const delayOf = (...ends: readonly (string | undefined)[]): number => {
+    if (ends[0] === ends[1]) return 0;
+    return ends.includes("third") ? quorumRtt / 2 : linkDelayMs;
+  };
   const everyPair = names.flatMap((from) =>
     names.filter((to) => to !== from).map((to) => [from, to] as const),
   );
-  const routes = (adapter.links ?? everyPair).flatMap(([dialler, listener]) => {
-    const endsAtThirdSite = [dialler, listener].filter((name) => sites[name] === "third").length;
-    const delayMs = [linkDelayMs, quorumRtt / 2][endsAtThirdSite] ?? 0;
-    return ports.map((port): Route => {
+  const routes = (adapter.links ?? everyPair).flatMap(([dialler, listener]) =>
+    ports.map((port): Route => {
       const channel = ports.length === 1 ? "peer" : `peer${port}`;
+      const delayMs = delayOf(sites[dialler], sites[listener]);
       return { dialler, listener, channel, network: NETWORK, port, delayMs };
-    });
-  });
-  return { hosts: nodes, services: witnesses, switches: [], vms: [], sites, routes };
+    }),
+  );
+  const members = { hosts, services: witnesses, switches: [], vms: [], sites, routes };
+  if (adapter.clientProxies !== true) return members;
+  const port = clientPortOf(adapter);
+  const clientRoutes = SITES.flatMap((site) =>
+    nodes.map((listener): Route => {
+      const [dialler, delayMs] = [clientsAt(site), delayOf(site, sites[listener])];
+      return { dialler, listener, channel: "lan", network: NETWORK, port, delayMs };
+    }),
+  );
+  return { ...members, clientRoutes };
 }
 
 /** The methods that its clients can call. */

@@ -8,9 +8,10 @@ import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import type { RealBed } from "../../bed/local/real-bed.ts";
+import type { Child } from "../../bed/process/child.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { AdapterNode } from "./adapter.ts";
-import { type NodeSocket, socketsOf } from "./sockets.ts";
+import { hasConnection, type NodeSocket, Owners, socketsOf } from "./sockets.ts";
 
 /** The kernel's table can skip a row that moves while it is being read. */
 const LOOKUPS_MAX = 3;
@@ -18,6 +19,7 @@ const LOOKUPS_MAX = 3;
 export class NodeNetwork {
   readonly #bed: RealBed;
   readonly #nodes: readonly AdapterNode[];
+  readonly #owners = new Owners();
   readonly #servers: Server[] = [];
   readonly #relayed = new Set<Socket>();
   readonly #seen = { samples: 0, proxied: new Set<string>(), direct: new Set<string>() };
@@ -49,13 +51,20 @@ export class NodeNetwork {
   sample(): Promise<readonly NodeSocket[]> {
     this.#next ??= this.#running.then(async () => {
       this.#next = null;
-      const started = this.#nodes.filter(({ name }) => this.#bed.processes.lives(name) > 0);
-      const sockets = await socketsOf(started.map(({ name }) => this.#bed.processes.child(name)));
+      const sockets = await socketsOf(this.#children());
       this.#classify(sockets);
       return sockets;
     });
     this.#running = this.#next.catch(() => undefined);
     return this.#next;
+  }
+
+  /** An adapter that declares `clientProxies` may still connect to `node.address`. */
+  checkClients(): void {
+    const { links, topology } = this.#bed.plan;
+    const own = links.filter(({ id }) => topology.clientLinks?.some((link) => link.id === id));
+    if (own.length > 0 && !hasConnection(own.map(({ listen }) => listen)))
+      this.#seen.direct.add("the clients with their nodes");
   }
 
   /** Records what all samples so far have shown, for the check `proxied`. */
@@ -68,6 +77,11 @@ export class NodeNetwork {
   close(): void {
     for (const server of this.#servers) server.close();
     for (const socket of this.#relayed) socket.destroy();
+  }
+
+  #children(): readonly Child[] {
+    const started = this.#nodes.filter(({ name }) => this.#bed.processes.lives(name) > 0);
+    return started.map(({ name }) => this.#bed.processes.child(name));
   }
 
   #classify(sockets: readonly NodeSocket[]): void {
@@ -101,22 +115,17 @@ export class NodeNetwork {
       this.#bed.processes.child(node.name).exit() !== null
     )
       return undefined;
-    const [from, to] = [
-      `${socket.remoteAddress}:${socket.remotePort}`,
-      `${node.advertised}:${port}`,
-    ];
-    let owner = this.#nodes.find(({ address }) => address === socket.remoteAddress)?.name;
-    for (let count = 0; owner === undefined && count < LOOKUPS_MAX; count += 1) {
-      owner = (await this.sample()).find(
-        ({ local, remote }) => local === from && remote === to,
-      )?.node;
-    }
+    const from = { address: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 };
+    const to = { address: node.advertised, port };
+    let owner = this.#nodes.find(({ address }) => address === from.address)?.name;
+    for (let count = 0; owner === undefined && count < LOOKUPS_MAX; count += 1)
+      owner = await this.#owners.find(this.#children(), from, to);
     if (owner === node.name) return { address: node.address, port };
     const link = this.#bed.plan.links.find(
       ({ dialler, listener, listen }) =>
         dialler === owner && listener === node.name && listen.port === port,
     );
-    if (link !== undefined) this.#seen.proxied.add(`${from} ${to}`);
+    if (link !== undefined) this.#seen.proxied.add(`${textOf(from)} ${textOf(to)}`);
     return link?.listen;
   }
 

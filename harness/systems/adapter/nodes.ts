@@ -3,11 +3,12 @@
 import { chmodSync, lchownSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { AddressPlan } from "../../bed/local/address-plan.ts";
+import type { StartContext } from "../../rig/definition.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { Adapter, AdapterNode } from "./adapter.ts";
 import { NETWORK } from "./members.ts";
+import { NOBODY, resolveProgram } from "./programs.ts";
 
-const NOBODY = 65_534;
 /** Third byte of a node's own address, and of its relay's. */
 const SUBNET = { own: NETWORK, advertised: 5 } as const;
 
@@ -42,11 +43,14 @@ export function inFolder(
   command: unknown,
   { dir }: AdapterNode,
   adapter: Adapter,
+  env: StartContext["env"],
 ): readonly string[] {
   if (!Array.isArray(command) || command.length === 0) {
     throw new Error("command() must return a list: the program and its arguments");
   }
-  const words = ["/bin/sh", "-c", 'cd "$0" && exec "$@"', dir, ...command.map(String)];
+  const [first = "", ...rest] = command.map(String);
+  const program = resolveProgram(first, adapter, env);
+  const words = ["/bin/sh", "-c", 'cd "$0" && exec "$@"', dir, program, ...rest];
   if (adapter.unprivileged !== true || process.getuid?.() !== 0) return words;
   for (const entry of ["", ...readdirSync(dir)]) lchownSync(join(dir, entry), NOBODY, NOBODY);
   return ["setpriv", `--reuid=${NOBODY}`, `--regid=${NOBODY}`, "--clear-groups", ...words];

@@ -1,5 +1,5 @@
 /** Finds the programs and client libraries that an adapter needs. */
-import { existsSync, realpathSync } from "node:fs";
+import { accessSync, constants, realpathSync, statSync } from "node:fs";
 import { delimiter, dirname, resolve } from "node:path";
 import type { StartContext } from "../../rig/definition.ts";
 import { HarnessError } from "../../support/errors.ts";
@@ -7,39 +7,77 @@ import type { Adapter } from "./adapter.ts";
 
 type Env = StartContext["env"];
 
+export const NOBODY = 65_534;
+
 /** The nodes' PATH. Its entries are absolute, since each node runs in a folder of its own. */
 export function pathOf({ requires }: Pick<Adapter, "requires">, env: Env): string {
   const folders = [...(env["PATH"] ?? "").split(delimiter), ...(requires?.folders?.() ?? [])];
   const absolute = folders.flatMap((folder) => (folder === "" ? [] : resolve(folder)));
   // With several versions installed, the tools beside the first program are the matching ones.
   const [first] = requires?.programs ?? [];
-  const found =
-    first === undefined ? undefined : absolute.map((it) => resolve(it, first)).find(existsSync);
+  const found = first === undefined ? undefined : findIn(absolute, first);
   return [...(found === undefined ? [] : [dirname(realpathSync(found))]), ...absolute].join(
     delimiter,
   );
 }
 
-/** @throws HarnessError SERVER_NOT_FOUND */
+/** The absolute path of a required program. Any other word is returned as it is. */
+export function resolveProgram(word: string, adapter: Pick<Adapter, "requires">, env: Env): string {
+  if (adapter.requires?.programs.includes(word) !== true) return word;
+  return findIn(pathOf(adapter, env).split(delimiter), word) ?? word;
+}
+
+/** @throws HarnessError SERVER_NOT_FOUND if a program is missing, too old or out of reach */
 export async function installedVersion(
-  adapter: Pick<Adapter, "requires">,
+  adapter: Pick<Adapter, "requires" | "unprivileged">,
   env: Env,
 ): Promise<string | undefined> {
   if (adapter.requires === undefined) return undefined;
-  const { programs, install: hint } = adapter.requires;
+  const { programs, minVersion, install: hint } = adapter.requires;
   const folders = pathOf(adapter, env).split(delimiter);
-  const [first = ""] = programs.map((program) => {
-    const found = folders.map((folder) => resolve(folder, program)).find(existsSync);
+  const paths = programs.map((program) => {
+    const found = findIn(folders, program);
     if (found !== undefined) return found;
     throw new HarnessError("SERVER_NOT_FOUND", `${program} is not on PATH`, { hint });
   });
+  if (adapter.unprivileged === true && process.getuid?.() === 0) await requireReachable(paths);
   const { execa } = await import("execa");
-  const { stdout } = await execa(first, ["--version"], {
+  const { stdout } = await execa(paths[0] ?? "", ["--version"], {
     reject: false,
     timeout: 10_000,
     stdin: "ignore",
   });
-  return /\d+(\.\d+)+/.exec(stdout)?.[0];
+  const version = /\d+(\.\d+)+/.exec(stdout)?.[0];
+  if (version === undefined || minVersion === undefined) return version;
+  if (version.localeCompare(minVersion, "en", { numeric: true }) >= 0) return version;
+  const message = `${programs[0]} ${version} is too old: ${minVersion} or newer is required`;
+  throw new HarnessError("SERVER_NOT_FOUND", message, { hint });
+}
+
+/** A shell that cannot enter a folder of PATH would silently run another version instead. */
+async function requireReachable(paths: readonly string[]): Promise<void> {
+  const { execa } = await import("execa");
+  const script = 'for path; do [ -x "$path" ] || echo "$path"; done';
+  const as = { uid: NOBODY, gid: NOBODY, cwd: "/", reject: false, lines: true } as const;
+  const { stdout } = await execa("/bin/sh", ["-c", script, "sh", ...paths], as);
+  const [path] = Array.isArray(stdout) ? stdout : [];
+  if (path === undefined) return;
+  throw new HarnessError("SERVER_NOT_FOUND", `the user nobody cannot run ${path}`, {
+    hint: "Under root the server runs as nobody. Install it in a folder that every user can enter, or run Faultline as another user.",
+  });
+}
+
+function findIn(folders: readonly string[], program: string): string | undefined {
+  return folders.map((folder) => resolve(folder, program)).find(isExecutable);
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
 }
 
 /** For `import(name).catch(…)` of an optional dependency. */

@@ -7,6 +7,12 @@ export class Roles {
   /** Each node's last reply, kept across silence and restarts. */
   readonly #last = new Map<string, Role>();
   readonly #silent = new Set<string>();
+  /** The primary that each monitor, such as a Sentinel, named last. */
+  readonly #votes = new Map<string, string | null>();
+
+  get isByVote(): boolean {
+    return this.#votes.size > 0;
+  }
 
   /** Null while the node does not reply. */
   of(node: string): Role | null {
@@ -23,8 +29,19 @@ export class Roles {
       return;
     }
     const isVacant = this.#last.get(this.primary ?? "") !== "primary";
-    if (role === "primary" && (isVacant || this.#last.get(node) !== "primary")) this.primary = node;
+    const isPromoted = role === "primary" && (isVacant || this.#last.get(node) !== "primary");
+    if (isPromoted && !this.isByVote) this.primary = node;
     this.#silent.delete(node);
     this.#last.set(node, role);
+  }
+
+  /**
+   * Roles cannot show a promotion that the monitors abort, nor that of a node which never stopped
+   * claiming the role. A silent monitor keeps its vote, so a stale minority moves no client.
+   */
+  vote(monitor: string, named: string | null): void {
+    this.#votes.set(monitor, named);
+    const agreeing = [...this.#votes.values()].filter((vote) => vote === named);
+    if (named !== null && 2 * agreeing.length > this.#votes.size) this.primary = named;
   }
 }

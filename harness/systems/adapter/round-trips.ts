@@ -1,16 +1,52 @@
-/** Measures a link's round trip with the adapter's ping. */
+/** Tries the adapter's ping, and measures round trips with it. */
 import { once } from "node:events";
 import { connect } from "node:net";
-import { type ProbeTarget, questionFor } from "../../bed/local/link-probe.ts";
-import { pause } from "../../bed/process/deadline.ts";
+import { median } from "simple-statistics";
+import type { AddressPlan } from "../../bed/local/address-plan.ts";
+import {
+  afterGreeting,
+  type ProbeTarget,
+  probeLink,
+  questionFor,
+} from "../../bed/local/link-probe.ts";
+import { pause, within } from "../../bed/process/deadline.ts";
 import { HarnessError } from "../../support/errors.ts";
+import type { Adapter } from "./adapter.ts";
 
 /** Lets the proxy connect onwards and the server accept, so that neither is timed. */
 const ACCEPT_MS = 20;
 const REPLY_MAX_MS = 5_000;
+const TRIAL_MAX_MS = 2_000;
+/** How long to listen for a greeting that the adapter does not declare. */
+const GREETING_MAX_MS = 100;
+/** Calibration and rounding shorten a link by up to this much. */
+const SHORTER_MAX_MS = 3;
 
-/** Returns milliseconds. */
-export async function pingLink(link: ProbeTarget): Promise<number> {
+/**
+ * Pings one data node on each port, and adds the ports on which it speaks first to `greetings`.
+ * @returns the ports that did not reply
+ */
+export async function tryPing(
+  { ping, greetingEnd }: Adapter,
+  { links, topology }: AddressPlan,
+  greetings: Map<number, string>,
+): Promise<readonly number[]> {
+  const servers = links.filter(({ listener }) => topology.hosts.includes(listener));
+  const byPort = new Map(servers.map(({ upstream }) => [upstream.port, upstream]));
+  const trials = [...byPort].map(async ([port, server]) => {
+    const patienceMs = greetingEnd === undefined ? GREETING_MAX_MS : TRIAL_MAX_MS;
+    if ((await probeLink({ ...server, ping: "" }, patienceMs)) === "answered")
+      greetings.set(port, greetingEnd ?? "");
+    if ((await probeLink({ ...server, ping, greetings }, TRIAL_MAX_MS)) === "answered") return [];
+    // The greeting alone still proves a cut.
+    greetings.delete(port);
+    return [port];
+  });
+  return (await Promise.all(trials)).flat();
+}
+
+/** Returns milliseconds, which are negative if the server replied before the ping was sent. */
+async function pingLink(link: ProbeTarget): Promise<number> {
   const socket = connect({ host: link.address, port: link.port, noDelay: true });
   const send = async (): Promise<number> => {
     await pause(ACCEPT_MS);
@@ -18,27 +54,45 @@ export async function pingLink(link: ProbeTarget): Promise<number> {
     socket.write(questionFor(link));
     return at;
   };
+  const measure = async (): Promise<number> => {
+    await new Promise<void>((resolve, reject) => {
+      afterGreeting(socket.on("error", reject), link, resolve);
+    });
+    const reply = once(socket, "data").then(() => performance.now());
+    const [sentAt, repliedAt] = await Promise.all([send(), reply]);
+    return repliedAt - sentAt;
+  };
   try {
-    const reply = once(socket, "data", { signal: AbortSignal.timeout(REPLY_MAX_MS) });
-    const [sentAt] = await Promise.all([send(), reply]);
-    return performance.now() - sentAt;
+    return await within(measure(), REPLY_MAX_MS, () => new Error("timed out"));
   } catch (cause: unknown) {
-    throw new HarnessError(
-      "ADAPTER_FAILED",
-      `no reply to a ping via ${link.address}:${link.port}`,
-      {
-        hint: "Set the adapter's `ping` to bytes that its servers reply to.",
-        cause,
-      },
-    );
+    const hint = "Set the adapter's `ping` to bytes that its servers reply to.";
+    const message = `no reply to a ping via ${link.address}:${link.port}`;
+    throw new HarnessError("ADAPTER_FAILED", message, { hint, cause });
   } finally {
     socket.destroy();
   }
 }
 
-/** Each ping needs a connection of its own, so this takes fewer than asked for. */
-export async function pingSeveral(link: ProbeTarget, count: number): Promise<readonly number[]> {
+/**
+ * @param setMs the round trip that the proxy adds
+ * @throws HarnessError ADAPTER_FAILED without a reply, or if the replies come too early to be any
+ */
+export async function roundTripsOf(
+  link: ProbeTarget,
+  count: number,
+  setMs: number,
+): Promise<readonly number[]> {
   const samples: number[] = [];
-  while (samples.length < Math.min(count, 7)) samples.push(await pingLink(link));
-  return samples;
+  while (samples.length < count) samples.push(await pingLink(link));
+  const ms = median(samples);
+  if (ms > Math.max(0, 0.9 * setMs - SHORTER_MAX_MS)) return samples;
+  const message = `a ping took ${Math.max(0, ms).toFixed(1)} ms on a link of ${setMs} ms, so the server sent something other than its reply`;
+  throw new HarnessError("ADAPTER_FAILED", message, {
+    hint: "If the server greets new connections, set the adapter's `greetingEnd` and `ping`.",
+  });
+}
+
+/** Each ping needs a connection of its own, so this takes fewer than asked for. */
+export function pingSeveral(link: ProbeTarget, count: number): Promise<readonly number[]> {
+  return roundTripsOf(link, Math.min(count, 7), 0);
 }

@@ -12,7 +12,7 @@ import { membersOfAdapter } from "./members.ts";
 import { adapterError } from "./nodes.ts";
 import { treeSupervisor } from "./process-tree.ts";
 import { installedVersion } from "./programs.ts";
-import { pingSeveral } from "./round-trips.ts";
+import { pingSeveral, tryPing } from "./round-trips.ts";
 
 const TMPFS_MAGIC = 0x0102_1994;
 
@@ -30,11 +30,13 @@ export async function startAdapter(
   }
   const version = await installedVersion(adapter, context.env);
   const dataDir = mkdtempSync(join(tmpdir(), `faultline-${name}-`));
+  const greetings = new Map<number, string>();
   const bed = await openLocalBed({
     ...context,
     members: membersOfAdapter(adapter, spec),
     geography: spec,
     ping,
+    greetings,
     supervise: treeSupervisor,
     trash: dataDir,
     waitsForLinks: true,
@@ -50,7 +52,10 @@ export async function startAdapter(
     context.onProgress?.(`cluster ${bed.plan.number}: starting ${name} in ${dataDir}`);
     await bed.bringUp(system);
     await system.untilRedundant(context.signal);
-    await bed.links.calibrate(pingSeveral);
+    const ports = await tryPing(adapter, bed.plan, greetings);
+    if (ports.length > 0) bed.report("ping-unanswered", { ports });
+    else await bed.links.calibrate(pingSeveral);
+    await system.placeLeader();
     return system.toRig();
   } catch (error: unknown) {
     await (system ?? bed).teardown();

@@ -22,12 +22,14 @@ export const postgres: Adapter = {
   nodes: ["a", "b"],
   ports: [PORT],
   ping: SSL_REQUEST,
+  clientProxies: true,
   operations: OPERATIONS,
   options: { replication: ["sync", "async"], promoteAfterMs: 1_000 },
   variants: { "postgres-async": { replication: "async" } },
   unprivileged: true,
   requires: {
     programs: ["postgres", "initdb", "pg_basebackup"],
+    minVersion: "13",
     folders: () =>
       (existsSync(DEBIAN) ? readdirSync(DEBIAN) : [])
         .sort((left, right) => Number(right) - Number(left))
@@ -63,8 +65,8 @@ export const postgres: Adapter = {
         if (failover.takeStale(node)) renameSync(join(node.dir, "data"), join(node.dir, "new"));
         return ["sh", "-ec", scriptOf(node, failover.primary)];
       },
-      connect: (node) => {
-        const pool = dial(node.address);
+      connect: (node, address = node.address) => {
+        const pool = dial(address);
         return backlog.limit(nodeClientOf(pool, failover), node.name, pool);
       },
       isRefusal: (error) => error instanceof NotSent || isRolledBack(error),

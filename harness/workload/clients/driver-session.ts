@@ -1,7 +1,7 @@
 /** A session through a promise-based client, with deadlines and reconnects but without retries. */
 
 import { setTimeout as pause } from "node:timers/promises";
-import { inspect } from "node:util";
+import { inspect, isDeepStrictEqual } from "node:util";
 import { isKeyValueResult } from "../../record/parse.ts";
 import type { Json } from "../../record/types.ts";
 import {
@@ -41,9 +41,10 @@ export function discard(client: Closable | Promise<Closable>): void {
 export async function verified<Client extends Closable>(
   opening: Client | Promise<Client>,
   ask: (client: Client) => Promise<unknown>,
+  withinMs = TIMEOUT_MS,
 ): Promise<Client> {
   try {
-    await inTime(async () => ask(await opening));
+    await inTime(async () => ask(await opening), withinMs);
     return await opening;
   } catch (error: unknown) {
     discard(opening);
@@ -72,9 +73,13 @@ export class DriverSession<Where> implements Session {
 
   /** Operations that are pending elsewhere become indeterminate. */
   moveTo(where: Where): void {
-    if (where === this.#where) return;
+    if (isDeepStrictEqual(where, this.#where)) return;
     this.#where = where;
     this.#drop("PRIMARY_CHANGED", 0);
+  }
+
+  get node(): string | undefined {
+    return this.#driver.nodeOf?.(this.#where);
   }
 
   isOpen(): boolean {
@@ -99,7 +104,9 @@ export class DriverSession<Where> implements Session {
         end({ kind: "fail", error: error.message });
       else if (client === this.#client) this.#drop(error.message, RECONNECT_MS);
     };
-    inTime(() => perform(client, method, args), this.#options.timeoutMs)
+    const isStronger =
+      this.#options.isReadBack === true && method === "read" && hasReadBack(client);
+    inTime(() => perform(client, isStronger ? "readBack" : method, args), this.#options.timeoutMs)
       .then((value) => end({ kind: "ok", value }), failed)
       .catch((error: unknown) => this.#driver.onMisuse(String(error)));
   }
@@ -134,9 +141,19 @@ export class DriverSession<Where> implements Session {
   }
 }
 
+function hasReadBack(client: object): boolean {
+  return typeof Reflect.get(client, "readBack") === "function";
+}
+
+const READ = [
+  "a string or null",
+  (value: unknown) => typeof value === "string" || value === null,
+] as const;
+
 /** What each method must resolve to, and how messages name that. Others may return anything. */
 const RESULTS: Readonly<Record<string, readonly [string, (value: unknown) => boolean]>> = {
-  read: ["a string or null", (value) => typeof value === "string" || value === null],
+  read: READ,
+  readBack: READ,
   cas: ["a boolean", (value) => typeof value === "boolean"],
   list: ["an array of strings", (value) => Array.isArray(value) && isKeyValueResult(value)],
   sql: ["an array of rows", (value) => Array.isArray(value) && value.every(Array.isArray)],

@@ -83,6 +83,10 @@ class InvokingSession implements Session {
     this.#on = underlying;
   }
 
+  get node(): string | undefined {
+    return this.#on.session.node;
+  }
+
   isOpen(): boolean {
     return this.#on.session.isOpen();
   }

@@ -1,0 +1,33 @@
+/** Checks that no process ended by itself. */
+import { INVARIANT_STATUS } from "../../../harness/check/invariants.ts";
+import type { CheckResult } from "../../../harness/record/types.ts";
+import type { ProcessExit } from "../../../harness/rig/rig.ts";
+import { faultOf } from "../../faults/registry.ts";
+import { nameOfStep } from "../../plan/steps.ts";
+import type { Evidence } from "./evidence.ts";
+
+/** Such as the exit of a host that starts on a disk which a fault has broken. */
+export function isDueToFault({ status, process }: ProcessExit, { injected }: Evidence): boolean {
+  return injected.some(
+    ({ step, target }) => target === process && faultOf(nameOfStep(step))?.exitStatus === status,
+  );
+}
+
+/**
+ * Fails on any unrequested exit, even a clean one.
+ * @param by with `areRulesChecked`, exits on a violation are left to the `invariants` check
+ */
+export function checkProcesses(
+  exits: readonly ProcessExit[],
+  by: { readonly areRulesChecked: boolean },
+): CheckResult {
+  const name = "processes";
+  const surprising = exits.filter(
+    ({ expected, status }) => !expected && !(by.areRulesChecked && status === INVARIANT_STATUS),
+  );
+  const said = surprising.map(({ process, status, signal }) => {
+    return `${process} ended with ${signal ?? `status ${status}`}`;
+  });
+  if (said.length > 0) return { name, verdict: "fail", why: `unexpected exit: ${said.join("; ")}` };
+  return { name, verdict: "pass", why: `${exits.length} exited, all as expected` };
+}

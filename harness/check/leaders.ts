@@ -1,0 +1,25 @@
+/** How often an adapter's system changed its primary, and whether a fault of the primary did. */
+import { eventsNamed } from "../record/events.ts";
+import type { HistoryLine, RunEvent } from "../record/types.ts";
+import { faultsOf } from "./events.ts";
+import { phaseStart } from "./operations.ts";
+
+export interface Leaders {
+  /** From the start of the load to the final reads. */
+  readonly changes: number;
+  /** Present if a fault hit the primary and no other node took over. */
+  readonly warning?: string;
+}
+
+export function leadersIn(events: readonly RunEvent[], lines: readonly HistoryLine[]): Leaders {
+  const from = phaseStart(lines, "warm-up") ?? 0;
+  const to = phaseStart(lines, "final-reads") ?? Number.POSITIVE_INFINITY;
+  const promotions = eventsNamed(events, "promoted").filter(({ at }) => at < to);
+  const changes = promotions.filter(({ at }) => at > from).length;
+  const hit = faultsOf(events).find(
+    ({ at, target }) => target === promotions.findLast((it) => it.at <= at)?.host,
+  );
+  if (hit === undefined || promotions.some(({ at }) => at > hit.at)) return { changes };
+  const warning = `no node took over after ${hit.fault} of the primary, so the run does not show that a failover is safe`;
+  return { changes, warning };
+}

@@ -1,0 +1,103 @@
+/** Situations that once gave a wrong verdict or reason on a real server. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import t, { type Test } from "tap";
+import type { VerdictDocument } from "../../harness/record/types.ts";
+import { mockProject } from "../e2e/systems/mock/project.ts";
+import { needs, problemsOf, runIn, userProject } from "../support/servers.ts";
+
+t.setTimeout(900_000);
+
+function runCase(t: Test, scenario: object): Promise<VerdictDocument> {
+  const cwd = userProject(t);
+  writeFileSync(join(cwd, "case.json"), JSON.stringify(scenario));
+  return runIn(cwd, "case.json --seed 1");
+}
+
+const failuresOf = ({ checks }: VerdictDocument): readonly string[] =>
+  checks.flatMap(({ name, verdict }) => (verdict === "fail" ? name : []));
+
+await t.test(
+  "clients follow Sentinel back to the old primary",
+  needs("redis-sentinel"),
+  async (t) => {
+    const run = await runCase(t, {
+      system: "redis-sentinel",
+      workload: "probe",
+      steps: [
+        { atMs: 0, fault: "restart-host", on: "a", forMs: "14s" },
+        { when: { after: "takeover", plusMs: "2s" }, fault: "kill-host", on: "b" },
+      ],
+      deadlineMs: "30s",
+    });
+    t.same(failuresOf(run), ["linearizability", "durability"]);
+    t.match(run.system, { figures: { leaderChanges: 2 } });
+  },
+);
+
+await t.test("a restarted Redis primary rejoins in time", needs("redis-sentinel"), async (t) => {
+  const run = await runIn(
+    userProject(t),
+    "any/restart-primary --system redis-sentinel --workload probe",
+  );
+  // Replication is asynchronous, so the crash may lose the last writes.
+  t.match(
+    run.checks.find(({ name }) => name === "convergence"),
+    { verdict: "pass" },
+  );
+});
+
+await t.test("clients of etcd can be far away", needs("etcd"), async (t) => {
+  const run = await runCase(t, {
+    system: "etcd",
+    workload: "probe",
+    clients: { sites: ["b"] },
+    topology: { rtt: "400ms" },
+    steps: [{ atMs: 0, fault: "pause-host", on: "standby", forMs: "200ms" }],
+  });
+  t.same(problemsOf(run), []);
+  t.ok((run.calmWriteMs?.p50 ?? 0) >= 790, "a round trip to the leader, and one to a follower");
+});
+
+await t.test("without pre-vote, one dead link deposes etcd's leader", needs("etcd"), async (t) => {
+  const changesWith = async (preVote: string): Promise<number> => {
+    const run = await runCase(t, {
+      system: "etcd",
+      options: { preVote },
+      workload: "short",
+      steps: ["a>b/peer", "b>a/peer"].map((on) => ({
+        atMs: 0,
+        fault: "blackhole-link",
+        on,
+        forMs: "10s",
+      })),
+      converge: "redundant",
+    });
+    t.same(problemsOf(run), []);
+    return run.system?.figures?.["leaderChanges"] ?? NaN;
+  };
+  t.equal(await changesWith("on"), 0);
+  t.ok((await changesWith("off")) > 0);
+});
+
+await t.test("list-append survives a PostgreSQL failover", needs("postgres"), async (t) => {
+  const run = await runIn(
+    userProject(t),
+    "any/kill-primary --system postgres --workload list-append",
+  );
+  t.same(problemsOf(run), []);
+  t.match(
+    run.checks.find(({ name }) => name === "isolation"),
+    { verdict: "pass" },
+  );
+});
+
+await t.test(
+  "any/* outlasts a slow election, and finds its lost writes",
+  { timeout: 180_000 },
+  async (t) => {
+    const words = "any/isolate-primary --system ./mock.ts --option electionMs=5s --workload probe";
+    const run = await runIn(mockProject(t, {}, "failoverMs: () => 5500"), words);
+    t.same(failuresOf(run), ["linearizability", "durability"]);
+  },
+);
