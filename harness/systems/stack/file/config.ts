@@ -1,0 +1,126 @@
+/** Reads compose files with Compose itself, which merges, interpolates and validates them. */
+import { existsSync, statSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { stripVTControlCharacters } from "node:util";
+import * as v from "valibot";
+import { HarnessError } from "../../../support/errors.ts";
+import { escapeLines } from "../../../support/input/escape.ts";
+import { problemsOf } from "../../../support/user-module.ts";
+
+export type Env = Readonly<Record<string, string | undefined>>;
+export type CommandLine = readonly [string, ...string[]];
+
+const words = v.nullish(v.array(v.string()));
+const text = v.optional(v.string());
+const mapOf = <Value extends v.GenericSchema>(value: Value) =>
+  v.optional(v.record(v.string(), value), {});
+
+const serviceSchema = v.looseObject({
+  image: text,
+  build: v.optional(v.looseObject({ args: mapOf(v.nullable(v.string())) })),
+  command: v.nullish(v.union([v.string(), v.array(v.string())])),
+  environment: mapOf(v.nullable(v.string())),
+  labels: mapOf(v.string()),
+  container_name: text,
+  hostname: text,
+  network_mode: text,
+  networks: mapOf(v.nullable(v.looseObject({ aliases: words, ipv4_address: text }))),
+  links: words,
+  ports: v.optional(v.array(v.looseObject({ target: v.number(), protocol: text })), []),
+  expose: v.optional(v.array(v.union([v.string(), v.number()])), []),
+  depends_on: mapOf(v.looseObject({ condition: text })),
+  volumes: v.optional(v.array(v.looseObject({ type: v.string(), source: text })), []),
+  volumes_from: words,
+  sysctls: mapOf(v.unknown()),
+  cap_add: words,
+  restart: text,
+  scale: v.optional(v.number()),
+  deploy: v.optional(v.looseObject({ replicas: v.optional(v.number()) })),
+  healthcheck: v.optional(v.looseObject({ test: words, disable: v.optional(v.boolean()) })),
+});
+
+const configSchema = v.object({
+  name: v.string(),
+  services: mapOf(serviceSchema),
+  networks: mapOf(v.nullable(v.looseObject({ internal: v.optional(v.boolean()), driver: text }))),
+  volumes: mapOf(v.nullable(v.looseObject({}))),
+  secrets: mapOf(v.looseObject({ file: text, environment: text })),
+  configs: mapOf(v.looseObject({ file: text })),
+});
+
+export type ServiceConfig = v.InferOutput<typeof serviceSchema>;
+/** Holds the values of `env_file`. Never write it to a file or a message. */
+export type Config = v.InferOutput<typeof configSchema>;
+
+const GUIDE = "See docs/guides/stacks.md.";
+const WITHIN_MS = 60_000;
+
+export function isComposeFile(system: string): boolean {
+  return /\.ya?ml$/i.test(system);
+}
+
+/** A system names one file, or several with commas between them. */
+export function composePaths(system: string, cwd: string): readonly string[] {
+  return system.split(/(?<=\.ya?ml),/i).map((path) => resolve(cwd, path));
+}
+
+/**
+ * Adds the override file that `docker compose up` would add to a file with a default name.
+ * @throws HarnessError BAD_SCENARIO for a missing file
+ */
+export function withOverride(paths: readonly string[]): readonly string[] {
+  const missing = paths.find((path) => !existsSync(path) || !statSync(path).isFile());
+  if (missing !== undefined)
+    throw new HarnessError("BAD_SCENARIO", `${missing}: there is no such file`, { hint: GUIDE });
+  const [path = ""] = paths;
+  if (paths.length > 1 || !/^(docker-)?compose\.ya?ml$/.test(basename(path))) return paths;
+  const override = ["compose", "docker-compose"]
+    .flatMap((stem) => ["yml", "yaml"].map((end) => join(dirname(path), `${stem}.override.${end}`)))
+    .find(existsSync);
+  return override === undefined ? paths : [path, override];
+}
+
+async function run([file, ...args]: CommandLine, env: Env) {
+  const { execa } = await import("execa");
+  const options = { env, extendEnv: false, reject: false, timeout: WITHIN_MS } as const;
+  return execa(file, args, { ...options, stdin: "ignore" });
+}
+
+/** It needs no engine. @throws HarnessError NO_DOCKER */
+export async function findComposeProgram(env: Env): Promise<CommandLine> {
+  for (const command of [["docker", "compose"], ["docker-compose"]] as const) {
+    const { failed, stdout } = await run([...command, "version", "--short"], env);
+    if (!failed && !/^v?1\./.test(stdout)) return command;
+  }
+  throw new HarnessError("NO_DOCKER", "Docker Compose 2 or newer is not installed", {
+    hint: "Install it, and check it with `docker compose version`.",
+  });
+}
+
+/** @throws HarnessError BAD_SCENARIO with Compose's own complaint */
+export async function readConfig(
+  command: CommandLine,
+  files: readonly string[],
+  { env, redact }: { readonly env: Env; readonly redact: (text: string) => string },
+): Promise<Config> {
+  const invalid = (why: string): HarnessError =>
+    new HarnessError("BAD_SCENARIO", `${files[0]} is not a valid compose file: ${why}`, {
+      hint: "Check it with `docker compose config`.",
+    });
+  const named = files.flatMap((file) => ["-f", file]);
+  const { failed, stdout, stderr } = await run(
+    [...command, ...named, "config", "--format", "json"],
+    env,
+  );
+  if (failed) {
+    const lines = stripVTControlCharacters(stderr).split("\n");
+    const why = lines.filter((line) => !line.includes("level=warning")).join("\n");
+    // Compose quotes the line of an env file that it cannot read.
+    const cut = why.replace(/((?:failed to (?:read|load)|env file).*?: line \d+):.*/s, "$1");
+    throw invalid(escapeLines(redact(cut.trim()).slice(0, 1_000)));
+  }
+  // The output escapes `$`, so that Compose can read it again.
+  const parsed = v.safeParse(configSchema, JSON.parse(stdout.replaceAll("$$", "$")));
+  if (!parsed.success) throw invalid(redact(problemsOf(parsed.issues, "the file")));
+  return parsed.output;
+}

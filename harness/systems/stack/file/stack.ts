@@ -1,0 +1,157 @@
+/** A stack: the services of a user's compose file, and the nodes that they become. */
+import { HarnessError } from "../../../support/errors.ts";
+import { escapeLines } from "../../../support/input/escape.ts";
+import {
+  type CommandLine,
+  type Config,
+  composePaths,
+  type Env,
+  findComposeProgram,
+  readConfig,
+  type ServiceConfig,
+  withOverride,
+} from "./config.ts";
+import { refusalsOf } from "./refusals.ts";
+import { type Redact, redactorOf } from "./secrets.ts";
+
+export interface Stack {
+  /** The user's project. A run has another name. */
+  readonly name: string;
+  /** Absolute, in the order in which they are merged. */
+  readonly files: readonly string[];
+  readonly nodes: readonly StackNode[];
+  readonly config: Config;
+  readonly compose: CommandLine;
+  /** Apply it to every text that comes from Docker or from a service. */
+  readonly redact: Redact;
+}
+
+/** One container. */
+export interface StackNode {
+  /** The service's name. Replicas are `worker-1`, `worker-2` and so on. */
+  readonly name: string;
+  readonly service: string;
+  readonly image: string | undefined;
+  /** The TCP ports under `ports` and `expose`, as the container sees them. */
+  readonly ports: readonly number[];
+  /** Services, not nodes. */
+  readonly dependsOn: readonly string[];
+  /** Empty with `network_mode`. */
+  readonly networks: readonly string[];
+  /** The host names under which others find it. */
+  readonly aliases: readonly string[];
+  /** Another service waits for it to complete, as for a migration. Faults cannot target it. */
+  readonly isJob: boolean;
+  /** In the file. The image may have one too. */
+  readonly hasHealthCheck: boolean;
+  /** From the label `faultline.primary`: a shell command that succeeds only on the primary. */
+  readonly primaryCommand: string | undefined;
+  /** From the label `faultline.outside: allow`. */
+  readonly mayGoOutside: boolean;
+  /** Holds secrets. */
+  readonly config: ServiceConfig;
+}
+
+/** Each pair of nodes has proxies of its own. */
+const NODES_MAX = 32;
+/** The nodes from which clients connect, by site. */
+export const CLIENT_NODES = { a: "clients-a", b: "clients-b" } as const;
+const LABELS = /^faultline\.(primary=.|outside=allow$)/;
+const RESERVED = ["active", "all", "same", "other", "workload", ...Object.values(CLIENT_NODES)];
+
+/**
+ * Reads and validates the compose files that `system` names. It needs Compose, but no engine.
+ * @throws HarnessError BAD_SCENARIO, NO_DOCKER
+ */
+export async function readStack(system: string, cwd: string, env: Env): Promise<Stack> {
+  const files = withOverride(composePaths(system, cwd));
+  const compose = await findComposeProgram(env);
+  const config = await readConfig(compose, files, { env, redact: redactorOf(files, env) });
+  const redact = redactorOf(files, env, config);
+  const nodes = nodesOf(config);
+  const problems = [...refusalsOf(config), ...problemsOf(nodes)];
+  if (problems.length === 0) return { name: config.name, files, nodes, config, compose, redact };
+  const list = escapeLines(redact(problems.map((it) => `\n  ${it}`).join("")));
+  throw new HarnessError("BAD_SCENARIO", `${files[0]} cannot be tested:${list}`, {
+    hint: "Change this in a second file, and give both: --system compose.yml,test.yml",
+  });
+}
+
+function problemsOf(nodes: readonly StackNode[]): readonly string[] {
+  if (nodes.every(({ isJob }) => isJob)) return ["it has no service that keeps running"];
+  if (nodes.length > NODES_MAX) return [`it has more than ${NODES_MAX} containers`];
+  return nodes.flatMap(({ name, service, config }, index) => {
+    const label = Object.entries(config.labels).find(
+      (it) => it[0].startsWith("faultline.") && !LABELS.test(it.join("=")),
+    );
+    if (label !== undefined)
+      return `${service}: write faultline.primary or faultline.outside: allow, not ${label[0]}: ${label[1]}`;
+    if (RESERVED.includes(name)) return `${service}: its name is a reserved word`;
+    const first = nodes.findIndex((it) => it.name === name);
+    return first < index ? `${service}: a replica of another service is also named ${name}` : [];
+  });
+}
+
+function nodesOf({ services }: Config): readonly StackNode[] {
+  const all = Object.values(services);
+  return Object.entries(services).flatMap(([service, config]) => {
+    const count = Math.min(NODES_MAX + 1, config.deploy?.replicas ?? config.scale ?? 1);
+    const linked = all.flatMap(({ links }) => links ?? []).map((link) => link.split(":"));
+    const aliases = [
+      service,
+      config.container_name,
+      config.hostname,
+      ...linked.map(([target, alias]) => (target === service ? alias : undefined)),
+    ].filter((it) => it !== undefined);
+    const tcp = config.ports.filter(({ protocol = "tcp" }) => protocol === "tcp");
+    const exposed = config.expose.map((it) => Number(String(it).replace("/tcp", "")));
+    const ports = [...tcp.map(({ target }) => target), ...exposed.filter(Number.isInteger)];
+    const { test, disable = false } = config.healthcheck ?? {};
+    return Array.from({ length: count }, (_, index): StackNode => {
+      const name = count === 1 ? service : `${service}-${index + 1}`;
+      return {
+        name,
+        service,
+        image: config.image,
+        ports: [...new Set(ports)],
+        dependsOn: Object.keys(config.depends_on),
+        networks: config.network_mode === undefined ? Object.keys(config.networks) : [],
+        aliases: [...new Set([name, ...aliases])],
+        isJob: all.some(
+          (it) => it.depends_on[service]?.condition === "service_completed_successfully",
+        ),
+        hasHealthCheck: !disable && (test?.[0] ?? "NONE") !== "NONE",
+        primaryCommand: config.labels["faultline.primary"],
+        mayGoOutside: config.labels["faultline.outside"] === "allow",
+        config,
+      };
+    });
+  });
+}
+
+/** The nodes that answer to a host name. */
+export function nodesNamed({ nodes }: Pick<Stack, "nodes">, host: string): readonly StackNode[] {
+  const isNamed = ({ aliases, config }: StackNode): boolean =>
+    [
+      ...aliases,
+      ...Object.values(config.networks).flatMap((it) => [
+        ...(it?.aliases ?? []),
+        it?.ipv4_address ?? "",
+      ]),
+    ].some((name) => name.toLowerCase() === host.toLowerCase());
+  return nodes.filter((node) => !node.isJob && isNamed(node));
+}
+
+/** The node whose network a node uses: itself, unless it has `network_mode: service:…`. */
+export function networkOwner(stack: Pick<Stack, "nodes">, node: StackNode): StackNode {
+  const mode = node.config.network_mode;
+  const owner = stack.nodes.find(({ service }) => mode === `service:${service}`);
+  return owner === undefined ? node : networkOwner(stack, owner);
+}
+
+export function unknownService({ nodes }: Pick<Stack, "nodes">, name: string): HarnessError {
+  const known = nodes.flatMap((node) => (node.isJob ? [] : node.name)).join(", ");
+  return new HarnessError("BAD_SCENARIO", `the compose file has no service "${name}"`, {
+    hint: `Use ${known}.`,
+  });
+}
