@@ -22,6 +22,7 @@ import { loseSite } from "./lose-site.ts";
 import { memoryBitflip } from "./memory-bitflip.ts";
 import { misdirectWrite } from "./misdirect-write.ts";
 import { oldDisk } from "./old-disk.ts";
+import { partition } from "./partition.ts";
 import { pauseHost } from "./pause-host.ts";
 import { pauseMachine } from "./pause-machine.ts";
 import { refuseLink } from "./refuse-link.ts";
@@ -40,6 +41,7 @@ const BUILT_IN = [
   killQuorum,
   killStorage,
   isolateHost,
+  partition,
   refuseLink,
   blackholeLink,
   jamLink,

@@ -44,6 +44,7 @@ const AFTER = [
   "takeover",
   "service",
   "redundant",
+  "recovered",
   "duplex",
   "pre-elected",
   "resync",

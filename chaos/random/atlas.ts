@@ -22,7 +22,11 @@ const EXCHANGED: ReadonlySet<string> = new Set(["blank-disk", "old-disk", "damag
  * Whether the step damages a copy, leaving the peer's as the only good one until it is repaired.
  */
 export function costsCopy(step: PlanStep): boolean {
-  return isFaultStep(step) && (EXCHANGED.has(step.fault) || isSilentOnDisk(step.fault));
+  return isFaultStep(step) && damagesData(step.fault);
+}
+
+export function damagesData(fault: string): boolean {
+  return EXCHANGED.has(fault) || isSilentOnDisk(fault);
 }
 
 /** Both copies are good, and a quorum service would let either host continue. */

@@ -43,6 +43,8 @@ export interface SystemDefinition extends Extensions {
   check?(record: SystemRecord): SystemFindings | undefined;
   /** Scenario fields for one seed of the random profile that has the system's name. */
   randomScenario?(seed: number): Fields;
+  /** What random plans may do to a system without `randomScenario`; see `Adapter.tolerates`. */
+  readonly tolerates?: Readonly<Record<string, boolean>> | undefined;
   /** Configurations that `faultline compare` offers, by name. */
   readonly contenders?: Readonly<Record<string, Contender>>;
   /** Replaces the bed's time between two writes of the probe. */

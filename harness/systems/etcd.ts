@@ -33,6 +33,7 @@ export const etcd: Adapter = {
     electionMs: 1_000,
     preVote: ["on", "off"],
   },
+  tolerates: { overlap: true },
   requires: {
     programs: ["etcd"],
     minVersion: "3.4",

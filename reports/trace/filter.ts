@@ -89,7 +89,8 @@ function targetOf(event: RunEvent): Target | null {
   const text = textIn(event, "target");
   if (text === null) return null;
   const found = /^(.*?) \((.*)\)$/.exec(text);
-  if (found === null) return { name: text, channels: null };
+  // A partition has its groups in the brackets.
+  if (found === null || event["fault"] === "partition") return { name: text, channels: null };
   return { name: found[1] ?? "", channels: (found[2] ?? "").split(", ") };
 }
 
@@ -135,7 +136,8 @@ function isTargeted(event: RunEvent, link: Link, processes: Processes): boolean 
   if (name === link.id || name === "all") return true;
   if (name === "between-sites") return isBetweenSites(link.ends, processes);
   if (name.includes(">")) return false;
-  if (event["fault"] === "isolate-host" && ["lan", "trunk"].includes(link.channel)) return false;
+  const sparesClients = event["fault"] === "isolate-host" || event["fault"] === "partition";
+  if (sparesClients && ["lan", "trunk"].includes(link.channel)) return false;
   return link.ends.some((end) => namesWithin(name, everyone(processes)).includes(end));
 }
 

@@ -99,6 +99,14 @@ export const CASES: {
     toothless: { leaksOn: "b>a/mgmt" },
     why: /4 links cut, but nothing was stopped on b>a\/mgmt/,
   },
+  partition: {
+    spec: { fault: "partition", on: "active", groups: "majority", cut: "jam", ...both },
+    injected: [`cut ${A_LINKS} jam both`],
+    healed: [`mend ${A_LINKS}`],
+    target: "a (a | q1 b)",
+    toothless: { leaksOn: "b>a/mgmt" },
+    why: /4 links cut, but nothing was stopped on b>a\/mgmt/,
+  },
   "flap-link": {
     spec: { fault: "flap-link", on: "a>b/alink0", cut: "refuse", downMs: 50, upMs: 50, forMs: 500 },
     injected: ["cut a>b/alink0 refuse both"],

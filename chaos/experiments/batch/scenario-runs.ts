@@ -4,11 +4,12 @@ import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { isSimulated, usesChildProcesses, usesContainers } from "../../../harness/record/beds.ts";
 import type { Gates } from "../../../harness/record/types.ts";
+import type { SystemDefinition } from "../../../harness/rig/definition.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
-import { SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
+import { hasCapability, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
 import type { BedName } from "../../plan/choices.ts";
@@ -19,6 +20,7 @@ import { type Plan, planRun } from "../../plan/plan.ts";
 import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
 import { type Level, parseSystem, type SystemChoice } from "../../plan/system.ts";
 import { planSwarm, profileNamed } from "../../random/draw-plan.ts";
+import { randomScenarioFor } from "../../random/system-plan.ts";
 import type { RunOptions, RunOutcome } from "../../run/run.ts";
 import { gateArguments, withGates } from "./gate-flags.ts";
 import { loadArguments } from "./load-flags.ts";
@@ -118,53 +120,64 @@ async function runLean(run: (isRecorded: boolean) => Promise<RunOutcome>): Promi
   return { ...second, verdict: { ...second.verdict, verdict: "broken", broken } };
 }
 
+type Plans = Pick<ScenarioRuns, "name" | "title" | "bed" | "planFor">;
+
 /** A scenario's plans, or those that a profile draws. */
-function plansOf(
-  { name, bed: asked, level, workload, load, bootMs, ...rest }: RunsAsked,
-  cwd: string,
-): Pick<ScenarioRuns, "name" | "title" | "bed" | "planFor"> {
+function plansOf(asked: RunsAsked, cwd: string): Plans {
+  const { name, level, workload, load, bootMs } = asked;
+  const choice = { system: asked.system, options: asked.options, guest: asked.guest };
   const profile = profileNamed(name);
   const system = SYSTEMS.find((it) => name === `swarm/${it.name}` && "randomScenario" in it);
-  if (profile !== null || system !== undefined) {
-    if ((rest.system ?? rest.options) !== undefined) {
-      throw new UsageError(
-        "a profile chooses its system itself",
-        "Leave --system and --option out.",
-      );
-    }
-    if (bootMs !== 0) {
-      throw new UsageError("a profile draws the boot delay itself", "Leave --boot-ms out.");
-    }
-    refuseLevel({ name, level: 2, system: system?.name }, level);
-    const bed = asked ?? "sim";
-    requireGuestBed(rest, bed);
-    const draw = (seed: number): Plan => {
-      if (profile !== null) return planSwarm(profile, { seed, bed, level: level === 3 ? 3 : 2 });
-      const fields = {
-        system: system?.name,
-        level,
-        swarm: true,
-        ...system?.randomScenario?.(seed),
-      };
-      return planRun(scenarioFrom(name, fields), { seed, bed });
-    };
-    const planFor = (seed: number): Plan =>
-      withLoad(withWorkload(withGuest(draw(seed), rest.guest), workload), load);
-    return { name, title: "Random faults", bed, planFor };
-  }
-  const scenario = scenarioFor(name, rest, cwd);
-  const bed = bedOf(scenario, asked);
+  if (system !== undefined || (profile !== null && hasCapability(choice, "vm")))
+    return builtInProfile(asked, system);
+  const scenario =
+    profile === null ? scenarioFor(name, choice, cwd) : randomScenarioFor(profile, choice, 1);
+  const bed = bedOf(scenario, asked.bed);
   refuseLevel(scenario, level);
   const options = {
+    bed,
+    bootDelayMs: bootMs,
+    load,
     ...(level === undefined || level === 1 ? {} : { level }),
     ...(workload === undefined ? {} : { workload }),
   };
+  const scenarioOf = (seed: number): Scenario =>
+    profile === null ? scenario : randomScenarioFor(profile, choice, seed);
   return {
     name: scenario.name,
     title: scenario.title,
     bed,
-    planFor: (seed) => planRun(scenario, { seed, bed, bootDelayMs: bootMs, load, ...options }),
+    planFor: (seed) => planRun(scenarioOf(seed), { seed, ...options }),
   };
+}
+
+/** Random plans for Faultline's own hosts. They also draw the cluster. */
+function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): Plans {
+  const { name, bed = "sim", level, workload, load, guest } = asked;
+  const profile = profileNamed(name);
+  const system = asked.system === undefined ? (named ?? systemOf({})) : systemOf(asked);
+  const isOwn = system.randomScenario !== undefined;
+  if (isOwn ? profile !== "everything" && named !== system : named !== undefined) {
+    const hint = `Use swarm/everything --system ${system.name}.`;
+    throw new UsageError(`${system.name} has no profile ${name}`, hint);
+  }
+  if (asked.options !== undefined) {
+    throw new UsageError("a profile draws the cluster's options itself", "Leave --option out.");
+  }
+  if (asked.bootMs !== 0) {
+    throw new UsageError("a profile draws the boot delay itself", "Leave --boot-ms out.");
+  }
+  refuseLevel({ name, level: 2, system: system.name }, level);
+  requireGuestBed({ guest }, bed);
+  const draw = (seed: number): Plan => {
+    if (profile !== null && !isOwn)
+      return planSwarm(profile, { seed, bed, level: level === 3 ? 3 : 2 });
+    const fields = { system: system.name, level, swarm: true, ...system.randomScenario?.(seed) };
+    return planRun(scenarioFrom(name, fields), { seed, bed });
+  };
+  const planFor = (seed: number): Plan =>
+    withLoad(withWorkload(withGuest(draw(seed), guest), workload), load);
+  return { name, title: "Random faults", bed, planFor };
 }
 
 function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario {

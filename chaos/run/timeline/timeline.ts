@@ -64,8 +64,10 @@ class Timeline {
     for (const [index, step] of this.#plan.steps.entries()) {
       const number = index + 1;
       if (!(await this.#reach(step, start))) {
-        if (this.#passOver(step, number, "its trigger did not occur")) continue;
         const after = step.when?.after ?? null;
+        // A system that does not recover fails a random plan too.
+        const why = "its trigger did not occur";
+        if (after !== "recovered" && this.#passOver(step, number, why)) continue;
         this.#rig.report("not-reached", { step: number, name: nameOfStep(step), after });
         break;
       }
@@ -74,7 +76,8 @@ class Timeline {
       }
       if (index === 0 && !this.#rig.isRedundant()) return;
       await this.#saveImages(number);
-      if (this.#plan.swarm && costsCopy(step)) await this.#exchangeAlone(step, number);
+      const isGuarded = this.#plan.swarm && has(this.#rig, "disks") && costsCopy(step);
+      if (isGuarded) await this.#exchangeAlone(step, number);
       else await this.#take(step, number);
     }
   }
@@ -91,11 +94,10 @@ class Timeline {
     return true;
   }
 
-  /** Waits for stable duplex. During a change of rights, a host may have given up its own. */
-  async #isSettled(deadline: Micros): Promise<boolean> {
-    const rig = this.#rig;
-    while (await this.#injections.waitFor(() => isDuplex(rig), deadline)) {
-      if (!(await this.#injections.waitFor(() => !isDuplex(rig), rig.now() + SETTLED_US)))
+  /** Waits until the condition has held for `spanUs`. False if it did not start by the deadline. */
+  async #holds(condition: () => boolean, spanUs: Micros, deadline: Micros): Promise<boolean> {
+    while (await this.#injections.waitFor(condition, deadline)) {
+      if (!(await this.#injections.waitFor(() => !condition(), this.#rig.now() + spanUs)))
         return true;
     }
     return false;
@@ -108,7 +110,8 @@ class Timeline {
   async #exchangeAlone(step: PlanStep, number: number): Promise<void> {
     const rig = this.#rig;
     await this.#injections.healAll();
-    if (!(await this.#isSettled(rig.now() + EXCHANGE_WAIT_US))) {
+    // Duplex must be stable: during a change of rights, a host may have given up its own.
+    if (!(await this.#holds(() => isDuplex(rig), SETTLED_US, rig.now() + EXCHANGE_WAIT_US))) {
       this.#passOver(step, number, "it would destroy the last good copy");
       return;
     }
@@ -170,6 +173,7 @@ class Timeline {
     const { atMs, when } = step;
     if (atMs !== null) await this.#injections.until(start + atMs * 1_000);
     if (when === null) return true;
+    if (when.after === "recovered") await this.#injections.untilHealed();
     const taken = this.#injections.all;
     const condition = createCondition(when, {
       rig: onVm(this.#rig, step.vm),
@@ -179,6 +183,8 @@ class Timeline {
       isInjected: (number) => number <= taken.length,
       isHealed: (number) => taken[number - 1]?.isHealed ?? false,
     });
+    if (when.after === "recovered")
+      return this.#holds(condition, when.plusMs * 1_000, this.#rig.now() + patienceUs(this.#plan));
     const deadline = this.#rig.now() + this.#patienceUs();
     if (!(await this.#injections.waitFor(condition, deadline))) return false;
     if (when.plusMs > 0) await this.#injections.until(this.#rig.now() + when.plusMs * 1_000);

@@ -49,6 +49,10 @@ export function createCondition(when: When, context: WaitContext): () => boolean
     }
     case "redundant":
       return () => rig.isRedundant();
+    case "recovered": {
+      const healedAt = rig.now();
+      return () => rig.isRedundant() && (rig.hasRepliedSince?.(healedAt) ?? true);
+    }
     case "pre-elected":
       return () => isPreElected(rig.hosts());
     case "resync": {
@@ -79,7 +83,7 @@ export function createCondition(when: When, context: WaitContext): () => boolean
 
 /** The system owes it, so waiting for it in vain is its failure and not the plan's. */
 export function isOwed({ after }: When): boolean {
-  return ["service", "redundant", "duplex", "pre-elected"].includes(after);
+  return ["service", "redundant", "recovered", "duplex", "pre-elected"].includes(after);
 }
 
 /** Looks at each event once. */

@@ -40,6 +40,11 @@ export interface Adapter extends Extensions {
   readonly options?: Readonly<Record<string, string | number | readonly string[]>>;
   /** Sets of options that `faultline compare` offers by name. */
   readonly variants?: Readonly<Record<string, AdapterOptions>>;
+  /**
+   * What random plans may do, by the name of a fault. By default they use every fault that leaves
+   * stored data intact, one at a time. `overlap: true` allows two at once.
+   */
+  readonly tolerates?: Readonly<Record<string, boolean>>;
   readonly requires?: Requirements;
   /** Set for a server that refuses to run as root. Under root its nodes then run as `nobody`. */
   readonly unprivileged?: boolean;

@@ -49,6 +49,7 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
         }),
     },
     hasDirectClients: adapter.clientProxies !== true,
+    tolerates: adapter.tolerates,
     faults: adapter.faults,
     checkers: adapter.checkers,
     contenders: Object.fromEntries(contenders),

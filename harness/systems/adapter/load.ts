@@ -37,6 +37,7 @@ const adapterSchema = v.pipe(
     operations: v.optional(v.array(v.string())),
     options: v.optional(v.record(v.string(), v.union([value, words]))),
     variants: v.optional(v.record(v.string(), v.record(v.string(), value))),
+    tolerates: v.optional(v.record(v.string(), v.boolean())),
     requires: v.optional(
       v.strictObject({
         programs: words,

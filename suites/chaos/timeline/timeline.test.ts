@@ -116,6 +116,15 @@ await t.test("steps wait for what happened to the steps before them", async (t) 
   t.equal(ran.verdict.verdict, "pass", JSON.stringify(ran.verdict.checks));
 });
 
+await t.test("`recovered` waits for every heal and for lasting redundancy", async (t) => {
+  const steps = `  - { atMs: 50, fault: restart-host, on: standby, forMs: 300 }
+  - { when: { after: recovered, plusMs: 40 }, fault: kill-quorum, forMs: 10 }`;
+  const { faults } = await run({ steps });
+  t.ok(isAt(faults.find(({ what }) => what === "injected kill-quorum q1")?.atMs, 690));
+  const stuck = await run({ steps: `${steps}\nswarm: true`, wrongs: { neverRejoins: true } });
+  t.match(checkNamed(stuck, "convergence"), /^fail: step 2 .* waiting for "recovered"/);
+});
+
 await t.test("steps wait for what the hosts say", async (t) => {
   const cases: readonly (readonly [string, string, number])[] = [
     ["takeover", "active", 300],

@@ -1,0 +1,158 @@
+/** The random faults for a system that Faultline only sees from outside, such as etcd. */
+import type { Topology } from "../../harness/rig/rig.ts";
+import { SHAPES } from "../faults/partition-groups.ts";
+import type { PlanDraws } from "./draws.ts";
+import type { Family } from "./profiles.ts";
+
+export interface RandomFault {
+  readonly fault: string;
+  readonly forMs: number;
+  readonly [field: string]: unknown;
+}
+
+export interface FaultChoices {
+  readonly draws: PlanDraws;
+  readonly topology: Topology;
+  /** A fault that lasts this long is noticed, and another node takes over. */
+  readonly failoverMs: number;
+  /** False if no node is the primary. */
+  readonly hasPrimary: boolean;
+}
+
+export type DrawFault = (choices: FaultChoices) => RandomFault;
+
+const CUTS = ["blackhole", "blackhole", "jam", "refuse"] as const;
+const ONE_WAY = ["out", "in"] as const;
+const DISK_ERRORS = ["offline", "write-error", "full"] as const;
+/** The most that `delay-link` and `break-disk` accept. */
+const DELAY_MAX_MS = 10_000;
+
+/** A share of the failover time, between two percentages. */
+export function shareOf({ draws, failoverMs }: FaultChoices, from: number, to: number): number {
+  return Math.max(1, Math.round((failoverMs * draws.between(10 * from, 10 * to)) / 1_000));
+}
+
+const brief = (choices: FaultChoices): number => shareOf(choices, 2, 15);
+const long = (choices: FaultChoices): number => shareOf(choices, 100, 125);
+
+/** A crashed node restarts either well before a takeover or after it. */
+function outage(choices: FaultChoices): number {
+  return choices.draws.chance(500) ? long(choices) : brief(choices);
+}
+
+/** Other faults also end at about the time that the system notices them. */
+function span(choices: FaultChoices): number {
+  return choices.draws.chance(500) ? long(choices) : shareOf(choices, 15, 80);
+}
+
+function oneOf({ draws }: FaultChoices, names: readonly string[]): string {
+  return names[draws.between(0, Math.max(0, names.length - 1))] ?? "";
+}
+
+/** Names, unlike `random`, stay the same when a shrink removes other steps. */
+function host(choices: FaultChoices): string {
+  const isPrimary = choices.draws.chance(600) && choices.hasPrimary;
+  return isPrimary ? "active" : oneOf(choices, choices.topology.hosts);
+}
+
+/** A fault on one host, with no other field. */
+export function onHost(fault: string): DrawFault {
+  return (it) => ({ fault, on: host(it), forMs: span(it) });
+}
+
+const delay = (it: FaultChoices): number => Math.min(DELAY_MAX_MS, shareOf(it, 1, 15));
+
+const restart: DrawFault = (it) => ({
+  fault: "restart-host",
+  on: host(it),
+  during: "unfinished-write",
+  forMs: outage(it),
+});
+
+const cutPower: DrawFault = (it) => ({
+  fault: "cut-power",
+  first: oneOf(it, it.topology.hosts),
+  during: "unfinished-write",
+  forMs: brief(it),
+  secondAfterMs: brief(it),
+});
+
+const partition: DrawFault = (it) => {
+  const groups = it.draws.pick(SHAPES);
+  return { fault: "partition", on: host(it), groups, cut: it.draws.pick(CUTS), forMs: span(it) };
+};
+
+const oneWay: DrawFault = (it) => ({ ...onHost("partition")(it), way: it.draws.pick(ONE_WAY) });
+
+const isolate: DrawFault = (it) => ({ ...onHost("isolate-host")(it), cut: it.draws.pick(CUTS) });
+
+/** Any one link, which may be that of the clients. */
+const cutLink: DrawFault = (it) => ({
+  fault: `${it.draws.pick(CUTS)}-link`,
+  on: oneOf(
+    it,
+    it.topology.links.map(({ id }) => id),
+  ),
+  forMs: span(it),
+});
+
+const slowLinks: DrawFault = (it) => {
+  const latencyMs = delay(it);
+  return {
+    ...onHost("delay-link")(it),
+    latencyMs,
+    jitterMs: it.draws.between(0, latencyMs),
+    ...(it.draws.chance(300) ? { lossPercent: it.draws.between(1, 5) } : {}),
+  };
+};
+
+const flap: DrawFault = (it) => ({
+  ...onHost("flap-link")(it),
+  downMs: Math.max(50, shareOf(it, 5, 40)),
+  upMs: Math.max(50, shareOf(it, 5, 20)),
+});
+
+const killWitness: DrawFault = (it) => ({
+  fault: "kill-quorum",
+  on: oneOf(it, it.topology.services),
+  forMs: outage(it),
+});
+
+const siteLoss: DrawFault = (it) => ({ fault: "cut-site-power", on: host(it), forMs: long(it) });
+
+const slowDisk: DrawFault = (it) => ({
+  ...onHost("break-disk")(it),
+  ...(it.draws.chance(500) ? { how: "stall" } : { how: "slow", slowMs: delay(it) }),
+});
+
+const failedDisk: DrawFault = (it) => ({
+  ...onHost("break-disk")(it),
+  how: it.draws.pick(DISK_ERRORS),
+  restart: true,
+});
+
+const blankDisk: DrawFault = (it) => ({ fault: "blank-disk", on: host(it), forMs: outage(it) });
+
+/** Not every system supports each of these. A family that is missing needs Faultline's hosts. */
+export const FAULTS_BY_FAMILY: Readonly<Partial<Record<Family, readonly DrawFault[]>>> = {
+  kill: [restart],
+  pause: [onHost("pause-host")],
+  links: [partition, partition, oneWay, isolate, cutLink],
+  flap: [flap],
+  lossy: [slowLinks],
+  sites: [onHost("isolate-site"), siteLoss],
+  quorum: [killWitness],
+  power: [cutPower],
+  disks: [blankDisk],
+  "disk-faults": [slowDisk, failedDisk],
+  "disk-lies": [onHost("lose-flushes")],
+};
+
+/** The profile `grey`: nothing fails outright. */
+export const GREY_FAULTS: readonly DrawFault[] = [
+  oneWay,
+  flap,
+  slowLinks,
+  slowDisk,
+  onHost("pause-host"),
+];
