@@ -23,8 +23,11 @@ Exit status:
 
 const SHRINK_HELP = `
 Removes and simplifies steps, topology and load while the same checks still
-fail. Needs a failed simulated run and the build that produced it. Writes
-plan.json, plan.yaml and scenario.yaml to <run>/shrunk/.
+fail. Needs the build that produced the run. Writes plan.json, plan.yaml and
+scenario.yaml to <run>/shrunk/.
+
+Of a real run it only removes steps. Each candidate gets up to --times runs to
+fail. The result is then run --times times, to count how often it reproduces.
 
 Examples:
   faultline shrink .faultline/runs/latest
@@ -41,6 +44,11 @@ const WORKLOAD_FILE = [
   "--workload <file>",
   "the workload's file of the run, if it had one",
 ] as const;
+const SYSTEM_FILE = ["--system <file>", "the adapter file of the run, if it had one"] as const;
+const HOST_COMMAND = [
+  "--host-command <command>",
+  "run this instead of the built-in host (local)",
+] as const;
 const GUEST_FILE = ["--guest <file>", "the guest's file of the run, if it had one"] as const;
 
 export function addPlanCommands(program: Command, shell: Shell, end: End): void {
@@ -56,10 +64,10 @@ function addReplay(program: Command, shell: Shell, end: End): void {
     .option("--until <event>", "stop at this event number or time (sim)")
     .option("--lines <n>", "trace rows to show before --until", parseLines, 20)
     .option("--times <n>", "number of runs (local; default: 5)", parseTimes)
-    .option("--system <file>", "the adapter file of the run, if it had one")
+    .option(...SYSTEM_FILE)
     .option(...GUEST_FILE)
     .option(...WORKLOAD_FILE)
-    .option("--host-command <command>", "run this instead of the built-in host (local)")
+    .option(...HOST_COMMAND)
     .option(...OUT)
     .option(...JSON_ONLY)
     .addHelpText("after", REPLAY_HELP)
@@ -73,8 +81,11 @@ function addShrink(program: Command, shell: Shell, end: End): void {
   program
     .command("shrink")
     .description("Reduce a failed run to the steps that cause the failure.")
-    .argument("<run>", "folder of a simulated run that failed")
-    .option("--seconds <n>", "time limit", parseSeconds, 60)
+    .argument("<run>", "folder of a run that failed")
+    .option("--seconds <n>", "time limit (default: 60; real runs: 600)", parseSeconds)
+    .option("--times <n>", "real runs of each candidate (default: 3)", parseTimes)
+    .option(...SYSTEM_FILE)
+    .option(...HOST_COMMAND)
     .option(...GUEST_FILE)
     .option(...WORKLOAD_FILE)
     .option(...JSON_ONLY)

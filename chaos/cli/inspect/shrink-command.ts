@@ -5,42 +5,38 @@ import { canonicalJson } from "../../../harness/record/json.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { painter } from "../../../reports/support/screen.ts";
-import { type ShrunkRun, shrinkRun } from "../../experiments/shrink/shrink-run.ts";
+import { type ShrinkFlags, type ShrunkRun, shrinkRun } from "../../experiments/shrink/shrink-run.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import { progressTo } from "../shared/progress.ts";
 import { row } from "../shared/rows.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 
-export interface ShrinkCommandOptions {
-  /** No run starts after this time. */
-  readonly seconds: number;
-  readonly guest?: string | undefined;
-  readonly workload?: string | undefined;
+export interface ShrinkCommandOptions extends ShrinkFlags {
   readonly json: boolean;
 }
 
 /** @returns the exit status */
 export async function shrinkCommand(
   given: string,
-  { seconds, guest, workload, json }: ShrinkCommandOptions,
+  { json, ...flags }: ShrinkCommandOptions,
   shell: Shell,
 ): Promise<number> {
   const commit = commitOf(shell.packageRoot);
   const progress = progressTo(shell, { isQuiet: json });
-  const shrunk = await shrinkRun(given, { commit, seconds, guest, workload, progress }, shell);
+  const shrunk = await shrinkRun(given, { ...flags, commit, progress }, shell);
   if (shrunk === null) return STATUS.interrupted;
   shell.out(json ? renderJson(shrunk) : render(shrunk, shell));
   return shell.signal.aborted ? STATUS.interrupted : STATUS.done;
 }
 
-function renderJson({ steps, tries, seconds, reason, isDone, written }: ShrunkRun): string {
+function renderJson({ plan: _plan, written, ...figures }: ShrunkRun): string {
   const { unsaid: _unsaid, ...files } = written;
-  const document = { schema: RECORD_SCHEMA, steps, tries, seconds, reason, isDone, ...files };
+  const document = { schema: RECORD_SCHEMA, ...figures, ...files };
   return `${canonicalJson(document, 2)}\n`;
 }
 
 function render(shrunk: ShrunkRun, { outScreen }: Shell): string {
-  const { plan, isDone, steps, tries, seconds, reason, written } = shrunk;
+  const { plan, isDone, steps, tries, seconds, reason, written, reproduced } = shrunk;
   const paint = painter(outScreen);
   const head = `${plan.scenario}, seed ${plan.seed}: ${counted(steps.before, "step")} to ${steps.after} in ${counted(tries, "try", "tries")}, ${seconds} s`;
   const { scenario, unsaid } = written;
@@ -48,6 +44,9 @@ function render(shrunk: ShrunkRun, { outScreen }: Shell): string {
     `${paint("bold", "SHRUNK")}  ${head}`,
     "",
     ...row("fails", reason.join(", "), outScreen),
+    ...(reproduced === undefined
+      ? []
+      : row("reproduces", `in ${reproduced.failed} of ${counted(reproduced.of, "run")}`, outScreen)),
     ...plan.steps.flatMap((step, index) => row(`step ${index + 1}`, describeStep(step), outScreen)),
     ...(isDone
       ? []
@@ -57,6 +56,7 @@ function render(shrunk: ShrunkRun, { outScreen }: Shell): string {
       ? row("scenario", "does not reproduce the failure; replay the plan instead", outScreen)
       : row("scenario", scenario, outScreen)),
     ...row("plan", written.plan, outScreen),
+    ...(written.record === undefined ? [] : row("record", written.record, outScreen)),
     // On one line, so that it can be copied.
     `  ${"replay".padEnd(14)}${written.replay}`,
   ];

@@ -23,6 +23,8 @@ export interface Failure {
 export interface ShrinkOptions {
   /** Runs a plan. Null: it passes, or fails for another reason. */
   readonly fails: (plan: Plan) => Promise<Failure | null>;
+  /** For real runs, where shorter faults and less load only make a failure rarer. */
+  readonly dropsStepsOnly?: boolean;
   /** No run is begun any more. */
   readonly isOver: () => boolean;
   /** Called after each run. */
@@ -77,6 +79,7 @@ class Shrinker {
     for (let before: Plan | null = null; before !== this.plan && !this.#options.isOver(); ) {
       before = this.plan;
       await this.#dropSteps();
+      if (this.#options.dropsStepsOnly === true) return;
       this.#phase = "fields";
       for (let place = 0; place < this.plan.steps.length; place += 1) await this.#simplify(place);
       await this.#whileAny("topology", simplerTopologies);

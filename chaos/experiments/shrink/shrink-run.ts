@@ -1,21 +1,33 @@
-/** Reduces the plan of a failed simulation to a small one that fails for the same reason. */
+/** Reduces the plan of a failed run to a small one that fails for the same reason. */
+import { join } from "node:path";
 import { counted } from "../../../harness/check/wording.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
+import { quoted } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { loadSystem, requireLoaded, systemOf } from "../../../harness/systems/registry.ts";
+import type { Plan } from "../../plan/plan.ts";
 import { planRunner } from "../batch/plan-runs.ts";
 import type { Place } from "../batch/types.ts";
 import { loadStoredFiles, openStoredRun, type StoredRun } from "../replay/stored-run.ts";
+import { RealTrials, type Reproduction } from "./real-trials.ts";
 import { failsFor } from "./reproduce.ts";
-import { type Shrunk, shrinkPlan } from "./shrink-plan.ts";
-import { type Written, writeShrunk } from "./write-shrunk.ts";
+import { type ShrinkState, type Shrunk, shrinkPlan } from "./shrink-plan.ts";
+import { fileFlagsOf, SHRUNK_FOLDER, type Written, writeShrunk } from "./write-shrunk.ts";
 
-export interface ShrinkRunOptions {
-  readonly commit: string;
-  /** No run starts after this time. */
-  readonly seconds: number;
+export interface ShrinkFlags {
+  /** No candidate starts after this time. */
+  readonly seconds?: number | undefined;
+  /** Real runs of each candidate, and of the result. */
+  readonly times?: number | undefined;
   /** Users' files, as typed. */
+  readonly system?: string | undefined;
   readonly guest?: string | undefined;
   readonly workload?: string | undefined;
+  readonly hostCommand?: string | undefined;
+}
+
+export interface ShrinkRunOptions extends ShrinkFlags {
+  readonly commit: string;
   readonly progress: (line: string) => void;
 }
 
@@ -24,10 +36,14 @@ export interface ShrunkRun extends Shrunk {
   readonly seconds: number;
   readonly reason: readonly string[];
   readonly written: Written;
+  /** Absent for a simulated run, which always reproduces. */
+  readonly reproduced?: Reproduction;
 }
 
 /** Interval of progress lines while the plan does not get smaller. */
 const PROGRESS_MS = 2_000;
+const SECONDS = { simulated: 60, real: 600 };
+const TIMES = 3;
 
 /**
  * @returns null if interrupted before the failure was reproduced
@@ -35,51 +51,102 @@ const PROGRESS_MS = 2_000;
  */
 export async function shrinkRun(
   given: string,
-  { commit, seconds, progress, ...typed }: ShrinkRunOptions,
+  options: ShrinkRunOptions,
   place: Place,
 ): Promise<ShrunkRun | null> {
+  const { commit, progress } = options;
   const stored = openStoredRun(given, place.cwd);
-  const { folder, reason } = failedIn(stored, given);
   const { plan } = stored;
-  await loadStoredFiles(plan, typed, place.cwd);
-  const fails = failsFor(reason, planRunner({ out: "", commit }, place));
+  const { folder, reason: recorded } = failedIn(stored, given);
+  await loadFiles(plan, options, place.cwd);
+  const { trials, flags } = trialsOf(plan, { folder, reason: recorded }, options, place);
+  const reason = trials?.wanted ?? recorded;
+  const fails =
+    trials?.fails.bind(trials) ?? failsFor(reason, planRunner({ out: "", commit }, place));
+  const { seconds = trials === null ? SECONDS.simulated : SECONDS.real } = options;
   const began = performance.now();
   const before = plan.steps.length;
   progress(`${plan.scenario}, seed ${plan.seed}: ${counted(before, "step")}, ${reason.join(", ")}`);
   const first = await fails(plan);
-  if (first === null) {
-    if (place.signal.aborted) return null;
-    throw new UsageError(
-      "the plan no longer reproduces the recorded failure",
-      `Use the build that failed: the record is from commit ${stored.verdict?.commit ?? "unknown"}, this is ${commit}.`,
-    );
-  }
-  let reportedAt = began;
+  if (first === null) return place.signal.aborted ? null : notReproduced(stored, options);
   const shrunk = await shrinkPlan(plan, first, {
     fails,
+    dropsStepsOnly: trials !== null,
     isOver: () => place.signal.aborted || performance.now() >= began + seconds * 1_000,
-    onTry: ({ steps, tries, phase, isSmaller }) => {
-      if (!isSmaller && performance.now() - reportedAt < PROGRESS_MS) return;
-      reportedAt = performance.now();
-      progress(`${counted(steps, "step")} left after ${counted(tries, "try", "tries")}: ${phase}`);
-    },
+    onTry: progressOfTries(progress),
   });
-  const written = await writeShrunk(shrunk, { folder, reason, fails, place });
+  const reproduced = await trials?.measure(shrunk.plan, ({ failed, of }) =>
+    progress(`the result failed in ${failed} of ${counted(of, "run")}`),
+  );
+  const record = trials?.record ?? null;
+  const written = await writeShrunk(shrunk, { folder, reason, fails, place, flags, record });
   const steps = { before, after: shrunk.plan.steps.length };
   const took = Math.round((performance.now() - began) / 100) / 10;
-  return { ...shrunk, steps, seconds: took, reason, written };
+  return { ...shrunk, steps, seconds: took, reason, written, ...(reproduced && { reproduced }) };
 }
 
-function failedIn(
-  { plan, folder, verdict }: StoredRun,
-  given: string,
-): { readonly folder: string; readonly reason: readonly string[] } {
-  if (!isSimulated(plan.bed)) {
+async function loadFiles(plan: Plan, typed: ShrinkFlags, cwd: string): Promise<void> {
+  const { topology } = plan;
+  const system = typed.system === undefined ? topology.system : await loadSystem(typed.system, cwd);
+  if (typed.system !== undefined && systemOf({ system }) !== systemOf(topology)) {
+    const own = topology.system ?? systemOf({}).name;
+    throw new UsageError(`the run had the system ${own}`, "Name that system, or none.");
+  }
+  await loadStoredFiles(plan, typed, cwd);
+  requireLoaded(topology);
+}
+
+/** `trials` is null for a simulated run. `flags` are those that any repetition needs. */
+function trialsOf(
+  plan: Plan,
+  { folder, reason }: Failed,
+  { commit, times, hostCommand: typed }: ShrinkRunOptions,
+  place: Place,
+): { readonly trials: RealTrials | null; readonly flags: string } {
+  const host = typed === undefined ? "" : ` --host-command ${quoted(typed)}`;
+  const flags = fileFlagsOf(plan, place.cwd) + host;
+  if (isSimulated(plan.bed)) {
+    if ((times ?? typed) === undefined) return { trials: null, flags };
     throw new UsageError(
-      `shrink needs a simulated run, but ${given} used bed ${plan.bed}`,
-      `Count how often it fails: faultline replay ${given}`,
+      "--times and --host-command need real processes, but this run was simulated",
+      "Omit them: a simulated run repeats exactly.",
     );
   }
+  const hostCommand = typed?.split(" ").filter((word) => word !== "");
+  const runPlan = planRunner({ out: join(folder, SHRUNK_FOLDER), commit, hostCommand }, place);
+  return { trials: new RealTrials({ reason, times: times ?? TIMES, runPlan, place, flags }), flags };
+}
+
+function progressOfTries(progress: (line: string) => void): (state: ShrinkState) => void {
+  let reportedAt = performance.now();
+  return ({ steps, tries, phase, isSmaller }) => {
+    if (!isSmaller && performance.now() - reportedAt < PROGRESS_MS) return;
+    reportedAt = performance.now();
+    progress(`${counted(steps, "step")} left after ${counted(tries, "try", "tries")}: ${phase}`);
+  };
+}
+
+function notReproduced(
+  { plan, verdict }: StoredRun,
+  { commit, times = TIMES }: ShrinkRunOptions,
+): never {
+  const builds = `the record is from commit ${verdict?.commit ?? "unknown"}, this is ${commit}.`;
+  if (isSimulated(plan.bed)) {
+    const message = "the plan no longer reproduces the recorded failure";
+    throw new UsageError(message, `Use the build that failed: ${builds}`);
+  }
+  throw new UsageError(
+    `the recorded failure did not recur in ${counted(times, "run")} of its plan`,
+    `Raise --times for a rare failure. Check the build too: ${builds}`,
+  );
+}
+
+interface Failed {
+  readonly folder: string;
+  readonly reason: readonly string[];
+}
+
+function failedIn({ folder, verdict }: StoredRun, given: string): Failed {
   if (folder === null || verdict === null) {
     throw new UsageError(`${given} has no verdict`, "Name the folder of a run that failed.");
   }

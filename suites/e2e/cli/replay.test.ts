@@ -178,7 +178,6 @@ await t.test("what cannot be done is refused before anything runs", async (t) =>
       /--until needs a simulated run, but this one used bed local/,
     ],
     [replayHere(local), /the plan has no stored verdict/],
-    [shrinkHere(local), /shrink needs a simulated run.*\nhint: .*faultline replay local/],
     [shrinkHere("run"), /the verdict of run is pass: only a failed run can be shrunk/],
     [shrinkHere(forge("none", planSwarm("calm", { seed: 1, bed: "sim" }), null)), /has no verdict/],
   ];
