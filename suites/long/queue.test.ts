@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { Queue, Worker } from "bullmq";
 import t from "tap";
 import { QueueServer } from "../../chaos/experiments/queue/server.ts";
+import { pause } from "../../harness/bed/process/deadline.ts";
 import { setUp } from "../e2e/queue/setup.ts";
 import { MUTATIONS } from "../mutants/mutations.ts";
 import { plant } from "../mutants/plant.ts";
@@ -126,3 +127,15 @@ await t.test(
     t.equal(totals("kept").done, 1);
   },
 );
+
+await t.test("a server that returns after 13 s is used again", { ...NEEDS_REDIS }, async (t) => {
+  const { cwd, redis } = await setUp(t);
+  const server = await QueueServer.connect(redis.url, { role: "campaign", threads: 0 });
+  t.teardown(() => server.close());
+  await redis.stop();
+  const replied = t.resolves(server.reply(server.heartbeat()));
+  await pause(13_000);
+  const again = await startRedis(cwd, { port: redis.port, password: "s3cret/@" });
+  t.teardown(() => again.stop());
+  await replied;
+});

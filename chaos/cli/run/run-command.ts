@@ -9,7 +9,10 @@ import { renderBatch } from "../../../reports/text/batch.ts";
 import { renderReason, renderVerdict } from "../../../reports/text/line.ts";
 import { renderComparison } from "../../../reports/text/results.ts";
 import { type RunFlags, readRequest } from "../../experiments/batch/run-request.ts";
-import { type RunResults, runScenarios } from "../../experiments/batch/run-scenarios.ts";
+import { type RunContext, type RunResults, runScenarios } from "../../experiments/batch/run-scenarios.ts";
+import { needingBullMq } from "../../experiments/queue/load.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { escapeLines } from "../../../harness/support/input/escape.ts";
 import type { LeftBehind } from "../../run/run.ts";
 import { renderCluster, statusPrinter } from "../cluster/cluster-text.ts";
 import { progressTo } from "../shared/progress.ts";
@@ -29,14 +32,16 @@ interface OwnOutput {
  */
 export async function runCommand(
   patterns: readonly string[],
-  options: RunFlags & { readonly json: boolean },
+  options: RunFlags & { readonly json: boolean; readonly queue?: string | true | undefined },
   shell: Shell,
 ): Promise<number> {
   const { json, out } = options;
   const request = await readRequest(patterns, options, shell);
+  const progress = progressTo(shell, { isQuiet: json });
   const results = await runScenarios(request, {
     ...shell,
-    progress: progressTo(shell, { isQuiet: json }),
+    progress,
+    runElsewhere: await onWorkers(options.queue, progress, shell),
     keep: (rig, left) => keepFailed(rig, left, out, shell),
   });
   const { summary, files } = results;
@@ -44,6 +49,21 @@ export async function runCommand(
     ? singleOutput(ownOutput(results, out, shell), summary, json, shell)
     : undefined;
   return publish(summary, { files, json, text }, shell);
+}
+
+/** FAULTLINE_QUEUE alone does not move a run to other machines. */
+async function onWorkers(
+  given: string | true | undefined,
+  progress: (line: string) => void,
+  { env }: Shell,
+): Promise<RunContext["runElsewhere"]> {
+  if (given === undefined) return undefined;
+  const queue = given === true ? env["FAULTLINE_QUEUE"] : given;
+  if (queue === undefined)
+    throw new UsageError("--queue needs a URL", "Give redis://host:6379, or set FAULTLINE_QUEUE.");
+  const { runOnWorkers } = await needingBullMq(import("../../experiments/queue/queued-runs.ts"));
+  const onProgress = (line: string): void => progress(escapeLines(line));
+  return (tasks, { onResult }, place) => runOnWorkers(tasks, { queue, onResult, onProgress }, place);
 }
 
 function ownOutput(

@@ -64,6 +64,13 @@ export function addRun(program: Command, shell: Shell, end: End): void {
     .option("--seed <n>", "seed (default: random; 1 for many scenarios)", parseSeed)
     .option("--seeds <first..last>", "run each of these seeds", parseSeeds)
     .option("--jobs <n>", "parallel simulated runs (default: all cores)", parseJobs)
+    .addOption(
+      new Option("--queue [url]", "run on workers (default URL: FAULTLINE_QUEUE)").conflicts([
+        "jobs",
+        "keep",
+        "hostCommand",
+      ]),
+    )
     .addOption(new Option("--bed <bed>", "test bed (default: the scenario's first)").choices(BEDS))
     .option("--level <n>", "override the protection level: 2 or 3", parseLevel)
     .option("--workload <name|file|url>", "override the workload (see `list`)")

@@ -11,13 +11,18 @@ import { parseDuration, parseJobs } from "../shared/values.ts";
 export function addWorker(program: Command, shell: Shell, end: End): void {
   program
     .command("worker")
-    .description("Run the seeds of `sim --queue` campaigns until Ctrl-C.")
+    .description("Take jobs from `sim --queue` and `run --queue` until Ctrl-C.")
     .addOption(
       new Option("--queue <url>", "Redis or Valkey: redis://host:6379")
         .env("FAULTLINE_QUEUE")
         .makeOptionMandatory(),
     )
-    .option("--jobs <n>", "parallel runs (default: all cores)", parseJobs)
+    .option(
+      "--system <name|file>",
+      "a system that it runs; repeatable (default: pair and pool)",
+      (system, earlier: readonly string[] | undefined) => [...(earlier ?? []), system],
+    )
+    .option("--jobs <n>", "parallel simulated runs (default: all cores)", parseJobs)
     .addOption(
       new Option("--lock-timeout <time>", "silence after which other workers take over")
         .argParser(parseLockTimeout)

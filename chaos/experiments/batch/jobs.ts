@@ -3,6 +3,7 @@ import { MessageChannel, type MessagePort } from "node:worker_threads";
 import { Piscina } from "piscina";
 import { decodeError, type SentError } from "../../../harness/support/errors.ts";
 import { builtFile } from "../../../harness/support/package-paths.ts";
+import type { Plan } from "../../plan/plan.ts";
 import type { RunOutcome } from "../../run/run.ts";
 import type { RunsAsked } from "./scenario-runs.ts";
 import type { Place } from "./types.ts";
@@ -15,6 +16,8 @@ export interface JobSetting {
 export interface JobRequest {
   readonly asked: RunsAsked;
   readonly seed: number;
+  /** Runs in place of the plan that `asked` names. */
+  readonly plan?: Plan | undefined;
   /** A message on it interrupts the run. Piscina's own abort would leave no verdict. */
   readonly stop: MessagePort;
 }
@@ -22,7 +25,7 @@ export interface JobRequest {
 /** A thrown HarnessError would lose its code and hint between threads. */
 export type JobAnswer = RunOutcome | SentError;
 
-type RunSeed = (asked: RunsAsked, seed: number) => Promise<RunOutcome>;
+type RunSeed = (asked: RunsAsked, seed: number, plan?: Plan) => Promise<RunOutcome>;
 
 export interface Jobs {
   readonly runners: readonly RunSeed[];
@@ -48,11 +51,11 @@ export function openJobs(count: number, { cwd, env, signal }: Place): Jobs {
     for (const port of running) port.postMessage(null);
   };
   signal.addEventListener("abort", interrupt);
-  const run: RunSeed = async (asked, seed) => {
+  const run: RunSeed = async (asked, seed, plan) => {
     const { port1, port2: stop } = new MessageChannel();
     running.add(port1);
     if (signal.aborted) interrupt();
-    const answer = await pool.run({ asked, seed, stop }, { transferList: [stop] }).finally(() => {
+    const answer = await pool.run({ asked, seed, plan, stop }, { transferList: [stop] }).finally(() => {
       running.delete(port1);
       port1.close();
     });

@@ -5,7 +5,7 @@ import type { Comparison, RunEntry, RunSummary } from "../../../reports/ci/summa
 import { describeRun } from "../../../reports/text/results.ts";
 import type { RunOptions } from "../../run/run.ts";
 import { compareWithBaseline } from "./baseline.ts";
-import { planBatch } from "./plan-batch.ts";
+import { planBatch, type Task } from "./plan-batch.ts";
 import { prepareReports, type ReportFile } from "./reporters.ts";
 import { entryOf, runBatch } from "./run-batch.ts";
 import { type RunRequest, readPlan } from "./run-request.ts";
@@ -21,6 +21,8 @@ export interface RunContext extends Place {
   readonly progress: (line: string) => void;
   /** Takes over the cluster of a run that did not pass, for `--keep`. */
   readonly keep: NonNullable<RunOptions["keep"]>;
+  /** Runs tasks on other machines, for `--queue`. */
+  readonly runElsewhere?: typeof runBatch | undefined;
 }
 
 export interface RunResults {
@@ -50,17 +52,26 @@ async function runOne(
       : readPlan(options.plan, scenario, options, context);
   const files = prepareReports(options, context);
   context.progress(`${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}`);
+  const planned = { ...scenario, planFor: () => plan };
+  const runs = await runPlanned({ scenario: planned, seed: plan.seed }, options.keep, context);
+  const baseline = await compare(runs, { ...request, scenarios: [planned] }, context);
+  const problems = runs.length === 0 ? ["interrupted after 0 of 1 runs"] : [];
+  const summary = summarizeResults({ command: "run", commit, runs, problems, baseline });
+  return { summary, files, only: runs[0] ?? null };
+}
+
+/** Empty if Ctrl-C came before a worker's result. */
+async function runPlanned(
+  task: Task,
+  isKept: boolean,
+  context: RunContext,
+): Promise<readonly RunEntry[]> {
+  const { runElsewhere, progress, keep } = context;
+  if (runElsewhere !== undefined) return runElsewhere([task], { onResult: () => undefined }, context);
+  const plan = task.scenario.planFor(task.seed);
   const began = performance.now();
-  const outcome = await scenario.run(
-    plan,
-    context.progress,
-    options.keep ? context.keep : undefined,
-  );
-  const only = entryOf(scenario.title, plan, outcome, began);
-  const scenarios = [{ ...scenario, planFor: () => plan }];
-  const baseline = await compare([only], { ...request, scenarios }, context);
-  const summary = summarizeResults({ command: "run", commit, runs: [only], baseline });
-  return { summary, files, only };
+  const outcome = await task.scenario.run(plan, progress, isKept ? keep : undefined);
+  return [entryOf(task.scenario.title, plan, outcome, began)];
 }
 
 async function runMany(request: RunRequest, context: RunContext): Promise<RunResults> {
@@ -71,7 +82,7 @@ async function runMany(request: RunRequest, context: RunContext): Promise<RunRes
   context.progress(`starting ${tasks.length} ${tasks.length === 1 ? "run" : "runs"}`);
   const onResult = (run: RunEntry, done: number): void =>
     context.progress(`[${done}/${tasks.length}] ${describeRun(run)}`);
-  const runs = await runBatch(tasks, { jobs, onResult }, context);
+  const runs = await (context.runElsewhere ?? runBatch)(tasks, { jobs, onResult }, context);
   const problems = tasks.length === 0 ? ["every scenario was skipped"] : [];
   if (context.signal.aborted)
     problems.push(`interrupted after ${runs.length} of ${tasks.length} runs`);
@@ -92,6 +103,6 @@ async function compare(
       const scenario = scenarios.find(({ name }) => name === verdict.scenario);
       return scenario === undefined ? [] : { scenario, seed: verdict.seed };
     });
-    return runBatch(tasks, { onResult }, context);
+    return (context.runElsewhere ?? runBatch)(tasks, { onResult }, context);
   });
 }

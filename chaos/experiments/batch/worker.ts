@@ -6,6 +6,7 @@ import { encodeError, HarnessError } from "../../../harness/support/errors.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import type { JobAnswer, JobRequest, JobSetting } from "./jobs.ts";
+import { planRunner } from "./plan-runs.ts";
 import { prepareRuns, type ScenarioRuns } from "./scenario-runs.ts";
 
 const { cwd, env } = workerData as JobSetting;
@@ -13,9 +14,13 @@ const interruption = new AbortController();
 /** The last scenario loaded. */
 let runs: ScenarioRuns | undefined;
 
-export async function runSeed({ asked, seed, stop }: JobRequest): Promise<JobAnswer> {
+export async function runSeed({ asked, seed, plan, stop }: JobRequest): Promise<JobAnswer> {
   stop.once("message", () => interruption.abort());
   try {
+    if (plan !== undefined) {
+      const run = planRunner(asked, { cwd, env, signal: interruption.signal });
+      return await run(plan, { replayOf: () => "", onProgress: () => undefined });
+    }
     if (runs === undefined || !isDeepStrictEqual(runs.asked, asked)) {
       // Each thread loads the files that the user named.
       await loadGuest(asked.guest, cwd);

@@ -5,6 +5,7 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
+import * as v from "valibot";
 import { unpackFiles } from "../../../harness/bed/compose/packed-files.ts";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
@@ -12,10 +13,11 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import type { Campaign } from "../batch/campaign.ts";
 import type { CampaignOptions } from "../batch/run-campaign.ts";
 import type { Place, SeedRange } from "../batch/types.ts";
-import { Fleet } from "./fleet.ts";
-import { rangesOf, type SeedResult, seedsIn } from "./messages.ts";
-import { RangeQueue } from "./range-queue.ts";
-import { HEARTBEAT_MS, QueueServer } from "./server.ts";
+import { Fleet, PATIENCE_MS } from "./fleet.ts";
+import { type Finished, JobQueue, type QueuedJob } from "./job-queue.ts";
+import { laneOfProfile } from "./lanes.ts";
+import { rangesOf, resultsSchema, type SeedResult, seedsIn } from "./messages.ts";
+import { HEARTBEAT_MS, POLL_MS, QueueServer } from "./server.ts";
 
 export interface QueuedOptions extends Omit<CampaignOptions, "jobs"> {
   readonly queue: string;
@@ -25,9 +27,9 @@ export interface QueuedOptions extends Omit<CampaignOptions, "jobs"> {
   readonly onProgress: (line: string) => void;
 }
 
-const POLL_MS = 100;
-/** Only a window of the campaign is queued, so campaigns take turns and a dead one drains soon. */
-const WINDOW = { min: 16, perThread: 4 };
+interface RangeJob extends QueuedJob {
+  readonly range: SeedRange;
+}
 
 /**
  * @returns the most threads that worked at once
@@ -42,7 +44,7 @@ export async function runQueued(
   try {
     const fleet = new Fleet(server.build, options.onProgress);
     // This also proves that the server accepts writes, before an earlier campaign file is replaced.
-    fleet.update(await server.reply(server.heartbeat()));
+    fleet.update(await server.reply(server.heartbeat()), [laneOfProfile(campaign.state().profile)]);
     campaign.save();
     await coordinate(campaign, { server, fleet }, options, place);
     campaign.save();
@@ -58,9 +60,10 @@ async function coordinate(
   options: QueuedOptions,
   { cwd, signal }: Place,
 ): Promise<void> {
-  const { asked, minutes = Infinity, patienceMs = 300_000, keepGoing } = options;
-  const queue = new RangeQueue(server, campaignId(campaign, options.resume), campaign.state());
-  const take = unfinishedRanges(campaign);
+  const { asked, minutes = Infinity, patienceMs = PATIENCE_MS, keepGoing } = options;
+  const lane = laneOfProfile(campaign.state().profile);
+  const queue = new JobQueue<RangeJob>(server, lane);
+  const take = unfinishedJobs(campaign, campaignId(campaign, options.resume));
   let stopAt = performance.now() + minutes * 60_000;
   let heartbeatAt = performance.now();
   const store = (results: readonly SeedResult[]): void => {
@@ -73,11 +76,11 @@ async function coordinate(
     campaign.save();
   };
   for (; ; await pause(POLL_MS)) {
-    await queue.collect(store);
+    await collect(queue, store);
     const isAbandoned = fleet.emptyMs > patienceMs;
     const isStopping = signal.aborted || isAbandoned || performance.now() >= stopAt;
     if (isStopping) await queue.withdraw();
-    else await queue.add(take(Math.max(WINDOW.min, WINDOW.perThread * fleet.threads) - queue.size));
+    else await queue.add(take(queue.roomFor(fleet.threads)));
     if (signal.aborted) return;
     // A campaign that ran out of time without any worker has tested nothing, and must not pass.
     if (isAbandoned || (isStopping && fleet.threads + campaign.state().done === 0)) {
@@ -88,20 +91,48 @@ async function coordinate(
     if (queue.size === 0 || (isStopping && fleet.threads === 0)) return;
     if (performance.now() - heartbeatAt < HEARTBEAT_MS) continue;
     heartbeatAt = performance.now();
-    fleet.update(await server.reply(server.heartbeat()));
+    fleet.update(await server.reply(server.heartbeat()), [lane]);
     if (!isStopping) await queue.restore();
   }
 }
 
-/** Returns a function that takes up to `count` further ranges. */
-function unfinishedRanges(campaign: Campaign): (count: number) => readonly SeedRange[] {
+/** @throws HarnessError WORKER_FAILED, once the failed job is removed so that a resume repeats it */
+async function collect(
+  queue: JobQueue<RangeJob>,
+  store: (results: readonly SeedResult[]) => void,
+): Promise<void> {
+  const failed: Finished<RangeJob>[] = [];
+  await queue.collect((finished) => {
+    const results = finished.flatMap((one) => {
+      const { success, output } = v.safeParse(resultsSchema, one.value);
+      const seeds = success ? output.map(({ seed }) => seed) : [];
+      if (success && seeds.join() === seedsIn(one.job.range).join()) return output;
+      failed.push(one);
+      return [];
+    });
+    store(results);
+  });
+  const [one] = failed;
+  if (one === undefined) return;
+  const { first, last } = one.job.range;
+  throw new HarnessError("WORKER_FAILED", `seeds ${first}..${last}: ${one.why}`, {
+    hint: "Read the workers' output, then continue with --resume.",
+  });
+}
+
+/** Returns a function that takes up to `count` further jobs. */
+function unfinishedJobs(campaign: Campaign, id: string): (count: number) => readonly RangeJob[] {
+  const { profile, level, guest, workload, commit } = campaign.state();
   const ranges = rangesOf(campaign.state());
   return (count) => {
-    const taken: SeedRange[] = [];
+    const taken: RangeJob[] = [];
     while (taken.length < count) {
       const { value: range } = ranges.next();
       if (range === undefined) break;
-      if (!seedsIn(range).every((seed) => campaign.has(seed))) taken.push(range);
+      if (seedsIn(range).every((seed) => campaign.has(seed))) continue;
+      const name = `swarm/${profile}, seeds ${range.first}..${range.last}`;
+      const data = { profile, level, guest, workload, commit, ...range };
+      taken.push({ id: `${id}-${range.first}`, name, data, range });
     }
     return taken;
   };

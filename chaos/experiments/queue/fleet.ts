@@ -1,13 +1,19 @@
-/** The workers that a campaign sees come and go. */
+/** The workers that a command sees come and go. */
 import { counted } from "../../../reports/model/format.ts";
+import { type Lane, laneName } from "./lanes.ts";
 import type { Member } from "./server.ts";
 
+/** How long a command waits without any worker. */
+export const PATIENCE_MS = 300_000;
+
 export class Fleet {
+  /** The runs that the workers of the needed lanes can do at once. */
   threads = 0;
   peakThreads = 0;
   readonly #build: string;
   readonly #say: (line: string) => void;
-  #names: readonly string[] | null = null;
+  #names: readonly string[] = [];
+  #unstaffed: readonly string[] = [];
   #staffedAt = performance.now();
 
   constructor(build: string, say: (line: string) => void) {
@@ -15,30 +21,37 @@ export class Fleet {
     this.#say = say;
   }
 
-  /** For how long there has been no worker of this build. */
+  /** For how long there has been no worker of this build for any needed lane. */
   get emptyMs(): number {
     return this.threads > 0 ? 0 : performance.now() - this.#staffedAt;
   }
 
-  update(members: readonly Member[]): void {
+  /** @param needed the lanes that still have work */
+  update(members: readonly Member[], needed: readonly Lane[]): void {
     const workers = members.filter(({ role }) => role === "worker");
+    const threadsOf = ({ build, lanes, threads }: Member, among = needed): number => {
+      const served = among.filter((it) => build === this.#build && lanes.includes(laneName(it)));
+      return Math.max(0, ...served.map(({ isReal }) => (isReal ? 1 : threads)));
+    };
     const names = workers.map(({ name }) => name);
-    for (const name of this.#names ?? [])
-      if (!names.includes(name)) this.#say(`worker ${name} left`);
-    for (const { name, build, threads } of workers) {
-      if (this.#names?.includes(name) === true) continue;
-      if (build === this.#build)
-        this.#say(`worker ${name} joined with ${counted(threads, "thread")}`);
-      else this.#say(`worker ${name} refused: its build is ${build}, not ${this.#build}`);
-    }
-    const wasWaiting = this.#names !== null && this.threads === 0;
+    for (const name of this.#names) if (!names.includes(name)) this.#say(`worker ${name} left`);
+    for (const worker of workers.filter(({ name }) => !this.#names.includes(name)))
+      this.#say(`worker ${worker.name} ${this.#describe(worker, threadsOf(worker))}`);
     this.#names = names;
-    this.threads = workers.reduce(
-      (sum, it) => sum + (it.build === this.#build ? it.threads : 0),
-      0,
-    );
+    this.threads = workers.reduce((sum, worker) => sum + threadsOf(worker), 0);
     this.peakThreads = Math.max(this.peakThreads, this.threads);
     if (this.threads > 0) this.#staffedAt = performance.now();
-    else if (!wasWaiting) this.#say("waiting for workers: run faultline worker --queue <url>");
+    const unstaffed = needed.filter((lane) => workers.every((it) => threadsOf(it, [lane]) === 0));
+    const systems = [...new Set(unstaffed.map(({ system }) => system))];
+    for (const system of systems.filter((it) => !this.#unstaffed.includes(it)))
+      this.#say(`waiting for workers that run ${system}: see faultline worker --help`);
+    this.#unstaffed = systems;
+  }
+
+  #describe({ build, lanes }: Member, threads: number): string {
+    if (build !== this.#build) return `refused: its build is ${build}, not ${this.#build}`;
+    if (threads > 0) return `joined with ${counted(threads, "thread")}`;
+    const systems = new Set(lanes.map((lane) => lane.replace(/-\w+$/, "")));
+    return `is not used: it runs ${[...systems].join(", ")}`;
   }
 }

@@ -1,6 +1,7 @@
 /** Jobs and results. Both cross the network, so neither can name a command or a path. */
 
 import * as v from "valibot";
+import type { PackedFile } from "../../../harness/bed/compose/packed-files.ts";
 import { clusterLevelSchema } from "../../plan/system.ts";
 import type { SeedRange } from "../batch/types.ts";
 
@@ -8,7 +9,7 @@ const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const CHECKED = ["pass", "fail", "unknown"] as const;
 const RANGE_SEEDS_MAX = 8;
 
-export const jobSchema = v.object({
+const rangeJob = v.object({
   profile: v.pipe(v.string(), v.regex(/^[a-z0-9-]+$/)),
   level: clusterLevelSchema,
   guest: v.optional(v.pipe(v.string(), v.regex(/^[a-z0-9-]+$/))),
@@ -17,6 +18,34 @@ export const jobSchema = v.object({
   first: count,
   last: count,
 });
+
+/** A range of a campaign's seeds. */
+export const jobSchema = v.pipe(
+  rangeJob,
+  v.check(
+    ({ first, last }) => first <= last && last - first < RANGE_SEEDS_MAX,
+    `a job must have 1 to ${RANGE_SEEDS_MAX} seeds`,
+  ),
+);
+
+/** One run of `run`. `admit` validates the plan. */
+export const planJobSchema = v.object({ plan: v.unknown(), commit: v.string() });
+
+/** A run folder. */
+const filesSchema = v.array(
+  v.object({
+    path: v.pipe(v.string(), v.regex(/^\w[\w.-]*$/)),
+    size: count,
+    pieces: v.array(v.tuple([count, v.string()])),
+  }),
+);
+
+export const planResultSchema = v.object({ tookMs: count, files: filesSchema });
+
+export interface PlanResult {
+  readonly tookMs: number;
+  readonly files: readonly PackedFile[];
+}
 
 export const resultsSchema = v.array(
   v.object({
@@ -32,13 +61,7 @@ export const resultsSchema = v.array(
       replay: v.string(),
     }),
     /** The run folder of a seed that did not pass. */
-    files: v.array(
-      v.object({
-        path: v.pipe(v.string(), v.regex(/^\w[\w.-]*$/)),
-        size: count,
-        pieces: v.array(v.tuple([count, v.string()])),
-      }),
-    ),
+    files: filesSchema,
   }),
 );
 

@@ -1,5 +1,6 @@
 /** A connection to the queue's Redis or Valkey server, and the list of who else is using it. */
 
+import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { Redis } from "ioredis";
 import * as v from "valibot";
@@ -9,11 +10,14 @@ import { UsageError } from "../../../harness/support/usage-error.ts";
 import { buildId } from "./build.ts";
 
 export const HEARTBEAT_MS = 1_000;
+export const POLL_MS = 100;
 const PREFIX = "faultline";
 /** A sorted set of members, scored by the server's time of their last heartbeat. */
 const MEMBERS = `${PREFIX}:members`;
 const MEMBER_EXPIRES_S = 10;
 const REPLY_WITHIN_MS = 15_000;
+/** The library's own back-off grows to 5 s, and would miss a server that returns in time. */
+const RECONNECT_MS = 250;
 
 const printable = v.pipe(v.string(), v.regex(/^\P{Cc}*$/u));
 const memberSchema = v.pipe(
@@ -24,12 +28,14 @@ const memberSchema = v.pipe(
     name: printable,
     build: printable,
     threads: v.number(),
+    /** The names of the lanes that a worker serves. */
+    lanes: v.optional(v.array(printable), []),
   }),
 );
 export type Member = v.InferOutput<typeof memberSchema>;
+type Self = Pick<Member, "role" | "threads"> & Partial<Pick<Member, "lanes">>;
 
 export class QueueServer {
-  /** Also the queue's name, so that a worker of another build can never receive a job. */
   readonly build = buildId();
   /** Host and port, without the password. */
   readonly address: string;
@@ -37,7 +43,7 @@ export class QueueServer {
   readonly #self: string;
 
   /** @throws UsageError for a malformed URL; HarnessError NO_QUEUE */
-  static async connect(url: string, self: Pick<Member, "role" | "threads">): Promise<QueueServer> {
+  static async connect(url: string, self: Self): Promise<QueueServer> {
     const server = new QueueServer(url, self);
     // The error event has the cause. `connect` itself only reports a closed connection.
     const connected = new Promise((resolve, reject) => {
@@ -50,12 +56,14 @@ export class QueueServer {
     return server;
   }
 
-  private constructor(url: string, self: Pick<Member, "role" | "threads">) {
+  private constructor(url: string, self: Self) {
     this.address = addressOf(url);
     this.redis = new Redis(url, {
       lazyConnect: true,
       maxRetriesPerRequest: null,
       disconnectTimeout: 0,
+      retryStrategy: () => RECONNECT_MS,
+      ...tlsOf(new URL(url)),
     });
     this.#self = JSON.stringify({
       ...self,
@@ -103,6 +111,12 @@ export class QueueServer {
     await within(this.redis.zrem(MEMBERS, this.#self), HEARTBEAT_MS, Error).catch(() => undefined);
     this.redis.disconnect();
   }
+}
+
+/** Hosted servers choose their certificate by this name. TLS does not allow an address there. */
+function tlsOf({ protocol, hostname: host }: URL): { readonly tls?: { servername: string } } {
+  const isName = isIP(host) === 0 && !host.startsWith("[");
+  return protocol === "rediss:" && isName ? { tls: { servername: host } } : {};
 }
 
 function addressOf(text: string): string {

@@ -1,65 +1,95 @@
-/** Runs the seed ranges of any campaign of this build until it is interrupted. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+/** Serves the lanes of its systems, for any command of this build, until it is interrupted. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Job, WaitingError, Worker } from "bullmq";
-import * as v from "valibot";
-import { packFiles } from "../../../harness/bed/compose/packed-files.ts";
+import { Worker } from "bullmq";
+import { isSimulated } from "../../../harness/record/beds.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { type Jobs, openJobs } from "../batch/jobs.ts";
-import { campaignRuns } from "../batch/run-campaign.ts";
+import { bedsOf, loadSystem, systemOf } from "../../../harness/systems/registry.ts";
 import type { Place } from "../batch/types.ts";
-import { jobSchema, resultsSchema, type SeedResult, seedsIn } from "./messages.ts";
+import type { OwnSystems } from "./admit.ts";
+import { JobRunner } from "./job-runner.ts";
+import { keyOf, type Lane, laneName, queueName } from "./lanes.ts";
 import { HEARTBEAT_MS, type Member, QueueServer } from "./server.ts";
 
 export interface WorkerOptions {
   readonly queue: string;
   readonly jobs: number;
-  /** Milliseconds of silence after which this worker's ranges go to other workers. */
+  /** Names and files, as the user typed them. Default: Faultline's own systems. */
+  readonly system?: readonly string[] | undefined;
+  /** Milliseconds of silence after which this worker's jobs go to other workers. */
   readonly lockTimeout: number;
   readonly onProgress: (line: string) => void;
 }
 
-/** A range that takes down more workers than this fails its campaign. */
+const OWN_SYSTEMS = ["pair", "pool"];
+/** A job that takes down more workers than this fails. */
 const STALLS_MAX = 5;
 
-/** @throws HarnessError NO_QUEUE, BUILD_MISMATCH */
+/** @throws HarnessError NO_QUEUE, BUILD_MISMATCH, BAD_SCENARIO, SERVER_NOT_FOUND */
 export async function runWorker(options: WorkerOptions, place: Place): Promise<void> {
-  const { queue, jobs, onProgress } = options;
-  const server = await QueueServer.connect(queue, { role: "worker", threads: jobs });
+  const { queue, jobs, system = OWN_SYSTEMS, onProgress } = options;
+  const systems = await loadSystems(system, place);
+  const lanes = lanesOf(systems).map(laneName);
+  const server = await QueueServer.connect(queue, { role: "worker", threads: jobs, lanes });
   try {
     const refusal = refusalOf(await server.reply(server.heartbeat()), server.build);
     if (refusal !== null) {
       const hint = "Install the same version of Faultline on every machine.";
       throw new HarnessError("BUILD_MISMATCH", refusal, { hint });
     }
-    onProgress(`worker of build ${server.build} on ${server.address}, ${jobs} at a time`);
-    await serve(server, options, place);
+    const names = [...systems.keys()].join(", ");
+    onProgress(`worker of build ${server.build} on ${server.address} for ${names}`);
+    await serve(server, systems, options, place);
   } finally {
     await server.close();
   }
 }
 
-async function serve(server: QueueServer, options: WorkerOptions, place: Place): Promise<void> {
-  const { jobs, lockTimeout, onProgress } = options;
-  const threads = new Threads(jobs, place);
-  const worker = new Worker<unknown>(server.build, (job) => threads.run(job), {
-    ...server.options,
-    concurrency: jobs,
-    lockDuration: lockTimeout,
-    stalledInterval: Math.ceil(lockTimeout / 2),
-    maxStalledCount: STALLS_MAX,
-    runRetryDelay: HEARTBEAT_MS,
+/** A worker without a system's server would take its jobs and break them all. */
+async function loadSystems(typed: readonly string[], { cwd, env }: Place): Promise<OwnSystems> {
+  const systems = new Map<string, string>();
+  for (const name of typed) {
+    const system = await loadSystem(name, cwd);
+    await systemOf({ system }).installed?.(env);
+    systems.set(keyOf(system), system);
+  }
+  return systems;
+}
+
+function lanesOf(systems: OwnSystems): readonly Lane[] {
+  return [...systems].flatMap(([key, system]) => {
+    const kinds = new Set(bedsOf(systemOf({ system })).map((bed) => !isSimulated(bed)));
+    return [...kinds].map((isReal) => ({ system: key, isReal }));
   });
+}
+
+async function serve(
+  server: QueueServer,
+  systems: OwnSystems,
+  { jobs, lockTimeout, onProgress }: WorkerOptions,
+  place: Place,
+): Promise<void> {
+  const runner = new JobRunner(systems, jobs, place);
   let lastWarning = "";
   const warn = (line: string): void => {
     if (line !== lastWarning) onProgress(line);
     lastWarning = line;
   };
-  worker.on("active", ({ name }) => onProgress(`running ${name}`));
-  worker.on("failed", (job, { message }) => warn(`${job?.name ?? "a job"} failed: ${message}`));
-  worker.on("error", ({ message }) => warn(`queue: ${message}`));
+  const workers = lanesOf(systems).map((lane) =>
+    new Worker<unknown>(
+      queueName(server.build, lane),
+      (job) => runner.run(job, () => onProgress(`running ${job.name}`)),
+      {
+        ...server.options,
+        concurrency: lane.isReal ? 1 : jobs,
+        lockDuration: lockTimeout,
+        stalledInterval: Math.ceil(lockTimeout / 2),
+        maxStalledCount: STALLS_MAX,
+        runRetryDelay: HEARTBEAT_MS,
+      },
+    )
+      .on("failed", (job, { message }) => warn(`${job?.name ?? "a job"} failed: ${message}`))
+      .on("error", ({ message }) => warn(`queue: ${message}`)),
+  );
   // A running worker stays, or one campaign from a modified checkout would stop a shared fleet.
   const check = (members: readonly Member[]): void => {
     const refusal = refusalOf(members, server.build);
@@ -69,11 +99,13 @@ async function serve(server: QueueServer, options: WorkerOptions, place: Place):
   while (await sleep(HEARTBEAT_MS, true, { signal: place.signal }).catch(() => false)) {
     if (isConnected()) server.heartbeat().then(check, (error: unknown) => warn(String(error)));
   }
-  // Without the server, ranges cannot be handed back. Their locks expire instead.
+  // Without the server, jobs cannot be handed back. Their locks expire instead.
   try {
-    await server.reply(worker.close(!isConnected()));
+    const closed = Promise.all(workers.map((worker) => worker.close(!isConnected())));
+    await runner.idle();
+    await server.reply(closed);
   } finally {
-    await threads.close();
+    await runner.close();
   }
 }
 
@@ -81,40 +113,4 @@ function refusalOf(members: readonly Member[], own: string): string | null {
   const builds = members.filter(({ role }) => role === "campaign").map(({ build }) => build);
   if (builds.length === 0 || builds.includes(own)) return null;
   return `the campaign needs build ${builds[0]}, but this worker is ${own}`;
-}
-
-/** Seeds run on other threads, which leaves this one free to renew the jobs' locks. */
-class Threads {
-  readonly #pool: Jobs;
-  readonly #out = mkdtempSync(join(tmpdir(), "faultline-worker-"));
-
-  constructor(count: number, place: Place) {
-    this.#pool = openJobs(count, place);
-  }
-
-  async close(): Promise<void> {
-    await this.#pool.close();
-    rmSync(this.#out, { recursive: true, force: true });
-  }
-
-  async run(job: Job<unknown>): Promise<SeedResult[]> {
-    const [run] = this.#pool.runners;
-    const { profile, level, guest, workload, commit, ...range } = v.parse(jobSchema, job.data);
-    const asked = campaignRuns({ profile, level, guest, workload, commit, out: this.#out });
-    const results: unknown[] = [];
-    for (const seed of seedsIn(range)) {
-      const began = performance.now();
-      const outcome = await run?.(asked, seed);
-      if (outcome === undefined || outcome.isInterrupted) {
-        await job.moveToWait(job.token);
-        throw new WaitingError();
-      }
-      const { verdict, covered, folder } = outcome;
-      const files = folder === "" ? [] : packFiles(folder, "");
-      if (folder !== "") rmSync(folder, { recursive: true });
-      results.push({ seed, busyMs: performance.now() - began, verdict, covered, files });
-    }
-    // Parsing drops the fields of the verdict that a campaign does not need.
-    return v.parse(resultsSchema, results);
-  }
 }

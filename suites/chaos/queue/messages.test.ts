@@ -32,3 +32,9 @@ await t.test("jobs and results cannot name a path or a command", async (t) => {
     ]);
   t.strictSame(["plan.json", "..", "../x", "/x", "a\\b", ""].filter(accepts), ["plan.json"]);
 });
+
+await t.test("a job cannot have more seeds than a campaign puts in one", async (t) => {
+  const accepts = (last: number): boolean =>
+    v.is(jobSchema, { profile: "calm", level: 2, commit: "", first: 1, last });
+  t.strictSame([0, 1, 8, 9, 2e9].filter(accepts), [1, 8]);
+});

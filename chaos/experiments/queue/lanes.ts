@@ -1,0 +1,38 @@
+/**
+ * A lane is the queue of one system's simulated or real runs. A worker listens only on the lanes of
+ * its systems, so it never receives a job that it cannot run.
+ */
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { isAdapterFile, systemOf } from "../../../harness/systems/registry.ts";
+
+export interface Lane {
+  /** As `keyOf` returns it. */
+  readonly system: string;
+  readonly isReal: boolean;
+}
+
+/**
+ * Names a loaded system without a path. A file is known by its content, so that machines may keep
+ * it anywhere, and two versions of it are never mixed in one report.
+ */
+export function keyOf(system: string | undefined): string {
+  const { name } = systemOf({ system });
+  if (system === undefined || !isAdapterFile(system)) return name;
+  const hash = createHash("sha256").update(readFileSync(system)).digest("hex").slice(0, 8);
+  return `${name.replaceAll(/[^\w-]/g, "-")}-${hash}`;
+}
+
+export function laneName({ system, isReal }: Lane): string {
+  return `${system}-${isReal ? "real" : "sim"}`;
+}
+
+/** The build is part of the name, so that a worker of another build can never receive a job. */
+export function queueName(build: string, lane: Lane): string {
+  return lane.system === keyOf(undefined) && !lane.isReal ? build : `${build}-${laneName(lane)}`;
+}
+
+/** A campaign's profile decides its system. */
+export function laneOfProfile(profile: string): Lane {
+  return { system: keyOf(profile === "pool" ? profile : undefined), isReal: false };
+}
