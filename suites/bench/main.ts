@@ -20,12 +20,14 @@ import { htmlReport } from "./html-report.ts";
 import { jepsenRows } from "./jepsen.ts";
 import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
+import { listAppend } from "./list-append.ts";
 import { lockstepCases } from "./lockstep.ts";
 import { lockstepLatency } from "./lockstep-latency.ts";
 import { native, nativeSizes } from "./native.ts";
 import { planning, sweepTime } from "./planning.ts";
 import { pool } from "./pool.ts";
 import { queueOverhead } from "./queue.ts";
+import { falseAlarms, knownBugs } from "./random-plans.ts";
 import { type MeasuredGroup, renderGroup } from "./report.ts";
 import { resyncs } from "./resync.ts";
 import { type Row, unmeasured } from "./row.ts";
@@ -51,6 +53,9 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "lockstep-kills": { title: "Host crashes at Level 3, `local`", measure: lockstepKills },
   compare: { title: "A host crash in four systems, `local`", measure: compareSystems },
   adapters: { title: "Lost writes and distance on real servers, `local`", measure: adapters },
+  "false-alarms": { title: "Random plans on correct servers, `local`", measure: falseAlarms },
+  "known-bugs": { title: "Random plans against known bugs, `local`", measure: knownBugs },
+  "list-append": { title: "The list-append checker", measure: listAppend },
   native: { title: "Failover, latency and throughput, `local`", measure: native },
   "native-size": {
     title: "Memory and downtime by size of the data, `local`",
