@@ -50,7 +50,13 @@ function rowsOf(level: string, small: Cost, large: Cost): readonly Row[] {
   return [
     atMost("100,000, check against parse", checkMs / parseMs, 5, "×", ms(checkMs, parseMs)),
     atMost("100,000, peak memory", peakMB, 1_000, "MB"),
-    atMost("ten times as many, check", large.checkMs / checkMs, 12, "×", ms(large.checkMs, checkMs)),
+    atMost(
+      "ten times as many, check",
+      large.checkMs / checkMs,
+      12,
+      "×",
+      ms(large.checkMs, checkMs),
+    ),
     atMost("ten times as many, peak memory", large.peakMB / peakMB, 12, "×"),
   ];
 }

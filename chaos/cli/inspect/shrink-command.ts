@@ -5,7 +5,11 @@ import { canonicalJson } from "../../../harness/record/json.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { painter } from "../../../reports/support/screen.ts";
-import { type ShrinkFlags, type ShrunkRun, shrinkRun } from "../../experiments/shrink/shrink-run.ts";
+import {
+  type ShrinkFlags,
+  type ShrunkRun,
+  shrinkRun,
+} from "../../experiments/shrink/shrink-run.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import { progressTo } from "../shared/progress.ts";
 import { row } from "../shared/rows.ts";
@@ -46,7 +50,11 @@ function render(shrunk: ShrunkRun, { outScreen }: Shell): string {
     ...row("fails", reason.join(", "), outScreen),
     ...(reproduced === undefined
       ? []
-      : row("reproduces", `in ${reproduced.failed} of ${counted(reproduced.of, "run")}`, outScreen)),
+      : row(
+          "reproduces",
+          `in ${reproduced.failed} of ${counted(reproduced.of, "run")}`,
+          outScreen,
+        )),
     ...plan.steps.flatMap((step, index) => row(`step ${index + 1}`, describeStep(step), outScreen)),
     ...(isDone
       ? []

@@ -3,16 +3,20 @@ import { join, resolve } from "node:path";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
+import { escapeLines } from "../../../harness/support/input/escape.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { summarizeBatch } from "../../../reports/model/batch.ts";
 import { renderBatch } from "../../../reports/text/batch.ts";
 import { renderReason, renderVerdict } from "../../../reports/text/line.ts";
 import { renderComparison } from "../../../reports/text/results.ts";
 import { type RunFlags, readRequest } from "../../experiments/batch/run-request.ts";
-import { type RunContext, type RunResults, runScenarios } from "../../experiments/batch/run-scenarios.ts";
+import {
+  type RunContext,
+  type RunResults,
+  runScenarios,
+} from "../../experiments/batch/run-scenarios.ts";
 import { needingBullMq } from "../../experiments/queue/load.ts";
-import { UsageError } from "../../../harness/support/usage-error.ts";
-import { escapeLines } from "../../../harness/support/input/escape.ts";
 import type { LeftBehind } from "../../run/run.ts";
 import { renderCluster, statusPrinter } from "../cluster/cluster-text.ts";
 import { progressTo } from "../shared/progress.ts";
@@ -63,7 +67,8 @@ async function onWorkers(
     throw new UsageError("--queue needs a URL", "Give redis://host:6379, or set FAULTLINE_QUEUE.");
   const { runOnWorkers } = await needingBullMq(import("../../experiments/queue/queued-runs.ts"));
   const onProgress = (line: string): void => progress(escapeLines(line));
-  return (tasks, { onResult }, place) => runOnWorkers(tasks, { queue, onResult, onProgress }, place);
+  return (tasks, { onResult }, place) =>
+    runOnWorkers(tasks, { queue, onResult, onProgress }, place);
 }
 
 function ownOutput(

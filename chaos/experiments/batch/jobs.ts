@@ -55,10 +55,12 @@ export function openJobs(count: number, { cwd, env, signal }: Place): Jobs {
     const { port1, port2: stop } = new MessageChannel();
     running.add(port1);
     if (signal.aborted) interrupt();
-    const answer = await pool.run({ asked, seed, plan, stop }, { transferList: [stop] }).finally(() => {
-      running.delete(port1);
-      port1.close();
-    });
+    const answer = await pool
+      .run({ asked, seed, plan, stop }, { transferList: [stop] })
+      .finally(() => {
+        running.delete(port1);
+        port1.close();
+      });
     if ("verdict" in answer) return answer;
     throw decodeError(answer);
   };

@@ -60,7 +60,12 @@ export async function runBatch(
 }
 
 /** @param began `performance.now()` at the start of the run */
-export function entryOf(title: string, plan: Plan, outcome: Pick<RunOutcome, "folder" | "verdict">, began: number): RunEntry {
+export function entryOf(
+  title: string,
+  plan: Plan,
+  outcome: Pick<RunOutcome, "folder" | "verdict">,
+  began: number,
+): RunEntry {
   const { preferred, linkDelayMs } = plan.topology;
   return {
     title,

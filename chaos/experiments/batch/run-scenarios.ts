@@ -67,7 +67,8 @@ async function runPlanned(
   context: RunContext,
 ): Promise<readonly RunEntry[]> {
   const { runElsewhere, progress, keep } = context;
-  if (runElsewhere !== undefined) return runElsewhere([task], { onResult: () => undefined }, context);
+  if (runElsewhere !== undefined)
+    return runElsewhere([task], { onResult: () => undefined }, context);
   const plan = task.scenario.planFor(task.seed);
   const began = performance.now();
   const outcome = await task.scenario.run(plan, progress, isKept ? keep : undefined);

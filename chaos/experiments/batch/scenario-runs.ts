@@ -232,7 +232,11 @@ function refuseLevel(
 }
 
 /** A simulated run repeats from its seed; a real-time run repeats from its stored plan. */
-export function replayCommand(asked: RunsAsked, { seed, bed, gates }: Plan, folder: string): string {
+export function replayCommand(
+  asked: RunsAsked,
+  { seed, bed, gates }: Plan,
+  folder: string,
+): string {
   const words = ["run", asked.name, "--seed", String(seed), "--bed", bed];
   if (asked.system !== undefined) words.push("--system", asked.system);
   if (asked.guest !== undefined) words.push("--guest", asked.guest);

@@ -69,7 +69,9 @@ export class JobQueue<Job extends QueuedJob> {
   }
 
   /** Passes finished jobs to `store`, and removes them from the server only afterwards. */
-  async collect(store: (finished: readonly Finished<Job>[]) => Promise<void> | void): Promise<void> {
+  async collect(
+    store: (finished: readonly Finished<Job>[]) => Promise<void> | void,
+  ): Promise<void> {
     const ids = await this.#idsIn(["completed", "failed"]);
     const own = [...this.#pending.values()].filter(({ id }) => ids.has(id));
     if (own.length === 0) return;

@@ -114,7 +114,10 @@ function trialsOf(
   }
   const hostCommand = typed?.split(" ").filter((word) => word !== "");
   const runPlan = planRunner({ out: join(folder, SHRUNK_FOLDER), commit, hostCommand }, place);
-  return { trials: new RealTrials({ reason, times: times ?? TIMES, runPlan, place, flags }), flags };
+  return {
+    trials: new RealTrials({ reason, times: times ?? TIMES, runPlan, place, flags }),
+    flags,
+  };
 }
 
 function progressOfTries(progress: (line: string) => void): (state: ShrinkState) => void {

@@ -77,7 +77,11 @@ export async function writeShrunk(
   // A scenario that omits no field gives the same plan. That saves a real run, and one after Ctrl-C.
   const isSame =
     place.signal.aborted || record !== null ? unsaid.length === 0 : (await fails(again)) !== null;
-  const files = { plan: short(planPath), unsaid, ...(record === null ? {} : { record: short(record) }) };
+  const files = {
+    plan: short(planPath),
+    unsaid,
+    ...(record === null ? {} : { record: short(record) }),
+  };
   if (isSame) return { ...files, scenario: short(scenarioPath), replay: bySeed };
   const warning = `# This scenario does not reproduce the failure. Use: ${byPlan}\n`;
   saving(folder, () => writeFileSync(scenarioPath, warning + text));

@@ -1,11 +1,11 @@
 import t from "tap";
 import { partition } from "../../../chaos/faults/partition.ts";
 import { reachOf } from "../../../chaos/faults/partition-groups.ts";
+import { inject } from "../../../chaos/faults/registry.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { scenarioFrom } from "../../../chaos/plan/scenario.ts";
 import { isFaultStep } from "../../../chaos/plan/steps.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { inject } from "../../../chaos/faults/registry.ts";
 import { createFakeRig } from "../fake-rig.ts";
 
 function planOf(fields: object, system = "etcd") {

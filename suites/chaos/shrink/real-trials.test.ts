@@ -30,7 +30,8 @@ function trialsIn(t: Test, failedIn: (plan: Plan, run: number) => readonly strin
     mkdirSync(folder);
     const failed = failedIn(plan, runs);
     const checks = (failed ?? []).map((name) => ({ name, verdict: "fail", why: "" }));
-    const broken = failed === null ? { code: "SERVER_NOT_FOUND", message: "no etcd", hint: "" } : null;
+    const broken =
+      failed === null ? { code: "SERVER_NOT_FOUND", message: "no etcd", hint: "" } : null;
     const outcome: unknown = { folder, isInterrupted: false, verdict: { checks, broken } };
     return Promise.resolve(outcome as RunOutcome);
   };
