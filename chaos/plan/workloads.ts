@@ -1,6 +1,6 @@
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { WorkloadSpec } from "../../harness/rig/rig.ts";
-import { systemOf } from "../../harness/systems/registry.ts";
+import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
 import { isUrl, workloadOf } from "../../harness/workload/registry.ts";
@@ -54,6 +54,8 @@ const SIM_THINK_MIN_MS = 95;
  * downtime, and a slower probe allows more seeds per hour.
  */
 const SWARM_PROBE = 50;
+/** The same for an external server, which must read back each of the probe's keys. */
+const SERVER_SWARM_PROBE = 25;
 
 /**
  * The parameters of a named workload in this bed. `afterServiceMs` is how long the fault phase
@@ -92,6 +94,8 @@ export function workloadFor(
   const spec = { ...load, ...of.clients, ...(SHAPES.has(name) ? {} : { workload: name }) };
   const isSeldom = of.swarm && isSimulated(of.bed);
   if (isUrl(name)) return { spec, afterServiceMs, probePeriodMs: REQUEST_PERIOD_MS };
+  if (of.swarm && !hasCapability(of, "vm"))
+    return { spec, afterServiceMs, probePeriodMs: SERVER_SWARM_PROBE };
   return {
     spec,
     afterServiceMs,

@@ -86,7 +86,6 @@ const oneWay: DrawFault = (it) => ({ ...onHost("partition")(it), way: it.draws.p
 
 const isolate: DrawFault = (it) => ({ ...onHost("isolate-host")(it), cut: it.draws.pick(CUTS) });
 
-/** Any one link, which may be that of the clients. */
 const cutLink: DrawFault = (it) => ({
   fault: `${it.draws.pick(CUTS)}-link`,
   on: oneOf(
@@ -95,6 +94,8 @@ const cutLink: DrawFault = (it) => ({
   ),
   forMs: span(it),
 });
+
+const cutClients: DrawFault = (it) => ({ ...cutLink(it), on: "clients" });
 
 const slowLinks: DrawFault = (it) => {
   const latencyMs = delay(it);
@@ -105,6 +106,8 @@ const slowLinks: DrawFault = (it) => {
     ...(it.draws.chance(300) ? { lossPercent: it.draws.between(1, 5) } : {}),
   };
 };
+
+const slowClients: DrawFault = (it) => ({ ...slowLinks(it), on: "clients" });
 
 const flap: DrawFault = (it) => ({
   ...onHost("flap-link")(it),
@@ -137,9 +140,9 @@ const blankDisk: DrawFault = (it) => ({ fault: "blank-disk", on: host(it), forMs
 export const FAULTS_BY_FAMILY: Readonly<Partial<Record<Family, readonly DrawFault[]>>> = {
   kill: [restart],
   pause: [onHost("pause-host")],
-  links: [partition, partition, oneWay, isolate, cutLink],
+  links: [partition, partition, oneWay, isolate, cutLink, cutClients],
   flap: [flap],
-  lossy: [slowLinks],
+  lossy: [slowLinks, slowClients],
   sites: [onHost("isolate-site"), siteLoss],
   quorum: [killWitness],
   power: [cutPower],

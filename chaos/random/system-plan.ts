@@ -4,7 +4,7 @@
  */
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { systemOf } from "../../harness/systems/registry.ts";
+import { failoverMsOf, systemOf } from "../../harness/systems/registry.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { DEADLINE_MS, type Scenario, scenarioFrom } from "../plan/scenario.ts";
 import { defaultChecks, parseSystem, type SystemChoice } from "../plan/system.ts";
@@ -33,8 +33,8 @@ const OWN_FAULTS = 700;
 /** Draws after which a list of faults counts as unsupported. */
 const TRIES = 40;
 const CALM_MS = 700;
-/** For a system that does not declare its timeouts. */
-const FAILOVER_MS = 2_000;
+/** A lighter load than a scenario's, so that more seeds fit on a machine. */
+const THINK_MS = 20;
 const RECOVERY_FAILOVERS = 10;
 
 /**
@@ -50,13 +50,14 @@ export function randomScenarioFor(
   const spec = parseClusterSpec({}, { ...parseSystem(choice), seed, level: 2 });
   refuseUnknownFaults(choice);
   const name = `swarm/${profile}`;
-  const failoverMs = system.unnoticedMs?.(spec) ?? FAILOVER_MS;
+  const failoverMs = failoverMsOf(spec);
   const fields = {
     title: "Random faults",
     system: choice.system,
     options: choice.options,
     swarm: true,
     workload: "short",
+    clients: { thinkMs: THINK_MS },
     converge: "redundant",
     deadlineMs: Math.max(DEADLINE_MS, RECOVERY_FAILOVERS * failoverMs),
   };

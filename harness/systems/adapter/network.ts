@@ -69,7 +69,7 @@ export class NodeNetwork {
 
   /** Records what all samples so far have shown, for the check `proxied`. */
   async report(): Promise<void> {
-    await this.sample();
+    this.#classify(await socketsOf(this.#children(), true));
     const { samples, proxied, direct } = this.#seen;
     this.#bed.report("connections", { samples, proxied: proxied.size, direct: [...direct] });
   }

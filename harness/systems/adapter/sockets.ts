@@ -21,15 +21,21 @@ const TABLES = [
   ["/proc/net/tcp6", "0000000000000000FFFF0000"],
 ] as const;
 
-export async function socketsOf(nodes: readonly Child[]): Promise<readonly NodeSocket[]> {
+/** @param mayBlock reads synchronously, which is far faster on a busy machine but stalls clients */
+export async function socketsOf(
+  nodes: readonly Child[],
+  mayBlock = false,
+): Promise<readonly NodeSocket[]> {
   const owners = new Map<string, string>();
   for (const { name, pid } of nodes.filter((node) => node.exit() === null)) {
     for (const file of await openFiles(pid)) owners.set(file, name);
   }
-  const tables = await Promise.all([
-    readFile("/proc/net/tcp", "latin1"),
-    readFile("/proc/net/tcp6", "latin1").catch(() => ""),
-  ]);
+  const tables = mayBlock
+    ? TABLES.map(([table]) => readTable(table))
+    : await Promise.all([
+        readFile("/proc/net/tcp", "latin1"),
+        readFile("/proc/net/tcp6", "latin1").catch(() => ""),
+      ]);
   return tables
     .join("")
     .split("\n")

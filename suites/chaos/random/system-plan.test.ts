@@ -37,6 +37,7 @@ await t.test("a seed always gives the same plan, of faults that etcd supports", 
     t.ok(faults.includes(fault), fault);
   for (const fault of ["kill-quorum", "blank-disk", "lose-flushes"])
     t.notOk(faults.includes(fault), fault);
+  t.ok(plans.some(({ steps }) => steps.some((step) => "on" in step && step.on === "clients")));
   t.strictSame(triggersIn(plans), ["recovered", "injected"], "etcd tolerates overlap");
 });
 
