@@ -72,6 +72,21 @@ await t.test("the VM leaves a client network that is too slow", async (t) => {
   await passes(t, plan(PAIRS[0], { steps, expect }), "it moves");
 });
 
+await t.test("the VM leaves a client network whose queue delays the switch's report", async (t) => {
+  const steps = [{ ...DELAY, channels: ["lan"], way: "in", rateKBps: 1, forMs: 4_500 }];
+  const fields = { clients: { count: 30 }, steps, expect: { alerts: ["lan-lost"], boots: 0 } };
+  await passes(t, plan(PAIRS[0], fields), "it moves");
+});
+
+await t.test("a peer that only reconnects is suspected, whatever the timeout", async (t) => {
+  const steps = [
+    { ...CUT, channels: ["alink", "mgmt", "quorum", "lan"], way: "out", forMs: 5_000 },
+    { ...CUT, atMs: 50, fault: "jam-link", channels: ["alink", "mgmt"], way: "in", forMs: 4_950 },
+  ];
+  const fields = { topology: { failureTimeout: 2_000 }, steps, expect: { maxDowntimeMs: 3_000 } };
+  await passes(t, plan(fields), "the standby takes over");
+});
+
 await t.test("a VM on its peer's disk reboots there when it loses its clients too", async (t) => {
   for (const preferred of ["a", "b"]) {
     const steps = [

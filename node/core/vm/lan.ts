@@ -6,12 +6,24 @@ import type { Milliseconds } from "../units.ts";
 /** Silence that shows a missed probe. */
 const DOUBTFUL: Milliseconds = 90;
 
+/** Heartbeats that queue for this long show that clients are about to time out. */
+const QUEUED_MAX: Milliseconds = 1_000;
+/** Far above any clock's rate error. The switch detects a queue that grows more slowly. */
+const RATE_SLACK = 1.5;
+
+/** How far a switch's heartbeats have fallen behind the times at which it sent them. */
+interface Backlog {
+  sentAtMs: number;
+  queuedFor: Milliseconds;
+}
+
 export class Lan {
   readonly switches = new Map<SwitchId, number>();
   /** Counted time since any switch was known to work in both directions. */
   silentFor: Milliseconds = 0;
   /** Switches that do not receive this host's replies in time. */
   readonly #unheardBy = new Set<SwitchId>();
+  readonly #backlogs = new Map<SwitchId, Backlog>();
 
   /** Clients may be unable to reach this host. */
   get isDoubtful(): boolean {
@@ -20,27 +32,44 @@ export class Lan {
 
   tick(counted: Milliseconds): void {
     this.silentFor += counted;
+    for (const backlog of this.#backlogs.values()) backlog.queuedFor += counted;
   }
 
   connected(id: SwitchId, conn: number): void {
     this.switches.set(id, conn);
     this.#unheardBy.delete(id);
+    this.#backlogs.delete(id);
     this.silentFor = 0;
   }
 
   disconnected(id: SwitchId): void {
     this.switches.delete(id);
+    this.#backlogs.delete(id);
     this.#unheardBy.delete(id);
   }
 
-  /** A heartbeat also tells whether the switch receives this host's frames. */
+  /**
+   * A heartbeat also tells whether the switch receives this host's frames. On a thin link that
+   * report queues behind client traffic, so the host measures the queue too.
+   */
   received(id: SwitchId, frame: FromSwitch): void {
-    if (frame.kind === "beat" && frame.isHeard) this.#unheardBy.delete(id);
-    else if (frame.kind === "beat") this.#unheardBy.add(id);
+    if (frame.kind === "beat") {
+      this.#measure(id, frame.sentAtMs);
+      if (frame.isHeard) this.#unheardBy.delete(id);
+      else this.#unheardBy.add(id);
+    }
+    if ((this.#backlogs.get(id)?.queuedFor ?? 0) > QUEUED_MAX) this.#unheardBy.add(id);
     if (!this.#unheardBy.has(id)) this.silentFor = 0;
     // The switches have already waited about this long.
     else if (this.#unheardBy.size === this.switches.size) {
       this.silentFor = Math.max(this.silentFor, DOUBTFUL);
     }
+  }
+
+  #measure(id: SwitchId, sentAtMs: number | undefined): void {
+    if (sentAtMs === undefined) return;
+    const last = this.#backlogs.get(id) ?? { sentAtMs, queuedFor: 0 };
+    const queuedFor = Math.max(0, last.queuedFor - RATE_SLACK * (sentAtMs - last.sentAtMs));
+    this.#backlogs.set(id, { sentAtMs, queuedFor });
   }
 }

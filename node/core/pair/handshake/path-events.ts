@@ -16,7 +16,8 @@ export function pathUp(host: HostState, id: PathId, conn: number): void {
   if (path.conn !== null) pathDown(host, id, path.conn);
   path.conn = conn;
   path.roundTrip = null;
-  path.silentFor = 0;
+  if (!isRedialLoop(host, path)) path.silentFor = 0;
+  path.isUnproven = true;
   path.isRefused = false;
   if (path.config.role !== "alink" || host.session.kind !== "none") return;
   const isFirst = host.paths.every((other) => other === path || !isUpAlink(other));
@@ -30,9 +31,18 @@ export function pathDown(host: HostState, id: PathId, conn: number): void {
   if (path?.conn !== conn) return;
   path.conn = null;
   // A peer that dials gets `redial` to reconnect, unless it was already silent.
-  if (!path.config.dials && path.silentFor < host.config.timing.silence) path.silentFor = 0;
+  const wasSilent = path.silentFor >= host.config.timing.silence || isRedialLoop(host, path);
+  if (!path.config.dials && !wasSilent) path.silentFor = 0;
   path.isRefused = false;
   pathClosed(host, path, conn);
+}
+
+/**
+ * A peer that receives nothing connects, times out and connects again. With a long failure timeout
+ * that would reset the silence for ever.
+ */
+function isRedialLoop({ session }: HostState, { config, isUnproven }: PathState): boolean {
+  return isUnproven && !config.dials && session.kind === "none";
 }
 
 export function pathRefused(host: HostState, id: PathId): void {

@@ -51,6 +51,7 @@ function noteStarved(host: HostState, gap: number): void {
 
 export function heard(path: PathState): void {
   path.silentFor = 0;
+  path.isUnproven = false;
 }
 
 export const isUpAlink = ({ config, conn }: PathState): boolean =>

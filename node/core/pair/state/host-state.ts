@@ -138,6 +138,7 @@ export function initialState(config: HostConfig): HostState {
       config: it,
       conn: null,
       silentFor: 0,
+      isUnproven: false,
       isRefused: false,
       roundTrip: null,
     })),

@@ -16,6 +16,8 @@ export interface PathState {
   conn: number | null;
   /** Accumulated by the watcher's ticks since the last valid frame, or since the path went down. */
   silentFor: number;
+  /** The last connection has carried no frame yet. */
+  isUnproven: boolean;
   /** A redial failed since the path went down. */
   isRefused: boolean;
   /** Of the last heartbeat that was answered on this connection. */
