@@ -27,6 +27,8 @@ const DESERTED = 150;
  */
 const BULKY = 250;
 const BULKY_VOLUME = 768;
+/** So small that the guest's log wraps early in a burst, and reuses its blocks from then on. */
+const BURST_VOLUME = 48;
 /** Per mille of plans in which a boot takes longer than the hosts wait for each other. */
 const SLOW_BOOT = 100;
 /** Per mille of Level 3 plans that hold each output until both machines have produced it. */
@@ -103,7 +105,7 @@ export function planSwarm(profile: ProfileName, options: SwarmOptions): Plan {
       level,
       bootDelayMs: drawBootDelay(seed),
       ...drawFailureTimeout(seed),
-      volumeBlocks: isBulky ? BULKY_VOLUME : VOLUME_BLOCKS,
+      volumeBlocks: isBulky ? BULKY_VOLUME : isBurst ? BURST_VOLUME : VOLUME_BLOCKS,
       release: level === 3 ? drawRelease(seed) : "received",
       mismatch: isStopping ? "stop" : "keep-active",
     },
