@@ -23,8 +23,9 @@ export class MirroredVolume implements NbdDevice {
   written = 0;
   readonly #shape: VolumeShape;
   readonly #wake: () => void;
-  /** The content of every block that was ever written. */
-  readonly #blocks: (Uint8Array | undefined)[];
+  /** Where each block that was ever written lies. A view for each would add 3 % to the memory. */
+  readonly #buffers: (ArrayBufferLike | undefined)[];
+  readonly #offsets: Uint32Array;
   readonly #cached = new Set<Lba>();
   #slab = new Uint8Array(0);
   readonly #fullWrites: Done[] = [];
@@ -37,8 +38,9 @@ export class MirroredVolume implements NbdDevice {
     this.#wake = wake;
     // The last block holds the label.
     this.size = (shape.blocks - 1) * BLOCK_SIZE;
-    this.#blocks = new Array<Uint8Array | undefined>(shape.blocks).fill(undefined);
-    for (const { volume, lba, data } of boot) if (volume === shape.id) this.#blocks[lba] = data;
+    this.#buffers = new Array<ArrayBufferLike | undefined>(shape.blocks).fill(undefined);
+    this.#offsets = new Uint32Array(shape.blocks);
+    for (const { volume, lba, data } of boot) if (volume === shape.id) this.#place(lba, data);
   }
 
   /**
@@ -48,7 +50,7 @@ export class MirroredVolume implements NbdDevice {
   claim(guest: string): boolean {
     const label = Buffer.alloc(BLOCK_SIZE);
     label.write(`faultline native guest ${guest}\n`);
-    if (this.#blocks.some((block) => block !== undefined))
+    if (this.#buffers.some((buffer) => buffer !== undefined))
       return label.equals(this.read(this.size, BLOCK_SIZE));
     this.write(this.size, label, () => undefined);
     return true;
@@ -57,7 +59,7 @@ export class MirroredVolume implements NbdDevice {
   read(offset: number, length: number): Uint8Array {
     const bytes = Buffer.allocUnsafe(length);
     eachBlock(offset, length, (lba, from, at, count) => {
-      bytes.set((this.#blocks[lba] ?? ZEROS).subarray(from, from + count), at);
+      bytes.set((this.#block(lba) ?? ZEROS).subarray(from, from + count), at);
     });
     return bytes;
   }
@@ -66,9 +68,8 @@ export class MirroredVolume implements NbdDevice {
     eachBlock(offset, bytes.length, (lba, from, at, count) => {
       const piece = bytes.subarray(at, at + count);
       // The volume is thin: a block that was never written reads as zeros on both hosts.
-      if (this.#blocks[lba] === undefined && ZEROS.subarray(0, count).equals(piece)) return;
-      this.#blocks[lba] ??= this.#allocate();
-      this.#blocks[lba].set(piece, from);
+      if (this.#buffers[lba] === undefined && ZEROS.subarray(0, count).equals(piece)) return;
+      (this.#block(lba) ?? this.#allocate(lba)).set(piece, from);
       this.#cached.add(lba);
     });
     if (this.#cached.size < CACHE_BLOCKS) {
@@ -109,10 +110,21 @@ export class MirroredVolume implements NbdDevice {
     }
   }
 
-  #allocate(): Uint8Array {
+  #block(lba: Lba): Uint8Array | undefined {
+    const buffer = this.#buffers[lba];
+    return buffer && new Uint8Array(buffer, this.#offsets[lba], BLOCK_SIZE);
+  }
+
+  #place(lba: Lba, { buffer, byteOffset }: Uint8Array): void {
+    this.#buffers[lba] = buffer;
+    this.#offsets[lba] = byteOffset;
+  }
+
+  #allocate(lba: Lba): Uint8Array {
     if (this.#slab.length === 0) this.#slab = new Uint8Array(SLAB_BLOCKS * BLOCK_SIZE);
     const block = this.#slab.subarray(0, BLOCK_SIZE);
     this.#slab = this.#slab.subarray(BLOCK_SIZE);
+    this.#place(lba, block);
     return block;
   }
 }
