@@ -41,7 +41,7 @@ export async function runProgram(
 function buildProgram(version: string, shell: Shell, end: (status: number) => void): Command {
   const program = new Command("faultline");
   program
-    .description("Inject faults into a fault-tolerant host pair and measure what clients see.")
+    .description("Break a replicated system, and measure its downtime and lost writes.")
     .version(version, "-V, --version", "print the version")
     .helpOption("-h, --help", "print this help")
     .helpCommand(false)

@@ -185,7 +185,9 @@ export const handFaultSchemaOf = (faults: readonly AnyFault[]) =>
 export const handFaultSchema = handFaultSchemaOf(FAULTS);
 /** An operator command sent manually to a host of a running cluster. */
 export const handOperatorSchema = v.strictObject(operatorEntries);
+/** A fault and its fields (docs/reference/faults.md), without `atMs` and `when`. */
 export type HandFault = v.InferInput<typeof handFaultSchema>;
+/** An operator command and its fields (docs/reference/scenarios.md), without `atMs` and `when`. */
 export type HandOperator = v.InferInput<typeof handOperatorSchema>;
 
 /** A step of a scenario. */

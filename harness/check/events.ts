@@ -1,4 +1,4 @@
-/** Reads fields of events; what a field means stands in docs/reference/record.md. */
+/** Reads fields of events; what a field means stands in docs/internals/events.md. */
 
 import type { Micros, RunEvent } from "../record/types.ts";
 import { HarnessError } from "../support/errors.ts";
@@ -70,6 +70,6 @@ function malformed(event: RunEvent, field: string, expected: string): HarnessErr
   const found = value === undefined ? "nothing" : JSON.stringify(value);
   const name = `event "${event.what}" of ${event.source} at ${event.at} µs`;
   return new HarnessError("BAD_RECORD", `${name}: "${field}" must be ${expected}, found ${found}`, {
-    hint: "Compare the event with docs/reference/record.md.",
+    hint: "Compare the event with docs/internals/events.md.",
   });
 }

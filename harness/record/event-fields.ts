@@ -1,5 +1,5 @@
 /**
- * The fields of each event in `events.ndjson`. docs/reference/record.md explains them. The nodes'
+ * The fields of each event in `events.ndjson`. docs/internals/events.md explains them. The nodes'
  * own types must be assignable to these, which the simulator's drivers check. Times whose names end
  * in `AtUs` are on the run clock.
  */

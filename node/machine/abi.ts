@@ -1,4 +1,4 @@
-/** The guest ABI, version 1. docs/reference/guest-abi.md describes it for guest authors. */
+/** The guest ABI, version 1. docs/internals/guest-abi.md describes it for guest authors. */
 import { GuestRefused } from "./guest-refused.ts";
 import { signaturesOf } from "./signatures.ts";
 
@@ -84,7 +84,7 @@ export function compileGuest(wasm: Uint8Array): WebAssembly.Module {
     const isMemory = from === "env" && name === "memory";
     if (isAllowed(from, name) && kind === (isMemory ? "memory" : "function")) continue;
     throw new GuestRefused("GUEST_IMPORT", `the guest imports the ${kind} ${from}.${name}`, {
-      hint: "Import only what docs/reference/guest-abi.md lists: anything else could differ between two hosts.",
+      hint: "Import only what docs/internals/guest-abi.md lists: anything else could differ between two hosts.",
     });
   }
   if (!imports.some(({ kind }) => kind === "memory")) {
@@ -96,7 +96,7 @@ export function compileGuest(wasm: Uint8Array): WebAssembly.Module {
   for (const name of EXPORTS) {
     if (offered.some((it) => it.name === name)) continue;
     throw new GuestRefused("GUEST_EXPORT", `the guest exports no function ${name}`, {
-      hint: "Export every function that docs/reference/guest-abi.md does not call optional.",
+      hint: "Export every function that docs/internals/guest-abi.md does not call optional.",
     });
   }
   checkTypes(wasm);
@@ -110,7 +110,7 @@ function checkTypes(wasm: Uint8Array): void {
     if (!isChecked || type === TYPES[name]) continue;
     const code = role === "imports" ? "GUEST_IMPORT" : "GUEST_EXPORT";
     throw new GuestRefused(code, `the guest ${role} ${name}${type}, not ${name}${TYPES[name]}`, {
-      hint: "Declare it as docs/reference/guest-abi.md does.",
+      hint: "Declare it as docs/internals/guest-abi.md does.",
     });
   }
 }
@@ -121,7 +121,7 @@ export function exportsOf(instance: WebAssembly.Instance): GuestExports {
     const found = instance.exports[name];
     if (isGuestFunction(found)) return found;
     throw new GuestRefused("GUEST_EXPORT", `the guest exports no function ${name}`, {
-      hint: "Export every function that docs/reference/guest-abi.md does not call optional.",
+      hint: "Export every function that docs/internals/guest-abi.md does not call optional.",
     });
   };
   const optional = (name: (typeof OPTIONAL_EXPORTS)[number]): GuestFunction | null => {

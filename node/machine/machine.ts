@@ -232,7 +232,7 @@ function instantiate(
   const version = guest.abi_version();
   if (version === ABI_VERSION) return guest;
   throw new GuestRefused("GUEST_ABI_VERSION", `the guest speaks ABI ${String(version)}`, {
-    hint: `Build it for ABI ${ABI_VERSION}, as docs/reference/guest-abi.md describes it.`,
+    hint: `Build it for ABI ${ABI_VERSION}, as docs/internals/guest-abi.md describes it.`,
   });
 }
 

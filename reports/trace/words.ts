@@ -1,4 +1,4 @@
-/** Describes an event in words, most important fields first (see docs/reference/record.md). */
+/** Describes an event in words, most important fields first (see docs/internals/events.md). */
 import { nameOf } from "../../harness/check/events.ts";
 import { INVARIANT_STATUS } from "../../harness/check/invariants.ts";
 import { RECOVERY_SOURCE } from "../../harness/record/dr.ts";

@@ -2,9 +2,10 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import t from "tap";
-import { referenceDocs } from "../../chaos/cli/reference.ts";
+import { scenarioJsonSchema } from "../../chaos/plan/json-schema.ts";
 import { RULES } from "../../harness/systems/pair/invariants/rules.ts";
 import { timingFor } from "../../node/core/timing.ts";
+import { generatedPages } from "../docs/pages.ts";
 
 const read = (path: string): string => readFileSync(path, "utf8");
 
@@ -54,12 +55,42 @@ const SOURCES = ["node", "harness", "chaos", "reports", "suites", ".config"].fla
 );
 const RULE_NUMBER = /\b(?!P50|P9\d)((?:P|T|D|S|LS|SW|HA|DR|LAN)[1-9]\d?)\b/g;
 
-await t.test("generated tables are up to date (npm run docs)", (t) => {
-  const documents = referenceDocs(process.cwd());
-  t.equal(documents.size, 2);
-  for (const [path, text] of documents) t.equal(read(path), text, path);
-  t.ok(captures(read("docs/reference/faults.md"), /^## (.*)/gm).length >= 12);
-  t.ok(captures(read("docs/reference/errors.md"), /^\| `([A-Z_]+)` \|/gm).length >= 18);
+await t.test("generated pages are up to date (npm run docs)", async (t) => {
+  for (const [path, text] of await generatedPages()) t.equal(read(path), text, path);
+});
+
+await t.test("the scenario reference names every field of the schema", (t) => {
+  const pages = ["scenarios", "faults", "sites", "health", "gates"];
+  const text = pages.map((page) => read(`docs/reference/${page}.md`)).join("\n");
+  const fields = new Set<string>();
+  JSON.parse(scenarioJsonSchema(), (key, value: object) => {
+    if (key === "properties") for (const field of Object.keys(value)) fields.add(field);
+    return value;
+  });
+  t.ok(fields.has("atMs"));
+  const isNamed = (field: string): boolean => new RegExp(`[\`. {]${field}[\`.:,} ]`).test(text);
+  t.same(
+    [...fields].filter((field) => field !== "$schema" && !isNamed(field)),
+    [],
+  );
+  t.end();
+});
+
+await t.test("the index lists every guide and reference page", (t) => {
+  const listed = captures(read("docs/README.md"), /\]\(([^)#]+)/g).map((to) => join("docs", to));
+  const pages = PAGES.filter((page) => /^docs\/(guides|reference)\//.test(page));
+  t.same(
+    pages.filter((page) => !listed.includes(page)),
+    [],
+  );
+  t.end();
+});
+
+await t.test("no page lets npx fetch the unrelated package of the same name", (t) => {
+  t.same(
+    PAGES.filter((page) => /npx faultline/.test(read(page))),
+    [],
+  );
   t.end();
 });
 

@@ -1,6 +1,6 @@
 /**
  * Goal: what simulated time shows holds for real processes: the same plans come to the same verdicts, and take as long, but for what the model leaves out
- * (docs/guides/simulation.md, "Agreement with real processes").
+ * (docs/internals/simulator.md, "Agreement with real processes").
  * Method: twenty plans, two of each of ten scenarios, each run by the built command in both beds.
  */
 import { mkdtempSync, rmSync } from "node:fs";
@@ -19,7 +19,7 @@ const SCENARIOS = [
   ...["level2/switch-over", "power/both-at-once", "resync/blank-disk"],
 ];
 const SEEDS = [1, 2];
-/** Interruption in `local` less the one in `sim`, as docs/guides/simulation.md states it. Unit: milliseconds. */
+/** Interruption in `local` less the one in `sim`, as docs/internals/simulator.md states it. Unit: milliseconds. */
 const MODEL_ERROR = { median: 60, each: 300 } as const;
 /** With more than that nothing is timed: a host that waits for a core stands still, which the model has only as a fault. */
 const LOAD_MAX = 1.5;

@@ -1,41 +1,73 @@
-/** Groups the commands in the top-level `--help` by use. */
-import { type Command, Help } from "@commander-js/extra-typings";
+/** Groups the commands of the top-level `--help`, and the flags of the long ones, by use. */
+import { type Command, Help, type HelpConfiguration } from "@commander-js/extra-typings";
 
-const GROUPS: Readonly<Record<string, readonly string[]>> = {
-  "Get started:": ["init", "doctor", "list", "schema", "completion"],
-  "Run chaos tests:": ["run", "sim", "worker", "suite", "merge"],
-  "Measure and compare:": ["limits", "compare"],
-  "Inspect results:": ["report", "trace", "replay", "shrink", "check", "audit"],
-  "Run a cluster:": ["up", "status", "console", "fault", "heal", "logs", "down"],
-  "Operate a running cluster:": [
-    "protect",
-    "unprotect",
-    "migrate",
-    "level",
-    "drain",
-    "undrain",
-    "resolve",
-    "force-boot",
-    "dr",
-  ],
+/** Names by heading, separated by spaces, in the order of the help. */
+type Groups = Readonly<Record<string, string>>;
+
+const COMMANDS: Groups = {
+  "Start here:": "run list report up limits",
+  "Set up:": "init doctor schema completion",
+  "More ways to test:": "compare sim suite worker merge",
+  "Inspect results:": "trace replay shrink check audit",
+  "Watch and break a running cluster:": "status console fault heal logs down",
+  "Operate a running cluster:":
+    "protect unprotect migrate level drain undrain resolve force-boot dr",
 };
 
-/** Call after adding all commands. An unlisted command appears under "Commands:". */
+const UNDER_TEST = "system option guest level";
+const TIMEOUTS = "failure-timeout lease assumed-rtt";
+
+const FLAGS: Readonly<Record<string, Groups>> = {
+  up: {
+    "Cluster:": `${UNDER_TEST} console port data name`,
+    "Sites:": "sites distance rtt route-factor dr",
+    "Quorum:": "quorum quorum-site quorum-distance quorum-rtt peer-loss",
+    "VMs:": "vms unprotected hardware preferred",
+    "Timeouts and policies:": `${TIMEOUTS} policy release mismatch`,
+    "Pool (Level 1):": "hosts host-memory tolerate pool-vms",
+  },
+  run: {
+    "What to run:": `all bed ${UNDER_TEST} boot-ms seed seeds plan host-command`,
+    "Load:": "workload workload-option rate value-bytes client-timeout",
+    "Gates:":
+      "max-downtime max-redundancy min-availability max-write-latency max-lost-writes max-rpo baseline",
+  },
+  limits: {
+    "Link:": "miles km rtt link route-factor jitter loss bandwidth quorum-rtt",
+    "Application:": "objective request workload workload-option rate boot-ms",
+    "System:": `${UNDER_TEST} dr ${TIMEOUTS}`,
+  },
+};
+
+/** Call after adding all commands. What is not listed comes last, under Commander's heading. */
 export function groupCommands(program: Command): void {
-  for (const [heading, names] of Object.entries(GROUPS)) {
-    for (const command of program.commands) {
-      if (names.includes(command.name())) command.helpGroup(heading);
-    }
-  }
-  const order = Object.values(GROUPS).flat();
-  const standard = new Help();
   program.configureHelp({
     subcommandTerm: (command) => command.name(),
-    visibleCommands: (command) =>
-      standard
-        .visibleCommands(command)
-        .toSorted((one, other) => order.indexOf(one.name()) - order.indexOf(other.name())),
-    // Commander would order the groups by when their commands were added.
-    groupItems: (_added, visible, groupOf) => standard.groupItems(visible, visible, groupOf),
+    ...grouped(COMMANDS, program.commands),
   });
+  for (const command of program.commands) {
+    const groups = FLAGS[command.name()];
+    if (groups !== undefined) command.configureHelp(grouped(groups, command.options));
+  }
+}
+
+interface Item {
+  name(): string;
+  helpGroup(heading: string): unknown;
+}
+
+function grouped(groups: Groups, items: readonly Item[]): HelpConfiguration {
+  for (const [heading, names] of Object.entries(groups)) {
+    for (const item of items) if (names.split(" ").includes(item.name())) item.helpGroup(heading);
+  }
+  const order = Object.values(groups).join(" ").split(" ");
+  const rank = (item: Item): number =>
+    order.includes(item.name()) ? order.indexOf(item.name()) : order.length;
+  return {
+    // Commander would order the groups by when their items were added.
+    groupItems(_added, visible, groupOf) {
+      const sorted = visible.toSorted((one, other) => rank(one) - rank(other));
+      return new Help().groupItems(sorted, sorted, groupOf);
+    },
+  };
 }

@@ -1,4 +1,4 @@
-/** The experiment at one distance and level (docs/reference/limits.md, "Method"). */
+/** The experiment at one distance and level (docs/internals/limits-method.md). */
 import { median } from "simple-statistics";
 import type { Micros } from "../../../harness/record/types.ts";
 import { has } from "../../../harness/rig/rig.ts";

@@ -72,7 +72,7 @@ export type PoolEffect =
 
 export type MemberState = "starting" | "member" | "suspended" | "fenced";
 
-/** Events for the run's record (docs/reference/record.md). */
+/** Events for the run's record (docs/internals/events.md). */
 export type PoolNote =
   /** `stalledMs`: for how long the host had not run before it stopped the VM. */
   | (VmNote & { readonly stalledMs?: Milliseconds })

@@ -14,7 +14,7 @@ export interface NativeProgram {
   readonly requires?: Requirements;
   /** Set for a program that refuses to run as root. It then runs as `nobody`. */
   readonly unprivileged?: boolean;
-  /** Runs once on a new volume, before the first start. */
+  /** Runs once on a new volume. If interrupted, it runs again in an empty folder. */
   install?(node: GuestNode): readonly string[];
   /** The program and its arguments. It must stay in the foreground. */
   command(node: GuestNode): readonly string[];
