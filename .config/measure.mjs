@@ -1,6 +1,6 @@
 /**
  * Builds, then runs a program from suites/. `bench` measures the figures in the README and docs/,
- * and `campaign` runs seeds. Both write docs/measurements.md.
+ * and `campaign` runs seeds. Both write docs/internals/measurements.
  *
  * Usage: node .config/measure.mjs bench|campaign|mutants [option ...]
  *

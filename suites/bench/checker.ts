@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { generateHistory, type HistoryPlan } from "../harness/check/generated-history.ts";
 
-/** One row of docs/measurements.md. */
+/** One row of the benchmark. */
 export interface CheckerRow {
   readonly what: string;
   readonly found: string;

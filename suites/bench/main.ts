@@ -1,5 +1,6 @@
 /**
- * Runs benchmark groups. Each replaces its own section of docs/measurements.md when it finishes.
+ * Runs benchmark groups and prints their results with their targets. A group in ./published.ts also
+ * replaces its section in docs/internals/measurements, if the code is committed.
  * Usage: npm run bench [-- --full] [-- --only <group> ...]. Exits 1 if a target is missed.
  */
 
@@ -16,6 +17,7 @@ import { consoleRows } from "./console.ts";
 import { dr } from "./dr.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { guestLatency } from "./guest-latency.ts";
+import { headline } from "./headline.ts";
 import { htmlReport } from "./html-report.ts";
 import { jepsenRows } from "./jepsen.ts";
 import { kills, lockstepKills } from "./kills.ts";
@@ -26,9 +28,10 @@ import { lockstepLatency } from "./lockstep-latency.ts";
 import { native, nativeSizes } from "./native.ts";
 import { planning, sweepTime } from "./planning.ts";
 import { pool } from "./pool.ts";
+import { PUBLISHED } from "./published.ts";
 import { queueOverhead } from "./queue.ts";
 import { falseAlarms, knownBugs } from "./random-plans.ts";
-import { type MeasuredGroup, renderGroup } from "./report.ts";
+import { type MeasuredGroup, renderFigures, renderGroup } from "./report.ts";
 import { resyncs } from "./resync.ts";
 import { type Row, unmeasured } from "./row.ts";
 import { runs } from "./runs.ts";
@@ -49,20 +52,21 @@ interface Group {
 }
 
 const GROUPS: Readonly<Record<string, Group>> = {
+  headline: { title: "Failure of the active host, `local`", measure: headline },
   kills: { title: "Host crashes at Level 2, `local`", measure: kills },
   "lockstep-kills": { title: "Host crashes at Level 3, `local`", measure: lockstepKills },
-  compare: { title: "A host crash in four systems, `local`", measure: compareSystems },
+  compare: { title: "A host crash in other systems, `local`", measure: compareSystems },
   adapters: { title: "Lost writes and distance on real servers, `local`", measure: adapters },
   "false-alarms": { title: "Random plans on correct servers, `local`", measure: falseAlarms },
   "known-bugs": { title: "Random plans against known bugs, `local`", measure: knownBugs },
   "list-append": { title: "The list-append checker", measure: listAppend },
-  native: { title: "Failover, latency and throughput, `local`", measure: native },
+  native: { title: "PostgreSQL and Redis on the mirrored disk, `local`", measure: native },
   "native-size": {
-    title: "Memory and downtime by size of the data, `local`",
+    title: "PostgreSQL by size of the data, `local`",
     measure: nativeSizes,
   },
   lockstep: {
-    title: "Hangs, blackholes and migration at Level 3, `local`",
+    title: "Lockstep, `local`",
     measure: lockstepCases,
   },
   "lockstep-latency": { title: "Latency at Level 3, `local`", measure: lockstepLatency },
@@ -76,7 +80,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   },
   resync: { title: "Resync", measure: resyncs },
   "guest-latency": { title: "Guest latency during resync", measure: guestLatency },
-  "false-failovers": { title: "False failovers", measure: falseFailovers },
+  "false-failovers": { title: "False failovers at Level 2", measure: falseFailovers },
   "lockstep-false-failovers": {
     title: "False failovers at Level 3",
     measure: lockstepFalseFailovers,
@@ -127,16 +131,16 @@ async function main(): Promise<void> {
     say,
   };
   const chosen = Object.entries(GROUPS).filter(([name]) => only?.includes(name) !== false);
-  // Read the commit first: writing a section makes the working tree dirty.
   const when = `on ${new Date().toISOString().slice(0, 10)} at ${commit()}`;
   let isMissed = false;
   for (const [name, group] of chosen) {
     const measured = await measureGroup(name, group, bench);
     const command = `npm run bench -- ${full ? "--full " : ""}--only ${name}`;
     const conditions = `\`${command}\` ${when}; ${machine()}. Proxy: ${proxyName()}.`;
-    const text = renderGroup(measured, conditions);
-    writeSection(name, text);
-    process.stdout.write(`${text}\n\n`);
+    process.stdout.write(`${renderGroup(measured, conditions)}\n\n`);
+    const selection = PUBLISHED[name];
+    const figures = selection === undefined ? null : renderFigures(measured, conditions, selection);
+    if (figures !== null) writeSection(name, figures);
     isMissed ||= measured.rows.some(({ missed }) => missed.length > 0);
   }
   process.exit(isMissed ? WORST_STATUS : 0);
@@ -153,8 +157,12 @@ async function measureGroup(name: string, group: Group, bench: Bench): Promise<M
   return { title: group.title, rows, seconds, loadBefore, loadAfter: loadavg()[0] ?? 0 };
 }
 
-const commit = (): string =>
-  execFileSync("git", ["describe", "--always", "--dirty"], { encoding: "utf8" }).trim();
+/** Changed pages do not count, so one benchmark can follow another. */
+function commit(): string {
+  const git = (...args: string[]): string => execFileSync("git", args, { encoding: "utf8" }).trim();
+  const changes = git("status", "--porcelain", "-uno", "--", ".", ":!docs", ":!README.md");
+  return `${git("rev-parse", "--short", "HEAD")}${changes === "" ? "" : "-dirty"}`;
+}
 
 function machine(): string {
   const gib = (totalmem() / 2 ** 30).toFixed(0);

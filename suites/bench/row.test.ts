@@ -1,5 +1,5 @@
 /**
- * Goal: a row of docs/measurements.md that has no number to compare, or to compare with, has met nothing.
+ * Goal: a row of a benchmark that has no number to compare, or to compare with, has met nothing.
  * Method: what lockstep-latency.ts gives without a round trip, guest-latency.ts without an answer, and interruption.ts without an end.
  */
 import t from "tap";

@@ -1,4 +1,4 @@
-/** What one row of docs/measurements.md says, and whether it is what was aimed at. */
+/** One row of a benchmark: its result, and whether that meets its target. */
 import { type Summary, summarize } from "../../harness/check/stats.ts";
 
 export type Statistic = "p50" | "p95" | "p99" | "max";
@@ -13,6 +13,8 @@ export interface Bound {
 export interface Row {
   readonly what: string;
   readonly found: string;
+  /** `found` in several columns, for a page of the manual. */
+  readonly cells?: readonly string[];
   /** Empty: nothing is aimed at. */
   readonly target: string;
   /** Empty: met. */

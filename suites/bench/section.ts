@@ -1,32 +1,36 @@
 /** Named sections of the measurement pages. Text outside the sections is never changed. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 
-const INDEX = "docs/measurements.md";
-const PAGES = "docs/measurements";
+const PAGES = "docs/internals/measurements";
 
-const marked = (name: string, body: string): string =>
-  `<!-- begin ${name} -->\n${body}\n<!-- end ${name} -->`;
-const pattern = (name: string): RegExp => new RegExp(marked(name, "(.*?)"), "s");
+const begin = (name: string): string => `<!-- begin ${name} -->`;
+const end = (name: string): string => `<!-- end ${name} -->`;
+const pattern = (name: string): RegExp => new RegExp(`${begin(name)}(.*?)${end(name)}`, "s");
 
-/** Replaces a section in place. A new section goes at the end. */
+/** Replaces the text between a section's markers, which may be empty. */
 export function withSection(page: string, name: string, body: string): string {
-  const section = marked(name, body);
-  if (pattern(name).test(page)) return page.replace(pattern(name), () => section);
-  return `${page.trimEnd()}\n\n${section}\n`;
+  return page.replace(pattern(name), () => `${begin(name)}\n${body}\n${end(name)}`);
 }
 
-/** The page that has the section's markers. A section without any goes on the index page. */
-const pageOf = (name: string): string =>
-  readdirSync(PAGES)
+/** @throws Error if no page has the section's markers */
+function pageOf(name: string): string {
+  const page = readdirSync(PAGES)
     .map((file) => `${PAGES}/${file}`)
-    .find((page) => pattern(name).test(readFileSync(page, "utf8"))) ?? INDEX;
-
-/** Returns an empty string if the section does not exist. */
-export function readSection(name: string): string {
-  return pattern(name).exec(readFileSync(pageOf(name), "utf8"))?.[1] ?? "";
+    .find((path) => pattern(name).test(readFileSync(path, "utf8")));
+  if (page === undefined) throw new Error(`no page in ${PAGES} has ${begin(name)}`);
+  return page;
 }
 
+export function readSection(name: string): string {
+  return pattern(name).exec(readFileSync(pageOf(name), "utf8"))?.[1]?.trim() ?? "";
+}
+
+/** Nobody can reproduce a figure from uncommitted code, so such a section is not written. */
 export function writeSection(name: string, body: string): void {
   const page = pageOf(name);
+  if (body.includes("-dirty")) {
+    process.stderr.write(`${name}: ${page} is unchanged, because the code is not committed\n`);
+    return;
+  }
   writeFileSync(page, withSection(readFileSync(page, "utf8"), name, body));
 }

@@ -1,6 +1,6 @@
 /**
  * Seeds of every scenario in simulated time, round after round, for so many minutes or so many seeds each. A seed that does not pass is printed with the command
- * that repeats it, and the campaign goes on. What came of it is written into docs/measurements.md.
+ * that repeats it, and the campaign goes on. What came of it is written into docs/internals/measurements.
  * Usage: npm run campaign [-- --minutes 20 | --seeds 2000] [-- --from 1]. Exit 1 when a seed did not pass.
  * `-- --plans [--level 2] [--minutes 20]` runs random plans instead, from the first seed that none ran yet; `--result <file>` takes the document of such a
  * campaign that `faultline sim --json` has run elsewhere, `--note` what a reader must know.

@@ -1,5 +1,5 @@
 /**
- * Runs random plans of the profile `everything`. docs/measurements.md keeps the latest campaign of
+ * Runs random plans of the profile `everything`. The manual keeps the latest campaign of
  * each level, and the next one starts after its last seed.
  */
 import { readFileSync } from "node:fs";
@@ -79,7 +79,7 @@ export function rowOf(
   const cells = [
     ...[level, `${first}..${last}`, bad.length, `${speed.simulatedHours.toFixed(0)} h`],
     `${(speed.tookSeconds / 60).toFixed(0)} min`,
-    ...[of.date, commit.slice(0, 7), of.machine, remarks.join("; ")],
+    ...[of.date, commit.replace(/^(\w{7})\w*/, "$1"), of.machine, remarks.join("; ")],
   ];
   return { level, first, last, bad: bad.length, line: `| ${cells.join(" | ")} |` };
 }

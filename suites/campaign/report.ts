@@ -1,4 +1,4 @@
-/** A campaign as a section of docs/measurements.md. */
+/** A campaign as a section of the measurement pages. */
 
 export interface Round {
   readonly n: number;

@@ -1,6 +1,7 @@
 /** The pages that have a generated part. */
 import { readFileSync } from "node:fs";
 import { HARNESS_ERRORS } from "../../harness/support/errors.ts";
+import { readSection } from "../bench/section.ts";
 import { apiReference } from "./api.ts";
 import { catalogue } from "./catalogue.ts";
 import { cliReference } from "./cli.ts";
@@ -10,6 +11,7 @@ import { code, table, withGenerated } from "./markdown.ts";
 /** Each page as it should be, by its path from the root of the repository. */
 export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   const parts = {
+    "README.md": readSection("headline").replace(/^## .*\n+/, ""),
     "docs/reference/api.md": apiReference(),
     "docs/reference/catalogue.md": catalogue(),
     "docs/reference/cli.md": await cliReference(),

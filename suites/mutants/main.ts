@@ -1,16 +1,12 @@
 /**
- * Plants every mistake of the list into a copy of the program, one at a time, and counts how many
- * random plans it takes until one fails.
- * Usage: npm run mutants [-- --tries 20] [--resume] [--plans 500] [--minutes 60] [--jobs 2] [--only
- * <part of a name>]. `--plans`: at most, in each try; `--minutes`: no mistake is begun after so
- * long. With `--tries` what is found goes to docs/internals/mutation-testing.md, and with
- * `--resume` mistakes that have as many tries there are left out, but for those that fewer plans
- * did not find. Exit 1 when one was not found, or what was found fails without it, too.
+ * Applies each mutant to a copy of the program, and counts the random plans until one fails.
+ * Usage: npm run mutants -- [--only <text>] [--tries 20] [--resume] [--plans 500] [--minutes 60]
+ * [--jobs 2]. See docs/internals/mutation-testing.md.
  */
 import { execFileSync } from "node:child_process";
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import type { Level } from "../../chaos/plan/system.ts";
 import { LOCKSTEP_MUTATIONS } from "./mutations/lockstep.ts";
@@ -25,7 +21,7 @@ const PLANS_MAX = 500;
 /** Between the first seeds of two tries: they share no plan. */
 const TRY_SEEDS = 10_000;
 const ROOT = resolve(import.meta.dirname, "../../..");
-const TABLE = resolve(ROOT, "docs/internals/mutation-testing.md");
+const TABLE = resolve(ROOT, ".faultline/mutants.md");
 const MISSED_STATUS = 1;
 
 async function huntOne(mutation: Mutation, tries: number, runsMax: number) {
@@ -79,6 +75,7 @@ async function main(): Promise<void> {
     date: new Date().toISOString().slice(0, 10),
     commit: execFileSync("git", ["describe", "--always", "--dirty"], { encoding: "utf8" }).trim(),
   };
+  mkdirSync(dirname(TABLE), { recursive: true });
   const known = existsSync(TABLE) ? rowsOf(readFileSync(TABLE, "utf8")) : [];
   const due = inOrder(
     MUTATIONS.filter((one) => one.beyondPlans === undefined && one.name.includes(values.only)),

@@ -1,6 +1,4 @@
-/**
- * Renders and parses docs/internals/mutation-testing.md, which also stores progress for --resume.
- */
+/** Renders and parses the results of `npm run mutants`, which also store progress for --resume. */
 import type { Mutation } from "./mutations/mutation.ts";
 import type { Sought } from "./plant.ts";
 
@@ -80,27 +78,6 @@ export function isSettled(
   return row.worst !== null || row.runsMax >= hunt.runsMax;
 }
 
-const INTRODUCTION = `# Mutation testing
-
-A passing run means something only if the checkers can fail. Each *mutant* in
-\`suites/mutants/mutations/\` is a small edit that breaks a [protocol rule](protocol/README.md) or
-the harness.
-\`npm run mutants\` applies one at a time to a copy of the program, then simulates random plans and a
-few scenarios until a check fails. It exits 1 if a mutant survives, or if the plan also fails without
-it. \`npm test\` checks that every mutant still applies.
-
-| Option | Effect |
-|---|---|
-| \`--only <text>\` | Run the mutants whose name contains the text |
-| \`--tries <n>\` | Search n times from different seeds, and regenerate this page |
-| \`--resume\` | Skip mutants that already have that many tries |
-| \`--plans <n>\` | Plans per try (default 500) |
-| \`--minutes <n>\`, \`--jobs <n>\` | Time limit and parallelism |
-
-## Results
-
-From \`npm run mutants -- --tries 20 --resume\`.`;
-
 /** @param mistakes all mutants, in table order */
 export function renderTable(rows: readonly HuntRow[], mistakes: readonly Mutation[]): string {
   const hunted = mistakes.filter(({ beyondPlans }) => beyondPlans === undefined);
@@ -112,7 +89,6 @@ export function renderTable(rows: readonly HuntRow[], mistakes: readonly Mutatio
     0.5,
   );
   return [
-    INTRODUCTION,
     `${done.length} of ${hunted.length} mutants have been run. Median plans to catch one: ${half ?? "?"}. Survived at least one try: ${missed}.`,
     "",
     "| Mutant | Rule | Tries | Plans, median | Plans, worst | Caught by | Date | Commit |",

@@ -1,0 +1,32 @@
+/**
+ * The figures that the manual shows, by group. Each group here has markers on a page in
+ * docs/internals/measurements. Any other row or group is printed only.
+ */
+import { HEADLINE_COLUMNS } from "./headline.ts";
+import type { Selection } from "./report.ts";
+
+/** The downtime of the active host's failure is left to `headline`, so that it appears once. */
+const KILLS = /^downtime.*(of the standby|rejoins)|redundancy restored|data loss/;
+
+export const PUBLISHED: Readonly<Record<string, Selection>> = {
+  headline: { rows: /^(Level|PostgreSQL)/, columns: HEADLINE_COLUMNS },
+  kills: { rows: KILLS },
+  "lockstep-kills": { rows: KILLS },
+  lockstep: { rows: /^downtime, migration/ },
+  stalls: { rows: /longest stall|first alert/ },
+  "false-failovers": { rows: /^false failovers/ },
+  "lockstep-false-failovers": { rows: /^false failovers/ },
+  compare: { rows: /^etcd/ },
+  adapters: { rows: /lost writes|slope/ },
+  dr: { rows: /^(Lag|First reply|RPO)/ },
+  vms: { rows: /slowest of ten|^Memory/ },
+  limits: { rows: /^Slope|^The same|at 150 miles|, miles$/ },
+  "protection-cost": { rows: /in flight/ },
+  resync: { rows: /^resync, full/ },
+  "guest-latency": { rows: /^guest p99/ },
+  native: { rows: /kills of the active|slope|pgbench|against/ },
+  "native-size": { rows: /^(Host memory|downtime)|lost writes/ },
+  simulator: { rows: /^random plans/ },
+  checker: { rows: /^check / },
+  compose: { rows: /built images|^Memory/ },
+};

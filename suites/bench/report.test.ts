@@ -1,0 +1,45 @@
+/** The manual gets a group's selected figures, and neither targets nor uncommitted results. */
+import { readdirSync, readFileSync } from "node:fs";
+import t from "tap";
+import { PUBLISHED } from "./published.ts";
+import { renderFigures, renderGroup } from "./report.ts";
+import { fact, unmeasured } from "./row.ts";
+import { readSection, withSection, writeSection } from "./section.ts";
+
+const rows = [fact("downtime", "300 ms", { target: "≤ 250", isMet: false }), fact("CPU", "80 %")];
+const group = { title: "Kills", rows, seconds: 1, loadBefore: 0, loadAfter: 0 };
+
+await t.test("targets and unselected rows go to the terminal only", (t) => {
+  t.match(renderGroup(group, "At abc."), /300 ms \| ≤ 250 \| \*\*missed.*CPU/s);
+  t.equal(
+    renderFigures(group, "At abc.", { rows: /^downtime/ }),
+    "## Kills\n\n| Measurement | Result |\n|---|---|\n| downtime | 300 ms |\n\nAt abc.",
+  );
+  const failed = { title: "Kills", rows: [unmeasured("group kills", "no proxy")] };
+  t.equal(renderFigures(failed, "At abc.", { rows: /^downtime/ }), null);
+  t.end();
+});
+
+await t.test("an empty section is filled in place", (t) => {
+  t.equal(
+    withSection("a\n<!-- begin x -->\n<!-- end x -->\nb", "x", "$& 1"),
+    "a\n<!-- begin x -->\n$& 1\n<!-- end x -->\nb",
+  );
+  t.end();
+});
+
+await t.test("a section from uncommitted code is not written", (t) => {
+  const before = readSection("headline");
+  writeSection("headline", `${before} at 0123abc-dirty`);
+  t.equal(readSection("headline"), before);
+  t.end();
+});
+
+await t.test("every published group has a place on a page without targets", (t) => {
+  for (const name of Object.keys(PUBLISHED)) t.doesNotThrow(() => readSection(name), name);
+  const folder = "docs/internals/measurements";
+  for (const page of readdirSync(folder)) {
+    t.notMatch(readFileSync(`${folder}/${page}`, "utf8"), /-dirty|\| Target \|/, page);
+  }
+  t.end();
+});
