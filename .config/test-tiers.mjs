@@ -8,6 +8,7 @@ const SLOW = [
   /^chaos\/cli\/(baseline-guards|cli|sim|sqlite|workloads)\./,
   /^chaos\/(batch\/commands|grey-links|partial-outages|scenarios|faults\/hardware-faults|verdict\/gates)\./,
   /^harness\/(adapter|systems)\//,
+  /^docs\/tutorial\./,
   /^reports\/(browser|limits\/page)\./,
   /^(gates\/gates|node\/machine\/build-gate|mutants\/few)\./,
 ];

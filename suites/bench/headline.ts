@@ -2,7 +2,12 @@
  * The README's table: crashes and hangs of the active host, in turns and under one load. Each system
  * takes all its faults in one cluster. Needs what the group `native` needs.
  */
-import { type Cluster, type ClusterOptions, startCluster, type Verdict } from "../../chaos/index.ts";
+import {
+  type Cluster,
+  type ClusterOptions,
+  startCluster,
+  type Verdict,
+} from "../../chaos/index.ts";
 import { summarize } from "../../harness/check/stats.ts";
 import { spanOf } from "../../reports/model/figures.ts";
 import { whole } from "../../reports/model/format.ts";

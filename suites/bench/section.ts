@@ -22,7 +22,11 @@ function pageOf(name: string): string {
 }
 
 export function readSection(name: string): string {
-  return pattern(name).exec(readFileSync(pageOf(name), "utf8"))?.[1]?.trim() ?? "";
+  return (
+    pattern(name)
+      .exec(readFileSync(pageOf(name), "utf8"))?.[1]
+      ?.trim() ?? ""
+  );
 }
 
 /** Nobody can reproduce a figure from uncommitted code, so such a section is not written. */

@@ -23,7 +23,11 @@ async function run(cwd: string, ...args: readonly string[]): Promise<void> {
 const PICTURES: Readonly<Record<string, (cwd: string, browser: Browser) => Promise<void>>> = {
   async report(cwd, browser) {
     const file = join(cwd, "report.html");
-    await run(cwd, ..."run level2/hang-active --bed sim --seed 1 --reporter".split(" "), `html:${file}`);
+    await run(
+      cwd,
+      ..."run level2/hang-active --bed sim --seed 1 --reporter".split(" "),
+      `html:${file}`,
+    );
     const { page } = await openFile(browser, file, { viewport: { width: 1_200, height: 780 } });
     await page.screenshot({ path: `${IMAGES}/report.png` });
   },
