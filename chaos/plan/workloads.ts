@@ -55,7 +55,7 @@ const SIM_THINK_MIN_MS = 95;
  */
 const SWARM_PROBE = 50;
 /** The same for an external server, which must read back each of the probe's keys. */
-const SERVER_SWARM_PROBE = 25;
+const SERVER_SWARM_PROBE = 20;
 
 /**
  * The parameters of a named workload in this bed. `afterServiceMs` is how long the fault phase

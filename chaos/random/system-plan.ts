@@ -33,8 +33,11 @@ const OWN_FAULTS = 700;
 /** Draws after which a list of faults counts as unsupported. */
 const TRIES = 40;
 const CALM_MS = 700;
-/** A lighter load than a scenario's, so that more seeds fit on a machine. */
-const THINK_MS = 20;
+/**
+ * A lighter load than a scenario's, so that more seeds fit on a machine. The clients must write
+ * less than the probe: `durability` cannot check their overwrites, and needs half of all writes.
+ */
+const THINK_MS = 75;
 const RECOVERY_FAILOVERS = 10;
 
 /**
