@@ -6,10 +6,12 @@ import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
 /** Models a replaced disk array: the host is killed and restarts on an empty disk. */
 export const blankDisk = defineFault({
   name: "blank-disk",
-  needs: ["disks"],
+  needs: ["drives"],
+  usesDevice: true,
   summary: "kills a host and erases its disk; healing restarts it",
   effect: {
-    local: "SIGKILL, then the disk file is removed",
+    local:
+      "SIGKILL, then the disk file is removed. A server keeps only the files that its adapter wrote at the start",
     sim: "the same with a simulated disk",
   },
   proves: "the disk's blocks changed",
@@ -30,7 +32,7 @@ export const blankDisk = defineFault({
 export async function exchangeDisk(
   target: string,
   by: SavedDisk | null,
-  rig: RigWith<"disks">,
+  rig: RigWith<"drives">,
 ): Promise<ActiveFault> {
   const heal = returnOf(target, rig);
   const killed = await killProcesses([target], rig);

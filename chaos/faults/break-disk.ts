@@ -1,10 +1,10 @@
 import * as v from "valibot";
 import { DISK_FAILED_STATUS } from "../../harness/check/invariants.ts";
-import type { DiskFault } from "../../harness/rig/rig.ts";
+import { type DiskFault, has } from "../../harness/rig/rig.ts";
 import { unreachable } from "../../harness/support/errors.ts";
 import { duration } from "../../harness/support/input/quantities.ts";
 import { defineFault, type Proof } from "./fault.ts";
-import { powerCycle, RESTART_FLAG, restartEntry } from "./power-cycle.ts";
+import { powerCycle, powerOff, RESTART_FLAG, restartEntry } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
 import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
 
@@ -16,10 +16,12 @@ const WHOLE: DiskFault = { kind: "none" };
 /** The disk fails under a running host. */
 export const breakDisk = defineFault({
   name: "break-disk",
-  needs: ["disks", "hardware"],
+  needs: ["drives"],
+  usesDevice: true,
   summary: "makes a disk fail, fill up, stall or slow down; healing repairs or replaces it",
   effect: {
-    local: "calls to the disk file fail, hang or take longer inside the host process",
+    local:
+      "calls to the disk file fail, hang or take longer inside the host process. After errors, healing power-cycles a server",
     sim: "disk calls return errors, hang or take longer",
   },
   proves: "at least one disk call was affected",
@@ -51,7 +53,10 @@ export const breakDisk = defineFault({
     const comeBack = returnOf(target, rig);
     const disks = rig.brokenDisks;
     const before = disks.bitten(target);
-    const at = await disks.set(target, faultOf(how, slowMs));
+    const fault = faultOf(how, slowMs);
+    const at = await disks.set(target, fault);
+    // A server's file system survives neither I/O errors nor the loss of its disk.
+    const mustCycle = !has(rig, "hardware") && (replace || fault.kind === "error");
     let isHealed = false;
     return {
       target,
@@ -59,11 +64,13 @@ export const breakDisk = defineFault({
       async heal() {
         if (isHealed) return;
         isHealed = true;
-        if (replace && restart) await rig.kill(target);
-        if (replace && rig.alive(target)) await rig.hardware.swapDisk(target);
+        if (mustCycle || (replace && restart)) await powerOff([target], rig);
+        if (replace && rig.alive(target) && has(rig, "hardware"))
+          await rig.hardware.swapDisk(target);
         else if (replace) await rig.replaceDisk(target, null);
         await disks.set(target, WHOLE);
-        if (restart) await powerCycle(target, rig, comeBack);
+        if (mustCycle) await comeBack();
+        else if (restart) await powerCycle(target, rig, comeBack);
         // A host that started on the broken disk has exited by itself.
         else if (rig.exits().findLast(({ process }) => process === target)?.expected === false) {
           await comeBack();

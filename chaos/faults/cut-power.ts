@@ -4,14 +4,15 @@ import { killProcesses, returnOf } from "./process-end.ts";
 import { resolveHost, targetSchema } from "./target.ts";
 
 /**
- * Cluster-wide power loss: both hosts die at once and lose their disk caches. They restart one
- * after the other.
+ * Cluster-wide power loss: all hosts die at once and lose their disk caches. One restarts first,
+ * then the others.
  */
 export const cutPower = defineFault({
   name: "cut-power",
-  summary: "cuts power to both hosts at once, then restarts them one after the other",
+  usesDevice: true,
+  summary: "cuts power to all hosts at once, then restarts one of them before the others",
   effect: {
-    local: "SIGKILL of both processes",
+    local: "SIGKILL of each host. A server's block device drops its unflushed writes",
     sim: "both hosts stop at the same instant, as in `kill-host`",
   },
   proves: "each process was running and ended by SIGKILL",
@@ -41,7 +42,7 @@ export const cutPower = defineFault({
     const startAll = async (names: readonly string[]): Promise<void> => {
       for (const host of names) await returns.get(host)?.();
     };
-    const { at, proof } = await killProcesses(hosts, rig);
+    const { at, proof } = await killProcesses(hosts, rig, rig.cutPower);
     const others = hosts.filter((host) => host !== first);
     return {
       target: `${hosts.join(" and ")}, ${first} first`,

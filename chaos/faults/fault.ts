@@ -26,6 +26,8 @@ export interface Fault<
   readonly name: Name;
   /** A system without these capabilities refuses the fault. */
   readonly needs?: readonly Needs[];
+  /** An external server must have its data on a block device that the harness serves. */
+  readonly usesDevice?: boolean;
   /** One sentence for `list`. */
   readonly summary: string;
   /** How it is done in each bed. */

@@ -1,5 +1,5 @@
 import { defineFault } from "./fault.ts";
-import { powerCycle } from "./power-cycle.ts";
+import { powerOff } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
 import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
 
@@ -9,11 +9,13 @@ import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
  */
 export const loseFlushes = defineFault({
   name: "lose-flushes",
-  needs: ["disks"],
+  needs: ["drives"],
+  usesDevice: true,
   summary:
     "makes a disk acknowledge flushes without performing them; healing power-cycles the host",
   effect: {
-    local: "writes stay in the host's write cache, of which SIGKILL leaves a random subset",
+    local:
+      "writes stay in the host's write cache, of which SIGKILL leaves a random subset. A server loses them all",
     sim: "only a random subset of the affected writes survives the power cycle",
   },
   proves: "at least one flush was skipped",
@@ -31,9 +33,9 @@ export const loseFlushes = defineFault({
       target,
       at,
       async heal() {
-        await rig.kill(target);
+        await powerOff([target], rig);
         await disks.set(target, { kind: "none" });
-        await powerCycle(target, rig, comeBack);
+        await comeBack();
       },
       proof() {
         const flushes = disks.bitten(target) - before;

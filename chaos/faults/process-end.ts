@@ -38,11 +38,12 @@ export function returnOf(host: string, rig: Rig): () => Promise<void> {
 export async function killProcesses(
   targets: readonly string[],
   rig: Rig,
+  kill = (...names: readonly string[]): Promise<Micros> => rig.kill(...names),
 ): Promise<KilledProcesses> {
   // Skip the exits of earlier incarnations.
   const before = new Map(targets.map((target) => [target, endsOf(target, rig).length]));
   const alive = new Set(targets.filter((target) => rig.alive(target)));
-  const at = await rig.kill(...targets);
+  const at = await kill(...targets);
   return {
     at,
     proof() {

@@ -122,6 +122,10 @@ export async function inject(
     throw new HarnessError("BAD_SCENARIO", `there is no fault "${spec.fault}"`, { hint });
   }
   checkVmTarget(fault, spec.vm, rig.topology);
+  if (fault.usesDevice === true && rig.withoutDevices !== undefined) {
+    const message = `${spec.fault} needs a block device: ${rig.withoutDevices.why}`;
+    throw new HarnessError("BAD_SCENARIO", message, { hint: rig.withoutDevices.hint });
+  }
   const missing = fault.needs?.find((need) => !has(rig, need));
   if (missing === undefined) return fault.inject(spec, onVm(rig, spec.vm) as PairRig, context);
   const message = `this system does not support ${spec.fault}, which needs ${CAPABILITIES[missing]}`;

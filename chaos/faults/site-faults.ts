@@ -5,6 +5,7 @@ import { isolateHost } from "./isolate-host.ts";
 import { cutLinks } from "./link-cuts.ts";
 import type { LinkTarget } from "./link-target.ts";
 import { CUT_FLAG } from "./link-target.ts";
+import { powerOff } from "./power-cycle.ts";
 import { returnOf } from "./process-end.ts";
 import { type Places, resolveHost, targetSchema } from "./target.ts";
 
@@ -81,7 +82,7 @@ export const cutSitePower = defineFault({
       async heal() {
         if (isHealed) return;
         isHealed = true;
-        await rig.kill(...powered);
+        await powerOff(powered, rig);
         await cut.heal();
         for (const restart of restarts) await restart();
       },

@@ -145,7 +145,7 @@ async function runCluster(
   const spec = specOf(options, seed);
   const scenario = `up/${name}`;
   const { path: runDir } = createRunFolder({ root, startedAt: new Date(), scenario, seed });
-  const bed = { runDir, scenario, env, signal, isKept: true, onProgress };
+  const bed = { runDir, scenario, env, signal, isKept: true, mayBreakDisks: true, onProgress };
   const dataDir = data === undefined ? join(runDir, "disks") : resolve(cwd, data);
   const starting = startSystem(controller ? "compose" : "local", spec, {
     ...bed,

@@ -44,6 +44,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
 /** Calls that are refused after an interruption. Those that observe or heal stay allowed. */
 const REFUSED = [
   "kill",
+  "cutPower",
   "start",
   "pause",
   "cut",

@@ -46,7 +46,15 @@ interface HarnessEvents {
   "stray-output": { process: string; text: string };
   threw: { process: string; why: string; stack: readonly string[] };
   violation: { name: string; detail: string };
-  system: { name: string; version: string | null; isOnTmpfs: boolean };
+  system: {
+    name: string;
+    version: string | null;
+    isOnTmpfs: boolean;
+    /** Present if the data nodes are on block devices. */
+    mount?: "loop" | "fuse2fs";
+    /** It has one node, and so no links between nodes. */
+    isSingle?: boolean;
+  };
   guest: { name: string; version: string | null; mount: "loop" | "fuse2fs" };
   /** `skipped`: the copy does not claim to be complete, or a fault has damaged its blocks. */
   fsck: { host: string; result: "clean" | "errors" | "skipped" | "failed"; why: string };

@@ -119,6 +119,9 @@ export interface Disks {
   readonly brokenDisks: BrokenDisks;
 }
 
+/** Disks of any format, which can fail or be replaced by blank ones. */
+export type Drives = Pick<Disks, "brokenDisks" | "replaceDisk">;
+
 /** Hosts' clocks and drive bays, and the quorum services' stores. */
 export interface Hardware {
   /** Replaces the host's clock fault, which outlasts restarts. The host may be dead. */

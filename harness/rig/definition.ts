@@ -77,6 +77,10 @@ export interface StartContext {
   readonly isKept?: boolean;
   readonly dataDir?: string | undefined;
   readonly port?: number | undefined;
+  /** The planned faults that need the nodes' data on block devices. */
+  readonly diskFaults?: readonly string[];
+  /** Such faults may come. Devices are then used if this machine can provide them. */
+  readonly mayBreakDisks?: boolean;
   /** The cluster number to try first. It decides the addresses. */
   readonly number?: number | undefined;
 }

@@ -2,7 +2,7 @@
  * A rig is a system under test on a test bed, with clients. Faults and the runner use nothing else,
  * so one plan runs on every bed and against every system that has the capabilities it needs.
  */
-import type { Bed, Disks, Hardware, RealFacilities, SavedDisk } from "./bed.ts";
+import type { Bed, Disks, Drives, Hardware, RealFacilities, SavedDisk } from "./bed.ts";
 import type { Client } from "./client.ts";
 import type { MachineFaults, PairOperator, System } from "./system.ts";
 
@@ -81,6 +81,7 @@ export const CAPABILITIES = {
   vm: "a Faultline VM",
   pair: "a protected pair",
   disks: "mirrored disks",
+  drives: "a disk in each host",
   machines: "access to the VM's memory and thread",
   hardware: "access to the hosts' clocks and the quorum stores",
 } as const;
@@ -88,6 +89,7 @@ export type Capability = keyof typeof CAPABILITIES;
 
 export type RigWith<Needs extends Capability> = Rig &
   ("disks" extends Needs ? Disks : unknown) &
+  ("drives" extends Needs ? Drives : unknown) &
   ("hardware" extends Needs ? { readonly hardware: Hardware } : unknown) &
   ("pair" extends Needs ? PairOperator : unknown) &
   ("machines" extends Needs ? { readonly machines: MachineFaults } : unknown);
@@ -99,6 +101,7 @@ const MEMBERS = {
   vm: "events",
   pair: "operator",
   disks: "saveDisk",
+  drives: "brokenDisks",
   machines: "machines",
   hardware: "hardware",
 } as const;

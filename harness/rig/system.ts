@@ -32,10 +32,20 @@ export interface System {
    * when the fault phase ends and as `divergence-at-end` after the final reads.
    */
   audit?(name: string): Promise<void>;
+  /** As `kill`, but unflushed writes are lost too. Absent where `kill` does that, or nothing can. */
+  readonly cutPower?: (...processes: readonly string[]) => Promise<Micros>;
+  /** Present where nodes keep data in the machine's own page cache, which no fault can drop. */
+  readonly withoutDevices?: MissingDevices;
   /** Absent for a system that no adapter runs. Throws for an unknown name. */
   node?(name: string): NodePlace;
   /** Starts one of the definition's `operators`. Null for any other command. */
   command?(step: CommandStep): Promise<Command | null>;
+}
+
+/** Why the nodes are not on block devices, and what to do about it. */
+export interface MissingDevices {
+  readonly why: string;
+  readonly hint: string;
 }
 
 export type HostDetails = Readonly<Record<string, string | number | boolean | null>>;

@@ -1,10 +1,11 @@
-/** etcd with three members. Every member serves clients. */
+/** etcd with three members, or one. Every member serves clients. */
 import type { Etcd3, IOptions } from "etcd3";
 import type { Adapter, AdapterCluster, AdapterNode, NodeClient } from "./adapter/adapter.ts";
 import { missingLibrary } from "./adapter/programs.ts";
 
 const CLIENT_PORT = 7_479;
 const PEER_PORT = 7_480;
+const MEMBERS = ["a", "b", "c"];
 
 /** Replaces the library's retry and circuit-breaker policies, of which it uses only `execute`. */
 const ONCE = { execute: (call: () => unknown) => call() };
@@ -21,7 +22,8 @@ const CLIENT_OPTIONS = {
 export const etcd: Adapter = {
   name: "etcd",
   summary: "three etcd members",
-  nodes: ["a", "b", "c"],
+  nodes: MEMBERS,
+  nodesFor: ({ members }) => MEMBERS.slice(0, Number(members)),
   ports: [PEER_PORT],
   clientPort: CLIENT_PORT,
   servedBy: "any",
@@ -32,6 +34,7 @@ export const etcd: Adapter = {
     heartbeatMs: 100,
     electionMs: 1_000,
     preVote: ["on", "off"],
+    members: ["3", "1"],
   },
   tolerates: { overlap: true },
   requires: {

@@ -4,6 +4,8 @@
  */
 import type { Duplex } from "node:stream";
 
+type DiskCall = "read" | "write" | "flush";
+
 /** Offsets and lengths are in bytes, lie within `size` and need not be aligned. */
 export interface NbdDevice {
   readonly size: number;
@@ -13,7 +15,11 @@ export interface NbdDevice {
   write(offset: number, bytes: Uint8Array, done: () => void): void;
   /** Calls `done` once every earlier write is durable. */
   flush(done: () => void): void;
+  /** Asked before each request: 0 to perform it, or the `NBD_ERROR` that it fails with. */
+  errorOf?(call: DiskCall): number;
 }
+
+export const NBD_ERROR = { io: 5, invalid: 22, full: 28 } as const;
 
 const OPTION_MAGIC = "IHAVEOPT";
 const OPTION_REPLY_MAGIC = 0x3e8_8904_5565_a9n;
@@ -26,8 +32,6 @@ const COMMAND = { read: 0, write: 1, disconnect: 2, flush: 3 } as const;
 /** HAS_FLAGS, SEND_FLUSH and SEND_FUA. */
 const EXPORT_FLAGS = 0b1101;
 const FUA = 1;
-const EINVAL = 22;
-const ENOSPC = 28;
 /** The protocol's default limit for one payload. */
 const PAYLOAD_MAX = 32 * 1_024 * 1_024;
 
@@ -99,15 +103,22 @@ function* transmit(socket: Duplex, device: NbdDevice): Reader {
     const isValid = head.readUInt32BE(0) === REQUEST_MAGIC && length <= PAYLOAD_MAX;
     if (!isValid || command === COMMAND.disconnect) return;
     const reply = replier(socket, head);
+    const perform = (call: DiskCall, act: () => void): void => {
+      const error = device.errorOf?.(call) ?? 0;
+      if (error === 0) act();
+      else reply(error);
+    };
+    const flush = (): void => perform("flush", () => device.flush(reply));
     const isInside = offset + length <= device.size;
     if (command === COMMAND.write) {
       const bytes = yield length;
-      const done = (head.readUInt16BE(4) & FUA) === 0 ? reply : () => device.flush(reply);
-      if (isInside) device.write(offset, bytes, done);
-      else reply(ENOSPC);
-    } else if (command === COMMAND.read && isInside) reply(0, device.read(offset, length));
-    else if (command === COMMAND.flush) device.flush(reply);
-    else reply(EINVAL);
+      const done = (head.readUInt16BE(4) & FUA) === 0 ? reply : flush;
+      if (isInside) perform("write", () => device.write(offset, bytes, done));
+      else reply(NBD_ERROR.full);
+    } else if (command === COMMAND.read && isInside)
+      perform("read", () => reply(0, device.read(offset, length)));
+    else if (command === COMMAND.flush) flush();
+    else reply(NBD_ERROR.invalid);
   }
 }
 

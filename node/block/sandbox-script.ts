@@ -32,6 +32,8 @@ export interface SandboxProgram {
   readonly command: readonly string[];
   /** Runs both as `nobody`. */
   readonly isUnprivileged: boolean;
+  /** Both may mount file systems. `isUnprivileged` then decides only who owns `DATA_DIR`. */
+  readonly keepsPrivileges?: boolean | undefined;
 }
 
 export interface SandboxPlan extends SandboxProgram {
@@ -86,7 +88,8 @@ const MOUNT_LOOP = `mount -t tmpfs tmpfs /sys/block
 
 function programScript(plan: SandboxPlan, owner: number): string {
   const ids = plan.isRoot ? [`--reuid=${owner}`, `--regid=${owner}`, "--clear-groups"] : [];
-  const as = line(["setpriv", ...ids, "--inh-caps=-all", "--ambient-caps=-all", "--"]);
+  const drop = ["setpriv", ...ids, "--inh-caps=-all", "--ambient-caps=-all", "--"];
+  const as = plan.keepsPrivileges === true ? "" : line(drop);
   // fuse2fs ignores syncfs, but an fsync of any file flushes its whole device.
   const sync = `sync -f ${VOLUME}; sync ${VOLUME}/installing`;
   return `${plan.isRoot ? MOUNT_LOOP : ""}

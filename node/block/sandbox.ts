@@ -38,10 +38,9 @@ function isBlank(device: NbdDevice): boolean {
  * reaches it too.
  */
 export function startSandbox(options: SandboxOptions): Sandbox {
-  const { device, install, command, isUnprivileged } = options;
+  const { device } = options;
   const isRoot = process.getuid?.() === 0;
-  const plan = { install, command, isUnprivileged, isRoot, isBlank: isBlank(device) };
-  const [file, ...args] = sandboxCommand(plan);
+  const [file, ...args] = sandboxCommand({ ...options, isRoot, isBlank: isBlank(device) });
   const child = spawn(file, args, {
     cwd: "/",
     env: { PATH: options.path, HOME: DATA_DIR, LC_ALL: "C.UTF-8" },

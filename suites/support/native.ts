@@ -1,7 +1,7 @@
 /** For tests that mount a volume. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { requireMountTools } from "../../harness/bed/process/mount-tools.ts";
 import { messageOf } from "../../harness/support/errors.ts";
-import { requireMountTools } from "../../harness/systems/vm/guests/native/tools.ts";
 
 /** Options for `t.test`. With FAULTLINE_REQUIRE_TOOLS=1 a missing tool fails the test. */
 export function needsMount(): { skip: string | false; timeout: number } {

@@ -123,7 +123,8 @@ export async function openCluster(options: ClusterOptions, env: Env): Promise<Cl
   });
   const { hostCommand, onProgress = () => undefined } = options;
   const run = { runDir: record.folder, scenario: plan.scenario, plan, onProgress };
-  const rig = await bedStarter(plan.bed, { env, hostCommand })(plan.topology, run);
+  const start = bedStarter(plan.bed, { env, hostCommand, mayBreakDisks: true });
+  const rig = await start(plan.topology, run);
   const origin = { commit: commitOf(root), replay: SUITE_REPLAY, checkers: options.checkers };
   const cluster = new SuiteCluster(
     new ScriptedSession(rig, { plan, record, faults, onProgress, ...origin }),

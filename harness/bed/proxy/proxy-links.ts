@@ -75,8 +75,9 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
     invariant(chain !== undefined, "a link is created before it is used");
     return chain;
   };
-  const populate = (links: readonly ProxyLink[]): Promise<Proxies> =>
-    server.populate(links.map((link) => bodyOf(link, link.delayMs === 0)));
+  // Toxiproxy answers an empty list with null, which its client cannot read.
+  const populate = async (links: readonly ProxyLink[]): Promise<Proxies> =>
+    links.length === 0 ? {} : server.populate(links.map((it) => bodyOf(it, it.delayMs === 0)));
   const manage = (
     links: readonly ProxyLink[],
     proxies: Proxies,
@@ -108,7 +109,7 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
         else await proxy.remove();
       }
       const missing = links.filter(({ name }) => !(name in kept));
-      const made = missing.length === 0 ? {} : await populate(missing);
+      const made = await populate(missing);
       await manage(links, { ...kept, ...made }, true);
     },
     cut: (name, kind, direction) =>

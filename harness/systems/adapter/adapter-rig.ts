@@ -27,6 +27,7 @@ import { inTime } from "../../workload/clients/driver-session.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
 import type { Adapter, AdapterNode, AdapterOptions, Driver } from "./adapter.ts";
 import { AdapterClients } from "./clients.ts";
+import type { Devices } from "./devices/devices.ts";
 import { causeIn, LogTail } from "./logs.ts";
 import { membersOfAdapter } from "./members.ts";
 import { NodeNetwork } from "./network.ts";
@@ -49,6 +50,7 @@ interface Settings extends Pick<StartContext, "scenario" | "env" | "isKept"> {
   readonly adapter: Adapter;
   readonly version: string | undefined;
   readonly dataDir: string;
+  readonly devices: Devices;
   readonly probePeriodMs: number;
 }
 
@@ -120,6 +122,7 @@ export class AdapterSystem implements Launcher {
       startWorkload: (load: WorkloadSpec) => this.#users.start(load),
       roundTrips: (link: string, count: number) => this.#roundTrips(link, count),
       teardown: () => this.teardown(),
+      ...this.#settings.devices.membersOf(this.#bed),
     });
   }
 
@@ -129,6 +132,7 @@ export class AdapterSystem implements Launcher {
     this.#opened = await adapter.open({
       options: this.#settings.spec.options as AdapterOptions,
       version: this.#settings.version,
+      hasDevices: this.#settings.devices.isUsed,
       nodes: this.#nodes,
       node: (name) => this.#node(name),
       restart: async (name) => {
@@ -251,10 +255,11 @@ export class AdapterSystem implements Launcher {
     this.#users.close();
     this.#watch.close();
     this.#network.close();
-    const left = await this.#bed.teardown();
+    const left = [...(await this.#bed.teardown())];
     const isClosed = await this.#attempt("close", () =>
       inTime(async () => this.#opened?.close?.()),
     );
+    left.push(...(await this.#settings.devices.close()));
     rmSync(this.#settings.dataDir, { recursive: true, force: true, maxRetries: 3 });
     return isClosed ? left : [...left, `the adapter (${this.#errors.get("close")})`];
   }
@@ -279,10 +284,11 @@ export class AdapterSystem implements Launcher {
   }
 
   async #spawn(node: AdapterNode): Promise<void> {
-    const { adapter } = this.#settings;
+    const { adapter, devices, env } = this.#settings;
+    const build = (): readonly string[] => inFolder(this.#driver.command(node), node, adapter, env);
     await this.#bed.processes.spawn({
       name: node.name,
-      command: inFolder(this.#driver.command(node), node, adapter, this.#settings.env),
+      command: await devices.commandOf(node, this.#bed, build),
       // Variables such as PGHOST or ETCD_DATA_DIR could point a node at the user's real data.
       env: { PATH: pathOf(adapter, this.#settings.env), HOME: node.dir },
       stderrFile: join(this.#bed.real.runDir, `${node.name}.stderr`),

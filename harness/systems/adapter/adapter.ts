@@ -13,6 +13,8 @@ export interface Adapter extends Extensions {
   readonly summary?: string;
   /** Nodes that hold data. The first is at site a, the second at site b, others at a third site. */
   readonly nodes: readonly string[];
+  /** Replaces `nodes` where an option sets the size of the cluster. */
+  nodesFor?(options: AdapterOptions): readonly string[];
   /** Nodes that only vote or monitor. They are at the third site. */
   readonly witnesses?: readonly string[];
   /** TCP ports on which nodes talk to each other. Each link has one proxy per port. */
@@ -74,6 +76,8 @@ export interface AdapterCluster {
   readonly options: AdapterOptions;
   /** Of the first program in `requires`. */
   readonly version: string | undefined;
+  /** The data nodes are on block devices, where a power loss drops what was not synced. */
+  readonly hasDevices: boolean;
   /** Data nodes, then witnesses. */
   readonly nodes: readonly AdapterNode[];
   node(name: string): AdapterNode;

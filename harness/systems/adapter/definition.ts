@@ -11,19 +11,16 @@ import type {
   SystemFindings,
   SystemRecord,
 } from "../../rig/definition.ts";
+import type { SystemSpec } from "../../rig/rig.ts";
 import { duration, quantity } from "../../support/input/quantities.ts";
 import type { Adapter, AdapterOptions } from "./adapter.ts";
+import { DEVICE_OPTIONS, storageNotes } from "./devices/choice.ts";
 import { membersOfAdapter, operationsOfAdapter } from "./members.ts";
 import { installedVersion } from "./programs.ts";
 import { failoverMsOfAdapter } from "./settings.ts";
 
 /** Slower than the pair's probe: many clients need one connection for each write in flight. */
 const PROBE_PERIOD_MS = 10;
-
-const SIGKILL_NOTE =
-  "SIGKILL is not a power loss for this system: data that it wrote but did not sync survives in the page cache.";
-const TMPFS_NOTE =
-  "Its data was on tmpfs, where syncing costs nothing. Set TMPDIR to a folder on a disk.";
 
 export function defineSystem(adapter: Adapter): SystemDefinition {
   const { name, summary = name, options = {}, variants = {} } = adapter;
@@ -39,11 +36,11 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
     ...recordedSystem(name),
     summary,
     operations: operationsOfAdapter(adapter),
-    options: optionSchemasOf(options),
-    topology: (spec) => topologyOf(membersOfAdapter(adapter, spec)),
+    options: { ...optionSchemasOf(options), ...DEVICE_OPTIONS },
+    topology: (spec) => topologyOf(membersOfAdapter(sized(adapter, spec), spec)),
     start: {
       local: async (spec, context) =>
-        (await import("./start.ts")).startAdapter(adapter, spec, {
+        (await import("./start.ts")).startAdapter(sized(adapter, spec), spec, {
           probePeriodMs: PROBE_PERIOD_MS,
           ...context,
         }),
@@ -60,13 +57,19 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
   };
 }
 
+function sized(adapter: Adapter, { options }: SystemSpec): Adapter {
+  const given = v.parse(v.object(optionSchemasOf(adapter.options)), options ?? {});
+  const nodes = adapter.nodesFor?.(given as AdapterOptions);
+  return nodes === undefined ? adapter : { ...adapter, nodes };
+}
+
 /** Enough to check the record of an adapter's run without executing the adapter. */
 export function recordedSystem(path: string): SystemDefinition {
   return {
     name: parse(path).name,
     summary: path,
     level: 0,
-    capabilities: [],
+    capabilities: ["drives"],
     settings: ["switches", "linkDelayMs", "quorumRtt"],
     options: {},
     probePeriodMs: PROBE_PERIOD_MS,
@@ -88,12 +91,11 @@ function check({ events, lines }: SystemRecord): SystemFindings {
     ),
   ];
   return {
-    checks: [checkProxied(events)],
+    checks: system?.isSingle === true ? [] : [checkProxied(events)],
     figures: { leaderChanges: changes },
     ...(warnings.length === 0 ? {} : { warnings }),
     notes: [
-      SIGKILL_NOTE,
-      ...(system?.isOnTmpfs === true ? [TMPFS_NOTE] : []),
+      ...storageNotes(system),
       ...eventsNamed(events, "placed").map(
         ({ leader, first }) =>
           `Node ${leader} led at the start, so it changed sites with ${first}.`,
@@ -110,7 +112,11 @@ export function optionSchemasOf(options: Adapter["options"] = {}): v.ObjectEntri
 
 function schemaOf(name: string, fallback: string | number | readonly string[]): v.GenericSchema {
   if (typeof fallback === "string") return v.optional(v.string(), fallback);
-  if (typeof fallback === "object") return v.optional(v.picklist(fallback), fallback[0]);
+  if (typeof fallback === "object") {
+    // YAML reads a choice such as 1 as a number.
+    const asText = v.transform((given) => (typeof given === "number" ? String(given) : given));
+    return v.optional(v.pipe(v.unknown(), asText, v.picklist(fallback)), fallback[0]);
+  }
   const max = Number.MAX_SAFE_INTEGER;
   const number = name.endsWith("Ms")
     ? duration({ min: Math.min(1, fallback) })

@@ -24,7 +24,8 @@ const adapterSchema = v.pipe(
   v.strictObject({
     name: wordSchema,
     summary: v.optional(v.string()),
-    nodes: v.pipe(v.array(node), v.minLength(2, "must name at least two nodes")),
+    nodes: v.pipe(v.array(node), v.nonEmpty("must name at least one node")),
+    nodesFor: v.optional(v.function()),
     witnesses: v.optional(v.array(node), []),
     ports: v.pipe(v.array(port), v.nonEmpty(), v.maxLength(PORTS_MAX)),
     clientPort: v.optional(port),

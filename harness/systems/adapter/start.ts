@@ -8,6 +8,8 @@ import type { Rig, SystemSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { Adapter } from "./adapter.ts";
 import { AdapterSystem } from "./adapter-rig.ts";
+import { chooseStorage, mountOf } from "./devices/choice.ts";
+import { Devices } from "./devices/devices.ts";
 import { membersOfAdapter } from "./members.ts";
 import { adapterError } from "./nodes.ts";
 import { treeSupervisor } from "./process-tree.ts";
@@ -29,6 +31,9 @@ export async function startAdapter(
     throw new HarnessError("BAD_SCENARIO", message, { hint: "Leave them out." });
   }
   const version = await installedVersion(adapter, context.env);
+  const storage = chooseStorage(spec, context);
+  const isUnprivileged = adapter.unprivileged === true;
+  const devices = new Devices({ storage, isUnprivileged, path: context.env["PATH"] });
   const dataDir = mkdtempSync(join(tmpdir(), `faultline-${name}-`));
   const greetings = new Map<number, string>();
   const bed = await openLocalBed({
@@ -37,7 +42,7 @@ export async function startAdapter(
     geography: spec,
     ping,
     greetings,
-    supervise: treeSupervisor,
+    supervise: (base) => devices.supervise(treeSupervisor(base)),
     trash: dataDir,
     waitsForLinks: true,
   }).catch((error: unknown) => {
@@ -46,9 +51,11 @@ export async function startAdapter(
   });
   let system: AdapterSystem | undefined;
   try {
-    system = new AdapterSystem(bed, { ...context, adapter, spec, version, dataDir });
+    system = new AdapterSystem(bed, { ...context, adapter, spec, version, dataDir, devices });
     const isOnTmpfs = statfsSync(dataDir).type === TMPFS_MAGIC;
-    bed.report("system", { name, version: version ?? null, isOnTmpfs });
+    const isSingle = bed.plan.control.size === 1;
+    const facts = { name, version: version ?? null, isOnTmpfs, isSingle };
+    bed.report("system", { ...facts, ...mountOf(storage) });
     context.onProgress?.(`cluster ${bed.plan.number}: starting ${name} in ${dataDir}`);
     await bed.bringUp(system);
     await system.untilRedundant(context.signal);

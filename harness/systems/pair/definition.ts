@@ -9,7 +9,7 @@ import { pairMembersOf } from "./members.ts";
 export const pair: SystemDefinition = {
   name: "pair",
   summary: "two hosts with a mirrored disk (Level 2) or in lockstep (Level 3)",
-  capabilities: ["vm", "pair", "disks", "machines", "hardware"],
+  capabilities: ["vm", "pair", "disks", "drives", "machines", "hardware"],
   options: {},
   topology: (spec) => topologyOf(pairMembersOf(spec)),
   start: {

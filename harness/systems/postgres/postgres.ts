@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Pool } from "pg";
-import type { Adapter, AdapterNode, NodeClient } from "../adapter/adapter.ts";
+import type { Adapter, AdapterCluster, AdapterNode, NodeClient } from "../adapter/adapter.ts";
 import { missingLibrary } from "../adapter/programs.ts";
 import { Backlog, NotSent } from "./backlog.ts";
 import { clientOf, isRolledBack, OPERATIONS, POOL_SIZE } from "./client.ts";
@@ -24,7 +24,11 @@ export const postgres: Adapter = {
   ping: SSL_REQUEST,
   clientProxies: true,
   operations: OPERATIONS,
-  options: { replication: ["sync", "async"], promoteAfterMs: 1_000 },
+  options: {
+    replication: ["sync", "async"],
+    promoteAfterMs: 1_000,
+    synchronousCommit: ["on", "off"],
+  },
   variants: { "postgres-async": { replication: "async" } },
   unprivileged: true,
   requires: {
@@ -42,7 +46,7 @@ export const postgres: Adapter = {
     // A superuser can run programs, so other users of this machine must not be able to log in.
     const password = randomBytes(16).toString("hex");
     for (const { dir } of cluster.nodes) writeFileSync(join(dir, "password"), password);
-    const dial = (host: string, timeoutMs = 0): Pool =>
+    const dial = (host: string, timeoutMs = 0, commit = "on"): Pool =>
       new library.Pool({
         host,
         port: PORT,
@@ -51,7 +55,7 @@ export const postgres: Adapter = {
         database: "postgres",
         ssl: false,
         // Takes the place of the user's PGOPTIONS.
-        options: "-c synchronous_commit=on",
+        options: `-c synchronous_commit=${commit}`,
         max: POOL_SIZE,
         connectionTimeoutMillis: timeoutMs,
         query_timeout: timeoutMs,
@@ -60,27 +64,27 @@ export const postgres: Adapter = {
     const backlog = new Backlog();
     return {
       command(node) {
-        releaseLocks(node);
+        releaseLocks(node, cluster);
         // The script deletes it: here that would stall the clients.
         if (failover.takeStale(node)) renameSync(join(node.dir, "data"), join(node.dir, "new"));
-        return ["sh", "-ec", scriptOf(node, failover.primary)];
+        return ["sh", "-ec", scriptOf(node, failover.primary, cluster.hasDevices)];
       },
       connect: (node, address = node.address) => {
-        const pool = dial(address);
+        const pool = dial(address, 0, String(cluster.options["synchronousCommit"]));
         return backlog.limit(nodeClientOf(pool, failover), node.name, pool);
       },
       isRefusal: (error) => error instanceof NotSent || isRolledBack(error),
       supervise: () => failover.step(),
       close() {
         failover.close();
-        for (const node of cluster.nodes) releaseLocks(node);
+        for (const node of cluster.nodes) releaseLocks(node, cluster);
       },
     };
   },
 };
 
 /** Creates the data folder inside the node's own process, so that faults can hit that too. */
-function scriptOf(node: AdapterNode, primary: AdapterNode): string {
+function scriptOf(node: AdapterNode, primary: AdapterNode, hasDevice: boolean): string {
   const create =
     node === primary
       ? `initdb -D new -U ${USER} --auth=password --pwfile=password --no-sync`
@@ -96,17 +100,20 @@ function scriptOf(node: AdapterNode, primary: AdapterNode): string {
     "wal_keep_size=256MB",
     "wal_retrieve_retry_interval=200ms",
   ];
+  // Without a device of its own, this would sync the machine's file system for no benefit.
+  const sync = hasDevice ? "sync -f .; sync ." : ":";
   return `export PGPASSWORD="$(cat password)"
-    if [ ! -d data ]; then rm -rf new; ${create}; mv new data; fi
+    if [ ! -d data ]; then rm -rf new; ${create}; ${sync}; mv new data; ${sync}; fi
     exec postgres -D data ${settings.map((setting) => `-c ${setting}`).join(" ")}`;
 }
 
 /** A killed server leaves its lock file, and the System V memory segment named on its line 7. */
-function releaseLocks({ dir }: AdapterNode): void {
+function releaseLocks({ dir }: AdapterNode, { hasDevices }: AdapterCluster): void {
   const file = join(dir, "data", "postmaster.pid");
   if (!existsSync(file)) return;
   const segment = /\d+ +(\d+)/.exec(readFileSync(file, "utf8").split("\n")[6] ?? "")?.[1];
-  if (segment !== undefined) spawnSync("ipcrm", ["-m", segment]);
+  // A node on a device has an IPC namespace of its own, in which the same id means another segment.
+  if (segment !== undefined && !hasDevices) spawnSync("ipcrm", ["-m", segment]);
   rmSync(file);
 }
 

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
 import { pause } from "../../../harness/bed/process/deadline.ts";
-import { withSystemFolders } from "../../../harness/systems/vm/guests/native/tools.ts";
+import { withSystemFolders } from "../../../harness/bed/process/mount-tools.ts";
 import { serveNbd } from "../../../node/block/nbd-server.ts";
 import { type Sandbox, startSandbox } from "../../../node/block/sandbox.ts";
 import type { BootBlock } from "../../../node/core/machine/entry.ts";

@@ -1,12 +1,9 @@
 /** Which optional programs are installed: the adapters' servers, and native guests' tools. */
 
+import { mounterHere, requireMountTools } from "../../../../harness/bed/process/mount-tools.ts";
 import type { StartContext } from "../../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { SYSTEMS } from "../../../../harness/systems/registry.ts";
-import {
-  mounterHere,
-  requireMountTools,
-} from "../../../../harness/systems/vm/guests/native/tools.ts";
 
 interface Server {
   readonly name: string;

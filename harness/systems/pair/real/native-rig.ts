@@ -1,5 +1,6 @@
 /** What a pair needs in addition when its guest is a native program. */
 import { join } from "node:path";
+import { mounterHere, withSystemFolders } from "../../../bed/process/mount-tools.ts";
 import { nameOf } from "../../../check/events.ts";
 import { fsckCopy } from "../../../check/native/e2fsck.ts";
 import type { RunEvent } from "../../../record/types.ts";
@@ -7,7 +8,6 @@ import type { StartContext } from "../../../rig/definition.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import type { NativeProgram } from "../../vm/guests/native/contract.ts";
 import { requireInstalled, START_TIMEOUT_MS } from "../../vm/guests/native/host-file.ts";
-import { mounterHere, withSystemFolders } from "../../vm/guests/native/tools.ts";
 import type { RealPairRig } from "./real-rig.ts";
 
 /** A pair that has not begun a boot by then is blocked, which its caller reports. */

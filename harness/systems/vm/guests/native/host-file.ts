@@ -2,12 +2,12 @@
 import * as v from "valibot";
 import { DATA_DIR } from "../../../../../node/block/sandbox-script.ts";
 import type { NativeFile } from "../../../../../node/ports/process-file.ts";
+import { requireMountTools, withSystemFolders } from "../../../../bed/process/mount-tools.ts";
 import type { StartContext } from "../../../../rig/definition.ts";
 import { HarnessError, messageOf } from "../../../../support/errors.ts";
 import type { AdapterOptions } from "../../../adapter/adapter.ts";
 import { installedVersion, pathOf } from "../../../adapter/programs.ts";
 import type { GuestNode, NativeProgram } from "./contract.ts";
-import { requireMountTools, withSystemFolders } from "./tools.ts";
 
 type Env = StartContext["env"];
 

@@ -1,8 +1,8 @@
-/** What this machine needs to mount a volume for a native guest. */
+/** What this machine needs to mount a block device that Faultline serves. */
 import { spawnSync } from "node:child_process";
 import { accessSync, constants, existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { HarnessError } from "../../../../support/errors.ts";
+import { HarnessError } from "../../support/errors.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -16,6 +16,7 @@ const TOOLS = {
     "mkfs.ext4": "e2fsprogs",
     e2fsck: "e2fsprogs",
     unshare: "util-linux",
+    nsenter: "util-linux",
     setpriv: "util-linux",
     mount: "mount",
   },
@@ -35,7 +36,16 @@ export function withSystemFolders(path: string | undefined): string {
 }
 
 /** @throws HarnessError SERVER_NOT_FOUND, which names what is missing and how to get it */
-export function requireMountTools(env: Env): void {
+export function requireMountTools(env: Env, purpose = "a native guest"): void {
+  const missing = (what: string, hint: string): HarnessError =>
+    new HarnessError("SERVER_NOT_FOUND", `missing for ${purpose}: ${what}`, { hint });
+  const requireDevice = (device: string, hint: string): void => {
+    try {
+      accessSync(device, constants.R_OK | constants.W_OK);
+    } catch {
+      throw missing(`access to ${device}`, `${hint} A container must be privileged.`);
+    }
+  };
   if (process.platform !== "linux") throw missing("Linux", "Use --guest sqlite, or a Linux VM.");
   const mounter = mounterHere();
   const path = withSystemFolders(env["PATH"]);
@@ -63,16 +73,4 @@ export function requireMountTools(env: Env): void {
     `mount and PID namespaces (${stderr.trim().split("\n")[0]})`,
     "Run as root or allow unprivileged user namespaces. A container must be privileged.",
   );
-}
-
-function requireDevice(device: string, hint: string): void {
-  try {
-    accessSync(device, constants.R_OK | constants.W_OK);
-  } catch {
-    throw missing(`access to ${device}`, `${hint} A container must be privileged.`);
-  }
-}
-
-function missing(what: string, hint: string): HarnessError {
-  return new HarnessError("SERVER_NOT_FOUND", `missing for a native guest: ${what}`, { hint });
 }

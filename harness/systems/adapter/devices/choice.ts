@@ -1,0 +1,69 @@
+/** Decides whether a cluster's data goes on block devices, and says so in the report. */
+import { realpathSync } from "node:fs";
+import { tmpdir } from "node:os";
+import * as v from "valibot";
+import { mounterHere, requireMountTools } from "../../../bed/process/mount-tools.ts";
+import type { EventFields } from "../../../record/event-fields.ts";
+import type { StartContext } from "../../../rig/definition.ts";
+import type { SystemSpec } from "../../../rig/rig.ts";
+import type { MissingDevices } from "../../../rig/system.ts";
+import { HarnessError } from "../../../support/errors.ts";
+
+/** Options that every adapter has. Without `blockDevice`, the faults decide. */
+export const DEVICE_OPTIONS = { blockDevice: v.optional(v.picklist(["on", "off"])) };
+
+export type Storage = { readonly kind: "device" } | ({ readonly kind: "folder" } & MissingDevices);
+
+/** @throws HarnessError BAD_SCENARIO or SERVER_NOT_FOUND if devices are required but unavailable */
+export function chooseStorage(
+  { options }: Pick<SystemSpec, "options">,
+  { env, diskFaults = [], mayBreakDisks = false }: Pick<StartContext, Asked>,
+): Storage {
+  const option = options?.["blockDevice"];
+  const [fault] = diskFaults;
+  const hint = "Add --option blockDevice=on.";
+  if (option === "off" && fault !== undefined) {
+    const message = `${fault} needs a block device, but blockDevice is off`;
+    throw new HarnessError("BAD_SCENARIO", message, { hint: "Leave the option out." });
+  }
+  if (option === "off") return { kind: "folder", why: "blockDevice is off", hint };
+  const demand = option === "on" ? "blockDevice=on" : fault;
+  if (demand === undefined && !mayBreakDisks)
+    return { kind: "folder", why: "the cluster was started without one", hint };
+  try {
+    requireDevices(env, demand === undefined ? "a block device" : `the block device of ${demand}`);
+    return { kind: "device" };
+  } catch (error: unknown) {
+    if (demand !== undefined || !(error instanceof HarnessError)) throw error;
+    return { kind: "folder", why: error.message, hint: error.hint };
+  }
+}
+
+type Asked = "env" | "diskFaults" | "mayBreakDisks";
+
+function requireDevices(env: StartContext["env"], purpose: string): void {
+  requireMountTools(env, purpose);
+  if (!`${realpathSync(tmpdir())}/`.startsWith("/dev/shm/")) return;
+  const message = `missing for ${purpose}: a temporary folder outside /dev/shm`;
+  throw new HarnessError("SERVER_NOT_FOUND", message, { hint: "Set TMPDIR to another folder." });
+}
+
+/** For the event `system`. */
+export function mountOf({ kind }: Storage): Pick<EventFields["system"], "mount"> {
+  return kind === "device" ? { mount: mounterHere() } : {};
+}
+
+const NOTES = {
+  folder:
+    "SIGKILL is not a power loss for this system: data that it wrote but did not sync survives in the page cache.",
+  tmpfs: "Its data was on tmpfs, where syncing costs nothing. Set TMPDIR to a folder on a disk.",
+  device:
+    "Its data was on simulated disks: a power fault drops unflushed writes, a kill does not. Latencies are not those of a real disk.",
+  fuse2fs:
+    "Without root they are mounted with fuse2fs, where syncing one file syncs all. That can hide a missing fsync.",
+} as const;
+
+export function storageNotes(system: Partial<EventFields["system"]> = {}): readonly string[] {
+  if (system.mount === undefined) return [NOTES.folder, ...(system.isOnTmpfs ? [NOTES.tmpfs] : [])];
+  return [NOTES.device, ...(system.mount === "fuse2fs" ? [NOTES.fuse2fs] : [])];
+}

@@ -1,0 +1,139 @@
+/** Power losses and disk faults of a cluster whose data nodes are on block devices. */
+import { join } from "node:path";
+import { invariant } from "../../../../node/core/invariant.ts";
+import type { RealBed } from "../../../bed/local/real-bed.ts";
+import { pause } from "../../../bed/process/deadline.ts";
+import { withSystemFolders } from "../../../bed/process/mount-tools.ts";
+import type { Supervisor } from "../../../bed/process/supervisor.ts";
+import type { Micros } from "../../../record/types.ts";
+import type { Drives } from "../../../rig/bed.ts";
+import type { System } from "../../../rig/system.ts";
+import { noHost } from "../../../rig/targets.ts";
+import type { Storage } from "./choice.ts";
+import { NodeDisk } from "./node-disk.ts";
+
+/**
+ * How long a node outlives its disk in a power loss. To the node this is one slow flush, during
+ * which a correct server acknowledges nothing new. A server that replies too early is then caught
+ * whatever the speed of the disk.
+ */
+const LAST_FLUSH_MS = 50;
+
+interface Settings {
+  readonly storage: Storage;
+  readonly isUnprivileged: boolean;
+  readonly path: string | undefined;
+}
+
+type Members = Partial<Drives> & Pick<System, "cutPower" | "withoutDevices">;
+
+export class Devices {
+  readonly isUsed: boolean;
+  readonly #settings: Settings;
+  readonly #disks = new Map<string, NodeDisk>();
+  #isClosed = false;
+
+  constructor(settings: Settings) {
+    this.#settings = settings;
+    this.isUsed = settings.storage.kind === "device";
+  }
+
+  /** A process that waits for a flush takes no signal, so its disk works until it has done so. */
+  supervise(base: Supervisor): Supervisor {
+    const unblock = (name: string, until: Promise<unknown>): void => {
+      const disk = this.#disks.get(name);
+      // The caller of `until`, or the disk itself, reports any error.
+      disk?.whileWorking(() => until).catch(() => undefined);
+    };
+    return {
+      ...base,
+      spawn: async (launch) => {
+        const child = await base.spawn(launch);
+        if (this.#disks.get(child.name)?.fault.kind === "error") child.expectEnd();
+        const kill = (): void => {
+          child.kill();
+          if (child.exit() === null) unblock(child.name, child.ended);
+        };
+        return { ...child, kill };
+      },
+      pause(child, onBegin) {
+        const paused: ReturnType<Supervisor["pause"]> = base.pause(child, () => {
+          onBegin();
+          unblock(child.name, paused);
+        });
+        return paused;
+      },
+      // The adapter's `close` comes next, and may use the folders.
+      release: async () => {
+        const disks = [...this.#disks.values()];
+        await Promise.allSettled(disks.map((disk) => disk.setFault({ kind: "none" })));
+        return base.release();
+      },
+    };
+  }
+
+  /** The command that starts a node. At its first start, a data node's folder moves to its disk. */
+  async commandOf(
+    { name, dir }: { readonly name: string; readonly dir: string },
+    bed: RealBed,
+    build: () => readonly string[],
+  ): Promise<readonly string[]> {
+    if (!this.isUsed || !bed.plan.topology.hosts.includes(name)) return build();
+    invariant(!this.#isClosed, "no node starts after the teardown");
+    const disk =
+      this.#disks.get(name) ??
+      new NodeDisk({
+        name,
+        dir,
+        isUnprivileged: this.#settings.isUnprivileged,
+        path: withSystemFolders(this.#settings.path),
+        logFile: join(bed.real.runDir, `${name}.disk.log`),
+        onError: (error) => bed.breakBy(error),
+      });
+    this.#disks.set(name, disk);
+    return disk.commandOf(build);
+  }
+
+  /** What the devices add to the rig. */
+  membersOf(bed: RealBed): Members {
+    const { storage } = this.#settings;
+    if (storage.kind === "folder") return { withoutDevices: storage };
+    const diskOf = (host: string): NodeDisk => {
+      const disk = this.#disks.get(host);
+      if (disk === undefined) throw noHost(host, bed.plan.topology);
+      return disk;
+    };
+    return {
+      cutPower: (...names) => this.#cutPower(names, bed),
+      replaceDisk(host, by) {
+        invariant(by === null && !bed.alive(host), "only a dead node gets a disk, and a blank one");
+        return diskOf(host).cut(true);
+      },
+      brokenDisks: {
+        async set(host, fault) {
+          const [disk, at] = [diskOf(host), bed.now()];
+          // Exiting is a correct response to an I/O error.
+          if (fault.kind === "error") bed.processes.child(host).expectEnd();
+          await disk.setFault(fault);
+          return at;
+        },
+        bitten: (host) => diskOf(host).affected,
+      },
+    };
+  }
+
+  /** Call it once the nodes have ended. Names what is left. */
+  async close(): Promise<readonly string[]> {
+    this.#isClosed = true;
+    return (await Promise.all([...this.#disks.values()].map((disk) => disk.close()))).flat();
+  }
+
+  async #cutPower(names: readonly string[], bed: RealBed): Promise<Micros> {
+    const disks = names.flatMap((name) => this.#disks.get(name) ?? []);
+    await Promise.all(disks.map((disk) => disk.hold()));
+    await pause(LAST_FLUSH_MS);
+    // The signals go first, or a node could see I/O errors. It ends only once its disk is gone.
+    const [at] = await Promise.all([bed.kill(...names), ...disks.map((disk) => disk.cut())]);
+    return at;
+  }
+}

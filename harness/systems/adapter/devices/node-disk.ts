@@ -1,0 +1,178 @@
+/**
+ * One node's disk, as the harness controls it. The mount is private to a namespace, so it ends with
+ * the processes there. The node's folder is a link that leads to it from both sides:
+ *
+ *     a → .a/data       in the namespace, the file system is mounted on .a
+ *                       outside, .a/data → /proc/<holder>/root/…/.a/data
+ */
+import {
+  closeSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { DATA_DIR } from "../../../../node/block/sandbox-script.ts";
+import { type Child, lastLines, spawnChild, waitForEnd } from "../../../bed/process/child.ts";
+import { within } from "../../../bed/process/deadline.ts";
+import { readLines } from "../../../bed/process/lines.ts";
+import { mounterHere } from "../../../bed/process/mount-tools.ts";
+import type { DiskFault } from "../../../rig/bed.ts";
+import { HarnessError } from "../../../support/errors.ts";
+import type { DiskMessage, DiskRequest, DiskSetup } from "./protocol.ts";
+
+const MAIN = fileURLToPath(new URL("./main.js", import.meta.url));
+const REPLY_MS = 60_000;
+const END_MS = 10_000;
+const NO_FAULT: DiskFault = { kind: "none" };
+
+export interface DiskOptions {
+  readonly name: string;
+  /** The node's folder. Its files are put on the disk, and again on a blank one. */
+  readonly dir: string;
+  readonly isUnprivileged: boolean;
+  /** The PATH of the tools. */
+  readonly path: string;
+  readonly logFile: string;
+  readonly onError: (error: unknown) => void;
+}
+
+export class NodeDisk {
+  fault = NO_FAULT;
+  /** The number of requests that faults have affected. */
+  affected = 0;
+  readonly #options: DiskOptions;
+  readonly #mountPoint: string;
+  readonly #process: Promise<Child>;
+  readonly #replies: ((reply: number) => void)[] = [];
+  readonly #failure: Promise<never>;
+  /** Resolves to the process whose namespaces hold the mount. */
+  #holder: Promise<number>;
+  /** After an I/O error, ext4 works again only once it is remounted. */
+  #needsRemount = false;
+  #suspensions = 0;
+  #isCutting = false;
+
+  constructor(options: DiskOptions) {
+    const { name, dir, isUnprivileged, path, logFile } = options;
+    this.#options = options;
+    const mountPoint = join(realpathSync(dirname(dir)), `.${name}`);
+    this.#mountPoint = mountPoint;
+    const setup: DiskSetup = { mountPoint, seed: `${mountPoint}.seed`, isUnprivileged };
+    renameSync(dir, setup.seed);
+    mkdirSync(mountPoint);
+    symlinkSync(this.#link, dir);
+    this.#process = spawnChild({
+      name: `the disk of ${name}`,
+      command: [process.execPath, MAIN, JSON.stringify(setup)],
+      env: { PATH: path },
+      stderrFile: logFile,
+      stdout: "pipe",
+    });
+    this.#failure = this.#process.then(async ({ stdout, ended }) => {
+      const take = (line: string): void => this.#take(JSON.parse(line) as DiskMessage);
+      if (stdout !== null) readLines(stdout, take, () => undefined);
+      await ended;
+      throw this.#error(`ended: ${lastLines(logFile)}`);
+    });
+    this.#failure.catch(options.onError);
+    this.#holder = this.#mount();
+  }
+
+  /** Calls `build` while the folder is usable, and makes its command run with the disk mounted. */
+  async commandOf(build: () => readonly string[]): Promise<readonly string[]> {
+    if (this.#needsRemount) await this.cut();
+    const holder = await this.#holder;
+    const command = await this.whileWorking(async () => {
+      const words = build();
+      // Files that the adapter has moved or removed must not return after a power loss.
+      const folder = openSync(this.#options.dir, "r");
+      fsyncSync(folder);
+      closeSync(folder);
+      return words;
+    });
+    const user = mounterHere() === "loop" ? [] : ["--user", "--preserve-credentials"];
+    return ["nsenter", `--target=${holder}`, ...user, "--mount", "--ipc", "--", ...command];
+  }
+
+  async setFault(fault: DiskFault): Promise<void> {
+    this.fault = fault;
+    this.#needsRemount ||= fault.kind === "error";
+    if (this.#suspensions === 0) await this.#ask({ op: "fault", fault });
+  }
+
+  /** Lifts a fault that blocks or fails I/O until `act` has ended. */
+  async whileWorking<Result>(act: () => Promise<Result>): Promise<Result> {
+    if (["none", "lost-flushes"].includes(this.fault.kind) || this.#isCutting) return act();
+    this.#suspensions += 1;
+    try {
+      await this.#ask({ op: "fault", fault: NO_FAULT });
+      return await act();
+    } finally {
+      this.#suspensions -= 1;
+      await this.setFault(this.fault);
+    }
+  }
+
+  /** No flush completes until the next `cut`. */
+  async hold(): Promise<void> {
+    this.#isCutting = true;
+    await this.#ask({ op: "hold" });
+  }
+
+  /** Drops what was not flushed, and starts to mount the disk again. Returns the blocks erased. */
+  cut(isErased = false): Promise<number> {
+    this.#isCutting = false;
+    this.#needsRemount = this.fault.kind === "error";
+    const erased = this.#ask({ op: "cut", isErased });
+    this.#holder = this.#mount();
+    return erased;
+  }
+
+  /** Names the disk if its process does not end. */
+  async close(): Promise<readonly string[]> {
+    const child = await this.#process.catch(() => null);
+    child?.stdin.end();
+    if (child === null || (await waitForEnd(child, END_MS))) return [];
+    child.kill();
+    return [child.name];
+  }
+
+  get #link(): string {
+    return join(this.#mountPoint, basename(DATA_DIR));
+  }
+
+  #mount(): Promise<number> {
+    rmSync(this.#link, { force: true });
+    const mounted = this.#ask({ op: "mount" }).then((holder) => {
+      if (this.#holder === mounted) symlinkSync(`/proc/${holder}/root${this.#link}`, this.#link);
+      return holder;
+    });
+    mounted.catch(this.#options.onError);
+    return mounted;
+  }
+
+  async #ask(request: DiskRequest): Promise<number> {
+    const { stdin } = await this.#process;
+    const reply = new Promise<number>((resolve) => this.#replies.push(resolve));
+    stdin.write(`${JSON.stringify(request)}\n`);
+    const late = (): Error => this.#error(`did not reply to ${request.op} within ${REPLY_MS} ms`);
+    return within(Promise.race([reply, this.#failure]), REPLY_MS, late);
+  }
+
+  #take(message: DiskMessage): void {
+    if ("affected" in message) this.affected = message.affected;
+    else this.#replies.shift()?.(message.reply);
+  }
+
+  #error(what: string): HarnessError {
+    const { name, logFile } = this.#options;
+    const hint = `Read ${logFile}.`;
+    return new HarnessError("PROCESS_EXITED", `the disk of ${name} ${what}`, { hint });
+  }
+}
