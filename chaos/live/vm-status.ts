@@ -20,7 +20,7 @@ const levelsOf = eventFold(
     what === "state" && typeof level === "number" ? levels.set(source, level) : levels,
 );
 
-/** The level at the host that runs the VM. A requested level is lost when both hosts restart. */
+/** The level at the host that runs the VM. */
 export function runningLevelOf(rig: Rig): number | undefined {
   const active = rig.hosts().find(({ host, runs }) => runs && !rig.isPaused(host));
   return active && levelsOf(rig).get(`host ${active.host}`);

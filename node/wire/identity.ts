@@ -6,7 +6,7 @@ import {
   type Lineage,
   type Page,
   type PeerMemory,
-  PROTECTIONS,
+  LEVELS, PROTECTIONS,
   type Right,
 } from "../core/disk/page.ts";
 import type { Generation, VmBoot } from "../core/identity.ts";
@@ -78,6 +78,7 @@ export const page: Check<Page> = shape<Page>({
   lastStartId: orNull(randomId),
   peer: orNull(peerMemory),
   resyncFrom: orNull(generation),
+  commandedLevel: orAbsent((value) => (LEVELS.some((known) => known === value) ? null : "")),
   protection: orAbsent((value) => (PROTECTIONS.some((known) => known === value) ? null : "")),
   hold: orNull(
     shape<NonNullable<Page["hold"]>>({

@@ -7,6 +7,7 @@ export type Right = "open" | "elected" | "ceded" | "sole" | "none";
 export type CopyState = "in-sync" | "ahead" | "behind" | "inconsistent" | "blank";
 export const UNPROTECTED = 0;
 export const PROTECTIONS = [UNPROTECTED, 2, 3] as const;
+export const LEVELS = [2, 3] as const;
 type Protection = (typeof PROTECTIONS)[number];
 export type Hold = "force" | "split-brain" | "discard" | "keep" | "mismatch" | "down";
 
@@ -66,6 +67,8 @@ export interface Page {
    * removes it.
    */
   readonly protection?: Protection;
+  /** The level that a command has set, while it differs from the configured one. */
+  readonly commandedLevel?: (typeof LEVELS)[number];
   readonly hold: {
     readonly kind: Hold;
     readonly wallMs: number | null;

@@ -15,7 +15,7 @@ import {
   unfit,
 } from "./fields.ts";
 import type { Arbiter, CopyState, Hold, Lineage, Page, PeerMemory, Right } from "./page.ts";
-import { PROTECTIONS } from "./page.ts";
+import { LEVELS, PROTECTIONS } from "./page.ts";
 
 const RIGHTS: readonly Right[] = ["open", "elected", "ceded", "sole", "none"];
 const COPIES: readonly CopyState[] = ["in-sync", "ahead", "behind", "inconsistent", "blank"];
@@ -42,6 +42,7 @@ export function parsePage(json: string): Fit<Page> {
     resyncFrom: orNull(fields, "resyncFrom", generationOf),
     hold: orNull(fields, "hold", holdOf),
     ...protectionIn(fields),
+    ...commandedLevelIn(fields),
   }));
 }
 
@@ -49,6 +50,12 @@ function protectionIn({ protection: stored }: Fields): Pick<Page, "protection"> 
   if (stored === undefined) return {};
   const protection = PROTECTIONS.find((known) => known === stored);
   return protection === undefined ? unfit(`"protection" is not 0, 2 or 3`) : { protection };
+}
+
+function commandedLevelIn({ commandedLevel: stored }: Fields): Pick<Page, "commandedLevel"> {
+  if (stored === undefined) return {};
+  const commandedLevel = LEVELS.find((known) => known === stored);
+  return commandedLevel === undefined ? unfit(`"commandedLevel" is not 2 or 3`) : { commandedLevel };
 }
 
 function volumeOf(value: unknown): VolumeShape {

@@ -51,7 +51,7 @@ await t.test("a VM with data is protected, and survives its host", async (t) => 
 
   await json("fault", "kill-host", "--on", "b");
   await json("heal");
-  await until(t, "status shows the level after a restart", /"level":2,[^{]*"redundant":true/);
+  await until(t, "the level outlasts a restart of both hosts", /"level":3,[^{]*"redundant":true/);
 
   running.kill("SIGINT");
   await running;

@@ -75,6 +75,16 @@ function hasLostQuorum(host: HostState): boolean {
   return !seenServices(host).some((id) => session.peerSeen.includes(id));
 }
 
+function whyBlocked(host: HostState, peer: string): string {
+  if (!host.disk.isGood) return "it has no disk";
+  if (host.page.right === "ceded")
+    return `${peer} was elected to continue alone and may have newer writes, so a quorum service cannot decide`;
+  if (host.page.right !== "open") return `it is waiting for ${peer}`;
+  return seenServices(host).length === 0
+    ? `neither ${peer} nor a quorum service is reachable`
+    : `${peer} is unreachable, and the quorum service has not granted this host the VM`;
+}
+
 function redundancyProblem(host: HostState): Problem | null {
   const peer = `host ${host.config.peer}`;
   const { barred, backOff } = host.eligibility;
@@ -111,12 +121,7 @@ function redundancyProblem(host: HostState): Problem | null {
     case "starting":
     case "suspended":
     case "blocked":
-      return failed(
-        "not-redundant",
-        host.disk.isGood
-          ? `cannot serve without ${peer} or a grant`
-          : "cannot serve without a disk",
-      );
+      return failed("not-redundant", `cannot serve: ${whyBlocked(host, peer)}`);
     case "stopped":
       return failed("needs-operator", "the machines differ: run resolve --keep");
     case "split-brain":

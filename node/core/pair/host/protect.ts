@@ -97,6 +97,15 @@ export function beginUnprotect(host: HostState): string | null {
   return null;
 }
 
+/** Both hosts store a level that a command has set, so that it outlasts a restart of both. */
+export function persistLevelIfDue(host: HostState): void {
+  if (host.protection.isStoredIn(host.pageNext) || host.pages.length > 0) return;
+  const { level } = host.protection;
+  const { commandedLevel: _stored, ...page } = host.pageNext;
+  const next = level === host.config.level ? page : { ...page, commandedLevel: level };
+  persistTwice(host, next, { kind: "nothing" });
+}
+
 export function changeProtectionIfDue(host: HostState): void {
   const { change } = host.protection;
   if (change === null) return;

@@ -42,7 +42,7 @@ import { leaveSlowPathIfDue } from "../session/slow-path.ts";
 import type { HostState } from "../state/host-state.ts";
 import { startRoundIfDue } from "../storage/writer.ts";
 import { noteDerived } from "./derived-state.ts";
-import { changeProtectionIfDue } from "./protect.ts";
+import { changeProtectionIfDue, persistLevelIfDue } from "./protect.ts";
 
 export function reconcile(host: HostState): void {
   detectFailures(host);
@@ -55,6 +55,7 @@ export function reconcile(host: HostState): void {
     placeVm(host);
     protectVm(host);
     runVm(host);
+    persistLevelIfDue(host);
   }
   noteDerived(host);
 }

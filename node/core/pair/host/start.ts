@@ -18,6 +18,8 @@ import { markIntentsDirty } from "../storage/bitmaps.ts";
  */
 export function start(host: HostState, event: HostEvent & { kind: "start" }): void {
   const { config } = host;
+  // After a reload, the level in memory is newer than the stored one.
+  if (host.disk.isGood) host.protection.follow(event.disk.page?.commandedLevel ?? config.level);
   const disk = host.disk.isGood ? event.disk : forgetFailedDisk(host, event.disk);
   host.ids.push(...event.ids);
   host.lease.promise(host.now);

@@ -159,6 +159,7 @@ export function reportLevelChangeIfDue(host: HostState): void {
   const isDone = isHere && (level === 3 ? vm.lock?.phase === "on" : vm.lock === null);
   const unlike = level === 3 ? unlikePeer(host) : null;
   if (isHere && !isDone && unlike === null) return;
+  if (isDone && host.disk.isGood && !host.protection.isStoredIn(host.page)) return;
   host.protection.requestAnswered();
   const why = isDone
     ? `the VM is protected at Level ${level}`

@@ -183,6 +183,13 @@ function isTakenBack(host: HostState, { isPasser }: Readonly<Shadow>, peer: Hell
   return peer.lockstep?.isPasser !== true || isLower(host);
 }
 
+/** A host misses a change of level while it is away, or if it restarts before storing it. */
+function hasNewerLevel(peer: HelloView, mine: HelloView): boolean {
+  if (peer.running || mine.running) return peer.running;
+  if (mine.page.right === "sole") return false;
+  return peer.page.right === "sole" || (hasRestarted(peer, mine) && !hasRestarted(mine, peer));
+}
+
 /** Resumes or ends lockstep in a new session. Returns true if the mirror has nothing to resend. */
 export function meetInLockstep(
   host: HostState,
@@ -190,9 +197,7 @@ export function meetInLockstep(
   mine: HelloView,
   peer: HelloView,
 ): boolean {
-  // The requested level is not persisted, so a restarted host takes the peer's.
-  if (peer.running || (!mine.running && hasRestarted(peer, mine)))
-    host.protection.follow(peer.level);
+  if (hasNewerLevel(peer, mine)) host.protection.follow(peer.level);
   if (meetHalted(host, session, mine, peer)) return true;
   if (favourMemory(host, session, mine, peer)) return true;
   if (mine.lockstep === null && host.shadow === null && !isKept(host)) return false;

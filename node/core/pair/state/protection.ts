@@ -53,6 +53,11 @@ export class Protection {
     this.change = { op: "protect", phase: "copying" };
   }
 
+  /** A page holds the requested level only while that differs from the configured one. */
+  isStoredIn({ commandedLevel }: Page): boolean {
+    return commandedLevel === (this.level === this.#config.level ? undefined : this.level);
+  }
+
   advance(change: ProtectionChange | null): void {
     this.change = change;
   }

@@ -89,13 +89,33 @@ await t.test("a guest stays down after guestCrashLimit reboots in quick successi
   t.same(leftDown([0, 2_000, 70_000]), [false, false, false]);
 });
 
-await t.test("status shows the level in force, also after both hosts restart", async (t) => {
+await t.test("a level set by command survives a restart of both hosts", async (t) => {
   const { rig } = await idlePair();
-  await rig.operator("a", { op: "level", level: 3 });
-  await rig.until(6 * SECOND);
-  t.equal(runningLevelOf(rig), 3);
+  const settle = () => rig.until(rig.now() + 4 * SECOND);
+  const restartBoth = async (): Promise<number | undefined> => {
+    await rig.kill("a", "b");
+    for (const host of ["a", "b"]) await rig.start(host);
+    await settle();
+    t.ok(rig.isRedundant());
+    return runningLevelOf(rig);
+  };
+  for (const level of [3, 2] as const) {
+    await rig.operator(rig.resolve("active"), { op: "level", level });
+    await settle();
+    t.equal(await restartBoth(), level);
+  }
+  for (const level of [3, 2] as const) {
+    await rig.kill(rig.resolve("standby"));
+    await settle();
+    await rig.operator(rig.resolve("active"), { op: "level", level });
+    await settle();
+    t.equal(await restartBoth(), level, "the host that missed the command does not undo it");
+  }
+  await rig.operator(rig.resolve("active"), { op: "level", level: 3 });
+  await settle();
+  const standby = rig.resolve("standby");
   await rig.kill("a", "b");
-  for (const host of ["a", "b"]) await rig.start(host);
-  await rig.until(9 * SECOND);
-  t.equal(runningLevelOf(rig), 2);
+  await rig.start(standby);
+  await settle();
+  t.equal(runningLevelOf(rig), 3, "the standby has stored it too");
 });
