@@ -12,7 +12,8 @@ COPY . .
 RUN if [ -f package-lock.json ]; then npm run build; fi \
  && npm pkg delete devDependencies peerDependencies peerDependenciesMeta \
  && npm install --ignore-scripts --no-audit --no-fund \
- && find dist node_modules -type f \( -name '*.map' -o -name '*.ts' \) -delete
+ && find dist node_modules -type f \( -name '*.map' -o -name '*.ts' \) -delete \
+ && chmod -R a+rX package.json LICENSE dist node_modules
 
 FROM node:24-slim
 COPY --from=build /app/package.json /app/LICENSE /app/

@@ -12,6 +12,7 @@ x-faultline: &faultline
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
+  logging: { driver: json-file, options: { max-size: 1m, max-file: "2" } }
 
 services:
   # Configures the others and serves the web console, `faultline status`, `fault` and `heal`.
@@ -28,6 +29,9 @@ services:
       - --quorum=${FAULTLINE_QUORUM:-one}
       - --dr=${FAULTLINE_DR:-off}
       - --console=${FAULTLINE_CONSOLE_PORT:-6390}
+    environment:
+      FAULTLINE_IN_COMPOSE: "1"
+      FAULTLINE_START_TIMEOUT: ${FAULTLINE_START_TIMEOUT:-}
     ports: ["127.0.0.1:${FAULTLINE_CONSOLE_PORT:-6390}:6390"]
     networks: [site-a, site-b, site-q, clients]
     volumes: [state:/state, disk-a:/data/a, disk-b:/data/b, quorum:/data/q1, quorum-2:/data/q2, storage:/data/storage, disk-dr:/data/dr]

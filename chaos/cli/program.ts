@@ -3,6 +3,7 @@ import { Argument, Command, CommanderError } from "@commander-js/extra-typings";
 import { escapeLines } from "../../harness/support/input/escape.ts";
 import { addClusterCommands } from "./cluster/cluster-program.ts";
 import { addFaultFlags } from "./cluster/fault-program.ts";
+import type { PlaceOptions } from "./cluster/place.ts";
 import { addAudit, addCheck, addTrace } from "./inspect/inspect-program.ts";
 import { addPlanCommands } from "./inspect/plan-program.ts";
 import { addReport } from "./inspect/report-program.ts";
@@ -28,13 +29,18 @@ export async function runProgram(
     status = result;
   };
   const program = buildProgram(version, shell, end);
+  let given: PlaceOptions = {};
+  program.hook("preAction", (_program, command) => {
+    given = command.opts();
+  });
   try {
     await program.parseAsync([...argv], { from: "user" });
     return status;
   } catch (error: unknown) {
     // Help and version end a command line too.
     if (error instanceof CommanderError) return error.exitCode === 0 ? STATUS.done : STATUS.usage;
-    return reportFailure(error, shell);
+    const { errorAt, placeOf } = await import("./cluster/place.ts");
+    return reportFailure(errorAt(error, placeOf(given, shell)), shell);
   }
 }
 
@@ -50,7 +56,7 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
     .configureOutput({
       writeOut: shell.out,
       writeErr: shell.err,
-      outputError: (text, write) => write(escapeLines(text)),
+      outputError: (text, write) => write(escapeLines(withoutOptionValue(text))),
       getOutHelpWidth: () => shell.outScreen.width,
       getErrHelpWidth: () => shell.errScreen.width,
     })
@@ -75,6 +81,11 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
   addCompletion(program, shell);
   groupCommands(program);
   return program;
+}
+
+/** The value of a mistyped option may be a password. */
+function withoutOptionValue(message: string): string {
+  return message.replace(/^(error: unknown option '--?[^=]*)=[\s\S]*'/, "$1'");
 }
 
 function addCompletion(program: Command, shell: Shell): void {

@@ -70,7 +70,7 @@ export class ClusterClient {
     const file = await open(join(this.file.runDir, `${name}.log`)).catch(() => {
       throw new UsageError(
         `${this.file.name} has no log of "${name}"`,
-        "Name a host: a or b; or q1, s1, toxiproxy. In containers, use docker compose logs.",
+        "Name a process that `faultline status` lists, or toxiproxy.",
       );
     });
     try {
@@ -82,6 +82,8 @@ export class ClusterClient {
         at += bytesRead;
         if (bytesRead > 0) yield decoder.write(chunk.subarray(0, bytesRead));
         else if (followUntil === undefined) return;
+        // The log has been rotated.
+        else if ((await file.stat()).size < at) at = 0;
         else await pause(LOG_POLL_MS);
       }
     } finally {

@@ -1,30 +1,77 @@
 /** Sends an operator command, such as `migrate`, to a host and waits for the outcome. */
 
 import * as v from "valibot";
+import type { ClusterStatus, FaultView } from "../../harness/cluster/control.ts";
 import { vmName } from "../../harness/record/by-vm.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import type { LiveContext } from "./context.ts";
 import { defineRequest, STEP_FIELDS } from "./request.ts";
+import { statusOf } from "./status.ts";
+
+/** `hint` is the next step after a refusal, or a consequence that the user must know of. */
+export type Outcome = FaultView & { readonly hint?: string };
 
 export const operator = defineRequest(
   v.strictObject({ host: v.nullable(v.string()), fields: STEP_FIELDS }),
-  async (context, { host, fields }) => {
+  async (context, { host, fields }): Promise<Outcome> => {
+    const before = statusOf(context);
+    const { operator: name, level, vm: named, force } = fields;
+    const vm = typeof named === "string" ? named : vmName(0);
+    if (name === "drain" && named === undefined && host !== null) {
+      const refusal = refusalOfDrain(context.rig.resolve(host), before);
+      if (refusal !== null) return refusal;
+    }
     const settled = await context.exclusive(() =>
       context.faults.operate(host ?? anyHost(context), fields),
     );
     // Wait outside `exclusive`: the outcome may depend on a fault being healed.
     const outcome = await settled();
-    const { level, vm } = fields;
-    const isDone = outcome.proof?.hasBitten === true;
-    if (isDone && level !== undefined)
-      context.levels.set(typeof vm === "string" ? vm : vmName(0), Number(level));
-    return outcome;
+    if (outcome.proof?.hasBitten !== true) return { ...outcome, hint: nextStep(outcome, vm) };
+    if (level !== undefined) context.levels.set(vm, Number(level));
+    return force === true ? { ...outcome, hint: lossOfForce(before) } : outcome;
   },
 );
 
 function anyHost({ rig }: LiveContext): string {
   const alive = rig.hosts().find((host) => host.alive);
   if (alive !== undefined) return alive.host;
-  const hint = "Run faultline heal to restart the hosts.";
+  const hint = "`faultline status` shows how to start them.";
   throw new HarnessError("BAD_SCENARIO", "no host is running", { hint });
+}
+
+/** A drain that only some VMs can follow would cost them their redundancy and free no host. */
+function refusalOfDrain(target: string, { vms = [], now }: ClusterStatus): Outcome | null {
+  const stuck = vms.filter(({ active, redundant }) => active === target && !redundant);
+  if (stuck.length === 0 || vms.length === 1) return null;
+  const reasons = stuck.map(
+    ({ vm, level }) => `${vm} is ${level === null ? "unprotected" : "not redundant"}`,
+  );
+  const steps = stuck.map(({ vm, level }) =>
+    level === null ? `Run \`faultline protect ${vm} --wait\` first.` : WAIT_FOR_PEER,
+  );
+  const why = `drain of ${target} refused, and nothing was changed: ${reasons.join(", ")}`;
+  const proof = { hasBitten: false, why };
+  const hint = [...new Set(steps)].join(" ");
+  return { id: 0, fault: "drain", target, at: now, state: "healed", forMs: null, proof, hint };
+}
+
+const WAIT_FOR_PEER = "`faultline status` shows what the peer lacks. Try again once it is in sync.";
+
+function nextStep({ fault, target, proof }: FaultView, vm: string): string {
+  const steps = [
+    ["protect it first", `Run \`faultline protect ${vm} --wait\`.`],
+    ["use level to", `Run \`faultline level ${vm} <level>\`.`],
+    ["undrain it first", `Run \`faultline undrain ${target}\`.`],
+    ["run resolve", "Run `faultline resolve --keep <host>`."],
+    ["use --damaged", `To accept that, run \`faultline force-boot ${target} --damaged\`.`],
+    ["--force gives up", `To accept that, run \`faultline ${fault.replace("-", " ")} --force\`.`],
+    ["no in-sync peer", WAIT_FOR_PEER],
+  ] as const;
+  const step = steps.find(([words]) => proof?.why.includes(words));
+  return step?.[1] ?? "`faultline status` shows the state of each host.";
+}
+
+function lossOfForce({ dr }: ClusterStatus): string {
+  const lag = typeof dr?.lagMs === "number" ? ` At the last report it was ${dr.lagMs} ms behind.` : "";
+  return `Acknowledged writes that had not reached this site are lost.${lag} When the other site returns it saves its copy, and \`faultline status\` names the file.`;
 }

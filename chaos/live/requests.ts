@@ -5,6 +5,7 @@ import { HarnessError } from "../../harness/support/errors.ts";
 import { checkDisks } from "../run/compare-disks.ts";
 import type { LiveContext } from "./context.ts";
 import { distance } from "./distance.ts";
+import { healExits } from "./exits.ts";
 import { operator } from "./operator.ts";
 import { defineRequest, NO_ARGS, STEP_FIELDS } from "./request.ts";
 import { restartAtLevel } from "./restart-at-level.ts";
@@ -17,9 +18,12 @@ export const REQUESTS = {
     v.strictObject({ fields: STEP_FIELDS, forMs: v.nullable(v.number()) }),
     (context, { fields, forMs }) => context.exclusive(() => context.faults.inject(fields, forMs)),
   ),
-  /** Without `id` all faults are healed. */
+  /** Without `id` all faults are healed, and processes that have exited are started. */
   heal: defineRequest(v.strictObject({ id: v.nullable(v.number()) }), (context, { id }) =>
-    context.exclusive(() => context.faults.heal(id)),
+    context.exclusive(async () => [
+      ...(await context.faults.heal(id)),
+      ...(id === null ? await healExits(context.rig) : []),
+    ]),
   ),
   operator,
   "restart-at-level": restartAtLevel,
@@ -35,7 +39,7 @@ export type AnswerOf<Name extends Op> = Awaited<ReturnType<(typeof REQUESTS)[Nam
 
 function down(context: LiveContext): null {
   if (usesContainers(context.rig.bed)) {
-    const hint = "Run docker compose down.";
+    const hint = "Run `docker compose down`.";
     throw new HarnessError("BAD_SCENARIO", "Docker Compose manages this cluster", { hint });
   }
   context.stop();

@@ -25,7 +25,7 @@ function obstacleOf(context: LiveContext, level: number): readonly [string, stri
   if (dr !== undefined)
     return ["a pool cannot have a recovery site", "Use a cluster without --dr."];
   if ((level === 1) === (context.level === 1))
-    return ["it needs no restart", "Run faultline level."];
+    return ["it needs no restart", `Run \`faultline level vm1 ${level}\`.`];
   if (context.planRestart === undefined) {
     return [
       "this cluster cannot restart itself",
@@ -37,9 +37,9 @@ function obstacleOf(context: LiveContext, level: number): readonly [string, stri
       "a cluster is either a pool or a pair, and this one has other VMs",
       "Use a cluster with one VM.",
     ];
-  if (vms[0]?.level === null) return ["the VM is unprotected", "Run faultline protect first."];
+  if (vms[0]?.level === null) return ["the VM is unprotected", "Run `faultline protect vm1` first."];
   const isHealthy = context.rig.isRedundant() && faults.every(({ state }) => state !== "active");
   return isHealthy
     ? null
-    : ["the cluster is degraded", "Run faultline heal, and wait until all hosts are back."];
+    : ["the cluster is degraded", "Run `faultline heal`, and wait until all hosts are back."];
 }

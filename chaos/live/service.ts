@@ -11,6 +11,7 @@ import type { AnyFault } from "../faults/registry.ts";
 import { HandFaults } from "../run/timeline/by-hand.ts";
 import type { Injection } from "../run/timeline/injections.ts";
 import type { LiveContext } from "./context.ts";
+import { retryExited } from "./exits.ts";
 import { unknownRequest } from "./request.ts";
 import { type Op, REQUESTS } from "./requests.ts";
 import { statusOf } from "./status.ts";
@@ -93,6 +94,7 @@ export class ClusterService implements LiveContext {
   async run(signal: AbortSignal, onStatus: (status: ClusterStatus) => void): Promise<void> {
     while (!signal.aborted && !this.#isStopped) {
       onStatus(this.status());
+      await retryExited(this);
       await this.rig.until(this.rig.now() + STATUS_EVERY_US);
     }
   }

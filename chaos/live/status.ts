@@ -4,12 +4,17 @@ import { has } from "../../harness/rig/rig.ts";
 import { hasRecoverySite } from "../../harness/systems/pair/dr/dr-site.ts";
 import { drStatusOf } from "../../harness/systems/pair/dr/dr-status.ts";
 import { onVm, vmsInTopology } from "../../harness/systems/vm/vm-view.ts";
+import { alertsOf } from "./alerts/alerts.ts";
 import type { LiveContext } from "./context.ts";
 import { runningLevelOf, vmStatusOf } from "./vm-status.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
-  const status = clusterStatusOf(context);
+  const status = withRecoverySite(clusterStatusOf(context), context);
+  return { ...status, alerts: alertsOf(status, context.rig) };
+}
+
+function withRecoverySite(status: ClusterStatus, context: LiveContext): ClusterStatus {
   if (!hasRecoverySite(context.rig.topology)) return status;
   const dr = drStatusOf(context.rig);
   if (dr.active?.site === "primary") return { ...status, dr };

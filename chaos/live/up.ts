@@ -6,10 +6,8 @@ import { join, resolve } from "node:path";
 import { HEALTH_FILE } from "../../harness/bed/compose/layout.ts";
 import { requireLinux } from "../../harness/bed/local/open.ts";
 import { checkName, clusterFolder, refuseTaken } from "../../harness/cluster/cluster-file.ts";
-import { copyEvents } from "../../harness/record/event-copy.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
-import { createRunFolder, RUN_FILES } from "../../harness/record/run-folder.ts";
-import { openEvents } from "../../harness/record/writer.ts";
+import { createRunFolder } from "../../harness/record/run-folder.ts";
 import { type ClusterSpec, isReal, type Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { moveDisk } from "../../harness/systems/pool/move-disk.ts";
@@ -23,6 +21,8 @@ import { type Level, selectSystem } from "../plan/system.ts";
 import { parseClusterSpec } from "../plan/topology.ts";
 import { describeHosts, isServed } from "../run/timeline/converge.ts";
 import { redundantWithinMs } from "../run/timeline/spans.ts";
+import { keepLogs } from "./logs.ts";
+import { patienceFor } from "./patience.ts";
 import { type PoolFlags, poolOptionsOf } from "./pool-flags.ts";
 import { ClusterService } from "./service.ts";
 import { type VmFlags, vmFieldsOf } from "./vm-flags.ts";
@@ -55,11 +55,10 @@ export interface UpEnvironment {
   readonly onError: (message: string) => void;
 }
 
-type Use = (service: ClusterService) => Promise<void>;
+type Use = (service: ClusterService, spec: ClusterSpec) => Promise<void>;
 
-const BLOCKED_HINT =
-  "A blocked host waits for the current copy: start its peer, or see force-boot --help.";
-const POOL_HINT = "In Docker, a pool needs --profile pool.";
+const STATUS_HINT = "`faultline status` shows why, and what to run.";
+const POOL_HINT = "Start the pool's containers with `docker compose --profile pool up -d --wait`.";
 const HEALTH_POLL_MS = 100;
 const SEEDS = 1_000_000;
 
@@ -116,7 +115,9 @@ function specOf(options: UpOptions, seed: number): ClusterSpec {
   const { level, guest } = options;
   const own = { ...(level === 1 ? poolOptionsOf(options) : {}), ...options.option };
   const system = selectSystem({ seed, level, system: options.system, options: own, guest });
-  return parseClusterSpec({ ...options, ...vmFieldsOf(options) }, system);
+  const given = { ...options, ...vmFieldsOf(options) };
+  const patience = patienceFor(parseClusterSpec(given, system), given);
+  return parseClusterSpec({ ...given, ...patience }, system);
 }
 
 /** The guest's data must fit in its memory, so a level change keeps the memory size. */
@@ -161,15 +162,13 @@ async function runCluster(
     requireSameVm(options, level);
     next = { ...options, level, data: dataDir, number: rig.real.number };
   };
-  const writer = openEvents(join(runDir, RUN_FILES.events));
-  const copied = copyEvents(writer);
-  copied.follow(() => rig.events());
+  const closeLogs = keepLogs(rig, runDir);
   try {
     const isUp = await rig.waitFor(
       () => signal.aborted || rig.isRedundant() || isDegraded(rig),
       rig.now() + 1_000 * redundantWithinMs(spec),
     );
-    const hint = options.level === 1 ? POOL_HINT : BLOCKED_HINT;
+    const hint = options.level === 1 && controller ? POOL_HINT : STATUS_HINT;
     if (!isUp) onProgress(`not redundant: ${describeHosts(rig)}. ${hint}`);
     if (signal.aborted) return null;
     const service = await ClusterService.open(rig, {
@@ -182,12 +181,11 @@ async function runCluster(
       onError,
     });
     if (controller) reportHealthOnceServed(rig);
-    await use(service).finally(() => service.close());
+    await use(service, spec).finally(() => service.close());
     return next;
   } finally {
     const left = await rig.teardown();
-    copied.close();
-    writer.close();
+    closeLogs();
     if (left.length > 0) onError(`could not stop: ${left.join("; ")}`);
   }
 }

@@ -96,7 +96,7 @@ export function refuseTaken(folder: string, name: string): void {
   const taken = readClusters(folder).find((cluster) => cluster.name === name);
   if (taken === undefined || taken.pid === process.pid) return;
   throw new HarnessError("CLUSTER_EXISTS", `a cluster named ${name} runs (process ${taken.pid})`, {
-    hint: `Use another --name, or stop it with faultline down. If it is gone, delete ${join(folder, name + SUFFIX)}.`,
+    hint: `Use another --name, or stop it with \`faultline down --cluster ${name}\`. If it is gone, delete ${join(folder, name + SUFFIX)}.`,
   });
 }
 
@@ -141,7 +141,7 @@ export function findCluster(folder: string, name: string | null): ClusterFile {
   const what = name === null ? "no cluster runs" : `no cluster named ${name} runs`;
   const others = running === "" ? "" : `; there is ${running}`;
   throw new HarnessError("NO_CLUSTER", `${what}${others}`, {
-    hint: "Start one in another terminal: faultline up",
+    hint: "Start one in another terminal: `faultline up`",
   });
 }
 

@@ -55,6 +55,15 @@ export interface VmStatus {
   readonly hosts: readonly HostView[];
 }
 
+export interface ClusterAlert {
+  readonly code: string;
+  readonly details: readonly string[];
+  /** What to do. Commands stand in backticks, as `faultline heal`. */
+  readonly hint: string;
+  /** It reports a recent event, which may be over. */
+  readonly isPast?: boolean;
+}
+
 export type PoolStatus = Capacity;
 
 export interface ClusterStatus {
@@ -80,6 +89,7 @@ export interface ClusterStatus {
     readonly port: number;
   }[];
   readonly faults: readonly FaultView[];
+  readonly alerts?: readonly ClusterAlert[];
   readonly runDir: string;
 }
 

@@ -2,12 +2,14 @@
 import { resolve } from "node:path";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
+import { clusterFolder, readClusters } from "../../../harness/cluster/cluster-file.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { ClusterClient } from "../../live/client.ts";
 import { UsageError } from "../shared/failure.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 import { statusLines, statusPrinter } from "./cluster-text.ts";
+import { placeOf } from "./place.ts";
 
 export interface ClusterOptions {
   /** Undefined: the only one that runs. */
@@ -17,13 +19,21 @@ export interface ClusterOptions {
 }
 
 const WATCH_EVERY_MS = 500;
+const CONTROLLER_WITHIN_MS = 60_000;
 
-export function connect({ cluster, out }: ClusterOptions, { cwd }: Shell): ClusterClient {
-  return new ClusterClient(resolve(cwd, out), cluster);
+/** In Compose it waits for a controller that is still starting. */
+export async function connect(options: ClusterOptions, shell: Shell): Promise<ClusterClient> {
+  const out = resolve(shell.cwd, options.out);
+  const isStarting = (): boolean =>
+    placeOf(options, shell).isInCompose === true && readClusters(clusterFolder(out)).length === 0;
+  if (isStarting()) shell.err("waiting for the controller to start\n");
+  const deadline = performance.now() + CONTROLLER_WITHIN_MS;
+  while (isStarting() && performance.now() < deadline && !shell.signal.aborted) await pause(100);
+  return new ClusterClient(out, options.cluster);
 }
 
 export async function downCommand(options: ClusterOptions, shell: Shell): Promise<number> {
-  const cluster = connect(options, shell);
+  const cluster = await connect(options, shell);
   await cluster.down();
   if (!options.json) shell.out(`cluster ${cluster.file.name} has ended\n`);
   return STATUS.done;
@@ -33,15 +43,16 @@ export async function statusCommand(
   options: ClusterOptions & { readonly watch: boolean },
   shell: Shell,
 ): Promise<number> {
-  const cluster = connect(options, shell);
+  const cluster = await connect(options, shell);
   const { out, outScreen, signal } = shell;
   const { watch, json } = options;
-  const print = statusPrinter(out, outScreen);
+  const place = placeOf(options, shell);
+  const print = statusPrinter(out, outScreen, place);
   for (;;) {
     const status = await cluster.ask("status", {});
     if (json) out(`${canonicalJson({ ...status, schema: RECORD_SCHEMA }, watch ? 0 : 2)}\n`);
     else if (watch) print(status);
-    else out(`${statusLines(status, outScreen).join("\n")}\n`);
+    else out(`${statusLines(status, outScreen, place).join("\n")}\n`);
     if (!watch) return STATUS.done;
     await pause(WATCH_EVERY_MS);
     if (signal.aborted) return STATUS.interrupted;
@@ -49,10 +60,10 @@ export async function statusCommand(
 }
 
 export async function consoleCommand(options: ClusterOptions, shell: Shell): Promise<number> {
-  const cluster = connect(options, shell);
+  const cluster = await connect(options, shell);
   const url = await cluster.ask("console", {});
   if (url === null) {
-    const hint = "Start it with faultline up --console.";
+    const hint = "Start it with `faultline up --console`.";
     throw new UsageError(`cluster ${cluster.file.name} has no web console`, hint);
   }
   shell.out(`${options.json ? canonicalJson({ url }, 2) : url}\n`);
@@ -60,7 +71,7 @@ export async function consoleCommand(options: ClusterOptions, shell: Shell): Pro
 }
 
 export async function clusterAudit(options: ClusterOptions, shell: Shell): Promise<number> {
-  const check = await connect(options, shell).ask("audit", {});
+  const check = await (await connect(options, shell)).ask("audit", {});
   if (options.json) shell.out(`${canonicalJson(check, 2)}\n`);
   else shell.out(`${check.verdict.toUpperCase()}  ${check.why}\n`);
   return EXIT_STATUS[check.verdict];
@@ -72,7 +83,9 @@ export async function logsCommand(
   options: ClusterOptions & { readonly follow: boolean },
   shell: Shell,
 ): Promise<number> {
+  if (placeOf(options, shell).isInCompose === true)
+    throw new UsageError("Docker keeps the logs of this cluster", `Run \`faultline logs ${name}\`.`);
   const followUntil = options.follow ? shell.signal : undefined;
-  for await (const text of connect(options, shell).log(name, followUntil)) shell.out(text);
+  for await (const text of (await connect(options, shell)).log(name, followUntil)) shell.out(text);
   return options.follow ? STATUS.interrupted : STATUS.done;
 }

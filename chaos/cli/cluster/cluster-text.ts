@@ -2,21 +2,16 @@
 
 import type { ClusterStatus, FaultView } from "../../../harness/cluster/control.ts";
 import type { ClientAddress } from "../../../harness/rig/rig.ts";
-import { FAULTLINE, quoted } from "../../../harness/support/command-line.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
-import { OUT_FOLDER } from "../shared/values.ts";
+import { type CommandPlace, commandAt } from "../../live/commands.ts";
+import { alertLines } from "./alert-text.ts";
 import { drLines } from "./dr-text.ts";
 import { healthLines } from "./health-text.ts";
 import { poolLines, poolSummary } from "./pool-text.ts";
 import { vmSummary, vmTable } from "./vm-text.ts";
 
 const LABEL_WIDTH = 12;
-
-/** A command line for the cluster that was started with this `--out`. */
-export function commandFor(words: string, out: string): string {
-  return `${FAULTLINE} ${words}${out === OUT_FOLDER ? "" : ` --out ${quoted(out)}`}`;
-}
 
 const redisCli = ({ address, port }: ClientAddress): string => `redis-cli -h ${address} -p ${port}`;
 
@@ -25,15 +20,17 @@ export function renderCluster(
   status: ClusterStatus,
   {
     runDir,
-    out,
+    place,
     data,
+    failureTimeoutMs,
     consoleUrl = null,
     guest,
   }: {
     readonly guest?: string | undefined;
     readonly consoleUrl?: string | null;
     readonly runDir: string;
-    readonly out: string;
+    readonly place: CommandPlace;
+    readonly failureTimeoutMs?: number | undefined;
     readonly data?: string | undefined;
   },
   screen: Screen,
@@ -60,12 +57,15 @@ export function renderCluster(
       data === undefined ? "temporary; start with --data <dir> to keep it" : `kept in ${data}`,
     ],
   ] as const;
-  const command = (words: string): string => commandFor(words, out);
+  const command = (words: string): string => commandAt(words, place);
   const rows: readonly (readonly [string, string])[] = [
     ...(consoleUrl === null ? [] : [["console", consoleUrl] as const]),
     ...(level === 0
       ? clients.map((it) => [`node ${it.site}`, `${it.address}:${it.port}`] as const)
       : vmRows),
+    ...(failureTimeoutMs === undefined
+      ? []
+      : [["failover", `after ${failureTimeoutMs} ms of silence; --failure-timeout sets it`] as const]),
     ["break it", command("fault kill-host --on active")],
     ["", command("fault list")],
     ...(isMovable ? [["move it", command(`migrate ${status.vm}`)] as const] : []),
@@ -80,22 +80,30 @@ export function renderCluster(
   return `${wrap(head, screen.width).join("\n")}\n\n${lines.join("\n")}\n\n`;
 }
 
-/** Redraws a table on a terminal. Elsewhere it prints one line for each change. */
+/** Redraws a table on a terminal. Elsewhere it prints one line for each change, and new alerts. */
 export function statusPrinter(
   out: (text: string) => void,
   screen: Screen,
+  place: CommandPlace,
 ): (status: ClusterStatus) => void {
   let shown = "";
+  let raised: readonly string[] = [];
   let height = 0;
   return (status) => {
     if (screen.isTty) {
-      const lines = statusLines(status, screen);
+      const lines = statusLines(status, screen, place);
       out(drawAgain(lines, height));
       height = lines.length;
-    } else if (renderHosts(status) !== shown) {
+      return;
+    }
+    if (renderHosts(status) !== shown) {
       shown = renderHosts(status);
       out(`${(status.now / 1_000_000).toFixed(1).padStart(7)} s  ${shown}\n`);
     }
+    const { alerts = [] } = status;
+    for (const alert of alerts.filter(({ code }) => !raised.includes(code)))
+      out(`${alertLines(alert, screen, place).join("\n")}\n`);
+    raised = alerts.map(({ code }) => code);
   };
 }
 
@@ -126,7 +134,7 @@ export function drawAgain(lines: readonly string[], height: number): string {
 }
 
 /** The status table for a terminal. */
-export function statusLines(status: ClusterStatus, screen: Screen): readonly string[] {
+export function statusLines(status: ClusterStatus, screen: Screen, place: CommandPlace = {}): readonly string[] {
   const paint = painter(screen);
   const clip = (text: string): string =>
     text.length > screen.width ? `${text.slice(0, screen.width - 1)}…` : text;
@@ -166,6 +174,7 @@ export function statusLines(status: ClusterStatus, screen: Screen): readonly str
     ...drLines(status.dr),
     ...(status.pool === undefined ? table : poolLines(status, status.pool, paint)),
     ...healthLines(status.vms ?? [], screen),
+    ...(status.alerts ?? []).flatMap((alert) => [...alertLines(alert, screen, place), ""]),
     ...status.faults.slice(-8).map((it) => clip(faultLine(it))),
   ];
 }
@@ -174,7 +183,7 @@ export function statusLines(status: ClusterStatus, screen: Screen): readonly str
 export function faultLine({ id, fault, target, state, forMs, proof }: FaultView): string {
   const until = state === "active" && forMs !== null && forMs > 0 ? `, for ${forMs} ms` : "";
   const bitten = proof === null ? "" : `; ${proof.why}`;
-  return `  #${id}  ${fault} of ${target}: ${state}${until}${bitten}`;
+  return `  ${id === 0 ? "" : `#${id}  `}${fault} of ${target}: ${state}${until}${bitten}`;
 }
 
 function whatRuns({ vm, level, vms = [] }: ClusterStatus): string {

@@ -3,10 +3,12 @@ import { canonicalJson } from "../../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { wrap } from "../../../reports/support/screen.ts";
 import { describeFaults } from "../../faults/registry.ts";
+import { commandAt } from "../../live/commands.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 import { type ClusterOptions, connect } from "./cluster-commands.ts";
-import { commandFor, faultLine } from "./cluster-text.ts";
+import { faultLine } from "./cluster-text.ts";
 import { fieldsOfFlags, flagsOf } from "./fault-flags.ts";
+import { placeOf } from "./place.ts";
 
 export interface FaultOptions extends ClusterOptions {
   readonly vm?: string | undefined;
@@ -30,10 +32,10 @@ export async function faultCommand(
     Object.entries(fields).filter(([, value]) => value !== undefined),
   );
   const asked = { fields: { ...options.option, ...given }, forMs: options.for ?? null };
-  const view = await connect(options, shell).ask("fault", asked);
+  const view = await (await connect(options, shell)).ask("fault", asked);
   if (options.json) shell.out(`${canonicalJson(view, 2)}\n`);
   else {
-    const heal = commandFor(`heal ${view.id}`, options.out);
+    const heal = commandAt(`heal ${view.id}`, placeOf(options, shell));
     const end = view.forMs === null ? `until: ${heal}` : `for ${view.forMs} ms`;
     shell.out(`#${view.id}  ${view.fault} of ${view.target}, ${end}\n`);
   }
@@ -60,7 +62,7 @@ export async function healCommand(
   options: ClusterOptions,
   shell: Shell,
 ): Promise<number> {
-  const healed = await connect(options, shell).ask("heal", { id });
+  const healed = await (await connect(options, shell)).ask("heal", { id });
   if (options.json) shell.out(`${canonicalJson({ healed }, 2)}\n`);
   else if (healed.length === 0) shell.out("no faults to heal\n");
   else shell.out(`${healed.map(faultLine).join("\n")}\n`);

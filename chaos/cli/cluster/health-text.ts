@@ -1,8 +1,6 @@
-/** Component health and alerts, as `status` prints them. */
-import type { HostHealth, VmStatus } from "../../../harness/cluster/control.ts";
-import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
-
-type Finding = HostHealth["components"][number] & { readonly host: string; readonly vm: string };
+/** Component health, as `status` prints it. */
+import type { VmStatus } from "../../../harness/cluster/control.ts";
+import { painter, type Screen } from "../../../reports/support/screen.ts";
 
 const STYLES = { failed: "red", degraded: "yellow", ok: "green" } as const;
 const WORST_FIRST = ["failed", "degraded", "ok"] as const;
@@ -13,8 +11,8 @@ const distinct = <Value>(values: readonly Value[]): readonly Value[] => [...new 
 /** With several VMs, a cell shows the worst state that any of them reports. */
 export function healthLines(vms: readonly VmStatus[], screen: Screen): readonly string[] {
   const paint = painter(screen);
-  const findings = vms.flatMap(({ vm, health = [] }) =>
-    health.flatMap(({ host, components }) => components.map((it) => ({ ...it, host, vm }))),
+  const findings = vms.flatMap(({ health = [] }) =>
+    health.flatMap(({ host, components }) => components.map((it) => ({ ...it, host }))),
   );
   if (findings.length === 0) return [];
   const hosts = distinct(findings.map(({ host }) => host));
@@ -27,35 +25,5 @@ export function healthLines(vms: readonly VmStatus[], screen: Screen): readonly 
     });
     return `  ${name.padEnd(COLUMN)}${cells.join("")}`.trimEnd();
   });
-  const problems = findings.filter(({ state }) => state !== "ok");
-  const alerts = distinct(problems.map(({ code }) => code)).flatMap((code) =>
-    alertLines(
-      problems.filter((it) => it.code === code),
-      vms.length,
-      screen,
-    ),
-  );
-  return ["", `  ${paint("dim", head.join("").trimEnd())}`, ...rows, ...alerts, ""];
-}
-
-/** One alert code: what each host found, then the hint. */
-function alertLines(findings: readonly Finding[], vmCount: number, screen: Screen): string[] {
-  const paint = painter(screen);
-  const indented = (text: string): string[] =>
-    wrap(text, screen.width - 4).map((it) => `    ${it}`);
-  const details = distinct(findings.map(({ host }) => host)).flatMap((host) => {
-    const own = findings.filter((it) => it.host === host);
-    const vms = distinct(own.map(({ vm }) => vm));
-    const where = vms.length < vmCount ? ` (${vms.join(", ")})` : "";
-    return indented(
-      `host ${host}${where}: ${distinct(own.map(({ detail }) => detail)).join("; ")}`,
-    );
-  });
-  const { code = "", hint = "" } = findings[0] ?? {};
-  return [
-    "",
-    `  ${paint("red", `ALERT ${code}`)}`,
-    ...details,
-    ...indented(hint).map((it) => paint("dim", it)),
-  ];
+  return ["", `  ${paint("dim", head.join("").trimEnd())}`, ...rows, ""];
 }

@@ -12,7 +12,7 @@ export async function levelCommand(
   options: ClusterOptions,
   shell: Shell,
 ): Promise<number> {
-  const cluster = connect(options, shell);
+  const cluster = await connect(options, shell);
   const { level: before } = await cluster.ask("status", {});
   if (before !== 1 && level !== 1)
     return vmCommand(vm, { operator: "level", level }, options, shell);
@@ -24,7 +24,7 @@ export async function levelCommand(
     await cluster.untilRestarted(shell.signal);
     if (shell.signal.aborted) return STATUS.interrupted;
   }
-  const after = await connect({ ...options, cluster: cluster.file.name }, shell).ask("status", {});
+  const after = await (await connect({ ...options, cluster: cluster.file.name }, shell)).ask("status", {});
   const isDone = !restarted || (after.level === level && after.hosts.some(({ runs }) => runs));
   const done = restarted
     ? `was restarted at Level ${level}, with its data`

@@ -5,7 +5,8 @@ import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { progressTo } from "../shared/progress.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 import { type ClusterOptions, connect } from "./cluster-commands.ts";
-import { commandFor } from "./cluster-text.ts";
+import { commandAt } from "../../live/commands.ts";
+import { placeOf } from "./place.ts";
 import { vmCommand } from "./operator-command.ts";
 import { vmState } from "./vm-text.ts";
 
@@ -20,13 +21,13 @@ export async function protectCommand(
   const status = await vmCommand(vm, fields, options, shell);
   if (status !== STATUS.done) return status;
   if (options.wait) return followCopy(vm, options, shell);
-  if (!options.json) shell.out(`progress: ${commandFor("status --watch", options.out)}\n`);
+  if (!options.json) shell.out(`progress: ${commandAt("status --watch", placeOf(options, shell))}\n`);
   return STATUS.done;
 }
 
 /** Ctrl-C ends only the wait. An `unprotect` from elsewhere makes it fail. */
 async function followCopy(vm: string, options: ClusterOptions, shell: Shell): Promise<number> {
-  const cluster = connect(options, shell);
+  const cluster = await connect(options, shell);
   const onProgress = progressTo(shell, { isQuiet: false });
   let shown = "";
   while (!shell.signal.aborted) {

@@ -4,6 +4,9 @@ import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { loadSystem, systemOf } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
+import { withCommandsAt } from "../../live/commands.ts";
+import { failureTimeoutOf } from "../../live/patience.ts";
+import { placeOf } from "./place.ts";
 import { startConsole } from "../../live/console/console.ts";
 import { type UpOptions, withCluster } from "../../live/up.ts";
 import { progressTo } from "../shared/progress.ts";
@@ -33,18 +36,28 @@ export async function upCommand(
   const sites = port === undefined ? {} : ({ sites: "two" } as const);
   const guest = await loadGuest(given.guest, shell.cwd);
   const options: UpOptions = { ...sites, ...given, system, guest };
-  const onProgress = progressTo(shell, { isQuiet: false });
+  const place = placeOf({ ...given, cluster: given.name === "demo" ? undefined : given.name }, shell);
+  const progress = progressTo(shell, { isQuiet: false });
+  const onProgress = (line: string): void => progress(withCommandsAt(line, place));
   const onError = (message: string): void => shell.err(`${message}\n`);
   let consoleUrl: string | null = null;
-  await withCluster(options, { ...shell, onProgress, onError }, async (service) => {
+  await withCluster(options, { ...shell, onProgress, onError }, async (service, spec) => {
     const stopConsole =
-      port === undefined ? undefined : await startConsole(service, port, consoleUrl);
+      port === undefined ? undefined : await startConsole(service, port, consoleUrl, place);
     consoleUrl = service.consoleUrl;
     const status = service.status();
-    const place = { ...options, consoleUrl, runDir: shortPath(status.runDir, shell.cwd) };
-    if (!options.controller) shell.out(renderCluster(status, place, shell.outScreen));
-    else if (consoleUrl !== null) onProgress("for the web console's link, run: faultline console");
-    await service.run(shell.signal, statusPrinter(shell.out, shell.outScreen)).finally(stopConsole);
+    for (const { vm, level } of status.vms ?? []) {
+      const started = service.rig.vmLevels?.[vm] ?? level;
+      if (level !== null && level !== started)
+        onProgress(`${vm} keeps Level ${level}, set by command. To undo that: \`faultline level ${vm} ${started}\``);
+    }
+    const runDir = shortPath(status.runDir, shell.cwd);
+    const failureTimeoutMs = status.level === 0 ? undefined : failureTimeoutOf(spec);
+    const banner = { ...options, consoleUrl, runDir, place, failureTimeoutMs };
+    if (!options.controller) shell.out(renderCluster(status, banner, shell.outScreen));
+    else if (consoleUrl !== null) onProgress("for the web console's link, run `faultline console`");
+    const print = statusPrinter(shell.out, shell.outScreen, place);
+    await service.run(shell.signal, print).finally(stopConsole);
   });
   return shell.signal.aborted ? STATUS.interrupted : STATUS.done;
 }

@@ -19,6 +19,7 @@ import {
 import { needingBullMq } from "../../experiments/queue/load.ts";
 import type { LeftBehind } from "../../run/run.ts";
 import { renderCluster, statusPrinter } from "../cluster/cluster-text.ts";
+import { placeOf } from "../cluster/place.ts";
 import { progressTo } from "../shared/progress.ts";
 import { publish } from "../shared/publish.ts";
 import type { Shell } from "../shared/shell.ts";
@@ -106,7 +107,8 @@ async function keepFailed(rig: Rig, left: LeftBehind, out: string, shell: Shell)
   await keepCluster(rig, left, { out: resolve(cwd, out), onError }, (kept) => {
     const status = kept.status();
     err(`${renderReason(left.verdict, errScreen)}\n`);
-    err(renderCluster(status, { runDir: shortPath(status.runDir, cwd), out }, errScreen));
-    return kept.run(shell.signal, statusPrinter(err, errScreen));
+    const place = placeOf({ out }, shell);
+    err(renderCluster(status, { runDir: shortPath(status.runDir, cwd), place }, errScreen));
+    return kept.run(shell.signal, statusPrinter(err, errScreen, place));
   });
 }

@@ -57,7 +57,7 @@ export async function openRemoteCluster(
       mirror.latest.vms.map((vm, index) => ({ ...vm, clients: index === 0 ? clients : [] }));
     return { clients, vms, ...proxyOf(session, mirror, folder) };
   } catch (error: unknown) {
-    await session.end(folder);
+    await session.end(folder, true);
     throw error;
   }
 }

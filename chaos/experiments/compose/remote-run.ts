@@ -1,6 +1,9 @@
 /** Runs a plan in bed `compose`. */
+import { join } from "node:path";
 import type { ProjectContext } from "../../../harness/bed/compose/project.ts";
-import { createRunFolder } from "../../../harness/record/run-folder.ts";
+import { createRunFolder, RUN_FILES } from "../../../harness/record/run-folder.ts";
+import type { VerdictDocument } from "../../../harness/record/types.ts";
+import { writeDocument } from "../../../harness/record/writer.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { type RunOptions, type RunOutcome, runScenario } from "../../run/run.ts";
 import { startSession } from "./session.ts";
@@ -13,17 +16,32 @@ export async function runInCompose(
 ): Promise<RunOutcome> {
   const { runRoot: root, startedAt, commit, onProgress, signal } = options;
   let folder: string | undefined;
+  let verdict: VerdictDocument | undefined;
   try {
     const session = await startSession(plan.topology, { env, onProgress, signal });
     try {
       folder = createRunFolder({ root, startedAt, scenario: plan.scenario, seed: plan.seed }).path;
       const outcome = await session.worker.run(plan, { commit, replay: options.replayOf(folder) });
-      return { ...outcome, folder };
+      verdict = withPathsIn(folder, outcome);
+      return { ...outcome, verdict, folder };
     } finally {
-      await (folder === undefined ? session.project.remove() : session.end(folder));
+      if (folder === undefined) await session.project.remove();
+      else {
+        await session.end(folder, (verdict?.verdict ?? "broken") === "broken");
+        if (verdict?.verdict === "broken") writeDocument(join(folder, RUN_FILES.verdict), verdict);
+      }
     }
   } catch (error: unknown) {
     // Recorded like any other bed that fails to start.
     return runScenario(plan, { ...options, startBed: () => Promise.reject(error as Error) });
   }
+}
+
+/** Points hints at the copy of the record, because the container's folder is removed. */
+function withPathsIn(folder: string, { verdict, folder: inside }: RunOutcome): VerdictDocument {
+  const moved = (_key: string, value: unknown): unknown =>
+    typeof value === "string" && verdict.verdict === "broken"
+      ? value.replaceAll(inside, () => folder)
+      : value;
+  return JSON.parse(JSON.stringify(verdict), moved) as VerdictDocument;
 }

@@ -1,13 +1,17 @@
 /** Starts the containers of bed `compose`, with a worker as their controller. */
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import type { BirpcReturn } from "birpc";
 import { execa } from "execa";
 import { requireContainers, serviceOf } from "../../../harness/bed/compose/layout.ts";
 import { unpackFiles } from "../../../harness/bed/compose/packed-files.ts";
 import { findCompose, Project, type ProjectContext } from "../../../harness/bed/compose/project.ts";
 import { connectRpc } from "../../../harness/bed/compose/rpc.ts";
+import { startTimeoutIn } from "../../../harness/bed/process/start-timeout.ts";
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
-import { HarnessError } from "../../../harness/support/errors.ts";
+import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import type { CallerCalls, WorkerCalls } from "./protocol.ts";
 
@@ -17,8 +21,11 @@ const WORKER =
 export interface Session {
   readonly project: Project;
   readonly worker: BirpcReturn<WorkerCalls, CallerCalls>;
-  /** Copies the record into `folder` and removes the project. */
-  end(folder: string): Promise<void>;
+  /**
+   * Copies the record into `folder` and removes the project.
+   * @param hasFailed also saves the containers' output, as `compose.log`
+   */
+  end(folder: string, hasFailed?: boolean): Promise<void>;
 }
 
 /** @throws HarnessError NO_DOCKER, COMPOSE_FAILED; nothing is then left behind */
@@ -29,6 +36,8 @@ export async function startSession(
   const { env, signal, onProgress: progress, update = () => false } = context;
   const { hosts, services, switches } = systemOf(spec).topology(spec);
   requireContainers(hosts);
+  // Refuses a bad value before anything is built.
+  startTimeoutIn(env);
   const project = new Project(await findCompose(env), context);
   try {
     await project.build();
@@ -53,6 +62,8 @@ export async function startSession(
     reject: false,
     buffer: { stdout: false },
   });
+  const stopProgress = project.reportWait("the controller container");
+  void Promise.race([once(child.stdout, "data"), child]).then(stopProgress, stopProgress);
   const worker = connectRpc<WorkerCalls, CallerCalls>(
     { progress, update },
     child.stdout,
@@ -69,9 +80,10 @@ export async function startSession(
   return {
     project,
     worker,
-    async end(folder) {
+    async end(folder, hasFailed = false) {
       signal?.removeEventListener("abort", interrupt);
       try {
+        if (hasFailed) await saveLogs(project, folder);
         if (!worker.$closed) unpackFiles(await worker.record(), folder);
       } finally {
         child.stdin.end();
@@ -79,4 +91,9 @@ export async function startSession(
       }
     },
   };
+}
+
+async function saveLogs(project: Project, folder: string): Promise<void> {
+  const text = await project.compose("--profile=*", "logs", "--no-color").catch(messageOf);
+  writeFileSync(join(folder, "compose.log"), `${text}\n`);
 }

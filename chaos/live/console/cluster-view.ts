@@ -6,27 +6,30 @@ import { isBetweenSites } from "../../../harness/rig/sites.ts";
 import type { ClusterView, LinkItem, State } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
 import { counted, ms } from "../../../reports/model/format.ts";
+import { MACHINE_BUSY } from "../alerts/recent.ts";
+import type { CommandPlace } from "../commands.ts";
 import type { LiveContext } from "../context.ts";
 import { distanceNow } from "../distance.ts";
 import { statusOf } from "../status.ts";
 import { FAULT_BUTTONS, faultActions, isActive } from "./actions.ts";
 import { logOf } from "./activity.ts";
-import { alertsOf } from "./alerts.ts";
+import { alertItems } from "./alerts.ts";
 import { drAlerts, drFacts, recoverySites } from "./dr-view.ts";
 import type { LinkReading } from "./link-meter.ts";
 import { sitesOf } from "./site-view.ts";
 import { bad, degraded, good, neutral } from "./states.ts";
 import { hasDiverged, vmItems } from "./vm-view.ts";
 
-export function clusterView(context: LiveContext, readings: readonly LinkReading[]): ClusterView {
+export function clusterView(context: LiveContext, readings: readonly LinkReading[], place: CommandPlace): ClusterView {
   const status = statusOf(context);
   const { name, faults } = status;
-  const alerts = [...alertsOf(status), ...drAlerts(status)];
+  const alerts = [...alertItems(status, place), ...drAlerts(status)];
   const links = readings.map((link) => linkItem(link, faults));
+  const past = status.alerts?.filter(({ isPast }) => isPast) ?? [];
   const request = faults.some(isActive) ? { op: "heal", id: null } : null;
   return {
     name,
-    state: overallState(status, alerts.length > 0 || links.some(({ isDown }) => isDown)),
+    state: overallState(status, alerts.length > past.length || links.some(({ isDown }) => isDown)),
     facts: [
       roundTripFact(context.rig, readings),
       ...poolFacts(status),
@@ -43,11 +46,13 @@ export function clusterView(context: LiveContext, readings: readonly LinkReading
   };
 }
 
-function overallState({ vms = [] }: ClusterStatus, hasProblem: boolean): State {
+function overallState({ vms = [], alerts = [] }: ClusterStatus, hasProblem: boolean): State {
   if (vms.some(hasDiverged)) return bad("diverged");
   if (vms.some(({ active }) => active === null)) return bad("outage");
   const isExposed = vms.some(({ level, redundant }) => level !== null && !redundant);
-  return isExposed || hasProblem ? degraded("degraded") : good("healthy");
+  if (isExposed || hasProblem) return degraded("degraded");
+  const isBusy = alerts.some(({ code }) => code === MACHINE_BUSY);
+  return isBusy ? degraded("machine busy") : good("healthy");
 }
 
 function redundancyFact({ vms = [] }: ClusterStatus): Fact {

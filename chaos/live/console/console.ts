@@ -4,6 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { STATE } from "../../../harness/bed/compose/layout.ts";
 import { usesContainers } from "../../../harness/record/beds.ts";
+import type { CommandPlace } from "../commands.ts";
 import type { ClusterService } from "../service.ts";
 import { Pages } from "./pages.ts";
 import { startConsoleServer } from "./server.ts";
@@ -22,6 +23,7 @@ export async function startConsole(
   service: ClusterService,
   port: number,
   earlierUrl: string | null = null,
+  place: CommandPlace = {},
 ): Promise<() => void> {
   const isContainer = usesContainers(service.rig.bed);
   const earlier = earlierUrl === null ? null : new URL(earlierUrl);
@@ -30,7 +32,7 @@ export async function startConsole(
   const endpoint = isContainer
     ? IN_CONTAINER
     : { address: "127.0.0.1", port: Number(earlier?.port ?? port) };
-  const pages = new Pages(service);
+  const pages = new Pages(service, place);
   const server = await startConsoleServer({ ...endpoint, token }, (socket) => pages.add(socket));
   service.consoleUrl = `http://127.0.0.1:${port || server.port}/#token=${token}`;
   return () => {

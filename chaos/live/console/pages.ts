@@ -1,10 +1,12 @@
 /** Keeps the open pages up to date and performs their requests. With no page open, nothing runs. */
 import * as v from "valibot";
 import type { WebSocket } from "ws";
-import type { ControlRequest, FaultView } from "../../../harness/cluster/control.ts";
+import type { ControlRequest } from "../../../harness/cluster/control.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import type { ServerMessage } from "../../../reports/console/view.ts";
 import { seconds } from "../../../reports/model/format.ts";
+import { type CommandPlace, withCommandsAt } from "../commands.ts";
+import type { Outcome } from "../operator.ts";
 import type { ClusterService } from "../service.ts";
 import { faultSpansOf } from "./activity.ts";
 import { clusterView } from "./cluster-view.ts";
@@ -38,13 +40,15 @@ interface Page {
 
 export class Pages {
   readonly #service: ClusterService;
+  readonly #place: CommandPlace;
   readonly #links: LinkMeter;
   readonly #probes: readonly LatencyProbe[];
   readonly #pages = new Set<Page>();
   #timer: NodeJS.Timeout | undefined;
   #refreshes = 0;
 
-  constructor(service: ClusterService) {
+  constructor(service: ClusterService, place: CommandPlace) {
+    this.#place = place;
     this.#service = service;
     this.#links = new LinkMeter(service.rig);
     this.#probes = probesFor(service.status(), service.rig);
@@ -70,7 +74,7 @@ export class Pages {
   #refresh(): void {
     // Every message is complete, so a page that reads slowly skips some and nothing piles up.
     const ready = [...this.#pages].filter(({ socket }) => socket.bufferedAmount === 0);
-    const text = encode({ cluster: clusterView(this.#service, this.#links.read()) });
+    const text = encode({ cluster: clusterView(this.#service, this.#links.read(), this.#place) });
     for (const page of ready) {
       if (page.shown !== text) page.socket.send(text);
       page.shown = text;
@@ -101,7 +105,8 @@ export class Pages {
     else if ("watch" in message) {
       page.probe = this.#probes.find(({ name }) => name === message.watch) ?? page.probe;
     } else {
-      const error = await this.#perform(message.request);
+      const why = await this.#perform(message.request);
+      const error = why === null ? null : withCommandsAt(why, this.#place);
       page.socket.send(encode({ outcome: { title: message.title, error } }));
     }
   }
@@ -111,8 +116,8 @@ export class Pages {
     try {
       const answer = await this.#service.handle(request);
       if (request.op !== "operator") return null;
-      const { proof } = answer as FaultView;
-      return proof?.hasBitten === true ? null : (proof?.why ?? "no answer");
+      const { proof, hint } = answer as Outcome;
+      return proof?.hasBitten === true ? null : `${proof?.why ?? "no answer"}. ${hint}`;
     } catch (error: unknown) {
       return error instanceof HarnessError ? `${error.message}. ${error.hint}` : String(error);
     }

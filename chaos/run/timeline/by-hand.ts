@@ -18,7 +18,7 @@ import { commandHost, untilAccepted } from "./operate.ts";
 
 /** From a command to its answer; those that move a VM take a boot. */
 const SETTLED_WITHIN_US = 10_000_000;
-const LIST_HINT = "faultline fault list shows the faults and their options.";
+const LIST_HINT = "`faultline fault list` shows the faults and their options.";
 
 /** The plan's form of a fault that is injected now, as opposed to at a planned time. */
 export function stepOf(fault: v.InferOutput<typeof handFaultSchema>, atMs: number): PlanStep {
@@ -86,7 +86,7 @@ export class HandFaults {
     );
     if (id !== null && meant.length === 0) {
       throw new HarnessError("BAD_SCENARIO", `no fault has the number ${id}`, {
-        hint: "faultline status lists them.",
+        hint: "`faultline status` lists them.",
       });
     }
     // Undo in reverse order, because a later fault may build on an earlier one.

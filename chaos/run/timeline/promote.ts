@@ -18,7 +18,7 @@ export async function promote(
   const { sites, epoch } = drStatusOf(rig);
   const site = op === "dr-failover" ? "recovery" : "primary";
   if (epoch > 0 && sites[site] === "down") {
-    const hint = "Heal it first: faultline status lists the faults.";
+    const hint = "Restore it first with `faultline heal`.";
     throw new HarnessError("BAD_SCENARIO", `the ${site} site is down`, { hint });
   }
   const target = resolvePromoted(op, on, rig);
@@ -37,7 +37,7 @@ export async function promote(
     proof() {
       const { state, why } = outcome() ?? { state: null, why: null };
       if (state === "done") return { hasBitten: true, why: String(why) };
-      const pending = "not completed yet: check faultline status";
+      const pending = "not completed yet";
       return { hasBitten: false, why: state === null ? pending : `refused: ${String(why)}` };
     },
   };

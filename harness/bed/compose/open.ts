@@ -6,6 +6,7 @@ import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { type BedSetup, type Launcher, RealBed } from "../local/real-bed.ts";
 import { pause } from "../process/deadline.ts";
+import { startTimeoutIn } from "../process/start-timeout.ts";
 import type { Supervisor } from "../process/supervisor.ts";
 import { createProxyLinks, readProxyVersion } from "../proxy/proxy-links.ts";
 import { AgentClient } from "./agent-client.ts";
@@ -27,6 +28,7 @@ type Agents = ReadonlyMap<string, AgentClient>;
 export async function openComposeBed(setup: BedSetup): Promise<RealBed> {
   const { members, runDir, isKept = false } = setup;
   requireContainers(members.hosts);
+  const readyMs = startTimeoutIn(setup.env) ?? READY_MS;
   const plan = planServices(members);
   const agents = new Map([...plan.control.keys()].map((name) => [name, new AgentClient(name)]));
   return new RealBed(
@@ -36,7 +38,7 @@ export async function openComposeBed(setup: BedSetup): Promise<RealBed> {
       configDir: join(STATE, "config"),
       dataDirOf: volumeOf,
       logFileOf: (node) => (isKept ? CONTAINER_LOG : join(runDir, `${node}.log`)),
-      bringUp: (bed, launcher) => bringUp(bed, launcher, agents, isKept),
+      bringUp: (bed, launcher) => bringUp(bed, launcher, agents, { isKept, readyMs }),
     },
     setup,
   );
@@ -46,12 +48,12 @@ async function bringUp(
   bed: RealBed,
   launcher: Launcher,
   agents: Agents,
-  isKept: boolean,
+  { isKept, readyMs }: { readonly isKept: boolean; readonly readyMs: number },
 ): Promise<void> {
   await launcher.prepare?.();
-  await startLinks(bed, isKept);
+  await startLinks(bed, isKept, readyMs);
   const areUp = (): boolean => [...agents.values()].every((agent) => agent.isUp());
-  await poll(areUp, isKept ? CONTAINERS_WITHIN_MS : READY_MS);
+  await poll(areUp, isKept ? CONTAINERS_WITHIN_MS : readyMs);
   await Promise.all(
     [...agents].map(async ([name, agent]) => {
       if (isKept) agent.onUp = () => void launcher.restart(name);
@@ -61,11 +63,11 @@ async function bringUp(
   );
 }
 
-async function startLinks(bed: RealBed, isKept: boolean): Promise<void> {
+async function startLinks(bed: RealBed, isKept: boolean, readyMs: number): Promise<void> {
   const url = `http://${PROXY_API.address}:${PROXY_API.port}`;
   const links = createProxyLinks(url);
   const ready = async (): Promise<string> => `toxiproxy ${await readProxyVersion(url)}`;
-  await poll(() => ready().then(Boolean, () => false), READY_MS);
+  await poll(() => ready().then(Boolean, () => false), readyMs);
   bed.proxy = await ready();
   // Toxiproxy is on every network, and has an address on each.
   await links.takeOver(

@@ -20,6 +20,7 @@ export interface ProjectContext {
 }
 
 const PROBE_WITHIN_MS = 20_000;
+const PROGRESS_EVERY_MS = 15_000;
 /** Runs its arguments when stdin closes, so that a killed harness leaves no containers either. */
 const GUARD = `process.stdin.resume().on("close", () => {
   const [file, ...args] = process.argv.slice(1);
@@ -91,6 +92,7 @@ export class Project {
   async compose(...words: readonly string[]): Promise<string> {
     const [file, ...args] = this.command;
     const { signal } = this.#context;
+    const stopProgress = this.reportWait(`docker compose ${words[0]}`);
     const { failed, stdout, all } = await execa(file, [...args, ...words], {
       env: this.env,
       extendEnv: false,
@@ -98,12 +100,22 @@ export class Project {
       all: true,
       reject: false,
       ...(signal === undefined ? {} : { cancelSignal: signal }),
-    });
+    }).finally(stopProgress);
     if (!failed) return stdout;
     const why = stripVTControlCharacters(all).trim().split("\n").slice(-4).join("\n");
     throw new HarnessError("COMPOSE_FAILED", `docker compose ${words[0]} failed:\n${why}`, {
       hint: `Run docker compose up in ${packageRoot()} to see its whole output.`,
     });
+  }
+
+  /** Reports a long wait at intervals, until the returned function is called. */
+  reportWait(what: string): () => void {
+    const began = performance.now();
+    const timer = setInterval(() => {
+      const seconds = Math.round((performance.now() - began) / 1_000);
+      this.#context.onProgress(`still waiting for ${what} after ${seconds} s`);
+    }, PROGRESS_EVERY_MS).unref();
+    return () => clearInterval(timer);
   }
 
   async build(): Promise<void> {

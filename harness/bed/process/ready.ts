@@ -4,6 +4,7 @@ import { HarnessError } from "../../support/errors.ts";
 import { type Child, lastLines } from "./child.ts";
 import { within } from "./deadline.ts";
 import { LINE_BYTES_MAX, readLines } from "./lines.ts";
+import { START_TIMEOUT } from "./start-timeout.ts";
 
 const READY_LINE = /^ready \{.*\}$/;
 
@@ -58,6 +59,6 @@ function exitedEarly(child: Child, exit: ProcessExit): HarnessError {
 
 function notReady(child: Child, why: string): HarnessError {
   return new HarnessError("PROCESS_NOT_READY", `${child.name} is not ready: ${why}`, {
-    hint: `Read ${child.stderrFile} and the process's log beside it; a slow machine needs longer.`,
+    hint: `Read ${child.stderrFile} and the process's log beside it. On a slow machine, set ${START_TIMEOUT}=2m.`,
   });
 }

@@ -29,7 +29,9 @@ export function Alerts({ alerts, healAll }: ClusterView): ComponentChild {
           <li key={message} class="callout unknown bar">
             <div>
               <strong>{message}</strong>
-              <div class="detail">{hint}</div>
+              <div class="detail">
+                {hint.split("`").map((part, index) => (index % 2 ? <code>{part}</code> : part))}
+              </div>
             </div>
             <Buttons actions={actions} />
           </li>

@@ -122,11 +122,11 @@ await t.test("commands that up prints find its cluster, and its status fits any 
     clients: [{ site: "s1", address: "127.0.0.1", port: 6379 }],
   };
   const screen = { width: 80, colour: false, isTty: true };
-  const text = renderCluster(status, { runDir: "r", out: "my runs" }, screen);
+  const text = renderCluster(status, { runDir: "r", place: { out: "my runs" } }, screen);
   const commands = text.match(/npx --no-install faultline .*/g) ?? [];
   t.ok(commands.length >= 6, text);
   for (const command of commands) t.match(command, / --out 'my runs'$/);
-  t.notMatch(renderCluster(status, { runDir: "r", out: ".faultline" }, screen), /--out/);
+  t.notMatch(renderCluster(status, { runDir: "r", place: {} }, screen), /--out/);
   const lines = statusLines(status, screen);
   const rows = shownBy(drawAgain(lines, 0) + drawAgain(lines, lines.length), 30);
   t.equal(rows.length, lines.length, "no line of the first drawing is left");

@@ -2,6 +2,7 @@
 
 import type { Members } from "../../../bed/local/address-plan.ts";
 import type { BedSetup } from "../../../bed/local/real-bed.ts";
+import { startTimeoutIn } from "../../../bed/process/start-timeout.ts";
 import { REAL_BEDS, type RealBedName } from "../../../bed/registry.ts";
 import { usesContainers } from "../../../record/beds.ts";
 import type { EventName } from "../../../record/types.ts";
@@ -48,12 +49,12 @@ export async function startNodes(
   const { isKept = false, onProgress } = options;
   const commands = commandsOf(options.commands ?? {});
   const guest = options.guest ?? (options.commands?.host === undefined ? wasmOf(spec) : "");
+  const chosenMs = startTimeoutIn(options.env);
   const bed = await REAL_BEDS[bedName]({ ...options, members, geography: spec });
   const isInContainers = usesContainers(bedName);
   const blocks = spec.volumeBlocks * (spec.vms?.length ?? 1);
-  const {
-    readyMs = isInContainers ? READY_IN_CONTAINER_MS : READY_MS + READY_MS_A_BLOCK * blocks,
-  } = options;
+  const usualMs = isInContainers ? READY_IN_CONTAINER_MS : READY_MS + READY_MS_A_BLOCK * blocks;
+  const { readyMs = chosenMs ?? usualMs } = options;
   const writeFiles = () => writeRunFiles(bed, deployment, { spec, guest, env: options.env });
   const nodes = new Nodes(bed, { commands, writeFiles, readyMs, isKept, periodic });
   const cluster = `cluster ${bed.plan.number}`;

@@ -1,5 +1,6 @@
 import t from "tap";
 import { healthLines } from "../../../../../chaos/cli/cluster/health-text.ts";
+import { healthAlerts } from "../../../../../chaos/live/alerts/components.ts";
 import { healthOf } from "../../../../../chaos/live/health.ts";
 import { runningLevelOf } from "../../../../../chaos/live/vm-status.ts";
 import { parseClusterSpec } from "../../../../../chaos/plan/topology.ts";
@@ -68,7 +69,10 @@ await t.test(
     };
     const text = healthLines([vm], { width: 80, isTty: false, colour: false }).join("\n");
     t.match(text, /^ {2}disk +ok +failed$/m);
-    t.match(text, /ALERT disk-dead\n +host b: .*EROFS\n +Repair or replace/);
+    t.match(
+      healthAlerts({ vms: [vm] }, null).find(({ code }) => code === "disk-dead"),
+      { details: [/^host b: .*EROFS/], hint: /^Repair or replace.*`faultline logs b`/ },
+    );
   },
 );
 

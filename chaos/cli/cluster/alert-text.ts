@@ -1,0 +1,30 @@
+/** Alerts and hints, as `status` and `up` print them. */
+import type { ClusterAlert } from "../../../harness/cluster/control.ts";
+import { escapeControls } from "../../../harness/support/input/escape.ts";
+import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
+import { type CommandPlace, withCommandsAt } from "../../live/commands.ts";
+
+const MARGIN = "    ";
+const NO_BREAK = "\u00a0";
+
+export function alertLines(
+  { code, details, hint, isPast }: ClusterAlert,
+  screen: Screen,
+  place: CommandPlace,
+): readonly string[] {
+  const paint = painter(screen);
+  const width = screen.width - MARGIN.length;
+  return [
+    `  ${paint(isPast === true ? "yellow" : "red", `ALERT ${code}`)}`,
+    ...details.flatMap((detail) => wrap(escapeControls(detail), width)).map((it) => MARGIN + it),
+    ...hintLines(hint, width, place).map((it) => MARGIN + paint("dim", it)),
+  ];
+}
+
+/** Each command stays on one line, so that it can be copied. */
+export function hintLines(hint: string, width: number, place: CommandPlace): readonly string[] {
+  const joined = withCommandsAt(hint, place).replace(/`[^`]*`/g, (command) =>
+    command.replaceAll(" ", NO_BREAK),
+  );
+  return wrap(joined, width).map((line) => line.replaceAll(NO_BREAK, " "));
+}

@@ -1,0 +1,70 @@
+/** What needs an operator's attention, with its cause and the next command. Most urgent first. */
+import { serviceOf } from "../../../harness/bed/compose/layout.ts";
+import type { ClusterAlert, ClusterStatus } from "../../../harness/cluster/control.ts";
+import { usesContainers } from "../../../harness/record/beds.ts";
+import type { RealRig } from "../../../harness/rig/rig.ts";
+import { STALE_LAG_MS } from "../../../node/core/dr/site.ts";
+import { type Exit, RETRY_EVERY_S, unplannedExits } from "../exits.ts";
+import { healthAlerts } from "./components.ts";
+import { recentAlerts } from "./recent.ts";
+
+export function alertsOf(status: ClusterStatus, rig: RealRig): readonly ClusterAlert[] {
+  const exits = unplannedExits(rig);
+  const isFaulted = status.faults.some(({ state }) => state === "active");
+  const starts = exits.map((exit) => startCommand(exit, rig));
+  const paused = usesContainers(rig.bed) && !isFaulted ? (status.paused ?? []) : [];
+  const cures = [
+    ...(isFaulted ? ["`faultline heal`"] : []),
+    ...starts,
+    ...paused.map((name) => `\`docker compose unpause ${serviceOf(name)}\``),
+  ];
+  const cure = cures.length === 0 ? null : `Run ${[...new Set(cures)].join(" and ")}.`;
+  return [
+    ...exits.map((exit) => exitAlert(exit, status, rig)),
+    ...drAlerts(status, cure),
+    ...healthAlerts(status, cure),
+    ...poolAlerts(status, cure),
+    ...recentAlerts(rig),
+  ];
+}
+
+function startCommand({ process, wasKilled }: Exit, rig: RealRig): string {
+  return wasKilled && usesContainers(rig.bed)
+    ? `\`docker compose start ${serviceOf(process)}\``
+    : "`faultline heal`";
+}
+
+function exitAlert(exit: Exit, { level }: ClusterStatus, rig: RealRig): ClusterAlert {
+  const { process, why, isRetried } = exit;
+  const repair = why.includes("ENOSPC") ? "Its disk is full: free some space" : "Repair its disk";
+  const hint =
+    isRetried && level !== 0
+      ? `${repair}. It is started again every ${RETRY_EVERY_S} s.`
+      : `Read \`faultline logs ${process}\`, and start it with ${startCommand(exit, rig)}.`;
+  return { code: "process-down", details: [`${process} ended with ${why}`], hint };
+}
+
+function drAlerts({ dr }: ClusterStatus, cure: string | null): readonly ClusterAlert[] {
+  if (dr === undefined) return [];
+  const { sites, active, lagMs, link } = dr;
+  const lost = (["primary", "recovery"] as const).filter((site) => sites[site] === "down");
+  const restore = cure ?? "Restore the WAN and both sites.";
+  if (lost.length > 0 && dr.epoch > 0) {
+    const move = sites.primary === "down" ? "failover" : "failback";
+    const force = `If the site is lost for good, \`faultline dr ${move} --force\` promotes the other copy, without the writes that had not reached it.`;
+    const effect = active === null ? "the VM is not served" : "the VM has no recovery copy";
+    const details = lost.map((site) => `the ${site} site is down: ${effect}`);
+    const isStranded = Object.values(sites).includes("replica");
+    return [{ code: "dr-site-down", details, hint: isStranded ? `${restore} ${force}` : restore }];
+  }
+  if (active === null || (lagMs ?? 0) <= STALE_LAG_MS) return [];
+  const detail = `the copy is ${lagMs} ms behind (${link}): a disaster would lose that much`;
+  return [{ code: "dr-copy-stale", details: [detail], hint: restore }];
+}
+
+function poolAlerts({ pool }: ClusterStatus, cure: string | null): readonly ClusterAlert[] {
+  if (pool === undefined || pool.tolerates >= pool.required) return [];
+  const details = ["the pool tolerates fewer host failures than required"];
+  const hint = cure ?? "Restore the failed hosts or the storage.";
+  return [{ code: "pool-overcommitted", details, hint }];
+}

@@ -1,0 +1,106 @@
+/** Alerts about things that happened, as opposed to states that last. Each is shown for a while. */
+import type { ClusterAlert } from "../../../harness/cluster/control.ts";
+import { eventFold } from "../../../harness/record/event-fold.ts";
+import { isEvent } from "../../../harness/record/events.ts";
+import type { Micros, RunEvent } from "../../../harness/record/types.ts";
+import type { Rig } from "../../../harness/rig/rig.ts";
+import { HINTS } from "../../../node/core/pair/contract/health.ts";
+
+export const MACHINE_BUSY = "machine-busy";
+
+const SHOWN_US = 30_000_000;
+/** A stall or a silence this close to a fault, an exit or a command is put down to that. */
+const EXPLAINED_US = 5_000_000;
+/** `status` derives these from the present state. */
+const LASTING: ReadonlySet<string> = new Set([
+  ...Object.keys(HINTS),
+  "split-brain",
+  "peer-disk-dead",
+  "dr-copy-stale",
+]);
+
+const BUSY_HINT =
+  "Unless you paused a process yourself, this machine is too busy for the cluster's timeouts. Stop other programs, or start the cluster with a longer --failure-timeout.";
+const SAVE_HINT = "Free space beside the disks. The host then tries again.";
+const ADVICE: Readonly<Record<string, string>> = {
+  [MACHINE_BUSY]: BUSY_HINT,
+  "save-failed": SAVE_HINT,
+  "dr-save-failed": SAVE_HINT,
+  "volume-full": "Delete data in the guest, or start a new cluster with a larger volume.",
+  "machines-differ": "Compare the disks with `faultline audit`.",
+  "sums-differ": "Compare the disks with `faultline audit`.",
+  "silent-divergence": "Compare the disks with `faultline audit`.",
+  "hosts-unlike": "Give both hosts the same hardware and build.",
+};
+
+interface Raised {
+  readonly code: string;
+  readonly source: string;
+  readonly detail: string;
+  readonly at: Micros;
+}
+
+interface Folded {
+  /** The latest of each code from each source. */
+  readonly raised: Map<string, Raised>;
+  /** Sources that last reported a state with an in-sync peer. */
+  readonly paired: Set<string>;
+  openFaults: number;
+  disturbedAt: Micros;
+}
+
+const foldOf = eventFold<Folded>(
+  () => ({ raised: new Map(), paired: new Set(), openFaults: 0, disturbedAt: -Infinity }),
+  (state, event) => {
+    const { source, at } = event;
+    if (event.what === "state") {
+      const isPaired = ["duplex", "pre-elected", "joining"].includes(event.derived ?? "");
+      state.paired[isPaired ? "add" : "delete"](source);
+    }
+    if (["fault", "exit", "operator"].includes(event.what)) disturb(state, event);
+    const stall = stallIn(event, state);
+    if (stall !== null) {
+      if (state.openFaults > 0 || at - state.disturbedAt < EXPLAINED_US) return state;
+      const key = `${MACHINE_BUSY} ${source} ${event.what}`;
+      state.raised.set(key, { code: MACHINE_BUSY, source, detail: stall, at });
+    } else if (isEvent(event, "alert") && !LASTING.has(event.code)) {
+      const { code, detail } = event;
+      state.raised.set(`${code} ${source}`, { code, source, detail, at });
+    }
+    return state;
+  },
+);
+
+function disturb(state: Folded, event: RunEvent): void {
+  if (event.what === "fault")
+    state.openFaults = Math.max(0, state.openFaults + (event.state === "injected" ? 1 : -1));
+  state.disturbedAt = event.at;
+  // A host may notice a fault before the harness has reported it.
+  for (const [key, { code, at }] of state.raised) {
+    if (code === MACHINE_BUSY && event.at - at < EXPLAINED_US) state.raised.delete(key);
+  }
+}
+
+function stallIn(event: RunEvent, { paired }: Folded): string | null {
+  if (isEvent(event, "alert") && event.code === "watcher-starved") return event.detail;
+  if (event.what === "vm" && (event.stalledMs ?? 0) > 0)
+    return `it stalled for ${Math.round(event.stalledMs ?? 0)} ms and stopped serving a VM`;
+  const isSilence = event.what === "suspect" && event.why === "every path is silent";
+  return isSilence && paired.has(event.source)
+    ? "its peer was silent for the whole failure timeout, although no fault was injected"
+    : null;
+}
+
+export function recentAlerts(rig: Pick<Rig, "events" | "now">): readonly ClusterAlert[] {
+  const shown = [...foldOf(rig).raised.values()].filter(({ at }) => rig.now() - at < SHOWN_US);
+  return [...new Set(shown.map(({ code }) => code))].map((code) => {
+    const own = shown.filter((it) => it.code === code);
+    const process = own[0]?.source.split(" ")[1];
+    return {
+      code,
+      details: own.map(({ source, detail }) => `${source}: ${detail}`),
+      hint: ADVICE[code] ?? `\`faultline logs ${process}\` shows what led to it.`,
+      isPast: true,
+    };
+  });
+}

@@ -1,0 +1,88 @@
+/** Processes that have ended without a fault: why they ended, and how they come back. */
+import { join } from "node:path";
+import { lastLines } from "../../harness/bed/process/child.ts";
+import { nameOfExit } from "../../harness/bed/process/ready.ts";
+import type { FaultView } from "../../harness/cluster/control.ts";
+import { eventFold } from "../../harness/record/event-fold.ts";
+import { isEvent } from "../../harness/record/events.ts";
+import type { Micros } from "../../harness/record/types.ts";
+import type { RealRig } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { EXIT } from "../../node/wire/control.ts";
+import type { LiveContext } from "./context.ts";
+
+export interface Exit {
+  readonly process: string;
+  readonly at: Micros;
+  /** How it ended, with its own last words. */
+  readonly why: string;
+  readonly wasKilled: boolean;
+  /** Its disk refused a write. That may pass, so it is started again. */
+  readonly isRetried: boolean;
+}
+
+export const RETRY_EVERY_S = 5;
+
+type Folded = Omit<Exit, "why"> & { readonly how: string };
+
+const foldOf = eventFold(
+  () => ({ exits: new Map<string, Folded>(), lastWords: new Map<string, string>() }),
+  (state, event) => {
+    const name = event.source.split(" ")[1] ?? "";
+    if (isEvent(event, "ended")) state.lastWords.set(name, event.why);
+    else if (event.what === "started") state.lastWords.delete(name);
+    if (!isEvent(event, "exit")) return state;
+    const { process, at, status, signal, expected } = event;
+    const [wasKilled, isRetried] = [signal === "SIGKILL", status === EXIT.diskFailed];
+    if (expected) state.exits.delete(process);
+    else state.exits.set(process, { process, at, how: nameOfExit(event), wasKilled, isRetried });
+    return state;
+  },
+);
+
+/** The processes that are still down. */
+export function unplannedExits(rig: RealRig): readonly Exit[] {
+  const { exits, lastWords } = foldOf(rig);
+  return [...exits.values()]
+    .filter(({ process }) => !rig.alive(process))
+    .map(({ how, ...exit }) => {
+      const { process, wasKilled } = exit;
+      // A process may exit before its last event is delivered.
+      const stderr = wasKilled ? "" : lastLines(join(rig.real.runDir, `${process}.stderr`), 1);
+      const words = (lastWords.get(process) ?? stderr).slice(0, 300);
+      return { ...exit, why: words === "" ? how : `${how}: ${words}` };
+    });
+}
+
+/** Starts the processes whose disk failed, once they have been down for a while. */
+export async function retryExited(context: LiveContext): Promise<void> {
+  const { rig, level } = context;
+  // Another program's exit status means something else.
+  if (level === 0) return;
+  const isDue = ({ isRetried, at }: Exit): boolean =>
+    isRetried && rig.now() - at > RETRY_EVERY_S * 1e6;
+  for (const exit of unplannedExits(rig).filter(isDue)) await context.exclusive(() => restart(exit, rig));
+}
+
+/** Starts them all. Each is reported like a healed fault. */
+export async function healExits(rig: RealRig): Promise<readonly FaultView[]> {
+  const healed: FaultView[] = [];
+  for (const exit of unplannedExits(rig)) {
+    if (!(await restart(exit, rig))) continue;
+    const { process: target, at, why } = exit;
+    const proof = { hasBitten: true, why };
+    healed.push({ id: 0, fault: "exit", target, at, state: "healed", forMs: null, proof });
+  }
+  return healed;
+}
+
+/** False if the process's container is down, which only Docker can change. */
+async function restart({ process }: Exit, rig: RealRig): Promise<boolean> {
+  try {
+    await rig.start(process);
+    return true;
+  } catch (error: unknown) {
+    if (error instanceof HarnessError && error.code === "PROCESS_NOT_READY") return false;
+    throw error;
+  }
+}

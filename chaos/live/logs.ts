@@ -1,0 +1,70 @@
+/** Bounds the logs of a live cluster, which may run for weeks. */
+import { appendFileSync, copyFileSync, readdirSync, statSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import { encodeEvent } from "../../harness/record/json.ts";
+import { RUN_FILES } from "../../harness/record/run-folder.ts";
+import type { Rig } from "../../harness/rig/rig.ts";
+
+const LOG_BYTES_MAX = 1_024 * 1_024;
+const WRITE_EVERY_MS = 100;
+const ROTATE_EVERY_MS = 5_000;
+const LOG_NAME = /\.(log|stderr|ndjson)$/;
+
+/**
+ * Writes the rig's events to the run folder and rotates its logs, until the returned function is
+ * called. A full disk must not stop the cluster, so events wait until there is space again.
+ */
+export function keepLogs(rig: Pick<Rig, "events">, runDir: string): () => void {
+  const path = join(runDir, RUN_FILES.events);
+  let written = 0;
+  const write = (): void => {
+    const fresh = rig.events().slice(written);
+    if (fresh.length === 0) return;
+    if (append(path, fresh.map((event) => `${encodeEvent(event)}\n`).join("")))
+      written += fresh.length;
+  };
+  const timers = [
+    setInterval(write, WRITE_EVERY_MS).unref(),
+    setInterval(rotateLogs, ROTATE_EVERY_MS, runDir).unref(),
+  ];
+  return () => {
+    for (const timer of timers) clearInterval(timer);
+    write();
+  };
+}
+
+/**
+ * Moves the text of each large log to `<name>.1`. The file itself stays, because its process
+ * keeps appending to it.
+ */
+export function rotateLogs(runDir: string): void {
+  attempt(() => {
+    for (const name of readdirSync(runDir).filter((it) => LOG_NAME.test(it))) {
+      const path = join(runDir, name);
+      if (statSync(path).size <= LOG_BYTES_MAX) continue;
+      attempt(() => copyFileSync(path, `${path}.1`));
+      truncateSync(path);
+    }
+  });
+}
+
+/** Appends all of the text or none. */
+function append(path: string, text: string): boolean {
+  let size = 0;
+  const isDone = attempt(() => {
+    size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+    appendFileSync(path, text);
+  });
+  if (!isDone) attempt(() => truncateSync(path, size));
+  return isDone;
+}
+
+function attempt(act: () => void): boolean {
+  try {
+    act();
+    return true;
+  } catch {
+    // The disk is full, or the user has removed the folder.
+    return false;
+  }
+}
