@@ -23,7 +23,7 @@ jobs:
       # Faultline builds Toxiproxy with Go.
       - uses: actions/setup-go@v6
         with: { go-version: stable, cache: false }
-      - run: go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+      - run: go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 .github/workflows/chaos.yml
       - run: npm ci && npm run build --if-present
       - run: >-
           npx --no-install faultline run 'level?/kill-active' split/with-quorum

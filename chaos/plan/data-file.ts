@@ -4,11 +4,13 @@ import * as v from "valibot";
 import {
   type Document,
   type ErrorCode,
+  isAlias,
   isMap,
   isNode,
   isScalar,
   LineCounter,
   parseDocument,
+  visit,
 } from "yaml";
 import { HarnessError, messageOf } from "../../harness/support/errors.ts";
 import { escapeControls } from "../../harness/support/input/escape.ts";
@@ -20,7 +22,6 @@ import { problemsOf } from "./problems.ts";
 const ALIASES_MAX = 5_000;
 const SYNTAX_MESSAGES: Partial<Record<ErrorCode, string>> = {
   MULTIPLE_DOCS: "a second YAML document starts here; put each scenario in its own file",
-  DUPLICATE_KEY: "this field is given twice",
   RESOURCE_EXHAUSTION: "the file is nested too deeply",
 };
 
@@ -40,6 +41,8 @@ export function parseDataFile<Schema extends v.GenericSchema>(
     lineCounter: lines,
     prettyErrors: false,
     merge: true,
+    // The parser's own check takes quadratic time.
+    uniqueKeys: false,
     logLevel: "error",
   });
   const place = (offset: number): string => {
@@ -51,6 +54,8 @@ export function parseDataFile<Schema extends v.GenericSchema>(
   if (error !== undefined) {
     throw badFile([`${place(error.pos[0])}: ${SYNTAX_MESSAGES[error.code] ?? error.message}`]);
   }
+  const flaw = flawIn(document);
+  if (flaw !== null) throw badFile([`${place(flaw.offset)}: ${flaw.why}`]);
   if (!isMap(document.contents)) {
     const why =
       document.contents === null
@@ -62,6 +67,30 @@ export function parseDataFile<Schema extends v.GenericSchema>(
   if (parsed.success) return parsed.output;
   const problems = problemsOf(schema, parsed.issues);
   throw badFile(problems.map((it) => `${place(offsetOf(document, it.keys))}: ${it.text}`));
+}
+
+/** The first field that is given twice, or alias that is part of its own value. */
+function flawIn(document: Document): { readonly offset: number; readonly why: string } | null {
+  const anchored = new Map<string, unknown>();
+  const flaws: { offset: number; why: string }[] = [];
+  visit(document, {
+    Node(_key, node, ancestors) {
+      if (isAlias(node)) {
+        const target = anchored.get(node.source);
+        if (ancestors.some((it) => it === target))
+          flaws.push({ offset: node.range?.[0] ?? 0, why: `*${node.source} refers to itself` });
+      } else if (node.anchor !== undefined) anchored.set(node.anchor, node);
+      const seen = new Set<unknown>();
+      for (const { key } of isMap(node) ? node.items : []) {
+        if (!isScalar(key)) continue;
+        if (seen.has(key.value))
+          flaws.push({ offset: key.range?.[0] ?? 0, why: "this field is given twice" });
+        seen.add(key.value);
+      }
+      return flaws.length > 0 ? visit.BREAK : undefined;
+    },
+  });
+  return flaws[0] ?? null;
 }
 
 /** Replaces CR line ends, and the no-break spaces of text copied from a web page. */

@@ -28,11 +28,15 @@ const share = quantity({
   expected: "a share from 0 to 1 or a percentage such as 99%",
 });
 
-type Limit = number | { readonly sim: number; readonly local: number };
+type Limit = number | { readonly sim?: number | undefined; readonly local?: number | undefined };
 
-/** One number for every bed, or one for simulated and one for real time. */
+/** One number for every bed, or one for simulated time, for real time or for each. */
 function perBed(limit: Quantity): v.GenericSchema<unknown, Limit> {
-  return valueOrMapping(limit, v.strictObject({ sim: limit, local: limit }));
+  const byBed = v.pipe(
+    v.strictObject({ sim: v.optional(limit), local: v.optional(limit) }),
+    v.check(({ sim, local }) => (sim ?? local) !== undefined, "must give sim, local or both"),
+  );
+  return valueOrMapping(limit, byBed);
 }
 
 export function limitFor(limit: Limit | undefined, bed: BedName): number | undefined {

@@ -14,9 +14,9 @@ export function milesOfRtt(rttMs: number, routeFactor: number): number {
   return rttMs / rttOfMiles(1, routeFactor);
 }
 
-/** Reads `150mi`, `150 miles` or `240km` as miles. Null for anything else. */
+/** Reads `150mi`, `150 miles`, `240km` or `240 kilometres` as miles. Null for anything else. */
 export function parseMiles(text: string): number | null {
-  const found = /^(\d+(?:\.\d+)?)\s*(mi|miles?|km)$/i.exec(text.trim());
+  const found = /^(\d*\.?\d+)\s*(?:mi|miles?|(km|kilomet(?:re|er)s?))$/i.exec(text.trim());
   if (found === null) return text.trim() === "0" ? 0 : null;
-  return Number(found[1]) / (found[2]?.toLowerCase() === "km" ? KM_PER_MILE : 1);
+  return Number(found[1]) / (found[2] === undefined ? 1 : KM_PER_MILE);
 }

@@ -55,6 +55,7 @@ function plannedCases({ command, runs, tests, campaign, skipped }: Results): rea
   if (command === "suite") return tests;
   if (campaign !== null) return campaign.parts.flatMap((part) => seedCases(part, runs));
   return [
+    ...tests,
     ...runs.map(runCase),
     ...skipped.map(({ scenario, why }): TestCase => {
       return { group: scenario, name: "all seeds", status: "skipped", why: [why] };

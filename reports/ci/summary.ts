@@ -6,6 +6,8 @@ export interface RunEntry {
   readonly title: string;
   /** The run folder. It may not exist on the machine that reads the summary. */
   readonly record: string;
+  /** In a summary file: the run folder, relative to that file's folder. */
+  readonly relativeRecord?: string;
   readonly tookMs: number;
   /** The site that ran the VM first. Absent unless the hosts are a distance apart. */
   readonly activeSite?: string;
@@ -52,7 +54,7 @@ export interface Results {
   readonly commit: string;
   /** For `sim`, only the seeds that did not pass. */
   readonly runs: readonly RunEntry[];
-  /** The assertions of a `suite`. */
+  /** The assertions of a `suite`, or the error that ended another command. */
   readonly tests: readonly TestCase[];
   /** The seeds of `sim`, with one part for each shard. */
   readonly campaign: {

@@ -1,5 +1,6 @@
 /** Service objectives such as `write p99 < 15ms`, and their values at a point of a sweep. */
 import { mean, median } from "simple-statistics";
+import { readDurationWithUnit } from "../../harness/support/input/duration.ts";
 import { type Estimate, estimatePercentile, isGrowing } from "./confidence.ts";
 import type { Measurement } from "./sweep.ts";
 
@@ -23,7 +24,7 @@ export type { Estimate };
 
 const NUMBER = String.raw`\d+(?:\.\d+)?`;
 const TIME = new RegExp(
-  `^(?:(write|read|request)s? ?(?:latency )?p(${NUMBER})|downtime) ?(<=?) ?(${NUMBER}) ?(us|µs|ms|s)$`,
+  `^(?:(write|read|request)s? ?(?:latency )?p(${NUMBER})|downtime) ?(<=?) ?(.+)$`,
 );
 const RATE = new RegExp(
   `^throughput(?: ?@ ?(1|32))? ?(>=?) ?(${NUMBER}) ?(?:(?:ops|writes)?/s|ops)?$`,
@@ -41,8 +42,9 @@ export function parseObjective(typed: string): Objective | null {
   }
   const time = TIME.exec(text.trim());
   if (time === null) return null;
-  const [, kind, rank, sign = "", amount, unit] = time;
-  const bound = Number(`${amount}e${unit === "s" ? 3 : unit === "ms" ? 0 : -3}`);
+  const [, kind, rank, sign = "", limit = ""] = time;
+  const bound = readDurationWithUnit(limit);
+  if (bound === null) return null;
   if (kind !== "write" && kind !== "read" && kind !== "request")
     return objectiveOf({ kind: "downtime" }, sign, bound);
   if (Number(rank) < 1 || Number(rank) > PERCENTILE_MAX) return null;

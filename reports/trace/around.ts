@@ -1,5 +1,6 @@
 /** The rows around one event. */
 import type { Micros } from "../../harness/record/types.ts";
+import { readDuration } from "../../harness/support/input/duration.ts";
 import type { Mistake } from "./filter.ts";
 import { textIn } from "./recorded.ts";
 import type { Row } from "./rows.ts";
@@ -18,7 +19,6 @@ export interface Window {
 }
 
 const NUMBER = /^h?\d+$/;
-const INSTANT = /^(\d+(?:\.\d+)?)(ms|s)?$/;
 
 /**
  * @param all every row of the record, searched for the event
@@ -55,11 +55,8 @@ function placeOf(event: string, all: readonly Row[]): Place {
       : "Use a line number from the first column, or a time such as 1500ms.";
     return { ok: false, why: `there is no event ${event}`, hint };
   }
-  const instant = INSTANT.exec(event);
-  if (instant !== null) {
-    const factor = instant[2] === "s" ? 1_000_000 : 1_000;
-    return { ok: true, at: Math.round(Number(instant[1]) * factor), row: null };
-  }
+  const ms = readDuration(event);
+  if (ms !== null) return { ok: true, at: Math.round(ms * 1_000), row: null };
   const word = event.toLowerCase();
   const row =
     all.find((one) => wordsOf(one).includes(word)) ??

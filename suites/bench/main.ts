@@ -23,6 +23,7 @@ import { jepsenRows } from "./jepsen.ts";
 import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
 import { listAppend } from "./list-append.ts";
+import { liveBusy, liveUse } from "./live.ts";
 import { lockstepCases } from "./lockstep.ts";
 import { lockstepLatency } from "./lockstep-latency.ts";
 import { native, nativeSizes } from "./native.ts";
@@ -105,6 +106,8 @@ const GROUPS: Readonly<Record<string, Group>> = {
   commands: { title: "Cluster start and stop", measure: commands },
   "html-report": { title: "The HTML report", measure: htmlReport },
   console: { title: "The web console", measure: consoleRows },
+  live: { title: "Memory and disk of a live cluster", measure: liveUse },
+  "live-busy": { title: "A live cluster on a busy machine", measure: liveBusy },
   queue: { title: "Campaigns on a queue", measure: queueOverhead },
   simulator: { title: "Simulator speed", measure: simulator },
 };

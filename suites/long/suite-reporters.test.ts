@@ -23,3 +23,23 @@ await t.test("assertions reach JUnit and the step summary, and stdout only once"
   t.match(readFileSync(join(cwd, "junit.xml"), "utf8"), 'tests="2" failures="1" errors="0"');
   t.match(readFileSync(join(cwd, "step.md"), "utf8"), /^earlier\n## faultline suite: FAIL/);
 });
+
+await t.test("a filter that matches no case does not pass", async (t) => {
+  const file = `import t from "tap";
+    if (process.env.FAULTLINE_TEST_CASES === "mine") t.test("mine", async (t) => t.pass("good"));`;
+  writeFileSync(join(cwd, "b.test.mjs"), file);
+  const run = (filters: Record<string, string>) =>
+    execa(process.execPath, [resolve("harness/cli/bin.js"), "suite", "b.test.mjs"], {
+      cwd,
+      env: { PATH: process.env["PATH"] ?? "", ...filters },
+      extendEnv: false,
+      reject: false,
+      stdin: "ignore",
+    });
+  t.match(await run({ FAULTLINE_TEST_CASES: "mine" }), { exitCode: 0 });
+  t.match(await run({ FAULTLINE_TEST_CASES: "typo" }), {
+    exitCode: 2,
+    stderr: /no case ran: check FAULTLINE_TEST_CASES$/,
+  });
+  t.match(await run({ FAULTLINE_TEST_CASES: "mine", TAP_GREP: "/typo/" }), { exitCode: 2 });
+});

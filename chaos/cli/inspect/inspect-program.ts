@@ -106,7 +106,7 @@ export function addTrace(program: Command, shell: Shell, end: End): void {
   program
     .command("trace")
     .description("Show a run's events in time order.")
-    .argument("<run>", "run folder; the run may be incomplete")
+    .argument("[run]", "run folder; the run may be incomplete", `${OUT_FOLDER}/runs/latest`)
     .option("--host <name>", "filter by host, quorum service or switch")
     .option("--link <id>", "filter by link, such as a>b/alink0")
     .option("--vm <name>", "filter by VM and show its states")

@@ -4,6 +4,7 @@ import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { type Micros, RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
+import { readDurationWithUnit } from "../../../harness/support/input/duration.ts";
 import { renderTrace } from "../../../reports/trace/render.ts";
 import { traceOf } from "../../../reports/trace/trace.ts";
 import { planRunner } from "../../experiments/batch/plan-runs.ts";
@@ -19,7 +20,6 @@ import { row } from "../shared/rows.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 
 const EVENT = /^[1-9]\d*$/;
-const INSTANT = /^(\d+(?:\.\d+)?)(ms|s)$/;
 
 /**
  * @returns the exit status
@@ -90,15 +90,14 @@ export async function stopAt(
 
 function parseStopPoint(until: string): StopPoint {
   if (EVENT.test(until)) return { kind: "event", number: Number(until) };
-  const instant = INSTANT.exec(until);
+  const instant = readDurationWithUnit(until, "us");
   if (instant === null) {
     throw new UsageError(
       `--until must be an event number or a time, got ${until}`,
       "Use a line number from faultline trace, or a time such as 1500ms.",
     );
   }
-  const factor = instant[2] === "s" ? 1_000_000 : 1_000;
-  return { kind: "instant", at: Math.round(Number(instant[1]) * factor) };
+  return { kind: "instant", at: Math.round(instant) };
 }
 
 function describe(fields: Omit<HostState, "host">): string {

@@ -10,6 +10,7 @@ import { summarizeBatch } from "../../../reports/model/batch.ts";
 import { renderBatch } from "../../../reports/text/batch.ts";
 import { renderReason, renderVerdict } from "../../../reports/text/line.ts";
 import { renderComparison } from "../../../reports/text/results.ts";
+import { reportingFullDisk } from "../../experiments/batch/reporters.ts";
 import { type RunFlags, readRequest } from "../../experiments/batch/run-request.ts";
 import {
   type RunContext,
@@ -43,12 +44,15 @@ export async function runCommand(
   const { json, out } = options;
   const request = await readRequest(patterns, options, shell);
   const progress = progressTo(shell, { isQuiet: json });
-  const results = await runScenarios(request, {
-    ...shell,
-    progress,
-    runElsewhere: await onWorkers(options.queue, progress, shell),
-    keep: (rig, left) => keepFailed(rig, left, out, shell),
-  });
+  const about = { command: "run", commit: request.commit } as const;
+  const results = await reportingFullDisk(about, options, shell, async () =>
+    runScenarios(request, {
+      ...shell,
+      progress,
+      runElsewhere: await onWorkers(options.queue, progress, shell),
+      keep: (rig, left) => keepFailed(rig, left, out, shell),
+    }),
+  );
   const { summary, files } = results;
   const text = request.isSingle
     ? singleOutput(ownOutput(results, out, shell), summary, json, shell)

@@ -2,6 +2,8 @@
 
 import type { CampaignFailure } from "../../../harness/record/campaign-file.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
+import { commitOf } from "../../../harness/record/origin.ts";
+import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
@@ -15,11 +17,11 @@ import {
   campaignSummary,
   openCampaign,
 } from "../../experiments/batch/campaign-request.ts";
-import { prepareReports } from "../../experiments/batch/reporters.ts";
+import { prepareReports, reportingFullDisk } from "../../experiments/batch/reporters.ts";
 import { runCampaign } from "../../experiments/batch/run-campaign.ts";
 import { needingBullMq } from "../../experiments/queue/load.ts";
 import { progressTo } from "../shared/progress.ts";
-import { publish } from "../shared/publish.ts";
+import { type Output, publish } from "../shared/publish.ts";
 import type { Shell } from "../shared/shell.ts";
 
 export interface SimCommandOptions extends CampaignRequest {
@@ -40,6 +42,17 @@ const TELL_EVERY = { tty: 2_000, log: 30_000 } as const;
  * @throws UsageError when there is nothing to resume; HarnessError RUN_FOLDER, NOT_BUILT
  */
 export async function simCommand(given: SimCommandOptions, shell: Shell): Promise<number> {
+  const about = { command: "sim", commit: commitOf(shell.packageRoot) } as const;
+  const { summary, output } = await reportingFullDisk(about, given, shell, () =>
+    simulate(given, shell),
+  );
+  return publish(summary, output, shell);
+}
+
+async function simulate(
+  given: SimCommandOptions,
+  shell: Shell,
+): Promise<{ readonly summary: RunSummary; readonly output: Output }> {
   const options = {
     ...given,
     workload: await loadWorkload(given.workload, shell.cwd),
@@ -90,5 +103,5 @@ export async function simCommand(given: SimCommandOptions, shell: Shell): Promis
   const text = `${json ? canonicalJson(own, 2) : renderCampaign(own, shell.outScreen)}\n`;
   // The JSON of a shard is its summary, which `merge` can read.
   const output = { files, json, text: json && isShard ? undefined : text };
-  return publish(campaignSummary(state, options, isInterrupted), output, shell);
+  return { summary: campaignSummary(state, options, isInterrupted), output };
 }

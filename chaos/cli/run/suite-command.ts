@@ -1,5 +1,6 @@
 /** `faultline suite`: runs the user's tap files and reports their assertions and run folders. */
 
+import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { isTrouble, summarizeResults } from "../../../reports/ci/cases.ts";
@@ -9,8 +10,10 @@ import { storedEntry } from "../../experiments/batch/stored-entry.ts";
 import { publish } from "../shared/publish.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 
+const FILTERS = ["FAULTLINE_TEST_CASES", "TAP_GREP", "TAP_ONLY"];
+
 /**
- * @returns tap's exit status: 0 when everything passed
+ * @returns tap's exit status: 0 when everything passed; that of `unknown` if no case ran
  * @throws UsageError where tap is not installed
  */
 export async function suiteCommand(
@@ -22,13 +25,16 @@ export async function suiteCommand(
   const isReported = options.reporter !== undefined;
   const reports = isReported ? prepareReports(options, shell) : [];
   const { exitCode, tests, fresh } = await runTap(tap, files, { ...options, isReported }, shell);
-  const status = shell.signal.aborted ? STATUS.interrupted : (exitCode ?? STATUS.crashed);
+  const isEmpty = exitCode === 0 && tests.every(({ status }) => status === "skipped");
+  const ended = isEmpty ? EXIT_STATUS.unknown : (exitCode ?? STATUS.crashed);
+  const status = shell.signal.aborted ? STATUS.interrupted : ended;
+  const problem = isEmpty ? noCaseRan(shell) : `tap exited with status ${status}`;
   const summary = summarizeResults({
     command: "suite",
     commit: commitOf(shell.packageRoot),
     runs: fresh.flatMap((folder) => storedEntry(folder) ?? []),
     tests,
-    problems: status === 0 || tests.some(isTrouble) ? [] : [`tap exited with status ${status}`],
+    problems: status === 0 || tests.some(isTrouble) ? [] : [problem],
   });
   const lines = fresh.map((folder) => {
     const verdict = summary.runs.find(({ record }) => record === folder)?.verdict.verdict;
@@ -36,5 +42,12 @@ export async function suiteCommand(
   });
   const text = lines.length === 0 ? "" : `\nRecords:\n${lines.join("")}`;
   await publish(summary, { files: reports, json: false, text }, shell);
+  if (isEmpty) shell.err(`${problem}\n`);
   return status;
+}
+
+function noCaseRan({ env }: Shell): string {
+  const filters = FILTERS.filter((name) => (env[name] ?? "") !== "");
+  const cause = filters.length === 0 ? "all were skipped" : `check ${filters.join(" and ")}`;
+  return `no case ran: ${cause}`;
 }

@@ -1,11 +1,11 @@
 /** Writes `summary.json` and the files that `--reporter` asks for. */
 
 import { accessSync, constants, writeFileSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { dirname, relative, resolve } from "node:path";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { casesOf, isTrouble } from "../../../reports/ci/cases.ts";
+import { casesOf, isTrouble, summarizeResults } from "../../../reports/ci/cases.ts";
 import { renderCsv } from "../../../reports/ci/csv.ts";
 import { renderJunit } from "../../../reports/ci/junit.ts";
 import { renderMarkdown } from "../../../reports/ci/markdown.ts";
@@ -19,7 +19,7 @@ import type { Place } from "./types.ts";
 
 interface Format {
   readonly file: string;
-  readonly render: (summary: RunSummary) => string | Promise<string>;
+  readonly render: (summary: RunSummary, path: string) => string | Promise<string>;
 }
 
 const FORMATS: Readonly<Record<ReporterChoice["name"], Format>> = {
@@ -28,7 +28,7 @@ const FORMATS: Readonly<Record<ReporterChoice["name"], Format>> = {
   csv: { file: "results.csv", render: renderCsv },
   html: { file: "report.html", render: renderHtml },
   github: { file: "summary.md", render: renderMarkdown },
-  json: { file: "summary.json", render: encodeSummary },
+  json: { file: "summary.json", render: renderJson },
 };
 
 export interface ReportOptions {
@@ -88,7 +88,7 @@ export async function writeReports(
   const failures: string[] = [];
   for (const { name, path, isAppended } of files) {
     try {
-      writeFileSync(path, await FORMATS[name].render(summary), { flag: isAppended ? "a" : "w" });
+      writeFileSync(path, await FORMATS[name].render(summary, path), { flag: isAppended ? "a" : "w" });
     } catch (error: unknown) {
       failures.push(`cannot write ${path}: ${String(error)}`);
     }
@@ -97,6 +97,40 @@ export async function writeReports(
   throw new HarnessError("RUN_FOLDER", failures.join("; "), {
     hint: "Check free space and permissions. The run folders are kept.",
   });
+}
+
+/**
+ * Runs `act`. If it cannot write its records, the reports that go elsewhere get one `broken` case,
+ * so that CI shows the cause and not a missing file.
+ */
+export async function reportingFullDisk<Value>(
+  about: Pick<RunSummary, "command" | "commit">,
+  { reporter = [] }: ReportOptions,
+  { cwd, env }: Place,
+  act: () => Promise<Value>,
+): Promise<Value> {
+  try {
+    return await act();
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError) || error.code !== "RUN_FOLDER") throw error;
+    const why = [error.message, error.hint];
+    const tests = [{ group: "results", name: "run folder", status: "broken", why }] as const;
+    const files = reporter.flatMap(({ name, path: given }) => {
+      const step = name === "github" ? env["GITHUB_STEP_SUMMARY"] || undefined : undefined;
+      const chosen = given ?? step;
+      if (chosen === undefined || whyUnwritable(resolve(cwd, chosen)) !== null) return [];
+      return { name, path: resolve(cwd, chosen), isAppended: chosen === step };
+    });
+    await writeReports(summarizeResults({ ...about, tests }), files).catch(() => undefined);
+    throw error;
+  }
+}
+
+function renderJson(summary: RunSummary, path: string): string {
+  const runs = summary.runs.map((run) =>
+    run.record === "" ? run : { ...run, relativeRecord: relative(dirname(path), run.record) },
+  );
+  return encodeSummary({ ...summary, runs });
 }
 
 async function renderHtml(summary: RunSummary): Promise<string> {

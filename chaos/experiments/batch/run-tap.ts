@@ -1,5 +1,6 @@
 /** Runs a user's tap files and collects their assertions and run folders. */
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { execa } from "execa";
@@ -12,7 +13,6 @@ import type { Place } from "./types.ts";
 export interface TapRun {
   /** Undefined if a signal ended tap. */
   readonly exitCode: number | undefined;
-  /** Empty unless `isReported`. */
   readonly tests: readonly TestCase[];
   /** The run folders that the files created. */
   readonly fresh: readonly string[];
@@ -30,7 +30,10 @@ export async function runTap(
   const before = new Set(runsIn(runs));
   const { NODE_OPTIONS: _hooks, ...env } = place.env;
   // Reports read raw TAP from stdout: with --output-file, tap 21 prints every line twice.
-  const args = [tap, "--disable-coverage", ...(isReported ? ["--reporter=tap"] : []), ...files];
+  const scratch = mkdtempSync(join(tmpdir(), "faultline-tap-"));
+  const raw = join(scratch, "raw.tap");
+  const output = isReported ? "--reporter=tap" : `--output-file=${raw}`;
+  const args = [tap, "--disable-coverage", output, ...files];
   const result = await execa(process.execPath, args, {
     cwd: place.cwd,
     env: { ...env, [OUT_VARIABLE]: out },
@@ -40,7 +43,9 @@ export async function runTap(
     cancelSignal: place.signal,
     forceKillAfterDelay: 5_000,
   });
-  const tests = casesFromTap(`${result.stdout ?? ""}\n`);
+  const text = existsSync(raw) ? readFileSync(raw, "utf8") : (result.stdout ?? "");
+  rmSync(scratch, { recursive: true, force: true });
+  const tests = casesFromTap(`${text}\n`);
   const fresh = runsIn(runs)
     .filter((name) => !before.has(name))
     .map((name) => join(runs, name));

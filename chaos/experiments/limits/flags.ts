@@ -1,6 +1,7 @@
 /** The flags of `faultline limits` as typed, and the quantities in them. */
-import { KM_PER_MILE, ROUTE_FACTOR, rttOfMiles } from "../../../harness/record/fibre.ts";
+import { KM_PER_MILE, parseMiles, ROUTE_FACTOR, rttOfMiles } from "../../../harness/record/fibre.ts";
 import type { LinkDelay } from "../../../harness/rig/rig.ts";
+import { readDuration } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 
 const AXES = ["miles", "km", "rtt"] as const;
@@ -8,7 +9,16 @@ export const SITE_FLAGS = ["quorumRtt", "failureTimeout", "lease", "assumedRtt"]
 export const LINK_FLAGS = ["jitter", "loss", "bandwidth"] as const;
 
 type Units = Readonly<Record<string, number>>;
-const MS: Units = { "": 1, ms: 1, s: 1_000, us: 0.001 };
+/** Reads a number with its unit. Null for an unknown unit. */
+type Reader = (text: string) => number | null;
+
+const MS: Reader = readDuration;
+const MILES: Reader = (text) => (/[a-z]/i.test(text) ? parseMiles(text) : readDuration(text));
+const KM: Reader = (text) => {
+  const length = MILES(text);
+  if (length === null || !/[a-z]/i.test(text)) return length;
+  return Number((length * KM_PER_MILE).toPrecision(14));
+};
 /** In kilobytes per second. A bare number is refused: it could mean bits or bytes. */
 const RATES: Units = {
   kbit: 0.125,
@@ -41,12 +51,12 @@ interface Quantity {
   /** The unit of `min` and `max`. */
   readonly unit?: string;
   /** Absent: a whole number. */
-  readonly units?: Units;
+  readonly units?: Units | Reader;
 }
 
 const QUANTITIES = {
-  miles: { example: "0..600", max: 20_000, units: { "": 1, mi: 1, miles: 1 } },
-  km: { example: "0,100,250", max: 32_000, units: { "": 1, km: 1 } },
+  miles: { example: "0..600", max: 20_000, units: MILES },
+  km: { example: "0,100,250", max: 32_000, units: KM },
   rtt: { example: "0..20ms", max: 500, unit: "ms", units: MS },
   points: { example: "7", min: 2, max: POINTS_MAX },
   routeFactor: { example: "2.1", ...ROUTE_FACTOR, units: { "": 1 } },
@@ -115,7 +125,7 @@ function hasThousandsComma(text: string, max: number): boolean {
 /** Splits the text. If only the last part has a unit, it applies to all of them. */
 function withTrailingUnit(text: string, separator: string): readonly string[] {
   const parts = text.split(separator).map((part) => part.trim());
-  const unit = /[a-z]*$/i.exec(parts.at(-1) ?? "")?.[0] ?? "";
+  const unit = /[a-zµμ]*$/i.exec(parts.at(-1) ?? "")?.[0] ?? "";
   if (parts.slice(0, -1).some((part) => /[a-z]/i.test(part))) return parts;
   return parts.map((part, index) => (index < parts.length - 1 ? part + unit : part));
 }
@@ -132,16 +142,23 @@ export function read(name: Flag, text: string): number {
   const { example, min = 0, max, unit = "", units }: Quantity = QUANTITIES[name];
   const refuse = (why: string): UsageError =>
     badFlag(`${flagOf(name)} ${why}, got ${JSON.stringify(text)}`, `${flagOf(name)} ${example}`);
-  const [, amount, typed = ""] = /^(\d*\.?\d+)\s*([a-z%/]*)$/i.exec(text.trim()) ?? [];
-  const factors = new Map(Object.entries(units ?? { "": 1 }));
-  const factor = factors.get(typed) ?? factors.get(typed.toLowerCase());
-  if (factor === undefined) throw refuse(typed === "" ? "needs a unit" : "has an unknown unit");
-  const value = Number(amount) * factor;
+  const value = typeof units === "function" ? units(text.trim()) : readIn(units ?? { "": 1 }, text);
+  if (value === null) {
+    if (/^\s*\d*\.?\d+\s*$/.test(text)) throw refuse("needs a unit");
+    throw refuse(/^\s*\.?\d/.test(text) ? "has an unknown unit" : "must be a number of 0 or more");
+  }
   if (value >= min && value <= max && (units !== undefined || Number.isInteger(value)))
     return value;
   throw refuse(
     `must be a ${units === undefined ? "whole " : ""}number from ${min} to ${max}${unit}`,
   );
+}
+
+function readIn(units: Units, text: string): number | null {
+  const [, amount, typed = ""] = /^(\d*\.?\d+)\s*([a-z%/]*)$/i.exec(text.trim()) ?? [];
+  const factors = new Map(Object.entries(units));
+  const factor = factors.get(typed) ?? factors.get(typed.toLowerCase());
+  return factor === undefined ? null : Number(amount) * factor;
 }
 
 export function flagOf(name: string): string {

@@ -1,5 +1,5 @@
 /** `--request`: the sequential operations of a request, and the application's own time. */
-import { readDuration } from "../../../harness/support/input/duration.ts";
+import { readDurationWithUnit } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 
 export interface RequestShape {
@@ -26,7 +26,7 @@ export function parseRequest(text: string): RequestShape {
   for (const part of text.toLowerCase().split(/,\s*and\b|[,;+]|\band\b/)) {
     const term = part.trim();
     const [, count, kind] = /^(\d+)\s*(write|commit|read)s?$/.exec(term) ?? [];
-    const ms = /[a-z]/.test(term) ? readDuration(term) : null;
+    const ms = readDurationWithUnit(term);
     if (ms !== null) ownMs += ms;
     else if (kind === undefined)
       throw refuse(

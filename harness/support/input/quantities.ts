@@ -59,7 +59,7 @@ export const percentage = quantity({
   read: (text) => (/^\d+(\.\d+)? ?%?$/.test(text) ? Number.parseFloat(text) : null),
   min: 0,
   max: 100,
-  expected: "a percentage from 0 to 100",
+  expected: "a percentage from 0 to 100, such as 0.5%",
 });
 
 export interface DurationOptions {
@@ -75,12 +75,17 @@ export interface DurationOptions {
 export function duration(options: DurationOptions = {}): Quantity {
   const { unit = "ms", min = 0, max = HOUR_MS, fractions = false } = options;
   const range = `from ${formatDuration(min, unit)} to ${formatDuration(max, unit)}`;
+  const fits = (text: string): boolean => {
+    const value = readDuration(text, unit) ?? Number.NaN;
+    return value >= min && value <= max && (fractions || Number.isInteger(value));
+  };
+  const example = ["500ms", "30s", "20ms"].find(fits) ?? formatDuration(max, unit);
   return quantity({
     read: (text) => readDuration(text, unit),
     min,
     max,
     whole: !fractions,
-    expected: `a duration ${range}${fractions ? "" : ` in steps of 1${unit}`}`,
+    expected: `a duration ${range}${fractions ? "" : ` in steps of 1${unit}`}, such as ${example}`,
     pattern: DURATION_PATTERN,
   });
 }

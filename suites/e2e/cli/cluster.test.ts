@@ -2,7 +2,7 @@
  * Goal: a cluster is kept, broken by hand, mended, looked at and ended by commands that find it; nobody else can touch it, and nothing of it is left.
  * Method: the built command with real processes; each command in a process of its own.
  */
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, rmdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { drawAgain, renderCluster, statusLines } from "../../../chaos/cli/cluster/cluster-text.ts";
@@ -59,9 +59,10 @@ await t.test("a cluster is broken by hand, mended, audited and ended", async (t)
   });
   t.match(await json("audit"), { verdict: "pass" });
   await until(t, "it goes on after the audit", BOTH_DUPLEX);
+  await recoversFromExits(t, cluster);
   const refused = await start("resolve", "--keep", "a");
   t.equal(refused.exitCode, 1, "there is no split brain to resolve");
-  t.match(refused.stdout, /refused/);
+  t.match(refused.stdout, /refused[^$]*`npx --no-install faultline status`/);
   t.match((await start("logs", "a")).stdout, /"derived":"duplex"/);
 
   for (const [args, why] of [
@@ -152,6 +153,21 @@ function shownBy(text: string, columns: number): readonly string[] {
     }
   }
   return rows;
+}
+
+/** The quorum store cannot be written, as on a full disk; then a host is killed from outside. */
+async function recoversFromExits(t: Test, { runDir }: ClusterFile): Promise<void> {
+  const draft = join(runDir, "disks/q1.store.new");
+  mkdirSync(draft);
+  const started = readFileSync(join(runDir, "a.log"), "utf8").matchAll(/"pid":(\d+)/g);
+  process.kill(Number([...started].at(-1)?.[1]), "SIGKILL");
+  await until(t, "both exits are explained", /a ended with SIGKILL.*q1 ended with .*EISDIR/);
+  const { stdout } = await start("status");
+  t.match(stdout, /ALERT process-down[^$]*`npx --no-install faultline heal`/);
+  rmdirSync(draft);
+  await until(t, "the quorum service starts again by itself, and grants", /"sole"/);
+  t.match((await start("heal")).stdout, /exit of a: healed/);
+  await until(t, "heal starts the host", BOTH_DUPLEX);
 }
 
 async function refusesStrangers(t: Test, { control, secret }: ClusterFile): Promise<void> {

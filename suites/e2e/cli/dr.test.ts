@@ -27,7 +27,8 @@ await t.test("one address serves through a disaster and the failback", async (t)
   t.equal(await ask("SET unshipped kept-aside"), "+OK\r\n", "a dead WAN does not stall writes");
   await json("fault", "lose-site", "--on", "primary");
   t.match(await start("dr", "failover"), { exitCode: 1, stdout: /--force/ });
-  await json("dr", "failover", "--force");
+  t.match((await start("status")).stdout, /ALERT dr-site-down[^$]*faultline dr failover --force/);
+  t.match(await start("dr", "failover", "--force"), { exitCode: 0, stdout: /writes.*are lost/ });
   t.equal(await ask("SET after yes"), "+OK\r\n");
 
   await json("heal");

@@ -43,6 +43,10 @@ await t.test("a VM with data is protected, and survives its host", async (t) => 
   });
   t.match(await start("protect", "vm1"), { exitCode: 1, stdout: /host b lacks memory/ });
   t.match(await start("protect", "vm3"), { exitCode: 4, stderr: /Its VMs are vm1, vm2/ });
+  t.match(await start("drain", "a"), {
+    exitCode: 1,
+    stdout: /nothing was changed: vm1 is unprotected\n.*faultline protect vm1 --wait/,
+  });
   t.match((await start("status")).stdout, /vm1 +- +a +unprotected .*\n +vm2 +3 +a +redundant/);
 
   await json("fault", "kill-host", "--on", "active", "--vm", "vm2");

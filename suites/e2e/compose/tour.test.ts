@@ -68,6 +68,8 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   await compose("kill host-a");
   await runsOn("b");
   await compose("restart controller");
+  const restarted = await faultline("status");
+  t.match(restarted, "`docker compose start host-a`", "status waits, and names the next step");
   await runsOn("b");
   t.match(await consoleView(await compose("port controller 6390"), token), "on host b");
   t.equal(await redis("SET", "while", "away"), "OK");
@@ -85,7 +87,8 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
     t.equal(await redis("SET", "restarted", service), "OK");
     await redundant(`restart ${service}`);
   }
-  await faultline("fault cut-site-power --on site-a");
+  const cut = await faultline("fault cut-site-power --on site-a");
+  t.match(cut, "until: docker compose exec controller faultline heal");
   await runsOn("b");
   await faultline("heal");
   await redundant("heal");

@@ -1,0 +1,112 @@
+/** A live cluster names the cause of each alert, and a command that works where the user is. */
+import { existsSync, openSync, readFileSync, statSync, writeSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { alertLines } from "../../../chaos/cli/cluster/alert-text.ts";
+import { errorAt, placeOf } from "../../../chaos/cli/cluster/place.ts";
+import { healthAlerts } from "../../../chaos/live/alerts/components.ts";
+import { recentAlerts } from "../../../chaos/live/alerts/recent.ts";
+import { withCommandsAt } from "../../../chaos/live/commands.ts";
+import { healthOf } from "../../../chaos/live/health.ts";
+import { rotateLogs } from "../../../chaos/live/logs.ts";
+import { patienceFor } from "../../../chaos/live/patience.ts";
+import { selectSystem } from "../../../chaos/plan/system.ts";
+import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
+
+const SECOND = 1e6;
+const SCREEN = { width: 80, isTty: false, colour: false };
+
+async function idlePair() {
+  const spec = parseClusterSpec({ volumeBlocks: 4_096 }, { seed: 1, level: 2 });
+  const rig = await startSim(spec, { runDir: null, scenario: "test/idle", probePeriodMs: 10 });
+  const wait = (seconds: number) => rig.until(rig.now() + seconds * SECOND);
+  await wait(6);
+  return { rig, wait };
+}
+
+await t.test("a stall that nobody caused is reported for a while", async (t) => {
+  const { rig, wait } = await idlePair();
+  t.same(recentAlerts(rig), []);
+  const stall = async () => {
+    await rig.pause("a");
+    await wait(1.5);
+    await rig.resume("a");
+    await wait(1);
+  };
+  const busy = () => recentAlerts(rig).find(({ code }) => code === "machine-busy");
+  await stall();
+  t.match(busy(), {
+    details: [/^host b: its peer was silent/, /^host a: this host was stalled/],
+    hint: /too busy.*--failure-timeout/,
+  });
+  await wait(30);
+  t.equal(busy(), undefined, "it expires");
+  rig.report("fault", { fault: "pause-host", target: "a", atInjectUs: 0, state: "injected" });
+  await wait(6);
+  await stall();
+  t.equal(busy(), undefined, "a fault explains the same stall");
+});
+
+await t.test("a host that has ceded says why it cannot serve, and what to run", async (t) => {
+  const { rig, wait } = await idlePair();
+  await rig.kill("q1");
+  await wait(3);
+  await rig.kill("a");
+  await rig.start("q1");
+  await wait(3);
+  t.match(rig.hosts()[1], { derived: "blocked", right: "ceded" });
+  const vm = { vm: "vm1", level: 2, active: null, redundant: false, resyncPercent: null };
+  const vms = [{ ...vm, clients: [], hosts: rig.hosts(), health: healthOf(rig) }];
+  const alerts = healthAlerts({ vms }, "Run `faultline heal`.");
+  const lines = alerts.flatMap((alert) => alertLines(alert, SCREEN, { isInCompose: true }));
+  t.match(lines.join(" "), /host a was elected to continue alone/);
+  t.match(lines.join("\n"), "`docker compose exec controller faultline force-boot b`");
+  t.ok(lines.every((line) => line.length <= SCREEN.width));
+});
+
+await t.test("hints name commands that work at the user's place", async (t) => {
+  const hint = "`faultline heal`, `faultline logs a`, `faultline up`";
+  t.equal(
+    withCommandsAt(hint, placeOf({ out: "my runs", cluster: "x" }, { env: {} })),
+    [
+      "`npx --no-install faultline heal --cluster x --out 'my runs'`",
+      "`npx --no-install faultline logs a --cluster x --out 'my runs'`",
+      "`npx --no-install faultline up --out 'my runs'`",
+    ].join(", "),
+  );
+  const compose = placeOf({}, { env: { FAULTLINE_IN_COMPOSE: "1" } });
+  t.equal(
+    withCommandsAt(hint, compose),
+    "`docker compose exec controller faultline heal`, `docker compose logs host-a`, `docker compose up -d --wait`",
+  );
+  const lost = new HarnessError("CLUSTER_LOST", "no reply", { hint: "Look at the terminal." });
+  t.match(errorAt(lost, compose), { code: "CLUSTER_LOST", hint: /docker compose logs controller/ });
+});
+
+await t.test("a live cluster is patient, unless the user chose its timeouts", async (t) => {
+  const added = (given: object, level: 1 | 2 = 2) =>
+    patienceFor(parseClusterSpec(given, selectSystem({ seed: 1, level })), given);
+  t.strictSame(added({}), { failureTimeout: 1_000, policy: { slowDiskMs: 1_000 } });
+  t.strictSame(added({}, 1), { failureTimeout: 1_000 });
+  const own = { failureTimeout: "200ms", policy: { slowDiskMs: "50" } };
+  t.strictSame(added(own), { policy: own.policy });
+  t.equal(added({ lease: "300ms" }).failureTimeout, undefined);
+  t.equal(added({ rtt: "500ms" }).failureTimeout, undefined, "a longer timeout stays");
+});
+
+await t.test("logs stay bounded while their processes append to them", async (t) => {
+  const folder = t.testdir({ "b.log": "small\n", "a.disk": "x".repeat(2_000_000) });
+  const path = join(folder, "a.log");
+  const file = openSync(path, "a");
+  for (const letter of "xyz") {
+    writeSync(file, letter.repeat(1_500_000));
+    rotateLogs(folder);
+  }
+  writeSync(file, "newest\n");
+  t.equal(readFileSync(path, "utf8"), "newest\n");
+  t.ok(readFileSync(`${path}.1`, "utf8") === "z".repeat(1_500_000));
+  t.equal(statSync(join(folder, "a.disk")).size, 2_000_000);
+  t.notOk(existsSync(join(folder, "b.log.1")));
+});
