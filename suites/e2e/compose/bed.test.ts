@@ -1,5 +1,6 @@
 /** Bed `compose` behind `run`, `limits` and `startCluster`. */
 
+import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
@@ -39,6 +40,15 @@ for (const level of [2, 3]) {
     t.equal(await resourcesOf(project), "");
   });
 }
+
+await t.test("a start that times out leaves the logs that its hint names", options, async (t) => {
+  const dir = t.testdir({});
+  const env = { ...process.env, FAULTLINE_START_TIMEOUT: "1ms" };
+  const { status, out } = await faultline(dir, "run level2/kill-active --bed compose --json", env);
+  t.equal(status, 3);
+  t.notMatch(out, "/state/runs", "no path in the removed container");
+  t.ok(existsSync(join(dir, ".faultline/runs/latest/compose.log")));
+});
 
 await t.test("a Level 1 scenario passes in containers", options, async (t) => {
   const ran = await faultline(t.testdir({}), "run level1/kill-host --bed compose --workload short");
