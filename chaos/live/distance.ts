@@ -1,18 +1,24 @@
 /** Moves the sites of a running cluster. Link delays follow; the hosts keep their timeouts. */
 import * as v from "valibot";
 import { rttOfMiles } from "../../harness/record/fibre.ts";
-import { assumedDistance } from "../../harness/rig/sites.ts";
+import type { Topology } from "../../harness/rig/rig.ts";
+import { assumedDistance, siteOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import type { Distance } from "../../reports/console/view.ts";
 import { refusalOf } from "../plan/sites.ts";
 import type { LiveContext } from "./context.ts";
 import { defineRequest } from "./request.ts";
 
+export function hasTwoSites(topology: Topology): boolean {
+  const sites = topology.hosts.map((host) => siteOf(host, topology));
+  return sites.includes("a") && sites.includes("b");
+}
+
 /** Null unless the cluster has two sites. */
-export function distanceNow({ rig, routeFactor }: LiveContext): Distance | null {
-  if (rig.topology.switches.length < 2) return null;
+export function distanceNow({ rig, routeFactor, level }: LiveContext): Distance | null {
+  if (!hasTwoSites(rig.topology)) return null;
   const geography = rig.real.geography();
-  const assumedRttMs = assumedDistance(geography).peer;
+  const assumedRttMs = level === 0 ? null : assumedDistance(geography).peer;
   return { rttMs: 2 * geography.linkDelayMs, routeFactor, assumedRttMs };
 }
 
@@ -28,7 +34,7 @@ async function move(context: LiveContext, miles: number): Promise<void> {
   const moved = {
     ...rig.real.geography(),
     linkDelayMs: rttMs / 2,
-    assumedRtt: before?.assumedRttMs,
+    assumedRtt: before?.assumedRttMs ?? undefined,
   };
   const refusal = before === null ? "the cluster has one site" : refusalOf(moved);
   if (refusal !== null) {

@@ -71,8 +71,8 @@ export interface Alert {
 export interface Distance {
   readonly rttMs: number;
   readonly routeFactor: number;
-  /** The round trip that the hosts' timeouts were sized for. */
-  readonly assumedRttMs: number;
+  /** The round trip that the hosts' timeouts were sized for. Null: the system has its own. */
+  readonly assumedRttMs: number | null;
 }
 
 export interface LogLine {
@@ -117,7 +117,8 @@ export interface Outcome {
 /** Each message replaces the parts that it carries. */
 export interface ServerMessage {
   readonly cluster?: ClusterView;
-  readonly chart?: ChartView;
+  /** Null for a system without a client. */
+  readonly chart?: ChartView | null;
   readonly outcome?: Outcome;
 }
 

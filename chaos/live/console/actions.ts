@@ -33,6 +33,41 @@ export const FAULT_BUTTONS = {
       warning: "The host hangs with its connections open until you resume it.",
     },
   ],
+  server: [
+    {
+      fault: "kill-host",
+      label: "Kill",
+      undo: "Start",
+      warning: "It gets SIGKILL and stays down until you start it.",
+    },
+    {
+      fault: "restart-host",
+      label: "Restart",
+      undo: "Start",
+      warning: "It gets SIGKILL and starts again after a second.",
+      forMs: 1_000,
+    },
+    {
+      fault: "pause-host",
+      label: "Freeze",
+      undo: "Resume",
+      warning: "It hangs with its connections open until you resume it.",
+    },
+    {
+      fault: "isolate-host",
+      label: "Isolate",
+      undo: "Reconnect",
+      warning: "Its links to the other nodes silently drop all traffic.",
+    },
+  ],
+  witness: [
+    {
+      fault: "kill-quorum",
+      label: "Kill",
+      undo: "Start",
+      warning: "It gets SIGKILL and stays down until you start it.",
+    },
+  ],
   disk: [
     {
       fault: "break-disk",

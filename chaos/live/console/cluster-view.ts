@@ -9,7 +9,7 @@ import { counted, ms } from "../../../reports/model/format.ts";
 import { MACHINE_BUSY } from "../alerts/recent.ts";
 import type { CommandPlace } from "../commands.ts";
 import type { LiveContext } from "../context.ts";
-import { distanceNow } from "../distance.ts";
+import { distanceNow, hasTwoSites } from "../distance.ts";
 import { statusOf } from "../status.ts";
 import { FAULT_BUTTONS, faultActions, isActive } from "./actions.ts";
 import { logOf } from "./activity.ts";
@@ -18,6 +18,7 @@ import { drAlerts, drFacts, recoverySites } from "./dr-view.ts";
 import type { LinkReading } from "./link-meter.ts";
 import { sitesOf } from "./site-view.ts";
 import { bad, degraded, good, neutral } from "./states.ts";
+import { systemFacts, systemSites, systemTrouble } from "./system-view.ts";
 import { hasDiverged, vmItems } from "./vm-view.ts";
 
 export function clusterView(context: LiveContext, readings: readonly LinkReading[], place: CommandPlace): ClusterView {
@@ -27,16 +28,19 @@ export function clusterView(context: LiveContext, readings: readonly LinkReading
   const links = readings.map((link) => linkItem(link, faults));
   const past = status.alerts?.filter(({ isPast }) => isPast) ?? [];
   const request = faults.some(isActive) ? { op: "heal", id: null } : null;
+  const { rig } = context;
+  const hasVms = context.level !== 0;
+  const hasProblem = alerts.length > past.length || links.some(({ isDown }) => isDown);
   return {
     name,
-    state: overallState(status, alerts.length > past.length || links.some(({ isDown }) => isDown)),
+    state: (hasVms ? null : systemTrouble(rig)) ?? overallState(status, hasProblem),
     facts: [
       roundTripFact(context.rig, readings),
       ...poolFacts(status),
       ...drFacts(status),
-      redundancyFact(status),
+      ...(hasVms ? [redundancyFact(status)] : systemFacts(status)),
     ],
-    sites: [...sitesOf(status, context.rig), ...recoverySites(status)],
+    sites: hasVms ? [...sitesOf(status, rig), ...recoverySites(status)] : systemSites(status, rig),
     vms: vmItems(status, context.planRestart !== undefined && status.dr === undefined),
     links,
     alerts,
@@ -79,7 +83,7 @@ function roundTripFact(
   { topology, proxy }: LiveContext["rig"],
   links: readonly LinkReading[],
 ): Fact {
-  const hasSites = topology.switches.length > 1;
+  const hasSites = hasTwoSites(topology);
   const times = links
     .filter((link) =>
       hasSites ? isBetweenSites(link, topology) : topology.hosts.includes(link.listener),

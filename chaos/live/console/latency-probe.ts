@@ -6,14 +6,24 @@ import { startTimetable } from "../../../harness/workload/loops.ts";
 import { LatencySeries, PROBE_PERIOD_MS } from "../../../reports/console/latency-series.ts";
 import { seconds } from "../../../reports/model/format.ts";
 import type { LiveContext } from "../context.ts";
+import { hasTwoSites } from "../distance.ts";
 
 /** In a key-value guest it expires, so the console leaves nothing in the user's data. */
 const KEY = "faultline:console";
 
 type Rig = LiveContext["rig"];
 
-/** One stopped probe for each VM at each site. */
-export function probesFor({ vms = [] }: ClusterStatus, rig: Rig): LatencyProbe[] {
+/** One stopped probe for each VM, or for a system without VMs, at each site. */
+export function probesFor(status: ClusterStatus, context: LiveContext): LatencyProbe[] {
+  const { vms = [], vm: system } = status;
+  const { rig, level, operations } = context;
+  if (level === 0) {
+    if (!operations.includes("write")) return [];
+    const sites = hasTwoSites(rig.topology) ? (["a", "b"] as const) : (["a"] as const);
+    return sites.map(
+      (site) => new LatencyProbe(`${system} from site ${site}`, rig, () => rig.connect(site)),
+    );
+  }
   return vms.flatMap(({ vm, clients }) =>
     clients.map((client, index) => {
       const site = siteOf(client.site, rig.topology);

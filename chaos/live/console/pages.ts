@@ -15,6 +15,7 @@ import { LinkMeter } from "./link-meter.ts";
 
 const REFRESH_MS = 50;
 const REFRESHES_PER_POINT = 5;
+const NO_CHART = encode({ chart: null });
 const POLICY_VIOLATION = 1008;
 
 const messageSchema = v.pipe(
@@ -51,7 +52,7 @@ export class Pages {
     this.#place = place;
     this.#service = service;
     this.#links = new LinkMeter(service.rig);
-    this.#probes = probesFor(service.status(), service.rig);
+    this.#probes = probesFor(service.status(), service);
   }
 
   add(socket: WebSocket): void {
@@ -86,6 +87,7 @@ export class Pages {
   #sendCharts(ready: readonly Page[]): void {
     const now = seconds(this.#service.rig.now());
     const faults = faultSpansOf(this.#service.rig, now);
+    if (this.#probes.length === 0) for (const { socket } of ready) socket.send(NO_CHART);
     const targets = this.#probes.map(({ name }) => name);
     for (const probe of this.#probes) {
       if (![...this.#pages].some((page) => page.probe === probe)) {

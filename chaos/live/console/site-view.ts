@@ -7,7 +7,7 @@ import type { NodeItem, Site, State } from "../../../reports/console/view.ts";
 import { STATE_GROUPS } from "../../../reports/model/host-states.ts";
 import type { LiveContext } from "../context.ts";
 import { FAULT_BUTTONS, faultActions } from "./actions.ts";
-import { bad, degraded, good, neutral } from "./states.ts";
+import { bad, degraded, good, neutral, outageOf } from "./states.ts";
 import { isStandalone } from "./vm-view.ts";
 
 type Rig = LiveContext["rig"];
@@ -102,9 +102,4 @@ function otherNode(
   const name = `quorum service ${id}`;
   const actions = faultActions(FAULT_BUTTONS.quorum, { on: id, name, isUp: alive }, status.faults);
   return { ...node, name, detail: "Decides which host may continue alone", actions };
-}
-
-function outageOf(name: string, alive: boolean, { paused = [] }: ClusterStatus): State | null {
-  if (!alive) return bad("down");
-  return paused.includes(name) ? bad("paused") : null;
 }

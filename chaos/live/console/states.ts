@@ -1,4 +1,5 @@
 /** Badges in the report's colours. */
+import type { ClusterStatus } from "../../../harness/cluster/control.ts";
 import type { State } from "../../../reports/console/view.ts";
 
 export const good = (label: string): State => ({ label, colour: "var(--green)" });
@@ -6,3 +7,9 @@ export const degraded = (label: string): State => ({ label, colour: "var(--amber
 export const bad = (label: string): State => ({ label, colour: "var(--red)" });
 export const busy = (label: string): State => ({ label, colour: "var(--blue)" });
 export const neutral = (label: string): State => ({ label, colour: "var(--grey)" });
+
+/** Null for a process that runs. */
+export function outageOf(name: string, alive: boolean, { paused = [] }: ClusterStatus): State | null {
+  if (!alive) return bad("down");
+  return paused.includes(name) ? bad("paused") : null;
+}

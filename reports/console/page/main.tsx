@@ -7,7 +7,7 @@ import { Chart } from "./chart.tsx";
 import { connect, type Phase, type Update } from "./connection.ts";
 import { Network } from "./network.tsx";
 import { Alerts, Cards, Links, Log, SitePanel, Vms } from "./panels.tsx";
-import { Badge } from "./parts.tsx";
+import { Badge, Panel } from "./parts.tsx";
 
 const NOTICES: Readonly<Partial<Record<Phase, ComponentChild>>> = {
   disconnected: "Disconnected from the cluster. This page is out of date. Reconnecting…",
@@ -40,7 +40,7 @@ function App(): ComponentChild {
           {NOTICES[phase]}
         </p>
       )}
-      {cluster && chart && (
+      {cluster && chart !== undefined && (
         <main class={isLive ? "" : "stale"}>
           <Panels cluster={cluster} chart={chart} onWatch={(watch) => send({ watch })} />
         </main>
@@ -51,16 +51,17 @@ function App(): ComponentChild {
 
 function Panels(props: {
   cluster: ClusterView;
-  chart: ChartView;
+  chart: ChartView | null;
   onWatch: (target: string) => void;
 }): ComponentChild {
   const { cluster, chart, onWatch } = props;
+  const hasVms = cluster.vms.length > 0;
   const sites = cluster.sites.map((site) => <SitePanel key={site.name} {...site} />);
   return (
     <>
-      <Cards facts={[...chart.facts, ...cluster.facts]} />
+      <Cards facts={[...(chart?.facts ?? []), ...cluster.facts]} />
       <div class="row wide-first">
-        <Chart view={chart} onWatch={onWatch} />
+        {chart === null ? <NoClient /> : <Chart view={chart} onWatch={onWatch} />}
         <Alerts {...cluster} />
       </div>
       <div class={sites.length === 1 ? "row wide-first" : "row"}>
@@ -68,15 +69,28 @@ function Panels(props: {
         <Network {...cluster} />
         {sites[1]}
       </div>
-      <div class={sites.length > 3 ? "row" : "row wide-first"}>
-        <Vms {...cluster} />
-        {sites.slice(2)}
-      </div>
+      {(hasVms || sites.length > 2) && (
+        <div class={sites.length > 3 || !hasVms ? "row" : "row wide-first"}>
+          {hasVms && <Vms {...cluster} />}
+          {sites.slice(2)}
+        </div>
+      )}
       <div class="row">
         <Links {...cluster} />
         <Log {...cluster} />
       </div>
     </>
+  );
+}
+
+function NoClient(): ComponentChild {
+  return (
+    <Panel title="Client latency">
+      <p class="detail">
+        Nothing is measured. Start with a client, such as{" "}
+        <code>--option client=http://app:8080/</code>, to see latency and downtime here.
+      </p>
+    </Panel>
   );
 }
 

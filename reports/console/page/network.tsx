@@ -89,7 +89,7 @@ function Slider({ rttMs, routeFactor, assumedRttMs }: Distance): ComponentChild 
       <input
         id="distance"
         type="range"
-        max={Math.max(MILES.max, milesOfRtt(assumedRttMs, routeFactor))}
+        max={Math.max(MILES.max, milesOfRtt(assumedRttMs ?? 0, routeFactor))}
         step={MILES.step}
         value={shown}
         aria-valuetext={text}
@@ -97,7 +97,11 @@ function Slider({ rttMs, routeFactor, assumedRttMs }: Distance): ComponentChild 
         onInput={(event) => setDraft({ miles: event.currentTarget.valueAsNumber, isSent: false })}
         onChange={(event) => apply(event.currentTarget.valueAsNumber)}
       />
-      <div class="detail">Timeouts stay sized for a round trip of {whole(assumedRttMs)} ms.</div>
+      <div class="detail">
+        {assumedRttMs === null
+          ? "The system's timeouts stay as they are."
+          : `Timeouts stay sized for a round trip of ${whole(assumedRttMs)} ms.`}
+      </div>
     </>
   );
 }
