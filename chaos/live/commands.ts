@@ -26,7 +26,10 @@ export function commandAt(words: string, { isInCompose, out, cluster }: CommandP
 }
 
 export function withCommandsAt(text: string, place: CommandPlace): string {
-  return text.replace(/`faultline ([^`]+)`/g, (_, words: string) => `\`${commandAt(words, place)}\``);
+  return text.replace(
+    /`faultline ([^`]+)`/g,
+    (_, words: string) => `\`${commandAt(words, place)}\``,
+  );
 }
 
 function inCompose(words: string): string {

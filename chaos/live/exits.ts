@@ -61,7 +61,8 @@ export async function retryExited(context: LiveContext): Promise<void> {
   if (level === 0) return;
   const isDue = ({ isRetried, at }: Exit): boolean =>
     isRetried && rig.now() - at > RETRY_EVERY_S * 1e6;
-  for (const exit of unplannedExits(rig).filter(isDue)) await context.exclusive(() => restart(exit, rig));
+  for (const exit of unplannedExits(rig).filter(isDue))
+    await context.exclusive(() => restart(exit, rig));
 }
 
 /** Starts them all. Each is reported like a healed fault. */

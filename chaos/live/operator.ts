@@ -72,6 +72,7 @@ function nextStep({ fault, target, proof }: FaultView, vm: string): string {
 }
 
 function lossOfForce({ dr }: ClusterStatus): string {
-  const lag = typeof dr?.lagMs === "number" ? ` At the last report it was ${dr.lagMs} ms behind.` : "";
+  const lag =
+    typeof dr?.lagMs === "number" ? ` At the last report it was ${dr.lagMs} ms behind.` : "";
   return `Acknowledged writes that had not reached this site are lost.${lag} When the other site returns it saves its copy, and \`faultline status\` names the file.`;
 }

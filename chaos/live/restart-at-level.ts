@@ -37,7 +37,8 @@ function obstacleOf(context: LiveContext, level: number): readonly [string, stri
       "a cluster is either a pool or a pair, and this one has other VMs",
       "Use a cluster with one VM.",
     ];
-  if (vms[0]?.level === null) return ["the VM is unprotected", "Run `faultline protect vm1` first."];
+  if (vms[0]?.level === null)
+    return ["the VM is unprotected", "Run `faultline protect vm1` first."];
   const isHealthy = context.rig.isRedundant() && faults.every(({ state }) => state !== "active");
   return isHealthy
     ? null

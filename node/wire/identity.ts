@@ -3,10 +3,11 @@
 import {
   type Arbiter,
   HISTORY_MAX,
+  LEVELS,
   type Lineage,
   type Page,
   type PeerMemory,
-  LEVELS, PROTECTIONS,
+  PROTECTIONS,
   type Right,
 } from "../core/disk/page.ts";
 import type { Generation, VmBoot } from "../core/identity.ts";

@@ -107,7 +107,9 @@ async function watchUse(name: string, { file }: ClusterClient, { say }: Bench): 
     await pause(MINUTE_MS);
     const sample = { memory: treeMib(file.pid), disk: folderMib(file.runDir) };
     samples.push(sample);
-    say(`live, ${name}: ${sample.memory.toFixed(0)} MiB of memory, ${sample.disk.toFixed(1)} on disk`);
+    say(
+      `live, ${name}: ${sample.memory.toFixed(0)} MiB of memory, ${sample.disk.toFixed(1)} on disk`,
+    );
   }
   const ends = (of: "memory" | "disk"): readonly [number, number] => [
     samples[FLAT_MINUTES / 3 - 1]?.[of] ?? Number.NaN,

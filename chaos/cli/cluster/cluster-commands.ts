@@ -84,7 +84,10 @@ export async function logsCommand(
   shell: Shell,
 ): Promise<number> {
   if (placeOf(options, shell).isInCompose === true)
-    throw new UsageError("Docker keeps the logs of this cluster", `Run \`faultline logs ${name}\`.`);
+    throw new UsageError(
+      "Docker keeps the logs of this cluster",
+      `Run \`faultline logs ${name}\`.`,
+    );
   const followUntil = options.follow ? shell.signal : undefined;
   for await (const text of (await connect(options, shell)).log(name, followUntil)) shell.out(text);
   return options.follow ? STATUS.interrupted : STATUS.done;

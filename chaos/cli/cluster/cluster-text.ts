@@ -65,7 +65,12 @@ export function renderCluster(
       : vmRows),
     ...(failureTimeoutMs === undefined
       ? []
-      : [["failover", `after ${failureTimeoutMs} ms of silence; --failure-timeout sets it`] as const]),
+      : [
+          [
+            "failover",
+            `after ${failureTimeoutMs} ms of silence; --failure-timeout sets it`,
+          ] as const,
+        ]),
     ["break it", command("fault kill-host --on active")],
     ["", command("fault list")],
     ...(isMovable ? [["move it", command(`migrate ${status.vm}`)] as const] : []),
@@ -134,7 +139,11 @@ export function drawAgain(lines: readonly string[], height: number): string {
 }
 
 /** The status table for a terminal. */
-export function statusLines(status: ClusterStatus, screen: Screen, place: CommandPlace = {}): readonly string[] {
+export function statusLines(
+  status: ClusterStatus,
+  screen: Screen,
+  place: CommandPlace = {},
+): readonly string[] {
   const paint = painter(screen);
   const clip = (text: string): string =>
     text.length > screen.width ? `${text.slice(0, screen.width - 1)}…` : text;

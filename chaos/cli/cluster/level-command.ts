@@ -24,7 +24,10 @@ export async function levelCommand(
     await cluster.untilRestarted(shell.signal);
     if (shell.signal.aborted) return STATUS.interrupted;
   }
-  const after = await (await connect({ ...options, cluster: cluster.file.name }, shell)).ask("status", {});
+  const after = await (await connect({ ...options, cluster: cluster.file.name }, shell)).ask(
+    "status",
+    {},
+  );
   const isDone = !restarted || (after.level === level && after.hosts.some(({ runs }) => runs));
   const done = restarted
     ? `was restarted at Level ${level}, with its data`

@@ -3,8 +3,8 @@ import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { UsageError } from "../shared/failure.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
-import { type ClusterOptions, connect } from "./cluster-commands.ts";
 import { hintLines } from "./alert-text.ts";
+import { type ClusterOptions, connect } from "./cluster-commands.ts";
 import { placeOf } from "./place.ts";
 
 export async function operatorCommand(
@@ -21,7 +21,9 @@ export async function operatorCommand(
   if (options.json) shell.out(`${canonicalJson(view, 2)}\n`);
   else shell.out(`${view.proof?.why ?? "no answer"}\n`);
   if (!options.json && view.hint !== undefined)
-    shell.out(`${hintLines(view.hint, shell.outScreen.width, placeOf(options, shell)).join("\n")}\n`);
+    shell.out(
+      `${hintLines(view.hint, shell.outScreen.width, placeOf(options, shell)).join("\n")}\n`,
+    );
   return isDone ? STATUS.done : EXIT_STATUS.fail;
 }
 

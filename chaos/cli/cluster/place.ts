@@ -13,11 +13,12 @@ export interface PlaceOptions {
   readonly cluster?: string | undefined;
 }
 
-export function placeOf(
-  { out, cluster }: PlaceOptions,
-  { env }: Pick<Shell, "env">,
-): CommandPlace {
-  return { isInCompose: env[IN_COMPOSE] === "1", out: out === OUT_FOLDER ? undefined : out, cluster };
+export function placeOf({ out, cluster }: PlaceOptions, { env }: Pick<Shell, "env">): CommandPlace {
+  return {
+    isInCompose: env[IN_COMPOSE] === "1",
+    out: out === OUT_FOLDER ? undefined : out,
+    cluster,
+  };
 }
 
 const READ_LOG = "`docker compose logs controller` shows why the controller is not ready.";

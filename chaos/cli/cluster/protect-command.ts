@@ -2,12 +2,12 @@
 
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
+import { commandAt } from "../../live/commands.ts";
 import { progressTo } from "../shared/progress.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 import { type ClusterOptions, connect } from "./cluster-commands.ts";
-import { commandAt } from "../../live/commands.ts";
-import { placeOf } from "./place.ts";
 import { vmCommand } from "./operator-command.ts";
+import { placeOf } from "./place.ts";
 import { vmState } from "./vm-text.ts";
 
 const POLL_MS = 50;
@@ -21,7 +21,8 @@ export async function protectCommand(
   const status = await vmCommand(vm, fields, options, shell);
   if (status !== STATUS.done) return status;
   if (options.wait) return followCopy(vm, options, shell);
-  if (!options.json) shell.out(`progress: ${commandAt("status --watch", placeOf(options, shell))}\n`);
+  if (!options.json)
+    shell.out(`progress: ${commandAt("status --watch", placeOf(options, shell))}\n`);
   return STATUS.done;
 }
 

@@ -5,13 +5,13 @@ import { UsageError } from "../../../harness/support/usage-error.ts";
 import { loadSystem, systemOf } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { withCommandsAt } from "../../live/commands.ts";
-import { failureTimeoutOf } from "../../live/patience.ts";
-import { placeOf } from "./place.ts";
 import { startConsole } from "../../live/console/console.ts";
+import { failureTimeoutOf } from "../../live/patience.ts";
 import { type UpOptions, withCluster } from "../../live/up.ts";
 import { progressTo } from "../shared/progress.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 import { renderCluster, statusPrinter } from "./cluster-text.ts";
+import { placeOf } from "./place.ts";
 
 /** @returns the exit status: 0 after `down`, 130 after Ctrl-C */
 export async function upCommand(
@@ -30,7 +30,10 @@ export async function upCommand(
   const sites = port === undefined || system !== undefined ? {} : ({ sites: "two" } as const);
   const guest = await loadGuest(given.guest, shell.cwd);
   const options: UpOptions = { ...sites, ...given, system, guest };
-  const place = placeOf({ ...given, cluster: given.name === "demo" ? undefined : given.name }, shell);
+  const place = placeOf(
+    { ...given, cluster: given.name === "demo" ? undefined : given.name },
+    shell,
+  );
   const progress = progressTo(shell, { isQuiet: false });
   const onProgress = (line: string): void => progress(withCommandsAt(line, place));
   const onError = (message: string): void => shell.err(`${message}\n`);
@@ -43,7 +46,9 @@ export async function upCommand(
     for (const { vm, level } of status.vms ?? []) {
       const started = service.rig.vmLevels?.[vm] ?? level;
       if (level !== null && level !== started)
-        onProgress(`${vm} keeps Level ${level}, set by command. To undo that: \`faultline level ${vm} ${started}\``);
+        onProgress(
+          `${vm} keeps Level ${level}, set by command. To undo that: \`faultline level ${vm} ${started}\``,
+        );
     }
     const runDir = shortPath(status.runDir, shell.cwd);
     const failureTimeoutMs = status.level === 0 ? undefined : failureTimeoutOf(spec);

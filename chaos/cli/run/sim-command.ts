@@ -3,13 +3,13 @@
 import type { CampaignFailure } from "../../../harness/record/campaign-file.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
-import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { listedMarks } from "../../../harness/systems/pair/sim/marks.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
+import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { summarizeCampaign } from "../../../reports/model/campaign.ts";
 import { renderCampaign } from "../../../reports/text/campaign.ts";
 import {

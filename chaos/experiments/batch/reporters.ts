@@ -88,7 +88,9 @@ export async function writeReports(
   const failures: string[] = [];
   for (const { name, path, isAppended } of files) {
     try {
-      writeFileSync(path, await FORMATS[name].render(summary, path), { flag: isAppended ? "a" : "w" });
+      writeFileSync(path, await FORMATS[name].render(summary, path), {
+        flag: isAppended ? "a" : "w",
+      });
     } catch (error: unknown) {
       failures.push(`cannot write ${path}: ${String(error)}`);
     }

@@ -1,7 +1,7 @@
 /** Runs a user's tap files and collects their assertions and run folders. */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { execa } from "execa";
 import { UsageError } from "../../../harness/support/usage-error.ts";

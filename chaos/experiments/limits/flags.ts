@@ -1,5 +1,10 @@
 /** The flags of `faultline limits` as typed, and the quantities in them. */
-import { KM_PER_MILE, parseMiles, ROUTE_FACTOR, rttOfMiles } from "../../../harness/record/fibre.ts";
+import {
+  KM_PER_MILE,
+  parseMiles,
+  ROUTE_FACTOR,
+  rttOfMiles,
+} from "../../../harness/record/fibre.ts";
 import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import { readDuration } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";

@@ -21,7 +21,11 @@ import { bad, degraded, good, neutral } from "./states.ts";
 import { systemFacts, systemSites, systemTrouble } from "./system-view.ts";
 import { hasDiverged, vmItems } from "./vm-view.ts";
 
-export function clusterView(context: LiveContext, readings: readonly LinkReading[], place: CommandPlace): ClusterView {
+export function clusterView(
+  context: LiveContext,
+  readings: readonly LinkReading[],
+  place: CommandPlace,
+): ClusterView {
   const status = statusOf(context);
   const { name, faults } = status;
   const alerts = [...alertItems(status, place), ...drAlerts(status)];

@@ -22,7 +22,9 @@ export function drFacts({ dr }: ClusterStatus): readonly Fact[] {
 }
 
 export function drAlerts({ dr, alerts = [] }: ClusterStatus): readonly Alert[] {
-  const isExplained = alerts.some(({ code }) => code === "dr-site-down" || code === "dr-copy-stale");
+  const isExplained = alerts.some(
+    ({ code }) => code === "dr-site-down" || code === "dr-copy-stale",
+  );
   if (dr === undefined || isReplicating(dr) || isExplained) return [];
   const hint = "Restore the WAN and both sites. If the active site is lost, force the move.";
   return [{ message: "The DR copy is not current", hint, actions: [] }];

@@ -9,7 +9,11 @@ export const busy = (label: string): State => ({ label, colour: "var(--blue)" })
 export const neutral = (label: string): State => ({ label, colour: "var(--grey)" });
 
 /** Null for a process that runs. */
-export function outageOf(name: string, alive: boolean, { paused = [] }: ClusterStatus): State | null {
+export function outageOf(
+  name: string,
+  alive: boolean,
+  { paused = [] }: ClusterStatus,
+): State | null {
   if (!alive) return bad("down");
   return paused.includes(name) ? bad("paused") : null;
 }

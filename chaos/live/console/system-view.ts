@@ -56,7 +56,11 @@ function serverNode({ host, alive, derived }: HostView, status: ClusterStatus): 
   return {
     ...bareNode(host, outageOf(host, alive, status) ?? state),
     detail: addresses.join(", ") || "No published port",
-    actions: faultActions(FAULT_BUTTONS.server, { on: host, name: host, isUp: alive }, status.faults),
+    actions: faultActions(
+      FAULT_BUTTONS.server,
+      { on: host, name: host, isUp: alive },
+      status.faults,
+    ),
   };
 }
 

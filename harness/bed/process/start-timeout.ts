@@ -8,7 +8,9 @@ export const START_TIMEOUT = "FAULTLINE_START_TIMEOUT";
  *
  * @throws UsageError
  */
-export function startTimeoutIn(env: Readonly<Record<string, string | undefined>>): number | undefined {
+export function startTimeoutIn(
+  env: Readonly<Record<string, string | undefined>>,
+): number | undefined {
   const text = env[START_TIMEOUT] ?? "";
   if (text === "") return undefined;
   const ms = readDuration(text) ?? 0;

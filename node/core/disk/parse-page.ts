@@ -55,7 +55,9 @@ function protectionIn({ protection: stored }: Fields): Pick<Page, "protection"> 
 function commandedLevelIn({ commandedLevel: stored }: Fields): Pick<Page, "commandedLevel"> {
   if (stored === undefined) return {};
   const commandedLevel = LEVELS.find((known) => known === stored);
-  return commandedLevel === undefined ? unfit(`"commandedLevel" is not 2 or 3`) : { commandedLevel };
+  return commandedLevel === undefined
+    ? unfit(`"commandedLevel" is not 2 or 3`)
+    : { commandedLevel };
 }
 
 function volumeOf(value: unknown): VolumeShape {

@@ -36,7 +36,7 @@ await t.test("every reader of a time or a distance takes the same spellings", as
   t.equal(read("miles", "150 Miles"), 150);
   t.equal(read("km", "100mi"), 160.9344);
   t.equal(parseObjective("downtime < 2"), null, "a bare number has no unit here");
-  t.throws(() => read("miles", "5 furlongs"), { hint: /--miles 0\.\.600/ });
+  t.throws(() => read("miles", "5 furlongs"), { message: /unknown unit/, hint: /--miles 0\.\.600/ });
   t.throws(() => v.parse(duration({ max: 100 }), "2 secunds"), /such as 20ms, got/);
 });
 

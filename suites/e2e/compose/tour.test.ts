@@ -1,7 +1,8 @@
 /** The tour of docs/guides/compose.md, with the shipped Dockerfile and compose file. */
 import { once } from "node:events";
-import t from "tap";
+import t, { type Test } from "tap";
 import { WebSocket } from "ws";
+import type { Project } from "../../../harness/bed/compose/project.ts";
 import type { ClusterStatus } from "../../../harness/cluster/control.ts";
 import { PROTOCOL } from "../../../reports/console/view.ts";
 import {
@@ -22,13 +23,31 @@ async function consoleView(address: string, token: string): Promise<string> {
   return String(await once(socket, "message", { signal }).finally(() => socket.terminate()));
 }
 
+async function isConfined(t: Test, project: Project): Promise<void> {
+  const node = (service: string, code: string) =>
+    project.compose("exec", "-T", service, "node", "-e", code);
+  const idOfB = await project.compose("ps", "-q", "host-b");
+  const addressOfB = await docker(
+    "inspect",
+    "-f",
+    "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}",
+    idOfB,
+  );
+  const dial = `const end = (text) => () => { console.log(text); process.exit(); };
+    net.connect(7002, "${addressOfB}", end("open")).on("error", end("shut")).setTimeout(1000, end("shut"));`;
+  t.equal(await node("controller", dial), "open");
+  t.equal(await node("host-a", dial), "shut", "host a cannot bypass Toxiproxy");
+  t.equal(
+    await docker("inspect", "-f", "{{.Config.User}} {{.HostConfig.ReadonlyRootfs}}", idOfB),
+    "node true",
+  );
+}
+
 await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   const project = await newProject({ FAULTLINE_DISTANCE: "150mi" });
   t.teardown(() => project.remove());
   const compose = (line: string) => project.compose(...line.split(" "));
   const faultline = (line: string) => compose(`exec -T controller faultline ${line}`);
-  const node = (service: string, code: string) =>
-    project.compose("exec", "-T", service, "node", "-e", code);
   const redis = async (...words: string[]) => askGuest(await project.clientAddress("s1"), ...words);
   const until = async (what: string, holds: (status: ClusterStatus) => boolean) => {
     let last = "";
@@ -48,21 +67,7 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   t.equal(await redis("SET", "hello", "world"), "OK");
   t.match(await compose("logs host-a"), /"level":30.*"msg":"started"/);
 
-  const idOfB = await compose("ps -q host-b");
-  const addressOfB = await docker(
-    "inspect",
-    "-f",
-    "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}",
-    idOfB,
-  );
-  const dial = `const end = (text) => () => { console.log(text); process.exit(); };
-    net.connect(7002, "${addressOfB}", end("open")).on("error", end("shut")).setTimeout(1000, end("shut"));`;
-  t.equal(await node("controller", dial), "open");
-  t.equal(await node("host-a", dial), "shut", "host a cannot bypass Toxiproxy");
-  t.equal(
-    await docker("inspect", "-f", "{{.Config.User}} {{.HostConfig.ReadonlyRootfs}}", idOfB),
-    "node true",
-  );
+  await isConfined(t, project);
 
   const [, token = ""] = (await faultline("console")).split("#token=");
   await compose("kill host-a");
