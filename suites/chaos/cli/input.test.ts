@@ -56,7 +56,7 @@ await t.test("flawed YAML is refused with its line", async (t) => {
 });
 
 await t.test("a mistyped option is named without its value", async (t) => {
-  const { status, err } = await commandHere(cwd, "sim", "--queu=redis://:it's=secret@localhost");
+  const { status, err } = await commandHere(cwd, "sim", "--seeds=1..1", "--queu=redis://:it's=secret@localhost");
   t.equal(status, 4);
   t.match(err, "unknown option '--queu'");
   t.notMatch(err, "secret");
