@@ -8,7 +8,7 @@ import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./contro
 /** A request is a few hundred bytes. */
 const BODY_MAX = 16_384;
 const SOCKETS_MAX = 16;
-const REQUEST_WITHIN_MS = 1_000;
+const REQUEST_WITHIN_MS = 3_000;
 /** Interval between checks for slow connections. */
 const CHECK_EVERY_MS = 250;
 

@@ -51,7 +51,10 @@ export function createReporter(logFile: string): Reporter {
   function event(what: string, fields: Fields): void {
     seq += 1;
     const reported: ControlEvent = { kind: "event", seq, atUs: monotonicUs(), what, fields };
-    events.push(reported);
+    // A switch repeats this count for as long as clients send requests.
+    const isPassing = what === "outputs" && listeners.size > 0;
+    if (!isPassing || [...listeners.values()].some((told) => told !== seq - 1))
+      events.push(reported);
     if (events.length > EVENTS_MAX) events.splice(0, EVENTS_MAX / 10);
     log.info({ seq, ...fields }, what);
     for (const [listener, told] of listeners) {
@@ -64,9 +67,9 @@ export function createReporter(logFile: string): Reporter {
   function tellKept(listener: Listener): void {
     const told = listeners.get(listener);
     if (told === undefined) return;
-    const from = Math.max(0, told + 1 - (events[0]?.seq ?? 0));
+    const from = events.findLastIndex((kept) => kept.seq <= told) + 1;
     const due = events.slice(from, from + TOLD_AT_ONCE);
-    listeners.set(listener, due.at(-1)?.seq ?? told);
+    listeners.set(listener, due[TOLD_AT_ONCE - 1]?.seq ?? seq);
     for (const kept of due) listener(kept);
     if (listeners.get(listener) !== seq) setImmediate(tellKept, listener);
   }

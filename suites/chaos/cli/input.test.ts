@@ -36,7 +36,10 @@ await t.test("every reader of a time or a distance takes the same spellings", as
   t.equal(read("miles", "150 Miles"), 150);
   t.equal(read("km", "100mi"), 160.9344);
   t.equal(parseObjective("downtime < 2"), null, "a bare number has no unit here");
-  t.throws(() => read("miles", "5 furlongs"), { message: /unknown unit/, hint: /--miles 0\.\.600/ });
+  t.throws(() => read("miles", "5 furlongs"), {
+    message: /unknown unit/,
+    hint: /--miles 0\.\.600/,
+  });
   t.throws(() => v.parse(duration({ max: 100 }), "2 secunds"), /such as 20ms, got/);
 });
 
@@ -56,7 +59,12 @@ await t.test("flawed YAML is refused with its line", async (t) => {
 });
 
 await t.test("a mistyped option is named without its value", async (t) => {
-  const { status, err } = await commandHere(cwd, "sim", "--seeds=1..1", "--queu=redis://:it's=secret@localhost");
+  const { status, err } = await commandHere(
+    cwd,
+    "sim",
+    "--seeds=1..1",
+    "--queu=redis://:it's=secret@localhost",
+  );
   t.equal(status, 4);
   t.match(err, "unknown option '--queu'");
   t.notMatch(err, "secret");

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
 import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
+import { pause } from "../../../harness/bed/process/deadline.ts";
 import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import {
   type ClusterFile,
@@ -71,6 +72,7 @@ export async function until(t: Test, what: string, looks: RegExp): Promise<void>
     // Not by the command: its own start would take longer than what is waited for.
     said = JSON.stringify(await askCluster(only, { op: "status" }));
     if (looks.test(said)) break;
+    await pause(20);
   }
   t.match(said, looks, what);
 }

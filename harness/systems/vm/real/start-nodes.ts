@@ -31,7 +31,8 @@ export interface RealOptions extends Omit<BedSetup, "members" | "geography"> {
 }
 
 const READY_MS = 5_000;
-const READY_IN_CONTAINER_MS = 30_000;
+/** For a container, and for a live cluster, whose machine may be busy. */
+const READY_PATIENT_MS = 30_000;
 /** A host killed during a resync rewrites its whole copy at startup. Allows for a slow disk. */
 const READY_MS_A_BLOCK = 0.25;
 
@@ -53,7 +54,8 @@ export async function startNodes(
   const bed = await REAL_BEDS[bedName]({ ...options, members, geography: spec });
   const isInContainers = usesContainers(bedName);
   const blocks = spec.volumeBlocks * (spec.vms?.length ?? 1);
-  const usualMs = isInContainers ? READY_IN_CONTAINER_MS : READY_MS + READY_MS_A_BLOCK * blocks;
+  const baseMs = isInContainers || isKept ? READY_PATIENT_MS : READY_MS;
+  const usualMs = baseMs + READY_MS_A_BLOCK * blocks;
   const { readyMs = chosenMs ?? usualMs } = options;
   const writeFiles = () => writeRunFiles(bed, deployment, { spec, guest, env: options.env });
   const nodes = new Nodes(bed, { commands, writeFiles, readyMs, isKept, periodic });
