@@ -5,7 +5,7 @@ import { faultsOf } from "./events.ts";
 import { phaseStart } from "./operations.ts";
 
 export interface Leaders {
-  /** From the start of the load to the final reads. */
+  /** From the start of the load to the final reads. As in etcd's metric, a re-election counts. */
   readonly changes: number;
   /** Present if a fault hit the primary and no other node took over. */
   readonly warning?: string;
@@ -15,11 +15,13 @@ export function leadersIn(events: readonly RunEvent[], lines: readonly HistoryLi
   const from = phaseStart(lines, "warm-up") ?? 0;
   const to = phaseStart(lines, "final-reads") ?? Number.POSITIVE_INFINITY;
   const promotions = eventsNamed(events, "promoted").filter(({ at }) => at < to);
-  const changes = promotions.filter(({ at }) => at > from).length;
+  const changes = [...promotions, ...eventsNamed(events, "re-elected")].filter(
+    ({ at }) => at > from && at < to,
+  ).length;
   const hit = faultsOf(events).find(
     ({ at, target }) => target === promotions.findLast((it) => it.at <= at)?.host,
   );
   if (hit === undefined || promotions.some(({ at }) => at > hit.at)) return { changes };
-  const warning = `no node took over after ${hit.fault} of the primary, so the run does not show that a failover is safe`;
+  const warning = `no other node took over after ${hit.fault} of the primary, so the run does not show that a failover is safe`;
   return { changes, warning };
 }

@@ -59,6 +59,8 @@ interface HarnessEvents {
   /** `skipped`: the copy does not claim to be complete, or a fault has damaged its blocks. */
   fsck: { host: string; result: "clean" | "errors" | "skipped" | "failed"; why: string };
   promoted: { host: string };
+  /** The primary gave up its role, and got it back before any other node took it. */
+  "re-elected": { host: string };
   /** `leader` led at the start, so it changed sites with the first node. */
   placed: { leader: string; first: string };
   "ping-unanswered": { ports: readonly number[] };

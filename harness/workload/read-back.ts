@@ -15,6 +15,7 @@ export interface Reading {
 export interface Replicas {
   /** How long catching up may take without any progress. */
   readonly lagMs: number;
+  /** Every running replica reports that it is in sync. */
   readonly isRedundant: () => boolean;
   /** The keys whose acknowledged writes the last reads did not find. */
   readonly missingKeys: () => ReadonlySet<string>;

@@ -12,7 +12,7 @@ import { type Content, type Html, html } from "./template.ts";
 const RUNS_VM = { label: "runs the VM", colour: "linear-gradient(transparent 65%, var(--text) 0)" };
 const AUDIT = { label: "paused for the disk audit", colour: "var(--line)" };
 
-const LEADER = { label: "new primary", colour: "var(--purple)" };
+const LEADER = { label: "leader change", colour: "var(--purple)" };
 const NODE_COLOURS = ["blue", "teal", "amber", "purple", "green", "grey", "red", "text", "muted"];
 /** Log lines within this share of the run get one mark. */
 const LOG_SLOTS = 150;

@@ -34,7 +34,7 @@ export interface Timeline {
   readonly faults: readonly FaultSpan[];
   /** The harness pauses the hosts to compare their disks. Clients stall, but it is not downtime. */
   readonly auditPauses: readonly Span[];
-  /** Each node that took over from another. */
+  /** Each takeover and re-election. */
   readonly leaders: readonly Moment[];
   /** The output of an adapter's nodes, by the time at which it was read. */
   readonly serverLogs: readonly Moment[];
@@ -58,7 +58,7 @@ export function timelineOf(events: readonly RunEvent[]): Timeline {
     faults: faultSpans(shown, end),
     auditPauses: auditPauses(events),
     leaders: shown
-      .filter(({ event }) => event?.what === "promoted")
+      .filter(({ event }) => event?.what === "promoted" || event?.what === "re-elected")
       .slice(1)
       .map(({ at, event, text }) => ({ at: seconds(at), host: wordOf(event?.["host"]), text })),
     serverLogs: shown

@@ -53,7 +53,7 @@ function rows(facts: readonly Fact[], screen: Screen): Lines {
   const paint = painter(screen);
   return facts.flatMap((fact) => {
     const label = plainText(fact.label);
-    const margin = INDENT + " ".repeat(Math.max(LABEL_WIDTH, label.length + 2));
+    const margin = INDENT + " ".repeat(label.length < LABEL_WIDTH ? LABEL_WIDTH : label.length + 2);
     const head = INDENT + paint(fact.tone === undefined ? "dim" : COLOURS[fact.tone], label);
     const text = plainLines(factText(fact));
     return wrapFigures(text, screen.width - margin.length).map((line, index) =>

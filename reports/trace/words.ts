@@ -291,6 +291,7 @@ const HARNESS: Tellers = new Map<string, Teller>([
     (it) => `${wordOf(it["leader"])} leads, so it changes sites with ${wordOf(it["first"])}`,
   ],
   ["no-baseline", (it) => trouble(`NO BASELINE${because(it)}`)],
+  ["re-elected", (it) => `${wordOf(it["host"])} is primary again`],
   ["redundancy", (it) => (it["isRedundant"] === true ? "redundant" : "redundancy lost")],
   ["converged", (it) => `converged (${wordOf(it["converge"])}): ${wordOf(it["hosts"])}`],
   [

@@ -1,7 +1,9 @@
-/** Situations that once gave a wrong verdict or reason on a real server. */
+/** Failovers that are easy to misjudge, on real servers. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
+import { eventsNamed } from "../../harness/record/events.ts";
+import { readEvents } from "../../harness/record/reader.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { mockProject } from "../e2e/systems/mock/project.ts";
 import { needs, problemsOf, runIn, userProject } from "../support/servers.ts";
@@ -32,6 +34,27 @@ await t.test(
     });
     t.same(failuresOf(run), ["linearizability", "durability"]);
     t.match(run.system, { figures: { leaderChanges: 2 } });
+  },
+);
+
+await t.test(
+  "clients ignore a promotion that Sentinel aborts",
+  needs("redis-sentinel"),
+  async (t) => {
+    const cwd = userProject(t);
+    const words =
+      "any/pause-primary --system redis-sentinel --option failoverMs=400 --workload probe";
+    t.equal((await runIn(cwd, words)).broken, null);
+    const { lines } = readEvents(join(cwd, ".faultline/runs/latest/events.ndjson"));
+    const moves = eventsNamed(lines, "promoted").slice(1);
+    const logged = (text: string) =>
+      eventsNamed(lines, "log").filter(({ line }) => line?.includes(text));
+    t.ok(logged("+try-failover").length > 0);
+    t.ok(moves.length <= logged("+promoted-slave").length, "only a completed promotion moves them");
+    t.same(
+      logged("-failover-abort").filter(({ at }) => at > (moves[0]?.at ?? Infinity)),
+      [],
+    );
   },
 );
 

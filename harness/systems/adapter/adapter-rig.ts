@@ -84,7 +84,7 @@ export class AdapterSystem implements Launcher {
       roles: this.#roles,
       driver: () => this.#driver,
       node: (name) => this.#node(name),
-      isRedundant: () => this.#watch.isRedundant(),
+      isCaughtUp: () => this.#watch.isCaughtUp(),
       onBaseline: () => this.#network.checkClients(),
     });
     this.#watch = new RoleWatch(bed, {

@@ -34,9 +34,9 @@ export interface ClientsOptions {
   readonly roles: Roles;
   readonly driver: () => Driver;
   readonly node: (name: string) => AdapterNode;
-  readonly isRedundant: () => boolean;
+  readonly isCaughtUp: () => boolean;
   /** Called when clients have been served, before the first fault. */
-  readonly onBaseline: () => void;
+  readonly onBaseline: () => Promise<void>;
 }
 
 /** Where the clients of one site reach a node. */
@@ -91,7 +91,7 @@ export class AdapterClients {
   }
 
   async start(spec: WorkloadSpec): Promise<Workload> {
-    const { adapter, options, scenario, probePeriodMs, isRedundant } = this.#options;
+    const { adapter, options, scenario, probePeriodMs, isCaughtUp } = this.#options;
     const { sites = ["a"] } = spec;
     const history = new RunHistory(this.#bed);
     this.#history = history;
@@ -104,7 +104,7 @@ export class AdapterClients {
       onError: (error) => this.#bed.breakBy(error),
       replicas: {
         lagMs: failoverMsOfAdapter(adapter, options),
-        isRedundant,
+        isRedundant: isCaughtUp,
         missingKeys: () => history.missingKeys(),
       },
     });

@@ -11,7 +11,7 @@ import type { RealBed } from "../../bed/local/real-bed.ts";
 import type { Child } from "../../bed/process/child.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { AdapterNode } from "./adapter.ts";
-import { hasConnection, type NodeSocket, Owners, socketsOf } from "./sockets.ts";
+import { type NodeSocket, SocketTable } from "./sockets.ts";
 
 /** The kernel's table can skip a row that moves while it is being read. */
 const LOOKUPS_MAX = 3;
@@ -19,7 +19,7 @@ const LOOKUPS_MAX = 3;
 export class NodeNetwork {
   readonly #bed: RealBed;
   readonly #nodes: readonly AdapterNode[];
-  readonly #owners = new Owners();
+  readonly #table = new SocketTable((error) => this.#bed.breakBy(error));
   readonly #servers: Server[] = [];
   readonly #relayed = new Set<Socket>();
   readonly #seen = { samples: 0, proxied: new Set<string>(), direct: new Set<string>() };
@@ -51,7 +51,7 @@ export class NodeNetwork {
   sample(): Promise<readonly NodeSocket[]> {
     this.#next ??= this.#running.then(async () => {
       this.#next = null;
-      const sockets = await socketsOf(this.#children());
+      const sockets = await this.#table.socketsOf(this.#children());
       this.#classify(sockets);
       return sockets;
     });
@@ -60,21 +60,22 @@ export class NodeNetwork {
   }
 
   /** An adapter that declares `clientProxies` may still connect to `node.address`. */
-  checkClients(): void {
+  async checkClients(): Promise<void> {
     const { links, topology } = this.#bed.plan;
     const own = links.filter(({ id }) => topology.clientLinks?.some((link) => link.id === id));
-    if (own.length > 0 && !hasConnection(own.map(({ listen }) => listen)))
+    if (own.length > 0 && !(await this.#table.hasConnection(own.map(({ listen }) => listen))))
       this.#seen.direct.add("the clients with their nodes");
   }
 
   /** Records what all samples so far have shown, for the check `proxied`. */
   async report(): Promise<void> {
-    this.#classify(await socketsOf(this.#children(), true));
+    await this.sample();
     const { samples, proxied, direct } = this.#seen;
     this.#bed.report("connections", { samples, proxied: proxied.size, direct: [...direct] });
   }
 
   close(): void {
+    this.#table.close();
     for (const server of this.#servers) server.close();
     for (const socket of this.#relayed) socket.destroy();
   }
@@ -119,7 +120,7 @@ export class NodeNetwork {
     const to = { address: node.advertised, port };
     let owner = this.#nodes.find(({ address }) => address === from.address)?.name;
     for (let count = 0; owner === undefined && count < LOOKUPS_MAX; count += 1)
-      owner = await this.#owners.find(this.#children(), from, to);
+      owner = await this.#table.ownerOf(this.#children(), from, to);
     if (owner === node.name) return { address: node.address, port };
     const link = this.#bed.plan.links.find(
       ({ dialler, listener, listen }) =>

@@ -1,9 +1,10 @@
 /** The TCP connections that the nodes hold, according to the kernel. */
-import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { readdirSync, readlinkSync, statSync } from "node:fs";
+import { Worker } from "node:worker_threads";
 import { execa } from "execa";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import type { Child } from "../../bed/process/child.ts";
+import { builtFile } from "../../support/package-paths.ts";
 import { treeOf, unlessGone } from "./process-tree.ts";
 
 /** Both ends are `address:port`. */
@@ -15,76 +16,66 @@ export interface NodeSocket {
 
 const LISTENING = "0A";
 const IPV4_MAPPED = /^0{16}FFFF0000/;
-/** Each with the prefix of its IPv4 addresses. */
-const TABLES = [
-  ["/proc/net/tcp", ""],
-  ["/proc/net/tcp6", "0000000000000000FFFF0000"],
-] as const;
 
-/** @param mayBlock reads synchronously, which is far faster on a busy machine but stalls clients */
-export async function socketsOf(
-  nodes: readonly Child[],
-  mayBlock = false,
-): Promise<readonly NodeSocket[]> {
-  const owners = new Map<string, string>();
-  for (const { name, pid } of nodes.filter((node) => node.exit() === null)) {
-    for (const file of await openFiles(pid)) owners.set(file, name);
+export class SocketTable {
+  readonly #worker = new Worker(builtFile("harness/systems/adapter/socket-worker.js"), {
+    execArgv: [],
+  });
+  /** The worker replies in order. */
+  readonly #waiting: ((rows: string) => void)[] = [];
+
+  constructor(onError: (error: unknown) => void) {
+    this.#worker.on("message", (rows: string) => this.#waiting.shift()?.(rows));
+    this.#worker.on("error", onError).on("exit", () => {
+      for (const reply of this.#waiting.splice(0)) reply("");
+    });
+    this.#worker.unref();
   }
-  const tables = mayBlock
-    ? TABLES.map(([table]) => readTable(table))
-    : await Promise.all([
-        readFile("/proc/net/tcp", "latin1"),
-        readFile("/proc/net/tcp6", "latin1").catch(() => ""),
-      ]);
-  return tables
-    .join("")
-    .split("\n")
-    .flatMap((line) => {
+
+  async socketsOf(nodes: readonly Child[]): Promise<readonly NodeSocket[]> {
+    const owners = new Map<string, string>();
+    for (const { name, pid } of nodes.filter(isRunning)) {
+      for (const file of await openFiles(pid)) owners.set(file, name);
+    }
+    return (await this.#read()).split("\n").flatMap((line) => {
       const [, local = "", remote = "", state, ...rest] = line.trim().split(/ +/, 10);
       const node = owners.get(`socket:[${rest.at(-1)}]`);
       if (node === undefined || state === LISTENING) return [];
       return { node, local: endpointOf(local), remote: endpointOf(remote) };
     });
-}
+  }
 
-/**
- * Finds the node that holds one connection. Every new peer connection waits for this, so it reads
- * the kernel's table synchronously: the table comes a page at a time, and on a busy machine each
- * asynchronous read waits for a thread and then for the event loop.
- */
-export class Owners {
-  /** The tables as last read. Connections that arrive together need only one read. */
-  readonly #tables = new Map<string, string>();
+  /** The node that holds one connection. Every new peer connection waits for this. */
+  async ownerOf(
+    nodes: readonly Child[],
+    from: Endpoint,
+    to: Endpoint,
+  ): Promise<string | undefined> {
+    // A closed connection with the same ends may still be listed, with inode 0.
+    const row = new RegExp(`${hexOf(from)} \\w*${hexOf(to)}(?: +\\S+){6} +([1-9]\\d*)`);
+    const inode = row.exec(await this.#read())?.[1];
+    return inode === undefined ? undefined : holderOf(inode, nodes.filter(isRunning));
+  }
 
-  async find(nodes: readonly Child[], from: Endpoint, to: Endpoint): Promise<string | undefined> {
-    const running = nodes.filter((node) => node.exit() === null);
-    for (const isFresh of [false, true]) {
-      for (const [table, prefix] of TABLES) {
-        if (isFresh) this.#tables.set(table, readTable(table));
-        const row = `${prefix}${hexOf(from)} ${prefix}${hexOf(to)}`;
-        const inode = inodeIn(this.#tables.get(table) ?? "", row);
-        const owner = inode === undefined ? undefined : await holderOf(inode, running);
-        if (owner !== undefined) return owner;
-      }
-    }
-    return undefined;
+  /** Whether one of these listeners has a connection, or had one in the last minute. */
+  async hasConnection(listeners: readonly Endpoint[]): Promise<boolean> {
+    const row = new RegExp(`(?:${listeners.map(hexOf).join("|")}) (?!0+:0000)`);
+    return row.test(await this.#read());
+  }
+
+  close(): void {
+    void this.#worker.terminate();
+  }
+
+  #read(): Promise<string> {
+    if (this.#worker.threadId === -1) return Promise.resolve("");
+    this.#worker.postMessage(process.hrtime.bigint());
+    return new Promise((resolve) => void this.#waiting.push(resolve));
   }
 }
 
-/** Whether one of these listeners has a connection, or had one in the last minute. */
-export function hasConnection(listeners: readonly Endpoint[]): boolean {
-  const ends = `(?:${listeners.map(hexOf).join("|")})`;
-  const row = new RegExp(`${ends} (?!0+:0000)`);
-  return TABLES.some(([table]) => row.test(readTable(table)));
-}
-
-function readTable(path: string): string {
-  return unlessGone(() => [readFileSync(path, "latin1")])[0] ?? "";
-}
-
-/** A closed connection with the same ends may still be listed, with inode 0. */
-function inodeIn(table: string, ends: string): string | undefined {
-  return new RegExp(`${ends}(?: +\\S+){6} +([1-9]\\d*)`).exec(table)?.[1];
+function isRunning(node: Child): boolean {
+  return node.exit() === null;
 }
 
 /** Listing descendants takes a read for each thread, so the nodes' first processes come first. */

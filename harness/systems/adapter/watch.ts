@@ -24,6 +24,8 @@ export class RoleWatch {
   /** When each node's last completed check began. */
   readonly #checkedAt = new Map<string, number>();
   #primary: string | null = null;
+  /** The primary has reported another role since it was promoted. */
+  #hasSteppedDown = false;
   #wasRedundant = false;
   #isClosed = false;
 
@@ -34,11 +36,15 @@ export class RoleWatch {
 
   isRedundant(): boolean {
     const { nodes, roles } = this.#options;
-    const isReady = ({ name }: AdapterNode): boolean =>
-      roles.of(name) === (name === roles.primary ? "primary" : "standby") &&
-      this.#bed.alive(name) &&
-      !this.#bed.isPaused(name);
-    return roles.primary !== null && nodes.every(isReady);
+    return roles.primary !== null && nodes.every(({ name }) => this.#isReady(name));
+  }
+
+  /** The system is as redundant as it can be without the data nodes that stay down. */
+  isCaughtUp(): boolean {
+    const { adapter, roles } = this.#options;
+    return adapter.nodes.every(
+      (name) => this.#isReady(name) || (name !== roles.primary && !this.#bed.alive(name)),
+    );
   }
 
   /** Every node has been asked since `at`. */
@@ -62,6 +68,12 @@ export class RoleWatch {
   close(): void {
     this.#isClosed = true;
     for (const name of [...this.#clients.keys()]) this.#disconnect(name);
+  }
+
+  #isReady(name: string): boolean {
+    const { roles } = this.#options;
+    const isRunning = this.#bed.alive(name) && !this.#bed.isPaused(name);
+    return isRunning && roles.of(name) === (name === roles.primary ? "primary" : "standby");
   }
 
   async #ask(node: AdapterNode): Promise<Role> {
@@ -89,8 +101,13 @@ export class RoleWatch {
     }
     if (roles.primary !== null && roles.primary !== this.#primary) {
       this.#primary = roles.primary;
+      this.#hasSteppedDown = false;
       this.#bed.report("promoted", { host: roles.primary });
       onPromoted();
+    } else if (name === this.#primary && role !== null && !roles.isByVote) {
+      if (this.#hasSteppedDown && role === "primary")
+        this.#bed.report("re-elected", { host: name });
+      this.#hasSteppedDown = role !== "primary";
     }
     const isRedundant = this.isRedundant();
     if (isRedundant === this.#wasRedundant) return;

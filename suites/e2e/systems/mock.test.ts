@@ -22,7 +22,7 @@ const operationsIn = (cwd: string) =>
 await Promise.all([
   t.test("keys that a stale follower lacks are read again, and not lost", async (t) => {
     const cwd = mockProject(t, CUT_FOLLOWER, "failoverMs: () => 5000");
-    const run = await runIn(cwd, `${RUN} --option reads=b --option redialMs=4s`);
+    const run = await runIn(cwd, `${RUN} --option reads=b --option catchUpMs=2500`);
     t.match(run.checks[0], { name: "linearizability", verdict: "fail" }, "the reads were stale");
     t.match(run.checks[1], { name: "durability", verdict: "pass" });
   }),
@@ -31,7 +31,7 @@ await Promise.all([
     const cwd = mockProject(t, CUT_FOLLOWER, QUICK);
     const run = await runIn(
       cwd,
-      `${RUN} --option reads=b --option redialMs=1h --option readBack=on`,
+      `${RUN} --option reads=b --option catchUpMs=1h --option readBack=on`,
     );
     t.same(problemsOf(run), []);
   }),
@@ -42,7 +42,7 @@ await Promise.all([
       return { ...driver, connect: (node) => driver.connect(node) };
     }`;
     const cwd = mockProject(t, CUT_FOLLOWER, `${QUICK}, ${open}`);
-    const run = await runIn(cwd, `${RUN} --option reads=b --option redialMs=1h`);
+    const run = await runIn(cwd, `${RUN} --option reads=b --option catchUpMs=1h`);
     t.match(run.checks[1], { name: "durability", verdict: "fail" });
     t.match(
       run.checks.find(({ name }) => name === "proxied"),
@@ -72,13 +72,13 @@ await Promise.all([
     t.match(run.system?.notes?.join(), /Node c led at the start, so it changed sites with a/);
     t.match(run.system, {
       figures: { leaderChanges: 0 },
-      warnings: [/^no node took over after isolate-site/],
+      warnings: [/^no other node took over after isolate-site/],
     });
     const served = operationsIn(cwd).filter(({ end }) => end.kind === "ok");
     t.same([...new Set(served.map(({ node }) => node))], ["c"]);
     const page = readFileSync(join(cwd, "run.html"), "utf8");
     for (const text of [
-      "no node took over",
+      "no other node took over",
       "Server logs",
       "&lt;b&gt;a&lt;/b&gt; listens",
       "node c",

@@ -91,7 +91,12 @@ await t.test("leader changes are counted, and a missing takeover is named", asyn
   const start = [promoted(1, "c"), promoted(2, "a")];
   t.same(leadersIn([...start, kill("a"), promoted(30, "b")], lines), { changes: 1 });
   t.same(leadersIn([...start, kill("b")], lines), { changes: 0 });
-  t.match(leadersIn([...start, kill("a")], lines), { changes: 0, warning: /no node took over/ });
+  const again = { at: 30, source: "harness", what: "re-elected", host: "a" } as const;
+  t.same(leadersIn([...start, again], lines), { changes: 1 });
+  t.match(leadersIn([...start, kill("a")], lines), {
+    changes: 0,
+    warning: /no other node took over/,
+  });
 });
 
 await t.test("a violation names the indeterminate write, and the read that saw it", async (t) => {

@@ -12,7 +12,7 @@ import { type Child, spawnChild } from "../../../harness/bed/process/child.ts";
 import { causeIn, LogTail } from "../../../harness/systems/adapter/logs.ts";
 import { installedVersion, resolveProgram } from "../../../harness/systems/adapter/programs.ts";
 import { roundTripsOf } from "../../../harness/systems/adapter/round-trips.ts";
-import { Owners } from "../../../harness/systems/adapter/sockets.ts";
+import { SocketTable } from "../../../harness/systems/adapter/sockets.ts";
 
 function folderWith(t: Test, scripts: Readonly<Record<string, string>>): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-programs-"));
@@ -85,7 +85,8 @@ await t.test("a greeting is not the reply to a ping", async (t) => {
 
 await t.test("the relay finds the node behind a connection", async (t) => {
   const { server, ...to } = await listen(t);
-  const owners = new Owners();
+  const table = new SocketTable((error) => t.fail(String(error)));
+  t.teardown(() => table.close());
   const nodes: Child[] = [];
   const dial = (host: string): string =>
     `require("net").connect(${to.port}, "${host}").on("close", process.exit).resume()`;
@@ -102,8 +103,8 @@ await t.test("the relay finds the node behind a connection", async (t) => {
     // Without IPv6 there are no dual-stack sockets.
     if (socket === undefined && name === "dual-stack") continue;
     const from = { address: "127.0.0.1", port: socket?.resume().remotePort ?? 0 };
-    t.equal(await owners.find(nodes, from, to), undefined, "no other node holds it");
+    t.equal(await table.ownerOf(nodes, from, to), undefined, "no other node holds it");
     nodes.push(child);
-    t.equal(await owners.find(nodes, from, to), name);
+    t.equal(await table.ownerOf(nodes, from, to), name);
   }
 });

@@ -12,7 +12,7 @@ export const mock: Adapter = {
   clientProxies: true,
   options: {
     electionMs: 10_000,
-    redialMs: 20,
+    catchUpMs: 0,
     /** `b`: that follower serves every read. `local`: the client's own node does. */
     reads: ["leader", "b", "local"],
     readBack: ["off", "on"],
@@ -23,8 +23,8 @@ export const mock: Adapter = {
   open: ({ nodes, node: nodeOf, options }) => ({
     command({ name, address }) {
       const peers = Object.fromEntries(nodes.map((it) => [it.name, it.advertised]));
-      const [electionMs, redialMs] = [Number(options["electionMs"]), Number(options["redialMs"])];
-      const settings: Settings = { name, address, peers, electionMs, redialMs };
+      const [electionMs, catchUpMs] = [Number(options["electionMs"]), Number(options["catchUpMs"])];
+      const settings: Settings = { name, address, peers, electionMs, catchUpMs };
       const server = fileURLToPath(new URL("server.js", import.meta.url));
       return [process.execPath, server, JSON.stringify(settings)];
     },

@@ -9,7 +9,8 @@ export interface Settings {
   /** The advertised address of every node. */
   readonly peers: Readonly<Record<string, string>>;
   readonly electionMs: number;
-  readonly redialMs: number;
+  /** How long node b stays behind after it has reconnected, although it reports `standby`. */
+  readonly catchUpMs: number;
 }
 
 export interface State {

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { dial, PORT, type Request, type Settings, type State } from "./protocol.ts";
 
-const { name, address, peers, electionMs, redialMs } = JSON.parse(
+const { name, address, peers, electionMs, catchUpMs } = JSON.parse(
   process.argv[2] ?? "",
 ) as Settings;
 const POLL_MS = 20;
@@ -34,6 +34,7 @@ function reply({ op, key = "", value = "", term, from = 0 }: Request): unknown {
 async function follow(peer: string, host: string): Promise<void> {
   const client = await dial(host);
   try {
+    if (name === "b" && state.entries.length > 0) await sleep(catchUpMs);
     for (; ; await sleep(POLL_MS)) {
       const { term, entries } = state;
       const asked = client.ask({ op: "state", term, from: entries.length });
@@ -67,7 +68,6 @@ createServer({ noDelay: true }, (socket) => {
 setInterval(elect, POLL_MS);
 for (const [peer, host] of Object.entries(peers)) {
   void (async () => {
-    for (; peer !== name; await sleep(heardAt.has(peer) && state.term > 0 ? redialMs : POLL_MS))
-      await follow(peer, host).catch(() => undefined);
+    for (; peer !== name; await sleep(POLL_MS)) await follow(peer, host).catch(() => undefined);
   })();
 }
