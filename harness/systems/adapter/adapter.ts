@@ -11,19 +11,25 @@ export interface Adapter extends Extensions {
   /** Lower-case letters, digits and `-`. */
   readonly name: string;
   readonly summary?: string;
-  /** Nodes that hold data. The first is at site a, the second at site b, others at a third site. */
+  /**
+   * Nodes that hold data. The first is at site a, the second at site b, others at a third site.
+   * A cluster has at most nine nodes and witnesses.
+   */
   readonly nodes: readonly string[];
   /** Replaces `nodes` where an option sets the size of the cluster. */
   nodesFor?(options: AdapterOptions): readonly string[];
-  /** Nodes that only vote or monitor. They are at the third site. */
+  /** Nodes that only vote or monitor, at the third site. `kill-quorum` hits them. */
   readonly witnesses?: readonly string[];
-  /** TCP ports on which nodes talk to each other. Each link has one proxy per port. */
+  /** Up to three TCP ports on which nodes talk to each other. Each link has one proxy per port. */
   readonly ports: readonly number[];
   /** Default: the first of `ports`. */
   readonly clientPort?: number;
   /** Which node connects to which. Default: every node to every other. */
   readonly links?: readonly (readonly [from: string, to: string])[];
-  /** Bytes that get any reply on `ports`. They prove link faults. Default: an HTTP request. */
+  /**
+   * Bytes that get any reply on every port. They prove link faults and measure round trips, and are
+   * tried at the start. Default: an HTTP request.
+   */
   readonly ping?: string | Uint8Array;
   /**
    * For a server that speaks first: the text that ends its greeting. `ping` is sent after it.
@@ -38,7 +44,10 @@ export interface Adapter extends Extensions {
   readonly startMs?: number;
   /** Methods that its `NodeClient` has besides `read` and `write`. Workloads may need them. */
   readonly operations?: readonly string[];
-  /** A default for each option. A list gives the allowed values, the default first. */
+  /**
+   * A default for each `--option`. A list gives the allowed values, the default first. A name that
+   * ends in `Ms` takes durations.
+   */
   readonly options?: Readonly<Record<string, string | number | readonly string[]>>;
   /** Sets of options that `faultline compare` offers by name. */
   readonly variants?: Readonly<Record<string, AdapterOptions>>;
@@ -47,6 +56,7 @@ export interface Adapter extends Extensions {
    * stored data intact, one at a time. `overlap: true` allows two at once.
    */
   readonly tolerates?: Readonly<Record<string, boolean>>;
+  /** `programs` on PATH and an `install` hint. The first's `--version` must reach `minVersion`. */
   readonly requires?: Requirements;
   /** Set for a server that refuses to run as root. Under root its nodes then run as `nobody`. */
   readonly unprivileged?: boolean;
@@ -98,7 +108,10 @@ export interface AdapterNode {
 }
 
 export interface Driver {
-  /** The program and arguments of a node, for each start. It must stay in the foreground. */
+  /**
+   * The program and arguments of a node, for each start. It must stay in the foreground. It runs in
+   * `node.dir` with only `PATH` and `HOME` set; start it with `env` to set more.
+   */
   command(node: AdapterNode): readonly string[];
   /**
    * Opens a connection. After an error the harness closes it and opens another.
