@@ -29,6 +29,8 @@ const BULKY = 250;
 const BULKY_VOLUME = 768;
 /** So small that the guest's log wraps early in a burst, and reuses its blocks from then on. */
 const BURST_VOLUME = 48;
+/** The baseline of a burst, in which the log wraps several times. */
+const BURST_MS = 2_500;
 /** Per mille of plans in which a boot takes longer than the hosts wait for each other. */
 const SLOW_BOOT = 100;
 /** Per mille of Level 3 plans that hold each output until both machines have produced it. */
@@ -91,7 +93,7 @@ export function planSwarm(profile: ProfileName, options: SwarmOptions): Plan {
   const isArmed = quorum !== "none" && (!isDeserted || steps.length === 0);
   const name = isBulky ? "bulky" : "short";
   const load = workloadFor(name, { bed, seed, clients, swarm: true });
-  const calmMs = steps.length === 0 && !isBurst ? CALM : load.spec.calmMs;
+  const calmMs = isBurst ? BURST_MS : steps.length === 0 ? CALM : load.spec.calmMs;
   return completePlan({
     schema: 1,
     scenario: `${SWARM}/${profile}`,

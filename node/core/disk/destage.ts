@@ -22,7 +22,7 @@ const MASK_BITS = 32;
 
 /**
  * Half of all write groups destage nothing and a quarter destage everything. In the rest, each
- * write destages none, some or all of its sectors.
+ * write destages none of its sectors, all, those on one side of a cut, or a random subset.
  *
  * @param write the write's sequence number on its disk
  * @param sectors the number of whole sectors in the write
@@ -35,6 +35,10 @@ export function destaged(seed: number, write: number, sectors: number): readonly
   const what = mood === 2 ? 1 : (draw >>> 1) & 3;
   if (what === 0) return NOTHING;
   if (what === 1) return [{ from: 0, count: sectors }];
+  if (what === 2 && sectors > 1) {
+    const cut = 1 + ((draw >>> 3) % (sectors - 1));
+    return (draw & 1) === 0 ? [{ from: 0, count: cut }] : [{ from: cut, count: sectors - cut }];
+  }
   const runs = someOf(seed, write, sectors);
   return (draw & 1) === 0 ? runs : runs.reverse();
 }
