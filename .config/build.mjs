@@ -68,6 +68,7 @@ const PROGRAMS = {
   host: "node/main.js",
   "machine-worker": "node/io/machine-worker.js",
   workload: "harness/workload/main.js",
+  holder: "harness/systems/stack/holder/main.js",
 };
 
 const LICENSES = "bin/LICENSES";

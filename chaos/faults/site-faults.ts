@@ -11,6 +11,8 @@ import { type Places, resolveHost, targetSchema } from "./target.ts";
 
 /** `name` is the site's host; `links` have exactly one end at the site. */
 interface Site extends LinkTarget {
+  /** All of its hosts, `name` first. Only a compose file can have several. */
+  readonly hosts: readonly string[];
   readonly services: readonly string[];
 }
 
@@ -28,7 +30,8 @@ export function resolveSite(on: string, places: Places): Site {
   const links = topology.links
     .filter(({ dialler, listener }) => isInside(dialler) !== isInside(listener))
     .map(({ id }) => ({ id, direction: "both" }) as const);
-  return { name, links, services: topology.services.filter(isInside) };
+  const hosts = [...new Set([name, ...topology.hosts.filter(isInside)])];
+  return { name, links, hosts, services: topology.services.filter(isInside) };
 }
 
 const A_SITE = { on: ({ on }: { readonly on: string }, places: Places) => resolveSite(on, places) };
@@ -66,16 +69,17 @@ export const cutSitePower = defineFault({
   async inject({ on }, rig) {
     const site = resolveSite(on, rig);
     const { name: host } = site;
-    const isSilent = (process: string): boolean => process === host || !rig.alive(process);
+    const isSilent = (process: string): boolean =>
+      site.hosts.includes(process) || !rig.alive(process);
     const idle = rig.topology.links.filter((it) => isSilent(it.dialler) || isSilent(it.listener));
     const links = site.links.map((link) => ({
       ...link,
       mayBeIdle: idle.some(({ id }) => id === link.id),
     }));
     const cut = await cutLinks({ name: host, links }, "blackhole", rig);
-    const powered = [host, ...site.services].filter((process) => rig.alive(process));
+    const powered = [...site.hosts, ...site.services].filter((process) => rig.alive(process));
     const restarts = powered.map((process) => returnOf(process, rig));
-    if (rig.alive(host)) await rig.pause(host);
+    await Promise.all(site.hosts.filter((it) => rig.alive(it)).map((it) => rig.pause(it)));
     let isHealed = false;
     return {
       ...cut,

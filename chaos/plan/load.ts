@@ -5,7 +5,7 @@ import type { ClusterSpec, WorkloadSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { isModulePath } from "../../harness/support/user-module.ts";
 import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
-import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
+import { hasCapability, operationsOfSystem, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { operationsOfClient } from "../../harness/workload/clients/guest-endpoint.ts";
 import { hasOwnOperations } from "../../harness/workload/clients/own-operations.ts";
@@ -30,6 +30,7 @@ interface Plan {
   readonly bed: BedName;
   readonly topology: ClusterSpec;
   readonly checks: readonly string[];
+  readonly steps?: readonly object[];
   readonly workload: {
     readonly name: string;
     readonly probePeriodMs?: number | undefined;
@@ -103,16 +104,28 @@ export function requireFittingWorkload(plan: Plan): void {
   const problem =
     problemOfClient(name, plan) ?? problemOfBed(name, plan) ?? problemOfPlan(name, plan);
   if (problem !== null) throw new UnfitWorkload(name, ...problem);
+  systemOf(plan.topology).validateRun?.(plan.topology, {
+    targets: (plan.steps ?? []).flatMap((step) => ("on" in step ? String(step.on) : [])),
+    host: isUrl(name) ? new URL(name).hostname : undefined,
+  });
 }
 
 type Problem = readonly [why: string, hint: string] | null;
 
 function problemOfClient(name: string, { topology }: Plan): Problem {
   const system = systemOf(topology);
-  const offered = system.operations ?? operationsOfClient(guestOf(topology).client);
+  const own = operationsOfSystem(topology);
+  const offered = own ?? operationsOfClient(guestOf(topology).client);
+  const isSelfSufficient =
+    isUrl(name) || (workloadOf(name).connect !== undefined && offered.length > 0);
+  if (!offered.includes("write") && !isSelfSufficient) {
+    const hint =
+      "Give a URL, such as --workload http://app:8080/ or --option client=redis://cache.";
+    return [`needs a client for ${system.name}`, hint];
+  }
   const missing = (workloadOf(name).needs ?? []).filter((method) => !offered.includes(method));
   if (missing.length === 0) return null;
-  const owner = system.operations ? system.name : `the guest ${guestOf(topology).name}`;
+  const owner = own ? system.name : `the guest ${guestOf(topology).name}`;
   const hint = missing.includes("sql")
     ? "Add --guest sqlite, --guest postgres or --system postgres."
     : "docs/guides/extending.md lists what each client offers.";

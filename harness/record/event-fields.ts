@@ -68,6 +68,14 @@ interface HarnessEvents {
   /** Output of an adapter's node, stamped when the harness read it. Its source is `server a`. */
   log: { process: string; line: string };
   redundancy: { isRedundant: boolean };
+  /** What the holders of a compose file have counted, and what the run leaves unchecked. */
+  stack: {
+    name: string;
+    proxied: number;
+    direct: readonly string[];
+    warnings: readonly string[];
+    notes: readonly string[];
+  };
   connections: { samples: number; proxied: number; direct: readonly string[] };
 }
 

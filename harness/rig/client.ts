@@ -1,7 +1,8 @@
 /** The clients of a run. Their operations are the history that the checkers read. */
 
+import type { Socket } from "node:net";
 import type { HistoryLine, Micros } from "../record/types.ts";
-import type { Clock, DialOptions, Session } from "./connection.ts";
+import type { Address, Clock, DialOptions, Session } from "./connection.ts";
 import type { SiteName } from "./spec.ts";
 
 export interface Client {
@@ -9,6 +10,8 @@ export interface Client {
   startWorkload(spec: WorkloadSpec): Promise<Workload>;
   /** Connects from a site, within the harness process. The history does not record its traffic. */
   connect(site: SiteName, options?: DialOptions, vm?: string): Session;
+  /** Present where the nodes have a network of their own, in which `to` is a host name. */
+  readonly tunnel?: (site: SiteName, to: Address) => Socket;
   /** The time in which those connections run. */
   readonly clientClock: Clock;
   /** Absent where the history goes straight to the run folder. */

@@ -1,4 +1,5 @@
 /** What clients need of a bed and a system: a clock, and connections. */
+import type { Socket } from "node:net";
 import type { Json, Micros } from "../record/types.ts";
 
 export type Ending =
@@ -74,6 +75,8 @@ export interface Endpoint {
   readonly dial: (options?: DialOptions) => Session;
   /** Where a client should connect now. Absent in the simulator. */
   address?(): Address;
+  /** Opens the connections of an HTTP workload, if its host is not on this machine's network. */
+  readonly tunnel?: ((to: Address) => Socket) | undefined;
 }
 
 /** How the probe and the read-back use an endpoint. */

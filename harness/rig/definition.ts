@@ -5,7 +5,7 @@ import type { Operation } from "../check/operations.ts";
 import type { BedName } from "../record/beds.ts";
 import type { CheckResult, HistoryLine, Outage, RunEvent } from "../record/types.ts";
 import type { Extensions } from "./custom-fault.ts";
-import type { Capability, ClusterSpec, Rig, Topology } from "./rig.ts";
+import type { Capability, ClusterSpec, Rig, SystemSpec, Topology } from "./rig.ts";
 
 export interface SystemDefinition extends Extensions {
   readonly name: string;
@@ -23,6 +23,8 @@ export interface SystemDefinition extends Extensions {
   readonly settings?: readonly (keyof ClusterSpec)[];
   /** The methods of its client. Absent for a system of VMs, whose guest decides. */
   readonly operations?: readonly string[];
+  /** Replaces `operations` where they depend on the options. */
+  operationsFor?(spec: Pick<ClusterSpec, "options">): readonly string[];
   /** False if no other site takes over from a lost one. `limits` then measures no site loss. */
   readonly hasTakeover?: boolean;
   /** Its clients bypass the proxies, so they cannot be placed at a site. */
@@ -31,6 +33,8 @@ export interface SystemDefinition extends Extensions {
   readonly operators?: readonly string[];
   /** Throws BAD_SCENARIO for a cluster whose options are valid alone but not together. */
   validate?(spec: ClusterSpec): void;
+  /** As `validate`, for what only the whole plan shows, with the flags applied to it. */
+  validateRun?(spec: SystemSpec, run: PlannedRun): void;
   /** How long a fault can go unnoticed. A state counts as converged once it has lasted so long. */
   unnoticedMs?(spec: ClusterSpec): number;
   /** The longest time from a primary's failure until another node serves. See `failoverMsOf`. */
@@ -53,6 +57,13 @@ export interface SystemDefinition extends Extensions {
   readonly installed?: (env: StartContext["env"]) => Promise<string | undefined>;
   /** The timeouts that decide how long a failover takes, in milliseconds by name. */
   timeouts?(spec: ClusterSpec): Readonly<Record<string, number>>;
+}
+
+export interface PlannedRun {
+  /** The `on` of each step. */
+  readonly targets: readonly string[];
+  /** The host in the URL of an HTTP workload. */
+  readonly host?: string | undefined;
 }
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -15,6 +15,8 @@ export interface System {
   resolve(target: TargetWord, vm?: string): string;
   /** The system serves with all of its protection. A run starts in this state. */
   isRedundant(vm?: string): boolean;
+  /** Present where clients can be served without a primary. */
+  isServed?(): boolean;
   /** The `machines` of one of several VMs. */
   machinesOf?(vm: string): MachineFaults;
   /** A host's internal state, which `replay --until` prints. */

@@ -1,5 +1,6 @@
 /** etcd with three members, or one. Every member serves clients. */
 import type { Etcd3, IOptions } from "etcd3";
+import type { Address } from "../rig/connection.ts";
 import type { Adapter, AdapterCluster, AdapterNode, NodeClient } from "./adapter/adapter.ts";
 import { missingLibrary } from "./adapter/programs.ts";
 
@@ -48,9 +49,8 @@ export const etcd: Adapter = {
     election: Number(electionMs),
   }),
   async open(cluster) {
-    const library = await import("etcd3").catch(missingLibrary("etcd3"));
-    const dial = (address: string): Etcd3 =>
-      new library.Etcd3({ ...CLIENT_OPTIONS, hosts: `${address}:${CLIENT_PORT}` });
+    const open = await etcdDialler();
+    const dial = (address: string): Etcd3 => open({ address, port: CLIENT_PORT });
     return {
       command: (node) => commandOf(node, cluster),
       connect: (node, address = node.address) =>
@@ -80,7 +80,13 @@ function commandOf(node: AdapterNode, { nodes, options }: AdapterCluster): reado
   ];
 }
 
-function clientOf(client: Etcd3, serializable: boolean): NodeClient {
+export async function etcdDialler(): Promise<(at: Address) => Etcd3> {
+  const library = await import("etcd3").catch(missingLibrary("etcd3"));
+  return ({ address, port }) =>
+    new library.Etcd3({ ...CLIENT_OPTIONS, hosts: `${address}:${port}` });
+}
+
+export function clientOf(client: Etcd3, serializable: boolean): NodeClient {
   return {
     async role() {
       const { leader, header } = await client.maintenance.status();
@@ -109,7 +115,7 @@ function clientOf(client: Etcd3, serializable: boolean): NodeClient {
 }
 
 /** Site faults and distance sweeps expect the primary at site a. */
-async function makeFirstLeader(clients: readonly Etcd3[]): Promise<void> {
+export async function makeFirstLeader(clients: readonly Etcd3[]): Promise<void> {
   try {
     const states = await Promise.all(clients.map(({ maintenance }) => maintenance.status()));
     const leading = clients[states.findIndex(({ leader, header }) => leader === header.member_id)];

@@ -2,7 +2,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Redis } from "ioredis";
+import type { Address } from "../rig/connection.ts";
 import { REDIS_CAS } from "../workload/clients/dialects.ts";
+import type { Client } from "../workload/contract.ts";
 import type { Adapter, AdapterCluster, AdapterNode, Role } from "./adapter/adapter.ts";
 import { missingLibrary } from "./adapter/programs.ts";
 
@@ -37,7 +39,7 @@ export const redisSentinel: Adapter = {
   // Sentinels ping once a second, and wait up to another second before they ask for votes.
   failoverMs: ({ downAfterMs }) => Number(downAfterMs) + 2_000,
   async open(cluster) {
-    const library = await import("ioredis").catch(missingLibrary("ioredis"));
+    const open = await redisDialler();
     // Written once: Redis keeps its role in this file, and a restart must find it there.
     for (const node of cluster.nodes) {
       const own = isSentinel(node) ? sentinelConfig(node, cluster) : serverConfig(node, cluster);
@@ -47,21 +49,7 @@ export const redisSentinel: Adapter = {
       const lines = [...source, `bind ${node.address}`, `port ${PORT}`, ...own, ""];
       writeFileSync(join(node.dir, "redis.conf"), lines.join("\n"));
     }
-    const dial = async (address: string) => {
-      const redis = new library.Redis(PORT, address, {
-        protocol: 2,
-        lazyConnect: true,
-        retryStrategy: () => null,
-        maxRetriesPerRequest: 0,
-        enableOfflineQueue: false,
-        enableReadyCheck: false,
-        autoResendUnfulfilledCommands: false,
-        disconnectTimeout: 0,
-      });
-      // Each pending command rejects too.
-      await redis.on("error", () => undefined).connect();
-      return redis;
-    };
+    const dial = (address: string): Promise<Redis> => open({ address, port: PORT });
     return {
       command: (node) => [
         "redis-server",
@@ -73,15 +61,7 @@ export const redisSentinel: Adapter = {
         return {
           role: () => (isSentinel(node) ? sentinelRole(redis) : serverRole(redis)),
           ...(isSentinel(node) ? { primary: () => namedPrimary(redis, cluster) } : {}),
-          read: (key) => redis.get(key),
-          write: (key, value) => redis.set(key, value),
-          cas: async (key, expected, value) =>
-            (await (expected === null
-              ? redis.set(key, value, "NX")
-              : redis.eval(REDIS_CAS, 1, key, expected, value))) !== null,
-          append: (key, value) => redis.rpush(key, value),
-          list: (key) => redis.lrange(key, 0, -1),
-          close: () => redis.disconnect(),
+          ...clientOf(redis),
         };
       },
       async setUp() {
@@ -91,10 +71,47 @@ export const redisSentinel: Adapter = {
           await redis.call("SENTINEL", "SET", GROUP, ...setting).finally(() => redis.disconnect());
         }
       },
-      isRefusal: ({ message }) => /^(READONLY|LOADING|MASTERDOWN)\b/.test(message),
+      isRefusal,
     };
   },
 };
+
+export async function redisDialler(): Promise<(at: Address) => Promise<Redis>> {
+  const library = await import("ioredis").catch(missingLibrary("ioredis"));
+  return async ({ address, port }) => {
+    const redis = new library.Redis(port, address, {
+      protocol: 2,
+      lazyConnect: true,
+      retryStrategy: () => null,
+      maxRetriesPerRequest: 0,
+      enableOfflineQueue: false,
+      enableReadyCheck: false,
+      autoResendUnfulfilledCommands: false,
+      disconnectTimeout: 0,
+    });
+    // Each pending command rejects too.
+    await redis.on("error", () => undefined).connect();
+    return redis;
+  };
+}
+
+export function clientOf(redis: Redis): Client {
+  return {
+    read: (key) => redis.get(key),
+    write: (key, value) => redis.set(key, value),
+    cas: async (key, expected, value) =>
+      (await (expected === null
+        ? redis.set(key, value, "NX")
+        : redis.eval(REDIS_CAS, 1, key, expected, value))) !== null,
+    append: (key, value) => redis.rpush(key, value),
+    list: (key) => redis.lrange(key, 0, -1),
+    close: () => redis.disconnect(),
+  };
+}
+
+export function isRefusal({ message }: Error): boolean {
+  return /^(READONLY|LOADING|MASTERDOWN)\b/.test(message);
+}
 
 function isSentinel({ name }: AdapterNode): boolean {
   return SENTINELS.includes(name);
@@ -128,7 +145,7 @@ function sentinelConfig(node: AdapterNode, cluster: AdapterCluster): readonly st
   ].map((line) => `sentinel ${line}`);
 }
 
-async function serverRole(redis: Pick<Redis, "info">): Promise<Role> {
+export async function serverRole(redis: Pick<Redis, "info">): Promise<Role> {
   const info = await redis.info("replication");
   if (info.includes("role:master")) return "primary";
   return info.includes("master_link_status:up") ? "standby" : "waiting";

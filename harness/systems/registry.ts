@@ -13,6 +13,9 @@ import { pair } from "./pair/definition.ts";
 import { pool } from "./pool/definition.ts";
 import { postgres } from "./postgres/postgres.ts";
 import { redisSentinel } from "./redis-sentinel.ts";
+import { defineStack, recordedStack } from "./stack/definition.ts";
+import { composePaths, isComposeFile } from "./stack/file/config.ts";
+import { readStack } from "./stack/file/stack.ts";
 import { requireGuestBed, requireGuestLoaded } from "./vm/guests/registry.ts";
 
 export const SYSTEMS: readonly SystemDefinition[] = [
@@ -29,13 +32,23 @@ export function isAdapterFile(system: string): boolean {
 }
 
 /**
- * Imports an adapter file, and returns the name under which `systemOf` finds the system. Call it
+ * Loads an adapter or compose file, and returns the name under which `systemOf` finds the system. Call it
  * only with what the user typed: a scenario or a stored plan is data and must not execute code.
  *
  * @throws HarnessError BAD_SCENARIO
  */
-export async function loadSystem(system: string, cwd: string): Promise<string> {
+export async function loadSystem(
+  system: string,
+  cwd: string,
+  // biome-ignore lint/style/noProcessEnv: Compose interpolates the caller's environment
+  env: StartContext["env"] = process.env,
+): Promise<string> {
   if (!isAdapterFile(system)) return systemOf({ system }).name;
+  if (isComposeFile(system)) {
+    const paths = composePaths(system, cwd).join(",");
+    loaded.set(paths, defineStack(await readStack(paths, cwd, env)));
+    return paths;
+  }
   const path = resolve(cwd, system);
   if (!loaded.has(path)) loaded.set(path, defineSystem(await importAdapter(path)));
   return path;
@@ -43,6 +56,14 @@ export async function loadSystem(system: string, cwd: string): Promise<string> {
 
 export function hasCapability(choice: Pick<ClusterSpec, "system">, need: Capability): boolean {
   return systemOf(choice).capabilities.includes(need);
+}
+
+/** The methods of the system's client. Undefined for a system of VMs, whose guest decides. */
+export function operationsOfSystem(
+  spec: Pick<ClusterSpec, "system" | "options">,
+): readonly string[] | undefined {
+  const system = systemOf(spec);
+  return system.operationsFor?.(spec) ?? system.operations;
 }
 
 /** The protection level that results name. It is 0 for a system that has no levels. */
@@ -60,14 +81,16 @@ export function failoverMsOf(spec: ClusterSpec): number {
 export function requireLoaded({ system = "", guest }: Pick<ClusterSpec, "system" | "guest">): void {
   requireGuestLoaded({ guest });
   if (!isAdapterFile(system) || loaded.has(system)) return;
-  throw new HarnessError("BAD_SCENARIO", `the adapter ${system} must be given with --system`, {
+  const noun = isComposeFile(system) ? "compose file" : "adapter";
+  throw new HarnessError("BAD_SCENARIO", `the ${noun} ${system} must be given with --system`, {
     hint: "Faultline runs no code that only a scenario or plan names.",
   });
 }
 
 /** @throws HarnessError BAD_SCENARIO for an unknown name */
 export function systemOf({ system = pair.name }: Pick<ClusterSpec, "system">): SystemDefinition {
-  if (isAdapterFile(system)) return loaded.get(system) ?? recordedSystem(system);
+  if (isAdapterFile(system))
+    return loaded.get(system) ?? (isComposeFile(system) ? recordedStack : recordedSystem)(system);
   const found = SYSTEMS.find(({ name }) => name === system);
   if (found !== undefined) return found;
   const names = SYSTEMS.map(({ name }) => name).join(", ");

@@ -5,7 +5,7 @@ import { runFaultline } from "../campaign/run-faultline.ts";
 import type { Bench } from "./bench.ts";
 import { fact, type Row } from "./row.ts";
 
-const MB_PER_MIB = 1.048576;
+export const MB_PER_MIB = 1.048576;
 
 export async function compose(bench: Bench): Promise<readonly Row[]> {
   const rows = [...(await idleCluster())];
@@ -50,6 +50,6 @@ async function idleCluster(): Promise<readonly Row[]> {
   }
 }
 
-function atMost(what: string, value: number, max: number): Row {
+export function atMost(what: string, value: number, max: number): Row {
   return fact(what, value.toPrecision(3), { target: `≤ ${max}`, isMet: value <= max });
 }

@@ -39,6 +39,7 @@ import { runs } from "./runs.ts";
 import { writeSection } from "./section.ts";
 import { simulator } from "./simulator.ts";
 import { speed } from "./speed.ts";
+import { stacks } from "./stacks.ts";
 import { stalls } from "./stalls.ts";
 import { standstills } from "./standstill.ts";
 import { adapters, compareSystems } from "./systems.ts";
@@ -97,6 +98,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   dr: { title: "Disaster recovery", measure: dr },
   pool: { title: "Restarts in a pool", measure: pool },
   compose: { title: "The compose cluster", measure: compose },
+  stacks: { title: "Your own compose file", measure: stacks },
   limits: { title: "Distance sweeps", measure: limits },
   planning: { title: "A planner's question", measure: planning },
   "sweep-time": { title: "The default sweep against 90e8012, `local`", measure: sweepTime },

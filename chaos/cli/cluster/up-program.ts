@@ -1,10 +1,11 @@
 /** The options of `faultline up`. */
 import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
+import { withStackFlags } from "../../../harness/systems/stack/setup/flags.ts";
 import { MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "../../plan/choices.ts";
 import type { End } from "../shared/exit-status.ts";
 import type { Shell } from "../shared/shell.ts";
 import { SITE_FLAGS } from "../shared/site-options.ts";
-import { GUEST, OPTION, SYSTEM } from "../shared/system-options.ts";
+import { GUEST, OPTION, SITE, SYSTEM } from "../shared/system-options.ts";
 import { parseLevel } from "../shared/values.ts";
 import { OUT } from "./cluster-options.ts";
 
@@ -19,6 +20,10 @@ const PEER_LOSS = new Option(
 )
   .choices(["preferred", "continue"] as const)
   .default("preferred" as const);
+
+const RELEASE = new Option("--release <rule>", "Level 3: what a reply waits for")
+  .choices(RELEASES)
+  .default("received" as const);
 
 export function addUp(program: Command, shell: Shell, end: End): void {
   program
@@ -43,6 +48,7 @@ export function addUp(program: Command, shell: Shell, end: End): void {
     )
     .option(...SYSTEM)
     .option(...OPTION)
+    .option(...SITE)
     .option(...GUEST)
     .option("--data <dir>", "keep the disks here and reuse them at the next start")
     .option("--port <n>", "serve clients on this port of 127.0.0.1", parsePort)
@@ -67,11 +73,7 @@ export function addUp(program: Command, shell: Shell, end: End): void {
         .default("a" as const),
     )
     .addOption(PEER_LOSS)
-    .addOption(
-      new Option("--release <rule>", "Level 3: what a reply waits for")
-        .choices(RELEASES)
-        .default("received" as const),
-    )
+    .addOption(RELEASE)
     .addOption(
       new Option("--mismatch <policy>", "Level 3: action when the machines diverge")
         .choices(MISMATCHES)
@@ -80,7 +82,7 @@ export function addUp(program: Command, shell: Shell, end: End): void {
     .option(...OUT)
     .action(async (options) => {
       const { upCommand } = await import("./up-command.ts");
-      end(await upCommand(options, shell));
+      end(await upCommand(withStackFlags(options), shell));
     });
 }
 

@@ -7,6 +7,7 @@ import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { loadSystem, starterOf } from "../../../harness/systems/registry.ts";
+import { withStackFlags } from "../../../harness/systems/stack/setup/flags.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { findingsOf } from "../../../reports/limits/curves.ts";
@@ -48,7 +49,8 @@ interface Obtained {
   readonly commands: string;
 }
 
-export async function limitsCommand(options: LimitsOptions, shell: Shell): Promise<number> {
+export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise<number> {
+  const options = withStackFlags(given);
   const { from } = options;
   const { sweep, folder, failure, commands } =
     from === undefined ? await measure(options, shell) : load({ ...options, from }, shell);
@@ -79,7 +81,9 @@ export async function limitsCommand(options: LimitsOptions, shell: Shell): Promi
 
 async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> {
   const system =
-    options.system === undefined ? undefined : await loadSystem(options.system, shell.cwd);
+    options.system === undefined
+      ? undefined
+      : await loadSystem(options.system, shell.cwd, shell.env);
   const guest = await loadGuest(options.guest, shell.cwd);
   const { bed = "local", seed = 1 } = options;
   const { flags, cautions } = withLink(options, shell.cwd);
@@ -118,6 +122,8 @@ async function workloadFrom(
   }
   const plan = planOf({
     bed,
+    workload: name,
+    load: { options },
     ...(system && { system }),
     ...(guest && { guest }),
     ...(option && { options: option }),

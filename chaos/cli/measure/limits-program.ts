@@ -4,7 +4,7 @@ import { BEDS } from "../../plan/choices.ts";
 import type { End } from "../shared/exit-status.ts";
 import type { Shell } from "../shared/shell.ts";
 import { SITE_FLAGS } from "../shared/site-options.ts";
-import { addOption, GUEST, OPTION, SYSTEM } from "../shared/system-options.ts";
+import { addOption, GUEST, OPTION, SITE, SYSTEM } from "../shared/system-options.ts";
 import { OUT_FOLDER, parseSeed } from "../shared/values.ts";
 
 const HELP = `
@@ -43,6 +43,7 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
     .option(...SITE_FLAGS.routeFactor)
     .option(...SYSTEM)
     .option(...OPTION)
+    .option(...SITE)
     .option(...GUEST)
     .option("--level <list>", "protection levels (default: 2,3)")
     .option(

@@ -6,7 +6,7 @@ import { PROFILES } from "../../random/profiles.ts";
 import { type End, EXIT_HELP } from "../shared/exit-status.ts";
 import { BASELINE, parseLimit, parseShare, REPORTER, SHARD } from "../shared/report-options.ts";
 import type { Shell } from "../shared/shell.ts";
-import { addOption, GUEST, OPTION, SYSTEM } from "../shared/system-options.ts";
+import { addOption, GUEST, OPTION, SITE, SYSTEM } from "../shared/system-options.ts";
 import {
   flagOf,
   OUT_FOLDER,
@@ -60,6 +60,7 @@ export function addRun(program: Command, shell: Shell, end: End): void {
     .option("--all", "run every built-in scenario")
     .option(...SYSTEM)
     .option(...OPTION)
+    .option(...SITE)
     .option(...GUEST)
     .option("--seed <n>", "seed (default: random; 1 for many scenarios)", parseSeed)
     .option("--seeds <first..last>", "run each of these seeds", parseSeeds)

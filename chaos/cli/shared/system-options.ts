@@ -5,13 +5,19 @@ type Options = Readonly<Record<string, string>>;
 
 export const SYSTEM = [
   "--system <name|file>",
-  "system to test (see `list`), or an adapter file",
+  "system to test (see `list`), an adapter or a compose file",
 ] as const;
 export const GUEST = ["--guest <name|file>", "what the VM runs (see `list`; default: kv)"] as const;
 export const OPTION = [
   "--option <name=value>",
   "an option of that system; repeatable",
   addOption,
+] as const;
+
+export const SITE = [
+  "--site <site=services>",
+  "place a compose file's services at a, b or third",
+  (text: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), text],
 ] as const;
 
 export function addOption(text: string, earlier: Options | undefined): Options {

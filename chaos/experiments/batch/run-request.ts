@@ -6,6 +6,7 @@ import { commitOf } from "../../../harness/record/origin.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { loadSystem, requireLoaded, systemOf } from "../../../harness/systems/registry.ts";
+import { withStackFlags } from "../../../harness/systems/stack/setup/flags.ts";
 import { guestOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import type { BedName } from "../../plan/choices.ts";
@@ -53,10 +54,12 @@ export interface RunRequest extends Selection {
 /** @throws UsageError, HarnessError BAD_SCENARIO */
 export async function readRequest(
   patterns: readonly string[],
-  flags: RunFlags,
+  typed: RunFlags,
   place: Place & { readonly packageRoot: string },
 ): Promise<RunRequest> {
-  const system = flags.system === undefined ? undefined : await loadSystem(flags.system, place.cwd);
+  const flags = withStackFlags(typed);
+  const system =
+    flags.system === undefined ? undefined : await loadSystem(flags.system, place.cwd, place.env);
   const options = {
     ...flags,
     system,

@@ -127,7 +127,7 @@ async function measureThroughput(experiment: Experiment): Promise<number> {
 async function impaired({ bed, impairment }: Experiment, work: () => Promise<void>): Promise<void> {
   if (impairment === null) return work();
   const { topology } = bed.rig;
-  const links = topology.links
+  const links = [...topology.links, ...(topology.clientLinks ?? [])]
     .filter((link) => isBetweenSites(link, topology) || link.channel === "wan")
     .map(({ id }) => id);
   await bed.rig.delay(links, impairment, "both");

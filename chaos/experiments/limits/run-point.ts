@@ -113,6 +113,7 @@ export function planOfPoint(
 /** Downtime is that of the surviving site's clients. Only a VM needs a probe at the lost site too. */
 function probedSites(spec: ClusterSpec): SiteName[] {
   const system = systemOf(spec);
-  if (spec.switches !== "two" || system.hasDirectClients === true) return ["a"];
+  if (spec.switches !== "two" || system.hasDirectClients === true || system.hasTakeover === false)
+    return ["a"];
   return system.topology(spec).clientLinks === undefined ? ["a", "b"] : ["b"];
 }

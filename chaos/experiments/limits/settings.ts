@@ -6,6 +6,7 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { readDuration } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { isComposeFile } from "../../../harness/systems/stack/file/config.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { CLUSTER_HOST } from "../../../harness/workload/clients/http.ts";
 import { isUrl } from "../../../harness/workload/registry.ts";
@@ -149,7 +150,9 @@ function descriptionOf(
       ),
     ],
     ...(request === undefined ? {} : { request }),
-    ...(url === null || url.hostname === CLUSTER_HOST ? {} : { isExternal: true }),
+    ...(url === null || url.hostname === CLUSTER_HOST || isComposeFile(flags.system ?? "")
+      ? {}
+      : { isExternal: true }),
     bootMs: Math.round(read("bootMs", flags.bootMs ?? "0")),
     isImpaired: hasLoss || (impairment?.jitterMs ?? 0) > 0,
     cautions: isHasty ? [HASTY] : [],
@@ -219,6 +222,8 @@ function systemFrom(flags: SweepFlags): SystemChoice {
   const { name, capabilities, level } = systemOf(choice);
   if (capabilities.includes("pair")) return choice;
   const example = "--system postgres --option promoteAfterMs=500";
+  // Any distance needs two sites.
+  systemOf(choice).validateRun?.({ ...choice, seed: 0, linkDelayMs: 1 }, { targets: [] });
   if (level !== 0) throw badFlag(`${name} has one site, so no distance to sweep`, example);
   const surplus = (["level", "bootMs", ...SITE_FLAGS] as const).find(
     (it) => it !== "quorumRtt" && flags[it] !== undefined,

@@ -19,7 +19,7 @@ export interface Testbed {
 
 /** The link that spans the distance. */
 function spanOf({ topology }: Rig): string {
-  const { links } = topology;
+  const links = [...topology.links, ...(topology.clientLinks ?? [])];
   const link = links.find((it) => it.channel === "wan" || isBetweenSites(it, topology)) ?? links[0];
   return link?.id ?? "";
 }

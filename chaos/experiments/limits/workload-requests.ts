@@ -2,7 +2,7 @@
 import type { Endpoint } from "../../../harness/rig/connection.ts";
 import type { ClusterSpec, Rig } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
+import { operationsOfSystem } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import {
   DRIVER_PACE,
@@ -41,8 +41,10 @@ const PREFIX = "w";
 const TIMEOUT_MS = 10_000;
 const PING = { f: "ping", key: "request", value: null, role: "load" } as const;
 
-export function operationsOf(spec: Pick<ClusterSpec, "system" | "guest">): readonly string[] {
-  return systemOf(spec).operations ?? operationsOfClient(guestOf(spec).client);
+export function operationsOf(
+  spec: Pick<ClusterSpec, "system" | "guest" | "options">,
+): readonly string[] {
+  return operationsOfSystem(spec) ?? operationsOfClient(guestOf(spec).client);
 }
 
 export function workloadSource(rig: Rig, spec: ClusterSpec, choice: WorkloadChoice): RequestSource {
@@ -96,9 +98,12 @@ function endpointOf(rig: Rig, spec: ClusterSpec): Endpoint {
     operations: operationsOf(spec),
     pace: DRIVER_PACE,
     dial: (options) => rig.connect("a", options),
+    tunnel: rig.tunnel?.bind(rig, "a"),
   } satisfies Endpoint;
   const addresses = rig.clients?.() ?? [];
   const active = rig.hosts().find(({ runs }) => runs)?.host;
   const address = addresses.find(({ site }) => site === active) ?? addresses[0];
-  return address === undefined ? endpoint : { ...endpoint, address: () => address };
+  return address === undefined || rig.tunnel !== undefined
+    ? endpoint
+    : { ...endpoint, address: () => address };
 }

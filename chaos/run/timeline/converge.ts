@@ -25,6 +25,7 @@ const OBEYED_US = 5_000_000;
 
 /** Every VM runs and accepts requests. */
 export function isServed(rig: Rig): boolean {
+  if (rig.isServed !== undefined) return rig.isServed();
   if (hasRecoverySite(rig.topology)) {
     const { active } = drStatusOf(rig);
     if (active?.site !== "primary") return active !== null && !rig.isPaused(active.host);

@@ -16,7 +16,7 @@ import {
   type RunEvent,
 } from "../../../harness/record/types.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
+import { operationsOfSystem, systemOf } from "../../../harness/systems/registry.ts";
 import { findWorkload, isUrl } from "../../../harness/workload/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 
@@ -92,20 +92,28 @@ function resultOf(checker: Checker, { workload }: Plan, seen: Seen): CheckResult
   return { ...result, verdict: "unknown", why: "none of the workload's operations succeeded" };
 }
 
+/** The probe writes keys. Otherwise it only sends requests. */
+function hasData({ workload, topology }: Plan): boolean {
+  return !isUrl(workload.name) && (operationsOfSystem(topology)?.includes("write") ?? true);
+}
+
 /** An HTTP workload has no data, so the checks of data do not apply. */
-export function unlessWithoutData({ workload }: Plan, check: CheckResult): CheckResult {
-  if (!isUrl(workload.name)) return check;
+export function unlessWithoutData(plan: Plan, check: CheckResult): CheckResult {
+  if (hasData(plan)) return check;
+  const why = isUrl(plan.workload.name)
+    ? "an HTTP workload checks no data"
+    : "only the workload's own checkers saw its data";
   if (check.name === "linearizability" || check.name === "durability")
-    return notJudged(check.name, "an HTTP workload checks no data");
+    return notJudged(check.name, why);
   return { ...check, why: check.why.replace("durable probe writes", "requests served") };
 }
 
 /** The requests of an HTTP workload that got the expected status. Null for any other workload. */
 export function servedRequests(
-  { workload }: Plan,
+  plan: Plan,
   operations: readonly Operation[],
 ): readonly AcknowledgedWrite[] | null {
-  if (!isUrl(workload.name)) return null;
+  if (hasData(plan)) return null;
   return operations.flatMap((operation) => {
     const { end } = operation;
     return end.kind === "ok" ? { operation, ackedAt: end.at, judgement: { kind: "kept" } } : [];

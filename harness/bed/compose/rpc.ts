@@ -10,11 +10,12 @@ export function connectRpc<Remote extends object, Own extends object>(
   output: Writable,
 ): BirpcReturn<Remote, Own> {
   // A peer that has gone shows as the end of `input`.
-  output.on("error", () => undefined);
+  const ignore = (): void => undefined;
+  output.on("error", ignore);
   return createBirpc<Remote, Own>(own, {
     timeout: -1,
     post: (line: string) => void output.write(`${line}\n`),
-    on: (take) => void createInterface({ input }).on("line", take),
+    on: (take) => void createInterface({ input }).on("line", take).on("error", ignore),
     serialize: (message) => JSON.stringify(message, replace),
     deserialize: (line: string): unknown => JSON.parse(line, revive),
   });

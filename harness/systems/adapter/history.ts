@@ -12,11 +12,11 @@ const ERRORS_MAX = 3;
 const ERROR_LENGTH_MAX = 160;
 
 export class RunHistory {
-  readonly #bed: RealBed;
+  readonly #bed: Pick<RealBed, "breakBy">;
   readonly #path: string;
   readonly #file: LineWriter<HistoryLine>;
 
-  constructor(bed: RealBed) {
+  constructor(bed: Pick<RealBed, "real" | "breakBy">) {
     this.#bed = bed;
     this.#path = join(bed.real.runDir, RUN_FILES.history);
     this.#file = openHistory(this.#path);

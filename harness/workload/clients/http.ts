@@ -1,6 +1,7 @@
 /** The client of `--workload http://...`. Its only method is `ping`, which sends the request. */
 import * as http from "node:http";
 import * as https from "node:https";
+import { connect as connectTls } from "node:tls";
 import { type DialOptions, type Endpoint, type Session, TIMEOUT_MS } from "../../rig/connection.ts";
 import type { Ending, WorkloadOptions } from "../contract.ts";
 
@@ -17,7 +18,7 @@ export function httpEndpoint(url: URL, options: WorkloadOptions, cluster: Endpoi
   return {
     operations: ["ping"],
     pace: { connections: 1, window: 1, retryMs: 50 },
-    dial: (dial = {}) => httpSession(target, options, dial),
+    dial: (dial = {}) => httpSession(target, options, dial, cluster.tunnel),
   };
 }
 
@@ -26,9 +27,16 @@ function httpSession(
   target: () => URL,
   { method, body, status, contentType }: WorkloadOptions,
   { opened, timeoutMs = TIMEOUT_MS }: DialOptions,
+  tunnel: Endpoint["tunnel"],
 ): Session {
   const library = target().protocol === "https:" ? https : http;
   const agent = new library.Agent({ keepAlive: true, noDelay: true });
+  if (tunnel !== undefined) {
+    agent.createConnection = ({ host, port }) => {
+      const socket = tunnel({ address: String(host), port: Number(port) });
+      return library === https ? connectTls({ socket, servername: String(host) }) : socket;
+    };
+  }
   const headers =
     body === ""
       ? {}

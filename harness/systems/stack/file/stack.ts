@@ -151,7 +151,7 @@ export function networkOwner(stack: Pick<Stack, "nodes">, node: StackNode): Stac
 
 export function unknownService({ nodes }: Pick<Stack, "nodes">, name: string): HarnessError {
   const known = nodes.flatMap((node) => (node.isJob ? [] : node.name)).join(", ");
-  return new HarnessError("BAD_SCENARIO", `the compose file has no service "${name}"`, {
-    hint: `Use ${known}.`,
+  return new HarnessError("BAD_SCENARIO", `there is no service "${name}": use ${known}`, {
+    hint: "A service with a profile exists only if COMPOSE_PROFILES names that profile.",
   });
 }

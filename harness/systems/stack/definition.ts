@@ -1,0 +1,42 @@
+/** Makes a system of a user's compose file. See docs/guides/stacks.md. */
+import { parse } from "node:path";
+import type { SystemDefinition } from "../../rig/definition.ts";
+import type { Stack } from "./file/stack.ts";
+import { findingsOf } from "./findings.ts";
+import { operationsOfUrl } from "./setup/client-url.ts";
+import { OPTIONS, optionsOf } from "./setup/options.ts";
+import { topologyOf, validate, validateRun } from "./setup/topology.ts";
+
+/** Enough to check the record of a run without the compose file. */
+export function recordedStack(path: string): SystemDefinition {
+  return {
+    name: parse(path).name,
+    summary: path,
+    level: 0,
+    capabilities: [],
+    settings: ["switches", "linkDelayMs", "quorumRtt"],
+    options: OPTIONS,
+    operationsFor: (spec) => operationsOfUrl(optionsOf(spec).client),
+    // Nothing says which service could take over from which.
+    hasTakeover: false,
+    probePeriodMs: 10,
+    failoverMs: (spec) => optionsOf(spec).failoverMs,
+    unnoticedMs: (spec) => optionsOf(spec).failoverMs,
+    topology: () => ({ hosts: [], services: [], switches: [], links: [] }),
+    start: {},
+    check: findingsOf,
+  };
+}
+
+export function defineStack(stack: Stack): SystemDefinition {
+  return {
+    ...recordedStack(stack.files.join(",")),
+    name: stack.name,
+    validate: (spec) => validate(stack, spec),
+    validateRun: (spec, run) => validateRun(stack, spec, run),
+    topology: (spec) => topologyOf(stack, spec),
+    start: {
+      local: async (spec, context) => (await import("./start.ts")).startStack(stack, spec, context),
+    },
+  };
+}

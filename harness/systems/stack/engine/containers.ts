@@ -1,0 +1,229 @@
+/** The containers of a stack's nodes: their state as Docker reports it, and faults on them. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { pause } from "../../../bed/process/deadline.ts";
+import type { ProcessExit } from "../../../rig/rig.ts";
+import { noProcess } from "../../../rig/targets.ts";
+import { HarnessError } from "../../../support/errors.ts";
+import type { StackNode } from "../file/stack.ts";
+import { PROJECT_LABEL } from "./leftovers.ts";
+import type { StackProject } from "./project.ts";
+
+const SETTLE_MS = 30_000;
+const CHECK_EVERY_MS = 500;
+const CHECK_WITHIN_MS = 30_000;
+const LOG_LINES = "20000";
+const KILLED = 137;
+
+export interface Container {
+  readonly node: StackNode;
+  readonly name: string;
+  isRunning: boolean;
+  isPaused: boolean;
+  /** Of its last exit. Null until it has exited. */
+  status: number | null;
+  /** It has done its work: it exited with 0 before any fault. */
+  isFinished: boolean;
+  isKilled: boolean;
+  lives: number;
+  /** Docker restarts it after a crash. */
+  isRestarted: boolean;
+  /** Its health check, from the file or the image. */
+  check: readonly string[] | null;
+  health: "unknown" | "healthy" | "unhealthy";
+  /** When its health was last put in doubt, by `performance.now`. */
+  doubtedAt: number;
+}
+
+interface Observer {
+  onExit(exit: ProcessExit): void;
+  onStart(name: string, life: number): void;
+  onBroken(error: HarnessError): void;
+}
+
+interface DockerEvent {
+  readonly Action: string;
+  readonly Actor: { readonly Attributes: { readonly name?: string; readonly exitCode?: string } };
+}
+
+export class Containers {
+  readonly all: readonly Container[];
+  readonly exits: ProcessExit[] = [];
+  /** The nodes that crashed and were restarted by Docker, once for each crash. */
+  readonly crashes: string[] = [];
+  hasFault = false;
+  readonly #project: StackProject;
+  readonly #observer: Observer;
+  #phase: "starting" | "running" | "closed" = "starting";
+
+  constructor(project: StackProject, observer: Observer) {
+    this.#project = project;
+    this.#observer = observer;
+    this.all = project.stack.nodes.map((node) => ({
+      node,
+      name: project.containerOf(node.name),
+      isRunning: false,
+      isPaused: false,
+      status: null,
+      isFinished: false,
+      isKilled: false,
+      lives: 0,
+      isRestarted: false,
+      check: null,
+      health: "unknown",
+      doubtedAt: 0,
+    }));
+  }
+
+  /** Call it once the containers exist, before they start. */
+  async follow(): Promise<void> {
+    const project = this.#project;
+    const events = project.spawn([
+      "docker",
+      ...["events", "--since", "1", "--format", "{{json .}}", "--filter", "type=container"],
+      ...["--filter", `label=${PROJECT_LABEL}=${project.name}`],
+    ]);
+    createInterface({ input: events.stdout })
+      .on("line", (line) => this.#take(JSON.parse(line) as DockerEvent))
+      .on("close", () => this.#break("the Docker engine stopped reporting events"));
+    const format = '[{{json .Config}},"{{.HostConfig.RestartPolicy.Name}}"]';
+    const names = this.all.map(({ name }) => name);
+    const lines = (await project.docker("inspect", "--format", format, ...names)).split("\n");
+    for (const [index, container] of this.all.entries()) {
+      type Inspected = [{ Healthcheck?: { Test?: string[] } | null }, string];
+      const [config, policy] = JSON.parse(lines[index] ?? "") as Inspected;
+      const [kind, ...words] = config.Healthcheck?.Test ?? [];
+      if (kind === "CMD") container.check = words;
+      if (kind === "CMD-SHELL") container.check = ["/bin/sh", "-c", ...words];
+      container.isRestarted = policy !== "" && policy !== "no";
+    }
+  }
+
+  /** Ends the start-up. From now on exits are findings. */
+  begin(): void {
+    this.#phase = "running";
+    for (const container of this.all) void this.#verify(container);
+  }
+
+  of(node: string): Container {
+    const found = this.all.find((it) => it.node.name === node);
+    if (found !== undefined) return found;
+    throw noProcess(
+      node,
+      this.all.map((it) => it.node.name),
+    );
+  }
+
+  isReady({ isFinished, isRunning, isPaused, check, health, node }: Container): boolean {
+    if (isFinished || node.isJob) return isFinished;
+    return isRunning && !isPaused && (check === null || health === "healthy");
+  }
+
+  /** After a fault, every service must pass its health check again. */
+  doubt(): void {
+    for (const container of this.all) {
+      container.health = "unknown";
+      container.doubtedAt = performance.now();
+    }
+  }
+
+  async kill(nodes: readonly string[]): Promise<void> {
+    const running = nodes.map((node) => this.of(node)).filter(({ isRunning }) => isRunning);
+    for (const container of running) container.isKilled = true;
+    await Promise.all(running.map((it) => this.#command("kill", it, () => !it.isRunning)));
+  }
+
+  async start(node: string): Promise<void> {
+    const container = this.of(node);
+    const { lives, isRunning } = container;
+    if (!isRunning) await this.#command("start", container, () => container.lives > lives);
+  }
+
+  async setPaused(node: string, isPaused: boolean): Promise<void> {
+    const container = this.of(node);
+    const isDone = (): boolean => container.isPaused === isPaused || !container.isRunning;
+    if (!isDone()) await this.#command(isPaused ? "pause" : "unpause", container, isDone);
+  }
+
+  async succeeds({ name }: Container, command: readonly string[]): Promise<boolean> {
+    const within = { withinMs: CHECK_WITHIN_MS };
+    return (await this.#project.attempt(["docker", "exec", name, ...command], within)).isOk;
+  }
+
+  /** It may hold secrets. */
+  async logOf(name: string): Promise<string> {
+    const command = ["docker", "logs", "--tail", LOG_LINES, name] as const;
+    return (await this.#project.attempt(command, { withinMs: SETTLE_MS })).all;
+  }
+
+  /** Stops following the containers, and writes the log of each that has run. */
+  async close(runDir: string): Promise<void> {
+    this.#phase = "closed";
+    const save = async ({ node, name }: Container): Promise<void> => {
+      const log = this.#project.stack.redact(await this.logOf(name));
+      writeFileSync(join(runDir, `${node.name}.log`), log);
+    };
+    await Promise.allSettled(this.all.filter(({ lives }) => lives > 0).map(save));
+  }
+
+  async #command(verb: string, { name }: Container, isDone: () => boolean): Promise<void> {
+    this.hasFault = true;
+    const { isOk, all } = await this.#project.attempt(["docker", verb, name]);
+    // The command also fails if the container has just exited by itself.
+    const deadline = performance.now() + (isOk ? SETTLE_MS : CHECK_EVERY_MS);
+    while (!isDone() && performance.now() < deadline) await pause(2);
+    this.doubt();
+    if (isDone()) return;
+    const message = `docker ${verb} had no effect on ${name}${this.#project.excerpt(all)}`;
+    throw new HarnessError("COMPOSE_FAILED", message, { hint: "Check the engine's log." });
+  }
+
+  /** Runs the health check while it is in doubt. Docker's own interval may be minutes. */
+  async #verify(container: Container): Promise<void> {
+    const { check } = container;
+    for (; check !== null && this.#phase === "running"; await pause(CHECK_EVERY_MS)) {
+      if (container.health === "healthy" || !container.isRunning || container.isPaused) continue;
+      const began = performance.now();
+      const isOk = await this.succeeds(container, check);
+      if (isOk && began > container.doubtedAt) container.health = "healthy";
+    }
+  }
+
+  #take({ Action: action, Actor: { Attributes: attributes } }: DockerEvent): void {
+    const container = this.all.find(({ name }) => name === attributes.name);
+    if (this.#phase === "closed") return;
+    if (container === undefined) {
+      const isHolder = attributes.name?.startsWith(this.#project.holderOf("")) === true;
+      if (action === "die" && isHolder) this.#break(`the container ${attributes.name} ended`);
+      return;
+    }
+    if (action === "die") this.#takeExit(container, Number(attributes.exitCode));
+    if (action === "pause" || action === "unpause") container.isPaused = action === "pause";
+    if (action === "health_status: healthy") container.health = "healthy";
+    if (action === "health_status: unhealthy") container.health = "unhealthy";
+    if (action !== "start") return;
+    Object.assign(container, { isRunning: true, isFinished: false, isKilled: false });
+    container.lives += 1;
+    if (this.#phase === "running") this.#observer.onStart(container.node.name, container.lives);
+  }
+
+  #takeExit(container: Container, status: number): void {
+    const { isKilled, isRestarted, node } = container;
+    const isFinished = status === 0 && !this.hasFault;
+    Object.assign(container, { isRunning: false, isPaused: false, health: "unknown" });
+    Object.assign(container, { status, isFinished });
+    if (this.#phase !== "running" || isFinished) return;
+    if (!isKilled && isRestarted) this.crashes.push(node.name);
+    const how = status === KILLED ? { status: null, signal: "SIGKILL" } : { status, signal: null };
+    const exit = { ...how, process: node.name, expected: isKilled || isRestarted };
+    this.exits.push(exit);
+    this.#observer.onExit(exit);
+  }
+
+  #break(why: string): void {
+    if (this.#phase === "closed") return;
+    const hint = "Check the engine's log and its memory limit.";
+    this.#observer.onBroken(new HarnessError("COMPOSE_FAILED", why, { hint }));
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * Names and removes the projects of runs. A name holds its owner's machine and process, so that a
+ * later run can tell which projects are abandoned.
+ */
+import { execFile } from "node:child_process";
+import { createHash, randomBytes } from "node:crypto";
+import { readdirSync, readlinkSync, rmSync } from "node:fs";
+import { hostname, tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Env } from "../file/config.ts";
+
+export const PROJECT_LABEL = "com.docker.compose.project";
+const CALL_MS = 60_000;
+const ATTEMPTS = 5;
+
+/** In the order of removal. Each lists names, which start with that of their project. */
+const KINDS = [
+  { list: ["ps", "-a", "--format", "{{.Names}}"], remove: ["rm", "-fv"] },
+  { list: ["network", "ls", "--format", "{{.Name}}"], remove: ["network", "rm"] },
+  { list: ["volume", "ls", "--format", "{{.Name}}"], remove: ["volume", "rm"] },
+  { list: ["images", "--format", "{{.Repository}}"], remove: ["rmi"] },
+] as const;
+
+/** A process id has a meaning only on one machine, and there only in one namespace. */
+function prefix(): string {
+  let namespace = "";
+  try {
+    namespace = readlinkSync("/proc/self/ns/pid");
+  } catch {
+    // Not Linux.
+  }
+  const place = [hostname(), namespace, process.getuid?.()].join(" ");
+  return `faultline-${createHash("sha256").update(place).digest("hex").slice(0, 6)}`;
+}
+
+export function newProjectName(): string {
+  return `${prefix()}-${process.pid}-${randomBytes(2).toString("hex")}`;
+}
+
+/** Readable only by its owner. */
+export function folderOf(project: string): string {
+  return join(tmpdir(), project);
+}
+
+/** Null if the call failed. */
+function docker(args: readonly string[], env: Env): Promise<readonly string[] | null> {
+  return new Promise((resolve) => {
+    execFile("docker", args, { env, timeout: CALL_MS }, (error, stdout) =>
+      resolve(error === null ? stdout.split(/\s+/).filter(Boolean) : null),
+    );
+  });
+}
+
+function projectOf(name: string): string | undefined {
+  return /^(?:localhost\/)?(faultline-[0-9a-f]{6}-\d+-[0-9a-f]{4})(?:[-_]|$)/.exec(name)?.[1];
+}
+
+/** Removes containers, networks, volumes, images and files. Returns what remains. */
+export async function removeProject(project: string, env: Env): Promise<readonly string[]> {
+  const isOwn = (name: string): boolean => projectOf(name) === project;
+  for (let attempt = 1; ; attempt += 1) {
+    const lists = await Promise.all(KINDS.map(({ list }) => docker(list, env)));
+    const left = lists.flatMap((names) => names?.filter(isOwn) ?? project);
+    if (left.length === 0 || attempt > ATTEMPTS) {
+      rmSync(folderOf(project), { recursive: true, force: true });
+      return [...new Set(left)];
+    }
+    if (attempt > 1) await sleep(200 * attempt);
+    for (const [index, { remove }] of KINDS.entries()) {
+      const names = lists[index]?.filter(isOwn) ?? [];
+      if (names.length > 0) await docker([...remove, ...names], env);
+    }
+  }
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error: unknown) {
+    return (error as NodeJS.ErrnoException).code !== "ESRCH";
+  }
+}
+
+/** Removes the projects of this machine whose process has ended, and returns their names. */
+export async function removeAbandoned(env: Env): Promise<readonly string[]> {
+  const lists = await Promise.all(KINDS.map(({ list }) => docker(list, env)));
+  const names = [...lists.flatMap((list) => list ?? []), ...readdirSync(tmpdir())];
+  const own = `${prefix()}-`;
+  const abandoned = [...new Set(names.flatMap((name) => projectOf(name) ?? []))].filter(
+    (project) => project.startsWith(own) && !isRunning(Number(project.split("-")[2])),
+  );
+  for (const project of abandoned) await removeProject(project, env);
+  return abandoned;
+}

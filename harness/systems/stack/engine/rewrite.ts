@@ -1,0 +1,163 @@
+/**
+ * Makes the compose file of a run from the user's. Nothing in it names a volume, network, container,
+ * port or image tag of the user's project, and each node's network belongs to a holder.
+ */
+import { join } from "node:path";
+import type { Config, ServiceConfig } from "../file/config.ts";
+import { networkOwner, type StackNode } from "../file/stack.ts";
+import { PORTS, SOCKETS } from "../holder/protocol.ts";
+import type { Copy } from "./mounts.ts";
+import type { StackProject } from "./project.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export interface Rewriting {
+  readonly project: Pick<StackProject, "name" | "folder" | "stack" | "containerOf" | "holderOf">;
+  readonly image: string;
+  readonly token: string;
+  /** The nodes of the clients. The first is the gateway. */
+  readonly clients: readonly string[];
+  readonly copies: readonly Copy[];
+}
+
+/** The only network on which a port can be published. Only the gateway is on it. */
+const DOOR = "faultline-door";
+const SOCKET_VOLUME = "faultline-sockets";
+/** Docker refuses these on a container that uses the network of another. */
+const MOVED = ["hostname", "domainname", "dns", "dns_search", "dns_opt", "extra_hosts"];
+/** Labels could make a reverse proxy send real requests here. */
+const DROPPED = [
+  ...MOVED,
+  ...["ports", "expose", "networks", "links", "mac_address", "labels", "label_file", "env_file"],
+  ...["scale", "profiles", "develop", "pull_policy", "pull_refresh_after"],
+];
+/** The user's driver could send logs elsewhere, or keep none. */
+const LOGGING = { driver: "json-file", options: { "max-size": "20m", "max-file": "2" } };
+
+function without(fields: Fields, names: readonly string[]): Fields {
+  return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.includes(name)));
+}
+
+function mapValues<From>(
+  map: Readonly<Record<string, From>>,
+  to: (it: From, key: string) => unknown,
+) {
+  return Object.fromEntries(Object.entries(map).map(([key, it]) => [key, to(it, key)]));
+}
+
+function sysctlsOf({ sysctls }: ServiceConfig, ofNetwork: boolean): Fields {
+  const isWanted = ([name]: readonly [string, unknown]) => name.startsWith("net.") === ofNetwork;
+  return Object.fromEntries(Object.entries(sysctls).filter(isWanted));
+}
+
+export function hasFixedAddress({ config }: StackNode): boolean {
+  return Object.values(config.networks).some((it) => it?.ipv4_address !== undefined);
+}
+
+export function rewrite(rewriting: Rewriting): Fields {
+  const { project, clients, copies } = rewriting;
+  const { nodes, config } = project.stack;
+  const held = nodes.filter(({ networks }) => networks.length > 0);
+  const used = [...new Set(held.flatMap(({ networks }) => networks))];
+  const volumes = [
+    ...Object.keys(config.volumes),
+    ...copies.flatMap(({ kind, name }) => (kind === "file" ? [] : name)),
+    SOCKET_VOLUME,
+  ];
+  return {
+    services: Object.fromEntries([
+      ...nodes.map((node) => [node.name, serviceOf(node, rewriting)] as const),
+      ...held.map((node) => [`faultline-${node.name}`, nodeHolder(node, rewriting)] as const),
+      ...clients.map((name) => [`faultline-${name}`, clientHolder(name, used, rewriting)] as const),
+    ]),
+    networks: {
+      ...Object.fromEntries(used.map((name) => [name, networkOf(name, config, held)])),
+      [DOOR]: {},
+    },
+    volumes: Object.fromEntries(volumes.map((name) => [name, {}])),
+    secrets: mapValues(config.secrets, (it) => without(it, ["name"])),
+    configs: mapValues(config.configs, (it) => without(it, ["name"])),
+  };
+}
+
+function networkOf(name: string, config: Config, nodes: readonly StackNode[]): Fields {
+  const { internal = false, driver = "bridge", ipam } = config.networks[name] ?? {};
+  const members = nodes.filter(({ networks }) => networks.includes(name));
+  // A fixed subnet clashes with the running project, and that of a macvlan is the user's LAN.
+  const isFixed =
+    driver === "bridge" && members.some((it) => it.config.networks[name]?.ipv4_address);
+  return {
+    internal: internal || !members.some(({ mayGoOutside }) => mayGoOutside),
+    ...(isFixed ? { ipam } : {}),
+  };
+}
+
+function serviceOf(node: StackNode, { project, copies }: Rewriting): Fields {
+  const { stack } = project;
+  const { config } = node;
+  const owner = networkOwner(stack, node);
+  const builder = [node, ...stack.nodes.filter(({ image }) => image && image === node.image)].find(
+    (it) => it.config.build !== undefined,
+  );
+  const needed = stack.nodes.filter(({ service }) => service in config.depends_on);
+  const mountOf = (mount: ServiceConfig["volumes"][number]): Fields => {
+    const copy = copies.find(({ source }) => mount.type === "bind" && source === mount.source);
+    if (copy === undefined) return mount;
+    if (copy.kind === "file") return { ...mount, source: join(project.folder, copy.name) };
+    const { target, read_only: isReadOnly = false } = mount;
+    const volume = { nocopy: true };
+    return { type: "volume", source: copy.name, target, read_only: isReadOnly, volume };
+  };
+  const built = {
+    build: without(builder?.config.build ?? {}, ["tags", "cache_to", "pull"]),
+    image: `localhost/${project.name}-${stack.nodes.indexOf(node)}`,
+  };
+  return {
+    ...without(config, DROPPED),
+    ...(builder === undefined ? {} : built),
+    // Pulling a newer image would move the user's tag.
+    pull_policy: builder === undefined ? "missing" : "build",
+    container_name: project.containerOf(node.name),
+    network_mode: owner.networks.length === 0 ? "none" : `service:faultline-${owner.name}`,
+    depends_on: Object.fromEntries(needed.map((it) => [it.name, config.depends_on[it.service]])),
+    deploy: without(config.deploy ?? {}, ["replicas", "mode", "labels"]),
+    volumes: config.volumes.map(mountOf),
+    sysctls: sysctlsOf(config, false),
+    logging: LOGGING,
+  };
+}
+
+function holderOf(name: string, { project, image, token }: Rewriting): Fields {
+  return {
+    image,
+    pull_policy: "never",
+    container_name: project.holderOf(name),
+    command: [name],
+    environment: { FAULTLINE_TOKEN: token },
+    cap_drop: ["ALL"],
+    cap_add: ["NET_ADMIN"],
+    read_only: true,
+    volumes: [`${SOCKET_VOLUME}:${SOCKETS}`],
+    logging: LOGGING,
+  };
+}
+
+function nodeHolder(node: StackNode, rewriting: Rewriting): Fields {
+  const { config } = node;
+  return {
+    ...holderOf(node.name, rewriting),
+    ...Object.fromEntries(MOVED.flatMap((it) => (it in config ? [[it, config[it]]] : []))),
+    sysctls: sysctlsOf(config, true),
+    networks: mapValues(config.networks, (it) => ({
+      aliases: [...new Set([...node.aliases, ...(it?.aliases ?? [])])],
+      ipv4_address: it?.ipv4_address,
+    })),
+  };
+}
+
+function clientHolder(name: string, networks: readonly string[], rewriting: Rewriting): Fields {
+  const holder = { ...holderOf(name, rewriting), networks };
+  if (name !== rewriting.clients[0]) return holder;
+  const ports = [`127.0.0.1::${PORTS.gateway}`];
+  return { ...holder, command: [name, "gateway"], networks: [...networks, DOOR], ports };
+}

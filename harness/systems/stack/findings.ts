@@ -1,0 +1,84 @@
+/** What a stack adds to a verdict: whether its traffic passed the proxies, and what is unchecked. */
+import { leadersIn } from "../../check/leaders.ts";
+import { counted } from "../../check/wording.ts";
+import { eventsNamed } from "../../record/events.ts";
+import type { CheckResult, RunEvent } from "../../record/types.ts";
+import type { SystemFindings, SystemRecord } from "../../rig/definition.ts";
+import type { StackBed } from "./bed/bed.ts";
+import type { Stack } from "./file/stack.ts";
+import { operationsOfUrl } from "./setup/client-url.ts";
+import { optionsOf } from "./setup/options.ts";
+
+const SIGKILL_NOTE =
+  "A kill is not a power loss: data that a service wrote but did not sync survives.";
+
+/** Volumes that several nodes can write, as `app and db`. */
+function sharersOf({ nodes }: Stack): readonly string[] {
+  const mounts = nodes.flatMap(({ name, isJob, config }) =>
+    config.volumes.flatMap(({ type, source, read_only: isReadOnly }) =>
+      type === "volume" && source !== undefined && !isJob && !isReadOnly ? { name, source } : [],
+    ),
+  );
+  const groups = mounts.map(({ source }) => [
+    ...new Set(mounts.flatMap((it) => (it.source === source ? it.name : []))),
+  ]);
+  return [...new Set(groups.flatMap((names) => (names.length > 1 ? names.join(" and ") : [])))];
+}
+
+/** Records the holders' counters, and what only the running stack knows. */
+export async function reportFindings(bed: StackBed, doubts: readonly string[]): Promise<void> {
+  const { network, links, containers, stack } = bed;
+  const { proxied, direct, blocked } = await network.traffic(links.everDelayed);
+  const unchecked = containers.all.flatMap(({ node, check, isFinished }) =>
+    check === null && !isFinished ? node.name : [],
+  );
+  const listed = (names: readonly string[], say: (list: string) => string): readonly string[] =>
+    names.length === 0 ? [] : [say([...new Set(names)].join(", "))];
+  const warnings = [
+    ...doubts,
+    ...listed(containers.crashes, (it) => `crashed, and restarted by Docker: ${it}`),
+    ...sharersOf(stack).map((names) => `${names} share a volume, which no fault cuts or delays`),
+  ];
+  const notes = [
+    ...listed(unchecked, (it) => `Without a health check, and so counted as ready: ${it}.`),
+    ...listed(blocked, (it) => `Connections to the outside were blocked for ${it}.`),
+    ...(links.everDelayed.length === 0 ? [] : ["TCP handshakes were not delayed."]),
+    ...(containers.exits.length === 0 ? [] : [SIGKILL_NOTE]),
+  ];
+  bed.report("stack", { name: stack.name, proxied, direct, warnings, notes });
+}
+
+/** A bypass is no fault of the system. It makes the run `unknown`. */
+function checkProxied(events: readonly RunEvent[]): CheckResult {
+  const name = "proxied";
+  const { proxied = 0, direct = [] } = eventsNamed(events, "stack").at(-1) ?? {};
+  if (direct.length > 0)
+    return { name, verdict: "unknown", why: `traffic bypassed the proxies: ${direct.join(", ")}` };
+  if (proxied === 0) return { name, verdict: "unknown", why: "no connection passed a proxy" };
+  return { name, verdict: "pass", why: `${counted(proxied, "connection")}, none bypassed a proxy` };
+}
+
+export function findingsOf({ spec, events, lines }: SystemRecord): SystemFindings {
+  const { name, warnings = [], notes = [] } = eventsNamed(events, "stack").at(-1) ?? {};
+  const { changes, warning } = leadersIn(events, lines);
+  const has = (test: (line: (typeof lines)[number]) => boolean): boolean => lines.some(test);
+  const hasData = operationsOfUrl(optionsOf(spec).client).includes("write");
+  const isOwn = has((line) => line.type === "invoke" && "workload" in line);
+  const scope = isOwn
+    ? "downtime shows only whether the port accepted connections"
+    : "only the replies' status was checked, not lost writes or stale reads";
+  const all = [
+    ...(hasData ? [] : [scope]),
+    ...(warning === undefined ? [] : [warning]),
+    ...warnings,
+  ];
+  return {
+    checks: [checkProxied(events)],
+    ...(name === undefined ? {} : { name }),
+    ...(eventsNamed(events, "promoted").length === 0
+      ? {}
+      : { figures: { leaderChanges: changes } }),
+    ...(all.length === 0 ? {} : { warnings: all }),
+    notes: [...(hasData ? ["Only the workload's own data was checked."] : []), ...notes],
+  };
+}

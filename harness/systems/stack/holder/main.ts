@@ -1,0 +1,113 @@
+/**
+ * The main process of a holder: `holder.js <name> [gateway]`. It runs Toxiproxy and carries out the
+ * harness's calls. It decides nothing itself.
+ */
+import { execFile, spawn } from "node:child_process";
+import { get } from "node:http";
+import { connect, createServer, type Socket } from "node:net";
+import { networkInterfaces } from "node:os";
+import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connectRpc } from "../../../bed/compose/rpc.ts";
+import { isHeld, knock, listeningPorts, ping, tryPort } from "./probes.ts";
+import { type HarnessCalls, type HolderCalls, PORTS, type Preamble, SOCKETS } from "./protocol.ts";
+
+const [name = "", role] = process.argv.slice(2);
+const SERVER = { allowHalfOpen: true, noDelay: true } as const;
+const PREAMBLE_BYTES_MAX = 1_024;
+/** A connection to a new listener waits until the harness has made its proxy. */
+const SCAN_MS = 100;
+
+function iptables(program: string, args: readonly string[], input = ""): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const child = execFile(`/usr/sbin/iptables-nft-${program}`, args, (error, stdout, stderr) =>
+      error === null ? resolve(stdout) : reject(new Error(stderr.trim() || error.message)),
+    );
+    child.stdin?.on("error", () => undefined).end(input);
+  });
+}
+
+async function startProxy(): Promise<string> {
+  const env = { LOG_LEVEL: "fatal", GOMAXPROCS: "2" };
+  spawn("/toxiproxy", ["-host=127.0.0.1", `-port=${PORTS.api}`], { env, stdio: "inherit" })
+    // Without its proxy the node is unreachable, which must not look like a finding.
+    .once("exit", () => process.exit(1));
+  for (; ; await sleep(20)) {
+    const body = await new Promise<string | null>((resolve) => {
+      get(`http://127.0.0.1:${PORTS.api}/version`, (reply) => resolve(text(reply))).on(
+        "error",
+        () => resolve(null),
+      );
+    });
+    if (body !== null) return /"version"\s*:\s*"([^"]+)"/.exec(body)?.[1] ?? body;
+  }
+}
+
+function serve(socket: Socket): void {
+  const scan = async (): Promise<void> => {
+    for (let known = ""; !socket.destroyed; await sleep(SCAN_MS)) {
+      const ports = listeningPorts();
+      if (String(ports) !== known) await harness.listening(ports);
+      known = String(ports);
+    }
+  };
+  const calls: HolderCalls = {
+    addresses: () =>
+      Object.values(networkInterfaces())
+        .flatMap((all) => all ?? [])
+        .flatMap(({ family, internal, cidr }) => (family === "IPv4" && !internal && cidr) || []),
+    async watch() {
+      const version = await startProxy();
+      // The harness reports its own failure.
+      scan().catch(() => undefined);
+      return version;
+    },
+    restore: async (rules) => void (await iptables("restore", ["--noflush"], rules)),
+    save: () => iptables("save", ["-c", "-t", "filter"]),
+    knock,
+    ping,
+    isHeld,
+    tryPort,
+  };
+  const harness = connectRpc<HarnessCalls, HolderCalls>(calls, socket, socket);
+}
+
+function join(socket: Socket, onward: Socket): void {
+  socket.pipe(onward).pipe(socket);
+  onward.on("error", () => socket.destroy());
+  socket.on("close", () => onward.destroy());
+}
+
+function route(socket: Socket, line: Buffer): void {
+  const { token, holder, to } = JSON.parse(line.toString()) as Preamble;
+  if (token !== process.env["FAULTLINE_TOKEN"]) throw new Error("wrong token");
+  if (holder !== name) {
+    const onward = connect({ ...SERVER, path: `${SOCKETS}/${holder}.sock` });
+    onward.write(line);
+    join(socket, onward);
+  } else if (to === undefined) serve(socket);
+  else join(socket, connect({ ...SERVER, host: to.address, port: to.port }));
+}
+
+function accept(socket: Socket): void {
+  let head = Buffer.alloc(0);
+  const take = (chunk: Buffer): void => {
+    head = Buffer.concat([head, chunk]);
+    const end = head.indexOf("\n") + 1;
+    if (end === 0 && head.length < PREAMBLE_BYTES_MAX) return;
+    socket.off("data", take).pause().unshift(head.subarray(end));
+    try {
+      route(socket, head.subarray(0, end));
+    } catch {
+      socket.destroy();
+    }
+  };
+  socket.on("data", take).on("error", () => socket.destroy());
+}
+
+createServer({ noDelay: true }, (socket) => {
+  socket.on("error", () => socket.destroy()).pipe(socket);
+}).listen(PORTS.echo, "0.0.0.0");
+createServer(SERVER, accept).listen(`${SOCKETS}/${name}.sock`);
+if (role === "gateway") createServer(SERVER, accept).listen(PORTS.gateway, "0.0.0.0");
+process.on("SIGTERM", () => process.exit(0));

@@ -1,0 +1,79 @@
+/** What a holder can observe of its network. */
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { connect, type Socket } from "node:net";
+import type { Address } from "../../../rig/connection.ts";
+import { PORTS } from "./protocol.ts";
+
+const CONNECT_MS = 2_000;
+const REPLY_MS = 30_000;
+/** A listening socket in /proc/net/tcp: its address and port in hexadecimal. */
+const LISTENER = /^ *\d+: (\w+):(\w{4}) \w+:0000 0A /gm;
+/** 127.0.0.0/8, also mapped to IPv6, and ::1. */
+const LOOPBACK = /^(0{16}FFFF0000)?\w{6}7F$|^0{24}01000000$/;
+
+export function listeningPorts(): readonly number[] {
+  const tables = ["tcp", "tcp6"].map((name) => {
+    try {
+      return readFileSync(`/proc/net/${name}`, "latin1");
+    } catch {
+      // The kernel has no IPv6.
+      return "";
+    }
+  });
+  const ports = [...tables.join("").matchAll(LISTENER)].flatMap(([, address = "", port = ""]) =>
+    LOOPBACK.test(address) ? [] : Number.parseInt(port, 16),
+  );
+  return [...new Set(ports)].sort((left, right) => left - right);
+}
+
+async function withSocket<Value>(
+  { address, port }: Address,
+  use: (socket: Socket) => Promise<Value>,
+): Promise<Value> {
+  const socket = connect({ host: address, port, noDelay: true }).on("error", () => undefined);
+  try {
+    await once(socket, "connect", { signal: AbortSignal.timeout(CONNECT_MS) });
+    return await use(socket);
+  } finally {
+    socket.destroy();
+  }
+}
+
+async function roundTrip(socket: Socket, withinMs: number): Promise<number> {
+  const at = performance.now();
+  socket.write(".");
+  await once(socket, "data", { signal: AbortSignal.timeout(withinMs) });
+  return performance.now() - at;
+}
+
+export function ping(address: string, count: number): Promise<readonly number[]> {
+  return withSocket({ address, port: PORTS.echo }, async (socket) => {
+    const samples: number[] = [];
+    while (samples.length <= count) samples.push(await roundTrip(socket, REPLY_MS));
+    // The first one includes the proxy's own connect.
+    return samples.slice(1);
+  });
+}
+
+export function isHeld(address: string, ms: number): Promise<boolean> {
+  return withSocket({ address, port: PORTS.echo }, (socket) =>
+    roundTrip(socket, ms).then(
+      (tookMs) => tookMs >= ms,
+      () => socket.readable,
+    ),
+  ).catch(() => false);
+}
+
+export function tryPort(to: Address): Promise<string | null> {
+  return withSocket(to, async () => null).catch(({ code }: NodeJS.ErrnoException) =>
+    code === "ABORT_ERR" ? "TIMEOUT" : String(code),
+  );
+}
+
+export async function knock(address: string): Promise<void> {
+  const socket = createSocket("udp4");
+  await new Promise((resolve) => socket.send(".", PORTS.echo, address, resolve));
+  socket.close();
+}

@@ -1,0 +1,42 @@
+/**
+ * How the harness talks to holders. A holder is a container that owns the network of one node. The
+ * harness reaches all of them through one published port, that of the gateway.
+ */
+import type { Address } from "../../../rig/connection.ts";
+
+/** The first line of a connection, as JSON. All later bytes belong to the target. */
+export interface Preamble {
+  readonly token: string;
+  readonly holder: string;
+  /** An address to connect to from that holder. Absent: its `HolderCalls`. */
+  readonly to?: Address | undefined;
+}
+
+export interface HolderCalls {
+  /** Its IPv4 addresses with their prefix lengths, without loopback. */
+  addresses(): readonly string[];
+  /** Starts the calls of `listening`. Returns Toxiproxy's version once its API answers. */
+  watch(): Promise<string>;
+  /** Adds rules in the format of `iptables-restore`. A chain that they declare is replaced. */
+  restore(rules: string): Promise<void>;
+  /** The filter rules with their counters. */
+  save(): Promise<string>;
+  /** Sends a datagram that a cut must stop. */
+  knock(address: string): Promise<void>;
+  /** Round trips to another holder through its proxy, in milliseconds. */
+  ping(address: string, count: number): Promise<readonly number[]>;
+  /** Whether that holder's proxy accepts a connection and then holds a ping back for this long. */
+  isHeld(address: string, ms: number): Promise<boolean>;
+  /** Null if the port accepts a connection, and otherwise the error's code. */
+  tryPort(to: Address): Promise<string | null>;
+}
+
+export interface HarnessCalls {
+  /** The node now listens on these TCP ports. */
+  listening(ports: readonly number[]): Promise<void>;
+}
+
+/** A holder shares its ports with the service. These lie above Linux's ephemeral range. */
+export const PORTS = { firstProxy: 62_000, echo: 65_471, api: 65_472, gateway: 65_473 } as const;
+/** A volume of all holders, with one Unix socket for each. */
+export const SOCKETS = "/faultline";

@@ -1,0 +1,62 @@
+/** Connections from the harness into the stack's network. Each starts at a holder. */
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import type { Address } from "../../../rig/connection.ts";
+import type { Preamble } from "../holder/protocol.ts";
+
+const LOOPBACK = "127.0.0.1";
+
+export class Gateway {
+  isClosed = false;
+  readonly #port: number;
+  readonly #token: string;
+  readonly #forwards = new Map<string, Promise<Address>>();
+  readonly #servers: Server[] = [];
+  readonly #sockets = new Set<Socket>();
+
+  /** @param port the gateway's published port */
+  constructor(port: number, token: string) {
+    this.#port = port;
+    this.#token = token;
+  }
+
+  /** If the holder cannot connect onwards, the socket closes. */
+  dial(holder: string, to?: Address): Socket {
+    const socket = this.#track(connect({ host: LOOPBACK, port: this.#port, noDelay: true }));
+    const preamble: Preamble = { token: this.#token, holder, to };
+    socket.write(`${JSON.stringify(preamble)}\n`);
+    return socket;
+  }
+
+  /** A loopback address that leads to `to`, for libraries that open their own sockets. */
+  forward(holder: string, to: Address): Promise<Address> {
+    const key = `${holder} ${to.address}:${to.port}`;
+    const known = this.#forwards.get(key) ?? this.#listen(holder, to);
+    this.#forwards.set(key, known);
+    return known;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const server of this.#servers) server.close();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  async #listen(holder: string, to: Address): Promise<Address> {
+    if (this.isClosed) throw new Error("the stack has stopped");
+    const server = createServer({ noDelay: true }, (socket) => {
+      const onward = this.dial(holder, to);
+      this.#track(socket).pipe(onward).pipe(socket);
+      socket.on("close", () => onward.destroy());
+      onward.on("close", () => socket.destroySoon());
+    });
+    this.#servers.push(server.listen(0, LOOPBACK).unref());
+    await once(server, "listening");
+    return { address: LOOPBACK, port: (server.address() as AddressInfo).port };
+  }
+
+  #track(socket: Socket): Socket {
+    this.#sockets.add(socket);
+    return socket.on("error", () => undefined).on("close", () => this.#sockets.delete(socket));
+  }
+}

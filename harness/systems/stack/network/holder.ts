@@ -1,0 +1,153 @@
+/** The harness's side of one holder: the rules and proxies for what its node receives. */
+import { once } from "node:events";
+import { BlockList } from "node:net";
+import type { BirpcReturn } from "birpc";
+import { connectRpc } from "../../../bed/compose/rpc.ts";
+import { createProxyLinks, type ProxyLinks } from "../../../bed/proxy/proxy-links.ts";
+import type { CutKind, LinkDelay } from "../../../rig/rig.ts";
+import { HarnessError, messageOf } from "../../../support/errors.ts";
+import { type HarnessCalls, type HolderCalls, PORTS } from "../holder/protocol.ts";
+import type { Gateway } from "./gateway.ts";
+import {
+  baseRules,
+  type Counters,
+  countersIn,
+  cutRules,
+  type Route,
+  redirectRules,
+} from "./rules.ts";
+
+/** Of the bytes from a peer, and of those to it. */
+type Delays = readonly [from: LinkDelay, to: LinkDelay];
+
+export class Holder {
+  readonly name: string;
+  readonly calls: BirpcReturn<HolderCalls, HarnessCalls>;
+  /** With prefix lengths. */
+  addresses: readonly string[] = [];
+  routes: readonly Route[] = [];
+  /** The ports on which the node has ever listened. */
+  readonly ports = new Set<number>();
+  readonly #gateway: Gateway;
+  readonly #proxies: { readonly name: string; readonly peer: string; readonly listen: number }[] =
+    [];
+  readonly #delays = new Map<string, Delays>();
+  #links: ProxyLinks | null = null;
+  #turn: Promise<unknown> = Promise.resolve();
+
+  /** Its calls reject once the connection has closed, for example if the holder is not up yet. */
+  constructor(name: string, gateway: Gateway, onError: (error: unknown) => void) {
+    this.name = name;
+    this.#gateway = gateway;
+    const socket = gateway.dial(name);
+    const listening: HarnessCalls["listening"] = (ports) =>
+      this.#inTurn(() => this.#addProxies(ports)).catch(onError);
+    this.calls = connectRpc<HolderCalls, HarnessCalls>({ listening }, socket, socket);
+    const hint = "Check the engine's log and its memory limit.";
+    const lost = new HarnessError("CONTROL_LOST", `the holder of ${name} does not answer`, {
+      hint,
+    });
+    const close = (): void => this.calls.$close(lost);
+    once(socket, "close").then(close, close);
+  }
+
+  /** Installs the rules. Call it before the node starts: older connections would bypass them. */
+  async wire(all: readonly Holder[], mayGoOutside: boolean): Promise<void> {
+    const pairs = all.flatMap((peer) =>
+      peer === this ? [] : sharedAddresses(this, peer).map((it) => ({ ...it, peer: peer.name })),
+    );
+    this.routes = pairs.map((it, index) => ({
+      ...it,
+      via: `127.77.${Math.floor(index / 250)}.${1 + (index % 250)}`,
+    }));
+    await this.#restore(baseRules(this.routes, mayGoOutside));
+  }
+
+  /** From now on every port of the node gets proxies. Returns Toxiproxy's version. */
+  async startProxy(): Promise<string> {
+    const api = await this.#gateway.forward(this.name, { address: "127.0.0.1", port: PORTS.api });
+    this.#links = createProxyLinks(`http://${api.address}:${api.port}`);
+    const version = await this.calls.watch();
+    await this.#inTurn(() => this.#addProxies([PORTS.echo]));
+    return version;
+  }
+
+  /** The address at which this holder reaches a peer. */
+  addressOf(peer: string): string {
+    return this.routes.find((route) => route.peer === peer)?.from ?? "";
+  }
+
+  setDelay(peer: string, delays: Delays): Promise<void> {
+    this.#delays.set(peer, delays);
+    return this.#inTurn(() => this.#applyDelays(this.#proxies.filter((it) => it.peer === peer)));
+  }
+
+  /** @param cuts by the peer whose packets are stopped */
+  setCuts(cuts: ReadonlyMap<string, CutKind>): Promise<void> {
+    return this.#restore(cutRules(this.routes, cuts));
+  }
+
+  async counters(): Promise<Counters> {
+    return countersIn(await this.calls.save());
+  }
+
+  async #addProxies(listening: readonly number[]): Promise<void> {
+    const taken = new Set(this.#proxies.map(({ listen }) => listen));
+    const isOwn = (port: number): boolean => taken.has(port) || port === PORTS.gateway;
+    const ports = listening.filter((port) => !this.ports.has(port) && !isOwn(port));
+    let listen = Math.max(PORTS.firstProxy, ...taken);
+    const added = this.routes.flatMap((route) =>
+      ports.map((port) => {
+        for (listen += 1; listening.includes(listen); ) listen += 1;
+        return { name: `p${listen}`, peer: route.peer, route, port, listen };
+      }),
+    );
+    if (added.length === 0) return;
+    await this.#links?.create(
+      added.map(({ name, route, port, listen }) => ({
+        name,
+        listen: { address: route.to, port: listen },
+        upstream: { address: route.via, port },
+        delayMs: 0,
+      })),
+    );
+    this.#proxies.push(...added);
+    await this.#applyDelays(added);
+    await this.#restore(redirectRules(added));
+    for (const port of ports) this.ports.add(port);
+  }
+
+  async #applyDelays(proxies: readonly { name: string; peer: string }[]): Promise<void> {
+    await Promise.all(
+      proxies.map(async ({ name, peer }) => {
+        const delays = this.#delays.get(peer);
+        if (delays !== undefined) await this.#links?.delay(name, ...delays);
+      }),
+    );
+  }
+
+  async #restore(rules: string): Promise<void> {
+    await this.calls.restore(rules).catch((cause: unknown) => {
+      if (cause instanceof HarnessError) throw cause;
+      const message = `cannot set the firewall rules of ${this.name}: ${messageOf(cause)}`;
+      const hint = "The engine's kernel needs nf_tables with NAT, xt_conntrack and xt_socket.";
+      throw new HarnessError("COMPOSE_FAILED", message, { hint, cause });
+    });
+  }
+
+  #inTurn(act: () => Promise<void>): Promise<void> {
+    const done = this.#turn.then(act);
+    this.#turn = done.catch(() => undefined);
+    return done;
+  }
+}
+
+function sharedAddresses(own: Holder, peer: Holder): readonly Pick<Route, "from" | "to">[] {
+  return own.addresses.flatMap((cidr) => {
+    const [to = "", length] = cidr.split("/");
+    const subnet = new BlockList();
+    subnet.addSubnet(to, Number(length));
+    const theirs = peer.addresses.map((it) => it.split("/")[0] ?? "");
+    return theirs.filter((from) => subnet.check(from)).map((from) => ({ from, to }));
+  });
+}

@@ -1,0 +1,132 @@
+/** The holders of a stack, and what their counters show. */
+import type { Socket } from "node:net";
+import { pause } from "../../../bed/process/deadline.ts";
+import type { Address } from "../../../rig/connection.ts";
+import type { LinkName } from "../../../rig/rig.ts";
+import { noProcess } from "../../../rig/targets.ts";
+import { networkOwner, nodesNamed, type Stack, type StackNode } from "../file/stack.ts";
+import type { Gateway } from "./gateway.ts";
+import { Holder } from "./holder.ts";
+import { OUTSIDE } from "./rules.ts";
+
+const ANSWER_WITHIN_MS = 60_000;
+const RETRY_MS = 50;
+
+export interface Traffic {
+  /** Connections that a proxy has accepted. */
+  readonly proxied: number;
+  /** One description for each kind of traffic that link faults or delays have missed. */
+  readonly direct: readonly string[];
+  /** The nodes that tried to connect to the outside. */
+  readonly blocked: readonly string[];
+}
+
+export class StackNetwork {
+  readonly #stack: Stack;
+  readonly #gateway: Gateway;
+  readonly #holders = new Map<string, Holder>();
+
+  constructor(stack: Stack, gateway: Gateway) {
+    this.#stack = stack;
+    this.#gateway = gateway;
+  }
+
+  /** Connects to the holders, and installs their rules and proxies. Returns Toxiproxy's version. */
+  async wire(clients: readonly string[], onError: (error: unknown) => void): Promise<string> {
+    const held = this.#stack.nodes.filter(({ networks }) => networks.length > 0);
+    const names = [...held.map(({ name }) => name), ...clients];
+    const holders = await Promise.all(names.map((name) => this.#connect(name, onError)));
+    for (const holder of holders) this.#holders.set(holder.name, holder);
+    const versions = await Promise.all(
+      holders.map(async (holder) => {
+        const node = held.find(({ name }) => name === holder.name);
+        await holder.wire(holders, node?.mayGoOutside ?? false);
+        // Nothing connects to a client.
+        return node === undefined ? "" : holder.startProxy();
+      }),
+    );
+    return versions[0] ?? "";
+  }
+
+  holderOf(name: string): Holder {
+    const node = this.#stack.nodes.find((it) => it.name === name);
+    const holder = this.#holders.get(node ? networkOwner(this.#stack, node).name : name);
+    if (holder === undefined) throw noProcess(name, this.#holders.keys());
+    return holder;
+  }
+
+  /** @param host an IP address or a host name inside the stack */
+  nodeAt(host: string): StackNode | undefined {
+    const holder = [...this.#holders.values()].find(({ addresses }) =>
+      addresses.some((cidr) => cidr.startsWith(`${host}/`)),
+    );
+    return nodesNamed(this.#stack, holder?.name ?? host)[0];
+  }
+
+  dial(from: string, to: string, port: number): Socket {
+    return this.#gateway.dial(...this.#way(from, to, port));
+  }
+
+  forward(from: string, to: string, port: number): Promise<Address> {
+    return this.#gateway.forward(...this.#way(from, to, port));
+  }
+
+  /** Null if the port accepts a connection. */
+  tryPort(from: string, to: string, port: number): Promise<string | null> {
+    return this.holderOf(from).calls.tryPort(this.#way(from, to, port)[1]);
+  }
+
+  /** @param delayed UDP bypasses the proxies, which matters only on these links */
+  async traffic(delayed: readonly LinkName[]): Promise<Traffic> {
+    const held = this.#stack.nodes.filter(({ name }) => this.#holders.has(name));
+    const counted = await Promise.all(
+      held.map(async ({ name }) =>
+        [...(await this.holderOf(name).counters())].flatMap(([key, count]) => {
+          const [what, peer = ""] = key.split(" ");
+          return count === 0 ? [] : { name, what, peer, count };
+        }),
+      ),
+    );
+    const of = (kind: string) => counted.flat().filter(({ what }) => what === kind);
+    const isDelayed = (...ends: string[]): boolean =>
+      delayed.some(({ dialler, listener }) => ends.includes(dialler) && ends.includes(listener));
+    return {
+      proxied: of("proxied").reduce((sum, { count }) => sum + count, 0),
+      direct: [
+        ...of("direct").map(
+          ({ name, peer }) =>
+            `TCP from ${peer === OUTSIDE ? "outside the stack" : peer} to ${name}`,
+        ),
+        ...of("udp").flatMap(({ name, peer }) =>
+          isDelayed(name, peer) ? `UDP from ${peer} to ${name}` : [],
+        ),
+      ],
+      blocked: of("blocked").map(({ name }) => name),
+    };
+  }
+
+  close(): void {
+    this.#gateway.close();
+  }
+
+  #way(from: string, to: string, port: number): readonly [holder: string, to: Address] {
+    const [holder, target] = [this.holderOf(from), this.holderOf(to)];
+    const [own = ""] = (holder.addresses[0] ?? "").split("/");
+    return [
+      holder.name,
+      { address: holder === target ? own : holder.addressOf(target.name), port },
+    ];
+  }
+
+  async #connect(name: string, onError: (error: unknown) => void): Promise<Holder> {
+    for (const deadline = performance.now() + ANSWER_WITHIN_MS; ; await pause(RETRY_MS)) {
+      const holder = new Holder(name, this.#gateway, onError);
+      try {
+        holder.addresses = await holder.calls.addresses();
+        return holder;
+      } catch (error: unknown) {
+        if (this.#gateway.isClosed || performance.now() > deadline) throw error;
+      }
+    }
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * The firewall rules of a holder. They act on what its node receives: cuts drop packets, and TCP
+ * connections are redirected to Toxiproxy, whose onward connections get the caller's address back.
+ */
+import type { CutKind } from "../../../rig/rig.ts";
+import { PORTS } from "../holder/protocol.ts";
+
+/** A peer on one network that it shares with the node. */
+export interface Route {
+  readonly peer: string;
+  /** The peer's address. */
+  readonly from: string;
+  /** The node's address. */
+  readonly to: string;
+  /** A loopback address. A connection to it reaches the node as if it came from the peer. */
+  readonly via: string;
+}
+
+/** Packets by what they show, such as `direct db`. */
+export type Counters = ReadonlyMap<string, number>;
+
+/** Stands for any sender that is not a node. */
+export const OUTSIDE = "*";
+
+const LISTENS = "-m socket --nowildcard";
+const ESTABLISHED = "-p tcp ! --syn -m conntrack --ctstate ESTABLISHED";
+
+const counted = (what: string, peer: string): string => `-m comment --comment "${what} ${peer}"`;
+
+function table(name: string, lines: readonly string[]): string {
+  return [`*${name}`, ...lines, "COMMIT", ""].join("\n");
+}
+
+export function baseRules(routes: readonly Route[], mayGoOutside: boolean): string {
+  const nat = routes.flatMap(({ from, to, via }) => [
+    `-A OUTPUT -d ${via} -j DNAT --to-destination ${to}`,
+    `-A POSTROUTING -m conntrack --ctorigdst ${via} -j SNAT --to-source ${from}`,
+  ]);
+  const proxied = routes.map(
+    ({ peer, from }) =>
+      `-A PROXIED -s ${from} -m conntrack ! --ctorigdstport ${PORTS.echo} ${counted("proxied", peer)}`,
+  );
+  const others = routes.flatMap(({ peer, from }) => [
+    // The sender repeats its SYN, and by then the port has a proxy.
+    `-A INPUT -s ${from} -p tcp --syn ${LISTENS} -j DROP`,
+    `-A INPUT -s ${from} ${ESTABLISHED} ${counted("direct", peer)}`,
+    `-A INPUT -s ${from} -p udp ${counted("udp", peer)}`,
+    `-A INPUT -s ${from} -j ACCEPT`,
+  ]);
+  // An internal network alone would still let a node reach the Docker host.
+  const inside = ["127.0.0.0/8", "224.0.0.0/3", ...routes.flatMap(({ from, to }) => [from, to])];
+  const outgoing = [
+    "-A OUTPUT -m conntrack ! --ctstate NEW -j ACCEPT",
+    "-A OUTPUT -o lo -j ACCEPT",
+    ...[...new Set(inside)].map((address) => `-A OUTPUT -d ${address} -j ACCEPT`),
+    `-A OUTPUT ${counted("blocked", OUTSIDE)} -j REJECT`,
+  ];
+  const filter = [
+    ":CUT - [0:0]",
+    ":PROXIED - [0:0]",
+    "-A INPUT -i lo -j ACCEPT",
+    "-A INPUT -j CUT",
+    "-A INPUT -p tcp --syn -m conntrack --ctstate DNAT -j PROXIED",
+    "-A INPUT -m conntrack --ctstate DNAT,RELATED,INVALID -j ACCEPT",
+    "-A INPUT -m conntrack --ctdir REPLY -j ACCEPT",
+    `-A INPUT -p udp --dport ${PORTS.echo} -j DROP`,
+    ...proxied,
+    ...others,
+    `-A INPUT ${ESTABLISHED} ${counted("direct", OUTSIDE)}`,
+    ...(mayGoOutside ? [] : outgoing),
+  ];
+  return table("nat", nat) + table("filter", filter);
+}
+
+/** A port without a listener is not redirected, so that it still refuses connections. */
+export function redirectRules(
+  proxies: readonly { readonly route: Route; readonly port: number; readonly listen: number }[],
+): string {
+  const rules = proxies.map(
+    ({ route: { from, to }, port, listen }) =>
+      `-A PREROUTING ! -i lo -s ${from} -d ${to} -p tcp --dport ${port} ${LISTENS} -j DNAT --to-destination ${to}:${listen}`,
+  );
+  return table("nat", rules);
+}
+
+/** Replaces all cuts, and resets their counters. TCP resends what a `jam` has dropped. */
+export function cutRules(routes: readonly Route[], cuts: ReadonlyMap<string, CutKind>): string {
+  const rules = routes.flatMap(({ peer, from }) => {
+    const rule = `-A CUT -s ${from} ${counted("cut", peer)}`;
+    if (cuts.get(peer) !== "refuse") return cuts.has(peer) ? `${rule} -j DROP` : [];
+    return [
+      // The peer's own refusals must arrive.
+      `-A CUT -s ${from} -p tcp --tcp-flags RST RST -j RETURN`,
+      `${rule} -p tcp -j REJECT --reject-with tcp-reset`,
+      `${rule} -j REJECT`,
+    ];
+  });
+  return table("filter", [":CUT - [0:0]", ...rules]);
+}
+
+/** @param saved the output of `iptables-save -c` */
+export function countersIn(saved: string): Counters {
+  const counters = new Map<string, number>();
+  for (const [, packets, name = ""] of saved.matchAll(/^\[(\d+):\d+\].*--comment "([^"]+)"/gm))
+    counters.set(name, (counters.get(name) ?? 0) + Number(packets));
+  return counters;
+}

@@ -1,0 +1,120 @@
+/** The sites and links of a stack. */
+import type { PlannedRun } from "../../../rig/definition.ts";
+import type { LinkName, SiteName, SystemSpec, Topology } from "../../../rig/rig.ts";
+import { HarnessError } from "../../../support/errors.ts";
+import {
+  CLIENT_NODES,
+  networkOwner,
+  nodesNamed,
+  type Stack,
+  type StackNode,
+  unknownService,
+} from "../file/stack.ts";
+import { operationsOfUrl } from "./client-url.ts";
+import { optionsOf, type StackOptions } from "./options.ts";
+
+type Nodes = Pick<Stack, "nodes">;
+type Site = SiteName | "third";
+
+/** @throws HarnessError BAD_SCENARIO for an unknown name */
+export function requireNodes(stack: Nodes, name: string): readonly StackNode[] {
+  const nodes = nodesNamed(stack, name);
+  if (nodes.length === 0) throw unknownService(stack, name);
+  return nodes;
+}
+
+function refuse(message: string, hint: string): never {
+  throw new HarnessError("BAD_SCENARIO", message, { hint });
+}
+
+/** A node that shares the network of another is at that node's site. */
+function sitesOf(stack: Nodes, { siteA, siteB, siteThird }: StackOptions): Map<string, Site> {
+  const sites = new Map<string, Site>();
+  const lists = [
+    ["a", siteA],
+    ["b", siteB],
+    ["third", siteThird],
+  ] as const;
+  for (const [site, list] of lists) {
+    for (const node of list?.split(",").flatMap((it) => requireNodes(stack, it.trim())) ?? []) {
+      const { name } = networkOwner(stack, node);
+      if ((sites.get(name) ?? site) !== site)
+        refuse(`${name} cannot be at two sites`, "Name each service once.");
+      sites.set(name, site);
+    }
+  }
+  return new Map(
+    stack.nodes.map((it) => [it.name, sites.get(networkOwner(stack, it).name) ?? "a"]),
+  );
+}
+
+function linkOf(dialler: string, listener: string, channel: string): LinkName {
+  return { id: `${dialler}>${listener}/${channel}`, dialler, listener, channel };
+}
+
+/** @throws HarnessError BAD_SCENARIO if the options name an unknown service */
+export function topologyOf(stack: Nodes, spec: Pick<SystemSpec, "options">): Topology {
+  const sites = sitesOf(stack, optionsOf(spec));
+  const nodes = stack.nodes.filter(({ isJob }) => !isJob);
+  const links = nodes.flatMap((one, index) =>
+    nodes.slice(index + 1).flatMap((other) => {
+      if (!one.networks.some((network) => other.networks.includes(network))) return [];
+      const [from, to] = other.dependsOn.includes(one.service) ? [other, one] : [one, other];
+      return linkOf(from.name, to.name, "peer");
+    }),
+  );
+  const names = nodes.map(({ name }) => name);
+  // The targets `site-a` and `site-b` stand for the first two hosts.
+  const [atA, atB] = ["a", "b"].map((site) => names.find((name) => sites.get(name) === site));
+  const clients = atB === undefined ? (["a"] as const) : (["a", "b"] as const);
+  const reachable = nodes.filter(({ networks }) => networks.length > 0);
+  return {
+    hosts: [...new Set([atA, atB, ...names])].filter((name) => name !== undefined),
+    services: [],
+    switches: [],
+    sites: Object.fromEntries([...sites, ...clients.map((it) => [CLIENT_NODES[it], it] as const)]),
+    links,
+    clientLinks: clients.flatMap((site) =>
+      reachable.map(({ name }) => linkOf(CLIENT_NODES[site], name, "lan")),
+    ),
+  };
+}
+
+/** @throws HarnessError BAD_SCENARIO */
+export function validate(stack: Nodes, spec: SystemSpec): void {
+  const { primary, client } = optionsOf(spec);
+  const { links, clientLinks = [] } = topologyOf(stack, spec);
+  if (links.length + clientLinks.length === 0)
+    refuse("no service has a network", "Give at least one service a network.");
+  for (const { host } of client?.hosts ?? []) {
+    if (requireNodes(stack, host).some((it) => networkOwner(stack, it).networks.length === 0))
+      refuse(`${host} has no network, so clients cannot reach it`, "Name another service.");
+  }
+  const primaries = primary === undefined ? [] : requireNodes(stack, primary);
+  if (primaries.length > 1)
+    refuse(`${primary} has several containers`, `Name one: ${primaries[0]?.name}.`);
+}
+
+export const NO_PRIMARY = "no service is known to be the primary";
+export const NO_PRIMARY_HINT = "Give --option primary=<service>, or name a service in the step.";
+
+/** @throws HarnessError BAD_SCENARIO */
+export function validateRun(stack: Nodes, spec: SystemSpec, { targets, host }: PlannedRun): void {
+  const { primary, client, siteB, siteThird } = optionsOf(spec);
+  const { hosts, links, clientLinks = [], sites = {} } = topologyOf(stack, spec);
+  if (host !== undefined) requireNodes(stack, host);
+  const isApart = ({ dialler, listener }: LinkName): boolean =>
+    dialler !== CLIENT_NODES.b && sites[dialler] !== sites[listener];
+  const wantsSiteB = targets.includes("site-b") && siteB === undefined;
+  if (wantsSiteB || (spec.linkDelayMs > 0 && ![...links, ...clientLinks].some(isApart)))
+    refuse("this needs a service at site b", "Example: --site a=app --site b=db");
+  if (spec.quorumRtt !== undefined && siteThird === undefined)
+    refuse("no service is at the third site", "Example: --site third=witness");
+  const hasRoles =
+    operationsOfUrl(client).includes("write") ||
+    stack.nodes.some(({ primaryCommand }) => primaryCommand !== undefined);
+  if (targets.includes("active") && primary === undefined && !hasRoles)
+    refuse(NO_PRIMARY, NO_PRIMARY_HINT);
+  if (targets.includes("standby") && !hosts.includes("standby") && !hasRoles)
+    refuse("no service is known to be a standby", "Name a service in the step.");
+}

@@ -1,0 +1,64 @@
+/** Starts a throwaway copy of a stack. */
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { makeFolder } from "../../record/make-folder.ts";
+import type { Address } from "../../rig/connection.ts";
+import type { StartContext } from "../../rig/definition.ts";
+import type { Rig, SystemSpec } from "../../rig/rig.ts";
+import { HarnessError } from "../../support/errors.ts";
+import { StackBed } from "./bed/bed.ts";
+import { bringUp } from "./bed/bring-up.ts";
+import { openProtocol } from "./clients/protocols.ts";
+import { StackProject } from "./engine/project.ts";
+import type { Stack } from "./file/stack.ts";
+import { optionsOf } from "./setup/options.ts";
+import { validateRun } from "./setup/topology.ts";
+import { StackSystem } from "./system.ts";
+
+/** Returns once the stack is healthy. If it throws, it leaves nothing behind. */
+export async function startStack(
+  stack: Stack,
+  spec: SystemSpec,
+  context: StartContext,
+): Promise<Rig> {
+  const { env, runDir, signal, onProgress = () => undefined } = context;
+  if ((context.hostCommand ?? context.dataDir ?? context.port) !== undefined) {
+    const message = "a compose file does not support --host-command, --data or --port";
+    throw new HarnessError("BAD_SCENARIO", message, { hint: "Leave them out." });
+  }
+  validateRun(stack, spec, { targets: [] });
+  const { client: url } = optionsOf(spec);
+  const protocol = url === null ? null : await openProtocol({ stack, url, env });
+  const control = await freeAddress();
+  makeFolder(runDir);
+  signal?.throwIfAborted();
+  const bed = new StackBed(new StackProject(stack, env), spec, runDir, control);
+  const system = new StackSystem(bed, protocol, context.scenario);
+  // The teardown ends the Docker commands, and the broken bed ends the waits.
+  const interrupt = (): void => {
+    bed.breakBy(signal?.reason);
+    void system.teardown();
+  };
+  signal?.addEventListener("abort", interrupt);
+  try {
+    await system.untilReady(await bringUp(bed, onProgress));
+    await bed.links.calibrate();
+    bed.throwIfBroken();
+    return system.toRig(spec.seed);
+  } catch (error: unknown) {
+    for (const name of await system.teardown()) onProgress(`could not remove ${name}`);
+    bed.throwIfBroken();
+    throw error;
+  } finally {
+    signal?.removeEventListener("abort", interrupt);
+  }
+}
+
+/** For the control server of a live cluster. */
+async function freeAddress(): Promise<Address> {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { address, port } = server.address() as AddressInfo;
+  await once(server.close(), "close");
+  return { address, port };
+}
