@@ -18,7 +18,7 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
@@ -45,7 +45,7 @@ const assetsIn = (prefix) =>
 
 function isStale(path) {
   const source = relative("dist", path);
-  if (source.startsWith("bin/")) return !BUNDLED.has(source);
+  if (source.startsWith("bin/")) return !BUNDLED.has(source) && !source.startsWith(`${HARNESS}/`);
   if (existsSync(join(ROOT, source))) return false;
   const compiled = /^(.*)\.(?:js|js\.map|d\.ts)$/.exec(source);
   if (compiled !== null) return !existsSync(join(ROOT, `${compiled[1]}.ts`));
@@ -69,6 +69,30 @@ const PROGRAMS = {
   "machine-worker": "node/io/machine-worker.js",
   workload: "harness/workload/main.js",
   holder: "harness/systems/stack/holder/main.js",
+};
+
+/** The harness's entry points. They share chunks, so that a process has one copy of each class. */
+const HARNESS = "bin/harness";
+const HARNESS_ENTRIES = {
+  cli: "chaos/cli/main.js",
+  api: "chaos/index.js",
+  worker: "chaos/experiments/batch/worker.js",
+};
+/** Packages that most commands load. The others stay in node_modules. */
+const INLINED = ["execa", "minimatch", "pure-rand", "simple-statistics", "valibot", "ws", "yaml"];
+
+const FOR_NODE = {
+  absWorkingDir: ROOT,
+  metafile: true,
+  bundle: true,
+  platform: "node",
+  format: "esm",
+  target: "node20",
+  // Some dependencies are CommonJS and `require` Node's built-in modules.
+  banner: {
+    js: 'import { createRequire as requireOf } from "node:module";\nconst require = requireOf(import.meta.url);',
+  },
+  logLevel: "warning",
 };
 
 const LICENSES = "bin/LICENSES";
@@ -103,27 +127,57 @@ async function bundleConsole() {
   return metafile.inputs;
 }
 
-async function bundle() {
+const inDist = (entries) =>
+  Object.fromEntries(Object.entries(entries).map(([name, path]) => [name, join(DIST, path)]));
+
+/** A bundled module keeps the URL of its own file, so that it still finds its assets. */
+const keepModuleUrls = {
+  name: "keep-module-urls",
+  setup(bundler) {
+    bundler.onLoad({ filter: /\.js$/ }, ({ path }) => {
+      if (!path.startsWith(DIST + sep)) return undefined;
+      const own = JSON.stringify(relative(join(DIST, HARNESS), path).replaceAll(sep, "/"));
+      const source = readFileSync(path, "utf8");
+      if (/import\.meta\.(?!url)/.test(source)) throw new Error(`${path}: use import.meta.url`);
+      const url = `new URL(${own}, import.meta.url).href`;
+      return { contents: source.replaceAll("import.meta.url", url) };
+    });
+  },
+};
+
+async function bundleHarness() {
+  const { dependencies, optionalDependencies } = JSON.parse(
+    readFileSync(join(ROOT, "package.json"), "utf8"),
+  );
+  const packages = Object.keys({ ...dependencies, ...optionalDependencies });
   const { metafile } = await build({
-    absWorkingDir: ROOT,
-    metafile: true,
-    entryPoints: Object.fromEntries(
-      Object.entries(PROGRAMS).map(([name, path]) => [name, join(DIST, path)]),
-    ),
+    ...FOR_NODE,
+    entryPoints: inDist(HARNESS_ENTRIES),
+    outdir: join(DIST, HARNESS),
+    splitting: true,
+    external: packages.filter((name) => !INLINED.includes(name)),
+    plugins: [keepModuleUrls],
+  });
+  for (const path of filesIn(join("dist", HARNESS))) {
+    if (!(path.replaceAll(sep, "/") in metafile.outputs)) rmSync(join(ROOT, path));
+  }
+  return metafile.inputs;
+}
+
+async function bundlePrograms() {
+  const { metafile } = await build({
+    ...FOR_NODE,
+    entryPoints: inDist(PROGRAMS),
     outdir: join(DIST, "bin"),
-    bundle: true,
-    platform: "node",
-    format: "esm",
-    target: "node20",
     // Needed only for a user's TypeScript file, and it loads its own files at run time.
     external: ["jiti"],
-    // Some dependencies are CommonJS and `require` Node's built-in modules.
-    banner: {
-      js: 'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);',
-    },
-    logLevel: "warning",
   });
-  writeLicenses(Object.keys({ ...metafile.inputs, ...(await bundleConsole()) }));
+  return metafile.inputs;
+}
+
+async function bundle() {
+  const inputs = await Promise.all([bundlePrograms(), bundleHarness(), bundleConsole()]);
+  writeLicenses(inputs.flatMap(Object.keys));
 }
 
 const start = performance.now();

@@ -1,7 +1,9 @@
 #!/usr/bin/env node
 import { existsSync } from "node:fs";
 
-const main = new URL("../../dist/chaos/cli/main.js", import.meta.url);
+// The bundle starts faster. With --enable-source-maps, stack traces name the source files instead.
+const entry = process.sourceMapsEnabled ? "chaos/cli/main.js" : "bin/harness/cli.js";
+const main = new URL(`../../dist/${entry}`, import.meta.url);
 if (existsSync(main)) {
   await import(main.href);
 } else {

@@ -55,6 +55,14 @@ export function transpile(file: string, source: string): string {
   throw new Error(`${file}: ${ts.flattenDiagnosticMessageText(first.messageText, "\n")}`);
 }
 
+/** The bundles hold the correct code, so a planted copy must load these modules instead. */
+const BUNDLES = {
+  "host.js": "../node/main.js",
+  "harness/cli.js": "../../chaos/cli/main.js",
+  "harness/api.js": "../../chaos/index.js",
+  "harness/worker.js": "../../chaos/experiments/batch/worker.js",
+};
+
 /** Folder with a runnable copy; the caller removes it. Needs a fresh build. */
 export function plant(root: string, mutation: Mutation): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-planted-"));
@@ -67,8 +75,9 @@ export function plant(root: string, mutation: Mutation): string {
     mkdirSync(dirname(built), { recursive: true });
     writeFileSync(built, transpile(file, source));
   }
-  // The bundle still holds the correct code, so real processes must load the modules instead.
-  writeFileSync(join(folder, "dist/bin/host.js"), 'import "../node/main.js";\n');
+  for (const [bundle, module] of Object.entries(BUNDLES)) {
+    writeFileSync(join(folder, "dist/bin", bundle), `export * from "${module}";\n`);
+  }
   return folder;
 }
 

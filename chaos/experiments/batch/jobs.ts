@@ -36,7 +36,7 @@ export interface Jobs {
 /** @throws HarnessError NOT_BUILT */
 export function openJobs(count: number, { cwd, env, signal }: Place): Jobs {
   const pool = new Piscina<JobRequest, JobAnswer>({
-    filename: builtFile("chaos/experiments/batch/worker.js"),
+    filename: builtFile("bin/harness/worker.js"),
     name: "runSeed",
     // Waiting in Atomics would keep an idle thread from closing its ports.
     atomics: "disabled",
