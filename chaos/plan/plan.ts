@@ -33,7 +33,7 @@ import { countSchema, PROTECTIONS, type Protection, planStepsSchema } from "./st
 import { systemEntries } from "./system.ts";
 import { clusterSpec } from "./topology.ts";
 import { vmEntries } from "./vms.ts";
-import { workloadFor } from "./workloads.ts";
+import { enoughFor, workloadFor } from "./workloads.ts";
 
 export const seedSchema = wholeNumber(Number.MIN_SAFE_INTEGER);
 
@@ -85,6 +85,10 @@ const planSchema = v.strictObject({
       ...clientsEntries,
     }),
     afterServiceMs: countSchema,
+    /** Replies to the probe that end each of the three phases before its time is up. */
+    enough: v.exactOptional(
+      v.strictObject({ warmUp: countSchema, calm: countSchema, afterService: countSchema }),
+    ),
     probePeriodMs: v.pipe(v.number(), v.minValue(0.1)),
   }),
   steps: planStepsSchema,
@@ -197,7 +201,14 @@ function loadOf(
     thinkMs: thinkMs ?? spec.thinkMs,
     calmMs: calmMs ?? spec.calmMs,
   };
-  return { name, ...load, spec: { ...spec, ...given, ...(idle > 0 ? { idleClients: idle } : {}) } };
+  // A scenario that sets the baseline's length wants fixed times.
+  const enough = calmMs === undefined && !swarm ? enoughFor(name, { bed, system, guest }) : null;
+  return {
+    name,
+    ...load,
+    ...(enough === null ? {} : { enough }),
+    spec: { ...spec, ...given, ...(idle > 0 ? { idleClients: idle } : {}) },
+  };
 }
 
 /**

@@ -47,6 +47,31 @@ const CLIENTS = {
   sim: { clients: 4, thinkMs: 100, probePeriodMs: 10 },
 } as const satisfies Record<BedName, object>;
 
+/**
+ * Pause of the reference clients on a real WebAssembly VM. With the bed's pause they would saturate
+ * two cores, and write latency would measure the machine's queue instead of the pair.
+ */
+const PACED_THINK_MS = 40;
+
+/** Replies to the probe: for the JIT compilers, for the baseline's percentiles, and after a fault. */
+const ENOUGH = { warmUp: 150, calm: 250, afterService: 500 } as const;
+
+interface Target {
+  readonly bed: BedName;
+  readonly system?: string | undefined;
+  readonly guest?: string | undefined;
+}
+
+/** Other servers and native guests have caches, pools and timers that need the full times. */
+function isRealWasm(of: Target): boolean {
+  return !isSimulated(of.bed) && hasCapability(of, "vm") && guestOf(of).wasm !== undefined;
+}
+
+/** Null if the workload's phases always last their full time. */
+export function enoughFor(name: string, of: Target): typeof ENOUGH | null {
+  return name === "reference" && isRealWasm(of) ? ENOUGH : null;
+}
+
 const SIM_THINK_MIN_MS = 95;
 
 /**
@@ -65,13 +90,10 @@ const SERVER_SWARM_PROBE = 20;
  */
 export function workloadFor(
   name: string,
-  of: {
-    readonly bed: BedName;
+  of: Target & {
     readonly seed: number;
     readonly clients: Required<Pick<WorkloadSpec, "sites" | "keys">>;
     readonly swarm: boolean;
-    readonly system?: string | undefined;
-    readonly guest?: string | undefined;
   },
 ): {
   readonly spec: Omit<
@@ -87,7 +109,7 @@ export function workloadFor(
   const { kind, warmUpMs, calmMs, afterServiceMs, valueBytes = VALUE_BYTES } = shape;
   const { clients, probePeriodMs, ...bed } = CLIENTS[of.bed];
   const thinkMs = Math.max(
-    shape.thinkMs ?? bed.thinkMs,
+    shape.thinkMs ?? (SHAPES.has(name) && isRealWasm(of) ? PACED_THINK_MS : bed.thinkMs),
     isSimulated(of.bed) ? SIM_THINK_MIN_MS : 0,
   );
   const load = { kind, clients, thinkMs, valueBytes, warmUpMs, calmMs, seed: of.seed };

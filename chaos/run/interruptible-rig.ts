@@ -24,6 +24,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
   const guarded = (workload: Workload): Workload => ({
     phase: (name) => finish(() => workload.phase(name)),
     inFlightWrites: () => workload.inFlightWrites(),
+    probeReplies: () => workload.probeReplies?.() ?? 0,
     finish: (deadline) => wait(() => workload.finish(deadline)),
   });
   const waits = isSimulated(rig.bed) ? slicedWaits(rig, signal) : rig;

@@ -15,6 +15,7 @@ import { recordAudit } from "./compare-disks.ts";
 import { interruptibleRig } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { describeHosts, waitForConvergence } from "./timeline/converge.ts";
+import { afterReplies, repliesAfterService } from "./timeline/enough.ts";
 import { Injections } from "./timeline/injections.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
 import { isSplitExpected } from "./verdict/judge.ts";
@@ -75,14 +76,16 @@ export class RunSession {
   /** Starts the clients and returns after their warm-up and baseline. */
   async startLoad(load: Plan["workload"] = this.plan.workload): Promise<Workload> {
     const { rig, injections } = this;
-    const { spec, probePeriodMs } = load;
+    const { spec, probePeriodMs, enough } = load;
     this.plan = { ...this.plan, workload: load };
     const workload = await rig.startWorkload({ ...spec, probePeriodMs });
     this.#workload = workload;
     this.onProgress(`load: ${load.name}, ${describeLoad(load)}`);
-    await injections.until(rig.now() + spec.warmUpMs * 1_000);
+    const run = (ms: number, replies?: number): Promise<boolean> =>
+      injections.waitFor(afterReplies(workload, replies), rig.now() + ms * 1_000);
+    await run(spec.warmUpMs, enough?.warmUp);
     await workload.phase("calm");
-    await injections.until(rig.now() + spec.calmMs * 1_000);
+    await run(spec.calmMs, enough?.calm);
     await workload.phase("fault");
     return workload;
   }
@@ -150,7 +153,9 @@ export class RunSession {
   async #converge(): Promise<boolean> {
     const { rig, plan } = this;
     const last = Math.max(rig.now(), ...this.injections.all.map(({ at }) => at));
-    const convergedAt = await waitForConvergence(rig, plan, last + patienceUs(plan));
+    const replies = repliesAfterService(plan, this.injections);
+    const startProof = (): (() => boolean) => afterReplies(this.#workload, replies);
+    const convergedAt = await waitForConvergence(rig, plan, last + patienceUs(plan), startProof);
     if (convergedAt !== null && this.#workload !== null) await untilAnswering(rig, convergedAt);
     const found = { converge: plan.converge, hosts: describeHosts(rig) };
     if (convergedAt === null) rig.report("not-converged", found);

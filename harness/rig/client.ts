@@ -58,6 +58,8 @@ export interface Workload {
   phase(name: "calm" | "fault"): Promise<void>;
   /** Exact in `sim`; as last reported in `local`. */
   inFlightWrites(): number;
+  /** Successful writes of the probe that has had the fewest, as last reported. */
+  probeReplies?(): number;
   /** Stops the load, then reads every key with role `readback` to complete the history. */
   finish(deadline: Micros): Promise<void>;
 }

@@ -7,7 +7,7 @@
  *
  * stdout has one JSON document per line:
  * - `{"ready":true}` once the guest has replied at every site
- * - `{"inFlightWrites":n}`
+ * - `{"inFlightWrites":n}` and `{"probeReplies":n}`, when they change
  * - `{"finishing":true}` every second from `finish` on
  * - `{"failed":message,"hint":text}` before it exits, if it finds no service or the workload is broken
  * - `{"done":true,"operations":{"ok":n,"fail":n,"info":n}}` once the history is complete
@@ -21,7 +21,7 @@ import { openHistory } from "../record/writer.ts";
 import { HarnessError } from "../support/errors.ts";
 import { guestEndpoint } from "./clients/guest-endpoint.ts";
 import { realClock } from "./real-clock.ts";
-import { createRecorder, type Recorder } from "./recorder.ts";
+import { createRecorder } from "./recorder.ts";
 import { loadWorkload } from "./registry.ts";
 import { type LoadOptions, RunningLoad } from "./workload.ts";
 import { readWorkloadFile, type WorkloadFile } from "./workload-file.ts";
@@ -56,13 +56,14 @@ function tell(document: unknown, then: () => void = () => undefined): void {
   toBed(`${JSON.stringify(document)}\n`, then);
 }
 
-function tellInFlightWrites(recorder: Recorder): NodeJS.Timeout {
-  let told = -1;
+function tellCounts(load: RunningLoad): NodeJS.Timeout {
+  const told = { inFlightWrites: -1, probeReplies: 0 };
   return setInterval(() => {
-    const inFlightWrites = recorder.inFlightWrites();
-    if (inFlightWrites === told) return;
-    told = inFlightWrites;
-    tell({ inFlightWrites });
+    for (const name of ["inFlightWrites", "probeReplies"] as const) {
+      const count = load[name]();
+      if (count !== told[name]) tell({ [name]: count });
+      told[name] = count;
+    }
   }, TELL_EVERY_MS);
 }
 
@@ -144,7 +145,7 @@ async function main(): Promise<void> {
   workload = await startLoad(file, { recorder, clock: realClock(now), onError });
   if (workload === null) return;
   tell({ ready: true });
-  const telling = tellInFlightWrites(recorder);
+  const telling = tellCounts(workload);
 }
 
 process.on("uncaughtException", crash);

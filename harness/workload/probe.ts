@@ -13,6 +13,8 @@ import { createSlotPool } from "./recorder.ts";
 export interface Probe extends Loop {
   /** Keys that may exist, oldest first. Excludes keys whose write is in flight or failed. */
   readonly live: AgedQueue<string>;
+  /** Operations that have succeeded. */
+  replies(): number;
 }
 
 export interface ProbeOptions {
@@ -41,6 +43,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
   const slots = createSlotPool(seat.recorder);
   let hasOpened = false;
   let slot = 0;
+  let replies = 0;
   const opened = (): void => {
     hasOpened = true;
   };
@@ -52,11 +55,13 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
     slot += 1;
     slots.start(choice, session, (ending) => {
       if (choice.f === "write" && ending.kind !== "fail") live.push(choice.key);
+      if (ending.kind === "ok") replies += 1;
       ended?.(ending);
     });
   };
   return {
     live,
+    replies: () => replies,
     stop: startTimetable(clock, periodUs, issue, late),
     close() {
       for (const session of sessions) session.close();

@@ -130,6 +130,11 @@ export class RunningLoad implements Workload {
     return this.#options.recorder.inFlightWrites();
   }
 
+  probeReplies(): number {
+    const counts = this.#probing.map(({ probe }) => probe.replies());
+    return counts.length === 0 ? 0 : Math.min(...counts);
+  }
+
   /** Each reply renews the time until the deadline, since a longer run has more keys to read. */
   async finish(due: Micros): Promise<void> {
     const { clock, recorder, spec, replicas } = this.#options;

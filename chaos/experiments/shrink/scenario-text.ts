@@ -63,7 +63,7 @@ function scenarioOf(plan: Plan, name: string): object {
       ...(thinkMs >= 1 ? { thinkMs } : {}),
       idle,
     },
-    calmMs,
+    ...(workload.enough === undefined ? { calmMs } : {}),
     ...(plan.swarm ? { swarm: true } : {}),
     steps: plan.steps.map(stepOf),
     converge,

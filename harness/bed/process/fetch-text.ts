@@ -1,25 +1,37 @@
+import { once } from "node:events";
+import { request as httpRequest, type IncomingMessage } from "node:http";
+import { text as readText } from "node:stream/consumers";
 import { messageOf } from "../../support/errors.ts";
 
+export interface TextRequest {
+  readonly method: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
+}
+
 /**
- * One HTTP request with a deadline.
+ * One HTTP request with a deadline, on a connection of its own. It avoids `fetch`, whose first call
+ * compiles a parser and so delays the start of a cluster.
  *
- * Node 20's first `fetch` never settles if the server closes the connection at once. The timer of
- * `AbortSignal.timeout` does not keep the process alive, so it would exit without a message.
- *
- * @throws Error that names the cause, which `fetch` hides behind "fetch failed"
+ * @throws Error that names the cause
  */
 export async function fetchText(
   url: string,
-  init: RequestInit,
+  { method, headers = {}, body }: TextRequest,
   withinMs: number,
 ): Promise<{ readonly status: number; readonly text: string }> {
+  const send = url.startsWith("https:") ? (await import("node:https")).request : httpRequest;
   const deadline = new AbortController();
   const timer = setTimeout(() => deadline.abort(), withinMs);
   try {
-    const response = await fetch(url, { ...init, signal: deadline.signal });
-    return { status: response.status, text: await response.text() };
+    const request = send(url, { method, headers, agent: false, signal: deadline.signal });
+    // After the response has begun, its stream reports the error too.
+    request.on("error", () => undefined).end(body);
+    const [response] = (await once(request, "response")) as [IncomingMessage];
+    return { status: response.statusCode ?? 0, text: await readText(response) };
   } catch (cause: unknown) {
-    const reason = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause;
+    // A name with several addresses fails with one error for each.
+    const reason: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
     const why = deadline.signal.aborted ? `no answer within ${withinMs} ms` : messageOf(reason);
     throw new Error(why, { cause });
   } finally {

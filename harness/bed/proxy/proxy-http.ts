@@ -75,11 +75,8 @@ async function call(
   { method, url, body }: { readonly method: string; readonly url: string; readonly body: unknown },
   deadlineMs: number,
 ): Promise<string> {
-  const init: RequestInit = { method };
-  if (body !== undefined) {
-    init.body = JSON.stringify(body);
-    init.headers = { "content-type": "application/json" };
-  }
+  const headers = { "content-type": "application/json" };
+  const init = body === undefined ? { method } : { method, headers, body: JSON.stringify(body) };
   const { status, text } = await fetchText(url, init, deadlineMs);
   if (status >= 400) throw new Error(`status ${status}: ${text.trim().slice(0, 500)}`);
   return text;

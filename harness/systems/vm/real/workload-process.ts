@@ -19,9 +19,11 @@ const READY_DEADLINE_MS = 25_000;
 /** After their deadline, the clients may be silent for this long. */
 const FINISH_GRACE_MS = 5_000;
 
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const LineSchema = v.union([
   v.object({ ready: v.literal(true) }),
-  v.object({ inFlightWrites: v.pipe(v.number(), v.safeInteger(), v.minValue(0)) }),
+  v.object({ inFlightWrites: count }),
+  v.object({ probeReplies: count }),
   v.object({ done: v.literal(true) }),
   v.object({ finishing: v.literal(true) }),
   v.object({ failed: v.string(), hint: v.string() }),
@@ -70,6 +72,7 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
       return Promise.resolve();
     },
     inFlightWrites: () => heard.inFlightWrites(),
+    probeReplies: () => heard.probeReplies(),
     async finish(deadline) {
       child.stdin.write(`finish ${deadline}\n`);
       const spanMs = Math.max(0, deadline - clock.now()) / 1_000 + FINISH_GRACE_MS;
@@ -104,12 +107,14 @@ interface Heard {
   readonly ready: Promise<void>;
   readonly done: Promise<void>;
   inFlightWrites(): number;
+  probeReplies(): number;
   /** How often it has reported that it is still reading back. */
   heartbeats(): number;
 }
 
 function listen(child: Child, { onChange, onError }: WorkloadOptions): Heard {
   let inFlightWrites = 0;
+  let probeReplies = 0;
   let heartbeats = 0;
   const ready = settleable();
   const done = settleable();
@@ -125,6 +130,7 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions): Heard {
     }
     if ("ready" in line.value) ready.resolve();
     if ("inFlightWrites" in line.value) inFlightWrites = line.value.inFlightWrites;
+    if ("probeReplies" in line.value) probeReplies = line.value.probeReplies;
     if ("finishing" in line.value) heartbeats += 1;
     if ("failed" in line.value) {
       const error = new HarnessError("WORKLOAD_FAILED", line.value.failed, line.value);
@@ -153,6 +159,7 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions): Heard {
     ready: ready.promise,
     done: done.promise,
     inFlightWrites: () => inFlightWrites,
+    probeReplies: () => probeReplies,
     heartbeats: () => heartbeats,
   };
 }
