@@ -1,4 +1,4 @@
-/** Worker threads for simulated runs, each of which keeps one core busy. */
+/** Worker threads for runs. A simulated run keeps one core busy; a real one drives a cluster. */
 import { MessageChannel, type MessagePort } from "node:worker_threads";
 import { Piscina } from "piscina";
 import { decodeError, type SentError } from "../../../harness/support/errors.ts";
@@ -11,6 +11,8 @@ import type { Place } from "./types.ts";
 export interface JobSetting {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** The CPUs of the thread and of the processes that it starts. Default: all. */
+  readonly cpus: readonly number[] | undefined;
 }
 
 export interface JobRequest {
@@ -34,7 +36,8 @@ export interface Jobs {
 }
 
 /** @throws HarnessError NOT_BUILT */
-export function openJobs(count: number, { cwd, env, signal }: Place): Jobs {
+export function openJobs(count: number, place: Place, cpus?: readonly number[]): Jobs {
+  const { cwd, env, signal } = place;
   const pool = new Piscina<JobRequest, JobAnswer>({
     filename: builtFile("bin/harness/worker.js"),
     name: "runSeed",
@@ -42,7 +45,7 @@ export function openJobs(count: number, { cwd, env, signal }: Place): Jobs {
     atomics: "disabled",
     minThreads: count,
     maxThreads: count,
-    workerData: { cwd, env: { ...env } } satisfies JobSetting,
+    workerData: { cwd, env: { ...env }, cpus } satisfies JobSetting,
   });
   // A thread that dies during a run rejects that run. An idle one is replaced.
   pool.on("error", () => undefined);

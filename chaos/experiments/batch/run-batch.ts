@@ -1,25 +1,27 @@
-/** Runs a list of tasks: simulated ones in parallel, then real-time ones one at a time. */
+/** Runs a list of tasks: simulated ones in parallel, then real ones as far as cores allow. */
 
 import { setImmediate } from "node:timers/promises";
-import { isSimulated } from "../../../harness/record/beds.ts";
+import { type BedName, isSimulated, usesChildProcesses, usesContainers } from "../../../harness/record/beds.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunOutcome } from "../../run/run.ts";
-import { drain, openJobs } from "./jobs.ts";
+import { drain, type Jobs, openJobs } from "./jobs.ts";
 import type { Task } from "./plan-batch.ts";
 import type { Place } from "./types.ts";
 
 export interface BatchOptions {
   /** Threads for simulated runs. Default: one for each core. */
   readonly jobs?: number | undefined;
+  /** The CPUs of each cluster of child processes that runs beside others. Default: one at a time. */
+  readonly clusters?: readonly (readonly number[])[];
   readonly onResult: (run: RunEntry, done: number) => void;
 }
 
 /** After Ctrl-C no task starts, and the result holds the runs that finished. */
 export async function runBatch(
   tasks: readonly Task[],
-  { jobs = defaultJobs(), onResult }: BatchOptions,
+  { jobs = defaultJobs(), clusters = [], onResult }: BatchOptions,
   place: Place,
 ): Promise<readonly RunEntry[]> {
   const runs: RunEntry[] = [];
@@ -37,25 +39,24 @@ export async function runBatch(
       return true;
     });
   };
-  const simulated = tasks.filter(({ scenario }) => isSimulated(scenario.bed));
-  const count = Math.min(jobs, simulated.length);
-  if (count > 1) {
-    const threads = openJobs(count, place);
-    const runners = threads.runners.map(
-      (run) => (task: Task) => run(task.scenario.asked, task.seed),
-    );
+  const runOn = async (list: readonly Task[], pools: readonly Jobs[]): Promise<void> => {
+    const runners = pools
+      .flatMap((pool) => pool.runners)
+      .map((run) => (task: Task) => run(task.scenario.asked, task.seed));
     try {
-      await runAll(simulated, runners);
+      await runAll(list, runners.length === 0 ? [runHere] : runners);
     } finally {
-      await threads.close();
+      await Promise.all(pools.map((pool) => pool.close()));
     }
-  } else {
-    await runAll(simulated, [runHere]);
-  }
-  await runAll(
-    tasks.filter(({ scenario }) => !isSimulated(scenario.bed)),
-    [runHere],
-  );
+  };
+  const onBed = (isIt: (bed: BedName) => boolean): readonly Task[] =>
+    tasks.filter(({ scenario }) => isIt(scenario.bed));
+  const simulated = onBed(isSimulated);
+  const count = Math.min(jobs, simulated.length);
+  await runOn(simulated, count > 1 ? [openJobs(count, place)] : []);
+  const pinned = clusters.map((cpus) => openJobs(1, place, cpus));
+  await runOn(onBed(usesChildProcesses), pinned);
+  await runOn(onBed(usesContainers), []);
   return inRunOrder(runs);
 }
 

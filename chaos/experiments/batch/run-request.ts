@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import { isSimulated, usesChildProcesses } from "../../../harness/record/beds.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
+import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { loadSystem, requireLoaded, systemOf } from "../../../harness/systems/registry.ts";
@@ -32,7 +33,7 @@ export interface RunFlags extends ReportOptions, GateOptions, LoadFlags {
   readonly baseline?: string | undefined;
   readonly seed?: number | undefined;
   readonly seeds?: SeedRange | undefined;
-  /** Threads of a simulated batch; undefined: one for each core. */
+  /** Runs of a batch at once; undefined: as many as the cores allow. */
   readonly jobs?: number | undefined;
   readonly bed?: BedName | undefined;
   readonly level?: Level | undefined;
@@ -140,10 +141,17 @@ function refuseOutsideLocal({ bed }: ScenarioRuns, { hostCommand, keep, seeds }:
 }
 
 function refuseJobs({ bed }: ScenarioRuns, { jobs, seeds }: RunFlags): void {
-  if (jobs === undefined || (seeds !== undefined && isSimulated(bed))) return;
+  if (jobs === undefined) return;
+  if (seeds === undefined)
+    throw new UsageError("--jobs is for many runs", "Add --seeds, or leave it out.");
+  if (isSimulated(bed) || jobs === 1) return;
+  if (!usesChildProcesses(bed))
+    throw new UsageError(`bed ${bed} runs one cluster at a time`, "Leave --jobs out.");
+  const most = Math.max(1, coreSets(jobs).length);
+  if (most >= jobs) return;
   throw new UsageError(
-    "--jobs is for many seeds in bed sim",
-    "Leave it out: parallel real-time runs would distort the timings.",
+    `--jobs ${jobs} needs ${jobs * CLUSTER_CORES.min} cores, ${jobs} GiB of memory and taskset`,
+    `Use --jobs ${most}: clusters that share cores would distort each other's timings.`,
   );
 }
 

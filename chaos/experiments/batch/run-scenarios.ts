@@ -1,5 +1,7 @@
 /** Runs the scenarios of a request and compares them with its baseline. */
 import { randomInt } from "node:crypto";
+import { usesChildProcesses } from "../../../harness/record/beds.ts";
+import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { Comparison, RunEntry, RunSummary } from "../../../reports/ci/summary.ts";
 import { describeRun } from "../../../reports/text/results.ts";
@@ -83,13 +85,31 @@ async function runMany(request: RunRequest, context: RunContext): Promise<RunRes
   context.progress(`starting ${tasks.length} ${tasks.length === 1 ? "run" : "runs"}`);
   const onResult = (run: RunEntry, done: number): void =>
     context.progress(`[${done}/${tasks.length}] ${describeRun(run)}`);
-  const runs = await (context.runElsewhere ?? runBatch)(tasks, { jobs, onResult }, context);
+  const { runElsewhere } = context;
+  const clusters = runElsewhere === undefined ? clustersFor(tasks, jobs, context) : [];
+  const runs = await (runElsewhere ?? runBatch)(tasks, { jobs, clusters, onResult }, context);
   const problems = tasks.length === 0 ? ["every scenario was skipped"] : [];
   if (context.signal.aborted)
     problems.push(`interrupted after ${runs.length} of ${tasks.length} runs`);
   const baseline = await compare(runs, request, context);
   const results = { commit, runs, skipped, problems, baseline, shard };
   return { summary: summarizeResults({ command: "run", ...results }), files, only: null };
+}
+
+/** Decides how many real clusters run at once, and says so unless the default is one. */
+function clustersFor(
+  tasks: readonly Task[],
+  jobs: number | undefined,
+  { progress }: RunContext,
+): ReturnType<typeof coreSets> {
+  const { length } = tasks.filter(({ scenario }) => usesChildProcesses(scenario.bed));
+  if (length < 2 || jobs === 1) return [];
+  const sets = coreSets(jobs).slice(0, length);
+  const [first] = sets;
+  if (first !== undefined) progress(`${sets.length} clusters at a time, ${first.length} CPUs each`);
+  else if (jobs !== undefined)
+    progress(`one cluster at a time: each needs ${CLUSTER_CORES.min} cores of its own`);
+  return sets;
 }
 
 async function compare(

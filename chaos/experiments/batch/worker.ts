@@ -2,14 +2,17 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { workerData } from "piscina";
+import { pinThread } from "../../../harness/support/core-sets.ts";
 import { encodeError, HarnessError } from "../../../harness/support/errors.ts";
+import { loadSystem } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import type { JobAnswer, JobRequest, JobSetting } from "./jobs.ts";
 import { planRunner } from "./plan-runs.ts";
 import { prepareRuns, type ScenarioRuns } from "./scenario-runs.ts";
 
-const { cwd, env } = workerData as JobSetting;
+const { cwd, env, cpus } = workerData as JobSetting;
+if (cpus !== undefined) pinThread(cpus);
 const interruption = new AbortController();
 /** The last scenario loaded. */
 let runs: ScenarioRuns | undefined;
@@ -23,6 +26,7 @@ export async function runSeed({ asked, seed, plan, stop }: JobRequest): Promise<
     }
     if (runs === undefined || !isDeepStrictEqual(runs.asked, asked)) {
       // Each thread loads the files that the user named.
+      if (asked.system !== undefined) await loadSystem(asked.system, cwd);
       await loadGuest(asked.guest, cwd);
       await loadWorkload(asked.workload, cwd);
       runs = prepareRuns(asked, { cwd, env, signal: interruption.signal });
