@@ -38,7 +38,7 @@ import { type Row, unmeasured } from "./row.ts";
 import { runs } from "./runs.ts";
 import { writeSection } from "./section.ts";
 import { simulator } from "./simulator.ts";
-import { speed } from "./speed.ts";
+import { speed, testTime } from "./speed.ts";
 import { stacks } from "./stacks.ts";
 import { stalls } from "./stalls.ts";
 import { standstills } from "./standstill.ts";
@@ -75,6 +75,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   standstill: { title: "Hangs and blackholes at Level 2, `local`", measure: standstills },
   stalls: { title: "Component failures at Level 2, `local`", measure: stalls },
   speed: { title: "Speed against the last release", measure: speed },
+  "test-time": { title: "`npm test` against the last release", measure: testTime },
   vms: { title: "Ten VMs against one at Level 2, `local`", measure: tenVms },
   "protection-cost": {
     title: "Protected against unprotected throughput, `local`",
