@@ -2,14 +2,14 @@
 
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
 import { readDataFile } from "./data-file.ts";
 import { nearestNames } from "./nearest.ts";
 import { parseScenario, type Scenario } from "./scenario.ts";
 import { mistakeOf } from "./targets.ts";
 
-const FOLDER = fileURLToPath(new URL("../scenarios/", import.meta.url));
+const FOLDER = join(packageRoot(), "dist/chaos/scenarios");
 const ENDING = ".yaml";
 /** Room for the most steps allowed, and small enough to parse in under a second. */
 const FILE_BYTES_MAX = 262_144;

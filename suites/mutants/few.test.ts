@@ -2,11 +2,10 @@
  * Goal: the checkers and invariants see a real mistake; the whole list is the business of `npm run mutants`.
  * Method: some of the mutations, each in a copy of the built program, which runs random plans until one fails.
  */
-import { rmSync } from "node:fs";
 import t from "tap";
 import { LOCKSTEP_MUTATIONS } from "./mutations/lockstep.ts";
 import { MUTATIONS } from "./mutations.ts";
-import { hunt, plant } from "./plant.ts";
+import { hunt } from "./plant.ts";
 
 const ROOT = process.cwd();
 const RUNS_MAX = 200;
@@ -23,12 +22,8 @@ for (const name of FEW) {
   await t.test(`found within ${RUNS_MAX} runs: ${name}`, async (t) => {
     const mutation = MUTATIONS.find((one) => one.name === name);
     if (mutation === undefined) throw new Error(`there is no mutation "${name}"`);
-    const folder = plant(ROOT, mutation);
     const level = LOCKSTEP_MUTATIONS.includes(mutation) ? 3 : 2;
-    t.teardown(() => {
-      rmSync(folder, { recursive: true, force: true });
-    });
-    const [found] = await hunt(folder, { firstSeeds: [1], runsMax: RUNS_MAX, level });
+    const [found] = await hunt(ROOT, mutation, { firstSeeds: [1], runsMax: RUNS_MAX, level });
     t.type(found?.runs, "number", "some seed fails");
     t.comment(`run ${found?.runs}, seed ${found?.seed} of ${found?.name}: ${found?.why[0]}`);
   });

@@ -4,7 +4,7 @@
  * [--jobs 2]. See docs/internals/mutation-testing.md.
  */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -14,7 +14,7 @@ import type { Mutation } from "./mutations/mutation.ts";
 import { POOL_MUTATIONS } from "./mutations/pool.ts";
 import { MUTATIONS } from "./mutations.ts";
 import { failureOf, planOf } from "./one-plan.ts";
-import { hunt, plant, type Sought } from "./plant.ts";
+import { hunt, type Sought } from "./plant.ts";
 import { finderOf, type HuntRow, inOrder, isSettled, renderTable, rowOf, rowsOf } from "./table.ts";
 
 const PLANS_MAX = 500;
@@ -25,14 +25,8 @@ const TABLE = resolve(ROOT, ".faultline/mutants.md");
 const MISSED_STATUS = 1;
 
 async function huntOne(mutation: Mutation, tries: number, runsMax: number) {
-  const folder = plant(ROOT, mutation);
   const firstSeeds = Array.from({ length: tries }, (_, one) => 1 + one * TRY_SEEDS);
-  const found = await hunt(folder, {
-    firstSeeds,
-    runsMax,
-    level: levelOf(mutation),
-    only: mutation.only,
-  }).finally(() => rmSync(folder, { recursive: true, force: true }));
+  const found = await hunt(ROOT, mutation, { firstSeeds, runsMax, level: levelOf(mutation) });
   process.stderr.write(`${mutation.name}: ${found.map(say).join(", ")}\n`);
   return found;
 }

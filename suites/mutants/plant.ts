@@ -1,10 +1,11 @@
 /** A copy of the built program with one mistake in it, and how many seeds it takes to find. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join, relative } from "node:path";
+import { build, type Plugin, transformSync } from "esbuild";
 import { execa } from "execa";
-import ts from "typescript";
 import * as v from "valibot";
+import { messageOf } from "../../harness/support/errors.ts";
 import type { Edit, Mutation } from "./mutations/mutation.ts";
 
 /** File by file, what it becomes. */
@@ -40,19 +41,20 @@ function apply(source: string, { file, find, replace }: Edit, name: string): str
  * @throws Error when it cannot be parsed
  */
 export function transpile(file: string, source: string): string {
-  const { outputText, diagnostics = [] } = ts.transpileModule(source, {
-    fileName: file,
-    reportDiagnostics: true,
-    compilerOptions: {
-      target: ts.ScriptTarget.ES2023,
-      module: ts.ModuleKind.ESNext,
-      verbatimModuleSyntax: true,
-      rewriteRelativeImportExtensions: true,
-    },
-  });
-  const [first] = diagnostics;
-  if (first === undefined) return outputText;
-  throw new Error(`${file}: ${ts.flattenDiagnosticMessageText(first.messageText, "\n")}`);
+  try {
+    const { code } = transformSync(source, { loader: "ts", target: "es2023" });
+    return code.replaceAll(/(from |import\()"(\.[^"]*)\.ts"/g, '$1"$2.js"');
+  } catch (cause: unknown) {
+    throw new Error(`${file}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** The built files that a mutation changes, by their path below `dist/`. */
+function builtWith(root: string, mutation: Mutation): ReadonlyMap<string, string> {
+  const planted = mutate(mutation, (file) => readFileSync(join(root, file), "utf8"));
+  return new Map(
+    [...planted].map(([file, source]) => [file.replace(/\.ts$/, ".js"), transpile(file, source)]),
+  );
 }
 
 /** The bundles hold the correct code, so a planted copy must load these modules instead. */
@@ -66,14 +68,12 @@ const BUNDLES = {
 /** Folder with a runnable copy; the caller removes it. Needs a fresh build. */
 export function plant(root: string, mutation: Mutation): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-planted-"));
-  cpSync(join(root, "dist"), join(folder, "dist"), { recursive: true });
+  const filter = (path: string): boolean => !/\.(map|d\.ts)$|\/bin\/harness\/./.test(path);
+  cpSync(join(root, "dist"), join(folder, "dist"), { recursive: true, filter });
   cpSync(join(root, "package.json"), join(folder, "package.json"));
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
-  const planted = mutate(mutation, (file) => readFileSync(join(root, file), "utf8"));
-  for (const [file, source] of planted) {
-    const built = join(folder, "dist", file.replace(/\.ts$/, ".js"));
-    mkdirSync(dirname(built), { recursive: true });
-    writeFileSync(built, transpile(file, source));
+  for (const [file, code] of builtWith(root, mutation)) {
+    writeFileSync(join(folder, "dist", file), code);
   }
   for (const [bundle, module] of Object.entries(BUNDLES)) {
     writeFileSync(join(folder, "dist/bin", bundle), `export * from "${module}";\n`);
@@ -88,23 +88,58 @@ export interface HuntOptions {
   readonly runsMax: number;
   /** Protection of the plans. */
   readonly level: 1 | 2 | 3;
-  readonly only?: string | undefined;
 }
 
 /**
- * Runs drawn plans in the planted program until one fails, once for each try (seek.ts). A broken rig is no finding, and neither is a crash.
- *
- * @returns what each try came to
+ * Runs random plans against a mutant until one fails, once for each try (seek.ts). A broken run or
+ * a crash does not count. Needs a fresh build.
  */
-export async function hunt(folder: string, options: HuntOptions): Promise<readonly Sought[]> {
-  const { firstSeeds, runsMax, level, only = "" } = options;
-  const seek = join(folder, "dist/suites/mutants/seek.js");
-  const args = [runsMax, level, only, ...firstSeeds].map(String);
-  const command = ["-u", "NODE_OPTIONS", process.execPath, seek, ...args];
-  const { stdout, stderr } = await execa("env", command, { reject: false, stdin: "ignore" });
-  const found = v.safeParse(v.array(SOUGHT), JSON.parse(stdout === "" ? "null" : stdout));
-  if (found.success) return found.output;
-  throw new Error(`the planted program found no end: ${stderr.slice(-500)}`);
+export async function hunt(
+  root: string,
+  mutation: Mutation,
+  { firstSeeds, runsMax, level }: HuntOptions,
+): Promise<readonly Sought[]> {
+  // Inside the package, where the program finds its guests and scenarios.
+  mkdirSync(join(root, ".faultline"), { recursive: true });
+  const folder = mkdtempSync(join(root, ".faultline", "mutant-"));
+  try {
+    const seek = await bundleSeeker(root, mutation, folder);
+    const args = [runsMax, level, mutation.only ?? "", ...firstSeeds].map(String);
+    const command = ["-u", "NODE_OPTIONS", process.execPath, seek, ...args];
+    const { stdout, stderr } = await execa("env", command, { reject: false, stdin: "ignore" });
+    const found = v.safeParse(v.array(SOUGHT), JSON.parse(stdout === "" ? "null" : stdout));
+    if (found.success) return found.output;
+    throw new Error(`the search for the mutant failed: ${stderr.slice(-500)}`);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** One bundle with the mutant in it is made and loaded faster than a copy of the program. */
+async function bundleSeeker(root: string, mutation: Mutation, folder: string): Promise<string> {
+  const dist = realpathSync(join(root, "dist"));
+  const unused = new Map(builtWith(root, mutation));
+  const overlay: Plugin = {
+    name: "mutant",
+    setup: (bundler) =>
+      bundler.onLoad({ filter: /\.js$/ }, ({ path }) => {
+        const contents = unused.get(relative(dist, path));
+        unused.delete(relative(dist, path));
+        return contents === undefined ? undefined : { contents };
+      }),
+  };
+  await build({
+    entryPoints: [join(dist, "suites/mutants/seek.js")],
+    outdir: folder,
+    bundle: true,
+    splitting: true,
+    packages: "external",
+    platform: "node",
+    format: "esm",
+    plugins: [overlay],
+  });
+  if (unused.size > 0) throw new Error(`simulations do not load ${[...unused.keys()].join(", ")}`);
+  return join(folder, "seek.js");
 }
 
 const SOUGHT = v.object({
