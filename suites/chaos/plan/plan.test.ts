@@ -57,7 +57,7 @@ await t.test("one plan holds in both beds but for the load, which each bed can b
   ];
   t.same(local.steps, sim.steps);
   t.same(local.topology, sim.topology);
-  t.match(local.workload, { spec: { clients: 8, thinkMs: 5 }, probePeriodMs: 2 });
+  t.match(local.workload, { spec: { clients: 8, thinkMs: 40 }, probePeriodMs: 2 });
   t.match(sim.workload, { spec: { clients: 4, thinkMs: 100 }, probePeriodMs: 10 });
   t.end();
 });

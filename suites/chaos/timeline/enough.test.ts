@@ -1,0 +1,79 @@
+/** A phase ends on its evidence only where a shorter phase proves as much. */
+import t from "tap";
+import { type Plan, planRun } from "../../../chaos/plan/plan.ts";
+import { scenarioFrom } from "../../../chaos/plan/scenario.ts";
+import { bedStarter } from "../../../chaos/run/beds.ts";
+import { runScenario } from "../../../chaos/run/run.ts";
+import { phaseStart } from "../../../harness/check/operations.ts";
+import type { Rig } from "../../../harness/rig/rig.ts";
+
+const KILL = { atMs: 0, fault: "kill-host", on: "active" };
+/** The simulated probe writes every 10 ms. */
+const ENOUGH = { warmUp: 10, calm: 20, afterService: 60 };
+
+function planOf(bed: "sim" | "local", fields: object = {}): Plan {
+  const scenario = scenarioFrom("mine", { steps: [KILL], converge: "service", ...fields });
+  return planRun(scenario, { seed: 1, bed });
+}
+
+/** Simulates the plan, and returns the lengths of its phases in tenths of a second. */
+async function phasesOf(plan: Plan, enough?: typeof ENOUGH): Promise<readonly number[]> {
+  const rigs: Rig[] = [];
+  const workload = { ...plan.workload, ...(enough === undefined ? {} : { enough }) };
+  const { verdict } = await runScenario(
+    { ...plan, workload },
+    {
+      async startBed(spec, run) {
+        const rig = await bedStarter("sim", { env: {} })(spec, run);
+        rigs.push(rig);
+        return rig;
+      },
+      isRecorded: false,
+      runRoot: "",
+      startedAt: new Date(0),
+      commit: "test",
+      environment: {},
+      replayOf: () => "",
+      onProgress: () => undefined,
+    },
+  );
+  if (verdict.verdict !== "pass") throw new Error(JSON.stringify(verdict.checks));
+  const starts = (["warm-up", "calm", "fault", "final-reads"] as const).map(
+    (phase) => phaseStart(rigs[0]?.history ?? [], phase) ?? Number.NaN,
+  );
+  return starts.slice(1).map((at, index) => Math.round((at - (starts[index] ?? 0)) / 100_000));
+}
+
+await t.test("phases end on the probe's replies, and last their time without a number", async (t) => {
+  const [warmUp, calm, fault = 0] = await phasesOf(planOf("sim"), ENOUGH);
+  t.same([warmUp, calm], [1, 2]);
+  t.ok(fault >= 8 && fault <= 11, `the failover, 60 replies and the audit: ${fault}`);
+  const stored = await phasesOf(planOf("sim"));
+  t.same(stored.slice(0, 2), [10, 20]);
+  t.ok((stored[2] ?? 0) > 30);
+});
+
+await t.test("a phase with too few replies ends on time", async (t) => {
+  const phases = await phasesOf(planOf("sim"), { warmUp: 1e6, calm: 1e6, afterService: 1e6 });
+  t.same(phases, await phasesOf(planOf("sim")));
+});
+
+await t.test("service is watched for the full time where that can change the verdict", async (t) => {
+  const cases = {
+    "a limit on availability": planOf("sim", { expect: { minAvailability: 0.9 } }),
+    "the same as a flag": { ...planOf("sim"), gates: { minAvailability: 0.9 } },
+    "an active fault": planOf("sim", { steps: [{ ...KILL, fault: "pause-host" }] }),
+  };
+  for (const [name, plan] of Object.entries(cases)) {
+    t.ok(((await phasesOf(plan, ENOUGH))[2] ?? 0) > 30, name);
+  }
+});
+
+await t.test("only the reference workload on a real WebAssembly VM ends phases early", (t) => {
+  t.ok(planOf("local").workload.enough);
+  t.notOk(planOf("sim").workload.enough, "sim");
+  for (const fields of [{ calmMs: 2_000 }, { guest: "redis" }, { workload: "register" }]) {
+    t.notOk(planOf("local", fields).workload.enough, JSON.stringify(fields));
+  }
+  t.end();
+});
