@@ -9,7 +9,16 @@ import type { Endpoint } from "../../node/ports/process-file.ts";
 import { freeEndpoint } from "../e2e/node/small-cluster.ts";
 import { pidOf, residentMib } from "./memory.ts";
 
-export type Measure = "set" | "write" | "resolution" | "rss" | "seconds" | "cpu" | "peak" | "rate" | "assertions";
+export type Measure =
+  | "set"
+  | "write"
+  | "resolution"
+  | "rss"
+  | "seconds"
+  | "cpu"
+  | "peak"
+  | "rate"
+  | "assertions";
 export type Samples = Partial<Record<Measure, readonly number[]>>;
 
 export interface Build {

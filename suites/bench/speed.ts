@@ -6,8 +6,14 @@ import { RELEASED, releasedRoot } from "./released-build.ts";
 import { fact, type Row, unmeasured } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
 import { catchMutants, oneFailover, quickTests, realBatch, simRate } from "./speed-commands.ts";
-import { type Build, type Measure, pairSets, redisSets, type Samples } from "./speed-probes.ts";
-import { singleClient } from "./speed-probes.ts";
+import {
+  type Build,
+  type Measure,
+  pairSets,
+  redisSets,
+  type Samples,
+  singleClient,
+} from "./speed-probes.ts";
 
 type Probe = (build: Build) => Promise<Samples>;
 type Side = "now" | "released" | "reference";

@@ -1,7 +1,12 @@
 /** Runs a list of tasks: simulated ones in parallel, then real ones as far as cores allow. */
 
 import { setImmediate } from "node:timers/promises";
-import { type BedName, isSimulated, usesChildProcesses, usesContainers } from "../../../harness/record/beds.ts";
+import {
+  type BedName,
+  isSimulated,
+  usesChildProcesses,
+  usesContainers,
+} from "../../../harness/record/beds.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
 import type { Plan } from "../../plan/plan.ts";
