@@ -37,7 +37,11 @@ import { createWallClock } from "./wall-clock.ts";
  * @throws GuestRefused when the program cannot be a guest; nothing of it has run
  */
 export function createMachineFactory(wasm: Uint8Array, spec: MachineSpec): MachineFactory {
-  const module = compileGuest(wasm);
+  return factoryOf(compileGuest(wasm), spec);
+}
+
+/** @param module as `compileGuest` returned it */
+export function factoryOf(module: WebAssembly.Module, spec: MachineSpec): MachineFactory {
   return {
     start: (blocks) => machineOf(build(module, spec, { ...BLANK, blocks })),
     restore(bytes) {

@@ -1,12 +1,8 @@
 /** Runs a list of tasks: simulated ones in parallel, then real ones as far as cores allow. */
 
 import { setImmediate } from "node:timers/promises";
-import {
-  type BedName,
-  isSimulated,
-  usesChildProcesses,
-  usesContainers,
-} from "../../../harness/record/beds.ts";
+import { isSimulated, usesChildProcesses } from "../../../harness/record/beds.ts";
+import { isComposeFile } from "../../../harness/systems/stack/file/config.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
 import type { Plan } from "../../plan/plan.ts";
@@ -54,15 +50,18 @@ export async function runBatch(
       await Promise.all(pools.map((pool) => pool.close()));
     }
   };
-  const onBed = (isIt: (bed: BedName) => boolean): readonly Task[] =>
-    tasks.filter(({ scenario }) => isIt(scenario.bed));
-  const simulated = onBed(isSimulated);
+  const simulated = tasks.filter(({ scenario }) => isSimulated(scenario.bed));
   const count = Math.min(jobs, simulated.length);
   await runOn(simulated, count > 1 ? [openJobs(count, place)] : []);
   const pinned = clusters.map((cpus) => openJobs(1, place, cpus));
-  await runOn(onBed(usesChildProcesses), pinned);
-  await runOn(onBed(usesContainers), []);
+  await runOn(tasks.filter(({ scenario }) => canBePinned(scenario)), pinned);
+  await runOn(tasks.filter(({ scenario }) => !isSimulated(scenario.bed) && !canBePinned(scenario)), []);
   return inRunOrder(runs);
+}
+
+/** Containers are not children of the harness, so they would not inherit its CPUs. */
+export function canBePinned({ bed, asked }: Task["scenario"]): boolean {
+  return usesChildProcesses(bed) && !isComposeFile(asked.system ?? "");
 }
 
 /** @param began `performance.now()` at the start of the run */

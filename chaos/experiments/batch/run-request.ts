@@ -20,6 +20,7 @@ import { type GateOptions, gatesFrom, withGates } from "./gate-flags.ts";
 import { type LoadFlags, loadFrom } from "./load-flags.ts";
 import { loadSelection, type Selection } from "./plan-batch.ts";
 import type { ReportOptions } from "./reporters.ts";
+import { canBePinned } from "./run-batch.ts";
 import { prepareRuns, type ScenarioRuns } from "./scenario-runs.ts";
 import { allScenarios, expandPattern } from "./select.ts";
 import { readIntactSummary } from "./summary-file.ts";
@@ -140,13 +141,13 @@ function refuseOutsideLocal({ bed }: ScenarioRuns, { hostCommand, keep, seeds }:
   }
 }
 
-function refuseJobs({ bed }: ScenarioRuns, { jobs, seeds }: RunFlags): void {
+function refuseJobs(scenario: ScenarioRuns, { jobs, seeds }: RunFlags): void {
   if (jobs === undefined) return;
   if (seeds === undefined)
     throw new UsageError("--jobs is for many runs", "Add --seeds, or leave it out.");
-  if (isSimulated(bed) || jobs === 1) return;
-  if (!usesChildProcesses(bed))
-    throw new UsageError(`bed ${bed} runs one cluster at a time`, "Leave --jobs out.");
+  if (isSimulated(scenario.bed) || jobs === 1) return;
+  if (!canBePinned(scenario))
+    throw new UsageError("clusters in containers run one at a time", "Leave --jobs out.");
   const most = Math.max(1, coreSets(jobs).length);
   if (most >= jobs) return;
   throw new UsageError(

@@ -1,6 +1,5 @@
 /** Runs the scenarios of a request and compares them with its baseline. */
 import { randomInt } from "node:crypto";
-import { usesChildProcesses } from "../../../harness/record/beds.ts";
 import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { Comparison, RunEntry, RunSummary } from "../../../reports/ci/summary.ts";
@@ -9,7 +8,7 @@ import type { RunOptions } from "../../run/run.ts";
 import { compareWithBaseline } from "./baseline.ts";
 import { planBatch, type Task } from "./plan-batch.ts";
 import { prepareReports, type ReportFile } from "./reporters.ts";
-import { entryOf, runBatch } from "./run-batch.ts";
+import { canBePinned, entryOf, runBatch } from "./run-batch.ts";
 import { type RunRequest, readPlan } from "./run-request.ts";
 import type { ScenarioRuns } from "./scenario-runs.ts";
 import type { Place } from "./types.ts";
@@ -102,7 +101,7 @@ function clustersFor(
   jobs: number | undefined,
   { progress }: RunContext,
 ): ReturnType<typeof coreSets> {
-  const { length } = tasks.filter(({ scenario }) => usesChildProcesses(scenario.bed));
+  const { length } = tasks.filter(({ scenario }) => canBePinned(scenario));
   if (length < 2 || jobs === 1) return [];
   const sets = coreSets(jobs).slice(0, length);
   const [first] = sets;

@@ -26,7 +26,7 @@ export async function runSeed({ asked, seed, plan, stop }: JobRequest): Promise<
     }
     if (runs === undefined || !isDeepStrictEqual(runs.asked, asked)) {
       // Each thread loads the files that the user named.
-      if (asked.system !== undefined) await loadSystem(asked.system, cwd);
+      if (cpus !== undefined && asked.system !== undefined) await loadSystem(asked.system, cwd);
       await loadGuest(asked.guest, cwd);
       await loadWorkload(asked.workload, cwd);
       runs = prepareRuns(asked, { cwd, env, signal: interruption.signal });

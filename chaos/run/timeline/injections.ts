@@ -149,7 +149,7 @@ export class Injections {
   /** Waits until every scheduled heal has run. */
   async untilHealed(): Promise<void> {
     for (let due = this.nextDue(); due !== null; due = this.nextDue()) {
-      await this.waitFor(() => this.nextDue() === null, due);
+      await this.until(due);
     }
   }
 

@@ -33,7 +33,7 @@ export function createSlowness(draws: Draws, distanceUs: Micros): Slowness {
     clear: () => put.clear(),
     felt: () => felt,
     added(way) {
-      const by = put.get(way);
+      const by = put.size === 0 ? undefined : put.get(way);
       if (by === undefined) return 0;
       felt += 1;
       const { latencyMs, jitterMs, lossPercent = 0 } = by;
@@ -44,7 +44,7 @@ export function createSlowness(draws: Draws, distanceUs: Micros): Slowness {
       return Math.max(-distanceUs, Math.round(1_000 * latencyMs) + jitter) + stall;
     },
     sending(way, item) {
-      const { rateKBps = 0 } = put.get(way) ?? {};
+      const rateKBps = put.size === 0 ? 0 : (put.get(way)?.rateKBps ?? 0);
       if (rateKBps === 0 || item.kind !== "frame") return 0;
       return Math.ceil((1_000 * item.parcel.size()) / rateKBps);
     },

@@ -33,7 +33,8 @@ class Bytes implements SparseBytes {
     const result = allocate(length);
     eachPiece(offset, length, (index, from, at, count) => {
       const chunk = this.#chunks.get(index);
-      if (chunk !== undefined) result.set(chunk.subarray(from, from + count), at);
+      if (chunk === undefined) return;
+      result.set(count === CHUNK ? chunk : chunk.subarray(from, from + count), at);
     });
     return result;
   }

@@ -18,6 +18,8 @@ export interface World {
   readonly isEncoded: boolean;
   /** If `act` throws, the process exits with the status of an invariant violation. */
   guarded(process: string, act: () => void): void;
+  /** What `guarded` does with an error. A core's step calls it directly, to save a closure. */
+  threw(process: string, error: unknown): void;
 }
 
 export interface WorldOptions {
@@ -45,6 +47,11 @@ export function createWorld(
   setFlagsFromString(INLINE_LESS);
   const clock = createClock(forkDraws(seed, "ties"));
   const log = createRunLog(clock);
+  const threw: World["threw"] = (process, error) => {
+    const why = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+    log.report("harness", "threw", { process, why, stack: stackOf(error) });
+    exit(process, EXIT.invariant);
+  };
   return {
     seed,
     clock,
@@ -52,13 +59,12 @@ export function createWorld(
     cluster: `c-${forkDraws(seed, "cluster").id()}`,
     vm: "vm1",
     isEncoded: isEncoded ?? forkDraws(seed, "codecs").chance(ENCODED_PER_MILLE),
+    threw,
     guarded(process, act) {
       try {
         act();
       } catch (error: unknown) {
-        const why = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-        log.report("harness", "threw", { process, why, stack: stackOf(error) });
-        exit(process, EXIT.invariant);
+        threw(process, error);
       }
     },
   };

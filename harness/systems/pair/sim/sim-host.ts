@@ -260,7 +260,7 @@ class Host implements SimHost {
   #begin(core: Core, disk: DiskContents, life: number): void {
     this.#core = core;
     this.#tell({ kind: "start", disk, ids: this.#drawIds() });
-    this.#tickAfter();
+    this.#startTicks();
     if (life > 0) reportStart(this.#world, this.name, life);
     this.#options.ready();
   }
@@ -279,16 +279,19 @@ class Host implements SimHost {
     return this.#isAlive && life === this.#life;
   }
 
-  #tickAfter(): void {
-    const span = millis(this.#options.config.timing.tick) + this.#draws.below(TICK_JITTER_US);
+  #startTicks(): void {
+    const periodUs = millis(this.#options.config.timing.tick);
     const life = this.#life;
+    const next = (): void =>
+      this.#world.clock.after(periodUs + this.#draws.below(TICK_JITTER_US), due);
     const fire = (): void => {
       this.#tell({ kind: "tick" });
-      if (this.#isLife(life)) this.#tickAfter();
+      if (this.#isLife(life)) next();
     };
-    this.#world.clock.after(span, () => {
+    const due = (): void => {
       if (this.#isLife(life)) this.#still.passTimer(fire);
-    });
+    };
+    next();
   }
 
   #tell(event: HostInput): void {
@@ -300,14 +303,16 @@ class Host implements SimHost {
     const core = this.#core;
     if (core === null || !this.#isAlive) return;
     const at = this.#world.clock.now();
-    this.#world.guarded(this.name, () => {
+    try {
       this.#perform(stepAt(core, event, this.clock, at));
       if (this.#isAlive) this.#options.watch.stepped(this.name);
       // Before anything that waits: the core counts on them within its next steps.
       if (!this.#areIdsWanted) return;
       this.#areIdsWanted = false;
       this.#step({ kind: "ids", ids: this.#drawIds() });
-    });
+    } catch (error: unknown) {
+      this.#world.threw(this.name, error);
+    }
   }
 
   #perform(effects: readonly HostEffect[]): void {

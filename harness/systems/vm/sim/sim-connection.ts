@@ -132,10 +132,10 @@ class SimConnection implements Connection {
     }
   }
 
-  #watch(): void {
+  readonly #watch = (): void => {
     if (this.#isClosed) return;
     const { clock } = this.#world;
-    clock.after(WATCH_EVERY_US, () => this.#watch());
+    clock.after(WATCH_EVERY_US, this.#watch);
     const line = this.#line;
     const first = line?.waiting[0];
     if (line === null || first === undefined) return;
@@ -148,7 +148,7 @@ class SimConnection implements Connection {
       if (clock.now() - waiting.sentAt < millis(timeoutMs)) break;
       end(waiting, "TIMEOUT");
     }
-  }
+  };
 }
 
 export function createSimConnection(

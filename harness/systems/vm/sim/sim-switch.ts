@@ -202,9 +202,11 @@ class Switch implements SimSwitch {
     // Stamped in place, because copying the event would cost more than many steps do.
     const timed = event as SwitchEvent & { nowUs: Micros };
     timed.nowUs = this.#world.clock.now();
-    this.#world.guarded(this.name, () => {
+    try {
       for (const effect of stepSwitch(this.#state, timed)) this.#perform(effect);
-    });
+    } catch (error: unknown) {
+      this.#world.threw(this.name, error);
+    }
   }
 
   #perform(effect: SwitchEffect): void {
