@@ -18,12 +18,12 @@ const TIMEOUT = "600";
 const HUNG_AFTER = 1_500_000;
 
 /** Runs one file, or the selected files of a shared folder. */
-async function runFile(file, files) {
+async function runFile(file, files, flags) {
   const args = files.includes(file)
     ? [file]
     : [".config/run-together.mjs", ...files.filter((it) => it.startsWith(file))];
   const start = performance.now();
-  const child = spawn(process.execPath, ["--enable-source-maps", ...args], {
+  const child = spawn(process.execPath, [...flags, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, TAP_TIMEOUT: TIMEOUT },
     timeout: HUNG_AFTER,
@@ -44,9 +44,10 @@ async function runFile(file, files) {
 
 /**
  * @param report gets the result of each file as a TAP subtest, and the line that closes it
+ * @param flags for Node
  * @returns the number of subtests
  */
-export async function runSuites(files, report) {
+export async function runSuites(files, report, flags) {
   let count = 0;
   // The shared folders take longest, so they start first.
   const folders = new Set(files.flatMap((file) => SHARED.exec(file)?.[0] ?? []));
@@ -56,7 +57,7 @@ export async function runSuites(files, report) {
   };
   const inTurn = async (next) => {
     for (let file = next(); file !== undefined; file = next()) {
-      const { lines, isGood, isEmpty, took } = await runFile(file, files);
+      const { lines, isGood, isEmpty, took } = await runFile(file, files, flags);
       count += 1;
       const remark = isEmpty ? "SKIP no tests found" : `time=${took}ms`;
       const point = `${isGood ? "" : "not "}ok ${count} - ${file} # ${remark}`;

@@ -36,7 +36,7 @@ async function countSuites(files) {
   const total = { passed: 0, failed: 0 };
   const failures = [];
   raw.write("TAP version 14\n");
-  const count = await runSuites(files, ({ text, point, isGood }) => {
+  const report = ({ text, point, isGood }) => {
     raw.write(text);
     const counts = countTap(text, (line) => {
       if (line.startsWith("not ok")) failures.push(line.split("\n")[0]);
@@ -45,7 +45,9 @@ async function countSuites(files) {
     total.passed += counts.passed;
     total.failed += Math.max(counts.failed, isGood ? 0 : 1);
     console.log(point);
-  });
+  };
+  // Source maps slow the start of every process, so only named files get them.
+  const count = await runSuites(files, report, named.length > 0 ? ["--enable-source-maps"] : []);
   raw.end(`1..${count}\n`);
   // Repeated here, because CI services often show only the end of a log.
   for (const failure of failures) console.log(failure);

@@ -102,7 +102,7 @@ export function parseCopy(frame: Buffer): Parsed<PeerFrame> {
   if (!parsed.ok) return parsed;
   const { head, volume, blocks } = parsed.value;
   if (frame.readUInt8(COPY.flags) !== 0) return refuse("wrong reserved bits");
-  return { ok: true, value: { ...head, body: { kind: "copy", volume, blocks } } };
+  return { ok: true, value: { body: { kind: "copy", volume, blocks }, ...head } };
 }
 
 interface Blocks {

@@ -159,7 +159,7 @@ export function parseLog(frame: Buffer): Parsed<PeerFrame> {
     entries.push(entry);
   }
   if (rest.at !== frame.length) return refuse("bytes after the last entry");
-  return { ok: true, value: { ...head.value, body: { kind: "log", entries } } };
+  return { ok: true, value: { body: { kind: "log", entries }, ...head.value } };
 }
 
 /** A read cursor. The `take` functions return null if the frame is truncated or invalid. */
@@ -300,5 +300,5 @@ export function parseMachinePart(frame: Buffer): Parsed<PeerFrame> {
   if (!head.ok) return head;
   const bytes = viewOf(frame, partAt, length);
   const body = { kind: "machine-part", bytes, isLast: flags === IS_LAST } as const;
-  return { ok: true, value: { ...head.value, body } };
+  return { ok: true, value: { body, ...head.value } };
 }

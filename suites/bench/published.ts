@@ -27,6 +27,8 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   native: { rows: /kills of the active|slope|pgbench|against/ },
   "native-size": { rows: /^(Host memory|downtime)|lost writes/ },
   simulator: { rows: /^random plans/ },
+  speed: { rows: /./ },
+  "test-time": { rows: /./ },
   checker: { rows: /^check / },
   compose: { rows: /built images|^Memory/ },
 };

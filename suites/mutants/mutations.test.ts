@@ -8,7 +8,7 @@ import { execa } from "execa";
 import t from "tap";
 import type { Mutation } from "./mutations/mutation.ts";
 import { MUTATIONS } from "./mutations.ts";
-import { mutate, plant, transpile } from "./plant.ts";
+import { copyProgram, mutate, plantInto, transpile } from "./plant.ts";
 
 const ROOT = process.cwd();
 /** So many are asked for. */
@@ -29,21 +29,22 @@ await t.test("each mutation applies, and changes what the program does", async (
 
 await t.test("what is beyond random plans is found by the suite that is named", async (t) => {
   const { NODE_OPTIONS: _hooks, ...env } = process.env;
+  // The first failure is enough.
+  const options = { cwd: ROOT, env: { ...env, TAP_BAIL: "1" }, extendEnv: false, reject: false };
+  const folder = copyProgram(ROOT);
+  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
+  const run = (suite: string) =>
+    execa(process.execPath, [join(folder, "dist", suite.replace(/\.ts$/, ".js"))], options);
+  const suites = new Set<string>();
   for (const mutation of MUTATIONS) {
     if (mutation.beyondPlans === undefined) continue;
-    const built = mutation.beyondPlans.suite.replace(/^(.*)\.ts$/, "dist/$1.js");
-    const folder = plant(ROOT, mutation);
-    t.teardown(() => rmSync(folder, { recursive: true, force: true }));
-    const options = { cwd: ROOT, env, extendEnv: false, reject: false } as const;
-    const { exitCode, stdout } = await execa(process.execPath, [join(folder, built)], options);
+    suites.add(mutation.beyondPlans.suite);
+    const undo = plantInto(folder, ROOT, mutation);
+    const { exitCode, stdout } = await run(mutation.beyondPlans.suite).finally(undo);
     t.equal(exitCode, 1, mutation.name);
-    t.match(stdout, /^not ok /m);
-    t.equal(
-      (await execa(process.execPath, [built], options)).exitCode,
-      0,
-      "the correct one passes",
-    );
+    t.match(stdout, /^ *not ok /m);
   }
+  for (const suite of suites) t.equal((await run(suite)).exitCode, 0, `${suite} passes unchanged`);
 });
 
 await t.test("a mutation that no longer applies, or does not parse, is an error", async (t) => {

@@ -76,14 +76,26 @@ const BUNDLES = {
 
 /** Folder with a runnable copy; the caller removes it. Needs a fresh build. */
 export function plant(root: string, mutation: Mutation): string {
+  const folder = copyProgram(root);
+  plantInto(folder, root, mutation);
+  return folder;
+}
+
+/** Changes a copy of the program, and returns a function that undoes it. */
+export function plantInto(folder: string, root: string, mutation: Mutation): () => void {
+  const built = builtWith(root, mutation);
+  for (const [file, code] of built) writeFileSync(join(folder, "dist", file), code);
+  return () => {
+    for (const file of built.keys()) cpSync(join(root, "dist", file), join(folder, "dist", file));
+  };
+}
+
+export function copyProgram(root: string): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-planted-"));
   const filter = (path: string): boolean => !/\.(map|d\.ts)$|\/bin\/harness\/./.test(path);
   cpSync(join(root, "dist"), join(folder, "dist"), { recursive: true, filter });
   cpSync(join(root, "package.json"), join(folder, "package.json"));
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
-  for (const [file, code] of builtWith(root, mutation)) {
-    writeFileSync(join(folder, "dist", file), code);
-  }
   for (const [bundle, module] of Object.entries(BUNDLES)) {
     writeFileSync(join(folder, "dist/bin", bundle), `export * from "${module}";\n`);
   }

@@ -64,7 +64,7 @@ export function addRun(program: Command, shell: Shell, end: End): void {
     .option(...GUEST)
     .option("--seed <n>", "seed (default: random; 1 for many scenarios)", parseSeed)
     .option("--seeds <first..last>", "run each of these seeds", parseSeeds)
-    .option("--jobs <n>", "parallel runs (default: one per core in sim, one per 4 cores in local)", parseJobs)
+    .option("--jobs <n>", "parallel runs (default: as the cores allow)", parseJobs)
     .addOption(
       new Option("--queue [url]", "run on workers (default URL: FAULTLINE_QUEUE)").conflicts([
         "jobs",

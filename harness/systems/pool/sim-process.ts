@@ -152,7 +152,7 @@ export class SimPoolProcess implements SimProcess {
       factory: builtFactory(spec),
       tell: (news) => {
         if (news.kind === "machine-ready" || news.kind === "machine-result")
-          this.#dispatch({ ...news, vm });
+          this.#dispatch({ vm, ...news });
       },
     });
     this.#machines.set(vm, machine);
@@ -183,7 +183,7 @@ export class SimPoolProcess implements SimProcess {
       tell: (result) => {
         const { kind } = result;
         if (kind === "disk-done" || kind === "disk-failed" || kind === "volumes-read")
-          this.#dispatch({ ...result, vm });
+          this.#dispatch({ vm, ...result });
       },
     });
     this.#queues.set(vm, queue);

@@ -70,7 +70,7 @@ export class Wan {
   send(link: WanLink, message: WanMessage): void {
     if (!this.links.has(link.conn)) return;
     link.sent += 1;
-    this.#emit({ kind: "send-wan", conn: link.conn, frame: { ...message, seq: link.sent } });
+    this.#emit({ kind: "send-wan", conn: link.conn, frame: { seq: link.sent, ...message } });
   }
 
   close({ conn }: WanLink): void {

@@ -135,7 +135,7 @@ function vmHostOf(vm: VmId, token: Token, context: HostContext): VmHost {
       push(effect) {
         if (effect.kind === "note") effects.push({ kind: "note", note: { ...effect.note, vm } });
         else if (effect.kind === "send-switch" || effect.kind === "mark") effects.push(effect);
-        else if (effect.kind !== "need-ids") effects.push({ ...effect, vm });
+        else if (effect.kind !== "need-ids") effects.push({ vm, ...effect });
       },
     },
   };

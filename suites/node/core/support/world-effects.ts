@@ -44,7 +44,8 @@ export function tell(world: World, host: WorldHost, event: HostInput): void {
   const { now } = world;
   const wallMs = now + world.wallAhead(host.name);
   const { watch } = invariantsOf(world);
-  for (const effect of host.core.step({ ...event, now, wallMs })) {
+  // With a leading spread, V8 would give every event a hidden class of its own.
+  for (const effect of host.core.step({ now, wallMs, ...event })) {
     watch.effect(host.name, effect);
     perform(world, host, effect);
   }

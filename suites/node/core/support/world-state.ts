@@ -256,8 +256,9 @@ export function draw(world: World, count: number): RandomId[] {
 
 /** Acts of one time happen in the order in which they were asked for. */
 export function at(world: World, time: Instant, act: () => void): void {
-  const before = world.due.findLastIndex((other) => other.time <= time);
-  world.due.splice(before + 1, 0, { time, act });
+  // Most acts are due soon, and the end of the list holds the rest of the schedule.
+  const later = world.due.findIndex((other) => other.time > time);
+  world.due.splice(later === -1 ? world.due.length : later, 0, { time, act });
 }
 
 export function after(world: World, span: Milliseconds, act: () => void): void {
