@@ -2,8 +2,8 @@
 
 import { setImmediate } from "node:timers/promises";
 import { isSimulated, usesChildProcesses } from "../../../harness/record/beds.ts";
-import { isComposeFile } from "../../../harness/systems/stack/file/config.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
+import { isComposeFile } from "../../../harness/systems/stack/file/config.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunOutcome } from "../../run/run.ts";
@@ -54,8 +54,14 @@ export async function runBatch(
   const count = Math.min(jobs, simulated.length);
   await runOn(simulated, count > 1 ? [openJobs(count, place)] : []);
   const pinned = clusters.map((cpus) => openJobs(1, place, cpus));
-  await runOn(tasks.filter(({ scenario }) => canBePinned(scenario)), pinned);
-  await runOn(tasks.filter(({ scenario }) => !isSimulated(scenario.bed) && !canBePinned(scenario)), []);
+  await runOn(
+    tasks.filter(({ scenario }) => canBePinned(scenario)),
+    pinned,
+  );
+  await runOn(
+    tasks.filter(({ scenario }) => !isSimulated(scenario.bed) && !canBePinned(scenario)),
+    [],
+  );
   return inRunOrder(runs);
 }
 
