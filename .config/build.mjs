@@ -134,7 +134,13 @@ const inDist = (entries) =>
 const keepModuleUrls = {
   name: "keep-module-urls",
   setup(bundler) {
-    bundler.onLoad({ filter: /\.js$/ }, ({ path }) => {
+    // Every file that passes the filter costs a round trip to the bundler's process.
+    const users = ["node", "harness", "chaos", "reports"]
+      .flatMap((folder) => filesIn(join("dist", folder)))
+      .filter((path) => path.endsWith(".js"))
+      .filter((path) => readFileSync(join(ROOT, path), "utf8").includes("import.meta"));
+    const filter = new RegExp(users.map((path) => path.replaceAll(sep, ".")).join("|"));
+    bundler.onLoad({ filter }, ({ path }) => {
       if (!path.startsWith(DIST + sep)) return undefined;
       const own = JSON.stringify(relative(join(DIST, HARNESS), path).replaceAll(sep, "/"));
       const source = readFileSync(path, "utf8");

@@ -140,10 +140,12 @@ export async function hunt(
 async function bundleSeeker(root: string, mutation: Mutation, folder: string): Promise<string> {
   const dist = realpathSync(join(root, "dist"));
   const unused = new Map(builtWith(root, mutation));
+  // Every file that passes the filter costs a round trip to the bundler's process.
+  const filter = new RegExp([...unused.keys()].join("|"));
   const overlay: Plugin = {
     name: "mutant",
     setup: (bundler) =>
-      bundler.onLoad({ filter: /\.js$/ }, ({ path }) => {
+      bundler.onLoad({ filter }, ({ path }) => {
         const contents = unused.get(relative(dist, path));
         unused.delete(relative(dist, path));
         return contents === undefined ? undefined : { contents };
