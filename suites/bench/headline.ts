@@ -13,7 +13,7 @@ import { spanOf } from "../../reports/model/figures.ts";
 import { whole } from "../../reports/model/format.ts";
 import type { Bench } from "./bench.ts";
 import { resolutionOf } from "./interruption.ts";
-import { fact, type Row } from "./row.ts";
+import { fact, type Row, unmeasured } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
 
 export const HEADLINE_COLUMNS = [
@@ -48,12 +48,14 @@ function pair(timeoutMs: number, options: ClusterOptions) {
 export async function headline(bench: Bench): Promise<readonly Row[]> {
   const rows: Row[] = [];
   for (const [name, { timeoutMs, options }] of Object.entries(SYSTEMS)) {
-    const result = await withRecords(async (out) => {
+    const result = withRecords(async (out) => {
       const load = { rate: WRITES_PER_SECOND };
       const cluster = await startCluster({ ...options, workload: "probe", load, seed: 1, out });
       return failRepeatedly(cluster, name, bench).finally(() => cluster.close());
     });
-    rows.push(rowOf(name, timeoutMs, result));
+    const row = result.then((found) => rowOf(name, timeoutMs, found));
+    // One system's error leaves only its own row out of the table.
+    rows.push(await row.catch((error: unknown) => unmeasured(`system: ${name}`, error)));
   }
   return rows;
 }
