@@ -84,7 +84,7 @@ export async function simRate({ root, released, out }: Build): Promise<Samples> 
 /** `npm run mutants` without its build, for mutants that both builds have. All must be caught. */
 export async function catchMutants(build: Build): Promise<Samples> {
   const { root, released } = build;
-  const table = readFileSync(join(released, "docs/reference/mutation-testing.md"), "utf8");
+  const table = readFileSync(join(released, "docs", "reference/mutation-testing.md"), "utf8");
   const common = MUTATIONS.filter((it) => !it.beyondPlans && table.includes(`| ${it.name} |`));
   const main = firstOf(root, ["suites/mutants/main.js", "suites/planted/main.js"]);
   const cpu: number[] = [];

@@ -14,7 +14,7 @@ const COMMANDS: Groups = {
     "protect unprotect migrate level drain undrain resolve force-boot dr",
 };
 
-const UNDER_TEST = "system option guest level";
+const UNDER_TEST = "system option site guest level";
 const TIMEOUTS = "failure-timeout lease assumed-rtt";
 
 const FLAGS: Readonly<Record<string, Groups>> = {
