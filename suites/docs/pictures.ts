@@ -28,7 +28,7 @@ const PICTURES: Readonly<Record<string, (cwd: string, browser: Browser) => Promi
       ..."run level2/hang-active --bed sim --seed 1 --reporter".split(" "),
       `html:${file}`,
     );
-    const { page } = await openFile(browser, file, { viewport: { width: 1_200, height: 780 } });
+    const { page } = await openFile(browser, file, { viewport: { width: 1_200, height: 1_080 } });
     await page.screenshot({ path: `${IMAGES}/report.png` });
   },
   async limits(cwd) {

@@ -2,7 +2,14 @@
  * Goal: what the pages on each use tell a reader to type works as they say.
  * Method: the commands are taken from the pages and run in their order, in an empty folder that holds the files which the pages show.
  */
-import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
