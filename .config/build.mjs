@@ -19,8 +19,9 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { build } from "esbuild";
+import { AS_SCRIPT, BYTECODE, cacheCode } from "./cache-code.mjs";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const DIST = join(ROOT, "dist");
@@ -65,7 +66,6 @@ function copyIfNewer(path) {
  * loading a hundred modules takes half of a host's start-up time.
  */
 const PROGRAMS = {
-  host: "node/main.js",
   "machine-worker": "node/io/machine-worker.js",
   workload: "harness/workload/main.js",
   holder: "harness/systems/stack/holder/main.js",
@@ -96,7 +96,11 @@ const FOR_NODE = {
 };
 
 const LICENSES = "bin/LICENSES";
-const BUNDLED = new Set([LICENSES, ...Object.keys(PROGRAMS).map((name) => `bin/${name}.js`)]);
+const BUNDLED = new Set([
+  LICENSES,
+  ...["js", "script", BYTECODE].map((extension) => `bin/host.${extension}`),
+  ...Object.keys(PROGRAMS).map((name) => `bin/${name}.js`),
+]);
 const PACKAGE = /^node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/;
 
 /** Writes the licenses of the bundled packages, which must ship with their code. */
@@ -170,6 +174,16 @@ async function bundleHarness() {
   return metafile.inputs;
 }
 
+/** Hosts, quorum services and switches. A cluster starts at least four at once. */
+async function bundleHost() {
+  const outdir = join(DIST, "bin");
+  const entryPoints = inDist({ host: "node/main.js" });
+  const { metafile } = await build({ ...FOR_NODE, ...AS_SCRIPT, entryPoints, outdir });
+  const flags = await import(pathToFileURL(join(DIST, "harness/systems/vm/real/v8-flags.js")).href);
+  cacheCode(outdir, "host", flags.V8_FLAGS);
+  return metafile.inputs;
+}
+
 async function bundlePrograms() {
   const { metafile } = await build({
     ...FOR_NODE,
@@ -182,7 +196,8 @@ async function bundlePrograms() {
 }
 
 async function bundle() {
-  const inputs = await Promise.all([bundlePrograms(), bundleHarness(), bundleConsole()]);
+  const parts = [bundleHost, bundlePrograms, bundleHarness, bundleConsole];
+  const inputs = await Promise.all(parts.map((part) => part()));
   writeLicenses(inputs.flatMap(Object.keys));
 }
 

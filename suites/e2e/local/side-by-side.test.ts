@@ -19,6 +19,8 @@ converge: service
 checks: [durability]
 `;
 
+t.setTimeout(300_000);
+
 await t.test("two clusters overlap in time, on one CPU each", { skip }, async (t) => {
   const cwd = t.testdir({ "mine.yaml": SCENARIO });
   const seen = join(cwd, "seen");

@@ -11,6 +11,7 @@ import { builtFile } from "../../../support/package-paths.ts";
 import { wasmOf } from "../guests/registry.ts";
 import { type Commands, Nodes } from "./nodes.ts";
 import { type NodeFiles, writeRunFiles } from "./run-files.ts";
+import { V8_FLAGS } from "./v8-flags.ts";
 
 /** The nodes of a system, and the files that they are started with. */
 export interface Deployment extends NodeFiles {
@@ -73,13 +74,6 @@ export async function startNodes(
   );
   return nodes;
 }
-
-/**
- * A small young generation shortens collections, and a killed process has less memory to free
- * before its sockets close. Code is compiled eagerly and kept, so that a takeover does not wait for
- * the compiler.
- */
-const V8_FLAGS = ["--max-semi-space-size=2", "--no-lazy", "--no-flush-bytecode"] as const;
 
 function commandsOf(given: Partial<Commands>): Commands {
   const own = (path: string): readonly string[] => [process.execPath, ...V8_FLAGS, builtFile(path)];

@@ -1,0 +1,41 @@
+/**
+ * Spares a program its compilation at every start. V8 accepts cached bytecode only for a script,
+ * and only from the same version and flags; otherwise it compiles the source as usual.
+ */
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+/** V8 does not check the architecture, so the file's extension does. */
+export const BYTECODE = `${process.arch}.bytecode`;
+
+/** esbuild's options for a script that evaluates to a function, which runs the program. */
+export const AS_SCRIPT = {
+  format: "cjs",
+  outExtension: { ".js": ".script" },
+  banner: { js: '((require, moduleUrl) => {"use strict";' },
+  footer: { js: "})" },
+  define: { "import.meta.url": "moduleUrl" },
+};
+
+const loader = (name) => `import { existsSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { fileURLToPath } from "node:url";
+import { Script } from "node:vm";
+
+const filename = fileURLToPath(new URL("${name}.script", import.meta.url));
+const cache = new URL("${name}." + process.arch + ".bytecode", import.meta.url);
+const cachedData = existsSync(cache) ? readFileSync(cache) : undefined;
+const script = new Script(readFileSync(filename, "utf8"), { filename, cachedData });
+script.runInThisContext()(createRequire(import.meta.url), import.meta.url);
+`;
+
+const COMPILE = `const [, source, target] = process.argv;
+fs.writeFileSync(target, new vm.Script(fs.readFileSync(source, "utf8")).createCachedData());`;
+
+/** Compiles `<name>.script` with the flags that it will run with, and writes `<name>.js`. */
+export function cacheCode(folder, name, flags) {
+  const file = (extension) => join(folder, `${name}.${extension}`);
+  execFileSync(process.execPath, [...flags, "-e", COMPILE, file("script"), file(BYTECODE)]);
+  writeFileSync(file("js"), loader(name));
+}
