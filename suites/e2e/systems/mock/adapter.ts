@@ -20,7 +20,7 @@ export const mock: Adapter = {
   },
   servedBy: ({ reads }) => (reads === "local" ? "any" : "primary"),
   timeouts: ({ electionMs }) => ({ election: Number(electionMs) }),
-  open: ({ nodes, node: nodeOf, options }) => ({
+  open: ({ nodes, options }) => ({
     command({ name, address }) {
       const peers = Object.fromEntries(nodes.map((it) => [it.name, it.advertised]));
       const [electionMs, catchUpMs] = [Number(options["electionMs"]), Number(options["catchUpMs"])];
@@ -34,7 +34,7 @@ export const mock: Adapter = {
     },
     async connect(node, address = node.address) {
       const own = await dial(address);
-      const weak = options["reads"] === "b" ? await dial(nodeOf("b").address) : own;
+      const weak = options["reads"] === "b" ? await dial(nodes[1]?.address ?? "") : own;
       const readFrom = (from: typeof own) => async (key: string) =>
         (await from.ask({ op: "read", key })) as string | null;
       return {

@@ -35,7 +35,7 @@ export interface Connection {
 /** Resolves after the server's greeting. */
 export async function dial(host: string): Promise<Connection> {
   const socket = connect({ host, port: PORT, noDelay: true });
-  const waiting: { resolve(line: string): void; reject(error: Error): void }[] = [];
+  const waiting: { resolve: (line: string) => void; reject: (error: Error) => void }[] = [];
   const next = (): Promise<string> =>
     new Promise((resolve, reject) => void waiting.push({ resolve, reject }));
   createInterface(socket)
