@@ -121,7 +121,12 @@ const killWitness: DrawFault = (it) => ({
   forMs: outage(it),
 });
 
-const siteLoss: DrawFault = (it) => ({ fault: "cut-site-power", on: host(it), forMs: long(it) });
+/** The primary may be at the third site, which no site fault can hit. */
+const site = ({ draws }: FaultChoices): string => draws.pick(["site-a", "site-b"]);
+
+const isolateSite: DrawFault = (it) => ({ fault: "isolate-site", on: site(it), forMs: span(it) });
+
+const siteLoss: DrawFault = (it) => ({ fault: "cut-site-power", on: site(it), forMs: long(it) });
 
 const slowDisk: DrawFault = (it) => ({
   ...onHost("break-disk")(it),
@@ -143,7 +148,7 @@ export const FAULTS_BY_FAMILY: Readonly<Partial<Record<Family, readonly DrawFaul
   links: [partition, partition, oneWay, isolate, cutLink, cutClients],
   flap: [flap],
   lossy: [slowLinks, slowClients],
-  sites: [onHost("isolate-site"), siteLoss],
+  sites: [isolateSite, siteLoss],
   quorum: [killWitness],
   power: [cutPower],
   disks: [blankDisk],

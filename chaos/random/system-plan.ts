@@ -6,7 +6,7 @@ import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { failoverMsOf, systemOf } from "../../harness/systems/registry.ts";
 import { faultsOf } from "../faults/custom.ts";
-import { DEADLINE_MS, type Scenario, scenarioFrom } from "../plan/scenario.ts";
+import { type Scenario, scenarioFrom } from "../plan/scenario.ts";
 import { defaultChecks, parseSystem, type SystemChoice } from "../plan/system.ts";
 import { mistakeOf } from "../plan/targets.ts";
 import { parseClusterSpec } from "../plan/topology.ts";
@@ -38,7 +38,8 @@ const CALM_MS = 700;
  * less than the probe: `durability` cannot check their overwrites, and needs half of all writes.
  */
 const THINK_MS = 75;
-const RECOVERY_FAILOVERS = 10;
+/** Generous, since a recovery may replay a log, fail over and copy a node on a busy machine. */
+const RECOVERY = { minMs: 90_000, failovers: 20 };
 
 /**
  * Equal arguments give equal scenarios.
@@ -62,7 +63,7 @@ export function randomScenarioFor(
     workload: "short",
     clients: { thinkMs: THINK_MS },
     converge: "redundant",
-    deadlineMs: Math.max(DEADLINE_MS, RECOVERY_FAILOVERS * failoverMs),
+    deadlineMs: Math.max(RECOVERY.minMs, RECOVERY.failovers * failoverMs),
   };
   if (profile === "calm") {
     const checks = defaultChecks(system).filter((check) => check !== "recovery");

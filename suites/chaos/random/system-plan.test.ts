@@ -37,6 +37,9 @@ await t.test("a seed always gives the same plan, of faults that etcd supports", 
     t.ok(faults.includes(fault), fault);
   for (const fault of ["kill-quorum", "blank-disk", "lose-flushes"])
     t.notOk(faults.includes(fault), fault);
+  const ofSites = plans.flatMap(({ steps }) => steps).filter((it) => /site/.test(nameOfStep(it)));
+  const sites = new Set(ofSites.map((step) => "on" in step && step.on));
+  t.strictSame([...sites].sort(), ["site-a", "site-b"], "the leader may be at neither site");
   t.ok(plans.some(({ steps }) => steps.some((step) => "on" in step && step.on === "clients")));
   t.strictSame(triggersIn(plans), ["recovered", "injected"], "etcd tolerates overlap");
 });

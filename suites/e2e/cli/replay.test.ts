@@ -220,3 +220,12 @@ await t.test(
     t.match(err, /a suite's record[\s\S]*Run the suite again/);
   },
 );
+
+await t.test("a failed real run is shrunk, and its result is repeated", async (t) => {
+  const line = "run level2/kill-active --bed local --workload short --max-downtime 1ms --out slow";
+  t.equal((await faultline(...line.split(" "))).status, 1);
+  const { status, out, err } = await faultline("shrink", "slow/runs/latest", "--times", "1");
+  t.equal(status, 0, err);
+  t.match(out, /1 step to 1 .*\n {2}reproduces +in 1 of 1 run\n {2}step 1 +kill-host/s);
+  t.match(out, /\n {2}replay +.* replay slow\/runs\/\S+\/shrunk\/runs\/\S+\n/, "with its gate");
+});
