@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { isAdapterFile, systemOf } from "../../../harness/systems/registry.ts";
+import { composePaths, isComposeFile } from "../../../harness/systems/stack/file/config.ts";
 
 export interface Lane {
   /** As `keyOf` returns it. */
@@ -19,8 +20,10 @@ export interface Lane {
 export function keyOf(system: string | undefined): string {
   const { name } = systemOf({ system });
   if (system === undefined || !isAdapterFile(system)) return name;
-  const hash = createHash("sha256").update(readFileSync(system)).digest("hex").slice(0, 8);
-  return `${name.replaceAll(/[^\w-]/g, "-")}-${hash}`;
+  const hash = createHash("sha256");
+  for (const file of isComposeFile(system) ? composePaths(system, "/") : [system])
+    hash.update(readFileSync(file));
+  return `${name.replaceAll(/[^\w-]/g, "-")}-${hash.digest("hex").slice(0, 8)}`;
 }
 
 export function laneName({ system, isReal }: Lane): string {

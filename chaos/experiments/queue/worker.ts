@@ -48,7 +48,7 @@ export async function runWorker(options: WorkerOptions, place: Place): Promise<v
 async function loadSystems(typed: readonly string[], { cwd, env }: Place): Promise<OwnSystems> {
   const systems = new Map<string, string>();
   for (const name of typed) {
-    const system = await loadSystem(name, cwd);
+    const system = await loadSystem(name, cwd, env);
     await systemOf({ system }).installed?.(env);
     systems.set(keyOf(system), system);
   }
