@@ -121,8 +121,8 @@ const killWitness: DrawFault = (it) => ({
   forMs: outage(it),
 });
 
-/** The primary may be at the third site, which no site fault can hit. */
-const site = ({ draws }: FaultChoices): string => draws.pick(["site-a", "site-b"]);
+/** By name, because the primary may be at the third site, which no site fault can hit. */
+const site = (it: FaultChoices): string => oneOf(it, it.topology.hosts);
 
 const isolateSite: DrawFault = (it) => ({ fault: "isolate-site", on: site(it), forMs: span(it) });
 

@@ -39,7 +39,7 @@ await t.test("a seed always gives the same plan, of faults that etcd supports", 
     t.notOk(faults.includes(fault), fault);
   const ofSites = plans.flatMap(({ steps }) => steps).filter((it) => /site/.test(nameOfStep(it)));
   const sites = new Set(ofSites.map((step) => "on" in step && step.on));
-  t.strictSame([...sites].sort(), ["site-a", "site-b"], "the leader may be at neither site");
+  t.strictSame([...sites].sort(), ["a", "b"], "the leader may be at neither site");
   t.ok(plans.some(({ steps }) => steps.some((step) => "on" in step && step.on === "clients")));
   t.strictSame(triggersIn(plans), ["recovered", "injected"], "etcd tolerates overlap");
 });
