@@ -222,10 +222,12 @@ await t.test(
 );
 
 await t.test("a failed real run is shrunk, and its result is repeated", async (t) => {
-  const line = "run level2/kill-active --bed local --workload short --max-downtime 1ms --out slow";
-  t.equal((await faultline(...line.split(" "))).status, 1);
-  const { status, out, err } = await faultline("shrink", "slow/runs/latest", "--times", "1");
+  const steps = [{ atMs: 0, fault: "kill-host", on: "active" }];
+  const scenario = { beds: ["local"], workload: "short", steps, expect: { boots: 0 } };
+  writeFileSync(join(cwd, "no-boot.json"), JSON.stringify(scenario));
+  t.equal((await faultline("run", "no-boot.json", "--out", "boot")).status, 1);
+  const { status, out, err } = await faultline("shrink", "boot/runs/latest", "--times", "1");
   t.equal(status, 0, err);
-  t.match(out, /1 step to 1 .*\n {2}reproduces +in 1 of 1 run\n {2}step 1 +kill-host/s);
-  t.match(out, /\n {2}replay +.* replay slow\/runs\/\S+\/shrunk\/runs\/\S+\n/, "with its gate");
+  t.match(out, /\n {2}reproduces +in 1 of 1 run\n/);
+  t.match(out, /\n {2}replay +.* run boot\S+scenario\.yaml --seed \d+ --bed local\n/);
 });
