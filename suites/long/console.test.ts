@@ -50,7 +50,7 @@ await t.test("commands reach one of several VMs", { ...OPTIONS }, async (t) => {
   const { page } = await openConsole(t, `${PATIENT} --vms 2`);
   const before = await shows(page, "vm1", "on host");
   const other = (await shows(page, "vm2", "on host")).includes("on host a") ? "b" : "a";
-  await page.getByLabel("Measured VM and site").selectOption("vm2 from site b");
+  await page.getByLabel("Where latency is measured").selectOption("vm2 from site b");
   await button(page, "Migrate vm2").click();
   t.ok(await shows(page, "vm2", new RegExp(`vm2redundant.*on host ${other}`)));
   await confirm(page, "Unprotect vm2");

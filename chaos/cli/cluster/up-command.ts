@@ -26,12 +26,6 @@ export async function upCommand(
       "Use --level 1 for a pool, and 2 or 3 for a pair.",
     );
   }
-  if (system !== undefined && port !== undefined) {
-    throw new UsageError(
-      `${given.system} does not support --console`,
-      "Use `faultline status --watch`.",
-    );
-  }
   // The console's distance slider needs two sites. Other systems place their own nodes.
   const sites = port === undefined || system !== undefined ? {} : ({ sites: "two" } as const);
   const guest = await loadGuest(given.guest, shell.cwd);

@@ -19,8 +19,9 @@ export function probesFor(status: ClusterStatus, context: LiveContext): LatencyP
   const { rig, level, operations } = context;
   if (level === 0) {
     if (!operations.includes("write")) return [];
-    const sites = hasTwoSites(rig.topology) ? (["a", "b"] as const) : (["a"] as const);
-    return sites.map(
+    const hasClientSites = hasTwoSites(rig.topology) && rig.topology.clientLinks !== undefined;
+    if (!hasClientSites) return [new LatencyProbe(system, rig, () => rig.connect("a"))];
+    return (["a", "b"] as const).map(
       (site) => new LatencyProbe(`${system} from site ${site}`, rig, () => rig.connect(site)),
     );
   }

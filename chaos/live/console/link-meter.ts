@@ -29,8 +29,13 @@ export class LinkMeter {
   /** Returns the latest results, and starts the next measurement that is due. */
   read(): readonly LinkReading[] {
     const rig = this.#rig;
-    const { links } = rig.topology;
-    const ends = new Set(links.flatMap(({ dialler, listener }) => [dialler, listener]));
+    const { links: between, clientLinks = [] } = rig.topology;
+    const links = [...between, ...clientLinks];
+    // The dialler of a client link is a site, not a process.
+    const ends = new Set([
+      ...between.map(({ dialler }) => dialler),
+      ...links.map(({ listener }) => listener),
+    ]);
     const down = [...ends].filter((name) => !rig.alive(name) || rig.isPaused(name));
     const readings = links.map((link): LinkReading => {
       const isEndDown = down.includes(link.dialler) || down.includes(link.listener);

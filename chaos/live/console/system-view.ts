@@ -17,12 +17,11 @@ export function systemSites(status: ClusterStatus, rig: Rig): readonly Site[] {
   const nodes = [
     ...status.hosts.map((host) => serverNode(host, status)),
     ...status.others.map(({ name, alive }): NodeItem => {
-      const isWitness = topology.services.includes(name);
       const target = { on: name, name, isUp: alive };
       return {
         ...bareNode(name, outageOf(name, alive, status) ?? good("up")),
-        detail: isWitness ? "Witness" : "Clients connect from here",
-        actions: isWitness ? faultActions(FAULT_BUTTONS.witness, target, status.faults) : [],
+        detail: "Witness",
+        actions: faultActions(FAULT_BUTTONS.witness, target, status.faults),
       };
     }),
   ];
@@ -30,13 +29,9 @@ export function systemSites(status: ClusterStatus, rig: Rig): readonly Site[] {
   const at = (site: string | null): NodeItem[] =>
     nodes.filter(({ id }) => siteOf(id, topology) === site);
   const sites = ["a", "b"].map((site): Site => {
-    const hosts = topology.hosts.filter((host) => siteOf(host, topology) === site);
-    // A site's power cut stops one host.
-    const buttons = FAULT_BUTTONS.site.filter(
-      ({ fault }) => hosts.length === 1 || fault !== "cut-site-power",
-    );
-    const target = { on: hosts[0] ?? "", name: `site ${site}`, isUp: true };
-    const actions = faultActions(buttons, target, status.faults);
+    const on = topology.hosts.find((host) => siteOf(host, topology) === site) ?? "";
+    const target = { on, name: `site ${site}`, isUp: true };
+    const actions = faultActions(FAULT_BUTTONS.site, target, status.faults);
     return { name: `Site ${site}`, nodes: at(site), actions };
   });
   const third = { name: "Third site", nodes: at(null), actions: [] };

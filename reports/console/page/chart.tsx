@@ -32,7 +32,7 @@ export function Chart(props: {
   }, [view]);
   const choice = (
     <select
-      aria-label="Measured VM and site"
+      aria-label="Where latency is measured"
       value={view.target}
       onChange={(event) => onWatch(event.currentTarget.value)}
     >
