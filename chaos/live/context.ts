@@ -11,8 +11,6 @@ export interface LiveContext {
   readonly level: number;
   /** By VM, the level that was last requested. */
   readonly levels: Map<string, number>;
-  /** The client methods of a system without VMs. */
-  readonly operations: readonly string[];
   /** Fibre length over straight-line distance. */
   readonly routeFactor: number;
   /** With its token. Null without a web console. */

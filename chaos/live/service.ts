@@ -22,7 +22,6 @@ export interface ServiceOptions {
   readonly folder: string;
   readonly level: number;
   readonly planRestart?: LiveContext["planRestart"];
-  readonly operations?: readonly string[] | undefined;
   readonly routeFactor?: number;
   /** Faults that a run left active. `heal` ends them too. */
   readonly open?: readonly Injection[];
@@ -41,7 +40,6 @@ export class ClusterService implements LiveContext {
   readonly faults: HandFaults;
   readonly level: number;
   readonly levels: Map<string, number>;
-  readonly operations: readonly string[];
   readonly routeFactor: number;
   readonly planRestart: LiveContext["planRestart"];
   consoleUrl: string | null = null;
@@ -70,7 +68,6 @@ export class ClusterService implements LiveContext {
     this.level = options.level;
     this.levels = new Map(Object.entries(rig.vmLevels ?? {}));
     this.routeFactor = options.routeFactor ?? ROUTE_FACTOR.default;
-    this.operations = options.operations ?? [];
     this.planRestart = options.planRestart;
     this.#folder = options.folder;
     this.faults = new HandFaults(

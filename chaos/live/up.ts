@@ -12,7 +12,7 @@ import { type ClusterSpec, isReal, type Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { moveDisk } from "../../harness/systems/pool/move-disk.ts";
 import { poolConfigOf } from "../../harness/systems/pool/options.ts";
-import { levelOf, startSystem, systemOf } from "../../harness/systems/registry.ts";
+import { levelOf, startSystem } from "../../harness/systems/registry.ts";
 import { lockDataFolder, storedVmCount } from "../../harness/systems/vm/real/stored-data.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import { faultsOf } from "../faults/custom.ts";
@@ -176,7 +176,6 @@ async function runCluster(
       folder,
       level: levelOf(spec),
       planRestart: controller || levelOf(spec) === 0 ? undefined : planRestart,
-      operations: systemOf(spec).operations,
       known: faultsOf(spec),
       routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),
       onError,

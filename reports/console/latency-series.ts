@@ -20,6 +20,7 @@ const lengthOf = ({ from, to }: Span): number => to - from;
 
 /** Times are seconds. */
 export class LatencySeries {
+  readonly #noun: string;
   #points: readonly LatencyPoint[] = [];
   #latencies: number[] = [];
   /** Recent gaps are kept because a fault is reported only after it has been injected. */
@@ -28,6 +29,11 @@ export class LatencySeries {
   #acknowledgedAt: number | null = null;
   #hasFailure = false;
   #downtime: { readonly gap: Gap; readonly cause: FaultSpan | undefined } | null = null;
+
+  /** @param noun what the probe sends */
+  constructor(noun = "write") {
+    this.#noun = noun;
+  }
 
   /** Call when the probe starts: the time in which nothing was measured is not downtime. */
   restart(now: number): void {
@@ -76,7 +82,7 @@ export class LatencySeries {
     const silence = now - (this.#acknowledgedAt ?? this.#startedAt);
     if (silence > 2 * STALL) {
       const value = `${silence.toFixed(1)} s so far`;
-      return { label, value, detail: "no write is being acknowledged", tone: "fail" };
+      return { label, value, detail: `no ${this.#noun} is succeeding`, tone: "fail" };
     }
     if (this.#downtime === null) return { label, value: "none", detail: "while a page was open" };
     const { gap, cause } = this.#downtime;
@@ -86,7 +92,7 @@ export class LatencySeries {
   }
 
   #latencyFact(now: number): Fact {
-    const label = "write latency";
+    const label = `${this.#noun} latency`;
     const recent = this.#points.filter(({ to }) => to > now - 2);
     const median = percentile(
       recent.flatMap(({ writeP50Ms }) => writeP50Ms ?? []),

@@ -6,6 +6,8 @@ import { loadSystem, systemOf } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { withCommandsAt } from "../../live/commands.ts";
 import { startConsole } from "../../live/console/console.ts";
+import { probeClientOf } from "../../live/console/probe-client.ts";
+import { isComposeFile } from "../../../harness/systems/stack/file/config.ts";
 import { failureTimeoutOf } from "../../live/patience.ts";
 import { type UpOptions, withCluster } from "../../live/up.ts";
 import { progressTo } from "../shared/progress.ts";
@@ -15,7 +17,7 @@ import { placeOf } from "./place.ts";
 
 /** @returns the exit status: 0 after `down`, 130 after Ctrl-C */
 export async function upCommand(
-  given: UpOptions & { readonly console?: number | true },
+  given: UpOptions & { readonly console?: number | true; readonly workload?: string | undefined },
   shell: Shell,
 ): Promise<number> {
   const port = given.console === true ? 0 : given.console;
@@ -26,6 +28,7 @@ export async function upCommand(
       "Use --level 1 for a pool, and 2 or 3 for a pair.",
     );
   }
+  if (given.workload !== undefined) requireProbedUrl(given.workload, given.system, port);
   // The console's distance slider needs two sites. Other systems place their own nodes.
   const sites = port === undefined || system !== undefined ? {} : ({ sites: "two" } as const);
   const guest = await loadGuest(given.guest, shell.cwd);
@@ -39,8 +42,9 @@ export async function upCommand(
   const onError = (message: string): void => shell.err(`${message}\n`);
   let consoleUrl: string | null = null;
   await withCluster(options, { ...shell, onProgress, onError }, async (service, spec) => {
+    const client = probeClientOf(service.rig, spec, given.workload);
     const stopConsole =
-      port === undefined ? undefined : await startConsole(service, port, consoleUrl, place);
+      port === undefined ? undefined : await startConsole(service, port, consoleUrl, { place, client });
     consoleUrl = service.consoleUrl;
     const status = service.status();
     for (const { vm, level } of status.vms ?? []) {
@@ -59,4 +63,14 @@ export async function upCommand(
     await service.run(shell.signal, print).finally(stopConsole);
   });
   return shell.signal.aborted ? STATUS.interrupted : STATUS.done;
+}
+
+/** A protocol's URL has become an option by now. Only the console requests an HTTP one. */
+function requireProbedUrl(workload: string, system = "", consolePort?: number): void {
+  const isHttp = /^https?:\/\//i.test(workload) && URL.canParse(workload);
+  if (isHttp && isComposeFile(system) && consolePort !== undefined) return;
+  throw new UsageError(
+    "up --workload takes a URL that the console of a compose file measures",
+    "Example: --system ./docker-compose.yml --console --workload http://app:8080/orders",
+  );
 }

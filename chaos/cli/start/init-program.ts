@@ -1,7 +1,7 @@
 /** The `init` and `schema` commands. */
 import { resolve } from "node:path";
 import type { Command } from "@commander-js/extra-typings";
-import { FAULTLINE, quoted } from "../../../harness/support/command-line.ts";
+import { quoted } from "../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import type { Shell } from "../shared/shell.ts";
 
@@ -10,17 +10,20 @@ export function addInitCommands(program: Command, shell: Shell): void {
     .command("init")
     .description("Write a starter scenario, suite and workflow.")
     .argument("[folder]", "the project; existing files are kept", ".")
-    .action(async (folder) => {
-      const { SCENARIO_FILE, SUITE_FILE, writeStarter } = await import("./init/starter.ts");
-      const files = writeStarter(resolve(shell.cwd, folder));
+    .option("--system <file>", "write a scenario for each service of this compose file")
+    .action(async (folder, { system }) => {
+      const project = resolve(shell.cwd, folder);
+      const { files, commands, note } =
+        system === undefined
+          ? (await import("./init/starter.ts")).writeStarter(project)
+          : await (await import("./init/stack-starter.ts")).writeStackStarter(project, system, shell);
       const lines = [
         ...files.map(({ path, state }) => `${state.padEnd(8)}${path}`),
         "",
         "Add .faultline/ (run records) to .gitignore. Then try:",
         ...(folder === "." ? [] : [`  cd ${escapeControls(quoted(folder))}`]),
-        `  ${FAULTLINE} run ${SCENARIO_FILE} --bed sim`,
-        "  npm install --save-dev tap",
-        `  ${FAULTLINE} suite ${SUITE_FILE}`,
+        ...commands.map((command) => `  ${command}`),
+        ...(note === undefined ? [] : ["", note]),
       ];
       shell.out(`${lines.join("\n")}\n`);
     });

@@ -4,9 +4,8 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { STATE } from "../../../harness/bed/compose/layout.ts";
 import { usesContainers } from "../../../harness/record/beds.ts";
-import type { CommandPlace } from "../commands.ts";
 import type { ClusterService } from "../service.ts";
-import { Pages } from "./pages.ts";
+import { type PageOptions, Pages } from "./pages.ts";
 import { startConsoleServer } from "./server.ts";
 
 /** docker-compose.yml publishes this port of the controller on the machine's loopback. */
@@ -23,7 +22,7 @@ export async function startConsole(
   service: ClusterService,
   port: number,
   earlierUrl: string | null = null,
-  place: CommandPlace = {},
+  options: PageOptions = {},
 ): Promise<() => void> {
   const isContainer = usesContainers(service.rig.bed);
   const earlier = earlierUrl === null ? null : new URL(earlierUrl);
@@ -32,7 +31,7 @@ export async function startConsole(
   const endpoint = isContainer
     ? IN_CONTAINER
     : { address: "127.0.0.1", port: Number(earlier?.port ?? port) };
-  const pages = new Pages(service, place);
+  const pages = new Pages(service, options);
   const server = await startConsoleServer({ ...endpoint, token }, (socket) => pages.add(socket));
   service.consoleUrl = `http://127.0.0.1:${port || server.port}/#token=${token}`;
   return () => {

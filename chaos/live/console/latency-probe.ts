@@ -7,6 +7,7 @@ import { LatencySeries, PROBE_PERIOD_MS } from "../../../reports/console/latency
 import { seconds } from "../../../reports/model/format.ts";
 import type { LiveContext } from "../context.ts";
 import { hasTwoSites } from "../distance.ts";
+import type { ProbeClient } from "./probe-client.ts";
 
 /** In a key-value guest it expires, so the console leaves nothing in the user's data. */
 const KEY = "faultline:console";
@@ -14,16 +15,18 @@ const KEY = "faultline:console";
 type Rig = LiveContext["rig"];
 
 /** One stopped probe for each VM, or for a system without VMs, at each site. */
-export function probesFor(status: ClusterStatus, context: LiveContext): LatencyProbe[] {
-  const { vms = [], vm: system } = status;
-  const { rig, level, operations } = context;
+export function probesFor(
+  { vms = [], vm: system, level }: ClusterStatus,
+  rig: Rig,
+  client: ProbeClient | undefined,
+): LatencyProbe[] {
   if (level === 0) {
-    if (!operations.includes("write")) return [];
-    const hasClientSites = hasTwoSites(rig.topology) && rig.topology.clientLinks !== undefined;
-    if (!hasClientSites) return [new LatencyProbe(system, rig, () => rig.connect("a"))];
-    return (["a", "b"] as const).map(
-      (site) => new LatencyProbe(`${system} from site ${site}`, rig, () => rig.connect(site)),
-    );
+    if (client === undefined) return [];
+    const hasSites = hasTwoSites(rig.topology) && rig.topology.clientLinks !== undefined;
+    return (hasSites ? (["a", "b"] as const) : (["a"] as const)).map((site) => {
+      const name = hasSites ? `${system} from site ${site}` : system;
+      return new LatencyProbe(name, rig, () => client.dial(site), client.noun);
+    });
   }
   return vms.flatMap(({ vm, clients }) =>
     clients.map((client, index) => {
@@ -36,12 +39,13 @@ export function probesFor(status: ClusterStatus, context: LiveContext): LatencyP
 
 export class LatencyProbe {
   readonly name: string;
-  readonly series = new LatencySeries();
+  readonly series: LatencySeries;
   readonly #rig: Rig;
   readonly #connect: () => Session;
   #stop: (() => void) | undefined;
 
-  constructor(name: string, rig: Rig, connect: () => Session) {
+  constructor(name: string, rig: Rig, connect: () => Session, noun = "write") {
+    this.series = new LatencySeries(noun);
     this.name = name;
     this.#rig = rig;
     this.#connect = connect;

@@ -12,6 +12,7 @@ import { faultSpansOf } from "./activity.ts";
 import { clusterView } from "./cluster-view.ts";
 import { type LatencyProbe, probesFor } from "./latency-probe.ts";
 import { LinkMeter } from "./link-meter.ts";
+import type { ProbeClient } from "./probe-client.ts";
 
 const REFRESH_MS = 50;
 const REFRESHES_PER_POINT = 5;
@@ -32,6 +33,13 @@ const messageSchema = v.pipe(
   ]),
 );
 
+export interface PageOptions {
+  /** Where the commands in hints are typed. */
+  readonly place?: CommandPlace;
+  /** Of a system without VMs. */
+  readonly client?: ProbeClient | undefined;
+}
+
 interface Page {
   readonly socket: WebSocket;
   probe: LatencyProbe | undefined;
@@ -48,11 +56,11 @@ export class Pages {
   #timer: NodeJS.Timeout | undefined;
   #refreshes = 0;
 
-  constructor(service: ClusterService, place: CommandPlace) {
+  constructor(service: ClusterService, { place = {}, client }: PageOptions) {
     this.#place = place;
     this.#service = service;
     this.#links = new LinkMeter(service.rig);
-    this.#probes = probesFor(service.status(), service);
+    this.#probes = probesFor(service.status(), service.rig, client);
   }
 
   add(socket: WebSocket): void {

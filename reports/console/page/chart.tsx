@@ -44,7 +44,7 @@ export function Chart(props: {
   const marked = view.faults.map(({ label }) => label).join(", ") || "nothing";
   return (
     <Panel title="Client latency" tools={choice}>
-      <figure ref={box} aria-label={`Write latency in the last minute. Marked: ${marked}`} />
+      <figure ref={box} aria-label={`Latency in the last minute. Marked: ${marked}`} />
     </Panel>
   );
 }
@@ -87,8 +87,8 @@ function optionsFor(latest: { readonly current: ChartView }): UPlot.Options {
     ],
     series: [
       {},
-      { ...series, label: "slowest write", stroke: colour("purple"), width: 1 },
-      { ...series, label: "median write", stroke: colour("blue"), width: 2 },
+      { ...series, label: "slowest", stroke: colour("purple"), width: 1 },
+      { ...series, label: "median", stroke: colour("blue"), width: 2 },
     ],
     hooks: { drawAxes: [(plot) => drawFaults(plot, latest.current)] },
   };

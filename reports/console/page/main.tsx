@@ -87,8 +87,8 @@ function NoClient(): ComponentChild {
   return (
     <Panel title="Client latency">
       <p class="detail">
-        Nothing is measured. Start with a client, such as{" "}
-        <code>--option client=http://app:8080/</code>, to see latency and downtime here.
+        Nothing is measured. Start the cluster with a client, such as{" "}
+        <code>--workload http://app:8080/</code>, to see latency and downtime here.
       </p>
     </Panel>
   );
