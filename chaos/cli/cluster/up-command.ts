@@ -3,11 +3,11 @@
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { loadSystem, systemOf } from "../../../harness/systems/registry.ts";
+import { isComposeFile } from "../../../harness/systems/stack/file/config.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { withCommandsAt } from "../../live/commands.ts";
 import { startConsole } from "../../live/console/console.ts";
 import { probeClientOf } from "../../live/console/probe-client.ts";
-import { isComposeFile } from "../../../harness/systems/stack/file/config.ts";
 import { failureTimeoutOf } from "../../live/patience.ts";
 import { type UpOptions, withCluster } from "../../live/up.ts";
 import { progressTo } from "../shared/progress.ts";
@@ -44,7 +44,9 @@ export async function upCommand(
   await withCluster(options, { ...shell, onProgress, onError }, async (service, spec) => {
     const client = probeClientOf(service.rig, spec, given.workload);
     const stopConsole =
-      port === undefined ? undefined : await startConsole(service, port, consoleUrl, { place, client });
+      port === undefined
+        ? undefined
+        : await startConsole(service, port, consoleUrl, { place, client });
     consoleUrl = service.consoleUrl;
     const status = service.status();
     for (const { vm, level } of status.vms ?? []) {

@@ -25,6 +25,10 @@ const RELEASE = new Option("--release <rule>", "Level 3: what a reply waits for"
   .choices(RELEASES)
   .default("received" as const);
 
+const MISMATCH = new Option("--mismatch <policy>", "Level 3: action when the machines diverge")
+  .choices(MISMATCHES)
+  .default("keep-active" as const);
+
 export function addUp(program: Command, shell: Shell, end: End): void {
   program
     .command("up")
@@ -49,6 +53,7 @@ export function addUp(program: Command, shell: Shell, end: End): void {
     .option(...SYSTEM)
     .option(...OPTION)
     .option(...SITE)
+    .option("--workload <url>", "compose file: what the console measures")
     .option(...GUEST)
     .option("--data <dir>", "keep the disks here and reuse them at the next start")
     .option("--port <n>", "serve clients on this port of 127.0.0.1", parsePort)
@@ -74,11 +79,7 @@ export function addUp(program: Command, shell: Shell, end: End): void {
     )
     .addOption(PEER_LOSS)
     .addOption(RELEASE)
-    .addOption(
-      new Option("--mismatch <policy>", "Level 3: action when the machines diverge")
-        .choices(MISMATCHES)
-        .default("keep-active" as const),
-    )
+    .addOption(MISMATCH)
     .option(...OUT)
     .action(async (options) => {
       const { upCommand } = await import("./up-command.ts");

@@ -19,7 +19,7 @@ const TIMEOUTS = "failure-timeout lease assumed-rtt";
 
 const FLAGS: Readonly<Record<string, Groups>> = {
   up: {
-    "Cluster:": `${UNDER_TEST} console port data name`,
+    "Cluster:": `${UNDER_TEST} console workload port data name`,
     "Sites:": "sites distance rtt route-factor dr",
     "Quorum:": "quorum quorum-site quorum-distance quorum-rtt peer-loss",
     "VMs:": "vms unprotected hardware preferred",

@@ -16,7 +16,11 @@ export function addInitCommands(program: Command, shell: Shell): void {
       const { files, commands, note } =
         system === undefined
           ? (await import("./init/starter.ts")).writeStarter(project)
-          : await (await import("./init/stack-starter.ts")).writeStackStarter(project, system, shell);
+          : await (await import("./init/stack-starter.ts")).writeStackStarter(
+              project,
+              system,
+              shell,
+            );
       const lines = [
         ...files.map(({ path, state }) => `${state.padEnd(8)}${path}`),
         "",

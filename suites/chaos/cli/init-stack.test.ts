@@ -27,31 +27,40 @@ const SAMPLES = [
 ] as const;
 
 for (const [sample, file, workloads] of SAMPLES) {
-  await t.test(`each service of ${sample} gets a scenario that run accepts`, { skip }, async (t) => {
-    const cwd = copySample(sample, t.testdir({}));
-    const { status, out, err } = await inProject(cwd, `init --system ${file}`);
-    t.equal(status, 0, err);
-    const commands = [...out.matchAll(/faultline run (\S+) --system (\S+) --workload (\S+)/g)];
-    t.same(
-      commands.map((it) => it.slice(1)),
-      Object.entries(workloads).map(([service, workload]) => [
-        `scenarios/restart-${service}.yaml`,
-        `./${file}`,
-        workload,
-      ]),
-    );
-    const [, path = "", system, workload] = commands.at(-1) ?? [];
-    const flags = { system, workload, out: ".faultline" } as RunFlags;
-    const place = { cwd, env: process.env, packageRoot: process.cwd(), signal: AbortSignal.any([]) };
-    const { scenarios } = await readRequest([path], flags, place);
-    t.match(scenarios[0]?.planFor(1).steps, [{ fault: "restart-host" }]);
+  await t.test(
+    `each service of ${sample} gets a scenario that run accepts`,
+    { skip },
+    async (t) => {
+      const cwd = copySample(sample, t.testdir({}));
+      const { status, out, err } = await inProject(cwd, `init --system ${file}`);
+      t.equal(status, 0, err);
+      const commands = [...out.matchAll(/faultline run (\S+) --system (\S+) --workload (\S+)/g)];
+      t.same(
+        commands.map((it) => it.slice(1)),
+        Object.entries(workloads).map(([service, workload]) => [
+          `scenarios/restart-${service}.yaml`,
+          `./${file}`,
+          workload,
+        ]),
+      );
+      const [, path = "", system, workload] = commands.at(-1) ?? [];
+      const flags = { system, workload, out: ".faultline" } as RunFlags;
+      const place = {
+        cwd,
+        env: process.env,
+        packageRoot: process.cwd(),
+        signal: AbortSignal.any([]),
+      };
+      const { scenarios } = await readRequest([path], flags, place);
+      t.match(scenarios[0]?.planFor(1).steps, [{ fault: "restart-host" }]);
 
-    if (sample !== "shop") return;
-    t.notMatch(out + readFileSync(join(cwd, path), "utf8"), /correct-horse|battery-staple/);
-    writeFileSync(join(cwd, path), "mine");
-    t.match((await inProject(cwd, `init --system ${file}`)).out, `kept    ${path}`);
-    t.equal(readFileSync(join(cwd, path), "utf8"), "mine");
-  });
+      if (sample !== "shop") return;
+      t.notMatch(out + readFileSync(join(cwd, path), "utf8"), /correct-horse|battery-staple/);
+      writeFileSync(join(cwd, path), "mine");
+      t.match((await inProject(cwd, `init --system ${file}`)).out, `kept    ${path}`);
+      t.equal(readFileSync(join(cwd, path), "utf8"), "mine");
+    },
+  );
 }
 
 await t.test("anything but a compose file is refused, and nothing is written", async (t) => {

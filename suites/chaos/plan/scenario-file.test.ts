@@ -48,7 +48,10 @@ await t.test("a problem names the field, the rule and the value", (t) => {
       `${MINIMAL}clients: {count: 1.2}`,
       "clients.count: must be a whole number from 1 to 256, got 1.2",
     ],
-    [MINIMAL.replace("100", "soon"), 'must be a duration from 0 to 1h in steps of 1ms, such as 500ms, got "soon"'],
+    [
+      MINIMAL.replace("100", "soon"),
+      'must be a duration from 0 to 1h in steps of 1ms, such as 500ms, got "soon"',
+    ],
     [MINIMAL.replace("atMs", "at"), 'steps.0.at: unknown field; did you mean "atMs"?'],
     [`${MINIMAL}distance: 5mi`, 'it belongs under "topology"'],
     [`${MINIMAL}topology:\n\tquorum: one\n\trtt: 1`, "Tabs are not allowed"],
