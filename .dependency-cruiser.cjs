@@ -30,7 +30,7 @@ module.exports = {
     only(
       "reports-read-records",
       "^reports/",
-      "^(reports/|harness/(record/|check/|support/(errors|command-line|input/escape)))",
+      "^(reports/|harness/(record/|check/|support/(errors|command-line|input/(escape|duration))))",
     ),
     only("cli-is-the-root", "^chaos/cli/", "^(node|harness|chaos|reports)/"),
     {

@@ -1,14 +1,13 @@
 /** Processes that have ended without a fault: why they ended, and how they come back. */
 import { join } from "node:path";
 import { lastLines } from "../../harness/bed/process/child.ts";
-import { nameOfExit } from "../../harness/bed/process/ready.ts";
+import { hasDiskFailed, nameOfExit } from "../../harness/bed/process/ready.ts";
 import type { FaultView } from "../../harness/cluster/control.ts";
 import { eventFold } from "../../harness/record/event-fold.ts";
 import { isEvent } from "../../harness/record/events.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { RealRig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { EXIT } from "../../node/wire/control.ts";
 import type { LiveContext } from "./context.ts";
 
 export interface Exit {
@@ -32,8 +31,8 @@ const foldOf = eventFold(
     if (isEvent(event, "ended")) state.lastWords.set(name, event.why);
     else if (event.what === "started") state.lastWords.delete(name);
     if (!isEvent(event, "exit")) return state;
-    const { process, at, status, signal, expected } = event;
-    const [wasKilled, isRetried] = [signal === "SIGKILL", status === EXIT.diskFailed];
+    const { process, at, signal, expected } = event;
+    const [wasKilled, isRetried] = [signal === "SIGKILL", hasDiskFailed(event)];
     if (expected) state.exits.delete(process);
     else state.exits.set(process, { process, at, how: nameOfExit(event), wasKilled, isRetried });
     return state;

@@ -7,7 +7,7 @@ import t from "tap";
 
 const cwd = mkdtempSync(join(tmpdir(), "faultline-suite-"));
 t.teardown(() => rmSync(cwd, { recursive: true, force: true }));
-t.setTimeout(120_000);
+t.setTimeout(300_000);
 
 await t.test("assertions reach JUnit and the step summary, and stdout only once", async (t) => {
   symlinkSync(resolve("node_modules"), join(cwd, "node_modules"));

@@ -51,6 +51,10 @@ export function nameOfExit({ status, signal }: ProcessExit): string {
   return known === undefined ? `status ${status}` : `status ${status} (${known[0]})`;
 }
 
+export function hasDiskFailed({ status }: ProcessExit): boolean {
+  return status === EXIT.diskFailed;
+}
+
 function exitedEarly(child: Child, exit: ProcessExit): HarnessError {
   const said = lastLines(child.stderrFile);
   const message = `${child.name} ended with ${nameOfExit(exit)} before it was ready: ${said}`;

@@ -191,7 +191,7 @@ await t.test("a record that is none is refused with code, place and hint", async
     err: /no process "c"\nhint: Name one of/,
   });
   t.match(await faultline("trace", "whole", "--lines", "-1"), { status: 4, err: /whole number/ });
-  t.match(await faultline("trace"), { status: 4, err: /missing required argument/ });
+  t.match(await faultline("trace", "nowhere"), { status: 4, err: /nowhere does not exist/ });
   t.match(await faultline("trace", "--help"), { status: 0, out: /\n {13}y split brain\n/ });
   t.end();
 });
