@@ -21,15 +21,20 @@ export function resolveSite(on: string, places: Places): Site {
   const { topology } = places;
   const name = resolveHost(on, places);
   const site = siteOf(name, topology);
+  const isInside = (process: string): boolean => siteOf(process, topology) === site;
+  const links = topology.links
+    .filter(({ dialler, listener }) => isInside(dialler) !== isInside(listener))
+    .map(({ id }) => ({ id, direction: "both" }) as const);
   if (site === null) {
     throw new HarnessError("BAD_SCENARIO", "a site fault needs two sites: set a distance", {
       hint: "Write `distance: 150mi` in the topology, or start `up` with --distance 150mi.",
     });
   }
-  const isInside = (process: string): boolean => siteOf(process, topology) === site;
-  const links = topology.links
-    .filter(({ dialler, listener }) => isInside(dialler) !== isInside(listener))
-    .map(({ id }) => ({ id, direction: "both" }) as const);
+  if (links.length === 0) {
+    throw new HarnessError("BAD_SCENARIO", `no link leaves the site of ${name}`, {
+      hint: "Place a compose file's services with --site.",
+    });
+  }
   const hosts = [...new Set([name, ...topology.hosts.filter(isInside)])];
   return { name, links, hosts, services: topology.services.filter(isInside) };
 }

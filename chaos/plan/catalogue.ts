@@ -25,9 +25,10 @@ export function scenarioNames(): readonly string[] {
 /**
  * @param nameOrPath name of a built-in scenario, or path of a YAML or JSON file
  * @param system the system that it will run on, if the user named one
+ * @param options those that the user gave for that system
  * @throws HarnessError BAD_SCENARIO if it does not exist or is invalid
  */
-export function loadScenario(nameOrPath: string, system?: string): Scenario {
+export function loadScenario(nameOrPath: string, system?: string, options?: object): Scenario {
   if (scenarioNames().includes(nameOrPath)) {
     const path = join(FOLDER, `${nameOrPath}${ENDING}`);
     const scenario = parseScenario(readDataFile(path), path);
@@ -42,7 +43,8 @@ export function loadScenario(nameOrPath: string, system?: string): Scenario {
   const text = readDataFile(nameOrPath, FILE_BYTES_MAX);
   // A file that is valid as it stands is moved to the system later, so that a batch can skip it.
   const isValid = system === undefined || mistakeOf(() => parseScenario(text, nameOrPath)) === null;
-  return parseScenario(text, nameOrPath, isValid ? undefined : system);
+  if (isValid) return parseScenario(text, nameOrPath);
+  return parseScenario(text, nameOrPath, system, options);
 }
 
 function unknownScenario(nameOrPath: string): HarnessError {

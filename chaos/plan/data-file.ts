@@ -27,14 +27,14 @@ const SYNTAX_MESSAGES: Partial<Record<ErrorCode, string>> = {
 
 /**
  * @param path for messages
- * @param defaults for fields that the file leaves out
+ * @param complete adds to the fields of the file
  * @throws HarnessError BAD_SCENARIO naming file, line and column of each problem
  */
 export function parseDataFile<Schema extends v.GenericSchema>(
   text: string,
   path: string,
   schema: Schema,
-  defaults: object = {},
+  complete: (fields: object) => object = (fields) => fields,
 ): v.InferOutput<Schema> {
   const lines = new LineCounter();
   const document = parseDocument(withPlainSpace(text), {
@@ -63,7 +63,7 @@ export function parseDataFile<Schema extends v.GenericSchema>(
         : "the file must be a mapping of fields, such as `steps:`";
     throw badFile([`${place(0)}: ${why}`]);
   }
-  const parsed = v.safeParse(schema, { ...defaults, ...contentOf(document, path) });
+  const parsed = v.safeParse(schema, complete(contentOf(document, path)));
   if (parsed.success) return parsed.output;
   const problems = problemsOf(schema, parsed.issues);
   throw badFile(problems.map((it) => `${place(offsetOf(document, it.keys))}: ${it.text}`));

@@ -3,6 +3,7 @@
 import { parse } from "node:path";
 import * as v from "valibot";
 import { CHECKERS } from "../../harness/check/registry.ts";
+import { isFields } from "../../harness/record/parse.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { requireLoaded, systemOf } from "../../harness/systems/registry.ts";
@@ -253,13 +254,22 @@ export type Scenario = v.InferOutput<typeof scenarioSchema> & {
  * @param system the system of a scenario that names none. Default: the pair
  * @throws HarnessError BAD_SCENARIO with the file, line and column of each problem
  */
-export function parseScenario(text: string, path: string, system?: string): Scenario {
-  const scenario = parseDataFile(
-    text,
-    path,
-    scenarioSchema,
-    system === undefined ? {} : { system },
-  );
+export function parseScenario(
+  text: string,
+  path: string,
+  system?: string,
+  options?: object,
+): Scenario {
+  // The options can decide which nodes and sites exist.
+  const scenario = parseDataFile(text, path, scenarioSchema, (fields: { options?: unknown }) => {
+    const { options: own = {} } = fields;
+    const isMerged = options !== undefined && isFields(own);
+    return {
+      ...(system === undefined ? {} : { system }),
+      ...fields,
+      ...(isMerged ? { options: { ...own, ...options } } : {}),
+    };
+  });
   const { name = nameOfFile(path), title = name } = scenario;
   return { ...scenario, name, title };
 }

@@ -182,7 +182,8 @@ function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): 
 
 function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario {
   const { system, options, guest } = choice;
-  const scenario = loadScenario(/\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name, system);
+  const nameOrPath = /\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name;
+  const scenario = loadScenario(nameOrPath, system, options);
   if ((system ?? options ?? guest) === undefined) return scenario;
   parseSystem({ system: system ?? scenario.system, options, guest: guest ?? scenario.guest });
   try {

@@ -19,6 +19,7 @@ export function recordedStack(path: string): SystemDefinition {
     operationsFor: (spec) => operationsOfUrl(optionsOf(spec).client),
     // Nothing says which service could take over from which.
     hasTakeover: false,
+    tolerates: { "cut-power": false },
     probePeriodMs: 10,
     failoverMs: (spec) => optionsOf(spec).failoverMs,
     unnoticedMs: (spec) => optionsOf(spec).failoverMs,

@@ -13,7 +13,7 @@ import { StackProject } from "./engine/project.ts";
 import type { Stack } from "./file/stack.ts";
 import { optionsOf } from "./setup/options.ts";
 import { validateRun } from "./setup/topology.ts";
-import { StackSystem } from "./system.ts";
+import { NO_DEVICES, StackSystem } from "./system.ts";
 
 /** Returns once the stack is healthy. If it throws, it leaves nothing behind. */
 export async function startStack(
@@ -25,6 +25,11 @@ export async function startStack(
   if ((context.hostCommand ?? context.dataDir ?? context.port) !== undefined) {
     const message = "a compose file does not support --host-command, --data or --port";
     throw new HarnessError("BAD_SCENARIO", message, { hint: "Leave them out." });
+  }
+  const [diskFault] = context.diskFaults ?? [];
+  if (diskFault !== undefined) {
+    const message = `${diskFault} needs a block device: ${NO_DEVICES.why}`;
+    throw new HarnessError("BAD_SCENARIO", message, { hint: NO_DEVICES.hint });
   }
   validateRun(stack, spec, { targets: [] });
   const { client: url } = optionsOf(spec);

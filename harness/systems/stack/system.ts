@@ -28,6 +28,11 @@ const TICK_MS = 50;
 /** A primary that changes later than this after the start has been disturbed. */
 const STEADY_US = 500_000;
 
+export const NO_DEVICES = {
+  why: "a compose file's volumes are on the engine's own disk",
+  hint: "Use restart-host for a crash, or an adapter for a power loss.",
+};
+
 export class StackSystem {
   readonly #bed: StackBed;
   readonly #protocol: Protocol | null;
@@ -86,6 +91,7 @@ export class StackSystem {
       quiesce: async () => bed.throwIfBroken(),
       release: async () => bed.throwIfBroken(),
       audit: () => reportFindings(bed, this.#doubts()),
+      withoutDevices: NO_DEVICES,
       clients: () => this.#addresses,
       clientClock: clients.clock,
       connect: (site: SiteName, options?: DialOptions) => clients.dial(site, options),

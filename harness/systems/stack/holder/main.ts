@@ -9,7 +9,7 @@ import { networkInterfaces } from "node:os";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connectRpc } from "../../../bed/compose/rpc.ts";
-import { isHeld, knock, listeningPorts, ping, tryPort } from "./probes.ts";
+import { activity, isHeld, knock, listeningPorts, ping, tryPort } from "./probes.ts";
 import { type HarnessCalls, type HolderCalls, PORTS, type Preamble, SOCKETS } from "./protocol.ts";
 
 const [name = "", role] = process.argv.slice(2);
@@ -17,6 +17,9 @@ const SERVER = { allowHalfOpen: true, noDelay: true } as const;
 const PREAMBLE_BYTES_MAX = 1_024;
 /** A connection to a new listener waits until the harness has made its proxy. */
 const SCAN_MS = 100;
+/** The most of a core that scans may use, unless that needs a longer rest than this. */
+const SCAN_SHARE = 0.03;
+const REST_MAX_MS = 600;
 
 function iptables(program: string, args: readonly string[], input = ""): Promise<string> {
   return new Promise((resolve, reject) => {
@@ -45,10 +48,15 @@ async function startProxy(): Promise<string> {
 
 function serve(socket: Socket): void {
   const scan = async (): Promise<void> => {
-    for (let known = ""; !socket.destroyed; await sleep(SCAN_MS)) {
+    for (let [seen, known] = ["", ""]; !socket.destroyed; await sleep(SCAN_MS)) {
+      const now = activity();
+      if (now === seen) continue;
+      const before = process.cpuUsage();
       const ports = listeningPorts();
+      const { user, system } = process.cpuUsage(before);
       if (String(ports) !== known) await harness.listening(ports);
-      known = String(ports);
+      [seen, known] = [now, String(ports)];
+      await sleep(Math.min(REST_MAX_MS, (user + system) / 1_000 / SCAN_SHARE));
     }
   };
   const calls: HolderCalls = {

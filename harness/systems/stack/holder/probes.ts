@@ -13,15 +13,30 @@ const LISTENER = /^ *\d+: (\w+):(\w{4}) \w+:0000 0A /gm;
 /** 127.0.0.0/8, also mapped to IPv6, and ::1. */
 const LOOPBACK = /^(0{16}FFFF0000)?\w{6}7F$|^0{24}01000000$/;
 
+function table(name: string): string {
+  try {
+    return readFileSync(`/proc/net/${name}`, "latin1");
+  } catch {
+    // The kernel has no IPv6.
+    return "";
+  }
+}
+
+/**
+ * Changes when a TCP socket opens or closes, or a packet is dropped, such as the SYN for a port
+ * without a proxy. It is cheap, whereas `listeningPorts` walks the whole machine's socket table.
+ */
+export function activity(): string {
+  const sockets = (table("sockstat") + table("sockstat6")).match(/^TCP6?: inuse \d+/gm);
+  const [names = [], counts = []] = table("snmp")
+    .split("\n", 2)
+    .map((line) => line.split(" "));
+  const count = (name: string): number => Number(counts[names.indexOf(name)]);
+  return `${sockets} ${count("InReceives") - count("InDelivers")}`;
+}
+
 export function listeningPorts(): readonly number[] {
-  const tables = ["tcp", "tcp6"].map((name) => {
-    try {
-      return readFileSync(`/proc/net/${name}`, "latin1");
-    } catch {
-      // The kernel has no IPv6.
-      return "";
-    }
-  });
+  const tables = ["tcp", "tcp6"].map(table);
   const ports = [...tables.join("").matchAll(LISTENER)].flatMap(([, address = "", port = ""]) =>
     LOOPBACK.test(address) ? [] : Number.parseInt(port, 16),
   );

@@ -1,0 +1,163 @@
+/** What is refused before a container of a user's compose file exists. */
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import t from "tap";
+import { runProgram } from "../../../chaos/cli/program.ts";
+import { readStack } from "../../../harness/systems/stack/file/stack.ts";
+import { parseClientUrl } from "../../../harness/systems/stack/setup/client-url.ts";
+import { topologyOf } from "../../../harness/systems/stack/setup/topology.ts";
+import { inShell } from "../../chaos/cli/here.ts";
+import { skipWithoutDocker as skip } from "../../support/docker.ts";
+import { inProject } from "../../support/stacks.ts";
+
+const PAIR = `services:
+  app: { image: app, depends_on: [db], networks: [front, back], deploy: { replicas: 2 } }
+  db: { image: db, networks: [back] }
+  web: { image: web, networks: [front] }
+networks: { front: {}, back: {} }
+`;
+const RUN = "run any/kill-primary --system ./compose.yml";
+const oneLine = (text: string): string => text.replace(/\s+/g, " ");
+
+await t.test("services that could reach the machine are refused by name", { skip }, async (t) => {
+  const dir = t.testdir({
+    data: {},
+    "compose.yml": `services:
+  net: { image: x, network_mode: host }
+  root: { image: x, privileged: true }
+  disk: { image: x, devices: [/dev/null] }
+  admin: { image: x, cap_add: [NET_ADMIN] }
+  pids: { image: x, pid: host }
+  proxy: { image: x, volumes: ["./engine.sock:/engine.sock:ro"] }
+  hidden: { image: x, volumes: ["./s:/s"] }
+  metrics: { image: x, volumes: ["/proc:/host:ro"] }
+  typo: { image: x, labels: { faultline.outside: "yes" } }
+  harmless: { image: x, cap_add: [IPC_LOCK], volumes: ["./data:/data"] }
+`,
+  });
+  // The path of a socket has a low limit on its length.
+  const cwd = process.cwd();
+  process.chdir(dir);
+  const server = createServer().listen("s");
+  await once(server, "listening");
+  process.chdir(cwd);
+  t.teardown(() => void server.close());
+  const { status, err } = await inProject(dir, RUN);
+  t.equal(status, 4);
+  for (const reason of [
+    /net: network_mode: host puts it outside/,
+    /root: privileged gives it access/,
+    /disk: devices gives it/,
+    /admin: cap_add: NET_ADMIN lets it undo the faults/,
+    /pids: pid: host/,
+    /proxy: the mount of .*engine\.sock is a socket/,
+    /hidden: the mount of .* is a socket/,
+    /metrics: the mount of \/proc is part of this machine's system/,
+    /typo: write faultline\.primary or/,
+  ])
+    t.match(oneLine(err), reason);
+  t.notMatch(err, "harmless");
+});
+
+await t.test("each mistake gets one clear message", { skip }, async (t) => {
+  const dir = t.testdir({
+    "compose.yml": PAIR,
+    "invalid.yml": "services:\n  app: { image: x, port: 80 }\n",
+    "bad-env.yml": "services:\n  app: { image: x, env_file: bad.env }\n",
+    "bad.env": 'TOKEN="hunter2-unterminated\n',
+    "step.yaml": "name: step\nsteps: [{ atMs: 0, fault: kill-host, on: bd }]\n",
+  });
+  const http = "--workload http://web/";
+  const cases: readonly (readonly [string, RegExp])[] = [
+    ["run any/kill-primary --system ./none.yml", /none\.yml: there is no such file/],
+    [
+      "run any/kill-primary --system ./invalid.yml",
+      /not a valid compose file.*'?port'? not allowed/,
+    ],
+    ["run any/kill-primary --system ./bad-env.yml", /not a valid compose file.*bad\.env/],
+    [`${RUN} ${http} --option primary=bd`, /no service "bd": use app-1, app-2, db, web/],
+    [`${RUN} ${http} --option primary=app`, /app has several containers/],
+    [`${RUN} ${http}`, /no service is known to be the primary/],
+    [`${RUN} --workload redis://bd`, /no service "bd"/],
+    [`${RUN} --workload postgres://me:hunter2@db`, /client: must hold no password/],
+    [`${RUN} --option primary=db`, /needs a client/],
+    [`run step.yaml --system ./compose.yml ${http}`, /no process "bd": use app-1, app-2, db, web/],
+    [`limits --system ./compose.yml ${http}`, /needs a service at site b/],
+    [`limits --system ./compose.yml ${http} --site a=db --site b=db`, /db cannot be at two sites/],
+    ["limits --system etcd --site b=a", /--site is for a compose file/],
+  ];
+  for (const [line, message] of cases) {
+    const { status, err } = await inProject(dir, line);
+    t.match({ status, err: oneLine(err) }, { status: 4, err: message }, line);
+    t.notMatch(err, "hunter2");
+  }
+});
+
+await t.test("without an engine the message says what to do", { skip }, async (t) => {
+  const dir = t.testdir({ "compose.yml": PAIR });
+  const env = { ...process.env, DOCKER_HOST: `unix://${join(dir, "none.sock")}` };
+  const args = `${RUN} --workload redis://db`.split(" ");
+  const ended = await inShell(dir, (shell) => runProgram(args, "0", { ...shell, env }));
+  t.match(ended, { status: 3, out: /no Docker engine answers[\s\S]*Start Docker/ });
+});
+
+await t.test("nodes are linked where they share a network", { skip }, async (t) => {
+  const stack = await readStack("compose.yml", t.testdir({ "compose.yml": PAIR }), process.env);
+  const { hosts, links, sites } = topologyOf(stack, { options: { siteB: "app" } });
+  t.same(hosts, ["db", "app-1", "app-2", "web"]);
+  t.same(
+    links.map(({ id }) => id.replace("/peer", "")),
+    ["app-1>app-2", "app-1>db", "app-1>web", "app-2>db", "app-2>web"],
+  );
+  t.match(sites, { "app-1": "b", "app-2": "b", db: "a", "clients-a": "a", "clients-b": "b" });
+});
+
+await t.test("values that the compose file does not contain are secret", { skip }, async (t) => {
+  const dir = t.testdir({
+    "compose.yml": `services:
+  app:
+    image: x
+    env_file: app.env
+    command: [run, "--code=\${CODE}"]
+    environment: { MODE: production, API_TOKEN: in-the-file }
+    secrets: [key]
+secrets: { key: { file: key.txt } }
+`,
+    "key.txt": "first-line\nsecond-line\n",
+  });
+  // As Windows editors write it.
+  writeFileSync(
+    join(dir, "app.env"),
+    "\ufeffDSN=pg://me:p%40ss-word@db\r\nPRICE='a$b\"cd'\r\nDEBUG=1\r\n",
+  );
+  const { redact } = await readStack("compose.yml", dir, {
+    ...process.env,
+    CODE: "from-the-shell",
+  });
+  const secrets = [
+    "p@ss-word",
+    'a$b"cd',
+    'a$b\\"cd',
+    "from-the-shell",
+    "in-the-file",
+    "second-line",
+  ];
+  for (const secret of secrets) t.equal(redact(`<${secret}>`), "<[secret]>", secret);
+  t.equal(redact("production 1"), "production 1");
+});
+
+await t.test("a client's URL lists hosts with one default port", async (t) => {
+  t.same(parseClientUrl("postgresql://me@db1,db2:6432/shop"), {
+    scheme: "postgres",
+    user: "me",
+    hosts: [
+      { host: "db1", port: 6_432 },
+      { host: "db2", port: 6_432 },
+    ],
+    path: "shop",
+  });
+  for (const text of ["mongodb://db", "tcp://db", "etcd://db/x", "redis://db/x", "redis://db?x=1"])
+    t.ok("problem" in parseClientUrl(text), text);
+});
