@@ -72,9 +72,12 @@ export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]
 /** The device reads as zeros, so neither the inode tables nor the journal need clearing. */
 const FORMAT = `mkfs.ext4 -q -F -b 4096 -m 0 -E nodiscard,lazy_itable_init=1,lazy_journal_init=1 ${DISK}`;
 
-/** fuse2fs does not write the journal, so the file system needs a repair after every crash. */
+/**
+ * fuse2fs does not write the journal, so the file system needs a repair after every crash. With
+ * several threads, an unlink can overtake the close before it and leave a `.fuse_hidden` file.
+ */
 const MOUNT_FUSE2FS = `e2fsck -fy ${DISK} >/dev/null 2>&1 || [ $? -lt 4 ]
-    fuse2fs -f -o fakeroot ${DISK} ${VOLUME} 4>&- &
+    fuse2fs -f -s -o fakeroot ${DISK} ${VOLUME} 4>&- &
     ${waitFor(`[ -d ${VOLUME}/lost+found ]`)}`;
 
 /**
