@@ -11,8 +11,8 @@ const place = { cwd, env: {}, signal: new AbortController().signal };
 
 function plansOf(asked: Partial<RunsAsked>, count = 40): readonly Plan[] {
   const defaults = { name: "swarm/everything", bootMs: 0, out: "", commit: "" };
-  const { planFor } = prepareRuns({ ...defaults, ...asked }, place);
-  return Array.from({ length: count }, (_, seed) => planFor(seed + 1));
+  const runs = prepareRuns({ ...defaults, ...asked }, place);
+  return Array.from({ length: count }, (_, seed) => runs.planFor(seed + 1));
 }
 
 const faultsIn = (plans: readonly Plan[]): readonly string[] => [
@@ -38,7 +38,7 @@ await t.test("a seed always gives the same plan, of faults that etcd supports", 
   for (const fault of ["kill-quorum", "blank-disk", "lose-flushes"])
     t.notOk(faults.includes(fault), fault);
   const ofSites = plans.flatMap(({ steps }) => steps).filter((it) => /site/.test(nameOfStep(it)));
-  const sites = new Set(ofSites.map((step) => "on" in step && step.on));
+  const sites = new Set(ofSites.map((step) => ("on" in step ? step.on : "")));
   t.strictSame([...sites].sort(), ["a", "b"], "the leader may be at neither site");
   t.ok(plans.some(({ steps }) => steps.some((step) => "on" in step && step.on === "clients")));
   t.strictSame(triggersIn(plans), ["recovered", "injected"], "etcd tolerates overlap");
