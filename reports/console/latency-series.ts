@@ -20,6 +20,7 @@ const lengthOf = ({ from, to }: Span): number => to - from;
 
 /** Times are seconds. */
 export class LatencySeries {
+  readonly periodMs: number;
   readonly #noun: string;
   #points: readonly LatencyPoint[] = [];
   #latencies: number[] = [];
@@ -31,8 +32,9 @@ export class LatencySeries {
   #downtime: { readonly gap: Gap; readonly cause: FaultSpan | undefined } | null = null;
 
   /** @param noun what the probe sends */
-  constructor(noun = "write") {
+  constructor(noun = "write", periodMs = PROBE_PERIOD_MS) {
     this.#noun = noun;
+    this.periodMs = periodMs;
   }
 
   /** Call when the probe starts: the time in which nothing was measured is not downtime. */
@@ -88,7 +90,7 @@ export class LatencySeries {
     const { gap, cause } = this.#downtime;
     const when = cause === undefined ? `at ${whole(gap.from)} s` : `after ${cause.label}`;
     const value = `${whole(1_000 * lengthOf(gap))} ms`;
-    return { label, value, detail: `longest gap between replies ${when}, ± ${PROBE_PERIOD_MS} ms` };
+    return { label, value, detail: `longest gap between replies ${when}, ± ${this.periodMs} ms` };
   }
 
   #latencyFact(now: number): Fact {

@@ -11,6 +11,8 @@ import type { ProbeClient } from "./probe-client.ts";
 
 /** In a key-value guest it expires, so the console leaves nothing in the user's data. */
 const KEY = "faultline:console";
+/** An application's request costs far more than a write of one key. */
+const REQUEST_PERIOD_MS = 100;
 
 type Rig = LiveContext["rig"];
 
@@ -45,7 +47,7 @@ export class LatencyProbe {
   #stop: (() => void) | undefined;
 
   constructor(name: string, rig: Rig, connect: () => Session, noun = "write") {
-    this.series = new LatencySeries(noun);
+    this.series = new LatencySeries(noun, noun === "write" ? PROBE_PERIOD_MS : REQUEST_PERIOD_MS);
     this.name = name;
     this.#rig = rig;
     this.#connect = connect;
@@ -57,7 +59,7 @@ export class LatencyProbe {
     const now = (): number => seconds(this.#rig.now());
     const session = this.#connect();
     this.series.restart(now());
-    const stop = startTimetable(this.#rig.clientClock, PROBE_PERIOD_MS * 1_000, () => {
+    const stop = startTimetable(this.#rig.clientClock, this.series.periodMs * 1_000, () => {
       const sentAt = now();
       session.invoke("touch", [KEY], ({ kind }) => {
         if (kind === "ok") this.series.acknowledge(sentAt, now());
