@@ -41,17 +41,17 @@ await t.test("only a flush that was performed makes a write durable", async (t) 
   const disk = open(t);
   let count = 0;
   const outcome = (before: () => void, after = ignore): string => {
-    let isAcknowledged = false;
+    let state = "waiting";
     count += 1;
     disk.setFault({ kind: "none" });
     before();
     disk.write(0, Buffer.of(count), ignore);
     disk.flush(() => {
-      isAcknowledged = true;
+      state = "acknowledged";
     });
     after();
     disk.losePower();
-    return `${isAcknowledged ? "acknowledged" : "waiting"}, ${disk.read(0, 1)[0] === count ? "kept" : "lost"}`;
+    return `${state}, ${disk.read(0, 1)[0] === count ? "kept" : "lost"}`;
   };
   const stall = (): void => disk.setFault({ kind: "stall" });
   const heal = (): void => disk.setFault({ kind: "none" });
