@@ -39,6 +39,8 @@ const LATENCY_HISTORY = "latency-history.ndjson";
 const SITE_LOSS = { probePeriodMs: 5, warmUpMs: 300, calmMs: 300 } as const;
 /** A fast probe would use up a limited bandwidth, and starve the resync. */
 const SITE_LOSS_ON_THIN_LINK = { ...SITE_LOSS, probePeriodMs: 20 } as const;
+/** No downtime is measured, and a fast probe would overload a distant application. */
+const NO_SITE_LOSS = { ...SITE_LOSS, probePeriodMs: 250 } as const;
 /** The backlog of the throughput phase drains in the warm-up. The baseline samples the lag. */
 const DISASTER = { probePeriodMs: 1_000 / DR_WRITES_PER_SECOND, warmUpMs: 1_000, calmMs: 2_000 };
 
@@ -88,7 +90,8 @@ export function planOfPoint(
   const { impairment, workload } = method;
   const plan = planOf({ name: "limits", bed, seed, level });
   const siteLoss = (impairment?.rateKBps ?? 0) > 0 ? SITE_LOSS_ON_THIN_LINK : SITE_LOSS;
-  const { probePeriodMs, ...times } = dr === undefined ? siteLoss : DISASTER;
+  const withoutDr = systemOf(topology).hasTakeover === false ? NO_SITE_LOSS : siteLoss;
+  const { probePeriodMs, ...times } = dr === undefined ? withoutDr : DISASTER;
   // Without a client that writes, the URL is the probe.
   const url = operationsOf(topology).includes("write") ? undefined : workload;
   const { name, spec } = loadOf(url?.name ?? "probe", { bed, seed, system });

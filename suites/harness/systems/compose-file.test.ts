@@ -34,7 +34,8 @@ await t.test("services that could reach the machine are refused by name", { skip
   hidden: { image: x, volumes: ["./s:/s"] }
   metrics: { image: x, volumes: ["/proc:/host:ro"] }
   typo: { image: x, labels: { faultline.outside: "yes" } }
-  harmless: { image: x, cap_add: [IPC_LOCK], volumes: ["./data:/data"] }
+  harmless: { image: x, cap_add: [IPC_LOCK], volumes: ["./data:/data"], secrets: [key] }
+secrets: { key: { file: ./s } }
 `,
   });
   // The path of a socket has a low limit on its length.
@@ -55,6 +56,7 @@ await t.test("services that could reach the machine are refused by name", { skip
     /proxy: the mount of .*engine\.sock is a socket/,
     /hidden: the mount of .* is a socket/,
     /metrics: the mount of \/proc is part of this machine's system/,
+    /key: its file .* is a socket/,
     /typo: write faultline\.primary or/,
   ])
     t.match(oneLine(err), reason);

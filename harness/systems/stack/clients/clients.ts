@@ -157,7 +157,7 @@ export class StackClients {
     if (await this.#bed.waitFor(isServed, this.#bed.now() + patienceUs)) return;
     const why = `no probe succeeded before the first fault: ${this.#history?.commonestErrors()}`;
     this.#bed.report("no-baseline", { why });
-    const hint = "Read the services' logs in the run folder.";
+    const hint = "Lower --rate, or read the services' logs in the run folder.";
     throw new HarnessError("WORKLOAD_FAILED", why, { hint });
   }
 

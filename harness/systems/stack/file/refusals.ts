@@ -19,11 +19,19 @@ const FIELDS: Readonly<Record<string, string>> = {
   models: "connects it to a model runner outside the test",
 };
 
-/** One line for each refusal, which starts with the service's name. */
-export function refusalsOf({ services }: Config): readonly string[] {
-  return Object.entries(services).flatMap(([name, service]) =>
+/** One line for each refusal, which starts with the name of a service, secret or config. */
+export function refusalsOf({ services, secrets, configs }: Config): readonly string[] {
+  const ofServices = Object.entries(services).flatMap(([name, service]) =>
     [...ofFields(service), ...ofMounts(service)].map((why) => `${name}: ${why}`),
   );
+  // These files are mounted read-only, which does not protect a socket.
+  const ofFiles = [...Object.entries(secrets), ...Object.entries(configs)].flatMap(
+    ([name, { file }]) => {
+      const kind = file === undefined ? null : kindOf(file);
+      return kind === null ? [] : `${name}: its file ${file} is ${kind}`;
+    },
+  );
+  return [...ofServices, ...ofFiles];
 }
 
 function isSet(value: unknown): boolean {

@@ -10,7 +10,8 @@ process.stdout.write(`using ${DATABASE_URL} under ${LICENCE}\n`);
 process.stdout.write(`first upload: ${readFileSync("/uploads/first.txt")}`);
 writeFileSync(`/uploads/${hostname()}.txt`, "");
 writeFileSync("/last-start.txt", hostname());
-const pool = new pg.Pool({ connectionString: DATABASE_URL }).on("error", () => undefined);
+const pool = new pg.Pool({ connectionString: DATABASE_URL, max: 1 });
+pool.on("error", () => undefined);
 
 const routes = {
   "/add": () => pool.query("INSERT INTO orders DEFAULT VALUES").then(() => "added"),
