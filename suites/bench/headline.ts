@@ -51,7 +51,11 @@ export async function headline(bench: Bench): Promise<readonly Row[]> {
     const result = withRecords(async (out) => {
       const load = { rate: WRITES_PER_SECOND };
       const cluster = await startCluster({ ...options, workload: "probe", load, seed: 1, out });
-      return failRepeatedly(cluster, name, bench).finally(() => cluster.close());
+      try {
+        return await failRepeatedly(cluster, name, bench);
+      } finally {
+        await cluster.close();
+      }
     });
     const row = result.then((found) => rowOf(name, timeoutMs, found));
     // One system's error leaves only its own row out of the table.
@@ -91,7 +95,7 @@ function rowOf(name: string, timeoutMs: number, result: Verdict): Row {
   const cells = [
     ...downtimes,
     whole(timeoutMs),
-    `${lost.acknowledged ?? "unknown"}${verdict === "pass" ? "" : `; verdict ${verdict}`}`,
+    `${lost.acknowledged}${verdict === "pass" ? "" : `; verdict ${verdict}`}`,
     calmWriteMs?.p50?.toFixed(1) ?? "unknown",
   ];
   const problems = checks.flatMap((it) => (it.verdict === "pass" ? [] : `${it.name}: ${it.why}`));

@@ -305,7 +305,7 @@ class Host implements SimHost {
     const at = this.#world.clock.now();
     try {
       this.#perform(stepAt(core, event, this.clock, at));
-      if (this.#isAlive) this.#options.watch.stepped(this.name);
+      if (this.isAlive()) this.#options.watch.stepped(this.name);
       // Before anything that waits: the core counts on them within its next steps.
       if (!this.#areIdsWanted) return;
       this.#areIdsWanted = false;

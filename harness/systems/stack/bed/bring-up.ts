@@ -96,8 +96,8 @@ async function untilHealthy(
   const { containers } = bed;
   const compose = { hasEnded: false, failure: null as Error | null };
   void starting
-    .catch((error: Error) => {
-      compose.failure = error;
+    .catch((error: unknown) => {
+      compose.failure = error instanceof Error ? error : new Error(String(error));
     })
     .finally(() => {
       compose.hasEnded = true;

@@ -103,7 +103,7 @@ export class StackWatch {
   /** It connects from the node's own holder, so that no link fault hides a role. */
   async #observe({ node, port, isMonitor }: Member): Promise<void> {
     const { network, containers } = this.#bed;
-    let observer: Promise<Observer> | null = null;
+    let observer = null as Promise<Observer> | null;
     const ask = async (protocol: Protocol): Promise<Role> => {
       observer ??= network
         .forward(node.name, node.name, port)

@@ -32,7 +32,7 @@ export function activity(): string {
     .split("\n", 2)
     .map((line) => line.split(" "));
   const count = (name: string): number => Number(counts[names.indexOf(name)]);
-  return `${sockets} ${count("InReceives") - count("InDelivers")}`;
+  return `${sockets?.join()} ${count("InReceives") - count("InDelivers")}`;
 }
 
 export function listeningPorts(): readonly number[] {
@@ -82,9 +82,10 @@ export function isHeld(address: string, ms: number): Promise<boolean> {
 }
 
 export function tryPort(to: Address): Promise<string | null> {
-  return withSocket(to, async () => null).catch(({ code }: NodeJS.ErrnoException) =>
-    code === "ABORT_ERR" ? "TIMEOUT" : String(code),
-  );
+  return withSocket(to, async () => null).catch((error: unknown) => {
+    const { code } = error as NodeJS.ErrnoException;
+    return code === "ABORT_ERR" ? "TIMEOUT" : String(code);
+  });
 }
 
 export async function knock(address: string): Promise<void> {
