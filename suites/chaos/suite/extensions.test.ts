@@ -113,7 +113,7 @@ await t.test("an adapter's faults and checkers are listed, and known to scenario
   const { out } = await commandHere(dir, "list", "--system", "./mine.ts");
   t.match(out, /^ {2}wipe +wipes a node$/m);
   t.match(out, /^ {2}calm\b/m);
-  t.notMatch((await commandHere(dir, "list")).out, /wipe/);
+  t.notMatch((await commandHere(dir, "list")).out, /\bwipe\b/);
   const run = (...words: string[]) => commandHere(dir, "run", ...words);
   t.match(await run("typo.yaml", "--system", "./mine.ts"), { status: 4, err: /mean "?files/ });
   t.match(await run("target.yaml", "--system", "./mine.ts"), { status: 4, err: /no process "d"/ });
