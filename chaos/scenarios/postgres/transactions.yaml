@@ -5,4 +5,4 @@ system: postgres
 workload: bank
 calmMs: 500ms
 steps:
-  - { atMs: 0, fault: delay-link, on: standby, latencyMs: 5ms, forMs: 1s }
+  - { atMs: 0, fault: delay-link, on: standby, latencyMs: 5ms, forMs: 3s }

@@ -3,6 +3,8 @@ import { probeLink } from "./link-probe.ts";
 
 /** Interval between probes of a delayed link. */
 const PROBE_EVERY_MS = 1_000;
+/** A probe that proved nothing is retried sooner, or a short fault would get only one. */
+const RETRY_MS = 100;
 
 /** Probes one delayed link repeatedly. */
 export interface DelayWatch {
@@ -30,9 +32,10 @@ export function watchDelay(
     const begin = performance.now();
     void probeLink(link, options.silentAfterMs).then((result) => {
       if (isOver) return;
-      timer = setTimeout(probe, PROBE_EVERY_MS);
       const isLate = result === "answered" && performance.now() - begin >= options.leastMs;
-      if (!isLate && !(result === "silent" && options.isSilenceProof)) return;
+      const isHeld = isLate || (result === "silent" && options.isSilenceProof);
+      timer = setTimeout(probe, isHeld || held > 0 ? PROBE_EVERY_MS : RETRY_MS);
+      if (!isHeld) return;
       held += 1;
       options.onHeld();
     });
