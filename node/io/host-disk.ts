@@ -6,6 +6,7 @@
 import { crc32 } from "node:zlib";
 import { layoutOf, type VmLayout } from "../core/disk/layout.ts";
 import type { DiskContents, DiskOp } from "../core/disk/ops.ts";
+import type { Page } from "../core/disk/page.ts";
 import type { VerifiedBlock } from "../core/disk/read-blocks.ts";
 import type { ScrubSlice } from "../core/disk/scrub.ts";
 import { isBlank } from "../core/disk/slots.ts";
@@ -57,12 +58,18 @@ export interface DiskOwner {
  * @throws EndProcess diskFailed when the disk has another owner, or can be neither read nor
  *   formatted
  */
-export async function openHostDisk(device: FileDevice, owner: DiskOwner): Promise<HostDisk> {
+export async function openHostDisk(
+  device: FileDevice,
+  owner: DiskOwner,
+  isClean: (page: Page | null) => boolean = () => false,
+): Promise<HostDisk> {
   const store = createStore(device, crc32, owner);
   const loaded = await load(device, store, owner);
   if ("error" in loaded) throw new EndProcess("diskFailed", loaded.error);
   return createHostDisk(device, store, {
-    contents: loaded.contents,
+    contents: isClean(loaded.contents.page)
+      ? { ...loaded.contents, isClean: true }
+      : loaded.contents,
     reopen: async () =>
       attempt(() => {
         device.reopen();

@@ -81,7 +81,9 @@ export async function runHost(
     },
     machine: (name) => find(name)?.machine,
     hardware,
-    farewell: () => undefined,
+    farewell() {
+      for (const vm of hosted) vm.farewell();
+    },
     status: (name) => ({
       ...statusOf(find(name)),
       lag: lag.take(),

@@ -9,6 +9,7 @@ import type { HostConfig } from "../core/pair/contract/contract.ts";
 import { createHost, type HostCore } from "../core/pair/host/host.ts";
 import { ABI_VERSION } from "../machine/abi.ts";
 import type { HostFile, VmFile } from "../ports/process-file.ts";
+import { recordCleanStop, wasStoppedCleanly } from "./clean-stop.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 import type { FileDevice } from "./file-device.ts";
 import { type HostDisk, openHostDisk } from "./host-disk.ts";
@@ -38,6 +39,8 @@ export interface Hosted {
   readonly disk: HostDisk;
   readonly machine: MachineClient;
   readonly driver: HostDriver;
+  /** Call this just before a requested exit. */
+  farewell(): void;
 }
 
 /** The parts of a host that a benchmark can replace. */
@@ -62,7 +65,8 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
   const { file, links, reporter, fatal } = options;
   const { vm, volumes, guest, memoryPages, diskFile = file.diskFile } = vmFile;
   const device = options.hardware.openDisk(diskFile, file.destageSeed + file.vms.indexOf(vmFile));
-  const disk = await openHostDisk(device, { cluster: file.cluster, host: file.host, vm, volumes });
+  const owner = { cluster: file.cluster, host: file.host, vm, volumes };
+  const disk = await openHostDisk(device, owner, (page) => wasStoppedCleanly(diskFile, page));
   const config = { ...configOf(vmFile, file), reservations: options.reservations };
   const core = withDisasterRecovery(createHost(config), config);
   const callbacks: Omit<MachineClientOptions, "wasm"> = {
@@ -94,7 +98,13 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
     ...ports,
   });
   if (file.dr !== undefined) await wan.open(file.dr, options.self);
-  return { vm, peer, core, device, disk, machine, driver };
+  const farewell = (): void => {
+    const { torn, isClean = false } = disk.contents;
+    // Blocks that an earlier crash tore may still await repair.
+    if (device.isIdle && (isClean || torn.length === 0))
+      recordCleanStop(diskFile, core.peek().page);
+  };
+  return { vm, peer, core, device, disk, machine, driver, farewell };
 }
 
 function observed(core: HostCore, { native }: MachineClient): SteppedCore {

@@ -1,3 +1,5 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { createConnection, type Target } from "../../harness/workload/connection.ts";
 
 /** Sends a command to the VM, retrying across failovers for 30 s, and returns the reply's text. */
@@ -16,4 +18,12 @@ export function askGuest(target: Target, ...words: string[]): Promise<string | n
       reject(new Error(`no reply to ${words.join(" ")}`));
     }, 30_000);
   });
+}
+
+export async function freePort(): Promise<number> {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), "close");
+  return port;
 }

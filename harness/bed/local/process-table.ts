@@ -12,6 +12,8 @@ const WORKLOAD_GRACE_MS = 500;
 
 export class ProcessTable {
   readonly exits: ProcessExit[] = [];
+  /** These get SIGTERM at the end, so that they can record a clean stop. */
+  stoppedGently: readonly string[] = [];
   readonly #supervisor: Supervisor;
   readonly #onExit: (exit: ProcessExit) => void;
   /** By name, newest last. */
@@ -115,8 +117,17 @@ export class ProcessTable {
       workload.stdin.end();
       await waitForEnd(workload, WORKLOAD_GRACE_MS);
     }
+    await Promise.all(this.stoppedGently.map((name) => this.#askToEnd(name)));
     for (const child of this.all()) child.kill();
     await this.whenEnded();
+  }
+
+  async #askToEnd(name: string): Promise<void> {
+    const child = this.#children.get(name)?.at(-1);
+    if (child === undefined) return;
+    child.expectEnd();
+    child.signal("SIGTERM");
+    await waitForEnd(child, END_DEADLINE_MS);
   }
 
   /** Waits briefly for the processes that are still running. */

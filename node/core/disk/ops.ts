@@ -52,6 +52,8 @@ export interface DiskContents {
    * intent bit is set, and anywhere in a resync target.
    */
   readonly torn: readonly RottenBlock[];
+  /** The last stop interrupted no write, so the blocks in `torn` are corrupt. */
+  readonly isClean?: boolean;
   /** All other blocks that fail their checksum, through bit rot or a misdirected write. */
   readonly rotten: readonly RottenBlock[];
   /**

@@ -100,7 +100,7 @@ await t.test("a damaged host waits for its peer, says so, and boots when forced"
   await cluster.run(5_000);
   t.equal(boots(), before, "it does not boot");
   const alert = cluster.events().find((event) => event["code"] === "torn-block");
-  t.match(alert?.["detail"], /start host b to repair them, or run force-boot/);
+  t.match(alert?.["detail"], /start it if it is down, or run force-boot/);
   await cluster.operate({ operator: "force-boot", on: "a" });
   await cluster.run(1_000);
   t.equal(boots(), before + 1);

@@ -2,15 +2,13 @@
  * A `--data` folder of release 90e8012 still starts, also with one damaged disk. It holds two VMs
  * after a clean `down`, and vm1 has 57 keys. Never regenerate it.
  */
-import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { basename, join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import { inShell } from "../../chaos/cli/here.ts";
-import { askGuest } from "../../support/guest.ts";
+import { askGuest, freePort } from "../../support/guest.ts";
 
 const FIXTURE = "suites/compat/fixtures/90e8012";
 const address = "127.0.0.1";
@@ -23,14 +21,6 @@ const DAMAGES: Readonly<Record<string, (disk: Buffer) => Buffer>> = {
   },
   "cut off before its checksums": (disk) => disk.subarray(0, 24_576),
 };
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, address);
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), "close");
-  return port;
-}
 
 for (const [name, damage] of Object.entries(DAMAGES)) {
   await t.test(`a.disk: ${name}`, async (t) => {

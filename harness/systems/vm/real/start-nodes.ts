@@ -63,6 +63,7 @@ export async function startNodes(
   const cluster = `cluster ${bed.plan.number}`;
   if (!isInContainers) onProgress?.(`${cluster}: starting`);
   await bed.bringUp(nodes);
+  if (isKept && !isInContainers) bed.processes.stoppedGently = deployment.diskOwners;
   await bed.links.calibrate().catch(async (error: unknown) => {
     await bed.teardown();
     throw error;

@@ -43,7 +43,7 @@ export function bootIfDue(host: HostState): void {
     return;
   if (isRightChanging(host) || !isPromiseOver(host) || !host.writer.isIdle || isHeld(host)) return;
   const { torn } = host.corrupt;
-  if ((torn.count > 0 && !torn.isErased) || !isBootTurn(host)) return;
+  if ((torn.count > 0 && !torn.isCorrupt) || !isBootTurn(host)) return;
   const { session } = host;
   const peerN = session.kind === "open" ? session.peerBootN : 0;
   const vmBoot = { id: drawId(host), n: Math.max(host.pageNext.vmBoot?.n ?? 0, peerN) + 1 };

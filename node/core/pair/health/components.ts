@@ -90,6 +90,10 @@ function redundancyProblem(host: HostState): Problem | null {
   const { barred, backOff } = host.eligibility;
   if (backOff.until === Number.POSITIVE_INFINITY)
     return failed("needs-operator", "the guest reached its crash limit here: restart this host");
+  if (barred?.why === "bad-block" && host.page.right === "sole") {
+    const next = `unless ${peer} can supply them, restore a backup or run force-boot --damaged`;
+    return failed("needs-operator", `the only current copy has corrupt blocks: ${next}`);
+  }
   if (barred !== null) {
     const code =
       host.handshake.needsOperator && host.disk.isGood ? "needs-operator" : "not-redundant";

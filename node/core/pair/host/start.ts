@@ -45,7 +45,7 @@ export function start(host: HostState, event: HostEvent & { kind: "start" }): vo
 
   // An inconsistent copy is never a source, and a host without a peer has nothing to compare with.
   const hasNoPeer = config.dr?.site === "recovery" || found.protection === UNPROTECTED;
-  const isSealed = found.copy === "inconsistent" || (hasNoPeer && !host.corrupt.torn.isErased);
+  const isSealed = found.copy === "inconsistent" || (hasNoPeer && !host.corrupt.torn.isCorrupt);
   const ops = isSealed ? [...sealTorn(host)] : [];
   if (found.copy !== "inconsistent") alertBadBlocks(host, disk, found);
   if (found.right === "sole") ops.push(...markIntentsDirty(host));
@@ -79,7 +79,7 @@ function alertBadBlocks(host: HostState, { torn, rotten }: DiskContents, { right
   const next =
     right === "sole"
       ? "this copy is the only current one, so acknowledged writes may be lost"
-      : `start host ${host.config.peer} to repair them, or run force-boot if it is lost`;
+      : `host ${host.config.peer} will supply them; start it if it is down, or run force-boot if it is lost`;
   const code = torn.length > 0 ? "torn-block" : "bad-block";
   note(host, { what: "alert", code, detail: `${found}: ${next}` });
 }
@@ -88,7 +88,8 @@ function loadCopy(host: HostState, disk: DiskContents): void {
   host.checksums.load(disk.sums);
   host.corrupt.load(disk.rotten);
   host.corrupt.loadTorn(disk.torn);
-  host.corrupt.torn.isErased = disk.rotten.some(({ sum, data }) => sum !== null && isBlank(data));
+  const isErased = disk.rotten.some(({ sum, data }) => sum !== null && isBlank(data));
+  host.corrupt.torn.isCorrupt = isErased || disk.isClean === true;
   host.corrupt.torn.waitUntil = host.now + host.config.timing.stepTimeout;
   host.intents.load(disk.intents, host.now);
   host.dirty.load(disk.dirty);

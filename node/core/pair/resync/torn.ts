@@ -38,8 +38,8 @@ function endRepairIfDue(host: HostState): void {
 function resolveStandaloneIfDue(host: HostState): void {
   const { session } = host;
   const { torn } = host.corrupt;
-  // In an erased copy the boot fetches the blocks, and stops if one is missing.
-  if (torn.count === 0 || torn.isErased || !isStandalone(host) || !host.disk.isGood) return;
+  // In a corrupt copy the boot fetches the blocks, and stops if one is missing.
+  if (torn.count === 0 || torn.isCorrupt || !isStandalone(host) || !host.disk.isGood) return;
   if (session.kind !== "open") {
     if (session.kind !== "none" || mustSendHello(host) || host.now < torn.waitUntil) return;
   } else if (session.resync?.side === "source") {

@@ -13,8 +13,8 @@ export class TornBlocks {
   isBestCopy = false;
   /** An in-sync peer was asked for every block. */
   wasFetched = false;
-  /** Other blocks were erased, so these are presumed corrupt too. */
-  isErased = false;
+  /** The last stop was clean or other blocks were erased, so these are never sealed. */
+  isCorrupt = false;
   /** A standalone host waits for its peer until then. */
   waitUntil: Instant = Number.NEGATIVE_INFINITY;
   /** The blocks requested from the peer in one session that still await a reply. */

@@ -1,0 +1,59 @@
+/** After a clean stop no block can be torn, so the hosts never accept one that is corrupt. */
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { runProgram } from "../../../chaos/cli/program.ts";
+import { inShell } from "../../chaos/cli/here.ts";
+import { askGuest, freePort } from "../../support/guest.ts";
+
+const dir = t.testdir();
+const target = { address: "127.0.0.1", port: await freePort() };
+
+/** Runs `up`, and ends it once its output has matched `until` and `use` has settled. */
+async function up(until: RegExp, use: () => Promise<unknown>): Promise<unknown> {
+  const [stop, matched] = [new AbortController(), new AbortController()];
+  let printed = "";
+  const out = (text: string): void => {
+    printed += text;
+    if (until.test(printed)) matched.abort();
+  };
+  const signal = AbortSignal.timeout(90_000);
+  const result = once(matched.signal, "abort", { signal }).then(use);
+  const line = ["up", "--data", "data", "--port", String(target.port)];
+  const running = inShell(dir, (shell) =>
+    runProgram(line, "0", { ...shell, env: process.env, out, err: out, signal: stop.signal }),
+  );
+  try {
+    return await result;
+  } finally {
+    stop.abort();
+    await running;
+  }
+}
+
+function damage(host: string): void {
+  const file = join(dir, `data/${host}.disk`);
+  const disk = readFileSync(file);
+  disk.write("X", disk.lastIndexOf("precious"));
+  writeFileSync(file, disk);
+}
+
+const write = (): Promise<unknown> => askGuest(target, "SET", "key", "precious");
+
+await t.test("a block that is damaged on one disk is repaired", async (t) => {
+  await up(/kept in data/, write);
+  damage("a");
+  const read = () => askGuest(target, "GET", "key").finally(write);
+  t.equal(await up(/kept in data/, read), "precious");
+});
+
+await t.test("damaged on both, it stops the hosts, which name the command", async (t) => {
+  for (const host of ["a", "b"]) damage(host);
+  for (const start of ["first", "second"]) {
+    await t.resolves(
+      up(/force-boot\s+--damaged/, async () => null),
+      `at the ${start} start`,
+    );
+  }
+});
