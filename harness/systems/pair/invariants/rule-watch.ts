@@ -43,6 +43,8 @@ export interface RuleWatchOptions {
   readonly record: (service: string) => QuorumRecord | null;
   /** The longest that a step of the protocol may take. Unit: microseconds. */
   readonly stepUs: Micros;
+  /** The failure timeout, if the plan sets one. */
+  readonly silenceUs?: Micros;
   /** Memory was flipped on purpose. */
   readonly mayFlip: () => boolean;
   /** The policy allows a split brain, which another check measures. */
@@ -165,7 +167,8 @@ class RuleWatch implements Watch {
     if (host !== null) this.#judge("stale-never-boots", staleNeverBoots(host));
     this.#judge("no-orphan-vm", this.#orphans.judge(look, this.#options.stepUs));
     this.#judge("promise-covers-lease", promiseCoversLease(look));
-    this.#judge("session-truth", sessionTruth(look, this.#doubts, this.#options.stepUs));
+    const { stepUs, silenceUs = 0 } = this.#options;
+    this.#judge("session-truth", sessionTruth(look, this.#doubts, stepUs + 2 * silenceUs));
     this.#judge("no-lost-ack", newestBootRuns(look, this.#ledger, this.#idOf));
     if (host !== null) this.#complete(host, look);
     this.#stepsLeft -= 1;

@@ -46,6 +46,7 @@ export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
           ?.durable()
           .find((record) => record.vm === vm) ?? null,
       stepUs: SLOWEST_STEP_US,
+      silenceUs: millis(spec.failureTimeout ?? 0),
       mayFlip: () => rig.machinesOf(vm).hasFlipped,
       maySplit: spec.peerLoss === "continue" && spec.quorum === "none",
       isCompared: spec.release === "compared",
