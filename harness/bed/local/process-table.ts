@@ -124,9 +124,13 @@ export class ProcessTable {
 
   async #askToEnd(name: string): Promise<void> {
     const child = this.#children.get(name)?.at(-1);
-    if (child === undefined) return;
+    if (child?.exit() !== null) return;
     child.expectEnd();
-    child.signal("SIGTERM");
+    try {
+      process.kill(child.pid, "SIGTERM");
+    } catch {
+      // It has just ended.
+    }
     await waitForEnd(child, END_DEADLINE_MS);
   }
 

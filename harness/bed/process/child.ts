@@ -33,7 +33,7 @@ export interface Child {
   /** Sends SIGKILL to the process group immediately, and marks the exit as expected. Idempotent. */
   kill(): void;
   /** Does nothing after the process has exited. */
-  signal(name: "SIGSTOP" | "SIGCONT" | "SIGTERM"): void;
+  signal(name: "SIGSTOP" | "SIGCONT"): void;
 }
 
 /** Drops NODE_OPTIONS and execs the child, which keeps the pid. */
