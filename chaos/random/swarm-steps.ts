@@ -329,7 +329,7 @@ function maintenance(draws: PlanDraws): Blow {
     steps: [
       { afterMs: 0, step: { operator: "drain", on } },
       { afterMs: draws.between(20, 1_500), step: { operator: "undrain", on } },
-      // Retry: the command is refused while the host's right is still being persisted.
+      // Retry: the command is refused while the host is starting.
       { afterMs: 100, step: { operator: "undrain", on } },
     ],
   };

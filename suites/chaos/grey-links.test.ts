@@ -113,3 +113,12 @@ await t.test("healing a thin link releases its backlog", async (t) => {
   const steps = [{ ...DELAY, on: "all", channels: ["lan"], rateKBps: 2, forMs: 1_000 }];
   await passes(t, plan({ steps, expect: { unserved: 0 } }), "no request times out");
 });
+
+await t.test("undrain cancels a drain that waits for a slow disk", async (t) => {
+  const steps = [
+    { atMs: 0, fault: "break-disk", on: "a", how: "slow", slowMs: 70, forMs: 400 },
+    { atMs: 0, operator: "drain", on: "a" },
+    { atMs: 80, operator: "undrain", on: "a" },
+  ];
+  await passes(t, plan(PAIRS[0], { steps, converge: "duplex" }), "the pair is whole again");
+});

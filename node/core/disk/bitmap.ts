@@ -41,7 +41,10 @@ export function openBitmap(crc32: Crc32, stored: Uint8Array, count: number): Bit
   for (let sector = 0; sector < bitmapSectors(count); sector += 1) {
     const own = sectorOf(bytes, sector);
     // A corrupt sector's bits are unknown. Setting them all ("may differ", "peer lacks") is safe.
-    if (!isBlank(own) && !isValid(crc32, own, sector)) own.fill(0xff, 0, BITS_SIZE);
+    if (isBlank(own) || isValid(crc32, own, sector)) continue;
+    own.fill(0xff, 0, BITS_SIZE);
+    // The next commit rewrites it, even if none of its bits changes.
+    touched.add(sector);
   }
   const change = (index: number, isSet: boolean): void => {
     invariant(Number.isInteger(index) && index >= 0 && index < count, "a bit lies in its bitmap");

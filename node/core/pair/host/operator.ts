@@ -47,7 +47,9 @@ export function takeCommand(host: HostState, command: OperatorCommand): void {
 function refusalOf(host: HostState, command: PairCommand): string | null {
   if (!host.isStarted) return "the host is starting";
   if (!host.disk.isGood) return "the disk is dead";
-  if (isRightChanging(host)) return "a state change is being persisted: try again";
+  // `undrain` writes no page, and must be able to cancel a drain that waits for a slow disk.
+  if (isRightChanging(host) && command.op !== "undrain")
+    return "a state change is being persisted: try again";
   if (isHalted(host) && command.op !== "resolve" && command.op !== "force-boot")
     return "the machines differ: run resolve --keep first";
   const why = refusalByProtection(host, command.op);
