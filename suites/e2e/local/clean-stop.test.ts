@@ -44,7 +44,12 @@ const write = (): Promise<unknown> => askGuest(target, "SET", "key", "precious")
 await t.test("a block that is damaged on one disk is repaired", async (t) => {
   await up(/kept in data/, write);
   damage("a");
-  const read = () => askGuest(target, "GET", "key").finally(write);
+  const read = async () => {
+    const value = await askGuest(target, "GET", "key");
+    // The next case needs a recent write.
+    await write();
+    return value;
+  };
   t.equal(await up(/kept in data/, read), "precious");
 });
 
