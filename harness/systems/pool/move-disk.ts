@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import {
   closeSync,
+  existsSync,
   fsyncSync,
   mkdtempSync,
   openSync,
@@ -64,7 +65,9 @@ export function moveDisk(
     const backup = mkdtempSync(join(folder, `before-level${level}-`));
     renameSync(draft, pathOf(target));
     syncFolder(folder);
-    for (const file of old) renameSync(file, join(backup, basename(file)));
+    // A disk's record of a clean stop goes with it.
+    for (const file of [...old, ...old.map((it) => `${it}.stopped`).filter(existsSync)])
+      renameSync(file, join(backup, basename(file)));
     syncFolder(folder);
     return backup;
   } finally {
