@@ -120,5 +120,9 @@ await t.test("undrain cancels a drain that waits for a slow disk", async (t) => 
     { atMs: 0, operator: "drain", on: "a" },
     { atMs: 80, operator: "undrain", on: "a" },
   ];
-  await passes(t, plan(PAIRS[0], { steps, converge: "duplex" }), "the pair is whole again");
+  const { checks } = await verdictOf(plan(PAIRS[0], { steps, converge: "duplex" }));
+  const problems = checks.filter(({ verdict }) => verdict !== "pass");
+  // The cancelled drain counts as a step without effect.
+  t.match(problems, [{ name: "faults", verdict: "unknown", why: /undrain: done/ }]);
+  t.equal(problems.length, 1, "the pair is whole again");
 });

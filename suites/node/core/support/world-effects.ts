@@ -45,7 +45,11 @@ export function tell(world: World, host: WorldHost, event: HostInput): void {
   const wallMs = now + world.wallAhead(host.name);
   const { watch } = invariantsOf(world);
   // With a leading spread, V8 would give every event a hidden class of its own.
-  for (const effect of host.core.step({ now, wallMs, ...event })) {
+  const timed = { now, wallMs, ...event };
+  // An event that a test held back still has its old times.
+  timed.now = now;
+  timed.wallMs = wallMs;
+  for (const effect of host.core.step(timed)) {
     watch.effect(host.name, effect);
     perform(world, host, effect);
   }

@@ -88,8 +88,7 @@ function countInputs(world: World, name: Host, inputs: Record<Host, number>): vo
     step(event) {
       if (event.kind === "machine-part" && !event.isLast && !late.has(event.bytes)) {
         late.add(event.bytes);
-        const { now: _now, wallMs: _wallMs, ...part } = event;
-        after(world, 4_000, () => tell(world, host, part));
+        after(world, 4_000, () => tell(world, host, event));
         return [];
       }
       const effects = core.step(event);
