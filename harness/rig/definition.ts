@@ -39,6 +39,8 @@ export interface SystemDefinition extends Extensions {
   unnoticedMs?(spec: ClusterSpec): number;
   /** The longest time from a primary's failure until another node serves. See `failoverMsOf`. */
   failoverMs?(spec: ClusterSpec): number;
+  /** The option that stands for `--failure-timeout`, in milliseconds. */
+  readonly timeoutOption?: string | undefined;
   /** Lets a scenario's targets be checked before anything starts. */
   topology(spec: ClusterSpec): Topology;
   /** One entry for each bed that the system runs on. Import the bed lazily. */

@@ -30,6 +30,7 @@ export const etcd: Adapter = {
   servedBy: "any",
   clientProxies: true,
   operations: ["cas"],
+  timeoutOption: "electionMs",
   options: {
     reads: ["linearizable", "serializable"],
     heartbeatMs: 100,

@@ -27,6 +27,7 @@ export const redisSentinel: Adapter = {
   ping: "PING\r\n",
   clientProxies: true,
   operations: ["cas", "append", "list"],
+  timeoutOption: "downAfterMs",
   options: { downAfterMs: 1_000, failoverMs: 2_000, appendfsync: ["always", "everysec", "no"] },
   requires: {
     programs: ["redis-server"],

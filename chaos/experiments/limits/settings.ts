@@ -64,7 +64,8 @@ export interface Settings {
  * @param workload the one that `flags.workload` names, loaded
  * @throws UsageError with a correct example as its hint
  */
-export function settingsOf(flags: SweepFlags, workload?: Method["workload"]): Settings {
+export function settingsOf(given: SweepFlags, workload?: Method["workload"]): Settings {
+  const flags = withTimeoutOption(given);
   const routeFactor = read("routeFactor", flags.routeFactor ?? String(ROUTE_FACTOR.default));
   const isNative = guestOf(flags).program !== undefined;
   const levels = (flags.level ?? (isNative ? "2" : "2,3"))
@@ -215,6 +216,17 @@ export function objectivesOf(texts: readonly string[]): readonly Objective[] {
       '--objective "write p99 < 15ms"',
     );
   });
+}
+
+/** Turns `--failure-timeout` into a server's own option. Giving both is refused later. */
+function withTimeoutOption(flags: SweepFlags): SweepFlags {
+  const { failureTimeout, ...others } = flags;
+  if (failureTimeout === undefined) return flags;
+  const { timeoutOption: name } = systemOf({ system: flags.system });
+  if (name === undefined || flags.option?.[name] !== undefined) return flags;
+  const ms = readDuration(failureTimeout);
+  if (ms === null) throw badFlag("--failure-timeout must be a time", "--failure-timeout 1s");
+  return { ...others, option: { ...flags.option, [name]: String(ms) } };
 }
 
 function systemFrom(flags: SweepFlags): SystemChoice {

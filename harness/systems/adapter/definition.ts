@@ -51,6 +51,7 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
     checkers: adapter.checkers,
     contenders: Object.fromEntries(contenders),
     timeouts,
+    timeoutOption: adapter.timeoutOption,
     failoverMs: (spec) => failoverMsOfAdapter(adapter, spec.options as AdapterOptions),
     unnoticedMs: (spec) => failoverMsOfAdapter(adapter, spec.options as AdapterOptions),
     installed: (env) => installedVersion(adapter, env),

@@ -50,6 +50,7 @@ const adapterSchema = v.pipe(
     unprivileged: v.optional(v.boolean()),
     timeouts: v.optional(v.function()),
     failoverMs: v.optional(v.function()),
+    timeoutOption: v.optional(v.string()),
     ...extensionEntries,
     open: v.function(),
   } satisfies Record<keyof Adapter, v.GenericSchema>),

@@ -24,6 +24,7 @@ export const postgres: Adapter = {
   ping: SSL_REQUEST,
   clientProxies: true,
   operations: OPERATIONS,
+  timeoutOption: "promoteAfterMs",
   options: {
     replication: ["sync", "async"],
     promoteAfterMs: 1_000,
