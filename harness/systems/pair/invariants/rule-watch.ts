@@ -4,7 +4,6 @@ import type { VmBoot } from "../../../../node/core/identity.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
 import type { QuorumRecord } from "../../../../node/core/quorum/messages.ts";
 import type { ToSwitch } from "../../../../node/core/switch/frames.ts";
-import { ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
 import type { Micros } from "../../../record/types.ts";
 import { bootHoldsAcknowledged, newestBootRuns } from "./acknowledged.ts";
 import {
@@ -22,6 +21,7 @@ import {
   peerCurrent,
 } from "./copies.ts";
 import { type BlockKey, createDiskImage } from "./disk-image.ts";
+import { adoptEqualCopies, compareCopies } from "./equal-copies.ts";
 import { intakeHasRight, promiseCoversLease } from "./intake.ts";
 import { createLedger, type GuestVersion, type Ledger } from "./ledger.ts";
 import { LockstepWatch, outputRule } from "./lockstep.ts";
@@ -215,7 +215,7 @@ class RuleWatch implements Watch {
     const isAdopted = host.isForeign && wasTarget && host.image.page()?.copy === "in-sync";
     if (isAdopted) host.isForeign = false;
     if (isPage) this.#followSplit(look);
-    this.#compare(blocks);
+    compareCopies(this.#watched, blocks, this.#differing);
     if (isPage) {
       this.#judge("one-right", oneRight(look));
       this.#judge("one-grant", oneGrant(look));
@@ -258,7 +258,7 @@ class RuleWatch implements Watch {
     host.isForeign = true;
     host.wasDamaged = true;
     const { blocks } = host.image.land(ranges);
-    this.#compare([...this.#completed.keys(), ...blocks]);
+    compareCopies(this.#watched, [...this.#completed.keys(), ...blocks], this.#differing);
   }
 
   recorded(): void {
@@ -270,24 +270,12 @@ class RuleWatch implements Watch {
     this.#stepsLeft = Math.max(EVERYTHING_EVERY, this.#completed.size);
     const look = this.#lookNow();
     const { hosts } = look;
-    this.#adoptEqual();
+    if (this.#differing.size === 0) adoptEqualCopies(this.#watched);
     const keys = this.#completed.keys();
     this.#judge("one-right", oneRight(look));
     this.#judge("one-grant", oneGrant(look));
     this.#judge("peer-current", peerCurrent(hosts, this.#ledger, this.#completed, keys));
     this.#judge("no-silent-divergence", noSilentDivergence(hosts, this.#differing));
-  }
-
-  /**
-   * Trusts a damaged copy again once the disks match. Its host must have opened it first, because
-   * reverted intents can overwrite newer blocks with older ones.
-   */
-  #adoptEqual(): void {
-    if (this.#differing.size > 0 || this.#watched.every(({ isForeign }) => isForeign)) return;
-    for (const host of this.#watched) {
-      const isOpened = host.host.core() !== null;
-      if (isOpened && host.image.page()?.copy === "in-sync") host.isForeign = false;
-    }
   }
 
   #commit(name: string, ops: readonly DiskOp[]): void {
@@ -346,17 +334,6 @@ class RuleWatch implements Watch {
       },
       isHeld: (key, sum) => hosts.some(({ image }) => image.sum(key) === sum),
     });
-  }
-
-  #compare(blocks: Iterable<BlockKey>): void {
-    const [low, high] = this.#watched;
-    for (const key of blocks) {
-      // Unwritten blocks read as zeros.
-      const one = low?.image.sum(key) ?? ZERO_BLOCK_SUM;
-      const other = high?.image.sum(key) ?? ZERO_BLOCK_SUM;
-      if (one === other) this.#differing.delete(key);
-      else this.#differing.add(key);
-    }
   }
 
   #judge(name: RuleName, finding: Finding): void {
