@@ -2,8 +2,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { invariant } from "../../../node/core/invariant.ts";
-import { asRunEvent, type FieldsOf } from "../../record/events.ts";
-import type { EventName, Micros, RunEvent } from "../../record/types.ts";
+import type { Micros } from "../../record/types.ts";
 import type { Bed, RealFacilities } from "../../rig/bed.ts";
 import type { CutKind, Direction, Geography, LinkDelay, ProcessExit } from "../../rig/rig.ts";
 import { requireAlive } from "../../rig/targets.ts";
@@ -13,14 +12,10 @@ import { nameOfExit } from "../process/ready.ts";
 import type { Supervisor } from "../process/supervisor.ts";
 import type { SpawnedProxy } from "../proxy/proxy-server.ts";
 import type { AddressPlan, Members } from "./address-plan.ts";
-import { createEventLog, type EventLog } from "./event-log.ts";
 import { findLeftovers } from "./leftovers.ts";
 import { LocalLinks } from "./local-links.ts";
 import { ProcessTable } from "./process-table.ts";
-import { type RunClock, startRunClock } from "./run-clock.ts";
-
-/** Poll interval for conditions that change without an event. */
-const POLL_MS = 5;
+import { RealTime } from "./real-time.ts";
 
 /** What a system tells a bed to open it. */
 export interface BedSetup {
@@ -68,24 +63,21 @@ export interface Platform {
   bringUp(bed: RealBed, launcher: Launcher): Promise<void>;
 }
 
-export class RealBed implements Bed {
+export class RealBed extends RealTime implements Bed {
   readonly bed: Supervisor["bed"];
   readonly real: RealFacilities;
   readonly platform: Platform;
   readonly plan: AddressPlan;
   readonly processes: ProcessTable;
   readonly links: LocalLinks;
-  readonly clock: RunClock = startRunClock();
-  readonly log: EventLog = createEventLog();
   /** The proxy's name in records; empty until it responds. */
   proxy = "";
   readonly #closers: (() => void)[] = [];
   #launcher: Launcher | null = null;
   #server: SpawnedProxy | null = null;
-  #broken: Error | null = null;
-  #ending: Promise<readonly string[]> | null = null;
 
   constructor(platform: Platform, { runDir, geography }: BedSetup) {
+    super();
     const { plan, supervisor } = platform;
     this.bed = supervisor.bed;
     this.platform = platform;
@@ -137,48 +129,8 @@ export class RealBed implements Bed {
 
   /** Calls `close` once the teardown has ended the processes, or at once if it has begun. */
   closeAtEnd(close: () => void): void {
-    if (this.#ending === null) this.#closers.push(close);
+    if (this.ending === null) this.#closers.push(close);
     else close();
-  }
-
-  /** Every wait and every fault throws this error from now on. */
-  breakBy(error: unknown): void {
-    if (this.#ending !== null) return;
-    this.#broken ??= error instanceof Error ? error : new Error(String(error));
-    this.log.wake();
-  }
-
-  throwIfBroken(): void {
-    if (this.#broken !== null) throw this.#broken;
-  }
-
-  now(): Micros {
-    return this.clock.now();
-  }
-
-  async until(at: Micros): Promise<void> {
-    for (let left = at - this.now(); left > 0; left = at - this.now()) {
-      this.throwIfBroken();
-      await this.log.next(Math.ceil(left / 1_000));
-    }
-  }
-
-  async waitFor(condition: () => boolean, deadline: Micros): Promise<boolean> {
-    for (;;) {
-      this.throwIfBroken();
-      if (condition()) return true;
-      const left = deadline - this.now();
-      if (left <= 0) return false;
-      await this.log.next(Math.min(POLL_MS, Math.ceil(left / 1_000)));
-    }
-  }
-
-  events(): readonly RunEvent[] {
-    return this.log.events;
-  }
-
-  report<Name extends EventName>(what: Name, fields: FieldsOf<Name>): void {
-    this.log.add(asRunEvent({ ...fields, at: this.now(), source: "harness", what }));
   }
 
   kill(...names: readonly string[]): Promise<Micros> {
@@ -246,9 +198,9 @@ export class RealBed implements Bed {
 
   /** Idempotent, and safe at any stage of startup. Runs every step, whatever the others find. */
   async teardown(): Promise<readonly string[]> {
-    const isAgain = this.#ending !== null;
-    this.#ending ??= this.#end();
-    const left = await this.#ending;
+    const isAgain = this.ending !== null;
+    this.ending ??= this.#end();
+    const left = await this.ending;
     // A proxy or process that was still starting may have been adopted since the first call.
     if (isAgain) await this.#server?.stop();
     await this.processes.whenEnded();

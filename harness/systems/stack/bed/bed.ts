@@ -1,10 +1,8 @@
 /** The containers and networks of a stack, as a test bed. */
 import { join } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
-import { createEventLog } from "../../../bed/local/event-log.ts";
-import { startRunClock } from "../../../bed/local/run-clock.ts";
-import { asRunEvent, type FieldsOf } from "../../../record/events.ts";
-import type { EventName, Micros, RunEvent } from "../../../record/types.ts";
+import { RealTime } from "../../../bed/local/real-time.ts";
+import type { Micros } from "../../../record/types.ts";
 import type { Bed, RealFacilities } from "../../../rig/bed.ts";
 import type { Address } from "../../../rig/connection.ts";
 import type {
@@ -25,9 +23,7 @@ import type { StackNetwork } from "../network/network.ts";
 import { optionsOf, type StackOptions } from "../setup/options.ts";
 import { topologyOf } from "../setup/topology.ts";
 
-const POLL_MS = 5;
-
-export class StackBed implements Bed {
+export class StackBed extends RealTime implements Bed {
   /** The harness runs on this machine, not in a controller container. */
   readonly bed = "local";
   readonly project: StackProject;
@@ -36,15 +32,12 @@ export class StackBed implements Bed {
   readonly topology: Topology;
   readonly containers: Containers;
   readonly real: RealFacilities;
-  readonly log = createEventLog();
   proxy = "";
-  readonly #clock = startRunClock();
   readonly #spec: SystemSpec;
   #wired: { readonly network: StackNetwork; links?: StackLinks } | null = null;
-  #broken: Error | null = null;
-  #ending: Promise<readonly string[]> | null = null;
 
   constructor(project: StackProject, spec: SystemSpec, runDir: string, control: Address) {
+    super();
     this.project = project;
     this.stack = project.stack;
     this.#spec = spec;
@@ -79,7 +72,7 @@ export class StackBed implements Bed {
   /** Takes over the running holders, and gives the links their distances. */
   async wire(network: StackNetwork, clients: readonly string[]): Promise<void> {
     this.#wired = { network };
-    if (this.#ending !== null) network.close();
+    if (this.ending !== null) network.close();
     this.proxy = `toxiproxy ${await network.wire(clients, (error) => this.breakBy(error))}`;
     this.#wired.links = new StackLinks(this.topology, this.#spec, (it) => network.holderOf(it));
     await this.links.move(this.#spec);
@@ -89,43 +82,6 @@ export class StackBed implements Bed {
   redacted(error: unknown): unknown {
     if (error instanceof Error) error.message = this.stack.redact(error.message);
     return error;
-  }
-
-  /** Every wait and every fault throws this error from now on. */
-  breakBy(error: unknown): void {
-    if (this.#ending !== null) return;
-    this.#broken ??= error instanceof Error ? error : new Error(String(error));
-    this.log.wake();
-  }
-
-  throwIfBroken(): void {
-    if (this.#broken !== null) throw this.#broken;
-  }
-
-  now(): Micros {
-    return this.#clock.now();
-  }
-
-  async until(at: Micros): Promise<void> {
-    await this.waitFor(() => false, at);
-  }
-
-  async waitFor(condition: () => boolean, deadline: Micros): Promise<boolean> {
-    for (;;) {
-      this.throwIfBroken();
-      if (condition()) return true;
-      const left = deadline - this.now();
-      if (left <= 0) return false;
-      await this.log.next(Math.min(POLL_MS, Math.ceil(left / 1_000)));
-    }
-  }
-
-  events(): readonly RunEvent[] {
-    return this.log.events;
-  }
-
-  report<Name extends EventName>(what: Name, fields: FieldsOf<Name>): void {
-    this.log.add(asRunEvent({ ...fields, at: this.now(), source: "harness", what }));
   }
 
   kill(...nodes: readonly string[]): Promise<Micros> {
@@ -190,12 +146,12 @@ export class StackBed implements Bed {
   }
 
   teardown(): Promise<readonly string[]> {
-    this.#ending ??= (async () => {
+    this.ending ??= (async () => {
       await this.containers.close(this.real.runDir);
       this.#wired?.network.close();
       return this.project.remove();
     })();
-    return this.#ending;
+    return this.ending;
   }
 
   async #inject(act: () => Promise<void>): Promise<Micros> {

@@ -1,0 +1,56 @@
+/** The clock, the events and the waits of a bed that runs in real time. */
+import { asRunEvent, type FieldsOf } from "../../record/events.ts";
+import type { EventName, Micros, RunEvent } from "../../record/types.ts";
+import { createEventLog, type EventLog } from "./event-log.ts";
+import { type RunClock, startRunClock } from "./run-clock.ts";
+
+/** Poll interval for conditions that change without an event. */
+const POLL_MS = 5;
+
+export abstract class RealTime {
+  readonly clock: RunClock = startRunClock();
+  readonly log: EventLog = createEventLog();
+  /** The teardown, once it has begun. It resolves to what could not be removed. */
+  protected ending: Promise<readonly string[]> | null = null;
+  #broken: Error | null = null;
+
+  /** Every wait and every fault throws this error from now on. */
+  breakBy(error: unknown): void {
+    if (this.ending !== null) return;
+    this.#broken ??= error instanceof Error ? error : new Error(String(error));
+    this.log.wake();
+  }
+
+  throwIfBroken(): void {
+    if (this.#broken !== null) throw this.#broken;
+  }
+
+  now(): Micros {
+    return this.clock.now();
+  }
+
+  async until(at: Micros): Promise<void> {
+    for (let left = at - this.now(); left > 0; left = at - this.now()) {
+      this.throwIfBroken();
+      await this.log.next(Math.ceil(left / 1_000));
+    }
+  }
+
+  async waitFor(condition: () => boolean, deadline: Micros): Promise<boolean> {
+    for (;;) {
+      this.throwIfBroken();
+      if (condition()) return true;
+      const left = deadline - this.now();
+      if (left <= 0) return false;
+      await this.log.next(Math.min(POLL_MS, Math.ceil(left / 1_000)));
+    }
+  }
+
+  events(): readonly RunEvent[] {
+    return this.log.events;
+  }
+
+  report<Name extends EventName>(what: Name, fields: FieldsOf<Name>): void {
+    this.log.add(asRunEvent({ ...fields, at: this.now(), source: "harness", what }));
+  }
+}
