@@ -4,12 +4,38 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { type Child, spawnChild } from "../../bed/process/child.ts";
-import { guarded } from "../../bed/process/guard.ts";
 import { standStill } from "../../bed/process/stand-still.ts";
 import type { Supervisor } from "../../bed/process/supervisor.ts";
 
-/** If the harness dies, wakes the stopped processes so that they can exit. */
-const WAKE_AT_EOF = 'while read -r word; do :; done; kill -s CONT "$@"';
+/**
+ * Kills all processes of the node `$0` at EOF, that is, once the harness or the node's first process
+ * is gone. They cannot be left to exit by themselves: a backend may wait for ever for a lock that a
+ * dead one holds. Orphans are found by descriptor 9, which they inherit. The working directory
+ * becomes empty with the first process, so a reused pid is safe.
+ */
+const SWEEP_AT_EOF = `cd "/proc/$0"
+pipe=$(readlink /proc/$$/fd/0)
+stop() {
+  kill -s STOP "$1" || return
+  all="$all $1"
+  for file in /proc/$1/task/*/children; do
+    children=
+    read -r children <"$file"
+    for child in $children; do stop "$child"; done
+  done
+}
+while read -r word; do :; done
+[ -e status ] && all="-$0" && stop "$0"
+for pid in $(ls -l /proc/[0-9]*/fd/9 | grep -F -- "-> \${pipe:?}" | cut -d/ -f3); do stop "$pid"; done
+kill -s KILL -- $all`;
+
+/** The sweeper is outside the node's tree and group, so faults neither pause nor kill it. */
+const WITH_SWEEPER = `exec 9<&0
+(cd /; env -i PATH="/usr/bin:/bin:$PATH" setsid sh -c "$0" "$$" <&9 9<&- >/dev/null 2>&1 &)
+exec "$@" </dev/null`;
+
+/** The watcher of `standStill` kills the first process, maybe before the sweeper has its children. */
+const KILL_AT_EOF = 'while read -r word; do :; done; kill -s KILL "$@"';
 
 /** A process and its descendants. Each is visited before its children are listed. */
 export function treeOf(pid: number, visit?: (pid: number) => void): readonly number[] {
@@ -37,14 +63,14 @@ export function treeSupervisor(base: Supervisor): Supervisor {
   return {
     ...base,
     async spawn(launch) {
-      const { file, args } = guarded(launch.command, null);
-      return asTree(await spawnChild({ ...launch, command: [file, ...args], stdout: "stderr" }));
+      const command = ["/bin/sh", "-c", WITH_SWEEPER, SWEEP_AT_EOF, ...launch.command];
+      return asTree(await spawnChild({ ...launch, command, stdout: "stderr" }));
     },
     async pause(child, onBegin) {
       const still = await standStill(child, { env: {}, onBegin });
       const watcher = await spawnChild({
         name: `watcher of ${child.name}`,
-        command: ["/bin/sh", "-c", WAKE_AT_EOF, "sh", ...treeOf(child.pid).map(String)],
+        command: ["/bin/sh", "-c", KILL_AT_EOF, "sh", ...treeOf(child.pid).map(String)],
         env: {},
         stderrFile: "/dev/null",
         stdout: "stderr",
