@@ -9,6 +9,7 @@ export const ANOMALIES = {
   G1b: "intermediate read",
   G1c: "circular information flow",
   "G-single": "read skew or lost update",
+  "G-nonadjacent": "long fork",
   "G2-item": "write skew",
 } as const;
 export type AnomalyName = keyof typeof ANOMALIES;
@@ -24,7 +25,7 @@ export const PERMITTED = {
   serializable: [],
   "repeatable-read": [],
   "snapshot-isolation": ["G2-item"],
-  "read-committed": ["G-single", "G2-item"],
+  "read-committed": ["G-single", "G-nonadjacent", "G2-item"],
 } as const satisfies Record<string, readonly AnomalyName[]>;
 export type IsolationLevel = keyof typeof PERMITTED;
 

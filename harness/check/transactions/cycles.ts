@@ -3,7 +3,7 @@ import type { CycleStep } from "../../record/types.ts";
 import type { AnyOperation } from "../operations.ts";
 import type { AnomalyName, Examples } from "./anomalies.ts";
 import type { Evidence } from "./dependencies.ts";
-import { EDGE, type Edge, type Graph } from "./graph.ts";
+import { EDGE, type Edge, Graph } from "./graph.ts";
 import { type MicroOperation, microOperationsOf, nameOf } from "./lists.ts";
 
 type Cycle = readonly Edge<Evidence>[];
@@ -50,8 +50,39 @@ export function findCycles(graph: Graph<Evidence>, search: Search): boolean {
     if (single.length === CANDIDATES || search.isOutOfTime()) break;
   }
   report("G-single", single, search);
+  // A cycle of a graver class has no adjacent rw edges either.
+  const graver = (["G0", "G1c", "G-single"] as const).some((name) => search.found.has(name));
+  if (isComplete && !graver) report("G-nonadjacent", nonadjacent(graph, all, search), search);
   report("G2-item", several, search);
   return isComplete;
+}
+
+/**
+ * Snapshot isolation permits a cycle only if it has two rw edges in a row. To find the others, each
+ * node is split in two: the half that rw edges enter has no rw edge out.
+ */
+function nonadjacent(graph: Graph<Evidence>, all: Int32Array, { operations }: Search): Cycle[] {
+  const split = new Graph<Edge<Evidence>>(0);
+  const halves = new Int32Array(2 * all.length).fill(-1);
+  const half = (node: number, isAfterRw: boolean): number => {
+    const at = 2 * node + Number(isAfterRw);
+    if (halves[at] === -1) halves[at] = split.addNode();
+    return halves[at] ?? -1;
+  };
+  for (const label of graph.edgesWithin(all, FLOW | EDGE.rw)) {
+    const { from, to, kind } = label;
+    split.add({ from: half(from, false), to: half(to, kind === EDGE.rw), kind, label });
+    if (kind === EDGE.rw) continue;
+    // An edge out of a list's end node only continues the one that entered it.
+    split.add({ from: half(from, true), to: half(to, from >= operations.length), kind, label });
+  }
+  const components = split.components(FLOW | EDGE.rw);
+  const cycles: Cycle[] = [];
+  for (const edge of split.edgesWithin(components, EDGE.rw)) {
+    const cycle = split.cycleThrough(edge, ({ to }) => components[to] === components[edge.to]);
+    if (cycles.push(cycle?.map(({ label }) => label) ?? []) === CANDIDATES) break;
+  }
+  return cycles;
 }
 
 function report(name: AnomalyName, cycles: Cycle[], { operations, found }: Search): void {

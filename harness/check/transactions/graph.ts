@@ -26,11 +26,11 @@ export class Graph<Label> {
     if (edge.from !== edge.to) this.#out[edge.from]?.push(edge);
   }
 
-  /** The edges of one kind that lie on a cycle, given the result of `components`. */
-  *edgesWithin(components: Int32Array, kind: number): Generator<Edge<Label>> {
+  /** The edges of the given kinds that lie on a cycle, given the result of `components`. */
+  *edgesWithin(components: Int32Array, kinds: number): Generator<Edge<Label>> {
     for (const edges of this.#out) {
       for (const edge of edges) {
-        if (edge.kind === kind && components[edge.from] === components[edge.to]) yield edge;
+        if ((edge.kind & kinds) !== 0 && components[edge.from] === components[edge.to]) yield edge;
       }
     }
   }

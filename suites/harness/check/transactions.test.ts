@@ -44,6 +44,8 @@ await t.test("each anomaly fails from the level that forbids it", async (t) => {
     ["G-single", 1, "x+1 y+1;x=1 y="],
     ["G-single", 1, "?x+1 y+1;x=1 y="],
     ["G-single", 1, "x+1;x=1 x+2;x=1 x+3"],
+    ["G-nonadjacent", 1, "x+1;y+1;x=1 y=;x= y=1"],
+    ["G-nonadjacent", 1, "x+1 z+1;y+1 w+1;z=1 y=;x= w=1"],
     ["G2-item", 2, "x= y+1;y= x+1;x=1 y=1"],
     ["G2-item", 2, "z+1;z=1 x= y+1;y= x+1"],
     ["", 3, "x+1;?x+2;!x+3;x=1 x+4 x=14;x=14"],
@@ -83,55 +85,64 @@ await t.test("a cycle names its steps; nothing to judge is unknown", async (t) =
   t.match(isolated("x= y+1;y= x+1;x=1 y=1", late), { verdict: "unknown", why: "longer than" });
 });
 
-/** Tries every order of the transactions. */
-function isSerializable(rest: readonly Micro[][], state: Record<string, number[]> = {}): boolean {
-  return (
-    rest.length === 0 ||
-    rest.some((micros) => {
-      const next = { ...state };
-      const fits = micros.every(([f, key, value]) => {
-        if (f === "append") next[key] = [...(next[key] ?? []), Number(value)];
-        return f === "append" || String(next[key] ?? []) === String(value);
-      });
-      return (
-        fits &&
-        isSerializable(
-          rest.filter((other) => other !== micros),
-          next,
-        )
-      );
-    })
-  );
+type State = Readonly<Record<string, readonly number[]>>;
+
+/** The state after a transaction that ran on `snapshot`, or null if it cannot commit on `latest`. */
+function commit(micros: readonly Micro[], snapshot: State, latest: State): State | null {
+  const own: Record<string, readonly number[]> = {};
+  for (const [f, key, value] of micros) {
+    const list = own[key] ?? snapshot[key] ?? [];
+    if (f === "r" ? String(list) !== String(value) : snapshot[key] !== latest[key]) return null;
+    if (f === "append") own[key] = [...list, Number(value)];
+  }
+  return { ...latest, ...own };
 }
 
-await t.test("the verdict for serializability equals that of brute force", async (t) => {
-  const step = fc.record({
-    by: fc.nat(4),
-    key: fc.constantFrom("x", "y"),
-    isRead: fc.boolean(),
-    stale: fc.constantFrom(0, 0, 0, 1, 2),
+/** Tries every order of the commits and, if they may be stale, every earlier snapshot for each. */
+function isPossible(rest: readonly Micro[][], mayBeStale: boolean, past: State[] = [{}]): boolean {
+  const [latest = {}] = past;
+  const fitsNext = (micros: Micro[]): boolean => {
+    const snapshots = mayBeStale ? past : [latest];
+    const next = snapshots.map((it) => commit(micros, it, latest)).find((it) => it !== null);
+    const others = rest.filter((other) => other !== micros);
+    return next !== undefined && isPossible(others, mayBeStale, [next, ...past]);
+  };
+  return rest.length === 0 || rest.some(fitsNext);
+}
+
+for (const isolation of ["serializable", "snapshot-isolation"] as const) {
+  await t.test(`the verdict for ${isolation} equals that of brute force`, async (t) => {
+    const step = fc.record({
+      by: fc.nat(4),
+      key: fc.constantFrom("x", "y"),
+      isRead: fc.boolean(),
+      stale: fc.constantFrom(0, 0, 0, 1, 2),
+    });
+    const mayBeStale = isolation === "snapshot-isolation";
+    const seen = { pass: 0, fail: 0 };
+    const property = fc.property(fc.array(step, { minLength: 3, maxLength: 11 }), (steps) => {
+      // The steps run interleaved and without locks, and some reads are stale.
+      const lists = { x: [] as number[], y: [] as number[] };
+      const all: Micro[][] = [[], [], [], [], []];
+      for (const [element, { by, key, isRead, stale }] of steps.entries()) {
+        if (!isRead) lists[key].push(element);
+        const read = lists[key].slice(0, Math.max(0, lists[key].length - stale));
+        all[by]?.push(isRead ? ["r", key, read] : ["append", key, element]);
+      }
+      // Some violations of snapshot isolation show only once the order of the appends is known.
+      if (mayBeStale) all.push(Object.entries(lists).map(([key, list]) => ["r", key, list]));
+      const found = check(
+        all.map((micros): Call => ["txn", micros, "ok"]),
+        { model: "list-append", isolation },
+      );
+      const hasFailed = found?.verdict === "fail";
+      seen[hasFailed ? "fail" : "pass"] += 1;
+      return hasFailed !== isPossible(all, mayBeStale);
+    });
+    fc.assert(property, { seed: 1, numRuns: 3_000 });
+    t.ok(seen.pass > 500 && seen.fail > 500, JSON.stringify(seen));
   });
-  const seen = { pass: 0, fail: 0 };
-  const property = fc.property(fc.array(step, { minLength: 3, maxLength: 11 }), (steps) => {
-    // The steps run interleaved and without locks, and some reads are stale.
-    const lists = { x: [] as number[], y: [] as number[] };
-    const all: Micro[][] = [[], [], [], [], []];
-    for (const [element, { by, key, isRead, stale }] of steps.entries()) {
-      if (!isRead) lists[key].push(element);
-      const read = lists[key].slice(0, Math.max(0, lists[key].length - stale));
-      all[by]?.push(isRead ? ["r", key, read] : ["append", key, element]);
-    }
-    const found = check(
-      all.map((micros): Call => ["txn", micros, "ok"]),
-      { model: "list-append" },
-    );
-    const hasFailed = found?.verdict === "fail";
-    seen[hasFailed ? "fail" : "pass"] += 1;
-    return hasFailed !== isSerializable(all);
-  });
-  fc.assert(property, { seed: 1, numRuns: 3_000 });
-  t.ok(seen.pass > 500 && seen.fail > 500, JSON.stringify(seen));
-});
+}
 
 await t.test("a set keeps what was acknowledged, and only what may have been added", async (t) => {
   const adds: Call[] = [
