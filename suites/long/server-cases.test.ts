@@ -6,6 +6,7 @@ import { eventsNamed } from "../../harness/record/events.ts";
 import { readEvents } from "../../harness/record/reader.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { mockProject } from "../e2e/systems/mock/project.ts";
+import { needsMount } from "../support/native.ts";
 import { needs, problemsOf, runIn, userProject } from "../support/servers.ts";
 
 t.setTimeout(900_000);
@@ -102,6 +103,20 @@ await t.test("without pre-vote, one dead link deposes etcd's leader", needs("etc
   t.equal(await changesWith("on"), 0);
   t.ok((await changesWith("off")) > 0);
 });
+
+await t.test(
+  "a PostgreSQL primary that returns with a blank disk is cloned",
+  { ...needs("postgres"), skip: needs("postgres").skip || needsMount().skip },
+  async (t) => {
+    const run = await runCase(t, {
+      system: "postgres",
+      workload: "probe",
+      steps: [{ atMs: 0, fault: "blank-disk", on: "a", forMs: "3s" }],
+      converge: "redundant",
+    });
+    t.same(problemsOf(run), []);
+  },
+);
 
 await t.test("list-append survives a PostgreSQL failover", needs("postgres"), async (t) => {
   const run = await runIn(

@@ -66,8 +66,9 @@ export const postgres: Adapter = {
     return {
       command(node) {
         releaseLocks(node, cluster);
-        // The script deletes it: here that would stall the clients.
-        if (failover.takeStale(node)) renameSync(join(node.dir, "data"), join(node.dir, "new"));
+        const data = join(node.dir, "data");
+        // The script deletes it: here that would stall the clients. A blank disk has none.
+        if (failover.takeStale(node) && existsSync(data)) renameSync(data, join(node.dir, "new"));
         return ["sh", "-ec", scriptOf(node, failover.primary, cluster.hasDevices)];
       },
       connect: (node, address = node.address) => {
