@@ -11,11 +11,17 @@ export interface Cost {
   readonly peakMB: number;
 }
 
+/** CPU time of all threads, so that other work on the machine does not count. */
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
+}
+
 const [file = "", level, budget] = process.argv.slice(2);
 const text = readFileSync(file, "utf8");
-const began = performance.now();
+const began = cpuMs();
 const history = parseHistory(text, file, "list-append");
-const parsed = performance.now();
+const parsed = cpuMs();
 const { verdict } = checkHistory(history, {
   model: "list-append",
   isolation: ISOLATION_LEVELS.find((known) => known === level),
@@ -24,7 +30,7 @@ const { verdict } = checkHistory(history, {
 const cost: Cost = {
   verdict,
   parseMs: parsed - began,
-  checkMs: performance.now() - parsed,
+  checkMs: cpuMs() - parsed,
   peakMB: process.resourceUsage().maxRSS / 1_000,
 };
 process.stdout.write(JSON.stringify(cost));

@@ -1,4 +1,4 @@
-/** The cost of checking list-append histories, in Jepsen's JSON, which is the fastest to parse. */
+/** The CPU time and memory of checking list-append histories, in Jepsen's JSON, which is the fastest to parse. */
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execaNode } from "execa";

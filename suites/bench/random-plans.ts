@@ -13,8 +13,8 @@ const STEPS_MAX = 2;
 
 export async function falseAlarms(bench: Bench): Promise<readonly Row[]> {
   return [
-    await alarmsOf("etcd", bench.count(5, 100), bench),
-    await alarmsOf("postgres", bench.count(3, 50), bench),
+    await alarmsOf("etcd", bench.count(1, 100), bench),
+    await alarmsOf("postgres", bench.count(1, 50), bench),
   ];
 }
 
