@@ -1,7 +1,8 @@
-import type { StartContext } from "../../harness/rig/definition.ts";
-import { startSystem } from "../../harness/systems/registry.ts";
+import type { DeviceNeeds, StartContext } from "../../harness/rig/definition.ts";
+import { startSystem, systemOf } from "../../harness/systems/registry.ts";
 import { faultOf } from "../faults/registry.ts";
 import type { BedName } from "../plan/choices.ts";
+import type { Plan } from "../plan/plan.ts";
 import { nameOfStep } from "../plan/steps.ts";
 import type { StartBed } from "./run.ts";
 
@@ -11,9 +12,18 @@ export function bedStarter(
 ): StartBed {
   return (spec, { plan, ...run }) => {
     const { probePeriodMs } = plan.workload;
-    const diskFaults = plan.steps.map(nameOfStep).filter((name) => faultOf(name)?.usesDevice);
-    // A random plan skips the steps that this machine cannot take.
-    const disks = plan.swarm ? { mayBreakDisks: diskFaults.length > 0 } : { diskFaults };
-    return startSystem(bed, spec, { ...run, ...given, ...disks, probePeriodMs });
+    return startSystem(bed, spec, { ...run, ...given, ...diskNeedsOf(plan), probePeriodMs });
   };
+}
+
+/** @throws HarnessError if the plan needs block devices that it cannot have on this machine */
+export function requireDevices(plan: Plan, env: StartContext["env"]): void {
+  const { diskFaults = [] } = diskNeedsOf(plan);
+  systemOf(plan.topology).requireDevices?.(plan.topology, { env, diskFaults });
+}
+
+function diskNeedsOf({ steps, swarm }: Plan): Omit<DeviceNeeds, "env"> {
+  const diskFaults = steps.map(nameOfStep).filter((name) => faultOf(name)?.usesDevice);
+  // A random plan skips the steps that this machine cannot take.
+  return swarm ? { mayBreakDisks: diskFaults.length > 0 } : { diskFaults };
 }

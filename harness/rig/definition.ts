@@ -57,6 +57,8 @@ export interface SystemDefinition extends Extensions {
   readonly probePeriodMs?: number;
   /** The version of the external server that the system needs. Throws SERVER_NOT_FOUND. */
   readonly installed?: (env: StartContext["env"]) => Promise<string | undefined>;
+  /** Throws if a run needs block devices that it cannot have on this machine. */
+  requireDevices?(spec: SystemSpec, needs: DeviceNeeds): void;
   /** The timeouts that decide how long a failover takes, in milliseconds by name. */
   timeouts?(spec: ClusterSpec): Readonly<Record<string, number>>;
 }
@@ -97,6 +99,8 @@ export interface StartContext {
   /** The cluster number to try first. It decides the addresses. */
   readonly number?: number | undefined;
 }
+
+export type DeviceNeeds = Pick<StartContext, "env" | "diskFaults" | "mayBreakDisks">;
 
 export interface SystemRecord {
   readonly isSimulated?: boolean;

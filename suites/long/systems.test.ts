@@ -75,14 +75,14 @@ await t.test("startCluster takes an adapter file", needs("redis-sentinel"), asyn
   const body = `
     const cluster = await startCluster({ system: "./redis-wait.mjs", rtt: "4ms" });
     await cluster.load("probe");
-    await cluster.inject({ fault: "blank-disk", on: "a" }).catch((it) => console.log(it.message));
+    await cluster.inject({ fault: "rot-disk", on: "a" }).catch((it) => console.log(it.message));
     await cluster.inject({ fault: "isolate-host", on: "active" });
     await cluster.waitFor(() => cluster.hosts()[1].runs);
     const { checks } = await cluster.finish("served");
     for (const { name, verdict } of checks) console.log(name, verdict);`;
   t.match(
     await nodeIn(userProject(t), ...script(body)),
-    /not support blank-disk.*durability pass.*proxied pass.*faults pass/s,
+    /not support rot-disk.*durability pass.*proxied pass.*faults pass/s,
   );
 });
 

@@ -38,7 +38,7 @@ interface OwnOutput {
  */
 export async function runCommand(
   patterns: readonly string[],
-  options: RunFlags & { readonly json: boolean; readonly queue?: string | true | undefined },
+  options: RunFlags & { readonly json: boolean },
   shell: Shell,
 ): Promise<number> {
   const { json, out } = options;

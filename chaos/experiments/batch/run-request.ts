@@ -21,7 +21,7 @@ import { type LoadFlags, loadFrom } from "./load-flags.ts";
 import { loadSelection, type Selection } from "./plan-batch.ts";
 import type { ReportOptions } from "./reporters.ts";
 import { canBePinned } from "./run-batch.ts";
-import { prepareRuns, type ScenarioRuns } from "./scenario-runs.ts";
+import { prepareRuns, refuseWithoutDevices, type ScenarioRuns } from "./scenario-runs.ts";
 import { allScenarios, expandPattern } from "./select.ts";
 import { readIntactSummary } from "./summary-file.ts";
 import type { Place, SeedRange } from "./types.ts";
@@ -43,6 +43,7 @@ export interface RunFlags extends ReportOptions, GateOptions, LoadFlags {
   readonly plan?: string | undefined;
   readonly hostCommand?: string | undefined;
   readonly keep: boolean;
+  readonly queue?: string | true | undefined;
 }
 
 export interface RunRequest extends Selection {
@@ -97,6 +98,7 @@ export async function readRequest(
     commit,
     hostCommand,
     gates: gatesFrom(options),
+    isQueued: options.queue !== undefined,
   };
   const selection = isSingle
     ? { scenarios: [prepareRuns({ ...settings, name }, place)], skipped: [] }
@@ -200,5 +202,6 @@ export function readPlan(
     );
   }
   requireFittingWorkload(plan);
+  if (options.queue === undefined) refuseWithoutDevices(plan, place);
   return withGates(plan, gatesFrom(options));
 }

@@ -21,6 +21,7 @@ import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
 import { type Level, parseSystem, type SystemChoice } from "../../plan/system.ts";
 import { planSwarm, profileNamed } from "../../random/draw-plan.ts";
 import { randomScenarioFor } from "../../random/system-plan.ts";
+import { requireDevices } from "../../run/beds.ts";
 import type { RunOptions, RunOutcome } from "../../run/run.ts";
 import { gateArguments, withGates } from "./gate-flags.ts";
 import { loadArguments } from "./load-flags.ts";
@@ -48,6 +49,8 @@ export interface RunsAsked extends SystemChoice {
   readonly commit: string;
   /** Records only runs that do not pass, by running them again. For bed `sim` only. */
   readonly isLean?: boolean;
+  /** Workers do the runs, so this machine need not be able to. */
+  readonly isQueued?: boolean;
 }
 
 export interface ScenarioRuns {
@@ -80,6 +83,8 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
   const { cwd } = place;
   const plans = plansOf(asked, cwd);
   refuseUnfitWorkload(plans);
+  if (asked.isQueued !== true && !isSimulated(plans.bed))
+    refuseWithoutDevices(plans.planFor(1), place);
   const runPlan = planRunner(asked, place);
   return {
     asked,
@@ -104,6 +109,16 @@ function refuseUnfitWorkload({ name, planFor }: Pick<ScenarioRuns, "name" | "pla
   } catch (error: unknown) {
     if (!(error instanceof UnfitWorkload)) throw error;
     throw new NotRunnable(name, `${name}: ${error.message}`, error.hint);
+  }
+}
+
+/** @throws NotRunnable */
+export function refuseWithoutDevices(plan: Plan, { env }: Place): void {
+  try {
+    requireDevices(plan, env);
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    throw new NotRunnable(plan.scenario, `${plan.scenario}: ${error.message}`, error.hint);
   }
 }
 

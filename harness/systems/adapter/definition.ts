@@ -14,7 +14,7 @@ import type {
 import type { SystemSpec } from "../../rig/rig.ts";
 import { duration, quantity } from "../../support/input/quantities.ts";
 import type { Adapter, AdapterOptions } from "./adapter.ts";
-import { DEVICE_OPTIONS, storageNotes } from "./devices/choice.ts";
+import { chooseStorage, DEVICE_OPTIONS, storageNotes } from "./devices/choice.ts";
 import { membersOfAdapter, operationsOfAdapter } from "./members.ts";
 import { installedVersion } from "./programs.ts";
 import { failoverMsOfAdapter } from "./settings.ts";
@@ -55,6 +55,7 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
     failoverMs: (spec) => failoverMsOfAdapter(adapter, spec.options as AdapterOptions),
     unnoticedMs: (spec) => failoverMsOfAdapter(adapter, spec.options as AdapterOptions),
     installed: (env) => installedVersion(adapter, env),
+    requireDevices: (spec, needs) => void chooseStorage(spec, needs),
   };
 }
 

@@ -126,6 +126,18 @@ await t.test("without a block device, the faults are refused with the reason", a
   t.same([rig.alive("a"), has(rig, "drives")], [true, false]);
 });
 
+await t.test("run refuses such a scenario before it starts, and a batch skips it", async (t) => {
+  const cwd = userProject(t);
+  const run = (words: string) => faultline(`run ${words} --option blockDevice=off`, cwd).ended;
+  const why = /etcd\/single-node-power-loss: cut-power needs a block device/;
+  const [one, batch] = await Promise.all([
+    run("etcd/single-node-power-loss"),
+    run("etcd/single-*"),
+  ]);
+  t.match(one, { exitCode: 4, stderr: why });
+  t.match(batch.stdout, /1 skipped/);
+});
+
 await t.test("SIGKILL of the harness leaves nothing, even in a stall", needsEtcd(), async (t) => {
   const [cwd, before] = [userProject(t), attachments()];
   const up = faultline("up --system etcd", cwd);

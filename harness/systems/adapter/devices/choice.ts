@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import * as v from "valibot";
 import { mounterHere, requireMountTools } from "../../../bed/process/mount-tools.ts";
 import type { EventFields } from "../../../record/event-fields.ts";
-import type { StartContext } from "../../../rig/definition.ts";
+import type { DeviceNeeds } from "../../../rig/definition.ts";
 import type { SystemSpec } from "../../../rig/rig.ts";
 import type { MissingDevices } from "../../../rig/system.ts";
 import { HarnessError } from "../../../support/errors.ts";
@@ -17,7 +17,7 @@ export type Storage = { readonly kind: "device" } | ({ readonly kind: "folder" }
 /** @throws HarnessError BAD_SCENARIO or SERVER_NOT_FOUND if devices are required but unavailable */
 export function chooseStorage(
   { options }: Pick<SystemSpec, "options">,
-  { env, diskFaults = [], mayBreakDisks = false }: Pick<StartContext, Asked>,
+  { env, diskFaults = [], mayBreakDisks = false }: DeviceNeeds,
 ): Storage {
   const option = options?.["blockDevice"];
   const [fault] = diskFaults;
@@ -39,9 +39,7 @@ export function chooseStorage(
   }
 }
 
-type Asked = "env" | "diskFaults" | "mayBreakDisks";
-
-function requireDevices(env: StartContext["env"], purpose: string): void {
+function requireDevices(env: DeviceNeeds["env"], purpose: string): void {
   requireMountTools(env, purpose);
   if (!`${realpathSync(tmpdir())}/`.startsWith("/dev/shm/")) return;
   const message = `missing for ${purpose}: a temporary folder outside /dev/shm`;
