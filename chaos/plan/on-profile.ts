@@ -5,13 +5,17 @@ import { parseGuest } from "./system.ts";
 import { MEMORY_PAGES, withGuestDefaults } from "./topology.ts";
 import { workloadFor } from "./workloads.ts";
 
+const VOLUME_BLOCKS_MIN = 768;
+
 /** @throws HarnessError BAD_SCENARIO if the guest cannot run the plan */
 export function withGuest(plan: Plan, guest: string | undefined): Plan {
   const choice = parseGuest({ system: plan.topology.system, guest });
   if (choice.guest === undefined) return plan;
-  // Only the default guest is known to fit in less than the default memory.
+  // Only the default guest is known to fit in less than the default memory, or in a tiny volume.
   const memoryPages = Math.max(plan.topology.memoryPages, MEMORY_PAGES);
-  const { volumeBlocks = plan.topology.volumeBlocks } = guestOf(choice).defaults ?? {};
+  const volumeBlocks =
+    guestOf(choice).defaults?.volumeBlocks ??
+    Math.max(plan.topology.volumeBlocks, VOLUME_BLOCKS_MIN);
   const topology = withGuestDefaults(
     { ...plan.topology, ...choice, memoryPages, volumeBlocks },
     choice,

@@ -2,8 +2,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { prepareRuns, type RunsAsked } from "../../../chaos/experiments/batch/scenario-runs.ts";
+import { withGuest } from "../../../chaos/plan/on-profile.ts";
 import type { Plan } from "../../../chaos/plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../../../chaos/plan/steps.ts";
+import { planSwarm } from "../../../chaos/random/draw-plan.ts";
 import { loadSystem } from "../../../harness/systems/registry.ts";
 
 const cwd = t.testdir();
@@ -75,6 +77,16 @@ await t.test("--system also selects the plans of Faultline's own systems", async
     plansOf({ system: "pool" }, 2).map(({ steps }) => steps),
     plansOf({ name: "swarm/pool" }, 2).map(({ steps }) => steps),
   );
+});
+
+await t.test("every random plan of the pair has room for SQLite", async (t) => {
+  for (const level of [2, 3] as const) {
+    const plans = Array.from({ length: 100 }, (_, seed) =>
+      planSwarm("everything", { seed, bed: "sim", level }),
+    );
+    t.ok(plans.some(({ topology }) => topology.volumeBlocks < 64));
+    t.doesNotThrow(() => plans.map((plan) => withGuest(plan, "sqlite")));
+  }
 });
 
 await t.test("what a system cannot run is refused", async (t) => {
