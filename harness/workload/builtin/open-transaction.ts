@@ -6,6 +6,8 @@ import { openTransactionChecker } from "../../check/transactions/open-transactio
 import type { SystemClient, WorkloadDefinition } from "../contract.ts";
 
 const PAUSE_MS = 5;
+/** The readers are background load. They must leave the guest time for the waiting writers. */
+const READ_PAUSE_MS = 40;
 /** The chain ends after so many replies in the fault phase, and leaves the database unlocked. */
 const REPLIES_AFTER_FAULT = 40;
 
@@ -26,7 +28,8 @@ export const openTransaction: WorkloadDefinition = {
       ended({ index, isFaultWindow }, { kind }) {
         if (index === 0 && isFaultWindow && kind === "ok" && left > 0) left -= 1;
       },
-      pauseMs: ({ index }, usual) => (index === 0 && left > 0 ? PAUSE_MS : usual),
+      pauseMs: ({ index }, usual) =>
+        index === 0 && left > 0 ? PAUSE_MS : Math.max(usual, READ_PAUSE_MS),
       finalReads: () => [{ f: "read-ledger" }],
     };
   },

@@ -13,6 +13,7 @@ export const sqlite: GuestDefinition = {
   beds: BEDS,
   wasm: () => builtFile("node/guests/sqlite.wasm"),
   client: { dialect: "sqlite" },
+  probePeriodMs: 10,
   validate(spec) {
     for (const field of ["memoryPages", "volumeBlocks"] as const) {
       if (spec[field] >= MINIMUM[field]) continue;
