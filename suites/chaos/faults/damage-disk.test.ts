@@ -100,8 +100,23 @@ await t.test("a damaged host waits for its peer, says so, and boots when forced"
   await cluster.run(5_000);
   t.equal(boots(), before, "it does not boot");
   const alert = cluster.events().find((event) => event["code"] === "torn-block");
-  t.match(alert?.["detail"], /start it if it is down, or run force-boot/);
+  t.match(alert?.["detail"], /only if host b has intact copies; start it .* or run force-boot/);
   await cluster.operate({ operator: "force-boot", on: "a" });
   await cluster.run(1_000);
   t.equal(boots(), before + 1);
+});
+
+await t.test("a block that no copy can supply is reported when it is accepted", async (t) => {
+  const cluster = await loaded({ seed: 1, level: 2, quorum: "one" });
+  t.teardown(() => cluster.close());
+  await cluster.inject({ fault: "kill-host", on: "b" });
+  await cluster.run(1_000);
+  const stop = { first: "a", forMs: 50, secondAfterMs: 60_000 };
+  await cluster.inject({ fault: "damage-disk", on: "a", place: 999, ...stop });
+  await cluster.run(5_000);
+  const alerts = cluster.events().filter((event) => event["code"] === "torn-block");
+  t.match(
+    alerts.map((alert) => alert["detail"]),
+    [/the only current one/, /had no intact copy.*acknowledged writes may be lost/],
+  );
 });

@@ -79,7 +79,7 @@ function alertBadBlocks(host: HostState, { torn, rotten }: DiskContents, { right
   const next =
     right === "sole"
       ? "this copy is the only current one, so acknowledged writes may be lost"
-      : `host ${host.config.peer} will supply them; start it if it is down, or run force-boot if it is lost`;
+      : `they are repaired only if host ${host.config.peer} has intact copies; start it if it is down, or run force-boot if it is lost`;
   const code = torn.length > 0 ? "torn-block" : "bad-block";
   note(host, { what: "alert", code, detail: `${found}: ${next}` });
 }

@@ -46,6 +46,8 @@ function resolveStandaloneIfDue(host: HostState): void {
     if (torn.fetch?.session !== session.id) fetchTorn(host, session);
     if (torn.fetch?.pending.size !== 0) return;
   }
+  const detail = `${torn.count} blocks had no intact copy and were accepted as torn by a crash: if they were corrupt instead, acknowledged writes may be lost`;
+  note(host, { what: "alert", code: "torn-block", detail });
   commit(host, sealTorn(host), { kind: "clear" });
 }
 
