@@ -8,6 +8,9 @@ import { type Exit, RETRY_EVERY_S, unplannedExits } from "../exits.ts";
 import { healthAlerts } from "./components.ts";
 import { recentAlerts } from "./recent.ts";
 
+const AWAIT_COPY =
+  "Wait for hosts that are starting, or restore the WAN. `faultline status --watch` shows when the copy streams again.";
+
 export function alertsOf(status: ClusterStatus, rig: RealRig): readonly ClusterAlert[] {
   const exits = unplannedExits(rig);
   const isFaulted = status.faults.some(({ state }) => state === "active");
@@ -48,7 +51,7 @@ function drAlerts({ dr }: ClusterStatus, cure: string | null): readonly ClusterA
   if (dr === undefined) return [];
   const { sites, active, lagMs, link } = dr;
   const lost = (["primary", "recovery"] as const).filter((site) => sites[site] === "down");
-  const restore = cure ?? "Restore the WAN and both sites.";
+  const restore = cure ?? AWAIT_COPY;
   if (lost.length > 0 && dr.epoch > 0) {
     const move = sites.primary === "down" ? "failover" : "failback";
     const force = `If the site is lost for good, \`faultline dr ${move} --force\` promotes the other copy, without the writes that had not reached it.`;

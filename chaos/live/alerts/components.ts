@@ -57,6 +57,8 @@ function stepFor({ name, host, detail = "", of }: Finding, vmFlag: string): stri
     return `After the maintenance, run \`faultline undrain ${host}\`.`;
   if (detail.includes("crash limit"))
     return `Run \`faultline fault restart-host --on ${host} --for 1s\`.`;
+  if (detail.includes("force-boot --damaged"))
+    return `To accept the loss of those blocks, run \`faultline force-boot ${host} --damaged${vmFlag}\`.`;
   if (of.active !== null || (derived !== "blocked" && derived !== "suspended")) return null;
   return `If its peer is lost for good, \`faultline force-boot ${host}${vmFlag}\` serves from this copy, without any newer writes of the peer.`;
 }

@@ -18,7 +18,7 @@ export async function promote(
   const { sites, epoch } = drStatusOf(rig);
   const site = op === "dr-failover" ? "recovery" : "primary";
   if (epoch > 0 && sites[site] === "down") {
-    const hint = "Restore it first with `faultline heal`.";
+    const hint = "Run `faultline heal`, and wait until `faultline status` shows the site again.";
     throw new HarnessError("BAD_SCENARIO", `the ${site} site is down`, { hint });
   }
   const target = resolvePromoted(op, on, rig);

@@ -57,7 +57,7 @@ await t.test("damaged on both, it stops the hosts, which name the command", asyn
   for (const host of ["a", "b"]) damage(host);
   for (const start of ["first", "second"]) {
     await t.resolves(
-      up(/force-boot\s+--damaged/, async () => null),
+      up(/faultline force-boot [ab] --damaged/, async () => null),
       `at the ${start} start`,
     );
   }
