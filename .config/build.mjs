@@ -19,7 +19,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { AS_SCRIPT, BYTECODE, cacheCode } from "./cache-code.mjs";
 
@@ -179,8 +179,7 @@ async function bundleHost() {
   const outdir = join(DIST, "bin");
   const entryPoints = inDist({ host: "node/main.js" });
   const { metafile } = await build({ ...FOR_NODE, ...AS_SCRIPT, entryPoints, outdir });
-  const flags = await import(pathToFileURL(join(DIST, "harness/systems/vm/real/v8-flags.js")).href);
-  cacheCode(outdir, "host", flags.V8_FLAGS);
+  cacheCode(outdir, "host");
   return metafile.inputs;
 }
 

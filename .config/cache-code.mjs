@@ -1,6 +1,8 @@
 /**
  * Spares a program its compilation at every start. V8 accepts cached bytecode only for a script,
- * and only from the same version and flags; otherwise it compiles the source as usual.
+ * and only from the same version and flags; otherwise it compiles the source as usual. That holds
+ * for Node's own modules too, so the loader first resets the one flag that the harness passes. The
+ * heap has its size by then.
  */
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -18,10 +20,13 @@ export const AS_SCRIPT = {
   define: { "import.meta.url": "moduleUrl" },
 };
 
-const loader = (name) => `import { existsSync, readFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { fileURLToPath } from "node:url";
-import { Script } from "node:vm";
+const loader = (
+  name,
+) => `process.getBuiltinModule("node:v8").setFlagsFromString("--max-semi-space-size=0");
+const { existsSync, readFileSync } = process.getBuiltinModule("node:fs");
+const { createRequire } = process.getBuiltinModule("node:module");
+const { fileURLToPath } = process.getBuiltinModule("node:url");
+const { Script } = process.getBuiltinModule("node:vm");
 
 const filename = fileURLToPath(new URL("${name}.script", import.meta.url));
 const cache = new URL("${name}." + process.arch + ".bytecode", import.meta.url);
@@ -31,11 +36,14 @@ script.runInThisContext()(createRequire(import.meta.url), import.meta.url);
 `;
 
 const COMPILE = `const [, source, target] = process.argv;
-fs.writeFileSync(target, new vm.Script(fs.readFileSync(source, "utf8")).createCachedData());`;
+v8.setFlagsFromString("--no-lazy");
+const script = new vm.Script(fs.readFileSync(source, "utf8"));
+v8.setFlagsFromString("--lazy");
+fs.writeFileSync(target, script.createCachedData());`;
 
-/** Compiles `<name>.script` with the flags that it will run with, and writes `<name>.js`. */
-export function cacheCode(folder, name, flags) {
+/** Compiles every function of `<name>.script`, and writes `<name>.js`. */
+export function cacheCode(folder, name) {
   const file = (extension) => join(folder, `${name}.${extension}`);
-  execFileSync(process.execPath, [...flags, "-e", COMPILE, file("script"), file(BYTECODE)]);
+  execFileSync(process.execPath, ["-e", COMPILE, file("script"), file(BYTECODE)]);
   writeFileSync(file("js"), loader(name));
 }

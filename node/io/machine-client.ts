@@ -261,10 +261,13 @@ function newRunning(vmBoot: VmBoot, worker: Worker): Running {
 /** The built file, since the thread cannot run TypeScript. */
 const WORKER_FILE = new URL("./machine-worker.js", import.meta.url);
 
+/** Three semi-spaces, as small as those of the main thread. */
+const HEAP = { maxYoungGenerationSizeMb: 6 };
+
 function spawn({ wasm, spec, gate, fatal, compiled }: Threads): Worker {
   const workerData: WorkerInput = { wasm, spec, gate };
   // Do not inherit the process's loaders and hooks, which would only delay the start.
-  const worker = new Worker(WORKER_FILE, { workerData, execArgv: [] });
+  const worker = new Worker(WORKER_FILE, { workerData, execArgv: [], resourceLimits: HEAP });
   worker.on("message", (message: FromWorker) => {
     if (message.kind === "loaded") compiled();
     if (message.kind === "refused")

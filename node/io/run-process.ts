@@ -1,5 +1,6 @@
 /** Runs one Faultline process from start to exit. Its process file selects the role (main.ts). */
 import { parseArgs } from "node:util";
+import { setFlagsFromString } from "node:v8";
 import { InvariantViolation } from "../core/invariant.ts";
 import type {
   HostFile,
@@ -29,6 +30,12 @@ export interface Roles {
  * cost more to allocate than to fill.
  */
 const SLAB_BYTES = 256 * 1_024;
+
+/**
+ * Keeps compiled code, so that a takeover does not wait for the compiler. It is set once the role
+ * runs, because under any flag V8 rejects the cached bytecode of Node's own modules.
+ */
+const RUNNING_FLAGS = "--no-flush-bytecode";
 
 let reporter: Reporter | null = null;
 let role: RunningRole | null = null;
@@ -172,6 +179,7 @@ async function start(roles: Roles): Promise<void> {
     node: process.version,
   });
   role = await runRole(roles, file, { self, to });
+  setFlagsFromString(RUNNING_FLAGS);
   process.stdout.write(`ready ${JSON.stringify({ pid: process.pid })}\n`);
 }
 

@@ -11,7 +11,6 @@ import { builtFile } from "../../../support/package-paths.ts";
 import { wasmOf } from "../guests/registry.ts";
 import { type Commands, Nodes } from "./nodes.ts";
 import { type NodeFiles, writeRunFiles } from "./run-files.ts";
-import { V8_FLAGS } from "./v8-flags.ts";
 
 /** The nodes of a system, and the files that they are started with. */
 export interface Deployment extends NodeFiles {
@@ -30,6 +29,12 @@ export interface RealOptions extends Omit<BedSetup, "members" | "geography"> {
   /** Deadline from spawn to the ready line. Default 5,000, and more for a large volume. */
   readonly readyMs?: number;
 }
+
+/**
+ * A small young generation shortens collections, and a killed process has less memory to free
+ * before its sockets close. Any further V8 flag would void the cached bytecode (cache-code.mjs).
+ */
+const SMALL_HEAP = "--max-semi-space-size=2";
 
 const READY_MS = 5_000;
 /** For a container, and for a live cluster, whose machine may be busy. */
@@ -52,7 +57,10 @@ export async function startNodes(
   const commands = commandsOf(options.commands ?? {});
   const guest = options.guest ?? (options.commands?.host === undefined ? wasmOf(spec) : "");
   const chosenMs = startTimeoutIn(options.env);
-  const bed = await REAL_BEDS[bedName]({ ...options, members, geography: spec });
+  // Node parses these certificates as it starts, which triples that time. Our nodes use no TLS.
+  const unused = options.commands === undefined ? { NODE_EXTRA_CA_CERTS: undefined } : {};
+  const env = { ...options.env, ...unused };
+  const bed = await REAL_BEDS[bedName]({ ...options, env, members, geography: spec });
   const isInContainers = usesContainers(bedName);
   const blocks = spec.volumeBlocks * (spec.vms?.length ?? 1);
   const baseMs = isInContainers || isKept ? READY_PATIENT_MS : READY_MS;
@@ -77,7 +85,7 @@ export async function startNodes(
 }
 
 function commandsOf(given: Partial<Commands>): Commands {
-  const own = (path: string): readonly string[] => [process.execPath, ...V8_FLAGS, builtFile(path)];
+  const own = (path: string): readonly string[] => [process.execPath, SMALL_HEAP, builtFile(path)];
   return {
     host: given.host ?? own("bin/host.js"),
     quorum: given.quorum ?? own("bin/host.js"),
