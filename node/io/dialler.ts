@@ -10,6 +10,7 @@ import {
   isSameSecret,
   parseHello,
 } from "../wire/hello.ts";
+import { type Parsed, refuse } from "../wire/parsed.ts";
 import type { DialQueue, DialResult } from "./dial-queue.ts";
 import type { Self } from "./greeted-server.ts";
 import { createLink, type Link, type LinkHandlers } from "./link.ts";
@@ -123,10 +124,11 @@ function handshake(
     });
     socket.once("message", (data: Buffer, isBinary: boolean) => {
       if (isEnded) return;
-      const why = isBinary ? "no hello" : judge(data, options);
-      end(why === null ? "connected" : "unanswered");
-      if (why !== null) options.foreign(why);
-      else options.greeted((handlers) => createLink({ socket, carrier }, "binary", handlers));
+      const hello = isBinary ? refuse("no hello") : judge(data, options);
+      end(hello.ok ? "connected" : "unanswered");
+      if (!hello.ok) return options.foreign(hello.why);
+      const { series } = hello.value;
+      options.greeted((handlers) => createLink({ socket, carrier, series }, "binary", handlers));
     });
   }
 }
@@ -142,13 +144,14 @@ function openSocket(carrier: Socket, { endpoint, frameBytesMax }: DiallerOptions
   });
 }
 
-/** Returns why the handshake is rejected, or null if it comes from the expected peer. */
-function judge(data: Buffer, { self, peer }: DiallerOptions): string | null {
+/** Accepts only the hello of the expected peer. */
+function judge(data: Buffer, { self, peer }: DiallerOptions): Parsed<Hello> {
   const hello = parseHello(data.toString());
-  if (!hello.ok) return hello.why;
+  if (!hello.ok) return hello;
   const { secret, cluster, role, name, path } = hello.value;
-  if (!isSameSecret(secret, self.secret)) return "wrong secret";
-  if (cluster !== self.cluster) return "another cluster";
-  if (role !== peer.role || name !== peer.name || path !== peer.path) return "somebody else";
-  return null;
+  if (!isSameSecret(secret, self.secret)) return refuse("wrong secret");
+  if (cluster !== self.cluster) return refuse("another cluster");
+  if (role !== peer.role || name !== peer.name || path !== peer.path)
+    return refuse("somebody else");
+  return hello;
 }

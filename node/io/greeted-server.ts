@@ -133,7 +133,11 @@ function greet(
     ws.off("error", onError);
     ws.send(encodeHello({ ...options.self, path: hello.value.path }));
     options.greeted(hello.value, (handlers) =>
-      createLink({ socket: ws, carrier: socket }, options.kind, handlers),
+      createLink(
+        { socket: ws, carrier: socket, series: hello.value.series },
+        options.kind,
+        handlers,
+      ),
     );
   });
 }

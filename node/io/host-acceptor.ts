@@ -16,7 +16,7 @@ export interface HostAcceptorOptions<Frame> {
   readonly reporter: Reporter;
   parse(data: Uint8Array): Parsed<Frame>;
   /** A host's new connection does not replace its older ones, which close on their own. */
-  up(conn: number, host: HostId): void;
+  up(conn: number, host: HostId, link: Link): void;
   down(conn: number): void;
   frame(conn: number, frame: Frame): void;
 }
@@ -55,7 +55,7 @@ export async function acceptHosts<Frame>(
         },
       });
       links.set(conn, link);
-      options.up(conn, name);
+      options.up(conn, name, link);
     },
     refused: (why) => reporter.mark(`refused: ${why}`),
   });

@@ -16,10 +16,11 @@ import { OTHER_VERSION, PROTOCOL_VERSION } from "../wire/hello.ts";
 import { type Parsed, refuse } from "../wire/parsed.ts";
 import { encodePeerFrame, parsePeerFrame } from "../wire/peer.ts";
 import { encodeQuorumRequest, parseQuorumAnswer } from "../wire/quorum.ts";
-import { encodeToSwitch, parseFromSwitch } from "../wire/switch.ts";
+import { FROM_SWITCH, TO_SWITCH } from "../wire/series.ts";
 import { createDialQueue, type DialQueue } from "./dial-queue.ts";
 import { startDialler } from "./dialler.ts";
 import { type GreetedServer, listenGreeted, type Self } from "./greeted-server.ts";
+import { createLanSender, type LanSender } from "./lan-sender.ts";
 import type { Link, LinkHandlers } from "./link.ts";
 import type { Reporter } from "./reporter.ts";
 
@@ -90,17 +91,14 @@ export function createHostLinks(options: HostLinksOptions): HostLinks {
       }
     },
     sendPeer: (place, conn, frame) => {
-      connections.find(place, conn)?.send(encodePeerFrame(frame));
+      connections.find(place, conn)?.link.send(encodePeerFrame(frame));
     },
     sendService: (place, conn, frame) => {
-      connections.find(place, conn)?.send(encodeQuorumRequest(frame));
+      connections.find(place, conn)?.link.send(encodeQuorumRequest(frame));
     },
-    sendSwitch: (place, conn, frame) => {
-      const link = connections.find(place, conn);
-      if (link !== null) for (const bytes of encodeToSwitch(frame)) link.send(bytes);
-    },
+    sendSwitch: (place, conn, frame) => connections.find(place, conn)?.lan?.send(frame),
     flush: () => connections.flush(),
-    close: (place, conn) => connections.find(place, conn)?.close(),
+    close: (place, conn) => connections.find(place, conn)?.link.close(),
     pauseSwitches: () => connections.setSwitches("paused"),
     resumeSwitches: () => connections.setSwitches("reading"),
   };
@@ -110,7 +108,7 @@ interface Connections {
   /** Replaces an older connection of the same place. */
   attach(place: Place, createOn: (handlers: LinkHandlers) => Link): void;
   /** Null unless `conn` is this place's connection. */
-  find(place: Place, conn: number): Link | null;
+  find(place: Place, conn: number): Connection | null;
   flush(): void;
   setSwitches(state: "paused" | "reading"): void;
 }
@@ -119,6 +117,8 @@ interface Connection {
   readonly place: Place;
   readonly conn: number;
   readonly link: Link;
+  /** Null unless the place is a switch. */
+  readonly lan: LanSender<ToSwitch> | null;
 }
 
 function createConnections(reporter: Reporter, events: LinkEvents): Connections {
@@ -138,7 +138,7 @@ function createConnections(reporter: Reporter, events: LinkEvents): Connections 
     if (connection === undefined) return;
     const arrived = parseArrived(place, data);
     if (arrived.ok) {
-      events.frame(place, conn, arrived.value);
+      for (const frame of arrived.value) events.frame(place, conn, frame);
       return;
     }
     reporter.mark(`bad frame on ${keyOf(place)}: ${arrived.why}`);
@@ -155,8 +155,10 @@ function createConnections(reporter: Reporter, events: LinkEvents): Connections 
       });
       // A peer can detect a broken connection and redial before this host notices the break.
       const older = connections.get(keyOf(place));
-      connections.set(keyOf(place), { place, conn, link });
-      byNumber.set(conn, { place, conn, link });
+      const lan = place.kind === "switch" ? createLanSender(link, TO_SWITCH) : null;
+      const connection = { place, conn, link, lan };
+      connections.set(keyOf(place), connection);
+      byNumber.set(conn, connection);
       if (older !== undefined) {
         byNumber.delete(older.conn);
         older.link.close();
@@ -167,10 +169,10 @@ function createConnections(reporter: Reporter, events: LinkEvents): Connections 
     },
     find(place, conn) {
       const connection = byNumber.get(conn);
-      return connection?.place.id === place.id ? connection.link : null;
+      return connection?.place.id === place.id ? connection : null;
     },
     flush() {
-      for (const { link } of connections.values()) link.flush();
+      for (const { link, lan } of connections.values()) (lan ?? link).flush();
     },
     setSwitches(state) {
       isPaused = state === "paused";
@@ -239,15 +241,15 @@ function keyOf(place: Place): string {
     : `${place.kind} ${place.id}`;
 }
 
-function parseArrived(place: Place, data: Uint8Array): Parsed<ArrivedFrame> {
+function parseArrived(place: Place, data: Uint8Array): Parsed<readonly ArrivedFrame[]> {
   const { kind } = place;
   switch (kind) {
     case "path":
-      return arrived(parsePeerFrame(data), (frame) => ({ kind, frame }));
+      return arrived(parsePeerFrame(data), (frame) => [{ kind, frame }]);
     case "service":
-      return arrived(parseQuorumAnswer(data), (frame) => ({ kind, frame }));
+      return arrived(parseQuorumAnswer(data), (frame) => [{ kind, frame }]);
     case "switch":
-      return arrived(parseFromSwitch(data), (frame) => ({ kind, frame }));
+      return arrived(FROM_SWITCH.parse(data), (frames) => frames.map((frame) => ({ kind, frame })));
     default:
       return kind satisfies never;
   }
@@ -255,8 +257,8 @@ function parseArrived(place: Place, data: Uint8Array): Parsed<ArrivedFrame> {
 
 function arrived<Frame>(
   parsed: Parsed<Frame>,
-  wrap: (frame: Frame) => ArrivedFrame,
-): Parsed<ArrivedFrame> {
+  wrap: (frame: Frame) => readonly ArrivedFrame[],
+): Parsed<readonly ArrivedFrame[]> {
   return parsed.ok ? { ok: true, value: wrap(parsed.value) } : parsed;
 }
 

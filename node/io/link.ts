@@ -29,6 +29,8 @@ export interface LinkHandlers {
 }
 
 export interface Link {
+  /** The peer's hello had `series`. */
+  readonly takesSeries: boolean;
   /**
    * Best effort: dropped if the connection is closed. Buffered until `flush` or the end of the
    * event loop turn.
@@ -52,13 +54,15 @@ export type MessageKind = "binary" | "text";
 export interface Carried {
   readonly socket: WebSocket;
   readonly carrier: Socket;
+  /** From the peer's hello. */
+  readonly series?: boolean | undefined;
 }
 
 /**
  * Wraps a socket. Call it in the turn that completes the handshake, so that no message is missed.
  */
 export function createLink(
-  { socket, carrier }: Carried,
+  { socket, carrier, series = false }: Carried,
   kind: MessageKind,
   handlers: LinkHandlers,
 ): Link {
@@ -102,6 +106,7 @@ export function createLink(
     handlers.closed();
   });
   return {
+    takesSeries: series,
     send(data) {
       if (!isOpen) return;
       if (!isCorked) {

@@ -101,11 +101,11 @@ function selfOf(file: ProcessFile): Self {
   const base = { cluster: file.cluster, secret: readSecret(file.secretFile) };
   switch (file.role) {
     case "host":
-      return { ...base, role: file.role, name: file.host };
+      return { ...base, role: file.role, name: file.host, series: true };
     case "quorum":
       return { ...base, role: file.role, name: file.service };
     case "switch":
-      return { ...base, role: file.role, name: file.switch };
+      return { ...base, role: file.role, name: file.switch, series: true };
     case "pool":
       return { ...base, role: "host", name: file.name };
     default:

@@ -1,27 +1,29 @@
 /** The `switch` role: connects the switch core to client sockets and to the hosts. */
 import { unreachable } from "../core/invariant.ts";
 import type { SwitchEffect, SwitchEvent } from "../core/switch/contract.ts";
+import type { FromSwitch } from "../core/switch/frames.ts";
 import type { SwitchState } from "../core/switch/state.ts";
 import { createSwitch, stepSwitch } from "../core/switch/switch.ts";
 import type { SwitchFile } from "../ports/process-file.ts";
-import { encodeFromSwitch, parseToSwitch } from "../wire/switch.ts";
+import { FROM_SWITCH, TO_SWITCH } from "../wire/series.ts";
 import type { SwitchInput } from "./client-events.ts";
 import { createClientSockets } from "./client-sockets.ts";
 import { monotonicMs, monotonicUs } from "./clock.ts";
 import { acceptHosts } from "./host-acceptor.ts";
 import { createLagMeter } from "./lag-meter.ts";
+import { createLanSender, type LanSender } from "./lan-sender.ts";
 import type { Fields } from "./reporter.ts";
 import type { RoleOptions, RunningRole } from "./running-process.ts";
 import { openTrunk, type TrunkEnd } from "./trunk.ts";
 
 const TICK_MS = 20;
 
+/** By connection number. */
+type Hosts = Map<number, LanSender<FromSwitch>>;
+
 /** Returns once every address is bound. */
-export async function runSwitch({
-  file,
-  self,
-  reporter,
-}: RoleOptions<SwitchFile>): Promise<RunningRole> {
+export async function runSwitch(options: RoleOptions<SwitchFile>): Promise<RunningRole> {
+  const { file, self, reporter } = options;
   const { site } = file;
   const vms = file.vms.map(({ vm }) => vm);
   // Uses wall time: the monotonic clock resets on reboot, but the hosts remember earlier routes.
@@ -34,7 +36,7 @@ export async function runSwitch({
   const perform = (effect: SwitchEffect): void => {
     switch (effect.kind) {
       case "send-host":
-        acceptor.send(effect.conn, encodeFromSwitch(effect.frame));
+        hosts.get(effect.conn)?.send(effect.frame);
         return;
       case "send-trunk":
         trunk?.send(effect.conn, effect.frame);
@@ -61,15 +63,8 @@ export async function runSwitch({
     }
   };
   const clients = createClientSockets(site, dispatch);
-  const acceptor = await acceptHosts({
-    endpoint: file.listen,
-    self,
-    reporter,
-    parse: parseToSwitch,
-    up: (conn, host) => dispatch({ kind: "host-up", conn, host }),
-    down: (conn) => dispatch({ kind: "host-down", conn }),
-    frame: (conn, frame) => dispatch({ kind: "host-frame", conn, frame }),
-  });
+  const hosts: Hosts = new Map();
+  await acceptLan(options, hosts, dispatch);
   if (file.trunk !== null) trunk = await openTrunk({ file: file.trunk, self, reporter, dispatch });
   for (const { vm, client } of file.vms) await clients.listen(vm, client);
   const lag = createLagMeter(TICK_MS);
@@ -91,6 +86,30 @@ export async function runSwitch({
       return { switch: file.switch, vms, lag: lag.take(), marks: reporter.marks() };
     },
   };
+}
+
+async function acceptLan(
+  { file, self, reporter }: RoleOptions<SwitchFile>,
+  hosts: Hosts,
+  dispatch: (input: SwitchInput) => void,
+): Promise<void> {
+  await acceptHosts({
+    endpoint: file.listen,
+    self,
+    reporter,
+    parse: (bytes) => TO_SWITCH.parse(bytes),
+    up(conn, host, link) {
+      hosts.set(conn, createLanSender(link, FROM_SWITCH));
+      dispatch({ kind: "host-up", conn, host });
+    },
+    down(conn) {
+      hosts.delete(conn);
+      dispatch({ kind: "host-down", conn });
+    },
+    frame(conn, frames) {
+      for (const frame of frames) dispatch({ kind: "host-frame", conn, frame });
+    },
+  });
 }
 
 /** In place: copying an event costs more than most steps. */

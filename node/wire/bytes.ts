@@ -101,6 +101,6 @@ export function ownBlock(frame: Buffer, from: number): Uint8Array {
 }
 
 /** A copy with a buffer of its own: a message from a socket is a view of a larger one. */
-export function ownBytes(frame: Buffer, from: number): Uint8Array {
-  return new Uint8Array(frame.subarray(from));
+export function ownBytes(frame: Buffer, from: number, to = frame.length): Uint8Array {
+  return new Uint8Array(frame.subarray(from, to));
 }

@@ -36,8 +36,10 @@ export const FRAME_TYPE = {
   quorumAnswer: 0x12,
   toSwitch: 0x21,
   toSwitchData: 0x22,
+  toSwitchSeries: 0x23,
   fromSwitch: 0x31,
   fromSwitchClient: 0x32,
+  fromSwitchSeries: 0x33,
   trunk: 0x41,
   trunkFrom: 0x42,
   trunkTo: 0x43,
@@ -65,6 +67,11 @@ export function openFrame(type: number, size: number, payloadAt = ENVELOPE_BYTES
 export function seal(frame: Buffer): Buffer {
   frame.writeUInt32LE(crc32(frame.subarray(TYPE_AT)), 0);
   return frame;
+}
+
+/** The type that a message claims to have. It is not verified. */
+export function typeOf(bytes: Uint8Array): number | undefined {
+  return bytes[TYPE_AT];
 }
 
 /** Verifies length and checksum, and returns the frame's type. */

@@ -1,0 +1,31 @@
+/** Collects the frames that one event loop turn sends on a LAN link, to encode them together. */
+import type { LanCodec } from "../wire/series.ts";
+import type { Link } from "./link.ts";
+
+export interface LanSender<Frame> {
+  /** Buffered until `flush` or the end of the event loop turn. */
+  send(frame: Frame): void;
+  flush(): void;
+}
+
+export function createLanSender<Frame>(link: Link, codec: LanCodec<Frame>): LanSender<Frame> {
+  let frames: Frame[] = [];
+
+  function flush(): void {
+    if (frames.length === 0) return;
+    const due = frames;
+    frames = [];
+    const messages = link.takesSeries
+      ? codec.encode(due)
+      : due.flatMap((frame) => codec.encodeAlone(frame));
+    for (const message of messages) link.send(message);
+    link.flush();
+  }
+
+  return {
+    send(frame) {
+      if (frames.push(frame) === 1) process.nextTick(flush);
+    },
+    flush,
+  };
+}
