@@ -36,6 +36,8 @@ export interface BatchSummary extends Timings {
   readonly schema: number;
   readonly scenario: string;
   readonly bed: string;
+  /** 0 for a system without protection levels, which has no mirrored disks to audit. */
+  readonly level: number | null;
   readonly commit: string;
   readonly proxy: string;
   readonly verdict: Verdict;
@@ -86,6 +88,7 @@ export function summarizeBatch(results: readonly BatchResult[]): BatchSummary {
     schema: RECORD_SCHEMA,
     scenario: first?.scenario ?? "",
     bed: first?.bed ?? "",
+    level: first?.level ?? null,
     commit: first?.commit ?? "",
     proxy: first?.proxy ?? "",
     verdict: worstVerdict(verdicts.map(({ verdict }) => verdict)),

@@ -31,7 +31,9 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
     ...remark(summary.unavailableByDesign, "unavailable by design for some time"),
     ...remark(summary.violatedAsExpected, "with a check that was violated as expected"),
     `  lost acknowledged writes: ${total(summary.lost, judged.lost)}`,
-    `  undetected block mismatches: ${total(summary.silentBlocks, judged.silentBlocks)}`,
+    ...(summary.level === 0
+      ? []
+      : [`  undetected block mismatches: ${total(summary.silentBlocks, judged.silentBlocks)}`]),
     `  proxy ${summary.proxy}, commit ${summary.commit}`,
     ...seedLines(bad, screen),
   ];
@@ -39,7 +41,8 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
 }
 
 function timingTable(heading: string, timings: Timings): readonly string[] {
-  const stages = new Map(Object.entries(timings.stages));
+  const isStaged = Object.values(timings.stages).some(({ n }) => n > 0);
+  const stages = new Map(isStaged ? Object.entries(timings.stages) : []);
   return [
     `  ${heading.padEnd(LABEL_WIDTH)}runs      p50      p95      max`,
     tableRow("downtime", timings.interruptionMs),

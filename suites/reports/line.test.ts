@@ -212,6 +212,8 @@ await t.test("a batch counts nothing lost only where somebody looked", (t) => {
   const none = renderBatch(summarizeBatch([{ verdict: failed, record: "runs/1" }]), PLAIN);
   t.match(none, /lost acknowledged writes: unknown/);
   t.match(none, /undetected block mismatches: unknown/);
+  const server = summarizeBatch([{ verdict: { ...failed, level: 0 }, record: "runs/1" }]);
+  t.notMatch(renderBatch(server, PLAIN), /block mismatches|guest boot/, "a server has neither");
   const results = [PASS, failed].map((verdict) => ({ verdict, record: "runs/1" }));
   t.match(
     renderBatch(summarizeBatch(results), PLAIN),
