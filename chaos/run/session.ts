@@ -6,6 +6,7 @@
 import type { Micros } from "../../harness/record/types.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { hasCapability } from "../../harness/systems/registry.ts";
 import { isUrl } from "../../harness/workload/registry.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { type AnyFault, isSilentOnDisk } from "../faults/registry.ts";
@@ -155,8 +156,10 @@ export class RunSession {
     const last = Math.max(rig.now(), ...this.injections.all.map(({ at }) => at));
     const replies = repliesAfterService(plan, this.injections);
     const startProof = (): (() => boolean) => afterReplies(this.#workload, replies);
-    const convergedAt = await waitForConvergence(rig, plan, last + patienceUs(plan), startProof);
-    if (convergedAt !== null && this.#workload !== null) await untilAnswering(rig, convergedAt);
+    const deadline = last + patienceUs(plan);
+    const convergedAt = await waitForConvergence(rig, plan, deadline, startProof);
+    if (convergedAt !== null && this.#workload !== null)
+      await untilAnswering(rig, convergedAt, mayServeLate(plan) ? deadline : 0);
     const found = { converge: plan.converge, hosts: describeHosts(rig) };
     if (convergedAt === null) rig.report("not-converged", found);
     else rig.report("converged", { ...found, convergedAtUs: convergedAt });
@@ -169,9 +172,14 @@ export class RunSession {
  * Ends the measurement on a reply if possible. On a busy machine, a scheduling stall at the end
  * would look like a service that never returned.
  */
-async function untilAnswering(rig: Rig, since: Micros): Promise<void> {
+async function untilAnswering(rig: Rig, since: Micros, deadline: Micros): Promise<void> {
   const isAnswering = (): boolean => rig.hasRepliedSince?.(since + ANSWERING_FOR_US) ?? true;
-  await rig.waitFor(isAnswering, rig.now() + ANSWERING_WITHIN_US);
+  await rig.waitFor(isAnswering, Math.max(deadline, rig.now() + ANSWERING_WITHIN_US));
+}
+
+/** A server can report its role long before it serves. It has until the plan's deadline. */
+function mayServeLate({ budget, converge, topology }: Plan): boolean {
+  return budget === "inside" && converge !== "safety-only" && !hasCapability(topology, "vm");
 }
 
 function describeLoad({ name, spec, probePeriodMs }: Plan["workload"]): string {

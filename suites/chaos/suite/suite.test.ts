@@ -3,6 +3,7 @@ import t from "tap";
 import { startCluster } from "../../../chaos/index.ts";
 import { unwrittenRecord } from "../../../chaos/run/run-record.ts";
 import { ScriptedSession } from "../../../chaos/run/scripted-session.ts";
+import { RunSession } from "../../../chaos/run/session.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import type { Wrongs } from "../fake-parts.ts";
@@ -73,6 +74,27 @@ await t.test("a pair that reports redundancy at a suite's end must have equal di
   const folder = t.testdir({ good: {}, bad: {} });
   t.equal((await finishServed(`${folder}/good`, {})).divergence, "pass");
   t.equal((await finishServed(`${folder}/bad`, { differsWarm: true })).divergence, "fail");
+});
+
+await t.test("a server that reports its role has until the deadline to reply", async (t) => {
+  const endWith = async (firstReplyAt: number): Promise<number> => {
+    const rig = createFakeRig("a", t.testdir({}), {});
+    Object.assign(rig, { hasRepliedSince: () => rig.now() >= firstReplyAt });
+    const pair = planOf({ bed: "sim", seed: 7 });
+    const topology = {
+      ...pair.topology,
+      system: "etcd",
+      options: { heartbeatMs: 100, electionMs: 1_000 },
+    };
+    const plan = { ...pair, topology, steps: [], deadlineMs: 60_000 };
+    const session = new RunSession(rig, { plan, record: unwrittenRecord() });
+    await session.startLoad();
+    await session.finish();
+    return rig.events().find(({ what }) => what === "converged")?.at ?? Number.NaN;
+  };
+  const [late, never] = [await endWith(30e6), await endWith(Number.POSITIVE_INFINITY)];
+  t.ok(late >= 30e6 && late < 60e6, `ends at the reply: ${late}`);
+  t.ok(never >= 60e6 && never < 70e6, `ends at the deadline: ${never}`);
 });
 
 await t.test("a suite's measurement waits for a last reply", async (t) => {
