@@ -11,6 +11,8 @@ import { createProxyLinks, type ProxyLinks, readProxyVersion } from "./proxy-lin
 const READY_DEADLINE_MS = 5_000;
 const READY_POLL_MS = 5;
 const END_DEADLINE_MS = 2_000;
+/** Toxiproxy hands each chunk to other goroutines. On one thread, that needs no wake-up. */
+const ONE_THREAD = { GOMAXPROCS: "1" };
 
 /** A server that may not answer yet. */
 export interface SpawnedProxy {
@@ -60,7 +62,7 @@ export async function spawnProxy(
   const child = await spawnChild({
     name: "toxiproxy",
     command: [file, ...args],
-    env: options.env,
+    env: { ...ONE_THREAD, ...options.env },
     stderrFile: options.logFile,
     stdout: "stderr",
   });
