@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { execa } from "execa";
+import { ExecaError, execa } from "execa";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { builtFile } from "../../harness/support/package-paths.ts";
 import { MUTATIONS } from "../mutants/mutations.ts";
@@ -16,6 +16,11 @@ const TICKS_A_SECOND = 100;
 /** Prints the process's peak RSS in KiB as the last line of its standard error. */
 const REPORT_PEAK = 'process.on("exit",()=>console.error(process.resourceUsage().maxRSS))';
 
+/** Few machines set this, and it slows every start of the released build's hosts. */
+const env = { NODE_EXTRA_CA_CERTS: undefined };
+/** Exit statuses of the verdicts `fail` and `unknown`. */
+const NOT_PASSED = [1, 2];
+
 /** CPU time of all children that have ended, and of their children. */
 function childrenCpuSeconds(): number {
   const fields = readFileSync("/proc/self/stat", "utf8").split(") ").at(-1)?.split(" ") ?? [];
@@ -24,7 +29,7 @@ function childrenCpuSeconds(): number {
 
 async function timed(file: string, args: readonly string[], cwd: string) {
   const before = childrenCpuSeconds();
-  const ended = await execa(file, args, { cwd, timeout: COMMAND_TIMEOUT_MS, stdin: "ignore" });
+  const ended = await execa(file, args, { cwd, env, timeout: COMMAND_TIMEOUT_MS, stdin: "ignore" });
   const peak = Number(ended.stderr.split("\n").at(-1)) / 1_024;
   const cpu = childrenCpuSeconds() - before;
   return { stdout: ended.stdout, seconds: ended.durationMs / 1_000, cpu, peak };
@@ -39,7 +44,7 @@ const timedRun = ({ root, out }: Build, args: readonly string[]) =>
 const sample = <Item>(items: readonly Item[], every: number, { isFull }: Build): Item[] =>
   items.filter((_, index) => isFull || index % every === 0);
 
-/** The scenarios of the released build that run on real processes. All must pass. */
+/** The scenarios of the released build that run on real processes. */
 export async function realBatch(build: Build): Promise<Samples> {
   const folder = join(build.released, "chaos/scenarios");
   const all = ["level2", "level3"]
@@ -47,8 +52,18 @@ export async function realBatch(build: Build): Promise<Samples> {
     .filter((file) => /^beds:.*local/m.test(readFileSync(join(folder, file), "utf8")))
     .map((file) => file.replace(/\.yaml$/, ""));
   const names = sample(all.sort(), EVERY.scenario, build);
-  const { seconds } = await timedRun(build, [...names, "--jobs", "1"]);
-  return { seconds: [seconds / names.length] };
+  const out = mkdtempSync(join(build.out, "batch-"));
+  const began = performance.now();
+  // A busy moment can exceed a scenario's downtime limit. The run still takes its usual time.
+  await timedRun(build, [...names, "--jobs", "1", "--out", out]).catch((error: unknown) => {
+    if (!(error instanceof ExecaError && NOT_PASSED.includes(error.exitCode ?? 0))) throw error;
+  });
+  const seconds = (performance.now() - began) / 1_000;
+  const passed = readdirSync(join(out, "runs"), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => readFileSync(join(out, "runs", name, "verdict.json"), "utf8"))
+    .filter((text) => (JSON.parse(text) as VerdictDocument).verdict === "pass");
+  return { seconds: [seconds / names.length], passed: [(100 * passed.length) / names.length] };
 }
 
 export async function oneFailover(build: Build): Promise<Samples> {

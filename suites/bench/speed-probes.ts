@@ -18,6 +18,7 @@ export type Measure =
   | "cpu"
   | "peak"
   | "rate"
+  | "passed"
   | "assertions";
 export type Samples = Partial<Record<Measure, readonly number[]>>;
 

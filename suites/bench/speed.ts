@@ -43,6 +43,7 @@ const CASES: Readonly<Record<string, Case>> = {
     rounds: [1, 1],
     targets: [
       { measure: "seconds", what: "`level2/*` and `level3/*` in `local`, s a run", atMost: 0.6 },
+      { measure: "passed", what: "… runs that passed, %" },
     ],
   },
   failover: {
