@@ -36,7 +36,9 @@ await t.test("a filter that matches no case does not pass", async (t) => {
       reject: false,
       stdin: "ignore",
     });
-  t.match(await run({ FAULTLINE_TEST_CASES: "mine" }), { exitCode: 0 });
+  const { exitCode, stdout } = await run({ FAULTLINE_TEST_CASES: "mine" });
+  t.equal(exitCode, 0);
+  t.equal(stdout.match(/ok 1 - good/g)?.length, 1, "a pipe gets each line once");
   t.match(await run({ FAULTLINE_TEST_CASES: "typo" }), {
     exitCode: 2,
     stderr: /no case ran: check FAULTLINE_TEST_CASES$/,

@@ -24,7 +24,9 @@ export async function suiteCommand(
   const tap = tapIn(shell.cwd);
   const isReported = options.reporter !== undefined;
   const reports = isReported ? prepareReports(options, shell) : [];
-  const { exitCode, tests, fresh } = await runTap(tap, files, { ...options, isReported }, shell);
+  // Without a colour terminal, tap prints raw TAP anyway.
+  const isRaw = isReported || !(shell.outScreen.isTty && shell.outScreen.colour);
+  const { exitCode, tests, fresh } = await runTap(tap, files, { ...options, isRaw }, shell);
   const isEmpty = exitCode === 0 && tests.every(({ status }) => status === "skipped");
   const ended = isEmpty ? EXIT_STATUS.unknown : (exitCode ?? STATUS.crashed);
   const status = shell.signal.aborted ? STATUS.interrupted : ended;

@@ -21,24 +21,24 @@ export interface TapRun {
 export async function runTap(
   tap: string,
   files: readonly string[],
-  options: { readonly out: string; readonly isReported: boolean },
+  options: { readonly out: string; readonly isRaw: boolean },
   place: Place,
 ): Promise<TapRun> {
-  const { isReported } = options;
+  const { isRaw } = options;
   const out = resolve(place.cwd, options.out);
   const runs = join(out, "runs");
   const before = new Set(runsIn(runs));
   const { NODE_OPTIONS: _hooks, ...env } = place.env;
-  // Reports read raw TAP from stdout: with --output-file, tap 21 prints every line twice.
+  // Raw TAP is read from stdout: with --output-file, tap 21 prints every line of it twice.
   const scratch = mkdtempSync(join(tmpdir(), "faultline-tap-"));
   const raw = join(scratch, "raw.tap");
-  const output = isReported ? "--reporter=tap" : `--output-file=${raw}`;
+  const output = isRaw ? "--reporter=tap" : `--output-file=${raw}`;
   const args = [tap, "--disable-coverage", output, ...files];
   const result = await execa(process.execPath, args, {
     cwd: place.cwd,
     env: { ...env, [OUT_VARIABLE]: out },
     extendEnv: false,
-    stdio: ["inherit", isReported ? ["inherit", "pipe"] : "inherit", "inherit"],
+    stdio: ["inherit", isRaw ? ["inherit", "pipe"] : "inherit", "inherit"],
     reject: false,
     cancelSignal: place.signal,
     forceKillAfterDelay: 5_000,
