@@ -68,10 +68,9 @@ await t.test("how far apart", async (t) => {
     (_, n) => `64 bytes from 192.0.2.1: icmp_seq=${n + 1} ttl=60 time=${5 + (n % 3) / 10} ms`,
   );
   writeFileSync(join(cwd, "ping.txt"), `${replies.join("\n")}\n`);
-  // A sweep of real processes takes minutes, and is undecided on a busy machine.
-  for (const command of commands.filter((line) => !line.includes("--system"))) {
-    await works(t, /--bed|--from/.test(command) ? command : `${command} --bed sim`);
-  }
+  // A sweep of real servers is undecided on a busy machine.
+  for (const command of commands.filter((line) => !line.includes("--system")))
+    await works(t, command);
 });
 
 /** A cluster that is up and has been written to, as the page does it with redis-cli. @returns its command, which ends with it */

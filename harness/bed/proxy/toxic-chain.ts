@@ -26,6 +26,8 @@ interface Wanted {
 export class ToxicChain {
   readonly #server: Toxiproxy;
   #proxy: LinkProxy;
+  /** The last proxy that was replaced without a reply to the call that disables it. */
+  #abandoned: LinkProxy | null = null;
   #wanted: Wanted;
   #isEnabled: boolean;
   #turn = Promise.resolve();
@@ -127,6 +129,7 @@ export class ToxicChain {
     } catch {
       // It has freed its port but cannot stop. Removing it would block the whole server.
       name = `${name}-x`;
+      this.#abandoned = this.#proxy;
     }
     await this.#create(name);
   }
@@ -145,7 +148,13 @@ export class ToxicChain {
   async #enable(enabled: boolean): Promise<void> {
     if (this.#isEnabled === enabled) return;
     const { listen, upstream } = this.#proxy;
-    await this.#proxy.update({ listen, upstream, enabled });
+    const update = () => this.#proxy.update({ listen, upstream, enabled });
+    await update().catch(async (error: unknown) => {
+      if (this.#abandoned === null) throw error;
+      // On a starved machine that call may never have arrived, so the port is still taken.
+      await this.#abandoned.update({ listen, upstream, enabled: false }).catch(() => undefined);
+      await update();
+    });
     this.#isEnabled = enabled;
   }
 }
