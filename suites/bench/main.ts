@@ -26,7 +26,7 @@ import { listAppend } from "./list-append.ts";
 import { liveBusy, liveUse } from "./live.ts";
 import { lockstepCases } from "./lockstep.ts";
 import { lockstepLatency } from "./lockstep-latency.ts";
-import { native, nativeSizes } from "./native.ts";
+import { native, nativeKills, nativeSizes } from "./native.ts";
 import { planning, sweepTime } from "./planning.ts";
 import { pool } from "./pool.ts";
 import { PUBLISHED } from "./published.ts";
@@ -63,6 +63,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "known-bugs": { title: "Random plans against known bugs, `local`", measure: knownBugs },
   "list-append": { title: "The list-append checker", measure: listAppend },
   native: { title: "PostgreSQL and Redis on the mirrored disk, `local`", measure: native },
+  "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },
   "native-size": {
     title: "PostgreSQL by size of the data, `local`",
     measure: nativeSizes,

@@ -2,7 +2,6 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { type Cluster, type ClusterOptions, startCluster } from "../../chaos/index.ts";
-import { type SystemComparison, tableOf } from "../../reports/compare/comparison.ts";
 import type { Curve } from "../../reports/limits/curves.ts";
 import type { Bench } from "./bench.ts";
 import { interruptionRows } from "./interruption.ts";
@@ -20,12 +19,7 @@ const MB_PER_MIB = 2 ** 20 / MB;
 const OVERHEAD_MB = 150;
 
 export async function native(bench: Bench): Promise<readonly Row[]> {
-  return [
-    ...(await besideReplication(bench)),
-    ...(await kills(bench)),
-    ...(await slopes(bench)),
-    ...(await throughput(bench)),
-  ];
+  return [...(await slopes(bench)), ...(await throughput(bench))];
 }
 
 export async function nativeSizes(bench: Bench): Promise<readonly Row[]> {
@@ -48,18 +42,7 @@ function withPostgres<Value>(
   });
 }
 
-async function besideReplication(bench: Bench): Promise<readonly Row[]> {
-  const words = `compare level2 postgres --guest postgres --runs ${bench.count(1, 10)}`;
-  bench.say(words);
-  const [, ...rows] = tableOf((await faultline(words)) as SystemComparison);
-  return ["on the mirror", "with its own synchronous standby"].map((how, index) => {
-    const [, n, downtime, lost, write] = rows[index] ?? [];
-    const found = `n = ${n}: downtime ${downtime} ms; ${lost} lost; commit p50 ${write} ms`;
-    return fact(`PostgreSQL ${how}, host killed`, found, { target: "0 lost", isMet: lost === "0" });
-  });
-}
-
-function kills(bench: Bench): Promise<readonly Row[]> {
+export function nativeKills(bench: Bench): Promise<readonly Row[]> {
   const count = bench.count(5, 50);
   return withPostgres({}, async (cluster) => {
     await cluster.load("bank");
@@ -109,7 +92,7 @@ async function slopes(bench: Bench): Promise<readonly Row[]> {
 
 /** One cluster is protected and unprotected in turns, so both sides have the same data. */
 function throughput(bench: Bench): Promise<readonly Row[]> {
-  const [seconds, scale] = [bench.count(3, 15), bench.count(2, 8)];
+  const [seconds, scale] = [bench.count(5, 15), 8];
   const tps = async (at: Parameters<typeof clientTool>[1]): Promise<number> => {
     const text = await clientTool("pgbench", at, `-n -c 8 -j 2 -T ${seconds}`.split(" "));
     return Number(/^tps = ([\d.]+)/m.exec(text)?.[1]);
@@ -118,7 +101,7 @@ function throughput(bench: Bench): Promise<readonly Row[]> {
     withPlainPostgres(async (plain) => {
       for (const at of [vm, plain]) await clientTool("pgbench", at, ["-i", "-s", String(scale)]);
       const rounds: { mirrored: number; alone: number; plain: number }[] = [];
-      for (let round = 1; round <= bench.count(2, 5); round += 1) {
+      for (let round = 1; round <= bench.count(4, 8); round += 1) {
         bench.say(`native: pgbench, round ${round}`);
         const mirrored = await tps(vm);
         await operate(cluster, { operator: "unprotect", on: "active" });
