@@ -1,7 +1,9 @@
 /** Random plans on real servers. Needs etcd 3.4.16, redis-server, PostgreSQL and block devices. */
+import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import { readSummary } from "../../chaos/experiments/batch/summary-file.ts";
 import type { ShrunkRun } from "../../chaos/experiments/shrink/shrink-run.ts";
+import { counted } from "../../harness/check/wording.ts";
 import type { RunEntry } from "../../reports/ci/summary.ts";
 import { faultline } from "../support/command.ts";
 import type { Bench } from "./bench.ts";
@@ -27,13 +29,13 @@ export async function knownBugs(bench: Bench): Promise<readonly Row[]> {
 
 function alarmsOf(system: string, count: number, bench: Bench): Promise<Row> {
   return withRecords(async (out) => {
-    bench.say(`${count} random plans on ${system}`);
+    bench.say(`${counted(count, "random plan")} on ${system}`);
     const runs = await runRandom(`--system ${system} --seeds 1..${count}`, out);
     const others = runs
       .filter(({ verdict }) => verdict.verdict !== "pass")
       .map(({ verdict }) => `seed ${verdict.seed}: ${verdict.verdict}`);
     return fact(
-      `Random plans on ${system} ${runs[0]?.verdict.system?.version}`,
+      `Random plans on ${system} ${runs[0]?.verdict.system?.version ?? ""}`,
       [`${runs.length - others.length} of ${count} pass`, ...others].join("; "),
       { target: "all pass", isMet: runs.length === count && others.length === 0 },
     );
@@ -66,6 +68,8 @@ function search(what: string, flags: string, bench: Bench): Promise<readonly Row
 }
 
 async function runRandom(flags: string, out: string): Promise<readonly RunEntry[]> {
+  // It is the command's TMPDIR too, and under root PostgreSQL runs as nobody.
+  chmodSync(out, 0o711);
   const { exitCode, stderr } = await faultline(`run swarm/everything ${flags} --out .`, out).ended;
   if (exitCode === undefined || exitCode > 3) throw new Error(stderr);
   return readSummary(join(out, "summary.json")).summary.runs;

@@ -54,13 +54,30 @@ export async function installedVersion(
   throw new HarnessError("SERVER_NOT_FOUND", message, { hint });
 }
 
-/** A shell that cannot enter a folder of PATH would silently run another version instead. */
-async function requireReachable(paths: readonly string[]): Promise<void> {
+/** The first of the paths that `nobody` cannot run or enter. Only root can ask. */
+async function outOfReach(paths: readonly string[]): Promise<string | undefined> {
   const { execa } = await import("execa");
   const script = 'for path; do [ -x "$path" ] || echo "$path"; done';
   const as = { uid: NOBODY, gid: NOBODY, cwd: "/", reject: false, lines: true } as const;
   const { stdout } = await execa("/bin/sh", ["-c", script, "sh", ...paths], as);
-  const [path] = Array.isArray(stdout) ? stdout : [];
+  return Array.isArray(stdout) ? stdout[0] : undefined;
+}
+
+/** @throws HarnessError SERVER_NOT_FOUND if the nodes could not reach their data in `folder` */
+export async function requireEnterable(
+  adapter: Pick<Adapter, "unprivileged">,
+  folder: string,
+): Promise<void> {
+  if (adapter.unprivileged !== true || process.getuid?.() !== 0) return;
+  if ((await outOfReach([folder])) === undefined) return;
+  throw new HarnessError("SERVER_NOT_FOUND", `the user nobody cannot enter ${folder}`, {
+    hint: "Under root the server runs as nobody. Set TMPDIR to a folder that every user can enter.",
+  });
+}
+
+/** A shell that cannot enter a folder of PATH would silently run another version instead. */
+async function requireReachable(paths: readonly string[]): Promise<void> {
+  const path = await outOfReach(paths);
   if (path === undefined) return;
   throw new HarnessError("SERVER_NOT_FOUND", `the user nobody cannot run ${path}`, {
     hint: "Under root the server runs as nobody. Install it in a folder that every user can enter, or run Faultline as another user.",

@@ -1,5 +1,5 @@
 /** Starts an adapter's cluster on loopback addresses and in a temporary folder. */
-import { mkdtempSync, rmSync, statfsSync } from "node:fs";
+import { mkdtempSync, realpathSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openLocalBed, requireLinux } from "../../bed/local/open.ts";
@@ -13,7 +13,7 @@ import { Devices } from "./devices/devices.ts";
 import { membersOfAdapter } from "./members.ts";
 import { adapterError } from "./nodes.ts";
 import { treeSupervisor } from "./process-tree.ts";
-import { installedVersion } from "./programs.ts";
+import { installedVersion, requireEnterable } from "./programs.ts";
 import { pingSeveral, tryPing } from "./round-trips.ts";
 
 const TMPFS_MAGIC = 0x0102_1994;
@@ -31,6 +31,7 @@ export async function startAdapter(
     throw new HarnessError("BAD_SCENARIO", message, { hint: "Leave them out." });
   }
   const version = await installedVersion(adapter, context.env);
+  await requireEnterable(adapter, realpathSync(tmpdir()));
   const storage = chooseStorage(spec, context);
   const isUnprivileged = adapter.unprivileged === true;
   const devices = new Devices({ storage, isUnprivileged, path: context.env["PATH"] });

@@ -10,7 +10,11 @@ import { findServers } from "../../../chaos/cli/start/doctor/servers.ts";
 import { probeLink } from "../../../harness/bed/local/link-probe.ts";
 import { type Child, spawnChild } from "../../../harness/bed/process/child.ts";
 import { causeIn, LogTail } from "../../../harness/systems/adapter/logs.ts";
-import { installedVersion, resolveProgram } from "../../../harness/systems/adapter/programs.ts";
+import {
+  installedVersion,
+  requireEnterable,
+  resolveProgram,
+} from "../../../harness/systems/adapter/programs.ts";
 import { roundTripsOf } from "../../../harness/systems/adapter/round-trips.ts";
 import { SocketTable } from "../../../harness/systems/adapter/sockets.ts";
 
@@ -47,6 +51,17 @@ await t.test("the program whose version is reported is the one that runs", async
   chmodSync(PATH, 0o755);
   t.equal(await installedVersion(adapter, { PATH }), "13.1");
 });
+
+await t.test(
+  "a private temporary folder is named",
+  { skip: process.getuid?.() !== 0 },
+  async (t) => {
+    const [folder, adapter] = [folderWith(t, {}), { unprivileged: true }];
+    await t.rejects(requireEnterable(adapter, folder), { message: /nobody cannot enter/ });
+    await t.resolves(requireEnterable(adapter, "/"));
+    await t.resolves(requireEnterable({}, folder));
+  },
+);
 
 await t.test("a failed start shows the rejected flag, not the usage text", async (t) => {
   const file = join(folderWith(t, {}), "a.stderr");
