@@ -63,6 +63,19 @@ for (const [sample, file, workloads] of SAMPLES) {
   );
 }
 
+await t.test("a database's client is not taken for a server", { skip }, async (t) => {
+  const cwd = t.testdir({
+    "compose.yml": `services:
+  db: { image: postgres }
+  copy: { image: postgres, depends_on: [db], command: "sh -c 'psql -h db; exec postgres'" }
+  seed: { image: postgres, depends_on: [db], command: psql -h db -U postgres -f seed.sql }
+`,
+  });
+  const { out } = await inProject(cwd, "init --system compose.yml");
+  t.match(out, /restart-db\.yaml .* postgres:\/\/copy,db$/m);
+  t.notMatch(out, "seed");
+});
+
 await t.test("anything but a compose file is refused, and nothing is written", async (t) => {
   const cwd = t.testdir({});
   t.match(await inProject(cwd, "init --system etcd"), { status: 4, err: /takes a compose file/ });

@@ -7,10 +7,19 @@ const PROTOCOLS = [
   ["postgres", /^(postgres|postgresql|postgis|timescaledb|pgvector)$/],
 ] as const;
 const HTTP_PORTS = [80, 3_000, 4_000, 5_000, 8_000, 8_080, 8_081, 8_888];
+const CLIENT = /\b(psql|pg_dump(all)?|pg_restore|pgbench|(redis|valkey)-cli|etcdctl)\b/;
+const SERVER = /(redis|valkey)-(server|sentinel)|docker-entrypoint|pg_ctl|exec (postgres|etcd)\b/;
+
+/** A job, or a database's image that only runs its client, for example to load data. */
+export function isTask(node: StackNode): boolean {
+  const command = String([node.config["entrypoint"], node.config.command]);
+  const isClient = CLIENT.test(command) && !SERVER.test(command);
+  return node.isJob || (isClient && protocolOf(node) !== undefined);
+}
 
 /** Null if no service has a known protocol or an HTTP port. */
 export function workloadFor(node: StackNode, all: readonly StackNode[]): string | null {
-  const reachable = all.filter(({ isJob, networks }) => !isJob && networks.length > 0);
+  const reachable = all.filter((it) => !isTask(it) && it.networks.length > 0);
   const users = reachable.filter(({ dependsOn }) => dependsOn.includes(node.service));
   const candidates = [...(reachable.includes(node) ? [node] : []), ...users, ...reachable];
   return candidates.map((it) => urlOf(it, reachable)).find((url) => url !== null) ?? null;

@@ -7,7 +7,7 @@ import { composePaths, isComposeFile } from "../../../../harness/systems/stack/f
 import { readStack, type StackNode } from "../../../../harness/systems/stack/file/stack.ts";
 import { scenarioJsonSchema } from "../../../plan/json-schema.ts";
 import type { Shell } from "../../shared/shell.ts";
-import { workloadFor } from "./stack-client.ts";
+import { isTask, workloadFor } from "./stack-client.ts";
 import { createAll, SCHEMA_FILE, type Starter } from "./starter.ts";
 
 /** @throws UsageError; HarnessError BAD_SCENARIO or NO_DOCKER, before anything is written */
@@ -24,7 +24,7 @@ export async function writeStackStarter(
   const paths = composePaths(system, cwd).map((path) => relative(project, resolve(path)));
   const files = paths.map((path) => (path.startsWith("../") ? path : `./${path}`)).join(",");
   const firsts = nodes.filter(
-    (node) => !node.isJob && nodes.find(({ service }) => service === node.service) === node,
+    (node) => !isTask(node) && nodes.find(({ service }) => service === node.service) === node,
   );
   const scenarios = firsts.map((node) => {
     const path = `scenarios/restart-${node.service}.yaml`;
