@@ -58,6 +58,8 @@ export function renderCluster(
     ],
   ] as const;
   const command = (words: string): string => commandAt(words, place);
+  // The services of a compose file may have no primary.
+  const victim = level === 0 && !hosts.some(({ runs }) => runs) ? hosts[0]?.host : "active";
   const rows: readonly (readonly [string, string])[] = [
     ...(consoleUrl === null ? [] : [["console", consoleUrl] as const]),
     ...(level === 0
@@ -71,7 +73,7 @@ export function renderCluster(
             `after ${failureTimeoutMs} ms of silence; --failure-timeout sets it`,
           ] as const,
         ]),
-    ["break it", command("fault kill-host --on active")],
+    ["break it", command(`fault kill-host --on ${victim}`)],
     ["", command("fault list")],
     ...(isMovable ? [["move it", command(`migrate ${status.vm}`)] as const] : []),
     ["heal it", command("heal")],
@@ -81,7 +83,8 @@ export function renderCluster(
   ];
   const paint = painter(screen);
   const head = `cluster ${name} is up: ${members}, ${level === 0 ? status.vm : `level ${level}`}, through ${proxy}`;
-  const lines = rows.map(([label, text]) => `  ${paint("dim", label.padEnd(LABEL_WIDTH))}${text}`);
+  const width = Math.max(LABEL_WIDTH, ...rows.map(([label]) => label.length + 2));
+  const lines = rows.map(([label, text]) => `  ${paint("dim", label.padEnd(width))}${text}`);
   return `${wrap(head, screen.width).join("\n")}\n\n${lines.join("\n")}\n\n`;
 }
 
@@ -148,13 +151,15 @@ export function statusLines(
   const clip = (text: string): string =>
     text.length > screen.width ? `${text.slice(0, screen.width - 1)}…` : text;
   const { vms = [] } = status;
-  const hosts = status.hosts.map(({ host, alive, derived, right, runs }) => {
-    if (status.paused?.includes(host) === true)
+  const nameWidth = Math.max(...status.hosts.map(({ host }) => host.length));
+  const hosts = status.hosts.map(({ host: name, alive, derived, right, runs }) => {
+    const host = name.padEnd(nameWidth);
+    if (status.paused?.includes(name) === true)
       return `  host ${host}      ${paint("red", "paused")}`;
     if (alive && vms.length > 1 && status.pool === undefined)
       return `  host ${host}      ${paint("green", "alive")}`;
     const state = alive ? (derived ?? "starting") : "dead";
-    const style = ["duplex", "member", "primary", "standby"].includes(state)
+    const style = ["duplex", "member", "primary", "standby", "healthy"].includes(state)
       ? "green"
       : alive
         ? "yellow"

@@ -14,8 +14,9 @@ const MILES = { max: 2_000, step: 10 };
 /** How long the slider stays where it was dropped. If the request is refused, it then returns. */
 const DRAFT_MS = 1_500;
 
-export function Network({ sites, links, distance }: ClusterView): ComponentChild {
+export function Network({ sites, links, distance, vms }: ClusterView): ComponentChild {
   const nodes = place(sites);
+  const how = vms.length > 0 ? "" : " For a compose file, start with --site b=<service>.";
   return (
     <Panel title="Network">
       <svg class="map" viewBox={`0 0 ${MAP.width} ${MAP.height}`} role="img">
@@ -32,7 +33,7 @@ export function Network({ sites, links, distance }: ClusterView): ComponentChild
           </g>
         ))}
       </svg>
-      {distance ? <Slider {...distance} /> : <p class="detail">Distance needs two sites.</p>}
+      {distance ? <Slider {...distance} /> : <p class="detail">Distance needs two sites.{how}</p>}
     </Panel>
   );
 }
