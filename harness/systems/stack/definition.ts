@@ -4,6 +4,7 @@ import type { SystemDefinition } from "../../rig/definition.ts";
 import type { Stack } from "./file/stack.ts";
 import { findingsOf } from "./findings.ts";
 import { operationsOfUrl } from "./setup/client-url.ts";
+import { refuseDiskFaults } from "./setup/devices.ts";
 import { OPTIONS, optionsOf } from "./setup/options.ts";
 import { topologyOf, validate, validateRun } from "./setup/topology.ts";
 
@@ -33,6 +34,7 @@ export function defineStack(stack: Stack): SystemDefinition {
   return {
     ...recordedStack(stack.files.join(",")),
     name: stack.name,
+    requireDevices: (_spec, needs) => refuseDiskFaults(needs),
     validate: (spec) => validate(stack, spec),
     validateRun: (spec, run) => validateRun(stack, spec, run),
     topology: (spec) => topologyOf(stack, spec),

@@ -5,7 +5,7 @@ import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 import type { SystemFindings, SystemRecord } from "../../rig/definition.ts";
 import type { StackBed } from "./bed/bed.ts";
-import type { Stack } from "./file/stack.ts";
+import { JOB_HINT, type Stack } from "./file/stack.ts";
 import { operationsOfUrl } from "./setup/client-url.ts";
 import { optionsOf } from "./setup/options.ts";
 
@@ -34,13 +34,16 @@ export async function reportFindings(bed: StackBed, doubts: readonly string[]): 
   );
   const listed = (names: readonly string[], say: (list: string) => string): readonly string[] =>
     names.length === 0 ? [] : [say([...new Set(names)].join(", "))];
+  const ended = containers.exits.flatMap(({ process, status }) => (status === 0 ? process : []));
   const warnings = [
     ...doubts,
+    ...listed(ended, (it) => `exited with status 0 after a fault: ${it}. ${JOB_HINT}`),
     ...listed(containers.crashes, (it) => `crashed, and restarted by Docker: ${it}`),
     ...sharersOf(stack).map((names) => `${names} share a volume, which no fault cuts or delays`),
   ];
   const notes = [
     ...listed(unchecked, (it) => `Without a health check, and so counted as ready: ${it}.`),
+    ...listed(containers.finished, (it) => `Completed before any fault, and not tested: ${it}.`),
     ...listed(blocked, (it) => `Connections to the outside were blocked for ${it}.`),
     ...(links.everDelayed.length === 0 ? [] : ["TCP handshakes were not delayed."]),
     ...(containers.exits.length === 0 ? [] : [SIGKILL_NOTE]),

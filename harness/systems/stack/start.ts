@@ -11,9 +11,10 @@ import { bringUp } from "./bed/bring-up.ts";
 import { openProtocol } from "./clients/protocols.ts";
 import { StackProject } from "./engine/project.ts";
 import type { Stack } from "./file/stack.ts";
+import { refuseDiskFaults } from "./setup/devices.ts";
 import { optionsOf } from "./setup/options.ts";
 import { validateRun } from "./setup/topology.ts";
-import { NO_DEVICES, StackSystem } from "./system.ts";
+import { StackSystem } from "./system.ts";
 
 /** Returns once the stack is healthy. If it throws, it leaves nothing behind. */
 export async function startStack(
@@ -26,11 +27,7 @@ export async function startStack(
     const message = "a compose file does not support --host-command, --data or --port";
     throw new HarnessError("BAD_SCENARIO", message, { hint: "Leave them out." });
   }
-  const [diskFault] = context.diskFaults ?? [];
-  if (diskFault !== undefined) {
-    const message = `${diskFault} needs a block device: ${NO_DEVICES.why}`;
-    throw new HarnessError("BAD_SCENARIO", message, { hint: NO_DEVICES.hint });
-  }
+  refuseDiskFaults(context);
   validateRun(stack, spec, { targets: [] });
   const { client: url } = optionsOf(spec);
   const protocol = url === null ? null : await openProtocol({ stack, url, env });

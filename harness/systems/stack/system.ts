@@ -18,8 +18,9 @@ import { notReady } from "./bed/bring-up.ts";
 import { StackClients } from "./clients/clients.ts";
 import type { Protocol } from "./clients/protocols.ts";
 import { StackWatch } from "./clients/watch.ts";
-import { CLIENT_NODES, networkOwner } from "./file/stack.ts";
+import { CLIENT_NODES, JOB_HINT, networkOwner } from "./file/stack.ts";
 import { reportFindings } from "./findings.ts";
+import { NO_DEVICES } from "./setup/devices.ts";
 import { NO_PRIMARY, NO_PRIMARY_HINT, requireNodes } from "./setup/topology.ts";
 
 /** A stack that answers no probe for this long is not serving. */
@@ -27,11 +28,6 @@ const STALLED_MS = 750;
 const TICK_MS = 50;
 /** A primary that changes later than this after the start has been disturbed. */
 const STEADY_US = 500_000;
-
-export const NO_DEVICES = {
-  why: "a compose file's volumes are on the engine's own disk",
-  hint: "Use restart-host for a crash, or an adapter for a power loss.",
-};
 
 export class StackSystem {
   readonly #bed: StackBed;
@@ -61,16 +57,21 @@ export class StackSystem {
     const limit = `within ${bed.options.startMs / 1_000} s`;
     for (const { node, port } of this.#clients.targets) {
       while ((await bed.network.tryPort(CLIENT_NODES.a, node.name, port)) !== null) {
-        if (bed.now() > deadline || bed.exits().some(({ expected }) => !expected)) {
-          const container = bed.containers.of(node.name);
+        const container = bed.containers.of(node.name);
+        if (container.isFinished)
+          throw await notReady(bed, container, "exited with status 0, but is in the client's URL");
+        const crashed = bed.exits().find(({ expected }) => !expected)?.process;
+        if (crashed !== undefined)
+          throw await notReady(bed, bed.containers.of(crashed), "did not stay healthy");
+        if (bed.now() > deadline)
           throw await notReady(bed, container, `did not listen on port ${port} ${limit}`);
-        }
         await bed.until(bed.now() + 1_000 * TICK_MS);
       }
     }
     watch.start(bed.options.client);
     await this.#untilSteady(deadline, limit);
     await this.#promoteNamed(deadline, limit);
+    bed.dropFinished();
     this.#addresses = await this.#forwardPorts();
     watch.onChange = () => this.#report();
     this.#timer = setInterval(watch.onChange, TICK_MS).unref();
@@ -144,9 +145,9 @@ export class StackSystem {
 
   /** In place of the user's published ports. These connections are those of a client at site a. */
   async #forwardPorts(): Promise<readonly ClientAddress[]> {
-    const { stack, network } = this.#bed;
+    const { stack, network, topology } = this.#bed;
     const declared = stack.nodes.flatMap((node) =>
-      node.isJob || networkOwner(stack, node).networks.length === 0
+      !topology.hosts.includes(node.name) || networkOwner(stack, node).networks.length === 0
         ? []
         : node.ports.map((port) => ({ node, port })),
     );
@@ -170,8 +171,13 @@ export class StackSystem {
   }
 
   #resolve(target: string, random: { below(limit: number): number }): string {
-    const { topology } = this.#bed;
+    const { topology, containers } = this.#bed;
     const { hosts, sites } = topology;
+    const finished = containers.finished.find((it) => target.split(/[>/]/, 2).includes(it));
+    if (finished !== undefined) {
+      const message = `${finished} exited with status 0 before the first fault, so no fault can hit it`;
+      throw new HarnessError("BAD_SCENARIO", message, { hint: JOB_HINT });
+    }
     if (hosts.includes(target)) return target;
     const primary = this.#primary();
     if (primary === null && (target === "active" || target === "standby"))

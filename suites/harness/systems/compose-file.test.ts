@@ -16,6 +16,7 @@ const PAIR = `services:
   app: { image: app, depends_on: [db], networks: [front, back], deploy: { replicas: 2 } }
   db: { image: db, networks: [back] }
   web: { image: web, networks: [front] }
+  seed: { image: db, networks: [back], labels: { faultline.job: true } }
 networks: { front: {}, back: {} }
 `;
 const RUN = "run any/kill-primary --system ./compose.yml";
@@ -57,7 +58,7 @@ secrets: { key: { file: ./s } }
     /hidden: the mount of .* is a socket/,
     /metrics: the mount of \/proc is part of this machine's system/,
     /key: its file .* is a socket/,
-    /typo: write faultline\.primary or/,
+    /typo: write faultline\.primary, /,
   ])
     t.match(oneLine(err), reason);
   t.notMatch(err, "harmless");
@@ -69,6 +70,7 @@ await t.test("each mistake gets one clear message", { skip }, async (t) => {
     "invalid.yml": "services:\n  app: { image: x, port: 80 }\n",
     "bad-env.yml": "services:\n  app: { image: x, env_file: bad.env }\n",
     "bad.env": 'TOKEN="hunter2-unterminated\n',
+    "disk.yaml": "steps: [{ atMs: 0, fault: cut-power, forMs: 1s, secondAfterMs: 1s }]\n",
     "step.yaml": "name: step\nsteps: [{ atMs: 0, fault: kill-host, on: bd }]\n",
   });
   const http = "--workload http://web/";
@@ -82,10 +84,13 @@ await t.test("each mistake gets one clear message", { skip }, async (t) => {
     [`${RUN} ${http} --option primary=bd`, /no service "bd": use app-1, app-2, db, web/],
     [`${RUN} ${http} --option primary=app`, /app has several containers/],
     [`${RUN} ${http}`, /no service is known to be the primary/],
+    [`${RUN} ${http} --option primary=seed`, /seed is a job: use app-1/],
+    [`${RUN} --workload http://localhost:8080/`, /clients run inside the stack/],
     [`${RUN} --workload redis://bd`, /no service "bd"/],
     [`${RUN} --workload postgres://me:hunter2@db`, /client: must hold no password/],
     [`${RUN} --option primary=db`, /needs a client/],
     [`run step.yaml --system ./compose.yml ${http}`, /no process "bd": use app-1, app-2, db, web/],
+    [`run disk.yaml --system ./compose.yml ${http}`, /cut-power needs a block device/],
     [`limits --system ./compose.yml ${http}`, /needs a service at site b/],
     [`limits --system ./compose.yml ${http} --site a=db --site b=db`, /db cannot be at two sites/],
     ["limits --system etcd --site b=a", /--site is for a compose file/],

@@ -29,7 +29,7 @@ export class StackBed extends RealTime implements Bed {
   readonly project: StackProject;
   readonly stack: Stack;
   readonly options: StackOptions;
-  readonly topology: Topology;
+  topology: Topology;
   readonly containers: Containers;
   readonly real: RealFacilities;
   proxy = "";
@@ -76,6 +76,11 @@ export class StackBed extends RealTime implements Bed {
     this.proxy = `toxiproxy ${await network.wire(clients, (error) => this.breakBy(error))}`;
     this.#wired.links = new StackLinks(this.topology, this.#spec, (it) => network.holderOf(it));
     await this.links.move(this.#spec);
+  }
+
+  /** Takes the services that have completed during the start-up out of the topology. */
+  dropFinished(): void {
+    this.topology = topologyOf(this.stack, this.#spec, this.containers.finished);
   }
 
   /** An error whose text may come from a service. */

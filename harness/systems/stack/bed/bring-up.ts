@@ -147,7 +147,10 @@ export async function notReady(
     ...(check === "" ? [] : [`Its last health check printed:${check}`]),
     log === "" ? "Its log is empty." : `Its log ends:${log}`,
   ].join("\n");
-  const isSlow = why.includes(" within ");
-  const hint = `A run starts with empty volumes and no route to the outside.${isSlow ? " For more time: --option startMs=5m" : ""}`;
+  const hint = [
+    "A run starts with empty volumes and no route to the outside.",
+    ...(container.health === "unhealthy" ? ["For more time, raise the check's retries."] : []),
+    ...(why.includes(" within ") ? ["For more time: --option startMs=5m"] : []),
+  ].join(" ");
   return new HarnessError(isRunning ? "PROCESS_NOT_READY" : "PROCESS_EXITED", message, { hint });
 }

@@ -155,7 +155,10 @@ export class StackClients {
   async #requireBaseline(isServed: () => boolean): Promise<void> {
     const patienceUs = 1_000 * (this.#connectMs() + this.probePeriodMs + TIMEOUT_MS);
     if (await this.#bed.waitFor(isServed, this.#bed.now() + patienceUs)) return;
-    const why = `no probe succeeded before the first fault: ${this.#history?.commonestErrors()}`;
+    const errors = this.#history?.commonestErrors() ?? "";
+    // The service replied to a single request before the load began.
+    const advice = errors.includes("TIMEOUT") ? ". If the load is too high, lower --rate" : "";
+    const why = `no probe succeeded before the first fault: ${errors}${advice}`;
     this.#bed.report("no-baseline", { why });
     const hint = "Lower --rate, or read the services' logs in the run folder.";
     throw new HarnessError("WORKLOAD_FAILED", why, { hint });

@@ -115,6 +115,11 @@ export class Containers {
     );
   }
 
+  /** The nodes that have completed, although the compose file does not mark them as jobs. */
+  get finished(): readonly string[] {
+    return this.all.flatMap(({ node, isFinished }) => (isFinished && !node.isJob ? node.name : []));
+  }
+
   isReady({ isFinished, isRunning, isPaused, check, health, node }: Container): boolean {
     if (isFinished || node.isJob) return isFinished;
     return isRunning && !isPaused && (check === null || health === "healthy");

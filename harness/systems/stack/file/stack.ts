@@ -40,7 +40,10 @@ export interface StackNode {
   readonly networks: readonly string[];
   /** The host names under which others find it. */
   readonly aliases: readonly string[];
-  /** Another service waits for it to complete, as for a migration. Faults cannot target it. */
+  /**
+   * It runs to completion before the test, as a migration does: another service waits for that, or
+   * it has the label `faultline.job`. Faults cannot target it.
+   */
   readonly isJob: boolean;
   /** In the file. The image may have one too. */
   readonly hasHealthCheck: boolean;
@@ -56,7 +59,7 @@ export interface StackNode {
 const NODES_MAX = 32;
 /** The nodes from which clients connect, by site. */
 export const CLIENT_NODES = { a: "clients-a", b: "clients-b" } as const;
-const LABELS = /^faultline\.(primary=.|outside=allow$)/;
+const LABELS = /^faultline\.(primary=.|outside=allow$|job=true$)/;
 const RESERVED = ["active", "all", "same", "other", "workload", ...Object.values(CLIENT_NODES)];
 
 /**
@@ -85,7 +88,7 @@ function problemsOf(nodes: readonly StackNode[]): readonly string[] {
       (it) => it[0].startsWith("faultline.") && !LABELS.test(it.join("=")),
     );
     if (label !== undefined)
-      return `${service}: write faultline.primary or faultline.outside: allow, not ${label[0]}: ${label[1]}`;
+      return `${service}: write faultline.primary, faultline.job: true or faultline.outside: allow, not ${label[0]}: ${label[1]}`;
     if (RESERVED.includes(name)) return `${service}: its name is a reserved word`;
     const first = nodes.findIndex((it) => it.name === name);
     return first < index ? `${service}: a replica of another service is also named ${name}` : [];
@@ -107,6 +110,9 @@ function nodesOf({ services }: Config): readonly StackNode[] {
     const exposed = config.expose.map((it) => Number(String(it).replace("/tcp", "")));
     const ports = [...tcp.map(({ target }) => target), ...exposed.filter(Number.isInteger)];
     const { test, disable = false } = config.healthcheck ?? {};
+    const isAwaited = all.some(
+      (it) => it.depends_on[service]?.condition === "service_completed_successfully",
+    );
     return Array.from({ length: count }, (_, index): StackNode => {
       const name = count === 1 ? service : `${service}-${index + 1}`;
       return {
@@ -117,9 +123,7 @@ function nodesOf({ services }: Config): readonly StackNode[] {
         dependsOn: Object.keys(config.depends_on),
         networks: config.network_mode === undefined ? Object.keys(config.networks) : [],
         aliases: [...new Set([name, ...aliases])],
-        isJob: all.some(
-          (it) => it.depends_on[service]?.condition === "service_completed_successfully",
-        ),
+        isJob: isAwaited || "faultline.job" in config.labels,
         hasHealthCheck: !disable && (test?.[0] ?? "NONE") !== "NONE",
         primaryCommand: config.labels["faultline.primary"],
         mayGoOutside: config.labels["faultline.outside"] === "allow",
@@ -149,9 +153,18 @@ export function networkOwner(stack: Pick<Stack, "nodes">, node: StackNode): Stac
   return owner === undefined ? node : networkOwner(stack, owner);
 }
 
+export const JOB_HINT = "If it is a one-off task, give it the label `faultline.job: true`.";
+
 export function unknownService({ nodes }: Pick<Stack, "nodes">, name: string): HarnessError {
   const known = nodes.flatMap((node) => (node.isJob ? [] : node.name)).join(", ");
-  return new HarnessError("BAD_SCENARIO", `there is no service "${name}": use ${known}`, {
-    hint: "A service with a profile exists only if COMPOSE_PROFILES names that profile.",
-  });
+  const refusal = (why: string, hint: string): HarnessError =>
+    new HarnessError("BAD_SCENARIO", `${why}: use ${known}`, { hint });
+  if (nodes.some(({ service, isJob }) => isJob && service === name))
+    return refusal(`${name} is a job`, "A job completes before the test starts.");
+  if (/^(localhost$|127\.)/.test(name)) {
+    const why = `clients run inside the stack, where ${name} is no service`;
+    return refusal(why, "Give the port in the container, not the published one.");
+  }
+  const hint = "A service with a profile exists only if COMPOSE_PROFILES names that profile.";
+  return refusal(`there is no service "${name}"`, hint);
 }

@@ -52,10 +52,17 @@ function linkOf(dialler: string, listener: string, channel: string): LinkName {
   return { id: `${dialler}>${listener}/${channel}`, dialler, listener, channel };
 }
 
-/** @throws HarnessError BAD_SCENARIO if the options name an unknown service */
-export function topologyOf(stack: Nodes, spec: Pick<SystemSpec, "options">): Topology {
+/**
+ * @param finished nodes that turned out to be jobs
+ * @throws HarnessError BAD_SCENARIO if the options name an unknown service
+ */
+export function topologyOf(
+  stack: Nodes,
+  spec: Pick<SystemSpec, "options">,
+  finished: readonly string[] = [],
+): Topology {
   const sites = sitesOf(stack, optionsOf(spec));
-  const nodes = stack.nodes.filter(({ isJob }) => !isJob);
+  const nodes = stack.nodes.filter(({ name, isJob }) => !isJob && !finished.includes(name));
   const links = nodes.flatMap((one, index) =>
     nodes.slice(index + 1).flatMap((other) => {
       if (!one.networks.some((network) => other.networks.includes(network))) return [];
