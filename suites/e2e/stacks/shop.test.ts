@@ -31,6 +31,17 @@ async function compose(cwd: string, ...args: string[]): Promise<void> {
   await execa(file, [...words, ...args], { cwd });
 }
 
+/** Other work on the machine disturbs the fastest request least. */
+async function fastestMs(url: string): Promise<number> {
+  const times: number[] = [];
+  while (times.length < 12) {
+    const began = performance.now();
+    await get(url);
+    times.push(performance.now() - began);
+  }
+  return Math.min(...times);
+}
+
 /** Everything of the user's project that a run could change. */
 async function userState(): Promise<object> {
   return {
@@ -91,6 +102,11 @@ await t.test("up runs a copy that is apart from the user's project", options, as
   const added = (name: string) => inspect(name, "{{.HostConfig.CapAdd}}");
   t.equal(await added(`${project}-app`), "[]");
   t.match(await added(`${project}_holder-app`), /^\[(CAP_)?NET_ADMIN\]$/);
+
+  const nearMs = await fastestMs(`${app}/orders`);
+  t.match(await inProject(dir, "fault delay-link --on between-sites --latency 50"), { status: 0 });
+  const slope = ((await fastestMs(`${app}/orders`)) - nearMs) / 100;
+  t.ok(Math.abs(slope - 5) <= 0.5, `five queries cost five round trips: ${slope}`);
 
   t.match(await inProject(dir, "fault kill-host --on db"), { status: 0 });
   t.equal((await fetch(`http://${app}/count`)).status, 500);
