@@ -39,6 +39,10 @@ export async function reportFindings(bed: StackBed, doubts: readonly string[]): 
     ...doubts,
     ...listed(ended, (it) => `exited with status 0 after a fault: ${it}. ${JOB_HINT}`),
     ...listed(containers.crashes, (it) => `crashed, and restarted by Docker: ${it}`),
+    ...listed(
+      containers.resumedLate,
+      (it) => `Docker was slow to resume ${it}, which adds downtime`,
+    ),
     ...sharersOf(stack).map((names) => `${names} share a volume, which no fault cuts or delays`),
   ];
   const notes = [

@@ -102,6 +102,7 @@ export class StackBed extends RealTime implements Bed {
   }
 
   async pause(node: string): Promise<Micros> {
+    await this.containers.untilIdle(node);
     requireAlive(this, node);
     return this.#inject(() => this.containers.setPaused(node, true));
   }

@@ -13,6 +13,11 @@ import type { StackProject } from "./project.ts";
 const SETTLE_MS = 30_000;
 const CHECK_EVERY_MS = 500;
 const CHECK_WITHIN_MS = 30_000;
+/** Docker's default for a health check. */
+const INTERVAL_MS = 30_000;
+const IDLE_WITHIN_MS = 3_000;
+/** Time for a Docker command to take effect on a busy machine. */
+const COMMAND_MS = 1_000;
 const LOG_LINES = "20000";
 const KILLED = 137;
 
@@ -34,6 +39,10 @@ export interface Container {
   health: "unknown" | "healthy" | "unhealthy";
   /** When its health was last put in doubt, by `performance.now`. */
   doubtedAt: number;
+  /** From the end of one of Docker's health checks to the start of the next. */
+  intervalMs: number;
+  /** When the last command in it ended, by `performance.now`. Null while one runs. */
+  idleSince: number | null;
 }
 
 interface Observer {
@@ -52,6 +61,8 @@ export class Containers {
   readonly exits: ProcessExit[] = [];
   /** The nodes that crashed and were restarted by Docker, once for each crash. */
   readonly crashes: string[] = [];
+  /** The nodes that stayed paused for seconds longer than planned. */
+  readonly resumedLate: string[] = [];
   hasFault = false;
   readonly #project: StackProject;
   readonly #observer: Observer;
@@ -73,6 +84,8 @@ export class Containers {
       check: null,
       health: "unknown",
       doubtedAt: 0,
+      intervalMs: INTERVAL_MS,
+      idleSince: 0,
     }));
   }
 
@@ -91,11 +104,12 @@ export class Containers {
     const names = this.all.map(({ name }) => name);
     const lines = (await project.docker("inspect", "--format", format, ...names)).split("\n");
     for (const [index, container] of this.all.entries()) {
-      type Inspected = [{ Healthcheck?: { Test?: string[] } | null }, string];
+      type Inspected = [{ Healthcheck?: { Test?: string[]; Interval?: number } | null }, string];
       const [config, policy] = JSON.parse(lines[index] ?? "") as Inspected;
       const [kind, ...words] = config.Healthcheck?.Test ?? [];
       if (kind === "CMD") container.check = words;
       if (kind === "CMD-SHELL") container.check = ["/bin/sh", "-c", ...words];
+      container.intervalMs = (config.Healthcheck?.Interval ?? 0) / 1e6 || INTERVAL_MS;
       container.isRestarted = policy !== "" && policy !== "no";
     }
   }
@@ -145,10 +159,29 @@ export class Containers {
     if (!isRunning) await this.#command("start", container, () => container.lives > lives);
   }
 
+  /**
+   * Waits briefly for a gap between two health checks. If a check is frozen while it starts, Docker
+   * cannot resume the container until that check has timed out.
+   */
+  async untilIdle(node: string): Promise<void> {
+    const container = this.of(node);
+    const isBusy = ({ idleSince, intervalMs, check }: Container): boolean => {
+      if (idleSince === null) return true;
+      const dueInMs = idleSince + intervalMs - performance.now();
+      return (
+        check !== null && dueInMs > -COMMAND_MS && dueInMs < Math.min(COMMAND_MS, 0.8 * intervalMs)
+      );
+    };
+    const deadline = performance.now() + IDLE_WITHIN_MS;
+    while (isBusy(container) && performance.now() < deadline) await pause(2);
+  }
+
   async setPaused(node: string, isPaused: boolean): Promise<void> {
+    const began = performance.now();
     const container = this.of(node);
     const isDone = (): boolean => container.isPaused === isPaused || !container.isRunning;
     if (!isDone()) await this.#command(isPaused ? "pause" : "unpause", container, isDone);
+    if (!isPaused && performance.now() - began > IDLE_WITHIN_MS) this.resumedLate.push(node);
   }
 
   async succeeds({ name }: Container, command: readonly string[]): Promise<boolean> {
@@ -205,6 +238,8 @@ export class Containers {
     }
     if (action === "die") this.#takeExit(container, Number(attributes.exitCode));
     if (action === "pause" || action === "unpause") container.isPaused = action === "pause";
+    if (action.startsWith("exec_create")) container.idleSince = null;
+    if (action === "exec_die" || action === "start") container.idleSince = performance.now();
     if (action === "health_status: healthy") container.health = "healthy";
     if (action === "health_status: unhealthy") container.health = "unhealthy";
     if (action !== "start") return;
