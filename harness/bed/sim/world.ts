@@ -1,12 +1,12 @@
 /** The context shared by all simulated components. */
 
-import { setFlagsFromString } from "node:v8";
 import { EXIT } from "../../../node/wire/control.ts";
 import type { Micros } from "../../record/types.ts";
 import { createClock, type SimClock } from "./clock.ts";
 import { type Draws, forkDraws } from "./draws.ts";
 import type { Parcel } from "./lane.ts";
 import { createRunLog, type RunLog } from "./run-log.ts";
+import { tuneV8 } from "./tune-v8.ts";
 
 export interface World {
   readonly seed: number;
@@ -33,18 +33,12 @@ export interface WorldOptions {
 
 const ENCODED_PER_MILLE = 125;
 
-/**
- * Applies to the whole process. A run spreads its time over many functions, and at V8's default
- * limit (920) inlining them costs more than it saves.
- */
-const INLINE_LESS = "--max-inlined-bytecode-size-cumulative=350";
-
 /** `exit` ends a process that has thrown. */
 export function createWorld(
   { seed, isEncoded }: WorldOptions,
   exit: (process: string, status: number) => void,
 ): World {
-  setFlagsFromString(INLINE_LESS);
+  tuneV8();
   const clock = createClock(forkDraws(seed, "ties"));
   const log = createRunLog(clock);
   const threw: World["threw"] = (process, error) => {

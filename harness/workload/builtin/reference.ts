@@ -24,7 +24,7 @@ function mixture(context: GeneratorContext): OperationGenerator {
   return {
     next({ index, isFaultWindow }) {
       const { role, ...call } = load.client(index).next(isFaultWindow);
-      return role === "readback" ? { ...call, role } : call;
+      return role === "readback" ? { role, ...call } : call;
     },
     ended: ({ index }, ending) => load.client(index).ended(outcomeOf(ending)),
     finalReads: () => load.finalReads().map(({ f, key }) => ({ f, key })),

@@ -139,7 +139,7 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
         volumeOf(disk, slice.volume).layout,
         slice,
       );
-      return { ...found, isPageIntact: slot?.sequence === pageSequence };
+      return { isPageIntact: slot?.sequence === pageSequence, ...found };
     },
     touch: () => raw.write(0, raw.read(0, SECTOR_SIZE)),
     readAll: () => {

@@ -1,0 +1,26 @@
+/**
+ * V8's settings for a process that simulates. A run spreads its time over a thousand functions, so
+ * with the defaults a quarter of the CPU time goes into compiling and recompiling them.
+ */
+import { setFlagsFromString } from "node:v8";
+
+const FLAGS = [
+  // At the default limit (920), inlining costs more than it saves.
+  "--max-inlined-bytecode-size-cumulative=350",
+  // Small functions are inlined into their callers, so compiling them early is wasted.
+  "--max-bytecode-size-for-early-opt=0",
+  // Disk blocks count towards the heap's limit. Each full collection that they trigger also drops
+  // the optimised code of short-lived closures.
+  "--heap-growing-percent=200",
+  // The next run needs the hidden classes and the rare branches of this one again.
+  "--retain-maps-for-n-gc=100",
+  "--no-flush-bytecode",
+];
+
+let isTuned = false;
+
+/** Applies to the whole process. */
+export function tuneV8(): void {
+  if (!isTuned) for (const flag of FLAGS) setFlagsFromString(flag);
+  isTuned = true;
+}
