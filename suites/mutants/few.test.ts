@@ -25,6 +25,7 @@ for (const name of FEW) {
     const level = LOCKSTEP_MUTATIONS.includes(mutation) ? 3 : 2;
     const [found] = await hunt(ROOT, mutation, { firstSeeds: [1], runsMax: RUNS_MAX, level });
     t.type(found?.runs, "number", "some seed fails");
+    t.ok(found?.isConfirmed, "and passes with the mutant swapped out");
     t.comment(`run ${found?.runs}, seed ${found?.seed} of ${found?.name}: ${found?.why[0]}`);
   });
 }

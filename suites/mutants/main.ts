@@ -13,7 +13,6 @@ import { LOCKSTEP_MUTATIONS } from "./mutations/lockstep.ts";
 import type { Mutation } from "./mutations/mutation.ts";
 import { POOL_MUTATIONS } from "./mutations/pool.ts";
 import { MUTATIONS } from "./mutations.ts";
-import { failureOf, planOf } from "./one-plan.ts";
 import { hunt, type Sought } from "./plant.ts";
 import { finderOf, type HuntRow, inOrder, isSettled, renderTable, rowOf, rowsOf } from "./table.ts";
 
@@ -38,8 +37,11 @@ function levelOf(mutation: Mutation): Level {
 
 /** What fails in the program as it is, too, and was not the mistake; null: nothing does. */
 async function otherCause(found: readonly Sought[], level: Level): Promise<string | null> {
-  for (const { runs, name, seed } of found) {
-    const why = runs === null ? null : await failureOf(planOf(name, seed, level));
+  for (const { runs, name, seed, isConfirmed } of found) {
+    if (runs === null || isConfirmed === true) continue;
+    // Loading the simulator takes about as long as finding a mutant.
+    const { failureOf, planOf } = await import("./one-plan.ts");
+    const why = await failureOf(planOf(name, seed, level));
     if (why !== null) return `${name} ${seed}: ${why[0]}`;
   }
   return null;

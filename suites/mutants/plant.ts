@@ -1,4 +1,5 @@
 /** A copy of the built program with one mistake in it, and how many seeds it takes to find. */
+import { execFile } from "node:child_process";
 import {
   cpSync,
   mkdirSync,
@@ -11,8 +12,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
+import { promisify } from "node:util";
 import { build, type Plugin, transformSync } from "esbuild";
-import { execa } from "execa";
 import * as v from "valibot";
 import { messageOf } from "../../harness/support/errors.ts";
 import type { Edit, Mutation } from "./mutations/mutation.ts";
@@ -126,11 +127,9 @@ export async function hunt(
   try {
     const seek = await bundleSeeker(root, mutation, folder);
     const args = [runsMax, level, mutation.only ?? "", ...firstSeeds].map(String);
-    const command = ["-u", "NODE_OPTIONS", process.execPath, seek, ...args];
-    const { stdout, stderr } = await execa("env", command, { reject: false, stdin: "ignore" });
-    const found = v.safeParse(v.array(SOUGHT), JSON.parse(stdout === "" ? "null" : stdout));
-    if (found.success) return found.output;
-    throw new Error(`the search for the mutant failed: ${stderr.slice(-500)}`);
+    const env = { ...process.env, NODE_OPTIONS: "" };
+    const { stdout } = await promisify(execFile)(process.execPath, [seek, ...args], { env });
+    return v.parse(v.array(SOUGHT), JSON.parse(stdout));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -139,16 +138,18 @@ export async function hunt(
 /** One bundle with the mutant in it is made and loaded faster than a copy of the program. */
 async function bundleSeeker(root: string, mutation: Mutation, folder: string): Promise<string> {
   const dist = realpathSync(join(root, "dist"));
-  const unused = new Map(builtWith(root, mutation));
+  const mutated = builtWith(root, mutation);
+  const unused = new Set(mutated.keys());
   // Every file that passes the filter costs a round trip to the bundler's process.
-  const filter = new RegExp([...unused.keys()].join("|"));
+  const filter = new RegExp([...unused].join("|"));
   const overlay: Plugin = {
     name: "mutant",
     setup: (bundler) =>
-      bundler.onLoad({ filter }, ({ path }) => {
-        const contents = unused.get(relative(dist, path));
+      bundler.onLoad({ filter }, ({ path, suffix }) => {
+        const code = mutated.get(relative(dist, path));
         unused.delete(relative(dist, path));
-        return contents === undefined ? undefined : { contents };
+        if (code === undefined || suffix === "?correct") return undefined;
+        return { contents: suffix === "?mutated" ? code : facadeOf(path, code, dist) };
       }),
   };
   await build({
@@ -161,8 +162,21 @@ async function bundleSeeker(root: string, mutation: Mutation, folder: string): P
     format: "esm",
     plugins: [overlay],
   });
-  if (unused.size > 0) throw new Error(`simulations do not load ${[...unused.keys()].join(", ")}`);
+  if (unused.size > 0) throw new Error(`simulations do not load ${[...unused].join(", ")}`);
   return join(folder, "seek.js");
+}
+
+/** A module whose exports are those of the mutated file, or of the correct one (swap.ts). */
+function facadeOf(path: string, code: string, dist: string): string {
+  // In this format, esbuild gathers all exports in one final clause.
+  const clause = /^export \{([^}]*)\};\s*$/m.exec(transformSync(code, { format: "esm" }).code);
+  const names = (clause?.[1] ?? "").replaceAll(/\S+ as /g, "");
+  return `
+    import * as mutated from ${JSON.stringify(`${path}?mutated`)};
+    import * as correct from ${JSON.stringify(`${path}?correct`)};
+    import { addFacade } from ${JSON.stringify(join(dist, "suites/mutants/swap.js"))};
+    export let {${names}} = mutated;
+    addFacade((isMutated) => ({${names}} = isMutated ? mutated : correct));`;
 }
 
 const SOUGHT = v.object({
@@ -173,5 +187,7 @@ const SOUGHT = v.object({
   seed: v.number(),
   /** What the checkers said. */
   why: v.array(v.string()),
+  /** The same plan did not fail with the mutant swapped out. */
+  isConfirmed: v.optional(v.boolean()),
 });
 export type Sought = v.InferOutput<typeof SOUGHT>;

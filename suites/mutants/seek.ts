@@ -6,7 +6,14 @@
 import type { Level } from "../../chaos/plan/system.ts";
 import { failureOf, planOf } from "./one-plan.ts";
 import type { Sought } from "./plant.ts";
+import { withoutMutant } from "./swap.ts";
 
+/** Each takes a fraction of a random plan's time, and together they catch the common mistakes. */
+const OPENERS = [
+  "level2/return-and-kill-other",
+  "power/both-staggered-stale-first",
+  "level2/isolate-active",
+];
 const TURNS = [
   ...["swarm/everything", "swarm/disk", "swarm/network", "swarm/everything", "swarm/site"],
   ...["swarm/power", "split/without-quorum", "split/resolved", "level2/late-frames"],
@@ -24,14 +31,26 @@ const LOCKSTEP_TURNS = [
 const HUNTER = process.ppid;
 const ORPHANED_STATUS = 1;
 
-async function seek(first: number, most: number, level: Level): Promise<Sought> {
+/** @param index of the plan in its try, from 0. The seed is relative to the try's first. */
+function turnAt(index: number, level: Level): { readonly name: string; readonly offset: number } {
+  const openers = only === "" && level === 2 ? OPENERS : [];
+  const opener = openers[index];
+  if (opener !== undefined) return { name: opener, offset: 0 };
   const turns = only !== "" ? [only] : { 1: ["swarm/pool"], 2: TURNS, 3: LOCKSTEP_TURNS }[level];
+  const offset = index - openers.length;
+  return { name: turns[offset % turns.length] ?? "swarm/everything", offset };
+}
+
+async function seek(first: number, most: number, level: Level): Promise<Sought> {
   for (let run = 1; run <= most; run += 1) {
     if (process.ppid !== HUNTER) process.exit(ORPHANED_STATUS);
-    const seed = first + run - 1;
-    const name = turns[(run - 1) % turns.length] ?? "swarm/everything";
-    const why = await failureOf(planOf(name, seed, level));
-    if (why !== null) return { runs: run, name, seed, why: [...why] };
+    const { name, offset } = turnAt(run - 1, level);
+    const seed = first + offset;
+    const failure = () => failureOf(planOf(name, seed, level));
+    const why = await failure();
+    if (why === null) continue;
+    const isConfirmed = (await withoutMutant(failure)) === null;
+    return { runs: run, name, seed, why: [...why], isConfirmed };
   }
   return { runs: null, name: "", seed: 0, why: [] };
 }
