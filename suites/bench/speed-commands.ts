@@ -10,7 +10,9 @@ import type { Build, Samples } from "./speed-probes.ts";
 
 /** Without `--full`, only every nth scenario and mutant is measured. */
 const EVERY = { scenario: 7, mutant: 8 } as const;
-const PLANS = 100;
+const PLANS = { quick: 50, full: 100 } as const;
+/** Without `--full`, a search ends after this many plans. The median needs only the faster half. */
+const PLANS_A_MUTANT = 10;
 const COMMAND_TIMEOUT_MS = 1_800_000;
 const TICKS_A_SECOND = 100;
 /** Prints the process's peak RSS in KiB as the last line of its standard error. */
@@ -75,7 +77,7 @@ export async function oneFailover(build: Build): Promise<Samples> {
 }
 
 /** A seed gives other plans now, so both builds run the released build's, as scenario files. */
-export async function simRate({ root, released, out }: Build): Promise<Samples> {
+export async function simRate({ root, released, out, isFull }: Build): Promise<Samples> {
   const load = <Module>(path: string): Promise<Module> =>
     import(pathToFileURL(join(released, "dist/chaos", path)).href) as Promise<Module>;
   const { planSwarm } =
@@ -84,7 +86,7 @@ export async function simRate({ root, released, out }: Build): Promise<Samples> 
     await load<typeof import("../../chaos/experiments/shrink/scenario-text.ts")>(
       "shrink/scenario-text.js",
     );
-  const files = Array.from({ length: PLANS }, (_, index) => {
+  const files = Array.from({ length: isFull ? PLANS.full : PLANS.quick }, (_, index) => {
     const plan = planSwarm("everything", { seed: index + 1, bed: "sim", level: index % 2 ? 3 : 2 });
     const file = join(out, `plan-${index}.yaml`);
     writeFileSync(file, scenarioText(plan, `plan-${index}`, []).text);
@@ -96,16 +98,24 @@ export async function simRate({ root, released, out }: Build): Promise<Samples> 
   return { rate: [Number(stdout) / cpu], peak: [peak] };
 }
 
-/** `npm run mutants` without its build, for mutants that both builds have. All must be caught. */
+/** `npm run mutants` without its build, for mutants that both builds have. */
 export async function catchMutants(build: Build): Promise<Samples> {
-  const { root, released } = build;
+  const { root, released, isFull } = build;
   const table = readFileSync(join(released, "docs", "reference/mutation-testing.md"), "utf8");
   const common = MUTATIONS.filter((it) => !it.beyondPlans && table.includes(`| ${it.name} |`));
   const main = firstOf(root, ["suites/mutants/main.js", "suites/planted/main.js"]);
   const cpu: number[] = [];
   for (const { name } of sample(common, EVERY.mutant, build)) {
-    cpu.push((await timed(process.execPath, [main, "--only", name, "--jobs", "1"], root)).cpu);
+    const limit = isFull ? [] : ["--plans", String(PLANS_A_MUTANT)];
+    const search = timed(process.execPath, [main, "--only", name, "--jobs", "1", ...limit], root);
+    const spent = await search.catch((error: unknown) => {
+      if (isFull || !String(error).includes(`${name}: not found`)) throw error;
+      return { cpu: Number.POSITIVE_INFINITY };
+    });
+    cpu.push(spent.cpu);
   }
+  if (2 * cpu.filter(Number.isFinite).length <= cpu.length)
+    throw new Error(`${root}: half of the mutants need more than ${PLANS_A_MUTANT} plans`);
   return { cpu };
 }
 
