@@ -54,6 +54,11 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
         find: "return isLowAnew ? high : low;",
         replace: "return isLowAnew ? low : high;",
       },
+      {
+        file: "node/core/pair/reconnect/source.ts",
+        find: "lesser(({ filled }) => (filled === 0 ? 1 : 0)) ??",
+        replace: "running ?? lesser(({ filled }) => (filled === 0 ? 1 : 0)) ??",
+      },
     ],
   },
   {
