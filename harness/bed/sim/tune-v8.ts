@@ -9,6 +9,8 @@ const FLAGS = [
   "--max-inlined-bytecode-size-cumulative=350",
   // Small functions are inlined into their callers, so compiling them early is wasted.
   "--max-bytecode-size-for-early-opt=0",
+  // Twice the default. Functions see more of their inputs first, and are deoptimised less often.
+  "--interrupt-budget=140000",
   // Disk blocks count towards the heap's limit. Each full collection that they trigger also drops
   // the optimised code of short-lived closures.
   "--heap-growing-percent=200",
