@@ -106,12 +106,16 @@ export class StackClients {
   }
 
   async start(spec: WorkloadSpec): Promise<Workload> {
-    const { scenario, isRedundant } = this.#settings;
+    const { scenario, isRedundant, protocol } = this.#settings;
     const { sites = ["a"], seed, probePeriodMs = 10 } = spec;
     const { redact } = this.#bed.stack;
     const history = new RunHistory(this.#bed);
-    const write = (line: HistoryLine): void =>
+    // Replies minus timeouts since the baseline began.
+    let balance = 0;
+    const write = (line: HistoryLine): void => {
+      balance += Number(line.type === "ok") - Number(line.type === "info");
       history.write("error" in line ? { ...line, error: redact(line.error) } : line);
+    };
     this.#history = history;
     this.probePeriodMs = probePeriodMs;
     write({ type: "header", schema: RECORD_SCHEMA, scenario, seed });
@@ -130,10 +134,12 @@ export class StackClients {
       throw this.#bed.redacted(error);
     });
     let calmAt = 0;
+    // An application that the load alone has saturated would seem not to recover from any fault.
+    const isServed = (): boolean => load.lastAckAt > calmAt && (protocol !== null || balance > 0);
     return {
       phase: async (name) => {
-        if (name === "calm") calmAt = this.#bed.now();
-        else if (spec.kind !== "none") await this.#requireBaseline(() => load.lastAckAt > calmAt);
+        if (name === "calm") [calmAt, balance] = [this.#bed.now(), 0];
+        else if (spec.kind !== "none") await this.#requireBaseline(isServed);
         await load.phase(name);
       },
       inFlightWrites: () => load.inFlightWrites(),
@@ -158,7 +164,7 @@ export class StackClients {
     const errors = this.#history?.commonestErrors() ?? "";
     // The service replied to a single request before the load began.
     const advice = errors.includes("TIMEOUT") ? ". If the load is too high, lower --rate" : "";
-    const why = `no probe succeeded before the first fault: ${errors}${advice}`;
+    const why = `too few probes succeeded before the first fault: ${errors}${advice}`;
     this.#bed.report("no-baseline", { why });
     const hint = "Lower --rate, or read the services' logs in the run folder.";
     throw new HarnessError("WORKLOAD_FAILED", why, { hint });
