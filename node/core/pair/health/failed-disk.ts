@@ -3,7 +3,7 @@
 import { mark } from "../../vm/host.ts";
 import { cancelClaim, mayStayArmed } from "../authority/claims.ts";
 import { closeSession } from "../session/close.ts";
-import { isUpAlink } from "../session/paths.ts";
+import { isUpAlink, pathOf } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { abandonPages } from "../state/commits.ts";
@@ -24,7 +24,11 @@ export function diskFailed(host: HostState, code: string): void {
   note(host, { what: "alert", code: "disk-dead", detail: code });
   if (host.vm.kind === "booting") host.vm = { kind: "none" };
   const { session } = host;
-  if (session.kind === "open") sendStream(host, session, { kind: "disk-dead" });
+  if (session.kind === "open") {
+    sendStream(host, session, { kind: "disk-dead" });
+    // The peer ignores hellos while it claims. A retry must arrive before it boots the VM.
+    host.handshake.capRoundTrip(pathOf(host, session.path)?.roundTrip ?? null);
+  }
   closeSession(host, "the disk failed");
   host.handshake.schedule(host.now);
 }

@@ -108,6 +108,11 @@ export class Handshake {
     this.#unconfirmed = null;
   }
 
+  /** Lowers the estimate to a more recent measurement. A late reply raises it again. */
+  capRoundTrip(measured: Milliseconds | null): void {
+    this.roundTrip = Math.min(this.roundTrip, measured ?? this.roundTrip);
+  }
+
   abandon(attempt: OpeningSession): void {
     const id = attempt.kind === "answered" ? attempt.id : attempt.nonce;
     this.#abandoned = { id, since: attempt.since };

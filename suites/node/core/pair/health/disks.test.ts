@@ -44,6 +44,19 @@ await t.test("a low resyncKBps does not reboot the VM when its disk returns", as
   t.same(problems, []);
 });
 
+await t.test("an earlier slow handshake does not reboot the VM when its disk fails", async (t) => {
+  const steps = [
+    { atMs: 0, fault: "delay-link", on: "between-sites", latencyMs: 55, forMs: 3_000 },
+    { atMs: 100, fault: "restart-host", on: "b", forMs: 300 },
+    broken("a", { atMs: 6_000, forMs: 300 }),
+  ];
+  const { problems } = await run(steps, {
+    topology: { distance: "150mi" },
+    expect: { boots: 0, resets: 0 },
+  });
+  t.same(problems, []);
+});
+
 await t.test("a disk below slowDiskMs stays in service", async (t) => {
   const topology = { policy: { slowDiskMs: 300 } };
   const { problems, named } = await run([broken("b", { how: "slow", slowMs: 110 })], { topology });
