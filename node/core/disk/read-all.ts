@@ -31,27 +31,31 @@ export function* readVolumes(
     const { volume } = layout;
     // Read the table from disk, not memory, to detect corruption in the table too.
     const table = read(layout.sums, sumTableSize(layout.blocks));
-    const written: { readonly lba: Lba; readonly sum: number | null }[] = [];
+    // Two arrays of numbers: an object for each block would add 12 MB to the boot of a full volume.
+    const written: Lba[] = [];
+    const expected: number[] = [];
     for (let first = 0; first < layout.blocks; first += ENTRIES_A_TURN) {
       if (first > 0) yield;
       const blocks = Math.min(layout.blocks, first + ENTRIES_A_TURN);
       eachWritten(crc32, table, { volume, first, blocks }, (lba, entry) => {
-        written.push({ lba, sum: entry.kind === "bad" ? null : entry.sum });
+        written.push(lba);
+        expected.push(entry.kind === "bad" ? Number.NaN : entry.sum);
       });
     }
     for (let at = 0; at < written.length; ) {
       yield;
-      const first = written[at]?.lba ?? 0;
+      const first = written[at] ?? 0;
       let count = 1;
-      while (count < BLOCKS_A_TURN && written[at + count]?.lba === first + count) count += 1;
+      while (count < BLOCKS_A_TURN && written[at + count] === first + count) count += 1;
       // Consecutive blocks share a buffer: transferring thousands of small buffers to another
       // thread takes half a second.
       const run = read(layout.data + BLOCK_SIZE * first, BLOCK_SIZE * count);
-      for (const [index, { lba, sum: expected }] of written.slice(at, at + count).entries()) {
+      for (let index = 0; index < count; index += 1) {
+        const lba = first + index;
         const data = run.subarray(BLOCK_SIZE * index, BLOCK_SIZE * (index + 1));
         const sum = sumOfBlock(data);
         blocks.push({ volume, lba, data });
-        if (expected !== sum) bad.push({ volume, lba, data, sum });
+        if (expected[at + index] !== sum) bad.push({ volume, lba, data, sum });
       }
       at += count;
     }
