@@ -33,7 +33,7 @@ export function reasonOf(curve: Curve, findings: Findings): string {
   // Under an open loop the slope also holds queueing.
   const isLoaded = curve.points.some(({ openLoop }) => openLoop !== undefined);
   const perRequest =
-    requestFit === null || isLoaded ? [] : [`A request takes ${trips} round trips.`];
+    requestFit === null || isLoaded ? [] : [`The median request takes ${trips} round trips.`];
   if (decision === null) return perRequest.join("");
   const sentences = [describeMargin(decision, findings), describeReach(curve, findings)];
   return [...sentences, ...perRequest].filter((it) => it !== "").join(" ");
