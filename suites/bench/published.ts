@@ -31,5 +31,6 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   speed: { rows: /./ },
   "test-time": { rows: /./ },
   checker: { rows: /^check / },
+  stacks: { rows: /added|^Memory/ },
   compose: { rows: /built images|^Memory/ },
 };
