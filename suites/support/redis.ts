@@ -1,8 +1,7 @@
 /** A throwaway Redis server on loopback, without persistence. */
 import { spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
 import { background, type Running } from "./command.ts";
+import { freePort } from "./guest.ts";
 
 const isMissing = spawnSync("redis-server", ["--version"]).status !== 0;
 
@@ -16,14 +15,6 @@ export const NEEDS_REDIS = {
 export interface RedisServer extends Running {
   readonly port: number;
   readonly url: string;
-}
-
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), "close");
-  return port;
 }
 
 export async function startRedis(
