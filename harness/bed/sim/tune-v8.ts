@@ -11,6 +11,11 @@ const FLAGS = [
   "--max-bytecode-size-for-early-opt=0",
   // Twice the default. Functions see more of their inputs first, and are deoptimised less often.
   "--interrupt-budget=140000",
+  // These passes take longer than they save.
+  "--no-turbo-loop-peeling",
+  "--no-turbo-store-elimination",
+  "--no-turbo-move-optimization",
+  "--no-turbo-splitting",
   // Disk blocks count towards the heap's limit. Each full collection that they trigger also drops
   // the optimised code of short-lived closures.
   "--heap-growing-percent=200",
@@ -19,10 +24,11 @@ const FLAGS = [
   "--no-flush-bytecode",
 ];
 
-let isTuned = false;
+/** Later versions compile in more tiers, and print an error for the flags that they have dropped. */
+let isDue = process.versions.node.startsWith("20.");
 
 /** Applies to the whole process. */
 export function tuneV8(): void {
-  if (!isTuned) for (const flag of FLAGS) setFlagsFromString(flag);
-  isTuned = true;
+  if (isDue) for (const flag of FLAGS) setFlagsFromString(flag);
+  isDue = false;
 }
