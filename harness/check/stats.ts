@@ -1,10 +1,12 @@
 /** Nearest-rank percentile for `share` in (0, 1]: p95 of 20 is the 19th. Null if empty. */
 export function percentile(values: readonly number[], share: number): number | null {
   if (!(share > 0 && share <= 1)) throw new RangeError(`no such share: ${share}`);
-  const sorted = [...values].sort((left, right) => left - right);
-  // Round first, or a floating-point error could push the product to the next rank.
-  const rank = Math.ceil(Number((share * sorted.length).toFixed(9)));
-  return sorted[rank - 1] ?? null;
+  return atRank(new Float64Array(values).sort(), share);
+}
+
+function atRank(sorted: Float64Array, share: number): number | null {
+  // A floating-point error must not push the product to the next rank.
+  return sorted[Math.ceil(share * sorted.length - 5e-10) - 1] ?? null;
 }
 
 /** Averages the middle two of an even count, which may be infinite. Null if empty. */
@@ -24,13 +26,12 @@ export interface Summary {
 }
 
 export function summarize(values: readonly number[]): Summary {
-  // Sorting a sorted list again takes linear time.
-  const sorted = values.toSorted((left, right) => left - right);
+  const sorted = new Float64Array(values).sort();
   return {
     n: values.length,
-    p50: percentile(sorted, 0.5),
-    p95: percentile(sorted, 0.95),
-    p99: percentile(sorted, 0.99),
-    max: percentile(sorted, 1),
+    p50: atRank(sorted, 0.5),
+    p95: atRank(sorted, 0.95),
+    p99: atRank(sorted, 0.99),
+    max: atRank(sorted, 1),
   };
 }

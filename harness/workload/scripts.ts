@@ -67,7 +67,9 @@ export class Scripts {
 
   #choices(calls: readonly Call[] = [], role: "load" | "readback"): readonly Choice[] {
     if (!Array.isArray(calls)) throw new TypeError("must return an array of operations");
-    return (calls as readonly Call[]).map((call) => choiceOf({ ...call, role }, this.#performer));
+    return (calls as readonly Call[]).map((call) =>
+      choiceOf(Object.assign({}, call, { role }), this.#performer),
+    );
   }
 
   #attempt<Value>(member: string, call: (generator: OperationGenerator) => Value): Value | null {

@@ -10,7 +10,7 @@ import { BLOCK_SIZE } from "../core/units.ts";
 import type { BlockRegisters } from "./block-device.ts";
 import type { ChainState } from "./chain.ts";
 import type { EntropyState } from "./entropy.ts";
-import { PAGE_BYTES } from "./guest-memory.ts";
+import { isZeroPage, PAGE_BYTES } from "./guest-memory.ts";
 import type { NicCopy } from "./nic.ts";
 import type { WallState } from "./wall-clock.ts";
 
@@ -86,7 +86,7 @@ function* piecesOf({ registers, nic, blocks, memory }: MachineCopy): Generator<U
   }
   yield wordsOf(NO_VOLUME, 0);
   for (const page of pagesOf(memory)) {
-    const isEmpty = isZero(page);
+    const isEmpty = isZeroPage(page);
     yield Uint8Array.of(isEmpty ? 0 : 1);
     if (!isEmpty) yield page;
   }
@@ -129,7 +129,7 @@ export function readParts(parts: readonly Uint8Array[]): CopySource {
       for (const page of pagesOf(memory)) {
         if (fill(flag)[0] === 1) fill(page);
         // The module's data segments may have filled a page that is zero in the snapshot.
-        else if (!isZero(page)) page.fill(0);
+        else if (!isZeroPage(page)) page.fill(0);
       }
     },
   };
@@ -167,8 +167,5 @@ function wordsOf(...words: readonly number[]): Uint8Array {
   });
   return bytes;
 }
-
-const ZERO_PAGE = new Uint8Array(PAGE_BYTES);
-const isZero = (page: Uint8Array): boolean => Buffer.compare(page, ZERO_PAGE) === 0;
 
 const NOTHING = new Uint8Array(0);

@@ -42,3 +42,6 @@ export function createGuestMemory(pages: number): GuestMemory {
     },
   };
 }
+
+export const ZERO_PAGE = new Uint8Array(PAGE_BYTES);
+export const isZeroPage = (page: Uint8Array): boolean => Buffer.compare(page, ZERO_PAGE) === 0;

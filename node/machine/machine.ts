@@ -24,7 +24,13 @@ import { type CopySource, partsOf, readParts } from "./copy-parts.ts";
 import { createEntropy } from "./entropy.ts";
 import { GuestFault } from "./guest-fault.ts";
 import { type Devices, guestImports } from "./guest-imports.ts";
-import { createGuestMemory, type GuestMemory, PAGE_BYTES } from "./guest-memory.ts";
+import {
+  createGuestMemory,
+  type GuestMemory,
+  isZeroPage,
+  PAGE_BYTES,
+  ZERO_PAGE,
+} from "./guest-memory.ts";
 import { GuestRefused } from "./guest-refused.ts";
 import { createNic, untaken } from "./nic.ts";
 import { createOutbox, type Outbox, type OutboxMark } from "./outbox.ts";
@@ -70,6 +76,9 @@ const BLANK: DeviceState = {
   nic: { sessions: [], dropped: [] },
   blocks: [],
 };
+
+/** Most pages are empty, and comparing one is ten times faster than summing it. */
+const ZERO_PAGE_SUM = crc32(ZERO_PAGE);
 
 /** Bytes pre-faulted per call of `reserve`. */
 const RESERVE_BYTES = 256 * 1024;
@@ -214,7 +223,8 @@ function pageSums(
   const end = Math.min(first + count, memory.pages);
   return Array.from({ length: Math.max(0, end - first) }, (_, index) => {
     const page = first + index;
-    return { i, page, sum: crc32(memory.range(page * PAGE_BYTES, PAGE_BYTES)) };
+    const bytes = memory.range(page * PAGE_BYTES, PAGE_BYTES);
+    return { i, page, sum: isZeroPage(bytes) ? ZERO_PAGE_SUM : crc32(bytes) };
   });
 }
 

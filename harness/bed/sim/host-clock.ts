@@ -71,5 +71,7 @@ export function drawHostClock(
 /** A frame to a switch as the bed judges it: the host's clock is not the run's. */
 export function onRunClock(clock: HostClock, frame: ToSwitch): ToSwitch {
   if (frame.kind !== "data") return frame;
-  return { ...frame, intakeAtUs: Math.round(clock.when(frame.intakeAtUs / 1_000)) };
+  const { kind, vm, vmBoot, gen, session, position, what, bytes } = frame;
+  const intakeAtUs = Math.round(clock.when(frame.intakeAtUs / 1_000));
+  return { kind, vm, vmBoot, gen, session, position, what, bytes, intakeAtUs };
 }

@@ -22,28 +22,27 @@ export interface LatencyRecord {
   readonly until: Micros;
 }
 
-/** `during` lasts until the fault is healed and a new write has succeeded. */
-export function latencyAround(
-  fault: { readonly at: Micros; readonly healedAt: Micros },
+/** Returns the latency around a fault. `during` lasts until it is healed and a new write succeeds. */
+export function latencyMeter(
   record: LatencyRecord,
-): FaultLatency {
+): (fault: { readonly at: Micros; readonly healedAt: Micros }) => FaultLatency {
   const { sent, baselineAt, faultsAt, until } = record;
-  const resumed = sent.find(
-    ({ invokedAt, end }) => invokedAt >= fault.healedAt && end.kind === "ok",
-  );
-  const over = Math.min(resumed?.invokedAt ?? until, until);
-  const next = faultsAt.find((at) => at > fault.healedAt) ?? until;
-  const first = faultsAt[0] ?? fault.at;
   const ends = sent.map((write) => Math.min(endOf(write, record), until));
   const latency = (isInside: (from: Micros, to: Micros) => boolean): Latency =>
     latencyOf(
       sent.filter(({ invokedAt }, index) => isInside(invokedAt, ends[index] ?? until)),
       record,
     );
-  return {
-    before: latency((from, to) => from >= baselineAt && to < first),
-    during: latency((from, to) => to >= fault.at && from <= over),
-    after: latency((from, to) => from > over && from < next && to <= next),
+  const before = latency((from, to) => from >= baselineAt && to < (faultsAt[0] ?? until));
+  return ({ at, healedAt }) => {
+    const resumed = sent.find(({ invokedAt, end }) => invokedAt >= healedAt && end.kind === "ok");
+    const over = Math.min(resumed?.invokedAt ?? until, until);
+    const next = faultsAt.find((other) => other > healedAt) ?? until;
+    return {
+      before,
+      during: latency((from, to) => to >= at && from <= over),
+      after: latency((from, to) => from > over && from < next && to <= next),
+    };
   };
 }
 
@@ -69,5 +68,5 @@ function latencyOf(writes: readonly Operation[], record: LatencyRecord): Latency
   const slowest = answered.reduce((most, us) => Math.max(most, us), 0);
   const unanswered = [...timedOut, ...pending.filter((us) => us > 2 * slowest)];
   const waits = [...answered, ...unanswered].map((us) => us / 1_000);
-  return { ...summarize(waits), unanswered: unanswered.length, failed };
+  return Object.assign(summarize(waits), { unanswered: unanswered.length, failed });
 }

@@ -3,12 +3,13 @@
  * back. Downtime is the longest gap between them, or one client's longest wait. Counting plain
  * acknowledgements would reward a system that loses writes.
  */
+import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, HistoryLine, Micros, Recovery, RunEvent } from "../../record/types.ts";
 import { type AcknowledgedWrite, judgeWrites } from "../durability/read-back.ts";
 import { type FaultInstant, faultsOf, healedAt } from "../events.ts";
 import { type Operation, phaseStart } from "../operations.ts";
 import { type Summary, summarize as summaryOf } from "../stats.ts";
-import { type LatencyRecord, latencyAround, PROBE_DEADLINE_US } from "./latency.ts";
+import { type LatencyRecord, latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
 import { givenUpAt, openWait, type Waits, waitsOf } from "./probe-waits.ts";
 import { type Gap, redundantAfter, stagesOf, toldOfRecovery, UNSEEN_STAGES } from "./stages.ts";
 
@@ -73,27 +74,36 @@ export function checkRecovery(
   };
   const told = toldOfRecovery(events);
   const calmLongest = probes.map(({ acks }) => Math.max(longestCalmGap(acks, lines), period));
+  const lags = lines.filter((line) => line.type === "lag");
+  const injections = eventsNamed(events, "fault");
+
+  const meters = probes.map((probe) => ({
+    probe,
+    gaps: between(probe.acks),
+    latencyAround: latencyMeter({ sent: probe.sent, givenUp: probe.givenUp, ...periods }),
+  }));
   const recovery = faults.flatMap((fault, index) => {
     const next = faults[index + 1]?.at ?? Number.POSITIVE_INFINITY;
-    const span = { at: fault.at, healedAt: healedAt(fault, events) };
-    return probes.map(({ site, acks, waits, lastAt, sent, givenUp }, place): Recovery => {
+    const span = { at: fault.at, healedAt: healedAt(fault, injections) };
+    return meters.map(({ probe, gaps, latencyAround }, place): Recovery => {
+      const { site, acks, waits, lastAt } = probe;
       const usual = Math.max(calmLongest[place] ?? period, waits.calmLongest);
       const before = lastBegin(fault.at, next, usual);
       const until = Math.min(options.convergedAt ?? Number.POSITIVE_INFINITY, lastAt);
       const window = { after: fault.at, before, until };
       const entry = recoverFrom(fault, {
-        gaps: gapsIn(between(acks), window),
+        gaps: gapsIn(gaps, window),
         openUs: openGap(acks, window),
         waits: gapsIn(waits.spans, window),
         openWaitUs: openWait(waits, window, GAP_FACTOR * usual),
         calmLongest: calmLongest[place] ?? period,
         calmWait: waits.calmLongest,
         period,
-        lines,
+        lags,
         events: told,
       });
-      const writeLatencyMs = latencyAround(span, { ...periods, sent, givenUp });
-      return { ...entry, writeLatencyMs, ...(site === null ? {} : { site }) };
+      const writeLatencyMs = latencyAround(span);
+      return Object.assign(entry, { writeLatencyMs }, site === null ? {} : { site });
     });
   });
   const availability = availabilityOf(operations, faults[0]?.at ?? null, faultPhaseEnd);
@@ -233,9 +243,11 @@ interface Seen {
   readonly calmLongest: number;
   readonly calmWait: number;
   readonly period: number;
-  readonly lines: readonly HistoryLine[];
+  readonly lags: readonly Lag[];
   readonly events: readonly RunEvent[];
 }
+
+type Lag = Extract<HistoryLine, { readonly type: "lag" }>;
 
 function recoverFrom(fault: FaultInstant, seen: Seen): Recovery {
   const named = { fault: fault.fault, target: fault.target };
@@ -253,7 +265,7 @@ function recoverFrom(fault: FaultInstant, seen: Seen): Recovery {
   const isStill = wait !== null && lengthOf(wait) > lengthOf(served) + usual;
   const longest = isStill ? wait : served;
   const measuredMs = lengthOf(longest) / 1_000;
-  const resolutionMs = Math.max(seen.period, worstLag(longest, seen.lines)) / 1_000;
+  const resolutionMs = Math.max(seen.period, worstLag(longest, seen.lags)) / 1_000;
   const isCoarse = resolutionMs > Math.max(RESOLUTION_MAX_MS, RESOLUTION_MAX_SHARE * measuredMs);
   return {
     ...named,
@@ -277,12 +289,10 @@ function silenceAtEnd({ openUs, openWaitUs, calmLongest, calmWait }: Seen): numb
   return Math.max(isServed ? 0 : openUs, isAnswered ? 0 : openWaitUs);
 }
 
-function worstLag(gap: Gap, lines: readonly HistoryLine[]): number {
+function worstLag(gap: Gap, lags: readonly Lag[]): number {
   let worst = 0;
-  for (const line of lines) {
-    if (line.type !== "lag" || line.at < gap.from || line.at > gap.to + LAG_REPORTED_WITHIN)
-      continue;
-    worst = Math.max(worst, line.lagUs);
+  for (const { at, lagUs } of lags) {
+    if (at >= gap.from && at <= gap.to + LAG_REPORTED_WITHIN) worst = Math.max(worst, lagUs);
   }
   return worst;
 }

@@ -87,7 +87,9 @@ export function blankPage(identity: {
   readonly volumes: readonly VolumeShape[];
 }): Page {
   return {
-    ...identity,
+    cluster: identity.cluster,
+    vm: identity.vm,
+    volumes: identity.volumes,
     gen: null,
     parent: null,
     right: "none",

@@ -9,9 +9,11 @@
  * - With `confirmAfterRestart`, every start counts as a possible rollback until both hosts have
  *   reported their state.
  */
+
 import type { Generation, HostId, RandomId, ServiceId, VmId } from "../identity.ts";
 import { sameGeneration } from "../identity.ts";
 import { invariant, unreachable } from "../invariant.ts";
+import { reshaped } from "../shape.ts";
 import type {
   QuorumAnswer,
   QuorumFrame,
@@ -332,7 +334,7 @@ function commit(state: State, token: number): readonly QuorumEffect[] {
   invariant(change !== null && change.token === token, "the store ends what was given to it");
   const { asked, record } = change;
   state.change = null;
-  state.records.set(record.vm, record);
+  state.records.set(record.vm, reshaped(record));
   if (change.answer === "registered") {
     state.forgotten.delete(record.vm);
     state.registered.add(record.vm);
@@ -367,7 +369,8 @@ function recordOf(state: State, vm: VmId): QuorumRecord {
 }
 
 function send({ conn, frame }: Asked, body: QuorumAnswer): QuorumEffect {
-  return { kind: "send", conn, frame: { ...frame, body } };
+  const { cluster, vm, host, request } = frame;
+  return { kind: "send", conn, frame: { cluster, vm, host, request, body } };
 }
 
 function note(state: State, asked: Asked, what: QuorumNote, record: QuorumRecord): QuorumEffect {

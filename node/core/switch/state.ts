@@ -105,7 +105,7 @@ export interface SwitchState {
   trunk: Trunk | null;
   nextRoute: number;
   /** By boot, generation and host. */
-  readonly tallies: Map<string, Tally>;
+  readonly tallies: Tally[];
   /** VMs whose followed host left a gap in this turn. */
   readonly gaps: Set<VmId>;
   isTurnWanted: boolean;

@@ -27,7 +27,7 @@ export function createSwitch(config: SwitchConfig): SwitchState {
     lan: new Map(),
     trunk: null,
     nextRoute: config.firstRoute ?? config.startedAtUs,
-    tallies: new Map(),
+    tallies: [],
     gaps: new Set(),
     isTurnWanted: false,
     reportedAtUs: -REPORT_EVERY_US,

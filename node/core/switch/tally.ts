@@ -11,8 +11,11 @@ import type { Arrival, Counted, Out, SwitchState } from "./state.ts";
 export function countOutput(state: SwitchState, { way, frame }: Arrival, nowUs: number): void {
   const { vm, vmBoot, gen, bytes, intakeAtUs } = frame;
   const { host } = way;
-  const key = [vm, vmBoot.id, gen.id, host].join("\n");
-  const tally = state.tallies.get(key);
+  // The newest tally of a VM is nearly always the one.
+  const tally = state.tallies.findLast(
+    ({ note }) =>
+      note.vm === vm && note.host === host && note.gen === gen.id && note.boot === vmBoot.id,
+  );
   if (tally === undefined) {
     const note: Counted = {
       what: "outputs",
@@ -26,7 +29,7 @@ export function countOutput(state: SwitchState, { way, frame }: Arrival, nowUs: 
       lastAtUs: nowUs,
       bytes: bytes.length,
     };
-    state.tallies.set(key, { note, isChanged: true });
+    state.tallies.push({ note, isChanged: true });
     return;
   }
   const { note } = tally;
@@ -39,7 +42,7 @@ export function countOutput(state: SwitchState, { way, frame }: Arrival, nowUs: 
 /** Reports what changed since the last report. */
 export function reportOutputs(state: SwitchState, nowUs: number, out: Out): void {
   state.reportedAtUs = nowUs;
-  for (const tally of state.tallies.values()) {
+  for (const tally of state.tallies) {
     if (!tally.isChanged) continue;
     tally.isChanged = false;
     out.push({ kind: "note", note: { ...tally.note } });

@@ -27,7 +27,7 @@ interface Follower {
 export class LockstepWatch {
   readonly #ledger: Ledger;
   /** Id in the ledger of a boot, by host and boot; absent: the boot's own. */
-  readonly #lines = new Map<string, RandomId>();
+  readonly #lines = new Map<string, Map<RandomId, RandomId>>();
   /** The fork of the host that last ran each boot. */
   readonly #latest = new Map<RandomId, RandomId>();
   readonly #followers = new Map<string, Follower>();
@@ -51,8 +51,7 @@ export class LockstepWatch {
   }
 
   lineOf(host: string, boot: RandomId): RandomId {
-    if (this.#lines.size === 0) return boot;
-    return this.#lines.get(`${host} ${boot}`) ?? boot;
+    return this.#lines.get(host)?.get(boot) ?? boot;
   }
 
   /** @returns whether this is a standby's result, which counts only after a takeover */
@@ -83,11 +82,11 @@ export class LockstepWatch {
 
   /** Drops results that the active host has reached. */
   #forgetAhead(boot: RandomId, exec: number): void {
-    for (const follower of [...this.#followers.values(), ...this.#ended]) {
-      if (follower.boot !== boot) continue;
-      while (follower.ahead[0] !== undefined && follower.ahead[0].exec <= exec)
-        follower.ahead.shift();
-    }
+    const forget = ({ boot: its, ahead }: Follower): void => {
+      while (its === boot && ahead[0] !== undefined && ahead[0].exec <= exec) ahead.shift();
+    };
+    this.#followers.forEach(forget);
+    this.#ended.forEach(forget);
   }
 
   /** A host died. */
@@ -132,7 +131,7 @@ export class LockstepWatch {
     const from = this.#latest.get(boot) ?? boot;
     const told = this.#ledger.boot(from)?.toldCause ?? 0;
     const line = this.#nextLine(follower, ahead);
-    this.#lines.set(`${name} ${boot}`, line);
+    this.#lines.set(name, (this.#lines.get(name) ?? new Map()).set(boot, line));
     this.#latest.set(boot, line);
     this.#wentOn.set(boot, { host: name, last: peek.lastEntry });
     if (peek.lastEntry >= told) return null;

@@ -18,7 +18,7 @@ import { seenServices } from "../session/services.ts";
 import { persistPage } from "../state/commits.ts";
 import { note, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { OpenSession, PathState } from "../state/session.ts";
+import { keptVerdict, type OpenSession, type PathState } from "../state/session.ts";
 import { isOwing } from "../storage/complete.ts";
 import { enterVerdict } from "./verdicts.ts";
 
@@ -237,7 +237,7 @@ function openSession(
     path: hello.path,
     conn: hello.conn,
     openedAt: host.now,
-    verdict,
+    verdict: keptVerdict(verdict),
     sent: 0,
     received: 0,
     peerRight: page.right,

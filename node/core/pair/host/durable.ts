@@ -22,7 +22,7 @@ import { pageStored, persistPage } from "../state/commits.ts";
 import { note } from "../state/context.ts";
 import type { AfterPage } from "../state/disk-health.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { OpenSession } from "../state/session.ts";
+import { keptVerdict, type OpenSession } from "../state/session.ts";
 import { clearAllIntents, clearDirty } from "../storage/bitmaps.ts";
 import { forgetUnacked, settle } from "../storage/complete.ts";
 import { roundDone } from "../storage/writer.ts";
@@ -242,13 +242,13 @@ function present(host: HostState): NonNullable<Page["gen"]> {
 /** A pairing ended: from here the session is in sync, and heartbeats give a lease. */
 function becomeSynced(host: HostState, session: OpenSession | null): void {
   if (session === null || session.verdict.kind === "par") return;
-  session.verdict = {
+  session.verdict = keptVerdict({
     kind: "par",
     row: "D11",
     isRearmDue: false,
     equalise: null,
     silent: [],
-  };
+  });
   session.resync = null;
   if (host.page.right === "ceded") {
     session.peerRight = "elected";

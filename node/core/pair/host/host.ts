@@ -42,9 +42,10 @@ export function createHost(config: HostConfig): HostCore {
   const peek = peekInto(host);
   return {
     step(event) {
-      invariant(event.now >= host.now, "a host's clock never runs backwards");
-      host.now = event.now;
-      host.wall.read(event.wallMs, host.now);
+      const { now } = event;
+      invariant(now >= host.now, "a host's clock never runs backwards");
+      host.now = now;
+      host.wall.read(event.wallMs, now);
       host.isMoreDue = event.isMoreDue === true;
       host.out = [];
       if (event.kind !== "wan") take(host, event);

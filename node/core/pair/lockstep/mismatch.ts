@@ -15,7 +15,7 @@ import { persistPage } from "../state/commits.ts";
 import { isHalted, note, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { ActiveLockstep } from "../state/lockstep.ts";
-import type { OpenSession } from "../state/session.ts";
+import { keptVerdict, type OpenSession } from "../state/session.ts";
 import type { RunningVm } from "../state/vm.ts";
 import { isOwing } from "../storage/complete.ts";
 
@@ -101,7 +101,7 @@ export function meetHalted(
   const { verdict } = session;
   const isMet = isHalted(host) || peer.page.hold?.kind === "mismatch";
   if (verdict.kind !== "par" || !isMet) return false;
-  session.verdict = { ...verdict, equalise: null, isRepairing: false };
+  session.verdict = keptVerdict({ ...verdict, equalise: null, isRepairing: false });
   endChoice(host, null, "the host could not become standalone: try again");
   halt(host);
   host.mismatch.blameRestart(wornOf(host, mine, peer));

@@ -14,7 +14,7 @@ import { isLower, sendStream } from "../session/send.ts";
 import { isRightChanging, note, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { ActiveLockstep, isLockstepOn, releasableTo } from "../state/lockstep.ts";
-import type { OpenSession } from "../state/session.ts";
+import { keptVerdict, type OpenSession } from "../state/session.ts";
 import { Shadow } from "../state/shadow.ts";
 import type { RunningVm } from "../state/vm.ts";
 import { isSettled, settle } from "../storage/complete.ts";
@@ -232,7 +232,7 @@ function favourMemory(
   if (verdict.kind !== "par" || mine.running || peer.running) return false;
   const [heir, other] = mine.lockstep === null ? [peer, mine] : [mine, peer];
   if (heir.lockstep === null || other.lockstep !== null || !isElectable(host, heir)) return false;
-  session.verdict = { ...verdict, equalise: heir.host, isRepairing: false };
+  session.verdict = keptVerdict({ ...verdict, equalise: heir.host, isRepairing: false });
   return true;
 }
 

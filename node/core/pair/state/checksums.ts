@@ -50,7 +50,7 @@ export class Checksums {
   countFilled(): number {
     let count = 0;
     for (const { sums } of this.#volumes.values()) {
-      for (const sum of sums) if (sum !== ZERO_BLOCK_SUM) count += 1;
+      for (let lba = 0; lba < sums.length; lba += 1) if (sums[lba] !== ZERO_BLOCK_SUM) count += 1;
     }
     return count;
   }

@@ -2,6 +2,7 @@
 
 import type { DiskOp } from "../../disk/ops.ts";
 import type { Page } from "../../disk/page.ts";
+import { reshaped } from "../../shape.ts";
 import { emit } from "./context.ts";
 import type { AfterPage, Continuation, ReadContinuation } from "./disk-health.ts";
 import type { HostState } from "./host-state.ts";
@@ -29,11 +30,13 @@ export function expectRead(host: HostState, then: ReadContinuation): number {
  */
 export function persistPage(
   host: HostState,
-  page: Page,
+  given: Page,
   after: AfterPage,
   ops: readonly DiskOp[] = [],
 ): void {
   if (!host.disk.isGood) return;
+  // A page that is written again keeps its identity.
+  const page = given === host.page || given === host.pageNext ? given : reshaped(given);
   host.pageNext = page;
   host.pages.push({ page, after, ops });
   if (host.pages.length === 1) writeNextPage(host);
@@ -50,7 +53,7 @@ export function persistTwice(
   ops: readonly DiskOp[] = [],
 ): void {
   persistPage(host, page, { kind: "again", why: after.kind }, ops);
-  persistPage(host, page, after);
+  persistPage(host, host.pageNext, after);
 }
 
 /** One page at a time: a power failure may tear the slot that is being written, never both. */
@@ -65,10 +68,11 @@ function writeNextPage(host: HostState): void {
 export function persistStart(
   host: HostState,
   found: Page,
-  page: Page,
+  next: Page,
   ops: readonly DiskOp[],
 ): void {
-  host.page = found;
+  const page = reshaped(next);
+  host.page = reshaped(found);
   host.pageNext = page;
   host.pages.push({ page, after: { kind: "nothing" }, ops });
   commit(host, [...ops, { op: "page", page }], { kind: "started" });
@@ -87,5 +91,5 @@ export function pageStored(host: HostState, page: Page, then: AfterPage): boolea
 /** The disk failed. A hold stays in force without it. */
 export function abandonPages(host: HostState): void {
   host.pages.length = 0;
-  host.pageNext = { ...host.page, hold: host.pageNext.hold };
+  host.pageNext = reshaped({ ...host.page, hold: host.pageNext.hold });
 }

@@ -32,6 +32,7 @@ const POWER = { none: 0, ceded: 1, open: 2, elected: 3, sole: 4 } as const satis
 /** The right this host may act on: the weaker of the durable page and the one in flight. */
 export function rightOf(host: HostState): Right {
   const { page, pageNext } = host;
+  if (page.right === pageNext.right) return page.right;
   return POWER[pageNext.right] < POWER[page.right] ? pageNext.right : page.right;
 }
 

@@ -6,6 +6,7 @@
 import type { DiskOp } from "../../disk/ops.ts";
 import { blankPage, type Page } from "../../disk/page.ts";
 import type { RandomId } from "../../identity.ts";
+import { reshaped } from "../../shape.ts";
 import type { Instant } from "../../units.ts";
 import { Lan } from "../../vm/lan.ts";
 import { WallClock } from "../../vm/wall.ts";
@@ -102,7 +103,8 @@ export interface HostState extends CopyParts {
   machineStill: { readonly exec: number; for: number; readonly hung: number };
 }
 
-export function initialState(config: HostConfig): HostState {
+export function initialState(given: HostConfig): HostState {
+  const config = reshaped(given);
   const page = blankPage({ cluster: config.cluster, vm: config.vm, volumes: config.volumes });
   const policy = config.policy ?? DEFAULT_POLICY;
   return {

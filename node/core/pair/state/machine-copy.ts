@@ -47,7 +47,7 @@ export class MachineCopy {
     const size = this.#pacer.allowance(inFlight, WINDOW_MAX, now);
     if (size === 0) return null;
     const [bytes, rest] = [unsent.bytes.subarray(0, size), unsent.bytes.subarray(size)];
-    this.#unsent = rest.length === 0 ? null : { ...unsent, bytes: rest };
+    this.#unsent = rest.length === 0 ? null : { bytes: rest, isLast: unsent.isLast };
     this.#inFlight.push({ bytes: bytes.length, sentAt: now });
     this.#pacer.sent(bytes.length, rateKBps, now);
     return { bytes, isLast: unsent.isLast && rest.length === 0 };

@@ -129,3 +129,32 @@ export interface OpenSession {
 }
 
 export type OpeningSession = Extract<SessionState, { readonly kind: "hello-sent" | "answered" }>;
+
+type FieldOf<Union> = Union extends unknown ? keyof Union : never;
+
+/**
+ * A verdict as a session keeps it. Every step reads it twenty times, which is fast only if all
+ * kinds share one hidden class.
+ */
+export function keptVerdict(verdict: Verdict): Verdict {
+  const blank: Record<FieldOf<Verdict>, undefined> = {
+    kind: undefined,
+    row: undefined,
+    equalise: undefined,
+    isRepairing: undefined,
+    isRearmDue: undefined,
+    silent: undefined,
+    source: undefined,
+    isFull: undefined,
+    disk: undefined,
+    runner: undefined,
+    keeper: undefined,
+    loser: undefined,
+    code: undefined,
+    why: undefined,
+    quarantine: undefined,
+    keep: undefined,
+    survivor: undefined,
+  };
+  return Object.assign(blank as object, verdict);
+}
