@@ -31,7 +31,7 @@ async function startTime(bench: Bench, out: string): Promise<Row> {
 
 function kills(bench: Bench, out: string): readonly Row[] {
   const batch = runBatch("level1/kill-host", { bed: "local", count: bench.count(3, 20), out });
-  const atMost = restartBoundMs(planOf(batch.scenario, 1, 1).topology);
+  const atMost = restartBoundMs(planOf({ name: batch.scenario, seed: 1 }, 1).topology);
   const downtimes = recoveriesOf(batch).map(({ measuredMs }) => measuredMs ?? Infinity);
   return [
     passesRow("`level1/kill-host` in `local`", batch),
@@ -45,7 +45,7 @@ async function randomPlans(bench: Bench): Promise<readonly Row[]> {
   const shares: number[] = [];
   bench.say(`pool: ${seeds} random plans`);
   for (let seed = 1; seed <= seeds; seed += 1) {
-    const plan = planOf("swarm/pool", seed, 1);
+    const plan = planOf({ name: "swarm/pool", seed }, 1);
     const { verdict, checks } = await verdictOf(plan);
     if (verdict !== "pass") failed.push(seed);
     const why = checks.find(({ name }) => name === "restart-bound")?.why ?? "0";

@@ -37,11 +37,11 @@ function levelOf(mutation: Mutation): Level {
 
 /** What fails in the program as it is, too, and was not the mistake; null: nothing does. */
 async function otherCause(found: readonly Sought[], level: Level): Promise<string | null> {
-  for (const { runs, name, seed, isConfirmed } of found) {
+  for (const { runs, name, seed, isShort, isConfirmed } of found) {
     if (runs === null || isConfirmed === true) continue;
     // Loading the simulator takes about as long as finding a mutant.
     const { failureOf, planOf } = await import("./one-plan.ts");
-    const why = await failureOf(planOf(name, seed, level));
+    const why = await failureOf(planOf({ name, seed, isShort }, level));
     if (why !== null) return `${name} ${seed}: ${why[0]}`;
   }
   return null;

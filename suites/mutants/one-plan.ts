@@ -5,12 +5,21 @@ import type { Level } from "../../chaos/plan/system.ts";
 import { planSwarm, profileNamed } from "../../chaos/random/draw-plan.ts";
 import { verdictOf } from "../chaos/passes.ts";
 
-/** @param name a profile or a scenario */
-export function planOf(name: string, seed: number, level: Level): Plan {
+interface Turn {
+  /** A profile or a scenario. */
+  readonly name: string;
+  readonly seed: number;
+  /** A scenario runs the `short` workload in place of its own. */
+  readonly isShort?: boolean | undefined;
+}
+
+export function planOf({ name, seed, isShort = false }: Turn, level: Level): Plan {
   const profile = profileNamed(name);
   if (profile !== null && level !== 1) return planSwarm(profile, { seed, bed: "sim", level });
   const place = { cwd: ".", env: {}, signal: new AbortController().signal };
-  return prepareRuns({ name, bed: "sim", bootMs: 0, out: "", commit: "" }, place).planFor(seed);
+  const workload = isShort ? "short" : undefined;
+  const asked = { name, bed: "sim", workload, bootMs: 0, out: "", commit: "" } as const;
+  return prepareRuns(asked, place).planFor(seed);
 }
 
 /** What a failed run says; null: it passed, or the rig broke, or the program tripped over an assertion of its own: nobody had to look for the mistake. */

@@ -185,6 +185,7 @@ const SOUGHT = v.object({
   /** Of that plan. */
   name: v.string(),
   seed: v.number(),
+  isShort: v.optional(v.boolean()),
   /** What the checkers said. */
   why: v.array(v.string()),
   /** The same plan did not fail with the mutant swapped out. */

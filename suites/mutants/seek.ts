@@ -1,25 +1,35 @@
 /**
- * Runs one drawn plan after the other until one fails, once from each seed, and prints what was found as JSON: the profiles in turn; a split brain by policy, of which random plans
- * do not ask whether it was told; and late frames, for which they seldom have the moment. Runs inside a copy of the program that holds a mistake.
- * Usage: node seek.js <plans at most> <level> <profile or ""> <first seed>...
+ * Runs plans against a mutant until one fails, once from each first seed, and prints the results as
+ * JSON. Usage: node seek.js <plans at most> <level> <profile or ""> <first seed>...
  */
 import type { Level } from "../../chaos/plan/system.ts";
 import { failureOf, planOf } from "./one-plan.ts";
 import type { Sought } from "./plant.ts";
 import { withoutMutant } from "./swap.ts";
 
-/** Each takes a fraction of a random plan's time, and together they catch the common mistakes. */
-const OPENERS = [
-  "level2/return-and-kill-other",
-  "power/both-staggered-stale-first",
-  "level2/isolate-active",
-];
+/**
+ * These run first, the scenarios with the `short` workload. They are ordered by the mutants that
+ * each adds for its simulated steps.
+ */
+const OPENERS: Readonly<Record<Level, readonly string[]>> = {
+  1: [],
+  2: [
+    ...["level2/protect-under-load", "splitsite/quorum-link-then-site-loss"],
+    ...["power/both-staggered-stale-first", "swarm/everything", "split/resolved"],
+    ...["level2/late-frames", "boot/old-image-of-a-former-start", "resync/crash-source"],
+  ],
+  3: [
+    ...["level3/compared-kill-active", "level3/stop-keep-active"],
+    ...["level3/migrate", "level3/hang-standby"],
+  ],
+};
+/** The scenarios add what random plans lack: checks of a split brain, and well-timed late frames. */
 const TURNS = [
   ...["swarm/everything", "swarm/disk", "swarm/network", "swarm/everything", "swarm/site"],
   ...["swarm/power", "split/without-quorum", "split/resolved", "level2/late-frames"],
   ...["split/quorum-falls-silent", "swarm/grey"],
 ];
-/** A join, a pass and a takeover from memory take milliseconds: the scenarios aim at them, and ask for every session, which random plans do not. */
+/** A join, a migration and a takeover last milliseconds. The scenarios aim at them. */
 const LOCKSTEP_TURNS = [
   ...["level3/kill-active", "swarm/power", "level3/hang-standby", "swarm/everything"],
   ...["level3/migrate", "swarm/site", "level3/blackhole-active", "swarm/network"],
@@ -27,30 +37,31 @@ const LOCKSTEP_TURNS = [
   ...["level3/dial-down-and-kill", "level3/stop-keep-standby"],
 ];
 
-/** Whoever began the hunt: when it is killed nobody reads what is found. */
+/** Once the parent is gone, nothing reads the results. */
 const HUNTER = process.ppid;
 const ORPHANED_STATUS = 1;
 
-/** @param index of the plan in its try, from 0. The seed is relative to the try's first. */
-function turnAt(index: number, level: Level): { readonly name: string; readonly offset: number } {
-  const openers = only === "" && level === 2 ? OPENERS : [];
+/** @param index of the plan in its try, from 0 */
+function turnAt(index: number, first: number, level: Level) {
+  const openers = only === "" ? OPENERS[level] : [];
   const opener = openers[index];
-  if (opener !== undefined) return { name: opener, offset: 0 };
+  if (opener !== undefined) return { name: opener, seed: first, isShort: true };
   const turns = only !== "" ? [only] : { 1: ["swarm/pool"], 2: TURNS, 3: LOCKSTEP_TURNS }[level];
-  const offset = index - openers.length;
-  return { name: turns[offset % turns.length] ?? "swarm/everything", offset };
+  // The openers have run the first seed.
+  const offset = index - Math.max(0, openers.length - 1);
+  const name = turns[offset % turns.length] ?? "swarm/everything";
+  return { name, seed: first + offset, isShort: false };
 }
 
 async function seek(first: number, most: number, level: Level): Promise<Sought> {
   for (let run = 1; run <= most; run += 1) {
     if (process.ppid !== HUNTER) process.exit(ORPHANED_STATUS);
-    const { name, offset } = turnAt(run - 1, level);
-    const seed = first + offset;
-    const failure = () => failureOf(planOf(name, seed, level));
+    const turn = turnAt(run - 1, first, level);
+    const failure = () => failureOf(planOf(turn, level));
     const why = await failure();
     if (why === null) continue;
     const isConfirmed = (await withoutMutant(failure)) === null;
-    return { runs: run, name, seed, why: [...why], isConfirmed };
+    return { runs: run, ...turn, why: [...why], isConfirmed };
   }
   return { runs: null, name: "", seed: 0, why: [] };
 }

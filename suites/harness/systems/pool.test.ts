@@ -129,5 +129,6 @@ await t.test("sim, replay and shrink work on a pool", async (t) => {
 
 await t.test("random plans pass", async (t) => {
   // In 122, a host is briefly alone on the restarted storage and must correct its report.
-  for (const seed of [2, 4, 122]) await passes(t, planOf("swarm/pool", seed, 1), `seed ${seed}`);
+  for (const seed of [2, 4, 122])
+    await passes(t, planOf({ name: "swarm/pool", seed }, 1), `seed ${seed}`);
 });
