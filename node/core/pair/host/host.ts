@@ -49,11 +49,17 @@ export function createHost(config: HostConfig): HostCore {
       host.isMoreDue = event.isMoreDue === true;
       host.out = [];
       if (event.kind !== "wan") take(host, event);
-      reconcile(host);
+      if (!(host.isMoreDue && isQueuedInput(event))) reconcile(host);
       return host.out;
     },
     peek: () => peek,
   };
+}
+
+/** These only add to the VM's next batch, which waits for the last event of a burst anyway. */
+function isQueuedInput(event: HostEvent): boolean {
+  if (event.kind !== "switch-frame") return false;
+  return event.frame.kind === "client" || event.frame.kind === "taken";
 }
 
 function take(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): void {

@@ -44,9 +44,8 @@ export function tell(world: World, host: WorldHost, event: HostInput): void {
   const { now } = world;
   const wallMs = now + world.wallAhead(host.name);
   const { watch } = invariantsOf(world);
-  // With a leading spread, V8 would give every event a hidden class of its own.
-  const timed = { now, wallMs, ...event };
-  // An event that a test held back still has its old times.
+  // Stamped in place, as the real driver does.
+  const timed = event as HostInput & { now: number; wallMs: number };
   timed.now = now;
   timed.wallMs = wallMs;
   for (const effect of host.core.step(timed)) {

@@ -135,8 +135,8 @@ class ShadowDisk {
     return this.#bytes.read(offset, length);
   }
 
-  write(offset: number, bytes: Uint8Array): void {
-    const copy = bytes.slice();
+  write(offset: number, bytes: Uint8Array, isGiven = false): void {
+    const copy = isGiven ? bytes : Buffer.from(bytes);
     this.#written.push({ offset, bytes: copy });
     this.#bytes.write(offset, copy);
   }

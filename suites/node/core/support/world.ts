@@ -15,7 +15,7 @@
  * and clients beyond a byte now and then. harness/bed/sim has those, with chance.
  */
 
-import type { RandomId } from "../../../../node/core/identity.ts";
+import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
 import {
   BLOCK_SIZE,
   extentOf,
@@ -166,9 +166,9 @@ export function input(world: World, byte = 0, size = 1): void {
     const host = world.hosts[name];
     const { running, vmBoot } = host.core.peek();
     if (!host.isAlive || !running || vmBoot === null) continue;
-    const at = { vm: "vm1", vmBoot, route: 1 };
-    const from = { kind: "switch-frame", switch: "s1", conn: host.switchConn } as const;
     if (host.routed !== vmBoot.id) {
+      const at = { vm: "vm1", vmBoot, route: 1 };
+      const from = { kind: "switch-frame", switch: "s1", conn: host.switchConn } as const;
       host.routed = vmBoot.id;
       const positions = {
         kind: "positions",
@@ -177,14 +177,34 @@ export function input(world: World, byte = 0, size = 1): void {
         home: 1,
         sessions: [],
       } as const;
-      tell(world, host, { ...from, frame: positions });
+      tell(world, host, { frame: positions, ...from });
     }
     const bytes = new Uint8Array(size);
     bytes[0] = byte;
-    const data = { session: 1, position: world.inputAt, what: "data", bytes } as const;
-    tell(world, host, { ...from, frame: { kind: "client", ...at, ...data } });
+    tell(world, host, clientBytes(host, { vmBoot, position: world.inputAt, bytes }));
   }
   world.inputAt += size;
+}
+
+export function clientBytes(
+  host: WorldHost,
+  { vmBoot, position, bytes }: { vmBoot: VmBoot; position: number; bytes: Uint8Array },
+) {
+  return {
+    kind: "switch-frame",
+    switch: "s1",
+    conn: host.switchConn,
+    frame: {
+      kind: "client",
+      vm: "vm1",
+      vmBoot,
+      route: 1,
+      session: 1,
+      position,
+      what: "data",
+      bytes,
+    },
+  } as const;
 }
 
 export function inputEvery(world: World, from: Instant, to: Instant, every: Milliseconds): void {
