@@ -131,7 +131,7 @@ export class LockstepWatch {
     const from = this.#latest.get(boot) ?? boot;
     const told = this.#ledger.boot(from)?.toldCause ?? 0;
     const line = this.#nextLine(follower, ahead);
-    this.#lines.set(name, (this.#lines.get(name) ?? new Map()).set(boot, line));
+    this.#lines.set(name, (this.#lines.get(name) ?? new Map<RandomId, RandomId>()).set(boot, line));
     this.#latest.set(boot, line);
     this.#wentOn.set(boot, { host: name, last: peek.lastEntry });
     if (peek.lastEntry >= told) return null;
