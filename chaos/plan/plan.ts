@@ -33,7 +33,7 @@ import { countSchema, PROTECTIONS, type Protection, planStepsSchema } from "./st
 import { systemEntries } from "./system.ts";
 import { clusterSpec } from "./topology.ts";
 import { vmEntries } from "./vms.ts";
-import { enoughFor, workloadFor } from "./workloads.ts";
+import { enoughFor, WARM_UP_MAX_MS, workloadFor } from "./workloads.ts";
 
 export const seedSchema = wholeNumber(Number.MIN_SAFE_INTEGER);
 
@@ -196,13 +196,14 @@ function loadOf(
   const { count, thinkMs, idle = 0, ...places } = clients;
   const load = workloadFor(name, { bed, seed, clients: places, swarm, system, guest });
   const { spec } = load;
+  // A scenario that sets the baseline's length wants fixed times.
+  const enough = calmMs === undefined && !swarm ? enoughFor(name, { bed, system, guest }) : null;
   const given = {
+    warmUpMs: enough === null ? spec.warmUpMs : WARM_UP_MAX_MS,
     clients: count ?? spec.clients,
     thinkMs: thinkMs ?? spec.thinkMs,
     calmMs: calmMs ?? spec.calmMs,
   };
-  // A scenario that sets the baseline's length wants fixed times.
-  const enough = calmMs === undefined && !swarm ? enoughFor(name, { bed, system, guest }) : null;
   return {
     name,
     ...load,

@@ -16,6 +16,8 @@
  */
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
+import { setFlagsFromString } from "node:v8";
+import { EARLY_JIT, flagsFor } from "../../node/core/jit-flags.ts";
 import { RECORD_SCHEMA } from "../record/types.ts";
 import { openHistory } from "../record/writer.ts";
 import { HarnessError } from "../support/errors.ts";
@@ -144,6 +146,7 @@ async function main(): Promise<void> {
   const onError = ({ message, hint }: HarnessError): void => tell({ failed: message, hint }, leave);
   workload = await startLoad(file, { recorder, clock: realClock(now), onError });
   if (workload === null) return;
+  for (const flag of flagsFor(process.versions.node, EARLY_JIT)) setFlagsFromString(flag);
   tell({ ready: true });
   const telling = tellCounts(workload);
 }

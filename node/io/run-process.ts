@@ -2,6 +2,7 @@
 import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { InvariantViolation } from "../core/invariant.ts";
+import { EARLY_JIT, flagsFor } from "../core/jit-flags.ts";
 import type {
   HostFile,
   PoolFile,
@@ -32,10 +33,10 @@ export interface Roles {
 const SLAB_BYTES = 256 * 1_024;
 
 /**
- * Keeps compiled code, so that a takeover does not wait for the compiler. It is set once the role
- * runs, because under any flag V8 rejects the cached bytecode of Node's own modules.
+ * The first keeps compiled code, so that a takeover does not wait for the compiler. They are set
+ * once the role runs, because under any flag V8 rejects the cached bytecode of Node's own modules.
  */
-const RUNNING_FLAGS = "--no-flush-bytecode";
+const RUNNING_FLAGS = ["--no-flush-bytecode", ...flagsFor(process.versions.node, EARLY_JIT)];
 
 let reporter: Reporter | null = null;
 let role: RunningRole | null = null;
@@ -179,7 +180,7 @@ async function start(roles: Roles): Promise<void> {
     node: process.version,
   });
   role = await runRole(roles, file, { self, to });
-  setFlagsFromString(RUNNING_FLAGS);
+  for (const flag of RUNNING_FLAGS) setFlagsFromString(flag);
   process.stdout.write(`ready ${JSON.stringify({ pid: process.pid })}\n`);
 }
 

@@ -1,21 +1,11 @@
-/**
- * V8's settings for a process that simulates. A run spreads its time over a thousand functions, so
- * with the defaults a quarter of the CPU time goes into compiling and recompiling them.
- */
+/** V8's settings for a process that simulates. */
 import { setFlagsFromString } from "node:v8";
+import { CHEAP_JIT, flagsFor } from "../../../node/core/jit-flags.ts";
 
 const FLAGS = [
-  // At the default limit (920), inlining costs more than it saves.
-  "--max-inlined-bytecode-size-cumulative=350",
-  // Small functions are inlined into their callers, so compiling them early is wasted.
-  "--max-bytecode-size-for-early-opt=0",
+  ...CHEAP_JIT,
   // Twice the default. Functions see more of their inputs first, and are deoptimised less often.
   "--interrupt-budget=140000",
-  // These passes take longer than they save.
-  "--no-turbo-loop-peeling",
-  "--no-turbo-store-elimination",
-  "--no-turbo-move-optimization",
-  "--no-turbo-splitting",
   // Disk blocks count towards the heap's limit. Each full collection that they trigger also drops
   // the optimised code of short-lived closures.
   "--heap-growing-percent=200",
@@ -24,11 +14,10 @@ const FLAGS = [
   "--no-flush-bytecode",
 ];
 
-/** Later versions compile in more tiers, and print an error for the flags that they have dropped. */
-let isDue = process.versions.node.startsWith("20.");
+let isTuned = false;
 
 /** Applies to the whole process. */
 export function tuneV8(): void {
-  if (isDue) for (const flag of FLAGS) setFlagsFromString(flag);
-  isDue = false;
+  if (!isTuned) for (const flag of flagsFor(process.versions.node, FLAGS)) setFlagsFromString(flag);
+  isTuned = true;
 }

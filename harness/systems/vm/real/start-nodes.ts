@@ -1,5 +1,6 @@
 /** Starts a system of Faultline's own node programs, on this machine or in containers. */
 
+import { availableParallelism } from "node:os";
 import type { Members } from "../../../bed/local/address-plan.ts";
 import type { BedSetup } from "../../../bed/local/real-bed.ts";
 import { startTimeoutIn } from "../../../bed/process/start-timeout.ts";
@@ -35,6 +36,8 @@ export interface RealOptions extends Omit<BedSetup, "members" | "geography"> {
  * before its sockets close. Any further V8 flag would void the cached bytecode (cache-code.mjs).
  */
 const SMALL_HEAP = "--max-semi-space-size=2";
+/** Four processes compile at once. With Node's four threads each, they starve a small machine. */
+const FEW_THREADS = `--v8-pool-size=${Math.min(4, Math.ceil(availableParallelism() / 4))}`;
 
 const READY_MS = 5_000;
 /** For a container, and for a live cluster, whose machine may be busy. */
@@ -85,7 +88,12 @@ export async function startNodes(
 }
 
 function commandsOf(given: Partial<Commands>): Commands {
-  const own = (path: string): readonly string[] => [process.execPath, SMALL_HEAP, builtFile(path)];
+  const own = (path: string): readonly string[] => [
+    process.execPath,
+    SMALL_HEAP,
+    FEW_THREADS,
+    builtFile(path),
+  ];
   return {
     host: given.host ?? own("bin/host.js"),
     quorum: given.quorum ?? own("bin/host.js"),
