@@ -5,23 +5,34 @@
 import { spawn } from "node:child_process";
 import { constants, setPriority } from "node:os";
 import { createInterface } from "node:readline";
+import { isQuick } from "./test-tiers.mjs";
 
 /** These files depend on real time, so no two of them run together. */
 const REAL_TIME = /\/(e2e|node\/io|harness\/(local|workload))\/|\/long\/(?!simulated\/)/;
 
-/** The files below each of these folders share a process, so they must not use global state. */
-const SHARED = /^dist\/suites\/(node\/(core|machine|wire)|harness\/(check|sim))\//;
+/**
+ * The quick files of each group share a process, so they must not change global state. A process
+ * for each would spend most of its time on loading and compiling. The longest group comes first.
+ */
+const GROUPS = [
+  ["node/core"],
+  ["harness", "node"],
+  ["chaos", "failover", "compat", "reports", "bench", "campaign"],
+];
+
+function groupOf(file) {
+  const path = file.replace("dist/suites/", "");
+  if (REAL_TIME.test(file) || !isQuick(path)) return undefined;
+  return GROUPS.find((folders) => folders.some((folder) => path.startsWith(`${folder}/`)));
+}
 
 /** tap's default timeout, in seconds. */
 const TIMEOUT = "600";
 /** A file that ignores its timeout is killed after this many milliseconds. */
 const HUNG_AFTER = 1_500_000;
 
-/** Runs one file, or the selected files of a shared folder. */
-async function runFile(file, files, flags) {
-  const args = files.includes(file)
-    ? [file]
-    : [".config/run-together.mjs", ...files.filter((it) => it.startsWith(file))];
+/** Runs one file, or the selected files of a group. */
+async function runFile({ file, args }, flags) {
   const start = performance.now();
   const child = spawn(process.execPath, [...flags, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
@@ -49,15 +60,19 @@ async function runFile(file, files, flags) {
  */
 export async function runSuites(files, report, flags) {
   let count = 0;
-  // The shared folders take longest, so they start first.
-  const folders = new Set(files.flatMap((file) => SHARED.exec(file)?.[0] ?? []));
+  const groups = GROUPS.flatMap((group) => {
+    const own = files.filter((file) => groupOf(file) === group);
+    const file = own.length === 1 ? own[0] : `dist/suites/: ${group.join(", ")}`;
+    return own.length === 0 ? [] : [{ file, args: [".config/run-together.mjs", ...own] }];
+  });
+  const alone = files.flatMap((file) => (groupOf(file) ? [] : [{ file, args: [file] }]));
   const waiting = {
-    realTime: files.filter((file) => REAL_TIME.test(file)),
-    others: [...folders, ...files.filter((file) => !REAL_TIME.test(file) && !SHARED.test(file))],
+    realTime: alone.filter(({ file }) => REAL_TIME.test(file)),
+    others: [...groups, ...alone.filter(({ file }) => !REAL_TIME.test(file))],
   };
   const inTurn = async (next) => {
-    for (let file = next(); file !== undefined; file = next()) {
-      const { lines, isGood, isEmpty, took } = await runFile(file, files, flags);
+    for (let job = next(); job !== undefined; job = next()) {
+      const { file, lines, isGood, isEmpty, took } = await runFile(job, flags);
       count += 1;
       const remark = isEmpty ? "SKIP no tests found" : `time=${took}ms`;
       const point = `${isGood ? "" : "not "}ok ${count} - ${file} # ${remark}`;

@@ -4,6 +4,12 @@ import { pathToFileURL } from "node:url";
 // tap names its fixture folders after the arguments, so they are removed before it loads.
 const files = process.argv.splice(2);
 const { default: t } = await import("tap");
+const { tuneV8 } = await import("../dist/harness/bed/sim/tune-v8.js");
+tuneV8();
+
+// A teardown of the root test would make tap end it at the first pause.
+const teardowns = [];
+t.teardown = (act) => teardowns.push(act);
 
 for (const file of files) {
   // The timeout applies to each file.
@@ -12,4 +18,5 @@ for (const file of files) {
   t.comment(file);
   await import(pathToFileURL(file).href).catch((error) => t.error(error, `${file} threw`));
   if (t.count === before) t.fail(`${file} has no tests`);
+  for (const act of teardowns.splice(0).reverse()) await act();
 }

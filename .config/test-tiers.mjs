@@ -13,11 +13,14 @@ const SLOW = [
   /^(gates\/gates|node\/machine\/build-gate|mutants\/few)\./,
 ];
 
+/** @param file its path below suites/ */
+export const isQuick = (file) => ![/^long\//, ...SLOW].some((pattern) => pattern.test(file));
+
 export function testFiles({ slow, long }) {
   return readdirSync("suites", { recursive: true })
     .filter((file) => file.endsWith(".test.ts"))
     .filter((file) => long || !file.startsWith("long/"))
-    .filter((file) => long || slow || !SLOW.some((pattern) => pattern.test(file)))
+    .filter((file) => long || slow || isQuick(file))
     .sort()
     .map((file) => `suites/${file}`);
 }
