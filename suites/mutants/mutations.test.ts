@@ -29,22 +29,26 @@ await t.test("each mutation applies, and changes what the program does", async (
 
 await t.test("what is beyond random plans is found by the suite that is named", async (t) => {
   const { NODE_OPTIONS: _hooks, ...env } = process.env;
-  // The first failure is enough.
-  const options = { cwd: ROOT, env: { ...env, TAP_BAIL: "1" }, extendEnv: false, reject: false };
+  const options = { cwd: ROOT, extendEnv: false, reject: false };
   const folder = copyProgram(ROOT);
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
-  const run = (suite: string) =>
-    execa(process.execPath, [join(folder, "dist", suite.replace(/\.ts$/, ".js"))], options);
-  const suites = new Set<string>();
+  const run = (suite: string, tap: Record<string, string>) =>
+    execa(process.execPath, [join(folder, "dist", suite.replace(/\.ts$/, ".js"))], {
+      ...options,
+      env: { ...env, ...tap },
+    });
   for (const mutation of MUTATIONS) {
     if (mutation.beyondPlans === undefined) continue;
-    suites.add(mutation.beyondPlans.suite);
+    const { suite } = mutation.beyondPlans;
     const undo = plantInto(folder, ROOT, mutation);
-    const { exitCode, stdout } = await run(mutation.beyondPlans.suite).finally(undo);
+    const { exitCode, stdout } = await run(suite, { TAP_BAIL: "1" }).finally(undo);
     t.equal(exitCode, 1, mutation.name);
     t.match(stdout, /^ *not ok /m);
+    const failed = [...stdout.matchAll(/^# Subtest: (.*)$/gm)].at(-1)?.[1] ?? "";
+    const control = await run(suite, { TAP_GREP: `/^${failed.replaceAll(/[^\w ]/g, ".")}$/` });
+    const hasRun = control.stdout.includes(` - ${failed} # time=`);
+    t.ok(hasRun && control.exitCode === 0, `"${failed}" passes without the mutant`);
   }
-  for (const suite of suites) t.equal((await run(suite)).exitCode, 0, `${suite} passes unchanged`);
 });
 
 await t.test("a mutation that no longer applies, or does not parse, is an error", async (t) => {
