@@ -11,12 +11,20 @@ tuneV8();
 const teardowns = [];
 t.teardown = (act) => teardowns.push(act);
 
+// A file that ends the process or the root test would otherwise hide the files after it.
+const unfinished = new Set(files);
+process.on("exit", () => {
+  if (unfinished.size === 0) return;
+  console.log(`not ok - did not run: ${[...unfinished].join(", ")}`);
+  process.exitCode = 1;
+});
+
 for (const file of files) {
   // The timeout applies to each file.
   t.setTimeout(1_000 * Number(process.env.TAP_TIMEOUT ?? 30));
   const before = t.count;
   t.comment(file);
   await import(pathToFileURL(file).href).catch((error) => t.error(error, `${file} threw`));
-  if (t.count === before) t.fail(`${file} has no tests`);
+  if (t.count > before) unfinished.delete(file);
   for (const act of teardowns.splice(0).reverse()) await act();
 }
