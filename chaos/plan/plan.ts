@@ -85,10 +85,8 @@ const planSchema = v.strictObject({
       ...clientsEntries,
     }),
     afterServiceMs: countSchema,
-    /** Replies to the probe that end each of the three phases before its time is up. */
-    enough: v.exactOptional(
-      v.strictObject({ warmUp: countSchema, calm: countSchema, afterService: countSchema }),
-    ),
+    /** Replies to the probe that end the warm-up and the baseline before their time is up. */
+    enough: v.exactOptional(v.object({ warmUp: countSchema, calm: countSchema })),
     probePeriodMs: v.pipe(v.number(), v.minValue(0.1)),
   }),
   steps: planStepsSchema,

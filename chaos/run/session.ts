@@ -16,7 +16,7 @@ import { recordAudit } from "./compare-disks.ts";
 import { interruptibleRig } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { describeHosts, waitForConvergence } from "./timeline/converge.ts";
-import { afterReplies, repliesAfterService } from "./timeline/enough.ts";
+import { afterReplies } from "./timeline/enough.ts";
 import { Injections } from "./timeline/injections.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
 import { isSplitExpected } from "./verdict/judge.ts";
@@ -154,10 +154,8 @@ export class RunSession {
   async #converge(): Promise<boolean> {
     const { rig, plan } = this;
     const last = Math.max(rig.now(), ...this.injections.all.map(({ at }) => at));
-    const replies = repliesAfterService(plan, this.injections);
-    const startProof = (): (() => boolean) => afterReplies(this.#workload, replies);
     const deadline = last + patienceUs(plan);
-    const convergedAt = await waitForConvergence(rig, plan, deadline, startProof);
+    const convergedAt = await waitForConvergence(rig, plan, deadline);
     if (convergedAt !== null && this.#workload !== null)
       await untilAnswering(rig, convergedAt, mayServeLate(plan) ? deadline : 0);
     const found = { converge: plan.converge, hosts: describeHosts(rig) };

@@ -61,18 +61,11 @@ function isEachPreElected(rig: Rig): boolean {
   return eachVm(rig).every((vm) => isPreElected(vm.hosts()) || isUnprotected(vm.hosts()));
 }
 
-/** Begins to collect evidence, and returns whether there is enough by now. */
-type StartProof = () => () => boolean;
-
-/**
- * Returns when the plan's required state was reached, or null after the deadline.
- * @param startProof may end the wait after service is restored early
- */
+/** Returns when the plan's required state was reached, or null after the deadline. */
 export async function waitForConvergence(
   rig: Rig,
   plan: Plan,
   deadline: Micros,
-  startProof: StartProof = () => () => false,
 ): Promise<Micros | null> {
   const { topology, workload } = plan;
   const holdUs = Math.max(unnoticedUs(topology), 1_000 * (guestOf(topology).warmUpMs ?? 0));
@@ -89,13 +82,9 @@ export async function waitForConvergence(
       }
       return rig.now();
     case "service": {
-      // Served, and still served a while later: a service that falls over at once was not back.
+      // This wait never ends early: no number of replies shows that the service will not fail again.
       const spanUs = Math.max(workload.afterServiceMs * 1_000, holdUs);
-      const start: StartProof = () => {
-        const [isProven, heldAt] = [startProof(), rig.now() + holdUs];
-        return () => isProven() && rig.now() >= heldAt;
-      };
-      return waitToLast(() => isServed(rig), spanUs, { rig, deadline, startProof: start });
+      return waitToLast(() => isServed(rig), spanUs, { rig, deadline });
     }
     case "safety-only":
       await rig.until(rig.now() + SETTLE_US);
@@ -140,20 +129,14 @@ async function untilResolved(
   }
 }
 
-/**
- * Returns when the condition had held for `spanUs`, or until it was proven. Null if it did not
- * start by the deadline.
- */
+/** Returns when the condition had held for `spanUs`. Null if it did not start by the deadline. */
 async function waitToLast(
   condition: () => boolean,
   spanUs: Micros,
-  by: { readonly rig: Rig; readonly deadline: Micros; readonly startProof?: StartProof },
+  { rig, deadline }: { readonly rig: Rig; readonly deadline: Micros },
 ): Promise<Micros | null> {
-  const { rig, deadline } = by;
   for (;;) {
     if (!(await rig.waitFor(condition, deadline))) return null;
-    const isProven = by.startProof?.() ?? (() => false);
-    const isEarly = await rig.waitFor(() => !condition() || isProven(), rig.now() + spanUs);
-    if (!isEarly || (isProven() && condition())) return rig.now();
+    if (!(await rig.waitFor(() => !condition(), rig.now() + spanUs))) return rig.now();
   }
 }

@@ -9,7 +9,7 @@ import type { Rig } from "../../../harness/rig/rig.ts";
 
 const KILL = { atMs: 0, fault: "kill-host", on: "active" };
 /** The simulated probe writes every 10 ms. */
-const ENOUGH = { warmUp: 10, calm: 20, afterService: 60 };
+const ENOUGH = { warmUp: 10, calm: 20 };
 
 function planOf(bed: "sim" | "local", fields: object = {}): Plan {
   const scenario = scenarioFrom("mine", { steps: [KILL], converge: "service", ...fields });
@@ -45,35 +45,20 @@ async function phasesOf(plan: Plan, enough?: typeof ENOUGH): Promise<readonly nu
 }
 
 await t.test(
-  "phases end on the probe's replies, and last their time without a number",
+  "the warm-up and the baseline end on the probe's replies, if given a number",
   async (t) => {
     const [warmUp, calm, fault = 0] = await phasesOf(planOf("sim"), ENOUGH);
     t.same([warmUp, calm], [1, 2]);
-    t.ok(fault >= 8 && fault <= 11, `the failover, 60 replies and the audit: ${fault}`);
     const stored = await phasesOf(planOf("sim"));
     t.same(stored.slice(0, 2), [10, 20]);
-    t.ok((stored[2] ?? 0) > 30);
+    t.ok(fault > 30, `a restored service is watched for 3 s all the same: ${fault}`);
   },
 );
 
 await t.test("a phase with too few replies ends on time", async (t) => {
-  const phases = await phasesOf(planOf("sim"), { warmUp: 1e6, calm: 1e6, afterService: 1e6 });
+  const phases = await phasesOf(planOf("sim"), { warmUp: 1e6, calm: 1e6 });
   t.same(phases, await phasesOf(planOf("sim")));
 });
-
-await t.test(
-  "service is watched for the full time where that can change the verdict",
-  async (t) => {
-    const cases = {
-      "a limit on availability": planOf("sim", { expect: { minAvailability: 0.9 } }),
-      "the same as a flag": { ...planOf("sim"), gates: { minAvailability: 0.9 } },
-      "an active fault": planOf("sim", { steps: [{ ...KILL, fault: "pause-host" }] }),
-    };
-    for (const [name, plan] of Object.entries(cases)) {
-      t.ok(((await phasesOf(plan, ENOUGH))[2] ?? 0) > 30, name);
-    }
-  },
-);
 
 await t.test("only the reference workload on a real WebAssembly VM ends phases early", (t) => {
   t.ok(planOf("local").workload.enough);
