@@ -1,5 +1,6 @@
+import { randomInt } from "node:crypto";
 import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
+import { createServer } from "node:net";
 import { createConnection, type Target } from "../../harness/workload/connection.ts";
 
 /** Sends a command to the VM, retrying across failovers for 30 s, and returns the reply's text. */
@@ -20,10 +21,26 @@ export function askGuest(target: Target, ...words: string[]): Promise<string | n
   });
 }
 
+/**
+ * The first of four free ports, since further VMs and sites take the next ones. They lie below the
+ * ephemeral range, where any outgoing connection could take them.
+ */
 export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
+  for (;;) {
+    const port = randomInt(20_000, 30_000);
+    const areFree = await Promise.all([0, 1, 2, 3].map((next) => isFree(port + next)));
+    if (!areFree.includes(false)) return port;
+  }
+}
+
+async function isFree(port: number): Promise<boolean> {
+  const server = createServer().listen(port, "127.0.0.1");
+  try {
+    await once(server, "listening");
+  } catch (error: unknown) {
+    if ((error as NodeJS.ErrnoException).code === "EADDRINUSE") return false;
+    throw error;
+  }
   await once(server.close(), "close");
-  return port;
+  return true;
 }

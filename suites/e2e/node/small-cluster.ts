@@ -1,7 +1,8 @@
 /** A pair, a quorum service and a switch as built processes on loopback, without proxies: enough to see the adapters work together. */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
-import { connect, createServer } from "node:net";
+import { connect } from "node:net";
 import { join } from "node:path";
 import type { Test } from "tap";
 import { WebSocket } from "ws";
@@ -17,6 +18,7 @@ import type {
 } from "../../../node/ports/process-file.ts";
 import type { ControlDone, ControlEvent, ControlMessage } from "../../../node/wire/control.ts";
 import { encodeHello } from "../../../node/wire/hello.ts";
+import { freePort } from "../../support/guest.ts";
 
 const MAIN = builtFile("bin/host.js");
 const GUEST = join(process.cwd(), "dist/node/guests/kv.wasm");
@@ -38,12 +40,7 @@ export interface Started {
 
 /** A port that was free a moment ago. */
 export async function freeEndpoint(): Promise<Endpoint> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  if (address === null || typeof address === "string") throw new Error("no port");
-  return { address: "127.0.0.1", port: address.port };
+  return { address: "127.0.0.1", port: await freePort() };
 }
 
 export interface SmallCluster {

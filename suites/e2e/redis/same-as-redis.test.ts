@@ -2,11 +2,12 @@
  * Goal: what the guest has of Redis it has in Redis' own words, errors included.
  * Method: the same commands over TCP to Redis itself and to the guest, byte for byte; where Redis is not installed, said so.
  */
+
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { connect, createServer } from "node:net";
+import { connect } from "node:net";
 import t, { type Test } from "tap";
 import { command } from "../../node/machine/rig.ts";
+import { freePort } from "../../support/guest.ts";
 import { startBridge } from "./bridge.ts";
 
 const hasRedis = spawnSync("redis-server", ["--version"]).status === 0;
@@ -15,17 +16,6 @@ const skip =
     ? false
     : "redis-server is not installed (Debian: apt-get install redis-server)";
 const PATIENCE_MS = 10_000;
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  server.listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const address = server.address();
-  server.close();
-  await once(server, "close");
-  if (address === null || typeof address === "string") throw new Error("no port");
-  return address.port;
-}
 
 /** Resolves once it takes in connections. */
 async function startRedis(t: Test): Promise<number> {
