@@ -69,7 +69,9 @@ function speedRow(bench: Bench, level: 2 | 3, folder: string): Row {
 /** Self time of the thread that simulates, by folder. */
 function shareRow(folder: string): Row {
   const profiles = join(folder, "profiles");
-  simulate(["--cpu-prof", "--cpu-prof-dir", profiles], ["--seeds", "1..60", "--jobs", "1"], folder);
+  // The modules instead of the bundle, so that each function has its own file.
+  const flags = ["--enable-source-maps", "--cpu-prof", "--cpu-prof-dir", profiles];
+  simulate(flags, ["--seeds", "1..60", "--jobs", "1"], folder);
   const [file = ""] = readdirSync(profiles)
     .map((name) => join(profiles, name))
     .sort((one, other) => statSync(other).size - statSync(one).size);

@@ -35,11 +35,14 @@ export interface Jobs {
   close(): Promise<void>;
 }
 
+/** With --enable-source-maps, the modules instead of the bundle, as in bin.js. */
+const WORKER = `${process.sourceMapsEnabled ? "chaos/experiments/batch" : "bin/harness"}/worker.js`;
+
 /** @throws HarnessError NOT_BUILT */
 export function openJobs(count: number, place: Place, cpus?: readonly number[]): Jobs {
   const { cwd, env, signal } = place;
   const pool = new Piscina<JobRequest, JobAnswer>({
-    filename: builtFile("bin/harness/worker.js"),
+    filename: builtFile(WORKER),
     name: "runSeed",
     // Waiting in Atomics would keep an idle thread from closing its ports.
     atomics: "disabled",
