@@ -1,5 +1,5 @@
 /**
- * Builds, then runs a program from suites/. `bench` measures the figures in the README and docs/,
+ * Builds, then runs a program from suites/tools. `bench` measures the figures in the README and docs/,
  * and `campaign` runs seeds. Both write docs/internals/measurements.
  *
  * Usage: node .config/measure.mjs bench|campaign|mutants [option ...]
@@ -16,14 +16,14 @@ const BROKEN = 3;
 const [PROGRAM, ...OPTIONS] = process.argv.slice(2);
 
 if (OPTIONS.includes("--help")) {
-  const source = readFileSync(join(ROOT, "suites", PROGRAM, "main.ts"), "utf8");
+  const source = readFileSync(join(ROOT, "suites/tools", PROGRAM, "main.ts"), "utf8");
   const [said] = source.split("*/");
   process.stdout.write(`${said.replace(/^\/?\*\*?\n?| \* ?/gm, "").trim()}\n`);
   process.exit(0);
 }
 for (const args of [
   [join(ROOT, ".config/build.mjs")],
-  [join(ROOT, "dist/suites", PROGRAM, "main.js"), ...OPTIONS],
+  [join(ROOT, "dist/suites/tools", PROGRAM, "main.js"), ...OPTIONS],
 ]) {
   const { status } = spawnSync(process.execPath, args, { cwd: ROOT, stdio: "inherit" });
   if (status !== 0) process.exit(status ?? BROKEN);

@@ -17,7 +17,7 @@ const REAL_TIME = /\/(e2e|node\/io|harness\/(local|workload))\/|\/long\/(?!simul
 const GROUPS = [
   ["node/core"],
   ["harness", "node"],
-  ["chaos", "failover", "compat", "reports", "bench", "campaign"],
+  ["chaos", "failover", "compat", "reports", "tools/bench", "tools/campaign"],
 ];
 
 function groupOf(file) {

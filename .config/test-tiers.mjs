@@ -8,9 +8,9 @@ const SLOW = [
   /^chaos\/cli\/(baseline-guards|cli|sim|sqlite|workloads)\./,
   /^chaos\/(batch\/commands|grey-links|partial-outages|scenarios|faults\/hardware-faults|verdict\/gates)\./,
   /^harness\/(adapter|systems)\//,
-  /^docs\/tutorial\./,
+  /^tools\/docs\/tutorial\./,
   /^reports\/(browser|limits\/page)\./,
-  /^(gates\/gates|node\/machine\/build-gate|mutants\/few)\./,
+  /^(project\/static-checks|node\/machine\/build-gate|tools\/mutants\/few)\./,
 ];
 
 /** @param file its path below suites/ */

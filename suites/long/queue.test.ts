@@ -6,10 +6,10 @@ import t from "tap";
 import { QueueServer } from "../../chaos/experiments/queue/server.ts";
 import { pause } from "../../harness/bed/process/deadline.ts";
 import { setUp } from "../e2e/queue/setup.ts";
-import { MUTATIONS } from "../mutants/mutations.ts";
-import { plant } from "../mutants/plant.ts";
 import { waitFor } from "../support/command.ts";
 import { NEEDS_REDIS, startRedis } from "../support/redis.ts";
+import { MUTATIONS } from "../tools/mutants/mutations.ts";
+import { plant } from "../tools/mutants/plant.ts";
 
 const SIM = "sim --seeds 1..4 --keep-going --profile calm";
 

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
 import { parsePlan } from "../../chaos/plan/plan.ts";
-import { MUTATIONS } from "../mutants/mutations.ts";
-import { plant } from "../mutants/plant.ts";
+import { MUTATIONS } from "../tools/mutants/mutations.ts";
+import { plant } from "../tools/mutants/plant.ts";
 
 const ROOT = process.cwd();
 /** Drawn once and kept: what a seed draws may change. */

@@ -20,7 +20,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import { openDiskFile } from "../../../harness/check/disk/disk-image.ts";
-import { checkerRows } from "../../bench/checker.ts";
 import {
   buildDisk,
   dataOffset,
@@ -28,6 +27,7 @@ import {
   PAGE_OFFSETS,
 } from "../../harness/check/disk-builder.ts";
 import { storedPath } from "../../harness/check/stored.ts";
+import { checkerRows } from "../../tools/bench/checker.ts";
 import { commandHere, type Ended } from "./here.ts";
 
 const cwd = realpathSync(mkdtempSync(join(tmpdir(), "faultline-evidence-")));

@@ -1,6 +1,6 @@
 /**
  * Goal: a campaign of random plans is one command: it ends with numbers, stops at a failure, can be stopped and gone on with, and names what it never reached.
- * Method: the built command in simulated time; a planted program for the failure is suites/mutants's business.
+ * Method: the built command in simulated time; a planted program for the failure is suites/tools/mutants's business.
  */
 import { existsSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

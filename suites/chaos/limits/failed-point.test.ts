@@ -6,8 +6,8 @@ import t from "tap";
 import { pointReplay } from "../../../chaos/experiments/limits/failed-point.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
 import { FAULTLINE } from "../../../harness/support/command-line.ts";
-import { MUTATIONS } from "../../mutants/mutations.ts";
-import { plant } from "../../mutants/plant.ts";
+import { MUTATIONS } from "../../tools/mutants/mutations.ts";
+import { plant } from "../../tools/mutants/plant.ts";
 import { commandHere } from "../cli/here.ts";
 
 const MUTANT = "a write completes without the peer's acknowledgement";

@@ -5,7 +5,7 @@
 import t from "tap";
 import { auditDisks } from "../../../harness/check/disk/divergence.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
-import { REFERENCE, referenceLoad, untilRedundant } from "../../bench/pair.ts";
+import { REFERENCE, referenceLoad, untilRedundant } from "../../tools/bench/pair.ts";
 
 const MS = 1_000;
 

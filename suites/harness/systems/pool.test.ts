@@ -3,7 +3,7 @@ import t, { type Test } from "tap";
 import { type Cluster, type ClusterOptions, startCluster } from "../../../chaos/index.ts";
 import { commandHere } from "../../chaos/cli/here.ts";
 import { passes } from "../../chaos/passes.ts";
-import { planOf } from "../../mutants/one-plan.ts";
+import { planOf } from "../../tools/mutants/one-plan.ts";
 
 const out = t.testdir();
 

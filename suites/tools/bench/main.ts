@@ -1,0 +1,190 @@
+/**
+ * Runs benchmark groups and prints their results with their targets. A group in ./published.ts also
+ * replaces its section in docs/internals/measurements, if the code is committed.
+ * Usage: npm run bench [-- --full] [-- --only <group> ...]. Exits 1 if a target is missed.
+ */
+
+import { execFileSync } from "node:child_process";
+import { cpus, loadavg, totalmem } from "node:os";
+import { parseArgs } from "node:util";
+import { locateProxy } from "../../../harness/bed/proxy/find-proxy.ts";
+import { batches, localBaseline } from "./batches.ts";
+import type { Bench } from "./bench.ts";
+import { checkerRows } from "./checker.ts";
+import { commands } from "./commands.ts";
+import { compose } from "./compose.ts";
+import { consoleRows } from "./console.ts";
+import { dr } from "./dr.ts";
+import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
+import { guestLatency } from "./guest-latency.ts";
+import { headline } from "./headline.ts";
+import { htmlReport } from "./html-report.ts";
+import { jepsenRows } from "./jepsen.ts";
+import { kills, lockstepKills } from "./kills.ts";
+import { limits } from "./limits.ts";
+import { listAppend } from "./list-append.ts";
+import { liveBusy, liveUse } from "./live.ts";
+import { lockstepCases } from "./lockstep.ts";
+import { lockstepLatency } from "./lockstep-latency.ts";
+import { native, nativeKills, nativeSizes } from "./native.ts";
+import { planning, sweepTime } from "./planning.ts";
+import { pool } from "./pool.ts";
+import { PUBLISHED } from "./published.ts";
+import { queueOverhead } from "./queue.ts";
+import { falseAlarms, knownBugs } from "./random-plans.ts";
+import { type MeasuredGroup, renderFigures, renderGroup } from "./report.ts";
+import { resyncs } from "./resync.ts";
+import { type Row, unmeasured } from "./row.ts";
+import { runs } from "./runs.ts";
+import { writeSection } from "./section.ts";
+import { simulator } from "./simulator.ts";
+import { speed, testTime } from "./speed.ts";
+import { stacks } from "./stacks.ts";
+import { stalls } from "./stalls.ts";
+import { standstills } from "./standstill.ts";
+import { adapters, compareSystems } from "./systems.ts";
+import { protectionCost, tenVms } from "./vms.ts";
+
+const WORST_STATUS = 1;
+const USAGE_STATUS = 4;
+
+interface Group {
+  readonly title: string;
+  measure(bench: Bench): Promise<readonly Row[]>;
+}
+
+const GROUPS: Readonly<Record<string, Group>> = {
+  headline: { title: "Failure of the active host, `local`", measure: headline },
+  kills: { title: "Host crashes at Level 2, `local`", measure: kills },
+  "lockstep-kills": { title: "Host crashes at Level 3, `local`", measure: lockstepKills },
+  compare: { title: "A host crash in other systems, `local`", measure: compareSystems },
+  adapters: { title: "Lost writes and distance on real servers, `local`", measure: adapters },
+  "false-alarms": { title: "Random plans on correct servers, `local`", measure: falseAlarms },
+  "known-bugs": { title: "Random plans against known bugs, `local`", measure: knownBugs },
+  "list-append": { title: "The list-append checker", measure: listAppend },
+  native: { title: "PostgreSQL and Redis on the mirrored disk, `local`", measure: native },
+  "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },
+  "native-size": {
+    title: "PostgreSQL by size of the data, `local`",
+    measure: nativeSizes,
+  },
+  lockstep: {
+    title: "Lockstep, `local`",
+    measure: lockstepCases,
+  },
+  "lockstep-latency": { title: "Latency at Level 3, `local`", measure: lockstepLatency },
+  standstill: { title: "Hangs and blackholes at Level 2, `local`", measure: standstills },
+  stalls: { title: "Component failures at Level 2, `local`", measure: stalls },
+  speed: { title: "Speed against the last release", measure: speed },
+  "test-time": { title: "`npm test` against the last release", measure: testTime },
+  vms: { title: "Ten VMs against one at Level 2, `local`", measure: tenVms },
+  "protection-cost": {
+    title: "Protected against unprotected throughput, `local`",
+    measure: protectionCost,
+  },
+  resync: { title: "Resync", measure: resyncs },
+  "guest-latency": { title: "Guest latency during resync", measure: guestLatency },
+  "false-failovers": { title: "False failovers at Level 2", measure: falseFailovers },
+  "lockstep-false-failovers": {
+    title: "False failovers at Level 3",
+    measure: lockstepFalseFailovers,
+  },
+  jepsen: {
+    title: "Reading Jepsen histories",
+    measure: (bench) => Promise.resolve(jepsenRows(bench)),
+  },
+  checker: {
+    title: "The linearizability checker",
+    measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),
+  },
+  dr: { title: "Disaster recovery", measure: dr },
+  pool: { title: "Restarts in a pool", measure: pool },
+  compose: { title: "The compose cluster", measure: compose },
+  stacks: { title: "Your own compose file", measure: stacks },
+  limits: { title: "Distance sweeps", measure: limits },
+  planning: { title: "A planner's question", measure: planning },
+  "sweep-time": { title: "The default sweep against 90e8012, `local`", measure: sweepTime },
+  runs: { title: "Whole runs", measure: runs },
+  batches: { title: "All scenarios, `sim`", measure: batches },
+  baseline: { title: "Baselines, `local`", measure: localBaseline },
+  commands: { title: "Cluster start and stop", measure: commands },
+  "html-report": { title: "The HTML report", measure: htmlReport },
+  console: { title: "The web console", measure: consoleRows },
+  live: { title: "Memory and disk of a live cluster", measure: liveUse },
+  "live-busy": { title: "A live cluster on a busy machine", measure: liveBusy },
+  queue: { title: "Campaigns on a queue", measure: queueOverhead },
+  simulator: { title: "Simulator speed", measure: simulator },
+};
+
+const say = (line: string): void => {
+  process.stderr.write(`${line}\n`);
+};
+
+async function main(): Promise<void> {
+  const { full, only } = parseArgs({
+    options: {
+      full: { type: "boolean", default: false },
+      only: { type: "string", multiple: true },
+    },
+  }).values;
+  const unknown = only?.filter((name) => GROUPS[name] === undefined) ?? [];
+  if (unknown.length > 0) {
+    say(`unknown group ${unknown.join(", ")}; choose from ${Object.keys(GROUPS).join(", ")}`);
+    process.exit(USAGE_STATUS);
+  }
+  const bench: Bench = {
+    isFull: full,
+    count: (normal, most) => (full ? most : normal),
+    say,
+  };
+  const chosen = Object.entries(GROUPS).filter(([name]) => only?.includes(name) !== false);
+  const when = `on ${new Date().toISOString().slice(0, 10)} at ${commit()}`;
+  let isMissed = false;
+  for (const [name, group] of chosen) {
+    const measured = await measureGroup(name, group, bench);
+    const command = `npm run bench -- ${full ? "--full " : ""}--only ${name}`;
+    const conditions = `\`${command}\` ${when}; ${machine()}. Proxy: ${proxyName()}.`;
+    process.stdout.write(`${renderGroup(measured, conditions)}\n\n`);
+    const selection = PUBLISHED[name];
+    const figures = selection === undefined ? null : renderFigures(measured, conditions, selection);
+    if (figures !== null) writeSection(name, figures);
+    isMissed ||= measured.rows.some(({ missed }) => missed.length > 0);
+  }
+  process.exit(isMissed ? WORST_STATUS : 0);
+}
+
+async function measureGroup(name: string, group: Group, bench: Bench): Promise<MeasuredGroup> {
+  const loadBefore = loadavg()[0] ?? 0;
+  const began = performance.now();
+  const rows = await group
+    .measure(bench)
+    .catch((error: unknown) => [unmeasured(`group ${name}`, error)]);
+  const seconds = (performance.now() - began) / 1_000;
+  say(`${name}: ${seconds.toFixed(0)} s`);
+  return { title: group.title, rows, seconds, loadBefore, loadAfter: loadavg()[0] ?? 0 };
+}
+
+/** Changed pages do not count, so one benchmark can follow another. */
+function commit(): string {
+  const git = (...args: string[]): string => execFileSync("git", args, { encoding: "utf8" }).trim();
+  const changes = git("status", "--porcelain", "-uno", "--", ".", ":!docs", ":!README.md");
+  return `${git("rev-parse", "--short", "HEAD")}${changes === "" ? "" : "-dirty"}`;
+}
+
+function machine(): string {
+  const gib = (totalmem() / 2 ** 30).toFixed(0);
+  const model = cpus()[0]?.model ?? "unknown";
+  return `${cpus().length} cores (${model}), ${gib} GiB, Node ${process.version}`;
+}
+
+function proxyName(): string {
+  const found = locateProxy({ env: process.env });
+  if (found?.kind === "embedded") return "embedded";
+  if (found === null) return "toxiproxy, installed by the first run";
+  return found.kind === "url" ? found.url : `toxiproxy ${found.version ?? "(version unknown)"}`;
+}
+
+main().catch((error: unknown) => {
+  say(error instanceof Error ? (error.stack ?? error.message) : String(error));
+  process.exit(USAGE_STATUS);
+});

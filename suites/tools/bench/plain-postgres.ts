@@ -1,0 +1,53 @@
+/** The guest's PostgreSQL on this machine's own file system, and its command-line clients. */
+import { chownSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import { nativeFileOf } from "../../../harness/systems/vm/guests/native/host-file.ts";
+import { postgres } from "../../../harness/systems/vm/guests/native/postgres.ts";
+import { isPortFree, untilReady } from "../../../node/native/readiness.ts";
+import type { Endpoint, NativeFile } from "../../../node/ports/process-file.ts";
+
+const NOBODY = 65_534;
+/** Outside the clusters' ranges. */
+const ADDRESS = "127.251.0.1";
+
+function serverFile(): NativeFile {
+  if (postgres.program === undefined) throw new Error("postgres is a native guest");
+  return nativeFileOf(postgres.program, { address: ADDRESS, env: process.env, logFile: "" }, {});
+}
+
+export async function clientTool(
+  tool: "psql" | "pgbench",
+  { address, port }: Endpoint,
+  args: readonly string[],
+): Promise<string> {
+  const env = { PATH: serverFile().path, PGHOST: address, PGPORT: `${port}`, PGUSER: "postgres" };
+  return (await execa(tool, args, { env, extendEnv: false, timeout: 600_000 })).stdout;
+}
+
+export async function withPlainPostgres<Value>(
+  use: (at: Endpoint) => Promise<Value>,
+): Promise<Value> {
+  const file = serverFile();
+  if (!(await isPortFree(file.listen))) throw new Error(`${ADDRESS}:${file.listen.port} is in use`);
+  const cwd = mkdtempSync(join(tmpdir(), "faultline-plain-"));
+  const user = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : {};
+  const run = ([program = "", ...args]: readonly string[]) =>
+    execa(program, args, { cwd, env: { PATH: file.path }, extendEnv: false, ...user });
+  try {
+    if (user.uid !== undefined) chownSync(cwd, NOBODY, NOBODY);
+    await run(file.install ?? []);
+    const server = run(file.command);
+    const ended = server.catch(() => undefined);
+    try {
+      await untilReady(file, AbortSignal.timeout(file.startMs));
+      return await use(file.listen);
+    } finally {
+      server.kill("SIGINT");
+      await ended;
+    }
+  } finally {
+    rmSync(cwd, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,103 @@
+/** The measurements of the `speed` group. Each drives one build through that build's own harness. */
+import { mkdtempSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { execa } from "execa";
+import type { Cluster } from "../../../chaos/index.ts";
+import type { Endpoint } from "../../../node/ports/process-file.ts";
+import { freeEndpoint } from "../../e2e/node/small-cluster.ts";
+import { pidOf, residentMib } from "./memory.ts";
+
+export type Measure =
+  | "set"
+  | "write"
+  | "resolution"
+  | "rss"
+  | "seconds"
+  | "cpu"
+  | "peak"
+  | "rate"
+  | "passed"
+  | "assertions";
+export type Samples = Partial<Record<Measure, readonly number[]>>;
+
+export interface Build {
+  readonly root: string;
+  /** The root of the released build, which supplies the input of both. */
+  readonly released: string;
+  readonly isFull: boolean;
+  /** A folder for records, which the caller removes. */
+  readonly out: string;
+}
+
+const SETS = 30_000;
+const SINGLE_SETS = 1_000;
+const COMMAND_TIMEOUT_MS = 180_000;
+
+async function withCluster(
+  build: Build,
+  measure: (client: Endpoint, cluster: Cluster) => Promise<Samples>,
+): Promise<Samples> {
+  type Api = typeof import("../../../chaos/index.ts");
+  const api = pathToFileURL(createRequire(join(build.root, "package.json")).resolve("faultline"));
+  const { startCluster } = (await import(api.href)) as Api;
+  const cluster = await startCluster({ level: 2, seed: 1, out: build.out });
+  try {
+    const [client] = cluster.clients;
+    if (client === undefined) throw new Error("the cluster has no client address");
+    return await measure(client, cluster);
+  } finally {
+    await cluster.close();
+  }
+}
+
+/** Measures SETs after a warm-up of the same length. */
+async function benchmarkSets({ address, port }: Endpoint, clients: number, count: number) {
+  const load = `-t set -c ${clients} -n ${count} -r 1000 -d 100`;
+  const args = `-h ${address} -p ${port} ${load} --csv`.split(" ");
+  await execa("redis-benchmark", args, { timeout: COMMAND_TIMEOUT_MS });
+  const { stdout } = await execa("redis-benchmark", args, { timeout: COMMAND_TIMEOUT_MS });
+  const [, rate, , , p50] = (stdout.split("\n").at(-1) ?? "").replaceAll('"', "").split(",");
+  return { rate: Number(rate), p50Ms: Number(p50) };
+}
+
+async function setRate(at: Endpoint): Promise<Samples> {
+  return { set: [(await benchmarkSets(at, 32, SETS)).rate] };
+}
+
+export const singleClient = (build: Build): Promise<Samples> =>
+  withCluster(build, async (client) => {
+    return { write: [(await benchmarkSets(client, 1, SINGLE_SETS)).p50Ms] };
+  });
+
+export const pairSets = (build: Build): Promise<Samples> =>
+  withCluster(build, async (client, cluster) => {
+    const known = cluster.events().length;
+    const samples = await setRate(client);
+    const events = cluster.events().slice(known);
+    if (events.some(({ what }) => what === "claim")) throw new Error("the pair failed over");
+    return { ...samples, rss: [largestHostMib(cluster)] };
+  });
+
+export async function redisSets({ out }: Build): Promise<Samples> {
+  const at = await freeEndpoint();
+  const args = `--bind ${at.address} --port ${at.port} --appendonly yes --appendfsync always`;
+  const cwd = mkdtempSync(join(out, "redis-"));
+  const server = execa("redis-server", [...args.split(" "), "--save", ""], { cwd, reject: false });
+  try {
+    for await (const line of server) {
+      if (!line.includes("Ready to accept")) continue;
+      // Leaving the loop waits for the server's exit.
+      return await setRate(at).finally(() => server.kill());
+    }
+    throw new Error("redis-server did not start; is it installed?");
+  } finally {
+    server.kill();
+  }
+}
+
+function largestHostMib(cluster: Cluster): number {
+  const sizes = cluster.hosts().map(({ host }) => residentMib(pidOf(host, cluster.events())) ?? 0);
+  return Math.max(...sizes);
+}

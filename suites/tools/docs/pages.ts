@@ -1,0 +1,34 @@
+/** The pages that have a generated part. */
+import { readFileSync } from "node:fs";
+import { HARNESS_ERRORS } from "../../../harness/support/errors.ts";
+import { readSection } from "../bench/section.ts";
+import { apiReference } from "./api.ts";
+import { catalogue } from "./catalogue.ts";
+import { cliReference } from "./cli.ts";
+import { faultReference } from "./faults.ts";
+import { code, table, withGenerated } from "./markdown.ts";
+
+/** Each page as it should be, by its path from the root of the repository. */
+export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
+  const parts = {
+    "README.md": readSection("headline").replace(/^## .*\n+/, ""),
+    "docs/reference/api.md": apiReference(),
+    "docs/reference/catalogue.md": catalogue(),
+    "docs/reference/cli.md": await cliReference(),
+    "docs/reference/errors.md": errorTable(),
+    "docs/reference/faults.md": faultReference(),
+  };
+  return new Map(
+    Object.entries(parts).map(([path, text]) => [
+      path,
+      withGenerated(readFileSync(path, "utf8"), text),
+    ]),
+  );
+}
+
+function errorTable(): string {
+  return table(
+    ["Code", "Meaning", "What to do"],
+    Object.entries(HARNESS_ERRORS).map(([name, { meaning, todo }]) => [code(name), meaning, todo]),
+  );
+}

@@ -1,0 +1,64 @@
+/**
+ * Redraws the pictures in docs/images. The report and the distance chart come from the simulator.
+ * The console shows a real cluster, so it needs an idle machine and a minute.
+ * Usage: npm run pictures [-- report limits console]
+ */
+import { copyFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Browser } from "playwright-core";
+import { pause } from "../../../harness/bed/process/deadline.ts";
+import { commandHere } from "../../chaos/cli/here.ts";
+import { launchBrowser, openFile } from "../../support/browser.ts";
+import { faultline } from "../../support/command.ts";
+import { becomes, confirm } from "../../support/console.ts";
+import { withRecords } from "../bench/scenario-batch.ts";
+
+const IMAGES = "docs/images";
+
+async function run(cwd: string, ...args: readonly string[]): Promise<void> {
+  const { status, out, err } = await commandHere(cwd, ...args);
+  if (status !== 0) throw new Error(`${args.join(" ")}: status ${status}\n${out}${err}`);
+}
+
+const PICTURES: Readonly<Record<string, (cwd: string, browser: Browser) => Promise<void>>> = {
+  async report(cwd, browser) {
+    const file = join(cwd, "report.html");
+    await run(
+      cwd,
+      ..."run level2/hang-active --bed sim --seed 1 --reporter".split(" "),
+      `html:${file}`,
+    );
+    const { page } = await openFile(browser, file, { viewport: { width: 1_200, height: 1_080 } });
+    await page.screenshot({ path: `${IMAGES}/report.png` });
+  },
+  async limits(cwd) {
+    await run(cwd, ..."limits --bed sim --miles 0..600 --objective".split(" "), "write p99 < 15ms");
+    copyFileSync(join(cwd, ".faultline/limits/latest/limits.svg"), `${IMAGES}/limits.svg`);
+  },
+  async console(cwd, browser) {
+    const up = faultline("up --console --distance 150mi --vms 3", cwd);
+    try {
+      const page = await browser.newPage({ viewport: { width: 1_280, height: 990 } });
+      await page.goto(await up.prints(/http:\S+#token=\w+/));
+      await becomes(page, "healthy");
+      await pause(45_000);
+      await confirm(page, "Kill host a");
+      await pause(15_000);
+      await page.screenshot({ path: `${IMAGES}/console.png` });
+    } finally {
+      await up.stop();
+    }
+  },
+};
+
+const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(PICTURES);
+const browser = await launchBrowser();
+try {
+  for (const name of names) {
+    const draw = PICTURES[name];
+    if (draw === undefined) throw new Error(`choose from ${Object.keys(PICTURES).join(", ")}`);
+    await withRecords((cwd) => draw(cwd, browser));
+  }
+} finally {
+  await browser.close();
+}
