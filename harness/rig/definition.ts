@@ -11,7 +11,7 @@ export interface SystemDefinition extends Extensions {
   readonly name: string;
   /** One line for `faultline list`. */
   readonly summary: string;
-  /** The protection level in verdicts; 0 for none. Default: the plan's. */
+  /** The protection level in verdicts; 0 for none. Default: the plan's. Decide by capabilities. */
   readonly level?: number;
   readonly capabilities: readonly Capability[];
   /** Schema of `options`. It must accept its own output, which plans store. */
@@ -29,6 +29,14 @@ export interface SystemDefinition extends Extensions {
   readonly hasTakeover?: boolean;
   /** Its clients bypass the proxies, so they cannot be placed at a site. */
   readonly hasDirectClients?: boolean;
+  /** Its nodes are containers: URLs name them as hosts, and they inherit no CPU affinity. */
+  readonly hasContainers?: boolean;
+  /** The files that define a loaded system, if there can be several. Default: its path. */
+  readonly files?: readonly string[];
+  /** Turns the system's shorthand flags into `option`. Throws UsageError. */
+  expandFlags?<Given extends SystemFlags>(given: Given): Given;
+  /** The coverage points that a campaign of random plans at this level must reach. */
+  coveragePoints?(level: number): readonly string[];
   /** Operator steps that the rig's `command` handles. */
   readonly operators?: readonly string[];
   /** Throws BAD_SCENARIO for a cluster whose options are valid alone but not together. */
@@ -61,6 +69,14 @@ export interface SystemDefinition extends Extensions {
   requireDevices?(spec: SystemSpec, needs: DeviceNeeds): void;
   /** The timeouts that decide how long a failover takes, in milliseconds by name. */
   timeouts?(spec: ClusterSpec): Readonly<Record<string, number>>;
+}
+
+export interface SystemFlags {
+  readonly system?: string | undefined;
+  readonly option?: Readonly<Record<string, string>> | undefined;
+  readonly workload?: string | undefined;
+  readonly site?: readonly string[] | undefined;
+  readonly plan?: string | undefined;
 }
 
 export interface PlannedRun {
@@ -96,6 +112,8 @@ export interface StartContext {
   readonly diskFaults?: readonly string[];
   /** Such faults may come. Devices are then used if this machine can provide them. */
   readonly mayBreakDisks?: boolean;
+  /** The share of simulated kills that wait for the middle of a host's next step. */
+  readonly killAtEffectPerMille?: number;
   /** The cluster number to try first. It decides the addresses. */
   readonly number?: number | undefined;
 }

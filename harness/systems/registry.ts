@@ -2,10 +2,16 @@
 
 import { resolve } from "node:path";
 import { BEDS, type BedName } from "../record/beds.ts";
-import type { StartContext, StartSystem, SystemDefinition } from "../rig/definition.ts";
+import type {
+  StartContext,
+  StartSystem,
+  SystemDefinition,
+  SystemFlags,
+} from "../rig/definition.ts";
 import type { Capability, ClusterSpec, Rig } from "../rig/rig.ts";
 import { timingOf } from "../rig/sites.ts";
 import { HarnessError } from "../support/errors.ts";
+import { UsageError } from "../support/usage-error.ts";
 import { defineSystem, recordedSystem } from "./adapter/definition.ts";
 import { importAdapter } from "./adapter/load.ts";
 import { etcd } from "./etcd.ts";
@@ -56,6 +62,20 @@ export async function loadSystem(
 
 export function hasCapability(choice: Pick<ClusterSpec, "system">, need: Capability): boolean {
   return systemOf(choice).capabilities.includes(need);
+}
+
+/** @throws UsageError for a shorthand flag that the chosen system does not have */
+export function expandSystemFlags<Given extends SystemFlags>(given: Given): Given {
+  const expanded = systemOf(given).expandFlags?.(given) ?? given;
+  if ((expanded.site ?? []).length === 0) return expanded;
+  const hint = "Example: --system ./docker-compose.yml --site a=app,cache --site b=db";
+  throw new UsageError("--site is for a compose file", hint);
+}
+
+/** The coverage points that a campaign at this level must reach. The level selects the system. */
+export function coveragePointsAt(level: number): readonly string[] {
+  const system = SYSTEMS.find((it) => it.level === level) ?? pair;
+  return system.coveragePoints?.(level) ?? [];
 }
 
 /** The methods of the system's client. Undefined for a system of VMs, whose guest decides. */

@@ -2,8 +2,12 @@
 
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { loadSystem, systemOf } from "../../../harness/systems/registry.ts";
-import { isComposeFile } from "../../../harness/systems/stack/file/config.ts";
+import {
+  expandSystemFlags,
+  hasCapability,
+  loadSystem,
+  systemOf,
+} from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { withCommandsAt } from "../../live/commands.ts";
 import { startConsole } from "../../live/console/console.ts";
@@ -17,12 +21,13 @@ import { placeOf } from "./place.ts";
 
 /** @returns the exit status: 0 after `down`, 130 after Ctrl-C */
 export async function upCommand(
-  given: UpOptions & { readonly console?: number | true; readonly workload?: string | undefined },
+  typed: UpOptions & { readonly console?: number | true; readonly workload?: string | undefined },
   shell: Shell,
 ): Promise<number> {
+  const given = expandSystemFlags(typed);
   const port = given.console === true ? 0 : given.console;
   const system = given.system === undefined ? undefined : await loadSystem(given.system, shell.cwd);
-  if (system !== undefined && systemOf({ system }).level !== 0) {
+  if (system !== undefined && hasCapability({ system }, "vm")) {
     throw new UsageError(
       "up --system is for adapters",
       "Use --level 1 for a pool, and 2 or 3 for a pair.",
@@ -57,7 +62,7 @@ export async function upCommand(
         );
     }
     const runDir = shortPath(status.runDir, shell.cwd);
-    const failureTimeoutMs = status.level === 0 ? undefined : failureTimeoutOf(spec);
+    const failureTimeoutMs = hasCapability(spec, "vm") ? failureTimeoutOf(spec) : undefined;
     const banner = { ...options, consoleUrl, runDir, place, failureTimeoutMs };
     if (!options.controller) shell.out(renderCluster(status, banner, shell.outScreen));
     else if (consoleUrl !== null) onProgress("for the web console's link, run `faultline console`");
@@ -68,9 +73,9 @@ export async function upCommand(
 }
 
 /** A protocol's URL has become an option by now. Only the console requests an HTTP one. */
-function requireProbedUrl(workload: string, system = "", consolePort?: number): void {
+function requireProbedUrl(workload: string, system?: string, consolePort?: number): void {
   const isHttp = /^https?:\/\//i.test(workload) && URL.canParse(workload);
-  if (isHttp && isComposeFile(system) && consolePort !== undefined) return;
+  if (isHttp && systemOf({ system }).hasContainers === true && consolePort !== undefined) return;
   throw new UsageError(
     "up --workload takes a URL that the console of a compose file measures",
     "Example: --system ./docker-compose.yml --console --workload http://app:8080/orders",

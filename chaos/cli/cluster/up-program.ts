@@ -1,6 +1,5 @@
 /** The options of `faultline up`. */
 import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
-import { withStackFlags } from "../../../harness/systems/stack/setup/flags.ts";
 import { MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "../../plan/choices.ts";
 import type { End } from "../shared/exit-status.ts";
 import type { Shell } from "../shared/shell.ts";
@@ -83,7 +82,7 @@ export function addUp(program: Command, shell: Shell, end: End): void {
     .option(...OUT)
     .action(async (options) => {
       const { upCommand } = await import("./up-command.ts");
-      end(await upCommand(withStackFlags(options), shell));
+      end(await upCommand(options, shell));
     });
 }
 

@@ -6,8 +6,7 @@ import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { loadSystem, starterOf } from "../../../harness/systems/registry.ts";
-import { withStackFlags } from "../../../harness/systems/stack/setup/flags.ts";
+import { expandSystemFlags, loadSystem, starterOf } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { findingsOf } from "../../../reports/limits/curves.ts";
@@ -50,7 +49,7 @@ interface Obtained {
 }
 
 export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise<number> {
-  const options = withStackFlags(given);
+  const options = expandSystemFlags(given);
   const { from } = options;
   const { sweep, folder, failure, commands } =
     from === undefined ? await measure(options, shell) : load({ ...options, from }, shell);

@@ -6,7 +6,7 @@ import { commitOf } from "../../../harness/record/origin.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
-import { listedMarks } from "../../../harness/systems/pair/sim/marks.ts";
+import { coveragePointsAt } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
@@ -94,7 +94,7 @@ async function simulate(
   const isShard = shard !== undefined;
   const isInterrupted = shell.signal.aborted;
   const own = summarizeCampaign(state, {
-    listed: listedMarks(level),
+    listed: coveragePointsAt(level),
     jobs,
     requireMarks,
     isShard,

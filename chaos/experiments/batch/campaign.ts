@@ -1,4 +1,5 @@
 /** A campaign's progress, saved in a file so that it can be resumed. */
+
 import { dirname } from "node:path";
 import {
   type CampaignFailure,
@@ -9,7 +10,7 @@ import { makeFolder } from "../../../harness/record/make-folder.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { listedMarks } from "../../../harness/systems/pair/sim/marks.ts";
+import { coveragePointsAt } from "../../../harness/systems/registry.ts";
 import type { Level } from "../../plan/system.ts";
 import type { RunOutcome } from "../../run/run.ts";
 import type { SeedRange } from "./types.ts";
@@ -132,7 +133,7 @@ export class Campaign {
   /** One line: seeds, speed, simulated time, coverage, failures. */
   progress(): string {
     const { level, done, first, last, simulatedUs, marks, failures, tookMs } = this.state();
-    const listed = listedMarks(level);
+    const listed = coveragePointsAt(level);
     const reached = listed.filter((mark) => (marks[mark] ?? 0) > 0).length;
     const hours = (simulatedUs / 3_600e6).toFixed(1);
     const pace = (done / Math.max(0.001, tookMs / 1_000)).toFixed(1);

@@ -3,7 +3,7 @@
 import { setImmediate } from "node:timers/promises";
 import { isSimulated, usesChildProcesses } from "../../../harness/record/beds.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
-import { isComposeFile } from "../../../harness/systems/stack/file/config.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunOutcome } from "../../run/run.ts";
@@ -67,7 +67,7 @@ export async function runBatch(
 
 /** Containers are not children of the harness, so they would not inherit its CPUs. */
 export function canBePinned({ bed, asked }: Task["scenario"]): boolean {
-  return usesChildProcesses(bed) && !isComposeFile(asked.system ?? "");
+  return usesChildProcesses(bed) && systemOf(asked).hasContainers !== true;
 }
 
 /** @param began `performance.now()` at the start of the run */

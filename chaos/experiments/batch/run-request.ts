@@ -6,8 +6,12 @@ import { commitOf } from "../../../harness/record/origin.ts";
 import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
-import { loadSystem, requireLoaded, systemOf } from "../../../harness/systems/registry.ts";
-import { withStackFlags } from "../../../harness/systems/stack/setup/flags.ts";
+import {
+  expandSystemFlags,
+  loadSystem,
+  requireLoaded,
+  systemOf,
+} from "../../../harness/systems/registry.ts";
 import { guestOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import type { BedName } from "../../plan/choices.ts";
@@ -60,7 +64,7 @@ export async function readRequest(
   typed: RunFlags,
   place: Place & { readonly packageRoot: string },
 ): Promise<RunRequest> {
-  const flags = withStackFlags(typed);
+  const flags = expandSystemFlags(typed);
   const system =
     flags.system === undefined ? undefined : await loadSystem(flags.system, place.cwd, place.env);
   const options = {

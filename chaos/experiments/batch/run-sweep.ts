@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { usesContainers } from "../../../harness/record/beds.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
+import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
 import { DOUBTS, decide } from "../../../reports/limits/decision.ts";
 import { brokenRequirement } from "../../../reports/limits/limit.ts";
@@ -52,7 +52,7 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
     objectives: method.objectives.map(({ text }) => text),
     rttsMs: sites.map(({ linkDelayMs }) => 2 * linkDelayMs),
     measurements: [],
-    ...(systemOf(system).level === 0 ? await describeSystem(run) : {}),
+    ...(hasCapability(system, "vm") ? {} : await describeSystem(run)),
     isCutShort: true,
   };
   try {

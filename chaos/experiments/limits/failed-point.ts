@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import type { ClusterSpec, DiskSource } from "../../../harness/rig/rig.ts";
 import { FAULTLINE, quoted } from "../../../harness/support/command-line.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
+import { hasCapability } from "../../../harness/systems/registry.ts";
 import { flagOf, type SweepFlags } from "./flags.ts";
 
 /** The start of a point's replay command. Its plan cannot express the experiment. */
@@ -29,7 +29,7 @@ const ZEROS = Buffer.alloc(CHUNK);
 export function pointReplay(typed: SweepFlags, spec: ClusterSpec): string {
   const { option = {}, workloadOption = {}, ...rest } = typed;
   const words = ["--rtt", `${spec.dr ?? 2 * spec.linkDelayMs}ms`];
-  if (systemOf(spec).level !== 0) words.push("--level", String(spec.level));
+  if (hasCapability(spec, "vm")) words.push("--level", String(spec.level));
   if (spec.dr !== undefined) words.push("--dr");
   for (const entry of Object.entries(option)) words.push("--option", entry.join("="));
   for (const entry of Object.entries(workloadOption))

@@ -3,7 +3,7 @@ import { median } from "simple-statistics";
 import type { Micros } from "../../../harness/record/types.ts";
 import { has } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
+import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
 import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
 import type { Experiment } from "./experiment.ts";
@@ -25,7 +25,7 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
   const { session, load } = experiment;
   const spec = session.plan.topology;
   const point: Measurement = {
-    level: systemOf(spec).level === 0 ? 0 : spec.level,
+    level: hasCapability(spec, "vm") ? spec.level : 0,
     setRttMs: spec.dr ?? 2 * spec.linkDelayMs,
     rttBeforeMs: 0,
     rttAfterMs: 0,

@@ -5,8 +5,7 @@ import { LOSS_STALL_MAX_MS } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { readDuration } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
-import { isComposeFile } from "../../../harness/systems/stack/file/config.ts";
+import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { CLUSTER_HOST } from "../../../harness/workload/clients/http.ts";
 import { isUrl } from "../../../harness/workload/registry.ts";
@@ -81,7 +80,7 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"]): Se
   const isRange = (flags.miles ?? flags.km ?? flags.rtt ?? "..").includes("..");
   // The page of a planner's question compares all three options.
   const isQuestion = rtts.length === 1 && (hasRequest || flags.link !== undefined);
-  const canDr = systemOf(system).level !== 0 && !isNative && (rtts[0] ?? 0) <= DR_RTT_MAX_MS;
+  const canDr = hasCapability(system, "pair") && !isNative && (rtts[0] ?? 0) <= DR_RTT_MAX_MS;
   return {
     system,
     sites: rtts.map((rtt) => sitesAt(rtt, flags)),
@@ -136,7 +135,7 @@ function descriptionOf(
   const request = flags.request ?? flags.workload;
   const hasLoss = (impairment?.lossPercent ?? 0) > 0;
   const timeoutMs = readDuration(flags.failureTimeout ?? "0") ?? 0;
-  const isHasty = hasLoss && systemOf(flags).level !== 0 && timeoutMs <= LOSS_STALL_MAX_MS;
+  const isHasty = hasLoss && hasCapability(flags, "vm") && timeoutMs <= LOSS_STALL_MAX_MS;
   const shown = ["link", "rate", "bootMs", ...LINK_FLAGS, ...SITE_FLAGS] as const;
   const url = workload !== undefined && isUrl(workload.name) ? new URL(workload.name) : null;
   const given = flags.rtt === undefined ? "distance" : "rtt";
@@ -151,7 +150,7 @@ function descriptionOf(
       ),
     ],
     ...(request === undefined ? {} : { request }),
-    ...(url === null || url.hostname === CLUSTER_HOST || isComposeFile(flags.system ?? "")
+    ...(url === null || url.hostname === CLUSTER_HOST || systemOf(flags).hasContainers === true
       ? {}
       : { isExternal: true }),
     bootMs: Math.round(read("bootMs", flags.bootMs ?? "0")),
@@ -231,12 +230,13 @@ function withTimeoutOption(flags: SweepFlags): SweepFlags {
 
 function systemFrom(flags: SweepFlags): SystemChoice {
   const choice = parseSystem({ system: flags.system, options: flags.option, guest: flags.guest });
-  const { name, capabilities, level } = systemOf(choice);
+  const { name, capabilities } = systemOf(choice);
   if (capabilities.includes("pair")) return choice;
   const example = "--system postgres --option promoteAfterMs=500";
   // Any distance needs two sites.
   systemOf(choice).validateRun?.({ ...choice, seed: 0, linkDelayMs: 1 }, { targets: [] });
-  if (level !== 0) throw badFlag(`${name} has one site, so no distance to sweep`, example);
+  if (capabilities.includes("vm"))
+    throw badFlag(`${name} has one site, so no distance to sweep`, example);
   const surplus = (["level", "bootMs", ...SITE_FLAGS] as const).find(
     (it) => it !== "quorumRtt" && flags[it] !== undefined,
   );

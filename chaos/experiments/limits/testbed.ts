@@ -4,7 +4,7 @@ import { isSimulated } from "../../../harness/record/beds.ts";
 import type { DialOptions, Session } from "../../../harness/rig/connection.ts";
 import type { Rig, SiteName } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
-import { startParts } from "../../../harness/systems/pair/sim/start-sim.ts";
+import { startSystem } from "../../../harness/systems/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { bedStarter } from "../../run/beds.ts";
 
@@ -39,12 +39,14 @@ export async function startTestbed(
   return testbedOf(await bedStarter(bed, { env })(topology, { ...context, scenario, plan }));
 }
 
-export function simulatedTestbed(plan: Plan, runDir: string | null): Testbed {
+export async function simulatedTestbed(plan: Plan, runDir: string): Promise<Testbed> {
   const { topology: spec, scenario } = plan;
   const { probePeriodMs } = plan.workload;
   // A kill that waits for a host's next step would let the WAN drain, and understate the RPO.
   const kills = spec.dr === undefined ? {} : { killAtEffectPerMille: 0 };
-  return testbedOf(startParts(spec, { scenario, runDir, probePeriodMs, ...kills }).rig);
+  return testbedOf(
+    await startSystem(plan.bed, spec, { scenario, runDir, env: {}, probePeriodMs, ...kills }),
+  );
 }
 
 function testbedOf(rig: Rig): Testbed {

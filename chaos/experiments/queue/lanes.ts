@@ -5,7 +5,6 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { isAdapterFile, systemOf } from "../../../harness/systems/registry.ts";
-import { composePaths, isComposeFile } from "../../../harness/systems/stack/file/config.ts";
 
 export interface Lane {
   /** As `keyOf` returns it. */
@@ -18,11 +17,10 @@ export interface Lane {
  * it anywhere, and two versions of it are never mixed in one report.
  */
 export function keyOf(system: string | undefined): string {
-  const { name } = systemOf({ system });
+  const { name, files } = systemOf({ system });
   if (system === undefined || !isAdapterFile(system)) return name;
   const hash = createHash("sha256");
-  for (const file of isComposeFile(system) ? composePaths(system, "/") : [system])
-    hash.update(readFileSync(file));
+  for (const file of files ?? [system]) hash.update(readFileSync(file));
   return `${name.replaceAll(/[^\w-]/g, "-")}-${hash.digest("hex").slice(0, 8)}`;
 }
 

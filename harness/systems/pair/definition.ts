@@ -5,6 +5,7 @@ import type { SystemDefinition } from "../../rig/definition.ts";
 import { timingOf } from "../../rig/sites.ts";
 import { nativeFindings } from "../vm/guests/native/findings.ts";
 import { pairMembersOf } from "./members.ts";
+import { listedMarks } from "./sim/marks.ts";
 
 export const pair: SystemDefinition = {
   name: "pair",
@@ -19,6 +20,7 @@ export const pair: SystemDefinition = {
     compose: async (spec, context) =>
       (await import("./real/start-real.ts")).startCompose(spec, context),
   },
+  coveragePoints: listedMarks,
   check: nativeFindings,
   contenders: {
     level2: (step) => ({ level: 2, steps: [step] }),

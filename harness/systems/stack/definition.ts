@@ -1,10 +1,13 @@
 /** Makes a system of a user's compose file. See docs/guides/stacks.md. */
+
 import { parse } from "node:path";
 import type { SystemDefinition } from "../../rig/definition.ts";
+import { composePaths } from "./file/config.ts";
 import type { Stack } from "./file/stack.ts";
 import { findingsOf } from "./findings.ts";
 import { operationsOfUrl } from "./setup/client-url.ts";
 import { refuseDiskFaults } from "./setup/devices.ts";
+import { withStackFlags } from "./setup/flags.ts";
 import { OPTIONS, optionsOf } from "./setup/options.ts";
 import { topologyOf, validate, validateRun } from "./setup/topology.ts";
 
@@ -17,6 +20,9 @@ export function recordedStack(path: string): SystemDefinition {
     capabilities: [],
     settings: ["switches", "linkDelayMs", "quorumRtt"],
     options: OPTIONS,
+    hasContainers: true,
+    files: composePaths(path, "/"),
+    expandFlags: withStackFlags,
     operationsFor: (spec) => operationsOfUrl(optionsOf(spec).client),
     // Nothing says which service could take over from which.
     hasTakeover: false,

@@ -82,7 +82,7 @@ await t.test("packet loss lengthens the tail, and a thin link lowers throughput"
 
 await t.test("a write that is acknowledged but not stored is counted as lost", async (t) => {
   const plan = planOfPoint("sim", planOf({ seed: 1, rtt: 2 }).topology);
-  const honest = simulatedTestbed(plan, null);
+  const honest = await simulatedTestbed(plan, "");
   const origin = { commit: "", replay: "" };
   const session = new ScriptedSession(honest.rig, { plan, record: unwrittenRecord(), ...origin });
   const bed: typeof honest = {

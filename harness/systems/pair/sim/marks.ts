@@ -113,8 +113,7 @@ const LOCKSTEP: ReadonlySet<string> = new Set([
 ]);
 
 /** Marks that a campaign of the profile `everything` lists when it never reached them. */
-export function listedMarks(level: 1 | 2 | 3): readonly string[] {
-  if (level === 1) return [];
+export function listedMarks(level: number): readonly string[] {
   return [...HOST_MARKS, ...SWITCH_MARKS].filter(
     (mark) => !(mark in BEYOND_PLANS) && (level === 3 || !LOCKSTEP.has(mark)),
   );

@@ -1,14 +1,6 @@
 /** `--site` and a URL as `--workload` are short forms of a stack's options. */
+import type { SystemFlags } from "../../../rig/definition.ts";
 import { UsageError } from "../../../support/usage-error.ts";
-import { isComposeFile } from "../file/config.ts";
-
-interface Flags {
-  readonly system?: string | undefined;
-  readonly option?: Readonly<Record<string, string>> | undefined;
-  readonly workload?: string | undefined;
-  readonly site?: readonly string[] | undefined;
-  readonly plan?: string | undefined;
-}
 
 const SITE_OPTIONS = new Map([
   ["a", "siteA"],
@@ -18,13 +10,9 @@ const SITE_OPTIONS = new Map([
 const EXAMPLE = "Example: --system ./docker-compose.yml --site a=app,cache --site b=db";
 
 /** @throws UsageError */
-export function withStackFlags<Given extends Flags>(given: Given): Given {
+export function withStackFlags<Given extends SystemFlags>(given: Given): Given {
   const { site = [], ...flags } = given;
-  const { system = "", workload = "" } = flags;
-  if (!isComposeFile(system)) {
-    if (site.length === 0) return given;
-    throw new UsageError("--site is for a compose file", EXAMPLE);
-  }
+  const { workload = "" } = flags;
   const option: Record<string, string> = { ...flags.option };
   for (const text of site) {
     const [, word = "", services] = /^(\w+)=(.+)$/.exec(text) ?? [];
