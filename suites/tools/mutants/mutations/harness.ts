@@ -33,4 +33,13 @@ export const HARNESS_MUTATIONS: readonly Mutation[] = [
       suite: "suites/harness/adapter/refusals.test.ts",
     },
   },
+  {
+    name: "a PostgreSQL shutdown is taken for a rollback",
+    rule: "history",
+    edits: [{ file: "harness/systems/postgres/client.ts", find: "|57P03|", replace: "|57P0.|" }],
+    beyondPlans: {
+      why: "The simulator runs no PostgreSQL",
+      suite: "suites/harness/workload/definite-failures.test.ts",
+    },
+  },
 ];

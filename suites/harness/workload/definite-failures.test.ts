@@ -1,0 +1,71 @@
+/**
+ * Which errors prove that a write had no effect. If another were recorded as a failure, a later
+ * read of the written value would be blamed on a correct server.
+ */
+import t from "tap";
+import { driver } from "../../../harness/systems/postgres/client.ts";
+import { isRefusal } from "../../../harness/systems/redis-sentinel.ts";
+import { DIALECTS } from "../../../harness/workload/clients/dialects.ts";
+import { respSession } from "../../../harness/workload/clients/resp-session.ts";
+import type { Answer, Connection } from "../../../harness/workload/connection.ts";
+
+const coded = (code: string): Error => Object.assign(new Error("error"), { code });
+
+await t.test("PostgreSQL: only a certain rollback is a failure", async (t) => {
+  const rolledBack = {
+    "25006": "read-only transaction",
+    "40001": "serialization failure",
+    "40P01": "deadlock",
+    "53300": "too many connections",
+    "57P03": "starting up",
+    "22012": "division by zero",
+    "23505": "unique violation",
+    "42P01": "undefined table",
+  };
+  const indeterminate = {
+    "57P01": "shutdown, which may come after the commit",
+    "57P02": "crash of another backend",
+    "57014": "query cancelled",
+    "40003": "statement completion unknown",
+    "08006": "connection failure",
+    "08007": "transaction resolution unknown",
+    "53100": "disk full while the commit record is written",
+    "58030": "I/O error",
+    XX000: "internal error",
+    ECONNRESET: "reset",
+    EPIPE: "broken pipe",
+  };
+  for (const [code, name] of Object.entries(rolledBack))
+    t.equal(driver.isRefusal?.(coded(code)), true, name);
+  for (const [code, name] of Object.entries(indeterminate))
+    t.equal(driver.isRefusal?.(coded(code)), false, name);
+  t.equal(driver.isRefusal?.(new Error("Connection terminated unexpectedly")), false);
+});
+
+await t.test("Redis: only a command that was not executed is a failure", async (t) => {
+  for (const message of [
+    "READONLY You can't write against a read only replica.",
+    "LOADING Redis is loading the dataset in memory",
+    "MASTERDOWN Link with MASTER is down",
+  ])
+    t.equal(isRefusal(new Error(message)), true, message);
+  for (const message of [
+    "Connection is closed.",
+    "read ECONNRESET",
+    "UNBLOCKED force unblock from blocking operation, instance state changed",
+    "ERR Error running script: READONLY You can't write against a read only replica.",
+  ])
+    t.equal(isRefusal(new Error(message)), false, message);
+});
+
+await t.test("a guest's error reply is a failure, unless its disk failed", async (t) => {
+  const kindOf = (answer: Answer): Promise<string> => {
+    const send: Connection["send"] = (_words, done) => done(answer);
+    const session = respSession({ send } as Connection, DIALECTS.sqlite);
+    return new Promise((resolve) => session.invoke("write", ["k", "v"], (it) => resolve(it.kind)));
+  };
+  const error = (text: string): Answer => ({ kind: "reply", reply: { kind: "error", text } });
+  t.equal(await kindOf(error("FULL database or disk is full")), "fail");
+  t.equal(await kindOf(error("IOERR disk I/O error")), "info");
+  t.equal(await kindOf({ kind: "lost", error: "TIMEOUT" }), "info");
+});
