@@ -87,6 +87,13 @@ export interface OwnClient {
   close(): unknown;
 }
 
+/**
+ * Holds the tables of the built-in clients and workloads, apart from the application's. Tables that
+ * may be on a server without schemas are also named `faultline_*`. The schema is not `faultline`,
+ * because PostgreSQL puts the schema that is named after a role first in that role's search path.
+ */
+export const OWN_SCHEMA = "faultline_data";
+
 export type Isolation = "serializable" | "repeatable-read" | "read-committed";
 export type Row = readonly (string | number | null)[];
 
@@ -102,8 +109,15 @@ export interface SystemClient {
   /** Empty for a missing key. */
   list(key: string): Promise<readonly string[]>;
   delete(key: string): Promise<unknown>;
-  /** Runs the statements as one transaction, and resolves to the rows of the last. */
-  sql(statements: readonly string[], isolation?: Isolation): Promise<readonly Row[]>;
+  /**
+   * Runs the statements as one transaction, and resolves to the rows of the last. With `schema`, a
+   * server that has schemas looks for tables only there.
+   */
+  sql(
+    statements: readonly string[],
+    isolation?: Isolation,
+    schema?: string,
+  ): Promise<readonly Row[]>;
   /** Runs SQL on the client's own connection, where a transaction can stay open between calls. */
   execute(sql: string): Promise<readonly Row[]>;
 }

@@ -1,15 +1,36 @@
 /** The client of PostgreSQL, as a system and as a guest. */
 import type { Pool, QueryArrayResult } from "pg";
-import type { ClientDriver, Isolation, Row, SystemClient } from "../../workload/contract.ts";
+import {
+  type ClientDriver,
+  type Isolation,
+  OWN_SCHEMA,
+  type Row,
+  type SystemClient,
+} from "../../workload/contract.ts";
 import { missingLibrary } from "../adapter/programs.ts";
 
 /** Besides `read` and `write`. */
 export const OPERATIONS = ["cas", "append", "list", "sql"] as const;
 
-export const TABLES = [
-  "CREATE TABLE IF NOT EXISTS lists (k text PRIMARY KEY, v text[])",
-  "CREATE TABLE IF NOT EXISTS kv (k text PRIMARY KEY, v text)",
-];
+export const KV = `${OWN_SCHEMA}.kv`;
+const LISTS = `${OWN_SCHEMA}.lists`;
+
+/**
+ * The lock keeps clients that start together from creating a table twice. `CREATE SCHEMA IF NOT
+ * EXISTS` would need the right to create schemas even where an administrator has created this one.
+ */
+export const CREATE_TABLES = `DO $$ BEGIN
+  PERFORM pg_advisory_xact_lock(hashtext('${OWN_SCHEMA}'));
+  IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = '${OWN_SCHEMA}') THEN
+    CREATE SCHEMA ${OWN_SCHEMA};
+  END IF;
+  CREATE TABLE IF NOT EXISTS ${LISTS} (k text PRIMARY KEY, v text[]);
+  CREATE TABLE IF NOT EXISTS ${KV} (k text PRIMARY KEY, v text);
+EXCEPTION WHEN insufficient_privilege THEN
+  RAISE insufficient_privilege USING MESSAGE = format(
+    'the role %1$I may not create the test tables: run CREATE SCHEMA ${OWN_SCHEMA} AUTHORIZATION %1$I, or name another role in the URL',
+    current_user);
+END $$`;
 
 /** Enough for the probe's writes in flight at the longest round trip. */
 export const POOL_SIZE = 56;
@@ -30,22 +51,22 @@ export function clientOf(pool: Pool): PostgresClient {
   const value = async <Value>(table: string, key: string): Promise<Value | undefined> =>
     (await pool.query<{ v: Value }>(`SELECT v FROM ${table} WHERE k = $1`, [key])).rows[0]?.v;
   return {
-    read: async (key) => (await value<string>("kv", key)) ?? null,
+    read: async (key) => (await value<string>(KV, key)) ?? null,
     write: (...row) =>
-      pool.query("INSERT INTO kv VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = $2", row),
+      pool.query(`INSERT INTO ${KV} VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = $2`, row),
     async cas(key, expected, next) {
       const { rowCount } = await (expected === null
-        ? pool.query("INSERT INTO kv VALUES ($1, $2) ON CONFLICT (k) DO NOTHING", [key, next])
-        : pool.query("UPDATE kv SET v = $2 WHERE k = $1 AND v = $3", [key, next, expected]));
+        ? pool.query(`INSERT INTO ${KV} VALUES ($1, $2) ON CONFLICT (k) DO NOTHING`, [key, next])
+        : pool.query(`UPDATE ${KV} SET v = $2 WHERE k = $1 AND v = $3`, [key, next, expected]));
       return rowCount === 1;
     },
     append: (...row) =>
       pool.query(
-        "INSERT INTO lists VALUES ($1, ARRAY[$2]) ON CONFLICT (k) DO UPDATE SET v = lists.v || excluded.v",
+        `INSERT INTO ${LISTS} VALUES ($1, ARRAY[$2]) ON CONFLICT (k) DO UPDATE SET v = lists.v || excluded.v`,
         row,
       ),
-    list: async (key) => (await value<string[]>("lists", key)) ?? [],
-    sql: (statements, isolation) => transaction(pool, statements, isolation),
+    list: async (key) => (await value<string[]>(LISTS, key)) ?? [],
+    sql: (...args) => transaction(pool, ...args),
     close: () => pool.end(),
   };
 }
@@ -55,6 +76,7 @@ async function transaction(
   pool: Pool,
   statements: readonly string[],
   isolation: Isolation = "serializable",
+  schema?: string,
 ): Promise<readonly Row[]> {
   const level = `SET TRANSACTION ISOLATION LEVEL ${isolation.replace("-", " ")}`;
   const connection = await pool.connect();
@@ -63,7 +85,11 @@ async function transaction(
   connection.on("error", ignore);
   let isBroken = false;
   try {
-    const text = [level, ...statements].join("; ");
+    const path =
+      schema === undefined
+        ? []
+        : [`SET LOCAL search_path = ${connection.escapeIdentifier(schema)}`];
+    const text = [level, ...path, ...statements].join("; ");
     const results: unknown = await connection.query({ text, rowMode: "array" });
     return ([results].flat().at(-1) as QueryArrayResult<Row[number][]>).rows;
   } catch (error: unknown) {
@@ -83,9 +109,7 @@ export const driver: ClientDriver = {
     const fixed = { host, port, ssl: false, options: "-c application_name=faultline" };
     const pool = new library.Pool({ ...(settings as object), ...fixed, max: POOL_SIZE });
     pool.on("error", () => undefined);
-    // The lock keeps clients that start together from creating a table twice.
-    const create = ["SELECT pg_advisory_xact_lock(1)", ...TABLES].join("; ");
-    await pool.query(create).catch(async (error: unknown) => {
+    await pool.query(CREATE_TABLES).catch(async (error: unknown) => {
       await pool.end();
       throw error;
     });

@@ -6,7 +6,7 @@
 import type { Pool } from "pg";
 import { within } from "../../bed/process/deadline.ts";
 import type { AdapterCluster, AdapterNode } from "../adapter/adapter.ts";
-import { TABLES } from "./client.ts";
+import { CREATE_TABLES, KV } from "./client.ts";
 
 const QUERY_MAX_MS = 3_000;
 
@@ -55,15 +55,15 @@ export class Failover {
     const streaming =
       "SELECT FROM pg_stat_replication WHERE application_name = 'walreceiver' AND state = 'streaming'";
     if (!(await ask(streaming))) return;
-    for (const table of TABLES) await ask(table);
+    await ask(CREATE_TABLES);
     if (this.#cluster.options["replication"] === "sync") {
       await ask("ALTER SYSTEM SET synchronous_standby_names = 'walreceiver'");
       await ask("SELECT pg_reload_conf()");
       if (!(await ask(`${streaming} AND sync_state = 'sync'`))) return;
       // Once this commit returns, the standby has every earlier one.
-      await ask("INSERT INTO kv VALUES ('', '') ON CONFLICT (k) DO UPDATE SET v = ''");
+      await ask(`INSERT INTO ${KV} VALUES ('', '') ON CONFLICT (k) DO UPDATE SET v = ''`);
     }
-    await this.#hasRows(this.#standby.address, "SELECT FROM kv LIMIT 1");
+    await this.#hasRows(this.#standby.address, `SELECT FROM ${KV} LIMIT 1`);
     await this.#reachPrimary();
     this.isArmed = true;
   }

@@ -1,7 +1,7 @@
 /** Transfers between accounts in SQL transactions. Every read must show the same total. */
 import { bankChecker } from "../../check/transactions/bank.ts";
 import { transfersChecker } from "../../check/transactions/transfers.ts";
-import type { Call, Isolation, WorkloadDefinition } from "../contract.ts";
+import { type Call, type Isolation, OWN_SCHEMA, type WorkloadDefinition } from "../contract.ts";
 import { randomPause } from "./register.ts";
 
 const ACCOUNTS = 8;
@@ -31,7 +31,7 @@ export const bank: WorkloadDefinition = {
     finalReads: () => [{ f: "read" }],
   }),
   async invoke(client, call, { isolation }) {
-    const rows = await client.sql(statementsOf(call), isolation as Isolation);
+    const rows = await client.sql(statementsOf(call), isolation as Isolation, OWN_SCHEMA);
     return call.f === "read" ? rows.map(([balance]) => Number(balance)) : null;
   },
   checkers: [
@@ -44,20 +44,20 @@ export const bank: WorkloadDefinition = {
 };
 
 function statementsOf({ f, value }: Call): readonly string[] {
-  if (f === "read") return ["SELECT balance FROM accounts ORDER BY id"];
+  if (f === "read") return ["SELECT balance FROM faultline_accounts ORDER BY id"];
   if (f === "open") {
     const rows = (value as readonly number[]).map((balance, id) => `(${id}, ${balance})`);
     return [
-      "CREATE TABLE IF NOT EXISTS accounts (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL)",
-      `INSERT INTO accounts VALUES ${rows.join(", ")} ON CONFLICT (id) DO NOTHING`,
+      "CREATE TABLE IF NOT EXISTS faultline_accounts (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL)",
+      `INSERT INTO faultline_accounts VALUES ${rows.join(", ")} ON CONFLICT (id) DO NOTHING`,
     ];
   }
   const { from, to, amount } = value as unknown as Transfer;
   // The subquery reads the balance as an application would, so weak isolation can lose an update.
   // Accounts are updated in the order of their ids, which prevents deadlocks.
   return [Math.min(from, to), Math.max(from, to)].map((id) => {
-    const balance = `(SELECT balance FROM accounts WHERE id = ${id})`;
+    const balance = `(SELECT balance FROM faultline_accounts WHERE id = ${id})`;
     const change = `${id === from ? "-" : "+"} ${amount}`;
-    return `UPDATE accounts SET balance = ${balance} ${change} WHERE id = ${id}`;
+    return `UPDATE faultline_accounts SET balance = ${balance} ${change} WHERE id = ${id}`;
   });
 }

@@ -1,7 +1,7 @@
 /** SQL transactions that append to some lists and then read others. */
 import { ISOLATION_LEVELS } from "../../check/transactions/anomalies.ts";
 import { listAppendChecker } from "../../check/transactions/list-append.ts";
-import type { Call, Isolation, WorkloadDefinition } from "../contract.ts";
+import { type Call, type Isolation, OWN_SCHEMA, type WorkloadDefinition } from "../contract.ts";
 import { randomPause } from "./register.ts";
 
 /** Few enough that transactions conflict. */
@@ -54,7 +54,7 @@ export const listAppend: WorkloadDefinition = {
     const steps = value as readonly Step[];
     // SQL has no word for snapshot isolation. PostgreSQL calls it repeatable read.
     const level = isolation === "snapshot-isolation" ? "repeatable-read" : (isolation as Isolation);
-    const rows = await client.sql(statementsOf(steps), level);
+    const rows = await client.sql(statementsOf(steps), level, OWN_SCHEMA);
     const lists = new Map(
       rows.map(([key, text]) => [Number(key), String(text).split(" ").map(Number)]),
     );
@@ -66,13 +66,15 @@ export const listAppend: WorkloadDefinition = {
 /** A client returns the rows of the last statement only, so one statement does all the reads. */
 function statementsOf(steps: readonly Step[]): readonly string[] {
   if (steps.length === 0)
-    return ["CREATE TABLE IF NOT EXISTS appends (k INTEGER PRIMARY KEY, v TEXT)"];
-  const upsert = "ON CONFLICT (k) DO UPDATE SET v = appends.v || ' ' || excluded.v";
+    return ["CREATE TABLE IF NOT EXISTS faultline_appends (k INTEGER PRIMARY KEY, v TEXT)"];
+  const upsert = "ON CONFLICT (k) DO UPDATE SET v = faultline_appends.v || ' ' || excluded.v";
   const read = steps.flatMap(([f, key]) => (f === "r" ? [key] : []));
   return [
     ...steps.flatMap(([f, key, element]) =>
-      f === "append" ? [`INSERT INTO appends VALUES (${key}, '${element}') ${upsert}`] : [],
+      f === "append"
+        ? [`INSERT INTO faultline_appends VALUES (${key}, '${element}') ${upsert}`]
+        : [],
     ),
-    `SELECT k, v FROM appends WHERE k IN (${read.join(", ")})`,
+    `SELECT k, v FROM faultline_appends WHERE k IN (${read.join(", ")})`,
   ];
 }

@@ -34,10 +34,12 @@ export const openTransaction: WorkloadDefinition = {
     };
   },
   async invoke(client, { f, value }) {
-    if (f === "create") return client.execute("CREATE TABLE IF NOT EXISTS ledger (n INTEGER)");
-    if (f === "count") return (await client.execute("SELECT count(*) FROM ledger")).flat();
-    if (f === "read-ledger") return (await client.execute("SELECT n FROM ledger")).flat();
-    const begin = `BEGIN IMMEDIATE; INSERT INTO ledger VALUES (${Number(value) + 1})`;
+    if (f === "create")
+      return client.execute("CREATE TABLE IF NOT EXISTS faultline_ledger (n INTEGER)");
+    if (f === "count")
+      return (await client.execute("SELECT count(*) FROM faultline_ledger")).flat();
+    if (f === "read-ledger") return (await client.execute("SELECT n FROM faultline_ledger")).flat();
+    const begin = `BEGIN IMMEDIATE; INSERT INTO faultline_ledger VALUES (${Number(value) + 1})`;
     // Pipelined, so that there is no moment without an open transaction.
     const [isCommitted] = await Promise.all([
       commit(client),

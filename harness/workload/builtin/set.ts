@@ -1,6 +1,6 @@
 /** Adds unique numbers to an SQL table, and reads them all at the end. */
 import { setChecker } from "../../check/transactions/set.ts";
-import type { WorkloadDefinition } from "../contract.ts";
+import { OWN_SCHEMA, type WorkloadDefinition } from "../contract.ts";
 import { randomPause } from "./register.ts";
 
 export const set: WorkloadDefinition = {
@@ -20,9 +20,11 @@ export const set: WorkloadDefinition = {
     };
   },
   async invoke(client, { f, value }) {
-    if (f === "read") return (await client.sql(["SELECT n FROM elements"])).map(([n]) => Number(n));
-    const create = "CREATE TABLE IF NOT EXISTS elements (n INTEGER PRIMARY KEY)";
-    await client.sql([f === "open" ? create : `INSERT INTO elements VALUES (${Number(value)})`]);
+    const sql = (statement: string) => client.sql([statement], "serializable", OWN_SCHEMA);
+    if (f === "read")
+      return (await sql("SELECT n FROM faultline_elements")).map(([n]) => Number(n));
+    const create = "CREATE TABLE IF NOT EXISTS faultline_elements (n INTEGER PRIMARY KEY)";
+    await sql(f === "open" ? create : `INSERT INTO faultline_elements VALUES (${Number(value)})`);
     return null;
   },
   checkers: [setChecker],

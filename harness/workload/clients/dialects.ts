@@ -67,11 +67,11 @@ const redis: Dialect = {
   },
 };
 
-const KV_TABLE = "CREATE TABLE IF NOT EXISTS kv (k TEXT PRIMARY KEY, v TEXT)";
+const KV_TABLE = "CREATE TABLE IF NOT EXISTS faultline_kv (k TEXT PRIMARY KEY, v TEXT)";
 const quote = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 const onTable = (statement: string): readonly string[] => ["SQL", `${KV_TABLE}; ${statement}`];
 const insert = (key: string, value: string, otherwise: string): string =>
-  `INSERT INTO kv VALUES (${quote(key)}, ${quote(value)}) ON CONFLICT (k) DO ${otherwise}`;
+  `INSERT INTO faultline_kv VALUES (${quote(key)}, ${quote(value)}) ON CONFLICT (k) DO ${otherwise}`;
 
 function cellOf(reply: Reply): string | number | null | undefined {
   if (reply.kind === "integer") return reply.value;
@@ -96,7 +96,7 @@ const sqlWrite = {
 const sqlite: Dialect = {
   ping,
   read: {
-    command: (key: string) => onTable(`SELECT v FROM kv WHERE k = ${quote(key)}`),
+    command: (key: string) => onTable(`SELECT v FROM faultline_kv WHERE k = ${quote(key)}`),
     result(reply) {
       const rows = rowsIn(reply);
       const value = rows?.[0]?.[0] ?? null;
@@ -109,7 +109,7 @@ const sqlite: Dialect = {
     command(key: string, expected: string | null, value: string) {
       if (expected === null) return onTable(insert(key, value, "NOTHING RETURNING 1"));
       const condition = `k = ${quote(key)} AND v = ${quote(expected)}`;
-      return onTable(`UPDATE kv SET v = ${quote(value)} WHERE ${condition} RETURNING 1`);
+      return onTable(`UPDATE faultline_kv SET v = ${quote(value)} WHERE ${condition} RETURNING 1`);
     },
     result: (reply) => rowsIn(reply)?.some(() => true),
   },
