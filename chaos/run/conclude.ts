@@ -36,7 +36,7 @@ export function conclude(run: EndedRun): VerdictDocument {
   const failure = run.failure ?? history.failure;
   const { bed } = plan;
   const head = { ...identityOf(plan), proxy: rig?.proxy ?? "none (not started)", commit, replay };
-  if (isRuleOfCore(failure, plan)) {
+  if (isCoreInvariant(failure, plan)) {
     const at = rig?.now() ?? 0;
     const detail = "an assertion failed in the simulated process";
     record.add({ at, source: "invariant", what: "violation", name: failure.message, detail });
@@ -84,7 +84,7 @@ function spaceFailure(folder: string): HarnessError | null {
 }
 
 /** A simulated core runs in this process. Its violations are findings, not harness errors. */
-function isRuleOfCore(failure: unknown, { bed }: Plan): failure is Error {
+function isCoreInvariant(failure: unknown, { bed }: Plan): failure is Error {
   return isSimulated(bed) && failure instanceof Error && failure.name === "InvariantViolation";
 }
 

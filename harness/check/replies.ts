@@ -2,17 +2,17 @@
 import type { CheckResult, HistoryLine } from "../record/types.ts";
 import { notJudged } from "./verdict.ts";
 
-/** As clients name it (harness/workload/choice.ts, connection.ts). */
-const STRANGE = "BAD_REPLY";
+/** The prefix of the error that a client records for a reply that does not match its command. */
+const BAD_REPLY = "BAD_REPLY";
 
 export function checkReplies(lines: readonly HistoryLine[]): CheckResult {
   const name = "replies";
   const ends = lines.filter(({ type }) => type === "ok" || type === "fail" || type === "info");
   if (ends.length === 0) return notJudged(name, "no command ended");
-  const strange = lines.find((line) => line.type === "info" && line.error.startsWith(STRANGE));
-  if (strange?.type !== "info")
+  const unexpected = lines.find((line) => line.type === "info" && line.error.startsWith(BAD_REPLY));
+  if (unexpected?.type !== "info")
     return { name, verdict: "pass", why: `${ends.length} commands, no unexpected reply` };
-  const when = (strange.at / 1_000).toFixed(3);
-  const why = `operation ${strange.op} ended at ${when} ms with ${strange.error}`;
+  const when = (unexpected.at / 1_000).toFixed(3);
+  const why = `operation ${unexpected.op} ended at ${when} ms with ${unexpected.error}`;
   return { name, verdict: "fail", why };
 }

@@ -56,13 +56,13 @@ const SUSPICION_MARGIN = 16;
 /** A stalled disk or a lost quorum service is declared at least this long after a silent peer. */
 const AFTER_SILENCE = 400;
 
-const beatFor = (roundTrip: Milliseconds): Milliseconds => Math.max(25, roundTrip / 2);
+const heartbeatFor = (roundTrip: Milliseconds): Milliseconds => Math.max(25, roundTrip / 2);
 const claimWaitFor = (lease: Milliseconds): Milliseconds =>
   Math.ceil((lease * (1 + RATE_BOUND)) / (1 - RATE_BOUND));
 
 /** A lease must outlast three heartbeats, a round trip and two late ticks. */
 export function shortestLease(roundTrip: Milliseconds): Milliseconds {
-  return Math.ceil(3 * beatFor(roundTrip) + roundTrip + 2 * LATE_TICK);
+  return Math.ceil(3 * heartbeatFor(roundTrip) + roundTrip + 2 * LATE_TICK);
 }
 
 /** A peer may be suspected only after its lease has ended, and never for a few late ticks. */
@@ -88,7 +88,7 @@ export function timingFor(distance: Distance, chosen: ChosenTimeouts = {}): Timi
   const diskStall = Math.max(1_000, silence + AFTER_SILENCE);
   return checkTiming(
     {
-      beat: beatFor(r),
+      beat: heartbeatFor(r),
       lease,
       rateBound: RATE_BOUND,
       claimWait,

@@ -20,7 +20,7 @@ import type { ControlDone, ControlRequest } from "../wire/control.ts";
 import { hardwareFaults } from "../wire/hardware.ts";
 import { level } from "../wire/identity.ts";
 import { type Parsed, refuse } from "../wire/parsed.ts";
-import { type GreetedServer, listenGreeted, type Self } from "./greeted-server.ts";
+import { type HandshakeServer, listenWithHandshake, type Self } from "./handshake-server.ts";
 import type { Link } from "./link.ts";
 import type { Fields, Reporter } from "./reporter.ts";
 
@@ -97,7 +97,7 @@ export function serveControl({
   self,
   reporter,
   handlers,
-}: ControlOptions): Promise<GreetedServer> {
+}: ControlOptions): Promise<HandshakeServer> {
   const answer = (link: Link, id: number, fields: Fields): void => {
     const done: ControlDone = { kind: "done", id, fields };
     link.send(JSON.stringify(done));
@@ -111,7 +111,7 @@ export function serveControl({
     }
     handle(parsed.value, handlers, (fields) => answer(link, parsed.value.id, fields));
   };
-  return listenGreeted({
+  return listenWithHandshake({
     endpoint,
     self,
     kind: "text",

@@ -12,7 +12,7 @@ import {
 } from "../wire/hello.ts";
 import { type Parsed, refuse } from "../wire/parsed.ts";
 import type { DialQueue, DialResult } from "./dial-queue.ts";
-import type { Self } from "./greeted-server.ts";
+import type { Self } from "./handshake-server.ts";
 import { createLink, type Link, type LinkHandlers } from "./link.ts";
 
 export interface DiallerOptions {

@@ -6,7 +6,7 @@ import type { HostId } from "../core/identity.ts";
 import type { Endpoint } from "../ports/process-file.ts";
 import { FRAME_BYTES_MAX } from "../wire/envelope.ts";
 import { type Parsed, refuse } from "../wire/parsed.ts";
-import { listenGreeted, type Self } from "./greeted-server.ts";
+import { listenWithHandshake, type Self } from "./handshake-server.ts";
 import type { Link } from "./link.ts";
 import type { Reporter } from "./reporter.ts";
 
@@ -33,7 +33,7 @@ export async function acceptHosts<Frame>(
   const { endpoint, self, reporter } = options;
   const links = new Map<number, Link>();
   let lastConn = 0;
-  await listenGreeted({
+  await listenWithHandshake({
     endpoint,
     self,
     kind: "binary",

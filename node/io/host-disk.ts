@@ -173,18 +173,18 @@ function createHostDisk(
     device.flush((error) => {
       for (const { done } of batch) done(error);
       isFlushing = false;
-      goOn();
+      continueQueues();
     });
   }
 
-  function goOn(): void {
+  function continueQueues(): void {
     if (!isFlushing && commits.length > 0) flushNext();
     while (!isFlushing && reads.length > 0) reads.shift()?.();
   }
 
   function whenFlushed(read: () => void): void {
     reads.push(read);
-    goOn();
+    continueQueues();
   }
 
   function exclusively<Result>(task: () => Promise<Result>, done: (result: Result) => void): void {
@@ -193,7 +193,7 @@ function createHostDisk(
       void task().then((result) => {
         isFlushing = false;
         done(result);
-        goOn();
+        continueQueues();
       });
     });
   }
@@ -225,7 +225,7 @@ function createHostDisk(
     },
     commit(ops, done) {
       commits.push({ ops, done });
-      goOn();
+      continueQueues();
     },
     readBlocks(volume, lbas, done) {
       const read = (): void => done(attempt(() => store.readBlocks(volume, lbas)));

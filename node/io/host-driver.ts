@@ -139,7 +139,7 @@ function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): vo
     case "check-disk":
     case "probe-disk":
     case "reload-disk":
-      tellDisk(effect, options, loop);
+      sendToDisk(effect, options, loop);
       return;
     case "machine-start":
     case "machine-run":
@@ -147,7 +147,7 @@ function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): vo
     case "machine-read":
     case "machine-restore":
     case "machine-stop":
-      tellMachine(effect, machine);
+      sendToMachine(effect, machine);
       return;
     case "need-ids":
       // The core needs the ids within its next few steps.
@@ -166,7 +166,7 @@ function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): vo
   }
 }
 
-function tellDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop): void {
+function sendToDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop): void {
   const { disk, links } = options;
   switch (effect.kind) {
     case "commit": {
@@ -231,7 +231,7 @@ function maintainDisk(effect: DiskUpkeepEffect, disk: HostDisk, { dispatch }: Lo
   }
 }
 
-function tellMachine(
+function sendToMachine(
   effect: Extract<HostEffect, { readonly kind: `machine-${string}` }>,
   machine: MachineClient,
 ): void {

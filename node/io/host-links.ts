@@ -19,7 +19,7 @@ import { encodeQuorumRequest, parseQuorumAnswer } from "../wire/quorum.ts";
 import { FROM_SWITCH, TO_SWITCH } from "../wire/series.ts";
 import { createDialQueue, type DialQueue } from "./dial-queue.ts";
 import { startDialler } from "./dialler.ts";
-import { type GreetedServer, listenGreeted, type Self } from "./greeted-server.ts";
+import { type HandshakeServer, listenWithHandshake, type Self } from "./handshake-server.ts";
 import { createLanSender, type LanSender } from "./lan-sender.ts";
 import type { Link, LinkHandlers } from "./link.ts";
 import type { Reporter } from "./reporter.ts";
@@ -189,12 +189,12 @@ function listenAt(
   endpoint: Endpoint,
   { file, self, reporter }: HostLinksOptions,
   connections: Connections,
-): Promise<GreetedServer> {
+): Promise<HandshakeServer> {
   const paths = file.paths.filter(({ listen }) => isSame(listen, endpoint));
   const places = paths.flatMap((path) => placesOf(path, file.vms));
   const placeOf = ({ name, path }: Hello): PathPlace | undefined =>
     places.find((place) => place.peer === name && pathName(place) === path);
-  return listenGreeted({
+  return listenWithHandshake({
     endpoint,
     self,
     kind: "binary",

@@ -18,7 +18,7 @@ import type { RoleOptions, RunningRole } from "./running-process.ts";
  * least twice the preset's longest round trip, which is two heartbeat intervals.
  */
 const QUIET_MS_MIN = 50;
-const QUIET_BEATS = 4;
+const QUIET_HEARTBEATS = 4;
 /** How long to wait for the peer's write acknowledgements, since a dead peer never sends them. */
 const PEER_MS_MAX = 2_000;
 const QUIESCE_POLL_MS = 5;
@@ -39,9 +39,9 @@ export async function runHost(
     self: options.self,
     reporter,
     events: {
-      up: (place, conn) => tellOf(hosted, place, (it) => changeOf(it, "up", conn)),
-      down: (place, conn) => tellOf(hosted, place, (it) => changeOf(it, "down", conn)),
-      refused: (place) => tellOf(hosted, place, refusalOf),
+      up: (place, conn) => dispatchLinkEvent(hosted, place, (it) => changeOf(it, "up", conn)),
+      down: (place, conn) => dispatchLinkEvent(hosted, place, (it) => changeOf(it, "down", conn)),
+      refused: (place) => dispatchLinkEvent(hosted, place, refusalOf),
       frame(place, conn, arrived) {
         const vm = find(arrived.frame.vm);
         if (vm === undefined) return reporter.mark("frame of an unknown VM");
@@ -93,7 +93,7 @@ export async function runHost(
 }
 
 /** A connection to the peer concerns one VM; services and switches concern all. */
-function tellOf(
+function dispatchLinkEvent(
   hosted: readonly Hosted[],
   place: Place,
   inputFor: (place: Place) => HostInput | null,
@@ -167,14 +167,17 @@ interface Quiescing {
 function quiesce({ hosted, links, file }: Quiescing, done: (fields: Fields) => void): void {
   links.pauseSwitches();
   for (const { machine } of hosted) machine.native?.setHeld(true);
-  const quietMs = Math.max(QUIET_MS_MIN, QUIET_BEATS * file.timing.beat);
+  const quietMs = Math.max(QUIET_MS_MIN, QUIET_HEARTBEATS * file.timing.beat);
   const askedAt = monotonicMs();
   const poll = setInterval(() => {
     const since = Math.max(askedAt, ...hosted.map(({ driver }) => driver.workedAt));
     const isPatient = monotonicMs() - askedAt < PEER_MS_MAX;
     const isIdle = hosted.every(
       ({ core, device, disk, machine }) =>
-        device.isIdle && disk.isIdle && machine.isIdle && !(isPatient && core.peek().isOwing),
+        device.isIdle &&
+        disk.isIdle &&
+        machine.isIdle &&
+        !(isPatient && core.peek().hasPendingWrites),
     );
     if (!isIdle || monotonicMs() - since < quietMs) return;
     clearInterval(poll);

@@ -8,7 +8,7 @@ import type { WebSocket } from "ws";
 /** Above this send backlog, the connection is closed if the peer stalls (it may be stopped). */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** A peer counts as stalled once it has read nothing for this long. */
-const STANDS_STILL_MS = 3_000;
+const STALLED_AFTER_MS = 3_000;
 /** Messages sent in one event loop turn are written in batches of about this size. */
 const CORKED_BYTES_MAX = 1024 * 1024;
 
@@ -88,7 +88,7 @@ export function createLink(
     const bytes = sentBytes - waiting;
     const now = performance.now();
     if (taken === null || bytes > taken.bytes) taken = { bytes, at: now };
-    return now - taken.at > STANDS_STILL_MS;
+    return now - taken.at > STALLED_AFTER_MS;
   };
   const close = (): void => {
     isOpen = false;

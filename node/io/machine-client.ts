@@ -123,7 +123,7 @@ export function createMachineClient(given: MachineClientOptions): MachineClient 
     return machine;
   }
 
-  function tellIfRunning({ id }: VmBoot, message: ToWorker): void {
+  function postIfRunning({ id }: VmBoot, message: ToWorker): void {
     if (running?.vmBoot.id === id) post(running.worker, message);
   }
 
@@ -149,16 +149,16 @@ export function createMachineClient(given: MachineClientOptions): MachineClient 
       if (running.dead !== null) failRun(running, options);
       else post(running.worker, { kind: "run", entries: packEntries(entries) });
     },
-    freeze: (vmBoot) => tellIfRunning(vmBoot, { kind: "freeze" }),
-    read: (vmBoot) => tellIfRunning(vmBoot, { kind: "read" }),
+    freeze: (vmBoot) => postIfRunning(vmBoot, { kind: "freeze" }),
+    read: (vmBoot) => postIfRunning(vmBoot, { kind: "read" }),
     restore(vmBoot, parts) {
       const machine = replace(vmBoot);
       machine.isReady = true;
       machine.runFrom = 1;
       giveParts(machine.worker, parts, () => running === machine);
     },
-    flip: (at) => tellAny(running, { kind: "flip", at }),
-    crash: () => tellAny(running, { kind: "crash" }),
+    flip: (at) => postToAny(running, { kind: "flip", at }),
+    crash: () => postToAny(running, { kind: "crash" }),
     pause(done) {
       if (running === null || running.pausing !== null || running.dead !== null) done(false);
       else pause(running, gate, done);
@@ -280,7 +280,7 @@ function spawn({ wasm, spec, gate, fatal, compiled }: Threads): Worker {
 
 function listen(machine: Running, options: MachineClientOptions): void {
   const { worker } = machine;
-  worker.on("message", (message: FromWorker) => takeMessage(machine, message, options));
+  worker.on("message", (message: FromWorker) => onMessage(machine, message, options));
   const die = (why: string): void => {
     machine.dead ??= why;
     machine.pausing?.(false);
@@ -293,7 +293,7 @@ function listen(machine: Running, options: MachineClientOptions): void {
   worker.on("exit", () => die("the machine's thread ended"));
 }
 
-function takeMessage(machine: Running, message: FromWorker, options: MachineClientOptions): void {
+function onMessage(machine: Running, message: FromWorker, options: MachineClientOptions): void {
   switch (message.kind) {
     case "loaded":
     case "refused":
@@ -352,7 +352,7 @@ function failRun(machine: Running, { result }: MachineClientOptions): void {
   });
 }
 
-function tellAny(running: Running | null, message: ToWorker): boolean {
+function postToAny(running: Running | null, message: ToWorker): boolean {
   if (running !== null) post(running.worker, message);
   return running !== null;
 }

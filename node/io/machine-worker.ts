@@ -62,7 +62,7 @@ port.on("message", (message: ToWorker) => {
       return;
     }
     case "run":
-      if (machine !== null) tellResult(machine.run(unpackEntries(message.entries)));
+      if (machine !== null) postResult(machine.run(unpackEntries(message.entries)));
       return;
     case "freeze":
       machine?.freeze();
@@ -97,7 +97,7 @@ function reserveLater(of: Machine): void {
   }, RESERVE_EVERY_MS);
 }
 
-function tellResult(result: MachineResult): void {
+function postResult(result: MachineResult): void {
   const packed = packResult(result);
   post({ kind: "result", result: packed }, [packed.buffer]);
 }

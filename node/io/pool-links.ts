@@ -7,7 +7,7 @@ import { type Parsed, refuse } from "../wire/parsed.ts";
 import { parsePoolMessage } from "../wire/pool.ts";
 import { parseFromSwitch } from "../wire/switch.ts";
 import { startDialler } from "./dialler.ts";
-import { listenGreeted } from "./greeted-server.ts";
+import { listenWithHandshake } from "./handshake-server.ts";
 import type { Link, LinkHandlers } from "./link.ts";
 import type { RoleOptions } from "./running-process.ts";
 
@@ -33,7 +33,7 @@ export class PoolLinks {
     const endpoints = new Map(incoming.map(({ listen }) => [JSON.stringify(listen), listen]));
     for (const endpoint of endpoints.values()) {
       if (endpoint === null) continue;
-      await listenGreeted({
+      await listenWithHandshake({
         endpoint,
         self,
         kind: "binary",

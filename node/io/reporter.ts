@@ -23,7 +23,7 @@ const WAITING_LOG_MAX = 1_024 * 1_024;
  * Events replayed per event loop turn. Replaying all at once would block the host for a second, and
  * its peer would declare it dead.
  */
-const TOLD_AT_ONCE = 500;
+const REPLAYED_AT_ONCE = 500;
 
 type Listener = (event: ControlEvent) => void;
 
@@ -52,8 +52,8 @@ export function createReporter(logFile: string): Reporter {
     seq += 1;
     const reported: ControlEvent = { kind: "event", seq, atUs: monotonicUs(), what, fields };
     // A switch repeats this count for as long as clients send requests.
-    const isPassing = what === "outputs" && listeners.size > 0;
-    if (!isPassing || [...listeners.values()].some((told) => told !== seq - 1))
+    const isMovingElection = what === "outputs" && listeners.size > 0;
+    if (!isMovingElection || [...listeners.values()].some((told) => told !== seq - 1))
       events.push(reported);
     if (events.length > EVENTS_MAX) events.splice(0, EVENTS_MAX / 10);
     log.info({ seq, ...fields }, what);
@@ -64,14 +64,14 @@ export function createReporter(logFile: string): Reporter {
     }
   }
 
-  function tellKept(listener: Listener): void {
+  function replayKept(listener: Listener): void {
     const told = listeners.get(listener);
     if (told === undefined) return;
     const from = events.findLastIndex((kept) => kept.seq <= told) + 1;
-    const due = events.slice(from, from + TOLD_AT_ONCE);
-    listeners.set(listener, due[TOLD_AT_ONCE - 1]?.seq ?? seq);
+    const due = events.slice(from, from + REPLAYED_AT_ONCE);
+    listeners.set(listener, due[REPLAYED_AT_ONCE - 1]?.seq ?? seq);
     for (const kept of due) listener(kept);
-    if (listeners.get(listener) !== seq) setImmediate(tellKept, listener);
+    if (listeners.get(listener) !== seq) setImmediate(replayKept, listener);
   }
 
   return {
@@ -86,7 +86,7 @@ export function createReporter(logFile: string): Reporter {
     marks: () => Object.fromEntries(marks),
     follow(listener) {
       listeners.set(listener, 0);
-      tellKept(listener);
+      replayKept(listener);
     },
     unfollow(listener) {
       listeners.delete(listener);

@@ -13,7 +13,7 @@ import type {
 import { EXIT, type ExitName } from "../wire/control.ts";
 import { serveControl } from "./control-server.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
-import type { Self } from "./greeted-server.ts";
+import type { Self } from "./handshake-server.ts";
 import { readProcessFile, readSecret } from "./process-file.ts";
 import { createReporter, type Reporter } from "./reporter.ts";
 import type { RoleOptions, RunningRole } from "./running-process.ts";

@@ -1,6 +1,6 @@
 import type { ProcessFile } from "../ports/process-file.ts";
 import type { ControlHandlers } from "./control-server.ts";
-import type { Self } from "./greeted-server.ts";
+import type { Self } from "./handshake-server.ts";
 import type { HostHardware } from "./host-hardware.ts";
 import type { MachineClient } from "./machine-client.ts";
 import type { Reporter } from "./reporter.ts";

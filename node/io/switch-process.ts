@@ -123,7 +123,7 @@ function statusOf(state: SwitchState): readonly Fields[] {
   return [...state.vms.values()].map(({ vm, followed, sessions }) => ({
     vm,
     followed: followed?.announcement ?? null,
-    via: followed?.way?.via ?? null,
+    via: followed?.path?.via ?? null,
     sessions: sessions.size,
   }));
 }

@@ -6,7 +6,7 @@ import { refuse } from "../wire/parsed.ts";
 import { encodeTrunk, parseTrunk } from "../wire/trunk.ts";
 import type { SwitchInput } from "./client-events.ts";
 import { startDialler } from "./dialler.ts";
-import { listenGreeted, type Self } from "./greeted-server.ts";
+import { listenWithHandshake, type Self } from "./handshake-server.ts";
 import type { Link, LinkHandlers } from "./link.ts";
 import type { Reporter } from "./reporter.ts";
 
@@ -54,7 +54,7 @@ export async function openTrunk(options: TrunkOptions): Promise<TrunkEnd> {
   }
 
   if (listen !== null) {
-    await listenGreeted({
+    await listenWithHandshake({
       endpoint: listen,
       self,
       kind: "binary",

@@ -5,7 +5,7 @@ import { encodeDr, parseWanFrame } from "../wire/dr.ts";
 import { PEER_FRAME_BYTES_MAX } from "../wire/envelope.ts";
 import { refuse } from "../wire/parsed.ts";
 import { startDialler } from "./dialler.ts";
-import { listenGreeted, type Self } from "./greeted-server.ts";
+import { listenWithHandshake, type Self } from "./handshake-server.ts";
 import type { Link, LinkHandlers } from "./link.ts";
 import type { Reporter } from "./reporter.ts";
 
@@ -28,7 +28,7 @@ export class WanLinks {
     const common = { endpoint, self, frameBytesMax: PEER_FRAME_BYTES_MAX };
     const mark = (why: string): void => this.#reporter.mark(`refused on the WAN: ${why}`);
     if (site === "recovery") {
-      await listenGreeted({
+      await listenWithHandshake({
         ...common,
         kind: "binary",
         admit: ({ role, path }) =>

@@ -95,7 +95,7 @@ const lockstepView = shape<LockstepView>({
   role: oneOf("runner", "standby"),
   boot: randomId,
   last: count,
-  isPasser: flag,
+  isAwaitingTakeover: flag,
 });
 
 const machine = shape<MachineBuild>({

@@ -40,7 +40,7 @@ const ownership = shape<Ownership>({ vm: name, owner: orNull(name), token: orNul
 const access = { vm: name, token, request: positive };
 
 const poolMessage: Check<PoolMessage> = variants<PoolMessage>({
-  heartbeat: { hearsStorage: flag },
+  heartbeat: { isStorageReachable: flag },
   "storage-heartbeat": {
     sentAt: finite,
     hasLease: flag,

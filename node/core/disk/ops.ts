@@ -51,11 +51,11 @@ export interface DiskContents {
    * Blocks that fail their checksum where a power failure may have torn a write: in extents whose
    * intent bit is set, and anywhere in a resync target.
    */
-  readonly torn: readonly RottenBlock[];
+  readonly torn: readonly CorruptBlock[];
   /** The last stop interrupted no write, so the blocks in `torn` are corrupt. */
   readonly isClean?: boolean;
   /** All other blocks that fail their checksum, through bit rot or a misdirected write. */
-  readonly rotten: readonly RottenBlock[];
+  readonly rotten: readonly CorruptBlock[];
   /**
    * Checksum entries that were durable and are now empty, as after a truncation. Their blocks read
    * as valid zeros, and their addresses are unknown.
@@ -63,7 +63,7 @@ export interface DiskContents {
   readonly lostEntries: number;
 }
 
-export interface RottenBlock {
+export interface CorruptBlock {
   readonly volume: VolumeId;
   readonly lba: Lba;
   /** The stored checksum, or null if the table entry is corrupt. */

@@ -5,7 +5,7 @@
 import { sumOfBlock } from "../block-sum.ts";
 import { BLOCK_SIZE, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
 import type { VolumeLayout } from "./layout.ts";
-import type { RottenBlock } from "./ops.ts";
+import type { CorruptBlock } from "./ops.ts";
 import type { Crc32 } from "./slots.ts";
 import { eachWritten, sumTableSize } from "./sums.ts";
 
@@ -13,9 +13,9 @@ export interface VerifiedVolume {
   /** By address. */
   readonly sums: Uint32Array;
   /** Suspect blocks whose entry does not match their bytes. */
-  readonly torn: readonly RottenBlock[];
+  readonly torn: readonly CorruptBlock[];
   /** All other blocks whose entry does not match. */
-  readonly rotten: readonly RottenBlock[];
+  readonly rotten: readonly CorruptBlock[];
 }
 
 /** A block with an empty entry was never written, whatever its bytes are. */
@@ -28,8 +28,8 @@ export function verifyVolume(
   const { volume, blocks } = layout;
   const table = read(layout.sums, sumTableSize(blocks));
   const sums = new Uint32Array(blocks).fill(ZERO_BLOCK_SUM);
-  const torn: RottenBlock[] = [];
-  const rotten: RottenBlock[] = [];
+  const torn: CorruptBlock[] = [];
+  const rotten: CorruptBlock[] = [];
   eachWritten(crc32, table, layout, (lba, entry) => {
     const bytes = read(layout.data + BLOCK_SIZE * lba, BLOCK_SIZE);
     const sum = sumOfBlock(bytes);

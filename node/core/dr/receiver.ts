@@ -28,7 +28,7 @@ export class Receiver {
     this.#sendSums(0);
   }
 
-  takeBlocks(blocks: readonly Block[], end: BatchEnd): void {
+  onBlocks(blocks: readonly Block[], end: BatchEnd): void {
     const slots = blocks.map(({ lba }) => this.#slotOf(lba));
     const { dataEpoch, lineage } = this.#source;
     const isCommit = end === "commit" || end === "final";

@@ -47,18 +47,18 @@ export class Shipper {
     this.#send = send;
   }
 
-  takeSums(first: Lba, sums: Sums): void {
+  onSums(first: Lba, sums: Sums): void {
     this.#replicaSums.set(first, sums);
   }
 
-  takeWrite({ lba, data }: Block): void {
+  onWrite({ lba, data }: Block): void {
     if (this.#buffered.size < BUFFER_BLOCKS || this.#buffered.has(lba)) {
       this.#buffered.set(lba, data);
       this.#dirty.delete(lba);
     } else this.#dirty.add(lba);
   }
 
-  takeAck(): void {
+  onAck(): void {
     const cut = this.#inFlight.shift()?.cut ?? null;
     if (cut === null) return;
     this.#lag.confirm(cut, this.#port.now());
@@ -106,7 +106,7 @@ export class Shipper {
     for (const lba of this.#dirty) if (lbas.push(lba) === READ_BLOCKS) break;
     this.#isReading = true;
     this.#port.request({ kind: "read", lbas }, ({ blocks = [] }) => {
-      for (const block of blocks) this.takeWrite(block);
+      for (const block of blocks) this.onWrite(block);
       this.#isReading = false;
     });
   }

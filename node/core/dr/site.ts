@@ -64,13 +64,13 @@ export class Site {
     this.#answer("refused", "the VM left this host: check the status and try again");
   }
 
-  takeWrite(block: Block): void {
+  onWrite(block: Block): void {
     this.#lag.wrote(this.#port.now());
-    this.#session?.shipper?.takeWrite(block);
+    this.#session?.shipper?.onWrite(block);
   }
 
   /** Only a forced promotion replaces a site that is still active. */
-  takeSwitchEpoch(epoch: number): void {
+  onSwitchEpoch(epoch: number): void {
     if (this.record?.role === "active") this.#learnEpoch(epoch, true);
   }
 
@@ -79,7 +79,7 @@ export class Site {
   }
 
   /** Returns false for a message that does not fit this site's state. */
-  takeMessage(link: WanLink, message: WanMessage): boolean {
+  onMessage(link: WanLink, message: WanMessage): boolean {
     if (message.kind === "sums" && message.first === 0) this.#startShipping(link, message.epoch);
     const { shipper, receiver } = this.#session?.link === link ? this.#session : {};
     const { guestBlocks } = this.#port;
@@ -88,14 +88,14 @@ export class Site {
         return true;
       case "blocks":
         if (message.blocks.some(({ lba }) => lba >= guestBlocks)) return false;
-        receiver?.takeBlocks(message.blocks, message.end);
+        receiver?.onBlocks(message.blocks, message.end);
         return receiver !== undefined;
       case "sums":
         if (message.sums.some(([lba]) => lba >= guestBlocks)) return false;
-        shipper?.takeSums(message.first, message.sums);
+        shipper?.onSums(message.first, message.sums);
         break;
       case "ack":
-        shipper?.takeAck();
+        shipper?.onAck();
         break;
       case "release":
         if (shipper !== undefined && this.record?.role === "active" && !this.#isChanging)
@@ -105,7 +105,7 @@ export class Site {
   }
 
   /** Returns the reason for refusing the command, or null. */
-  takeCommand(command: DrCommand): string | null {
+  onCommand(command: DrCommand): string | null {
     const { record } = this;
     if (record === null) return "the site is starting: try again";
     if (record.role === "active") return `the ${this.#port.config.site} site is already active`;

@@ -86,10 +86,10 @@ export class PoolHost implements PoolCore {
 
   #receive(peer: string, message: PoolMessage): void {
     if (message.kind === "heartbeat")
-      this.#membership.heartbeatFrom(peer, message.hearsStorage, this.#context.now);
+      this.#membership.heartbeatFrom(peer, message.isStorageReachable, this.#context.now);
     else if (peer !== STORAGE) return;
     else if (message.kind === "done") this.#instances.get(message.vm)?.storageReplied(message);
-    else if (message.kind === "state") this.#takeState(message);
+    else if (message.kind === "state") this.#onState(message);
   }
 
   #switchFrame(id: SwitchId, frame: FromSwitch): void {
@@ -106,7 +106,7 @@ export class PoolHost implements PoolCore {
     }
   }
 
-  #takeState(state: PoolState): void {
+  #onState(state: PoolState): void {
     const { now, drawId } = this.#context;
     this.#membership.update(state, now);
     for (const [vm, { token }] of this.#instances) {
@@ -190,9 +190,9 @@ export class PoolHost implements PoolCore {
     const peers = this.#membership.peers(now);
     const message = { kind: "storage-heartbeat", sentAt: now, hasLease, peers, claims } as const;
     effects.push({ kind: "send", peer: STORAGE, message });
-    const hearsStorage = this.#membership.hearsStorage(now);
+    const isStorageReachable = this.#membership.isStorageReachable(now);
     for (const peer of this.#peers)
-      effects.push({ kind: "send", peer, message: { kind: "heartbeat", hearsStorage } });
+      effects.push({ kind: "send", peer, message: { kind: "heartbeat", isStorageReachable } });
   }
 
   #become(derived: MemberState, why: string): void {

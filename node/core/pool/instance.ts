@@ -7,7 +7,7 @@ import type { VmHost } from "../vm/host.ts";
 import { appendEntries, nextInput, runEntries } from "../vm/input.ts";
 import type { Lan } from "../vm/lan.ts";
 import { acknowledge, releaseOutputs } from "../vm/output.ts";
-import { announceIfDue, announceTo, noteEnded, takeSwitchFrame, withdraw } from "../vm/sessions.ts";
+import { announceIfDue, announceTo, noteEnded, onSwitchFrame, withdraw } from "../vm/sessions.ts";
 import { newVm, type Vm } from "../vm/state.ts";
 import type { WallClock } from "../vm/wall.ts";
 import { type MachineEvent, type PoolEffect, type PoolNote, STORAGE } from "./contract.ts";
@@ -59,7 +59,7 @@ export class Instance {
       this.#vm = newVm(this.#host, this.token);
       this.#note({ what: "vm", state: "ready", boot: this.token.id, why: "booted" });
     } else if (this.#vm !== null) {
-      this.#takeResult(this.#vm, event.result);
+      this.#onResult(this.#vm, event.result);
     }
   }
 
@@ -68,7 +68,7 @@ export class Instance {
   }
 
   switchFrame(id: SwitchId, frame: FromSwitch): void {
-    takeSwitchFrame(this.#host, this.#vm, id, frame);
+    onSwitchFrame(this.#host, this.#vm, id, frame);
   }
 
   /** Releases output whose writes are durable, and runs the next batch of input. */
@@ -98,7 +98,7 @@ export class Instance {
     this.#note({ what: "vm", state: "stopped", boot: this.token.id, why, stalledMs });
   }
 
-  #takeResult(vm: Vm, result: MachineResult): void {
+  #onResult(vm: Vm, result: MachineResult): void {
     vm.isBusy = false;
     vm.exec = result.exec;
     vm.timerAt = result.timerAt;

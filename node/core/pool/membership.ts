@@ -10,7 +10,10 @@ export class Membership {
   members: readonly HostId[] = [];
   readonly #host: HostId;
   readonly #timing: PoolTiming;
-  readonly #heard = new Map<HostId, { readonly at: Instant; readonly hearsStorage: boolean }>();
+  readonly #heard = new Map<
+    HostId,
+    { readonly at: Instant; readonly isStorageReachable: boolean }
+  >();
   #stateAt: Instant = Number.NEGATIVE_INFINITY;
   #leasedUntil: Instant = Number.NEGATIVE_INFINITY;
   #outsideSince: Instant | null = Number.NEGATIVE_INFINITY;
@@ -20,8 +23,8 @@ export class Membership {
     this.#timing = timing;
   }
 
-  heartbeatFrom(peer: HostId, hearsStorage: boolean, now: Instant): void {
-    this.#heard.set(peer, { at: now, hearsStorage });
+  heartbeatFrom(peer: HostId, isStorageReachable: boolean, now: Instant): void {
+    this.#heard.set(peer, { at: now, isStorageReachable });
   }
 
   /** The hosts whose network heartbeats arrive. */
@@ -46,7 +49,7 @@ export class Membership {
   }
 
   /** This turns false well before the lease expires, so that the peers learn of it in time. */
-  hearsStorage(now: Instant): boolean {
+  isStorageReachable(now: Instant): boolean {
     return now - this.#stateAt < this.#timing.timeout / 2;
   }
 
@@ -55,8 +58,8 @@ export class Membership {
     const peers = this.peers(now);
     return hosts.every((host) =>
       host === this.#host
-        ? !this.hearsStorage(now)
-        : peers.includes(host) && this.#heard.get(host)?.hearsStorage === false,
+        ? !this.isStorageReachable(now)
+        : peers.includes(host) && this.#heard.get(host)?.isStorageReachable === false,
     );
   }
 

@@ -66,8 +66,8 @@ export type Write = Access & { readonly kind: "write"; readonly blocks: readonly
 export type Done = Access & { readonly kind: "done"; readonly blocks: readonly ReadBlock[] };
 
 export type PoolMessage =
-  /** Between hosts. `hearsStorage`: the storage has replied to the sender recently. */
-  | { readonly kind: "heartbeat"; readonly hearsStorage: boolean }
+  /** Between hosts. `isStorageReachable`: the storage has replied to the sender recently. */
+  | { readonly kind: "heartbeat"; readonly isStorageReachable: boolean }
   | StorageHeartbeat
   | PoolState
   | Read

@@ -12,13 +12,13 @@ import { homeOf } from "./home.ts";
 import {
   bootOf,
   forgetSession,
+  type HostPath,
   newSession,
   type Out,
   type Session,
   type SwitchState,
   sendHost,
   type VmState,
-  type Way,
 } from "./state.ts";
 
 export function acceptClient(
@@ -29,7 +29,7 @@ export function acceptClient(
 ): void {
   invariant(!state.sessions.has(id), "a session number is used once");
   invariant(homeOf(id) === state.config.site, "a switch numbers its sessions as its own");
-  const isAnnounced = vm?.followed?.way != null;
+  const isAnnounced = vm?.followed?.path != null;
   if (vm === undefined || !isAnnounced || vm.sessions.size >= SESSIONS_MAX) {
     out.push({ kind: "mark", mark: isAnnounced ? "switch-full" : "switch-refused" });
     out.push({ kind: "reset-client", session: id });
@@ -41,7 +41,7 @@ export function acceptClient(
   send(vm, session, { position: 0, what: "open", bytes: EMPTY }, out);
 }
 
-export function takeClientData(vm: VmState, session: Session, bytes: Uint8Array, out: Out): void {
+export function onClientData(vm: VmState, session: Session, bytes: Uint8Array, out: Out): void {
   invariant(session.clientFinAt === null, "a client sends nothing after its fin");
   if (session.isGone || bytes.length === 0) return;
   session.kept.push(bytes);
@@ -54,7 +54,7 @@ export function takeClientData(vm: VmState, session: Session, bytes: Uint8Array,
   }
 }
 
-export function takeClientFin(vm: VmState, session: Session, out: Out): void {
+export function onClientFin(vm: VmState, session: Session, out: Out): void {
   if (session.isGone || session.clientFinAt !== null) return;
   session.clientFinAt = session.received;
   session.received += 1;
@@ -68,7 +68,7 @@ export function loseClient(state: SwitchState, vm: VmState, session: Session, ou
   vm.taken.delete(session.id);
   session.kept = [];
   session.keptBytes = 0;
-  tellGone(state, vm, session, out);
+  sendSessionGone(state, vm, session, out);
 }
 
 /**
@@ -76,9 +76,9 @@ export function loseClient(state: SwitchState, vm: VmState, session: Session, ou
  * repeats one that arrived too early. The other side of a split brain runs the same boot, and may
  * have accepted input that the followed machine lacks.
  */
-export function takeRack(
+export function onReceiveAck(
   state: SwitchState,
-  { host }: Way,
+  { host }: HostPath,
   frame: Extract<SessionFrame, { readonly kind: "rack" }>,
   out: Out,
 ): void {
@@ -104,7 +104,7 @@ export function takeRack(
 /** Retransmits everything not yet freed to the currently followed host. */
 export function sendKept(state: SwitchState, vm: VmState, session: Session, out: Out): void {
   if (session.isGone) {
-    tellGone(state, vm, session, out);
+    sendSessionGone(state, vm, session, out);
     return;
   }
   if (session.freed === 0) send(vm, session, { position: 0, what: "open", bytes: EMPTY }, out);
@@ -138,13 +138,13 @@ interface Piece {
 
 function send(vm: VmState, session: Session, piece: Piece, out: Out): void {
   const { followed } = vm;
-  if (followed === null || followed.way === null) return;
-  const { announcement, route, way } = followed;
+  if (followed === null || followed.path === null) return;
+  const { announcement, route, path } = followed;
   const { vmBoot } = announcement;
   const { position, what, bytes } = piece;
   const { id } = session;
   sendHost(
-    way,
+    path,
     { kind: "client", vm: vm.vm, vmBoot, route, session: id, position, what, bytes },
     out,
   );
@@ -163,8 +163,8 @@ function sendBytes(
   }
 }
 
-function tellGone(state: SwitchState, vm: VmState, session: Session, out: Out): void {
-  if (vm.followed?.way == null) return;
+function sendSessionGone(state: SwitchState, vm: VmState, session: Session, out: Out): void {
+  if (vm.followed?.path == null) return;
   send(vm, session, { position: session.received, what: "reset", bytes: EMPTY }, out);
   forgetSession(state, vm, session);
 }

@@ -17,15 +17,15 @@ export const CLIENT_WINDOW = 262_144;
 /** Bytes of output retained per session, to compare with retransmissions. */
 export const COMPARE_WINDOW = 65_536;
 /** A client is reset once its socket has more than this many bytes of output pending. */
-export const UNTAKEN_MAX = 67_108_864;
+export const PENDING_OUTPUT_MAX = 67_108_864;
 /** Minimum interval between periodic output reports. */
 export const REPORT_EVERY_US = 20_000;
 /** Maximum payload of one `client` frame. */
 export const CLIENT_FRAME_BYTES = 65_536;
 
 /** Heartbeat interval on a host's link. */
-export const LAN_BEAT_US = 50_000;
-export const TRUNK_BEAT_US = 100_000;
+export const LAN_HEARTBEAT_US = 50_000;
+export const TRUNK_HEARTBEAT_US = 100_000;
 /** A path that is silent for longer than this is not used. Measured in the switch's own ticks. */
 export const LAN_SILENCE_US = 350_000;
 /**
@@ -111,7 +111,7 @@ export type SwitchEffect =
   | { readonly kind: "mark"; readonly mark: SwitchMark };
 
 /** The path to a host: `lan` is its link to this switch, `trunk` goes through the other switch. */
-export type WayKind = "lan" | "trunk";
+export type PathKind = "lan" | "trunk";
 /** Why the followed host was lost: it withdrew, its last path closed, or it timed out. */
 export type LossReason = "withdrawn" | "closed" | "silent";
 
@@ -128,11 +128,11 @@ export type SwitchNote =
       readonly n: number;
       readonly term: number;
       readonly epoch?: number;
-      readonly via: WayKind;
+      readonly via: PathKind;
       readonly why: string;
     }
   /** The path to the followed host changed. */
-  | { readonly what: "way"; readonly vm: VmId; readonly host: HostId; readonly via: WayKind }
+  | { readonly what: "way"; readonly vm: VmId; readonly host: HostId; readonly via: PathKind }
   /** No host announces the VM any more. */
   | {
       readonly what: "unfollowed";

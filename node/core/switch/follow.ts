@@ -12,111 +12,111 @@ import {
 import { sendKept } from "./client-stream.ts";
 import type { LossReason } from "./contract.ts";
 import type { Announcement, ToSwitch } from "./frames.ts";
+import { isUsable, pathsTo, sendTrunk } from "./paths.ts";
 import {
   bootOf,
   type Followed,
+  type HostPath,
   noteAsked,
   type Out,
   positionsOf,
   type SwitchState,
   sendHost,
   type VmState,
-  type Way,
 } from "./state.ts";
-import { isUsable, tellTrunk, waysOf } from "./ways.ts";
 
 /** Handles an announcement, received directly or relayed by the other switch. */
-export function takeAnnouncement(
+export function onAnnouncement(
   state: SwitchState,
-  way: Way,
+  path: HostPath,
   announcement: Announcement,
   out: Out,
 ): void {
   const vm = state.vms.get(announcement.vm);
   if (vm === undefined) return void out.push({ kind: "mark", mark: "switch-unknown-vm" });
-  if (way.host !== announcement.host) {
+  if (path.host !== announcement.host) {
     return void out.push({ kind: "mark", mark: "switch-foreign-announcement" });
   }
-  way.heard.set(vm.vm, announcement);
-  tellHeard(state, way, announcement, out);
+  path.heard.set(vm.vm, announcement);
+  relayAnnouncement(state, path, announcement, out);
   // A trunk may work in one direction only. Defer its announcements until it replies again (LAN4).
-  if (!isUsable(way)) return;
-  const isAccepted = consider(state, vm, { way, announcement }, out);
+  if (!isUsable(path)) return;
+  const isAccepted = consider(state, vm, { path, announcement }, out);
   // A replaced site learns the epoch from the next probe; a higher generation would not help it.
   if (isAccepted || announcement.epoch !== vm.followed?.announcement.epoch) return;
   const { vmBoot, gen, term } = announcement;
-  sendHost(way, { kind: "ignored", vm: vm.vm, vmBoot, gen, term }, out);
+  sendHost(path, { kind: "ignored", vm: vm.vm, vmBoot, gen, term }, out);
 }
 
 /** The VM stopped on that host. Applies to all paths to it, and only if it announced this boot. */
-export function takeWithdrawal(
+export function onWithdrawal(
   state: SwitchState,
-  by: Way,
+  by: HostPath,
   { vm: id, vmBoot, isLost }: ToSwitch & { readonly kind: "withdraw" },
   out: Out,
 ): void {
   const last = by.heard.get(id);
   // Skip a path that has since carried a newer announcement from this host.
-  const ways = waysOf(state, by.host).filter(({ heard }) => {
+  const paths = pathsTo(state, by.host).filter(({ heard }) => {
     const word = heard.get(id);
     if (word === undefined || !isOf(vmBoot, word)) return false;
     return last === undefined || orderOf(word, last) <= 0;
   });
   const vm = state.vms.get(id);
-  const way = vm?.followed?.way ?? null;
+  const path = vm?.followed?.path ?? null;
   // Both sides of a split brain continued the same boot, and this side was discarded.
-  if (isLost && vm !== undefined && way !== null && ways.includes(way))
+  if (isLost && vm !== undefined && path !== null && paths.includes(path))
     resetSessions(state, vm, out);
-  for (const { heard } of ways) heard.delete(id);
-  for (const way of ways) leave(state, { way, vm: id, why: "withdrawn" }, out);
+  for (const { heard } of paths) heard.delete(id);
+  for (const path of paths) leave(state, { path, vm: id, why: "withdrawn" }, out);
 }
 
 /** The other switch no longer receives that host's announcement. */
-export function takeUnheard(state: SwitchState, way: Way, vm: string, out: Out): void {
-  way.heard.delete(vm);
-  leave(state, { way, vm, why: "closed" }, out);
+export function onAnnouncementLost(state: SwitchState, path: HostPath, vm: string, out: Out): void {
+  path.heard.delete(vm);
+  leave(state, { path, vm, why: "closed" }, out);
 }
 
 /**
  * Stops considering a path's announcements. The caller has already removed the closed path, or its
  * silence has made it unusable.
  */
-export function loseWay(
+export function onPathLost(
   state: SwitchState,
-  way: Way,
+  path: HostPath,
   why: Exclude<LossReason, "withdrawn">,
   out: Out,
 ): void {
-  for (const vm of way.heard.keys()) leave(state, { way, vm, why }, out);
+  for (const vm of path.heard.keys()) leave(state, { path, vm, why }, out);
 }
 
 /** A silent path has recovered, so its latest announcements are considered again. */
-export function regainWay(state: SwitchState, way: Way, out: Out): void {
-  for (const announcement of way.heard.values()) {
+export function onPathRecovered(state: SwitchState, path: HostPath, out: Out): void {
+  for (const announcement of path.heard.values()) {
     const vm = state.vms.get(announcement.vm);
     if (vm === undefined) continue;
-    tellHeard(state, way, announcement, out);
-    consider(state, vm, { way, announcement }, out);
+    relayAnnouncement(state, path, announcement, out);
+    consider(state, vm, { path, announcement }, out);
   }
 }
 
 /** Sends the stream positions of all sessions to the followed host. */
 export function sendPositions(state: SwitchState, vm: VmState, out: Out): void {
   const { followed } = vm;
-  if (followed === null || followed.way === null) return;
-  const { announcement, route, way } = followed;
+  if (followed === null || followed.path === null) return;
+  const { announcement, route, path } = followed;
   const { vmBoot, term } = announcement;
   const { site: home } = state.config;
   const sessions = positionsOf(vm);
-  sendHost(way, { kind: "positions", vm: vm.vm, vmBoot, term, home, route, sessions }, out);
+  sendHost(path, { kind: "positions", vm: vm.vm, vmBoot, term, home, route, sessions }, out);
 }
 
-interface Heard {
-  readonly way: Way;
+interface ReceivedAnnouncement {
+  readonly path: HostPath;
   readonly announcement: Announcement;
 }
 
-interface Judgement {
+interface Decision {
   readonly isAccepted: boolean;
   readonly why: string;
 }
@@ -124,8 +124,8 @@ interface Judgement {
 /**
  * @returns whether the announcement is now followed, over its own path or a better one to its host
  */
-function consider(state: SwitchState, vm: VmState, heard: Heard, out: Out): boolean {
-  const { way, announcement } = heard;
+function consider(state: SwitchState, vm: VmState, heard: ReceivedAnnouncement, out: Out): boolean {
+  const { path, announcement } = heard;
   const judgement = judge(vm.followed, announcement);
   noteAnnouncement(heard, judgement, out);
   if (!judgement.isAccepted) return false;
@@ -139,12 +139,12 @@ function consider(state: SwitchState, vm: VmState, heard: Heard, out: Out): bool
     (vm.sessions.size > 0 && isOtherSide(before?.announcement.gen ?? null, announcement))
   )
     resetSessions(state, vm, out);
-  const best = bestWay(state, announcement) ?? way;
+  const best = bestPath(state, announcement) ?? path;
   const isSameHost = before?.announcement.host === announcement.host;
   const via = isSameHost ? before.via : null;
-  vm.followed = { announcement, way: before?.way ?? null, via, route: before?.route ?? 0 };
+  vm.followed = { announcement, path: before?.path ?? null, via, route: before?.route ?? 0 };
   // An additional path to the followed host is only kept as a fallback.
-  if (best === way || best !== before?.way || before.route < known)
+  if (best === path || best !== before?.path || before.route < known)
     startRoute(state, vm, { best, followed: vm.followed }, out);
   return true;
 }
@@ -163,10 +163,10 @@ export function isOtherSide(other: Generation | null, { gen, past }: Announcemen
  * Ranks by epoch, then generation, then (boot, term) within a generation. Between two generations
  * with the same number, the one still announced is kept, so that a split brain stays visible.
  */
-function judge(followed: Followed | null, announcement: Announcement): Judgement {
+function judge(followed: Followed | null, announcement: Announcement): Decision {
   if (followed === null) return { isAccepted: true, why: "first" };
-  const { announcement: last, way } = followed;
-  const isAnnounced = way !== null;
+  const { announcement: last, path } = followed;
+  const isAnnounced = path !== null;
   const epochs = epochOrder(announcement, last);
   if (epochs !== 0)
     return { isAccepted: epochs > 0, why: epochs > 0 ? "higher epoch" : "lower epoch" };
@@ -195,11 +195,11 @@ function judge(followed: Followed | null, announcement: Announcement): Judgement
  * Prefers the host's newest direct link, then the trunk. Returns null if no usable path announces
  * this boot.
  */
-function bestWay(state: SwitchState, { vm, vmBoot, host }: Announcement): Way | null {
-  const ways = waysOf(state, host).filter(
-    (way) => isUsable(way) && isOf(vmBoot, way.heard.get(vm)),
+function bestPath(state: SwitchState, { vm, vmBoot, host }: Announcement): HostPath | null {
+  const paths = pathsTo(state, host).filter(
+    (path) => isUsable(path) && isOf(vmBoot, path.heard.get(vm)),
   );
-  return ways.findLast(({ via }) => via === "lan") ?? ways.at(-1) ?? null;
+  return paths.findLast(({ via }) => via === "lan") ?? paths.at(-1) ?? null;
 }
 
 /**
@@ -209,14 +209,14 @@ function bestWay(state: SwitchState, { vm, vmBoot, host }: Announcement): Way | 
 function startRoute(
   state: SwitchState,
   vm: VmState,
-  { best, followed }: { readonly best: Way; readonly followed: Followed },
+  { best, followed }: { readonly best: HostPath; readonly followed: Followed },
   out: Out,
 ): void {
   const { via, host } = best;
   const isMoved = followed.via !== null && followed.via !== via;
   if (isMoved) out.push({ kind: "note", note: { what: "way", vm: vm.vm, host, via } });
   followed.via = via;
-  followed.way = best;
+  followed.path = best;
   followed.route = state.nextRoute;
   state.nextRoute += 1;
   sendPositions(state, vm, out);
@@ -229,32 +229,32 @@ function startRoute(
 /** Handles a path that no longer announces the VM or has gone silent. */
 function leave(
   state: SwitchState,
-  lost: { readonly way: Way; readonly vm: string; readonly why: LossReason },
+  lost: { readonly path: HostPath; readonly vm: string; readonly why: LossReason },
   out: Out,
 ): void {
-  const { way, why } = lost;
-  tellUnheard(state, way, lost.vm, out);
+  const { path, why } = lost;
+  relayAnnouncementLost(state, path, lost.vm, out);
   const vm = state.vms.get(lost.vm);
   const followed = vm?.followed ?? null;
-  if (vm === undefined || followed === null || followed.way !== way) return;
-  const best = bestWay(state, followed.announcement);
+  if (vm === undefined || followed === null || followed.path !== path) return;
+  const best = bestPath(state, followed.announcement);
   if (best !== null) {
     startRoute(state, vm, { best, followed }, out);
     return;
   }
-  followed.way = null;
+  followed.path = null;
   const { host, vmBoot } = followed.announcement;
   out.push({ kind: "note", note: { what: "unfollowed", vm: vm.vm, host, boot: vmBoot.id, why } });
-  judgeAgain(state, vm, out);
+  reconsider(state, vm, out);
 }
 
 /** Reconsiders announcements that were ignored in favour of the lost host (LAN3). */
-function judgeAgain(state: SwitchState, vm: VmState, out: Out): void {
-  const heard = [...state.lan.values(), ...(state.trunk?.ways.values() ?? [])]
+function reconsider(state: SwitchState, vm: VmState, out: Out): void {
+  const heard = [...state.lan.values(), ...(state.trunk?.paths.values() ?? [])]
     .filter(isUsable)
-    .flatMap((way): readonly Heard[] => {
-      const announcement = way.heard.get(vm.vm);
-      return announcement === undefined ? [] : [{ way, announcement }];
+    .flatMap((path): readonly ReceivedAnnouncement[] => {
+      const announcement = path.heard.get(vm.vm);
+      return announcement === undefined ? [] : [{ path, announcement }];
     })
     .sort((left, right) => orderOf(right.announcement, left.announcement));
   const next = heard.find(({ announcement }) => judge(vm.followed, announcement).isAccepted);
@@ -284,18 +284,30 @@ function isOf(boot: VmBoot, announcement: Announcement | undefined): boolean {
 }
 
 /** Only announcements from a direct link are relayed over the trunk (LAN1). */
-function tellHeard(state: SwitchState, way: Way, announcement: Announcement, out: Out): void {
-  if (way.via === "lan") tellTrunk(state, { kind: "heard", announcement }, out);
+function relayAnnouncement(
+  state: SwitchState,
+  path: HostPath,
+  announcement: Announcement,
+  out: Out,
+): void {
+  if (path.via === "lan") sendTrunk(state, { kind: "heard", announcement }, out);
 }
 
-function tellUnheard(state: SwitchState, { via, host }: Way, vm: string, out: Out): void {
-  if (via === "trunk" || isHeardOnLan(state, host, vm)) return;
-  tellTrunk(state, { kind: "unheard", vm, host }, out);
+function relayAnnouncementLost(
+  state: SwitchState,
+  { via, host }: HostPath,
+  vm: string,
+  out: Out,
+): void {
+  if (via === "trunk" || isAnnouncedOnLan(state, host, vm)) return;
+  sendTrunk(state, { kind: "unheard", vm, host }, out);
 }
 
 /** A host that redialled briefly has two connections. */
-function isHeardOnLan(state: SwitchState, host: HostId, vm: string): boolean {
-  return waysOf(state, host).some((way) => way.via === "lan" && isUsable(way) && way.heard.has(vm));
+function isAnnouncedOnLan(state: SwitchState, host: HostId, vm: string): boolean {
+  return pathsTo(state, host).some(
+    (path) => path.via === "lan" && isUsable(path) && path.heard.has(vm),
+  );
 }
 
 /** Resets all sessions, because the machine that held their state is gone. */
@@ -311,7 +323,11 @@ function resetSessions(state: SwitchState, vm: VmState, out: Out): void {
   out.push({ kind: "note", note });
 }
 
-function noteAnnouncement({ way, announcement }: Heard, judgement: Judgement, out: Out): void {
+function noteAnnouncement(
+  { path, announcement }: ReceivedAnnouncement,
+  judgement: Decision,
+  out: Out,
+): void {
   const { vm, host, vmBoot, gen, term } = announcement;
   const { isAccepted, why } = judgement;
   out.push({
@@ -327,7 +343,7 @@ function noteAnnouncement({ way, announcement }: Heard, judgement: Judgement, ou
       n: gen.n,
       term,
       ...epochOf(announcement),
-      via: way.via,
+      via: path.via,
       why,
     },
   });

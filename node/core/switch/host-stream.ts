@@ -7,7 +7,7 @@
 import { sameBoot } from "../identity.ts";
 import { LAST_POSITION, type Position } from "../machine/entry.ts";
 import { forgetIfDone, loseClient } from "./client-stream.ts";
-import { COMPARE_WINDOW, GAP_AGAIN_US, UNTAKEN_MAX } from "./contract.ts";
+import { COMPARE_WINDOW, GAP_AGAIN_US, PENDING_OUTPUT_MAX } from "./contract.ts";
 import { isOtherSide } from "./follow.ts";
 import {
   type Arrival,
@@ -24,8 +24,8 @@ import {
 
 type DataFrame = Arrival["frame"];
 
-export function takeOutput(state: SwitchState, arrival: Arrival, out: Out): void {
-  const { way, frame } = arrival;
+export function onHostOutput(state: SwitchState, arrival: Arrival, out: Out): void {
+  const { path, frame } = arrival;
   const vm = state.vms.get(frame.vm);
   if (vm === undefined) return void out.push({ kind: "mark", mark: "switch-unknown-vm" });
   if (!sameBoot(bootOf(vm), frame.vmBoot)) {
@@ -40,7 +40,7 @@ export function takeOutput(state: SwitchState, arrival: Arrival, out: Out): void
   if (frame.position > session.written && frame.position !== LAST_POSITION) {
     out.push({ kind: "mark", mark: "switch-gap" });
     // A frame from another path or host is stale. The followed host already has the positions.
-    if (vm.followed?.way !== way) return;
+    if (vm.followed?.path !== path) return;
     // Every frame in flight at the last request shows the same gap. A request per frame would make
     // the host retransmit everything that many times.
     const isAsked = session.askedFor === session.written;
@@ -52,7 +52,7 @@ export function takeOutput(state: SwitchState, arrival: Arrival, out: Out): void
   }
   const isForeign = isOfOtherSide(vm, frame);
   if (frame.what === "reset") {
-    if (!isForeign) takeReset(state, vm, session, arrival, out);
+    if (!isForeign) onReset(state, vm, session, arrival, out);
     return;
   }
   const overlap = Math.min(session.written - frame.position, lengthOf(frame));
@@ -78,7 +78,7 @@ function isOfOtherSide({ followed }: VmState, { gen }: DataFrame): boolean {
 }
 
 /** The client's socket accepted everything below `upTo`. */
-export function takeDrained(
+export function onDrained(
   state: SwitchState,
   vm: VmState,
   { session, upTo }: { readonly session: Session; readonly upTo: Position },
@@ -98,10 +98,10 @@ export function sendTaken(state: SwitchState, vm: VmState, out: Out): void {
     const session = vm.sessions.get(id);
     if (session === undefined) continue;
     const { followed } = vm;
-    if (followed !== null && followed.way !== null) {
+    if (followed !== null && followed.path !== null) {
       const { vmBoot } = followed.announcement;
       const position = session.delivered;
-      sendHost(followed.way, { kind: "taken", vm: vm.vm, vmBoot, session: id, position }, out);
+      sendHost(followed.path, { kind: "taken", vm: vm.vm, vmBoot, session: id, position }, out);
     }
     forgetIfDone(state, vm, session);
   }
@@ -111,21 +111,21 @@ export function sendTaken(state: SwitchState, vm: VmState, out: Out): void {
  * Repeats the reset of a session that ended here but is still open in the machine. The first reset
  * was lost with its connection.
  */
-function answerUnknown(vm: VmState, { way, frame }: Arrival, out: Out): void {
+function answerUnknown(vm: VmState, { path, frame }: Arrival, out: Out): void {
   out.push({ kind: "mark", mark: "switch-unknown-session" });
   const { followed } = vm;
-  if (followed?.way !== way || frame.what === "reset") return;
+  if (followed?.path !== path || frame.what === "reset") return;
   const { vmBoot, session } = frame;
   const bytes = new Uint8Array(0);
   const answer = { vm: vm.vm, vmBoot, session, position: 0, what: "reset", bytes } as const;
-  sendHost(way, { kind: "client", route: followed.route, ...answer }, out);
+  sendHost(path, { kind: "client", route: followed.route, ...answer }, out);
 }
 
 function lengthOf({ what, bytes }: DataFrame): number {
   return what === "data" ? bytes.length : 1;
 }
 
-function takeReset(
+function onReset(
   state: SwitchState,
   vm: VmState,
   session: Session,
@@ -143,7 +143,7 @@ function takeReset(
   // Both hosts retain the output until it is acknowledged.
   const { vmBoot, position } = arrival.frame;
   const taken = { kind: "taken", vm: vm.vm, vmBoot, session: session.id } as const;
-  sendHost(arrival.way, { ...taken, position: position + 1 }, out);
+  sendHost(arrival.path, { ...taken, position: position + 1 }, out);
 }
 
 /** Delivers the rest of the frame after the `overlap` bytes that the client already has. */
@@ -163,7 +163,7 @@ function append(
   switch (frame.what) {
     case "accept":
       session.written = 1;
-      takeDrained(state, vm, { session, upTo: 1 }, out);
+      onDrained(state, vm, { session, upTo: 1 }, out);
       break;
     case "data": {
       const bytes = overlap === 0 ? frame.bytes : frame.bytes.subarray(overlap);
@@ -187,7 +187,7 @@ function append(
 
 /** A client that does not read must not exhaust this process's memory. */
 function giveUpIfStuck(state: SwitchState, vm: VmState, session: Session, out: Out): void {
-  if (session.written - session.delivered <= UNTAKEN_MAX) return;
+  if (session.written - session.delivered <= PENDING_OUTPUT_MAX) return;
   out.push({ kind: "mark", mark: "switch-client-stuck" });
   out.push({ kind: "reset-client", session: session.id });
   loseClient(state, vm, session, out);
@@ -227,7 +227,7 @@ function isRepetition(session: Session, frame: DataFrame, overlap: number): bool
   return true;
 }
 
-function noteConflict(vm: VmState, session: Session, { way, frame }: Arrival, out: Out): void {
+function noteConflict(vm: VmState, session: Session, { path, frame }: Arrival, out: Out): void {
   out.push({ kind: "mark", mark: "switch-conflict" });
   if (session.hasConflict) return;
   session.hasConflict = true;
@@ -239,7 +239,7 @@ function noteConflict(vm: VmState, session: Session, { way, frame }: Arrival, ou
       boot: frame.vmBoot.id,
       session: session.id,
       position: frame.position,
-      host: way.host,
+      host: path.host,
       gen: frame.gen.id,
     },
   });

@@ -3,29 +3,29 @@
  * heartbeats on every link, measures silence in its own ticks and stops using silent paths.
  */
 import {
-  LAN_BEAT_US,
+  LAN_HEARTBEAT_US,
   LAN_SILENCE_US,
   LATE_TICK_US,
-  TRUNK_BEAT_US,
   TRUNK_BUSY_US,
+  TRUNK_HEARTBEAT_US,
 } from "./contract.ts";
-import { epochOf, loseWay, regainWay } from "./follow.ts";
-import type { Out, Silence, SwitchState, Trunk, Way } from "./state.ts";
-import { tellTrunk } from "./ways.ts";
+import { epochOf, onPathLost, onPathRecovered } from "./follow.ts";
+import { sendTrunk } from "./paths.ts";
+import type { HostPath, Out, Silence, SwitchState, Trunk } from "./state.ts";
 
 /**
  * Sends heartbeats even on links with recent traffic. That traffic proves only one direction, and a
  * host whose VM sends unprompted would otherwise receive nothing.
  */
-export function askAndCount(state: SwitchState, nowUs: number, out: Out): void {
+export function tickHeartbeats(state: SwitchState, nowUs: number, out: Out): void {
   const gapUs = nowUs - state.tickedAtUs;
   state.tickedAtUs = nowUs;
   // After a stall of this process, frames that arrived meanwhile are only read after this tick.
   const countedUs = gapUs <= LATE_TICK_US ? gapUs : 0;
-  for (const way of state.lan.values()) {
-    if (fellSilent(way.silence, countedUs)) loseWay(state, way, "silent", out);
-    if (!isDue(way.silence, nowUs, LAN_BEAT_US)) continue;
-    const isHeard = isPrompt(way.silence);
+  for (const path of state.lan.values()) {
+    if (addSilence(path.silence, countedUs)) onPathLost(state, path, "silent", out);
+    if (!isDue(path.silence, nowUs, LAN_HEARTBEAT_US)) continue;
+    const isHeard = isPrompt(path.silence);
     const sentAtMs = Math.floor(nowUs / 1_000);
     for (const { vm, followed } of state.vms.values()) {
       const frame = {
@@ -35,21 +35,21 @@ export function askAndCount(state: SwitchState, nowUs: number, out: Out): void {
         sentAtMs,
         ...epochOf(followed?.announcement),
       } as const;
-      out.push({ kind: "send-host", conn: way.conn, frame });
+      out.push({ kind: "send-host", conn: path.conn, frame });
     }
   }
   const { trunk } = state;
   if (trunk === null) return;
   trunk.unansweredUs += countedUs;
-  if (fellSilent(trunk.silence, countedUs)) {
-    for (const way of trunk.ways.values()) loseWay(state, way, "silent", out);
+  if (addSilence(trunk.silence, countedUs)) {
+    for (const path of trunk.paths.values()) onPathLost(state, path, "silent", out);
   }
-  if (isDue(trunk.silence, nowUs, TRUNK_BEAT_US)) tellTrunk(state, { kind: "beat" }, out);
+  if (isDue(trunk.silence, nowUs, TRUNK_HEARTBEAT_US)) sendTrunk(state, { kind: "beat" }, out);
 }
 
 /** Any frame from a host proves liveness, and reinstates its earlier announcements. */
-export function hearLan(state: SwitchState, way: Way, out: Out): void {
-  if (endSilence(way.silence)) regainWay(state, way, out);
+export function onLanTraffic(state: SwitchState, path: HostPath, out: Out): void {
+  if (endSilence(path.silence)) onPathRecovered(state, path, out);
 }
 
 /**
@@ -60,14 +60,14 @@ export function noteBusy({ silence, unansweredUs }: Trunk): void {
   if (silence.us <= LAN_SILENCE_US && unansweredUs <= TRUNK_BUSY_US) silence.us = 0;
 }
 
-export function hearTrunk(state: SwitchState, trunk: Trunk, out: Out): void {
+export function onTrunkTraffic(state: SwitchState, trunk: Trunk, out: Out): void {
   trunk.unansweredUs = 0;
   if (!endSilence(trunk.silence)) return;
-  for (const way of trunk.ways.values()) regainWay(state, way, out);
+  for (const path of trunk.paths.values()) onPathRecovered(state, path, out);
 }
 
 /** Adds `us` of silence. True only in the tick that crosses the timeout. */
-function fellSilent(silence: Silence, us: number): boolean {
+function addSilence(silence: Silence, us: number): boolean {
   const wasSilent = silence.us > LAN_SILENCE_US;
   silence.us += us;
   return !wasSilent && silence.us > LAN_SILENCE_US;
@@ -91,5 +91,5 @@ const ROUND_TRIP_MAX_MS = 1_000;
 
 /** A host learns of a failing link early, while the switch still uses it, and can move its VM. */
 function isPrompt({ us, roundTripMs }: Silence): boolean {
-  return us < 2 * LAN_BEAT_US && roundTripMs <= ROUND_TRIP_MAX_MS;
+  return us < 2 * LAN_HEARTBEAT_US && roundTripMs <= ROUND_TRIP_MAX_MS;
 }

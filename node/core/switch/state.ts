@@ -1,7 +1,7 @@
 /** A switch's whole state. The modules of this folder mutate it in place. */
 import type { HostId, VmBoot, VmId } from "../identity.ts";
 import type { Position, SessionId } from "../machine/entry.ts";
-import type { OutputsNote, SwitchConfig, SwitchEffect, WayKind } from "./contract.ts";
+import type { OutputsNote, PathKind, SwitchConfig, SwitchEffect } from "./contract.ts";
 import type { Announcement, FromSwitch, SessionFrame, SessionPositions } from "./frames.ts";
 
 export interface Session {
@@ -45,9 +45,9 @@ export interface Silence {
 }
 
 /** A path to a host. */
-export interface Way {
+export interface HostPath {
   readonly host: HostId;
-  readonly via: WayKind;
+  readonly via: PathKind;
   /** Of the host's own connection, or of the trunk. */
   readonly conn: number;
   /** The host's current announcement over this path, by VM (LAN3). */
@@ -62,15 +62,15 @@ export interface Trunk {
   /** Time since the last heartbeat reply, regardless of other traffic. Measured in ticks. */
   unansweredUs: number;
   /** Hosts that the other switch has reported. */
-  readonly ways: Map<HostId, Way>;
+  readonly paths: Map<HostId, HostPath>;
 }
 
 export interface Followed {
   readonly announcement: Announcement;
   /** The path in use, or null if no host announces the VM. */
-  way: Way | null;
+  path: HostPath | null;
   /** The kind of the current or last path, or null before the first. */
-  via: WayKind | null;
+  via: PathKind | null;
   /** The route that the last new `positions` started. */
   route: number;
 }
@@ -101,7 +101,7 @@ export interface SwitchState {
   /** VM of every session. */
   readonly sessions: Map<SessionId, VmState>;
   /** Hosts' own connections, oldest first. */
-  readonly lan: Map<number, Way>;
+  readonly lan: Map<number, HostPath>;
   trunk: Trunk | null;
   nextRoute: number;
   /** By boot, generation and host. */
@@ -115,7 +115,7 @@ export interface SwitchState {
 
 /** A host's `data` frame and the path that it arrived on. */
 export interface Arrival {
-  readonly way: Way;
+  readonly path: HostPath;
   readonly frame: Extract<SessionFrame, { readonly kind: "data" }>;
 }
 
@@ -160,7 +160,7 @@ export function positionsOf(vm: VmState): readonly SessionPositions[] {
 }
 
 /** Best effort, over the host's direct link or relayed by the other switch. */
-export function sendHost({ via, conn, host }: Way, frame: FromSwitch, out: Out): void {
+export function sendHost({ via, conn, host }: HostPath, frame: FromSwitch, out: Out): void {
   if (via === "lan") out.push({ kind: "send-host", conn, frame });
   else out.push({ kind: "send-trunk", conn, frame: { kind: "to", host, frame } });
 }

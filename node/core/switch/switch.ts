@@ -1,19 +1,19 @@
 import { unreachable } from "../invariant.ts";
 import type { SessionId } from "../machine/entry.ts";
-import { acceptClient, loseClient, takeClientData, takeClientFin } from "./client-stream.ts";
+import { acceptClient, loseClient, onClientData, onClientFin } from "./client-stream.ts";
 import {
   REPORT_EVERY_US,
   type SwitchConfig,
   type SwitchEffect,
   type SwitchEvent,
 } from "./contract.ts";
-import { loseWay, sendPositions, takeAnnouncement, takeWithdrawal } from "./follow.ts";
-import { sendTaken, takeDrained } from "./host-stream.ts";
-import { askAndCount, hearLan } from "./silence.ts";
+import { onAnnouncement, onPathLost, onWithdrawal, sendPositions } from "./follow.ts";
+import { onDrained, sendTaken } from "./host-stream.ts";
+import { openLan } from "./paths.ts";
+import { onLanTraffic, tickHeartbeats } from "./silence.ts";
 import type { Out, Session, SwitchState, VmState } from "./state.ts";
 import { countOutput, reportOutputs } from "./tally.ts";
-import { loseTrunk, openTrunk, takeOrHandOver, takeTrunkFrame } from "./trunk.ts";
-import { openLan } from "./ways.ts";
+import { handleOrRelay, loseTrunk, onTrunkFrame, openTrunk } from "./trunk.ts";
 
 export function createSwitch(config: SwitchConfig): SwitchState {
   const states = config.vms.map((vm): [string, VmState] => [
@@ -46,7 +46,7 @@ export function stepSwitch(state: SwitchState, event: SwitchEvent): readonly Swi
       loseHost(state, event.conn, out);
       break;
     case "host-frame":
-      takeFrame(state, event, out);
+      onFrame(state, event, out);
       break;
     case "trunk-up":
       openTrunk(state, event.conn, out);
@@ -55,32 +55,32 @@ export function stepSwitch(state: SwitchState, event: SwitchEvent): readonly Swi
       loseTrunk(state, event.conn, out);
       break;
     case "trunk-frame":
-      takeTrunkFrame(state, event.conn, event.frame, out);
+      onTrunkFrame(state, event.conn, event.frame, out);
       break;
     case "client-accepted":
       acceptClient(state, state.vms.get(event.vm), event.session, out);
       break;
     case "client-data":
       withSession(state, event.session, (vm, session) =>
-        takeClientData(vm, session, event.bytes, out),
+        onClientData(vm, session, event.bytes, out),
       );
       break;
     case "client-fin":
-      withSession(state, event.session, (vm, session) => takeClientFin(vm, session, out));
+      withSession(state, event.session, (vm, session) => onClientFin(vm, session, out));
       break;
     case "client-gone":
       withSession(state, event.session, (vm, session) => loseClient(state, vm, session, out));
       break;
     case "client-drained":
       withSession(state, event.session, (vm, session) =>
-        takeDrained(state, vm, { session, upTo: event.upTo }, out),
+        onDrained(state, vm, { session, upTo: event.upTo }, out),
       );
       break;
     case "turn":
       endTurn(state, out);
       break;
     case "tick":
-      askAndCount(state, event.nowUs, out);
+      tickHeartbeats(state, event.nowUs, out);
       if (event.nowUs - state.reportedAtUs >= REPORT_EVERY_US)
         reportOutputs(state, event.nowUs, out);
       break;
@@ -93,31 +93,31 @@ export function stepSwitch(state: SwitchState, event: SwitchEvent): readonly Swi
   return out;
 }
 
-function takeFrame(
+function onFrame(
   state: SwitchState,
   { conn, frame, nowUs }: Extract<SwitchEvent, { readonly kind: "host-frame" }>,
   out: Out,
 ): void {
-  const way = state.lan.get(conn);
+  const path = state.lan.get(conn);
   // Its connection closed while the frame was in flight.
-  if (way === undefined) return;
-  hearLan(state, way, out);
+  if (path === undefined) return;
+  onLanTraffic(state, path, out);
   switch (frame.kind) {
     case "announce":
-      takeAnnouncement(state, way, frame.announcement, out);
+      onAnnouncement(state, path, frame.announcement, out);
       break;
     case "withdraw":
-      takeWithdrawal(state, way, frame, out);
+      onWithdrawal(state, path, frame, out);
       break;
     case "data":
-      countOutput(state, { way, frame }, nowUs);
-      takeOrHandOver(state, way, frame, out);
+      countOutput(state, { path, frame }, nowUs);
+      handleOrRelay(state, path, frame, out);
       break;
     case "rack":
-      takeOrHandOver(state, way, frame, out);
+      handleOrRelay(state, path, frame, out);
       break;
     case "beat-ok":
-      if (frame.sentAtMs !== undefined) way.silence.roundTripMs = nowUs / 1_000 - frame.sentAtMs;
+      if (frame.sentAtMs !== undefined) path.silence.roundTripMs = nowUs / 1_000 - frame.sentAtMs;
       break;
     default:
       unreachable(frame);
@@ -125,9 +125,9 @@ function takeFrame(
 }
 
 function loseHost(state: SwitchState, conn: number, out: Out): void {
-  const way = state.lan.get(conn);
+  const path = state.lan.get(conn);
   state.lan.delete(conn);
-  if (way !== undefined) loseWay(state, way, "closed", out);
+  if (path !== undefined) onPathLost(state, path, "closed", out);
 }
 
 function endTurn(state: SwitchState, out: Out): void {

@@ -8,9 +8,9 @@ import type { Arrival, Counted, Out, SwitchState } from "./state.ts";
  * Counts output that arrived on a direct link, whatever the session's home, so that exactly one
  * switch counts it.
  */
-export function countOutput(state: SwitchState, { way, frame }: Arrival, nowUs: number): void {
+export function countOutput(state: SwitchState, { path, frame }: Arrival, nowUs: number): void {
   const { vm, vmBoot, gen, bytes, intakeAtUs } = frame;
-  const { host } = way;
+  const { host } = path;
   // The newest tally of a VM is nearly always the one.
   const tally = state.tallies.findLast(
     ({ note }) =>

@@ -12,7 +12,7 @@ import { drawSeed, type Vm } from "./state.ts";
 const BATCH_MAX = 64 * BLOCK_SIZE;
 
 /** How long a client's receipt may wait for an input to ride with. Unit: milliseconds. */
-const TAKEN_WAIT = 50;
+const RECEIPT_WAIT = 50;
 
 /** NTP polls at most this often (RFC 5905, MINPOLL), so a host's clock learns nothing sooner. */
 const WALL_EVERY: Milliseconds = 16_000;
@@ -102,7 +102,7 @@ function takeInput(host: VmHost, vm: Vm): EntryPayload[] {
 }
 
 function receipts(host: VmHost, vm: Vm, isRiding: boolean): EntryPayload[] {
-  const isDue = vm.takenSince !== null && (isRiding || host.now - vm.takenSince >= TAKEN_WAIT);
+  const isDue = vm.takenSince !== null && (isRiding || host.now - vm.takenSince >= RECEIPT_WAIT);
   if (!isDue) return [];
   const payloads = [...vm.taken].map(
     ([session, position]): EntryPayload => ({ kind: "sent-through", session, position }),

@@ -4,7 +4,7 @@ import type { FromSwitch } from "../switch/frames.ts";
 import type { Milliseconds } from "../units.ts";
 
 /** Silence that shows a missed probe. */
-const DOUBTFUL: Milliseconds = 90;
+const MISSED_PROBE: Milliseconds = 90;
 
 /** Heartbeats that queue for this long show that clients are about to time out. */
 const QUEUED_MAX: Milliseconds = 1_000;
@@ -22,12 +22,12 @@ export class Lan {
   /** Counted time since any switch was known to work in both directions. */
   silentFor: Milliseconds = 0;
   /** Switches that do not receive this host's replies in time. */
-  readonly #unheardBy = new Set<SwitchId>();
+  readonly #unreachedSwitches = new Set<SwitchId>();
   readonly #backlogs = new Map<SwitchId, Backlog>();
 
   /** Clients may be unable to reach this host. */
-  get isDoubtful(): boolean {
-    return this.switches.size === 0 || this.silentFor >= DOUBTFUL;
+  get hasMissedProbe(): boolean {
+    return this.switches.size === 0 || this.silentFor >= MISSED_PROBE;
   }
 
   tick(counted: Milliseconds): void {
@@ -37,7 +37,7 @@ export class Lan {
 
   connected(id: SwitchId, conn: number): void {
     this.switches.set(id, conn);
-    this.#unheardBy.delete(id);
+    this.#unreachedSwitches.delete(id);
     this.#backlogs.delete(id);
     this.silentFor = 0;
   }
@@ -45,7 +45,7 @@ export class Lan {
   disconnected(id: SwitchId): void {
     this.switches.delete(id);
     this.#backlogs.delete(id);
-    this.#unheardBy.delete(id);
+    this.#unreachedSwitches.delete(id);
   }
 
   /**
@@ -55,14 +55,14 @@ export class Lan {
   received(id: SwitchId, frame: FromSwitch): void {
     if (frame.kind === "beat") {
       this.#measure(id, frame.sentAtMs);
-      if (frame.isHeard) this.#unheardBy.delete(id);
-      else this.#unheardBy.add(id);
+      if (frame.isHeard) this.#unreachedSwitches.delete(id);
+      else this.#unreachedSwitches.add(id);
     }
-    if ((this.#backlogs.get(id)?.queuedFor ?? 0) > QUEUED_MAX) this.#unheardBy.add(id);
-    if (!this.#unheardBy.has(id)) this.silentFor = 0;
+    if ((this.#backlogs.get(id)?.queuedFor ?? 0) > QUEUED_MAX) this.#unreachedSwitches.add(id);
+    if (!this.#unreachedSwitches.has(id)) this.silentFor = 0;
     // The switches have already waited about this long.
-    else if (this.#unheardBy.size === this.switches.size) {
-      this.silentFor = Math.max(this.silentFor, DOUBTFUL);
+    else if (this.#unreachedSwitches.size === this.switches.size) {
+      this.silentFor = Math.max(this.silentFor, MISSED_PROBE);
     }
   }
 

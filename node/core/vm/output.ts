@@ -3,7 +3,7 @@
 import { invariant } from "../invariant.ts";
 import type { MachineOutput, ReceiveMark } from "../machine/entry.ts";
 import type { VmHost } from "./host.ts";
-import { sendOutput, sendRack } from "./sessions.ts";
+import { sendOutput, sendReceiveAck } from "./sessions.ts";
 import type { Vm } from "./state.ts";
 
 /**
@@ -40,6 +40,6 @@ function forgetIntakes(vm: Vm): void {
 export function acknowledge(host: VmHost, vm: Vm, marks: readonly ReceiveMark[]): void {
   for (const { session, position } of marks) {
     vm.racked.set(session, position);
-    sendRack(host, vm, session, position);
+    sendReceiveAck(host, vm, session, position);
   }
 }

@@ -28,7 +28,7 @@ function genOf(host: VmHost, vm: Vm): Generation | null {
   return vm.overGen ?? host.page.gen;
 }
 
-export function sendRack(host: VmHost, vm: Vm, session: SessionId, position: Position): void {
+export function sendReceiveAck(host: VmHost, vm: Vm, session: SessionId, position: Position): void {
   const { vmBoot } = vm;
   forward(host, vm, session, { kind: "rack", vm: host.config.vm, vmBoot, session, position });
 }
@@ -88,7 +88,7 @@ export function withdraw(host: VmHost, vm: Pick<Vm, "vmBoot">, isLost: boolean):
 }
 
 /** @returns whether the switch rejected the VM's current announcement */
-export function takeSwitchFrame(
+export function onSwitchFrame(
   host: VmHost,
   vm: Vm | null,
   id: SwitchId,
@@ -119,7 +119,7 @@ export function takeSwitchFrame(
       noteTaken(host, vm, frame.session, frame.position);
       return false;
     case "positions":
-      takePositions(host, vm, id, frame);
+      onPositions(host, vm, id, frame);
       return false;
     case "ignored":
       // This rejects an older announcement, which a newer one overtook through the trunk.
@@ -154,7 +154,7 @@ type PositionsFrame = Extract<FromSwitch, { readonly kind: "positions" }>;
  * Routes a home switch's sessions through this switch, resends missing output and ends sessions
  * that it does not list (LAN7).
  */
-function takePositions(
+function onPositions(
   host: VmHost,
   vm: Vm,
   id: SwitchId,
@@ -175,10 +175,10 @@ function takePositions(
   for (const { session, delivered, freed } of sessions) {
     if (isAnew) vm.unbrokenTo.set(session, freed);
     vm.switchOf.set(session, id);
-    takeDelivered(host, vm, session, delivered);
+    onDelivered(host, vm, session, delivered);
     resume(host, vm, session, delivered);
     const racked = vm.racked.get(session) ?? 0;
-    if (racked > freed) sendRack(host, vm, session, racked);
+    if (racked > freed) sendReceiveAck(host, vm, session, racked);
     if ((freed > 0 || delivered > 0) && isForgotten(vm, session)) endAtSwitch(host, vm, session);
   }
   const listed = new Set(sessions.map(({ session }) => session));
@@ -200,7 +200,7 @@ function endAtSwitch(host: VmHost, vm: Vm, session: SessionId): void {
 }
 
 /** Recovers a receipt that only the previous active host received. */
-function takeDelivered(host: VmHost, vm: Vm, session: SessionId, delivered: Position): void {
+function onDelivered(host: VmHost, vm: Vm, session: SessionId, delivered: Position): void {
   const first = vm.sent.get(session)?.[0];
   if (first === undefined || endOf(first) > delivered) return;
   noteTaken(host, vm, session, delivered);

@@ -6,7 +6,11 @@ import { connect, type Socket } from "node:net";
 import t, { type Test } from "tap";
 import { WebSocket } from "ws";
 import { type Dialler, startDialler } from "../../../node/io/dialler.ts";
-import { type GreetedServer, listenGreeted, type Self } from "../../../node/io/greeted-server.ts";
+import {
+  type HandshakeServer,
+  listenWithHandshake,
+  type Self,
+} from "../../../node/io/handshake-server.ts";
 import type { Link } from "../../../node/io/link.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { encodeHello, HELLO_BYTES_MAX, HELLO_WITHIN_MS } from "../../../node/wire/hello.ts";
@@ -23,7 +27,7 @@ interface Listening {
   readonly refused: string[];
   readonly messages: number[];
   readonly greeted: string[];
-  readonly server: GreetedServer;
+  readonly server: HandshakeServer;
 }
 
 async function listening(t: Test, self = SERVER): Promise<Listening> {
@@ -31,7 +35,7 @@ async function listening(t: Test, self = SERVER): Promise<Listening> {
   const refused: string[] = [];
   const messages: number[] = [];
   const greeted: string[] = [];
-  const server = await listenGreeted({
+  const server = await listenWithHandshake({
     endpoint,
     self,
     kind: "binary",
@@ -261,7 +265,7 @@ await t.test("a dial that nobody takes is refused at once, and again every redia
   while (refusals() < 3) await new Promise((resolve) => setTimeout(resolve, 2));
   const tookMs = performance.now() - startedAt;
   t.ok(tookMs >= 38, `three refusals take two redials: ${tookMs} ms`);
-  const server = await listenGreeted({
+  const server = await listenWithHandshake({
     endpoint,
     self: SERVER,
     kind: "binary",
@@ -279,7 +283,7 @@ await t.test("a dial that nobody takes is refused at once, and again every redia
 await t.test("an address that is taken has a name", async (t) => {
   const { endpoint } = await listening(t);
   await t.rejects(
-    listenGreeted({
+    listenWithHandshake({
       endpoint,
       self: SERVER,
       kind: "binary",

@@ -7,7 +7,7 @@ import { connect } from "node:net";
 import t from "tap";
 import { encodeCommand } from "../../../harness/workload/resp.ts";
 import { startDialler } from "../../../node/io/dialler.ts";
-import { listenGreeted, type Self } from "../../../node/io/greeted-server.ts";
+import { listenWithHandshake, type Self } from "../../../node/io/handshake-server.ts";
 import { freeEndpoint, SECRET, type Started, smallCluster, within } from "./small-cluster.ts";
 
 t.setTimeout(120_000);
@@ -30,7 +30,7 @@ await t.test("what a host says again to a switch in one turn arrives, however mu
   const whole = new Promise<void>((resolve) => {
     end = resolve;
   });
-  const server = await listenGreeted({
+  const server = await listenWithHandshake({
     endpoint,
     self: SWITCH,
     kind: "binary",

@@ -8,7 +8,7 @@ import {
   attachControl,
   type ControlClient,
 } from "../../../harness/systems/vm/real/control-client.ts";
-import { listenGreeted } from "../../../node/io/greeted-server.ts";
+import { listenWithHandshake } from "../../../node/io/handshake-server.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { freeEndpoint } from "../../e2e/node/small-cluster.ts";
 
@@ -16,7 +16,7 @@ const RUN = { cluster: "c-1", secret: "00112233445566778899aabbccddeeff" };
 
 async function control(t: Test): Promise<Endpoint> {
   const endpoint = await freeEndpoint();
-  const server = await listenGreeted({
+  const server = await listenWithHandshake({
     endpoint,
     self: { ...RUN, role: "host", name: "a" },
     kind: "text",

@@ -6,8 +6,8 @@ import {
   keyOf,
 } from "../../../harness/systems/pair/invariants/disk-image.ts";
 import { createLedger, type Ledger } from "../../../harness/systems/pair/invariants/ledger.ts";
-import type { HostLook, PairLook } from "../../../harness/systems/pair/invariants/look.ts";
 import { createRuleWatch } from "../../../harness/systems/pair/invariants/rule-watch.ts";
+import type { HostView, PairView } from "../../../harness/systems/pair/invariants/view.ts";
 import type { Watch } from "../../../harness/systems/pair/invariants/watch.ts";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
 import {
@@ -56,7 +56,7 @@ export function pageOf(forged: Forged): Page {
   return { ...blank, right, copy, gen, parent, arbiter, vmBoot, resyncFrom };
 }
 
-export function look(name: string, forged: Forged = {}): HostLook {
+export function look(name: string, forged: Forged = {}): HostView {
   const page = pageOf(forged);
   const image: DiskImage = {
     page: () => page,
@@ -93,7 +93,7 @@ export function look(name: string, forged: Forged = {}): HostLook {
     session: null,
     durable: 0,
     completed: 0,
-    isOwing: false,
+    hasPendingWrites: false,
     intents: new Map(),
     derived: "duplex",
     barred: null,
@@ -105,14 +105,14 @@ export function look(name: string, forged: Forged = {}): HostLook {
   };
   const read = (at: number): number => at / 1_000;
   const clock = { read, when: (instant: number) => instant * 1_000, wall: read };
-  return { name, clock, image, isForeign: false, peek: forged.peek === null ? null : peek };
+  return { name, clock, image, isUntrusted: false, peek: forged.peek === null ? null : peek };
 }
 
 export function pair(
   low: Forged,
   high: Forged,
   more: { now?: number; record?: QuorumRecord } = {},
-): PairLook {
+): PairView {
   const { now = 1_000_000, record } = more;
   return { now, hosts: [look("a", low), look("b", high)], record: () => record ?? null };
 }

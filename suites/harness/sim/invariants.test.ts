@@ -9,8 +9,8 @@ import {
 } from "../../../harness/systems/pair/invariants/acknowledged.ts";
 import {
   dirtyBeforeAck,
-  epochGiven,
   epochOrder,
+  epochSubmitted,
   intentFirst,
   learnTorn,
   noSilentDivergence,
@@ -218,11 +218,11 @@ await t.test("intent-first", (t) => {
   t.match(intentFirst(target, [source], [X]), /b writes block 0\/7 before/);
   const late = look("b", { copy: "inconsistent", resyncFrom: GEN });
   t.match(intentFirst(late, [source], [X]), /b writes block 0\/7 before/);
-  const image = { ...late, isForeign: true };
+  const image = { ...late, isUntrusted: true };
   t.equal(intentFirst(image, [source], [X]), null, "it is copied anew, whole");
   const pageless = { ...look("b"), image: { ...look("b").image, page: () => null } };
   t.match(intentFirst(pageless, [source], [X]), /b writes block 0\/7 before/);
-  const lost = { ...pageless, isForeign: true };
+  const lost = { ...pageless, isUntrusted: true };
   t.equal(intentFirst(lost, [source], [X]), null, "its disk lied, and lost both pages");
   t.end();
 });
@@ -250,7 +250,7 @@ await t.test("epoch-order", (t) => {
   t.equal(landed({ [X]: sumOf(1) }, [X]), null);
   t.equal(landed({ [X]: sumOf(1), [Y]: sumOf(2) }, [Y]), null);
   const given = (sums: Readonly<Record<BlockKey, number>>) =>
-    epochGiven(look("b", { sums }), book, new Map(), [{ key: Y, sum: sumOf(2) }]);
+    epochSubmitted(look("b", { sums }), book, new Map(), [{ key: Y, sum: sumOf(2) }]);
   const other = { id: "c".repeat(32), n: 2 };
   const writes = [write(1, 1, X, 9), write(2, 2, Y, 2)];
   book.begin(other);

@@ -22,7 +22,7 @@ await t.test("a former runner lets out what its successor went on without", (t) 
   t.equal(watch.takenOver(b, 0), null, "nobody was told of entry 5 yet");
   const after = { now: 0, hosts: [a, b], record: () => null };
   const released = book.release(BOOT, { session: 2, position: 0 });
-  t.match(watch.leftBehind(after, a, released), /entry 5; b took over with 4/);
-  t.equal(watch.leftBehind(after, a, { cause: 4, barrier: 0 }), null);
+  t.match(watch.replacedHostOutput(after, a, released), /entry 5; b took over with 4/);
+  t.equal(watch.replacedHostOutput(after, a, { cause: 4, barrier: 0 }), null);
   t.end();
 });

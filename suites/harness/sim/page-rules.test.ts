@@ -184,7 +184,7 @@ await t.test("no-orphan-vm", (t) => {
   const session = { id: "s", peerRight: "sole" as const, peerGen: null, sent: 3, received: 3 };
   const watch = new OrphanWatch();
   const at = (now: number, peek: Forged["peek"] = { ...RUNS, session }): string | null =>
-    watch.judge(pair({ peek: { ...RUNS, session } }, { peek }, { now }), 100);
+    watch.check(pair({ peek: { ...RUNS, session } }, { peek }, { now }), 100);
   t.equal(at(0), null, "one of them is about to end");
   t.match(at(101), /both hosts run the VM/);
   t.equal(at(102, { session }), null);

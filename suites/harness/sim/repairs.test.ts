@@ -13,17 +13,17 @@ function isExcused(own: Forged, damage: Partial<Watched>, peerSum = SUM): boolea
 }
 
 await t.test("a repair needs no intent bit", (t) => {
-  t.ok(isExcused({}, { isForeign: true }), "of a damaged block");
+  t.ok(isExcused({}, { isUntrusted: true }), "of a damaged block");
   t.ok(isExcused({ sums: { [X]: SUM } }, { wasDamaged: true }), "of a damaged checksum");
-  t.ok(isExcused({ copy: "ahead" }, { isForeign: true }), "before a standalone host boots");
+  t.ok(isExcused({ copy: "ahead" }, { isUntrusted: true }), "before a standalone host boots");
   t.end();
 });
 
 await t.test("any other write does", (t) => {
   t.notOk(isExcused({}, {}), "on an intact disk");
-  t.notOk(isExcused({}, { isForeign: true }, SUM + 1), "of data that the peer lacks");
+  t.notOk(isExcused({}, { isUntrusted: true }, SUM + 1), "of data that the peer lacks");
   t.notOk(isExcused({ sums: { [X]: SUM + 1 } }, { wasDamaged: true }), "after the repair");
   const running = { copy: "ahead", peek: { running: true } } as const;
-  t.notOk(isExcused(running, { isForeign: true }), "by a standalone VM");
+  t.notOk(isExcused(running, { isUntrusted: true }), "by a standalone VM");
   t.end();
 });

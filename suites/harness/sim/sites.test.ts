@@ -65,7 +65,7 @@ function acksAt(rig: SimPairRig, site: string, from: Micros, to: Micros): number
 }
 
 /** What a switch said since then of its way to the VM's host, in order. */
-function waysOf(rig: SimPairRig, name: string, since: Micros): readonly unknown[] {
+function pathsTo(rig: SimPairRig, name: string, since: Micros): readonly unknown[] {
   return rig
     .events()
     .filter(({ at, source, what }) => at >= since && source === `switch ${name}` && what === "way")
@@ -112,7 +112,7 @@ await t.test("a site whose link to the VM's host is cut is served over the trunk
     await it.workload.phase("fault");
     const at = await rig.cut(["a>s1/lan"], kind, direction);
     await pass(rig, 600);
-    t.same(waysOf(rig, "s1", at), ["trunk"], what);
+    t.same(pathsTo(rig, "s1", at), ["trunk"], what);
     await pass(rig, 1_000);
     const served = acksAt(rig, "s1", at + 500 * MS, rig.now() - 50 * MS);
     t.ok(served >= 95, `${what}: ${served} of 105 writes of the probe`);
@@ -122,7 +122,7 @@ await t.test("a site whose link to the VM's host is cut is served over the trunk
     );
     await rig.mend(["a>s1/lan"]);
     await pass(rig, 500);
-    t.same(waysOf(rig, "s1", at), ["trunk", "lan"], `${what}: back on its own link`);
+    t.same(pathsTo(rig, "s1", at), ["trunk", "lan"], `${what}: back on its own link`);
     await end(it);
     isSound(t, rig, what);
   }
@@ -139,7 +139,7 @@ await t.test("a cut trunk is no client's business while the own links stand", as
     for (const site of ["s1", "s2"]) {
       const served = acksAt(rig, site, at, at + 1_450 * MS);
       t.ok(served >= 140, `${kind}, ${direction}: ${served} of 145 at ${site}`);
-      t.same(waysOf(rig, site, at), []);
+      t.same(pathsTo(rig, site, at), []);
     }
     await end(it);
     isSound(t, rig, `${kind}, ${direction}`);
@@ -163,7 +163,7 @@ await t.test("ways that come and go, and a runner that dies behind the trunk", a
     }
     await rig.mend(["s1>s2/trunk", "a>s1/lan"]);
     await pass(rig, 700);
-    t.equal(waysOf(rig, "s2", begin).at(-1), "trunk", "site b reaches host a by site a");
+    t.equal(pathsTo(rig, "s2", begin).at(-1), "trunk", "site b reaches host a by site a");
     const at = await rig.kill("a");
     await until(rig, () => isServedBy(rig, "b"), "host b took over");
     await pass(rig, 500);

@@ -123,7 +123,7 @@ const view = record<HelloView>({
       role: fc.constantFrom("runner", "standby"),
       boot: id,
       last: count,
-      isPasser: fc.boolean(),
+      isAwaitingTakeover: fc.boolean(),
     }),
   ),
 });

@@ -7,7 +7,7 @@ import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
 import type { BootBlock } from "../../../../node/core/machine/entry.ts";
 import { nameOfKey } from "./disk-image.ts";
 import { type Ledger, sumsOf, UNKNOWN_VERSION } from "./ledger.ts";
-import { type Finding, type PairLook, takesIn } from "./look.ts";
+import { acceptsInput, type Finding, type PairView } from "./view.ts";
 
 export function bootHoldsAcknowledged(
   name: string,
@@ -15,7 +15,7 @@ export function bootHoldsAcknowledged(
   blocks: readonly BootBlock[],
 ): Finding {
   const sums = sumsOf(blocks);
-  for (const key of ledger.promised()) {
+  for (const key of ledger.acknowledgedKeys()) {
     const wanted = ledger.required(key);
     const sum = sums.get(key) ?? null;
     const found = ledger.versionOf(key, sum);
@@ -29,7 +29,7 @@ export function bootHoldsAcknowledged(
 
 /** @param idOf the ledger's id of a boot, as that host runs it */
 export function newestBootRuns(
-  { now, hosts }: PairLook,
+  { now, hosts }: PairView,
   ledger: Ledger,
   idOf: (host: string, boot: RandomId) => RandomId = (_, boot) => boot,
 ): Finding {
@@ -37,7 +37,7 @@ export function newestBootRuns(
     const boot: VmBoot | null = host.peek?.vmBoot ?? null;
     if (boot === null) continue;
     const order = ledger.boot(idOf(host.name, boot.id))?.order ?? Number.MAX_SAFE_INTEGER;
-    if (order >= ledger.lastHeard() || !takesIn(host, now)) continue;
+    if (order >= ledger.lastServingBoot() || !acceptsInput(host, now)) continue;
     return `${host.name} accepts input for an old boot after a newer boot has served clients`;
   }
   return null;

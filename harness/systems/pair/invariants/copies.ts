@@ -8,10 +8,10 @@ import { BLOCKS_PER_EXTENT } from "../../../../node/core/units.ts";
 import { type BlockKey, type Landing, nameOfKey } from "./disk-image.ts";
 import type { BootLedger, GuestVersion, Ledger } from "./ledger.ts";
 import { UNKNOWN_VERSION } from "./ledger.ts";
-import { type Finding, type HostLook, isSomebodySole, rightIn } from "./look.ts";
+import { type Finding, type HostView, isAnyStandalone, rightIn } from "./view.ts";
 
 /** The block's version on this disk. A torn block counts as the newest at the time it tore. */
-export function versionAt({ image }: HostLook, ledger: Ledger, key: BlockKey): number {
+export function versionAt({ image }: HostView, ledger: Ledger, key: BlockKey): number {
   const sum = image.sum(key);
   const version = ledger.versionOf(key, sum);
   const isTorn = version === UNKNOWN_VERSION || image.isTorn(key);
@@ -24,11 +24,11 @@ export function versionAt({ image }: HostLook, ledger: Ledger, key: BlockKey): n
  * tore alike or a resync copies them.
  */
 export function learnTorn(
-  { image, isForeign }: HostLook,
+  { image, isUntrusted }: HostView,
   ledger: Ledger,
   keys: Iterable<BlockKey>,
 ): void {
-  if (isForeign) return;
+  if (isUntrusted) return;
   for (const key of keys) {
     const sum = image.sum(key);
     if (sum === null || !image.hasIntent(key)) continue;
@@ -38,16 +38,16 @@ export function learnTorn(
 
 /** Unless a host is standalone, both disks have every completed write or a later one. */
 export function peerCurrent(
-  hosts: readonly HostLook[],
+  hosts: readonly HostView[],
   ledger: Ledger,
   completed: ReadonlyMap<BlockKey, number>,
   keys: Iterable<BlockKey>,
 ): Finding {
-  if (isSomebodySole(hosts)) return null;
+  if (isAnyStandalone(hosts)) return null;
   for (const key of keys) {
     const wanted = completed.get(key) ?? 0;
     for (const host of hosts) {
-      if (host.isForeign) continue;
+      if (host.isUntrusted) continue;
       const found = versionAt(host, ledger, key);
       if (found >= wanted) continue;
       return `${host.name} holds version ${found} of ${nameOfKey(key)}, version ${wanted} is complete`;
@@ -57,33 +57,33 @@ export function peerCurrent(
 }
 
 /** Every differing block is covered by an intent or by the standalone host's dirty map. */
-export function noSilentDivergence(hosts: readonly HostLook[], keys: Iterable<BlockKey>): Finding {
+export function noSilentDivergence(hosts: readonly HostView[], keys: Iterable<BlockKey>): Finding {
   const [low, high] = hosts;
   if (low === undefined || high === undefined) return null;
   if (rightIn(low) === "sole" && rightIn(high) === "sole") return null;
-  if (low.isForeign || high.isForeign) return null;
+  if (low.isUntrusted || high.isUntrusted) return null;
   for (const key of keys) {
     if (low.image.hasIntent(key) || high.image.hasIntent(key)) continue;
     const isMarked = hosts.some((host) => rightIn(host) === "sole" && host.image.hasDirty(key));
-    if (isMarked || isReadAlike(hosts, key)) continue;
+    if (isMarked || readsEqual(hosts, key)) continue;
     return `${nameOfKey(key)} differs but is not marked for resync`;
   }
   return null;
 }
 
 /** A torn first write is never read, so it is not a difference. */
-function isReadAlike(hosts: readonly HostLook[], key: BlockKey): boolean {
+function readsEqual(hosts: readonly HostView[], key: BlockKey): boolean {
   const [sum, ...others] = hosts.map(({ image }) => image.sumRead(key));
   return others.every((other) => other === sum);
 }
 
 /** A block is written only after its intent bit, or its resync source's dirty bit, is durable. */
 export function intentFirst(
-  host: HostLook,
-  hosts: readonly HostLook[],
+  host: HostView,
+  hosts: readonly HostView[],
   keys: readonly BlockKey[],
 ): Finding {
-  const { name, image, isForeign } = host;
+  const { name, image, isUntrusted } = host;
   const page = image.page();
   const source =
     page?.copy === "inconsistent"
@@ -91,8 +91,9 @@ export function intentFirst(
       : undefined;
   // A snapshot from an earlier resync, or a disk that lost both pages, is copied in full. Its
   // startup seals torn blocks.
-  const isOfThePast = source !== undefined && page?.resyncFrom?.id !== source.image.page()?.gen?.id;
-  if (isForeign && (page === null || isOfThePast)) return null;
+  const isFromEarlierResync =
+    source !== undefined && page?.resyncFrom?.id !== source.image.page()?.gen?.id;
+  if (isUntrusted && (page === null || isFromEarlierResync)) return null;
   const cold = keys.find((key) => !image.hasIntent(key) && source?.image.hasDirty(key) !== true);
   return cold === undefined
     ? null
@@ -104,12 +105,12 @@ export function intentFirst(
  * the peer has are covered by the peer's bits.
  */
 export function clearedWhenEqual(
-  host: HostLook,
-  hosts: readonly HostLook[],
+  host: HostView,
+  hosts: readonly HostView[],
   ledger: Ledger,
   cleared: { readonly cold: readonly BlockKey[]; readonly differing: ReadonlySet<BlockKey> },
 ): Finding {
-  if (isSomebodySole(hosts) || hosts.some(({ isForeign }) => isForeign)) return null;
+  if (isAnyStandalone(hosts) || hosts.some(({ isUntrusted }) => isUntrusted)) return null;
   const isCold = (key: BlockKey): boolean =>
     cleared.cold.some((first) => key >= first && key < first + BLOCKS_PER_EXTENT);
   const isNewerThere = (key: BlockKey): boolean =>
@@ -118,7 +119,7 @@ export function clearedWhenEqual(
         other.image.hasIntent(key) && versionAt(other, ledger, key) > versionAt(host, ledger, key),
     );
   for (const key of cleared.differing) {
-    if (isCold(key) && !isNewerThere(key) && !isReadAlike(hosts, key))
+    if (isCold(key) && !isNewerThere(key) && !readsEqual(hosts, key))
       return `${host.name} clears its intent for ${nameOfKey(key)}, which differs`;
   }
   return null;
@@ -126,8 +127,8 @@ export function clearedWhenEqual(
 
 /** When a copy becomes a resync target, the source's dirty map covers its intents (P20). */
 export function mapsJoined(
-  host: HostLook,
-  hosts: readonly HostLook[],
+  host: HostView,
+  hosts: readonly HostView[],
   cold: readonly BlockKey[],
 ): Finding {
   const source = hosts.find((other) => other !== host && rightIn(other) === "sole");
@@ -141,8 +142,8 @@ export function mapsJoined(
  * A standalone host completes a write once it is durable, and marked dirty or on the peer's disk.
  */
 export function dirtyBeforeAck(
-  host: HostLook,
-  peer: HostLook,
+  host: HostView,
+  peer: HostView,
   ledger: Ledger,
   write: GuestVersion,
 ): Finding {
@@ -151,7 +152,7 @@ export function dirtyBeforeAck(
     return `${host.name} completes a write of ${nameOfKey(key)} that its disk lacks`;
   }
   // A copy that was spoilt or exchanged is known by its digests.
-  if (peer.isForeign || host.image.hasDirty(key) || versionAt(peer, ledger, key) >= index)
+  if (peer.isUntrusted || host.image.hasDirty(key) || versionAt(peer, ledger, key) >= index)
     return null;
   return `${host.name} is standalone and completes a write of ${nameOfKey(key)} without marking it dirty`;
 }
@@ -163,7 +164,7 @@ export type Reach = Map<string, number>;
  * A bootable disk with a write of one epoch has all writes of earlier epochs, or later versions.
  */
 export function epochOrder(
-  host: HostLook,
+  host: HostView,
   ledger: Ledger,
   reach: Reach,
   landed: Iterable<BlockKey>,
@@ -179,8 +180,8 @@ export function epochOrder(
 }
 
 /** A block is written only after all earlier epochs are durable on that disk. */
-export function epochGiven(
-  host: HostLook,
+export function epochSubmitted(
+  host: HostView,
   ledger: Ledger,
   reach: Reach,
   blocks: readonly { readonly key: BlockKey; readonly sum: number }[],
@@ -198,7 +199,7 @@ export function epochGiven(
  * If a block reverts to an older version, the disk has nothing from epochs after the lost write.
  */
 export function epochKept(
-  host: HostLook,
+  host: HostView,
   ledger: Ledger,
   { blocks, before }: Pick<Landing, "blocks" | "before">,
 ): Finding {
@@ -215,7 +216,7 @@ export function epochKept(
 }
 
 /** A write of the same boot and a later epoch that is what its block holds. */
-function laterThan(lost: GuestVersion, host: HostLook, ledger: Ledger): GuestVersion | null {
+function laterThan(lost: GuestVersion, host: HostView, ledger: Ledger): GuestVersion | null {
   const boot = ledger.boot(lost.boot);
   for (let number = boot?.count ?? 0; number > lost.number; number -= 1) {
     const write = boot?.write(number);
@@ -231,7 +232,7 @@ function laterThan(lost: GuestVersion, host: HostLook, ledger: Ledger): GuestVer
  * @param landed blocks that may have reverted; with `isApplied`, the record itself is new
  */
 export function appliedTrue(
-  host: HostLook,
+  host: HostView,
   ledger: Ledger,
   reach: Reach,
   { isApplied, blocks }: Pick<Landing, "isApplied" | "blocks">,
@@ -253,8 +254,8 @@ export function appliedTrue(
 }
 
 /** A resync target receives blocks in any order and is never booted. */
-export function isBootable({ image, isForeign }: HostLook): boolean {
-  if (isForeign) return false;
+export function isBootable({ image, isUntrusted }: HostView): boolean {
+  if (isUntrusted) return false;
   const copy = image.page()?.copy;
   return copy === "in-sync" || copy === "ahead";
 }
@@ -270,7 +271,7 @@ interface Missing {
 
 /** Finds a missing write of an earlier epoch, for every version that matches the block. */
 function missingBefore(
-  host: HostLook,
+  host: HostView,
   ledger: Ledger,
   reach: Reach,
   { key, sum }: { readonly key: BlockKey; readonly sum: number | null },
@@ -285,7 +286,7 @@ function missingBefore(
 
 /** The first write of an earlier epoch of the same boot that is not on the disk. */
 function missingOf(
-  host: HostLook,
+  host: HostView,
   ledger: Ledger,
   reach: Reach,
   version: GuestVersion | undefined,
@@ -297,7 +298,7 @@ function missingOf(
   return write === undefined ? null : { epoch: version.epoch, write };
 }
 
-function advance(host: HostLook, boot: BootLedger, ledger: Ledger, reach: Reach): number {
+function advance(host: HostView, boot: BootLedger, ledger: Ledger, reach: Reach): number {
   let reached = Math.max(reach.get(boot.id) ?? 0, boot.forgotten);
   for (;;) {
     const next = boot.write(reached + 1);

@@ -23,9 +23,9 @@ export function compareCopies(
  * it first, because reverted intents can overwrite newer blocks with older ones.
  */
 export function adoptEqualCopies(hosts: readonly Watched[]): void {
-  if (hosts.every(({ isForeign }) => isForeign)) return;
+  if (hosts.every(({ isUntrusted }) => isUntrusted)) return;
   for (const host of hosts) {
     const isOpened = host.host.core() !== null;
-    if (isOpened && host.image.page()?.copy === "in-sync") host.isForeign = false;
+    if (isOpened && host.image.page()?.copy === "in-sync") host.isUntrusted = false;
   }
 }

@@ -5,16 +5,16 @@
 
 import { unreachable } from "../../../../node/core/invariant.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
-import { type Finding, type HostLook, type PairLook, peerIn } from "./look.ts";
+import { type Finding, type HostView, type PairView, peerIn } from "./view.ts";
 
 /** Input counts as accepted when its entries are passed to the machine. */
-export function intakeHasRight(look: PairLook, name: string, effect: HostEffect): Finding {
+export function intakeHasRight(view: PairView, name: string, effect: HostEffect): Finding {
   if (effect.kind !== "machine-run") return null;
-  const host = look.hosts.find((candidate) => candidate.name === name);
+  const host = view.hosts.find((candidate) => candidate.name === name);
   // The peer took it in.
   if (host?.peek?.lockstep?.role === "standby") return null;
   // A redirected VM keeps running, under a lease, while its host's disk is swapped for a blank one.
-  const page = host?.image.page() ?? (host?.isForeign === true ? host.peek?.page : null);
+  const page = host?.image.page() ?? (host?.isUntrusted === true ? host.peek?.page : null);
   if (host?.peek === null || host === undefined || page === null || page === undefined) {
     return `${name} runs its machine without a page`;
   }
@@ -26,7 +26,7 @@ export function intakeHasRight(look: PairLook, name: string, effect: HostEffect)
       return null;
     case "open":
     case "ceded":
-      return isLeased(host, look.now)
+      return isLeased(host, view.now)
         ? null
         : `${name} (${page.right}) accepts input without a lease`;
     case "none":
@@ -36,7 +36,7 @@ export function intakeHasRight(look: PairLook, name: string, effect: HostEffect)
   }
 }
 
-function isLeased({ peek, clock }: HostLook, now: number): boolean {
+function isLeased({ peek, clock }: HostView, now: number): boolean {
   const until = peek?.leaseUntil ?? null;
   return until !== null && now < clock.when(until);
 }
@@ -45,13 +45,13 @@ function isLeased({ peek, clock }: HostLook, now: number): boolean {
 const ROUNDING = 1e-3;
 
 /** While a lease is valid, on true time, the other host's promise behind it has not run out. */
-export function promiseCoversLease(look: PairLook): Finding {
-  for (const host of look.hosts) {
+export function promiseCoversLease(view: PairView): Finding {
+  for (const host of view.hosts) {
     const until = host.peek?.leaseUntil ?? null;
     if (until === null) continue;
     const lease = host.clock.when(until);
-    if (look.now >= lease) continue;
-    const peer = peerIn(look, host.name);
+    if (view.now >= lease) continue;
+    const peer = peerIn(view, host.name);
     const promise = peer?.peek?.promiseUntil;
     if (peer === null || promise === undefined) continue;
     const end = peer.clock.when(promise);

@@ -36,18 +36,18 @@ export interface BootLedger {
   /** Number of the last write of an epoch, of the ones so far while it has not ended. */
   epochEnd(epoch: number): number;
   /** Highest entry that caused an output which left. */
-  readonly toldCause: number;
+  readonly releasedCause: number;
 }
 
 /** The history that must be kept. */
-export interface Keep {
+export interface Retention {
   /** Writes of this boot above this number may still be asked for. */
   writesAbove(boot: RandomId): number;
   /** Content that the block has on some disk. */
   isHeld(key: BlockKey, sum: number): boolean;
 }
 
-export interface GoneOn {
+export interface ForkPoint {
   readonly boot: RandomId;
   /** The last entry executed by the machine that takes over. */
   readonly exec: number;
@@ -67,7 +67,7 @@ export interface Ledger {
    * Forks the boot under a new id when the standby takes over. It keeps the first `from.exec`
    * entries and `ahead`, the results that only the standby may have.
    */
-  goOn(as: RandomId, from: GoneOn, ahead: readonly MachineResult[]): void;
+  fork(as: RandomId, from: ForkPoint, ahead: readonly MachineResult[]): void;
   /** Records a released output. Null if it is a repeat or was never produced. */
   release(
     boot: Pick<VmBoot, "id">,
@@ -95,14 +95,14 @@ export interface Ledger {
   /** The version that readers were promised at least. */
   required(key: BlockKey): number;
   /** Blocks for which something was promised. */
-  promised(): Iterable<BlockKey>;
+  acknowledgedKeys(): Iterable<BlockKey>;
   /** Nothing promised so far counts any more. */
-  forgive(): void;
+  resetAcknowledged(): void;
   /** Newest boot of which anything was released; −1: none. */
-  lastHeard(): number;
+  lastServingBoot(): number;
   /** Versions and writes remembered. */
   size(): number;
-  forget(keep: Keep): void;
+  forget(keep: Retention): void;
 }
 
 export const UNKNOWN_VERSION = -1;
@@ -110,7 +110,7 @@ export const UNKNOWN_VERSION = -1;
 const VERSIONS_KEPT = 64;
 
 export function createLedger(): Ledger {
-  return new Book();
+  return new WriteLedger();
 }
 
 /** A boot's writes and the ends of its epochs, without those that are forgotten. */
@@ -119,7 +119,7 @@ class Boot implements BootLedger {
   readonly order: number;
   /** The last acknowledged epoch. */
   acknowledged = 0;
-  toldCause = 0;
+  releasedCause = 0;
   readonly outputs = new Map<number, SessionOutputs>();
   #writes: GuestVersion[] = [];
   #forgottenWrites = 0;
@@ -172,7 +172,7 @@ class Boot implements BootLedger {
   copyAs(id: RandomId, order: number, exec: number): Boot {
     const copy = new Boot(id, order);
     copy.acknowledged = this.acknowledged;
-    copy.toldCause = this.toldCause;
+    copy.releasedCause = this.releasedCause;
     copy.#forgottenWrites = this.#forgottenWrites;
     copy.#forgottenEpochs = this.#forgottenEpochs;
     copy.#writes = this.#writes.filter(({ cause }) => cause <= exec);
@@ -200,7 +200,7 @@ class Boot implements BootLedger {
 }
 
 /** Made by another host that went on with the same boot. */
-function isOfLine({ boot }: GuestVersion, id: RandomId): boolean {
+function isFromOtherFork({ boot }: GuestVersion, id: RandomId): boolean {
   const [one] = boot.split("+");
   const [other] = id.split("+");
   return boot !== id && one === other;
@@ -213,14 +213,14 @@ interface SessionOutputs {
   told: number;
 }
 
-class Book implements Ledger {
+class WriteLedger implements Ledger {
   readonly #boots = new Map<RandomId, Boot>();
   /** Ascending. */
   readonly #versions = new Map<BlockKey, GuestVersion[]>();
   readonly #required = new Map<BlockKey, number>();
   /** Block by block, content and version. */
   readonly #torn = new Map<BlockKey, Map<number, number>>();
-  #lastHeard = -1;
+  #lastServingBoot = -1;
 
   boot(id: RandomId): BootLedger | null {
     return this.#boots.get(id) ?? null;
@@ -230,7 +230,7 @@ class Book implements Ledger {
     if (!this.#boots.has(id)) this.#boots.set(id, new Boot(id, this.#boots.size));
   }
 
-  goOn(as: RandomId, { boot: id, exec }: GoneOn, ahead: readonly MachineResult[]): void {
+  fork(as: RandomId, { boot: id, exec }: ForkPoint, ahead: readonly MachineResult[]): void {
     const boot = this.#boots.get(id);
     if (boot === undefined) return;
     const last = boot.write(boot.count)?.cause ?? 0;
@@ -257,11 +257,11 @@ class Book implements Ledger {
       const number = boot.count + 1;
       // In lockstep both machines make each write, and the former active host may be much later.
       const twin = known?.findLast(
-        (it) => it.sum === sum && it.cause === cause && isOfLine(it, id),
+        (it) => it.sum === sum && it.cause === cause && isFromOtherFork(it, id),
       );
       const version: GuestVersion = { key, index, epoch, sum, boot: id, cause, number };
       // If this fork has since written the block, equal bytes are a new write, such as a retry.
-      const own = known?.findLast(({ boot: line }) => line === id)?.index ?? 0;
+      const own = known?.findLast(({ boot: fork }) => fork === id)?.index ?? 0;
       if (twin !== undefined && twin.number === number && twin.index > own) {
         boot.add({ ...version, index: twin.index });
         continue;
@@ -290,10 +290,10 @@ class Book implements Ledger {
     if (output === undefined) return null;
     waiting.splice(0, place + 1);
     outputs.told = output.end;
-    this.#lastHeard = Math.max(this.#lastHeard, boot.order);
-    this.#promise(boot, output.barrier);
+    this.#lastServingBoot = Math.max(this.#lastServingBoot, boot.order);
+    this.#acknowledge(boot, output.barrier);
     const { barrier, cause } = output;
-    boot.toldCause = Math.max(boot.toldCause, cause);
+    boot.releasedCause = Math.max(boot.releasedCause, cause);
     return { barrier, cause };
   }
 
@@ -339,17 +339,17 @@ class Book implements Ledger {
     return this.#required.get(key) ?? 0;
   }
 
-  promised(): Iterable<BlockKey> {
+  acknowledgedKeys(): Iterable<BlockKey> {
     return this.#required.keys();
   }
 
-  forgive(): void {
+  resetAcknowledged(): void {
     this.#required.clear();
-    this.#lastHeard = -1;
+    this.#lastServingBoot = -1;
   }
 
-  lastHeard(): number {
-    return this.#lastHeard;
+  lastServingBoot(): number {
+    return this.#lastServingBoot;
   }
 
   size(): number {
@@ -363,7 +363,7 @@ class Book implements Ledger {
     return size;
   }
 
-  forget(keep: Keep): void {
+  forget(keep: Retention): void {
     for (const boot of this.#boots.values()) boot.forget(keep.writesAbove(boot.id));
     for (const [key, torn] of this.#torn) {
       for (const sum of torn.keys()) if (!keep.isHeld(key, sum)) torn.delete(sum);
@@ -377,7 +377,7 @@ class Book implements Ledger {
     }
   }
 
-  #promise(boot: Boot, epoch: number): void {
+  #acknowledge(boot: Boot, epoch: number): void {
     if (epoch <= boot.acknowledged) return;
     const end = boot.epochEnd(epoch);
     for (let number = boot.epochEnd(boot.acknowledged) + 1; number <= end; number += 1) {

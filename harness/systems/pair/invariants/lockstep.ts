@@ -10,12 +10,12 @@ import type { Micros } from "../../../record/types.ts";
 import type { Ledger, ReleasedOutput } from "./ledger.ts";
 import {
   type Finding,
-  type HostLook,
-  mayTakeIn,
-  type PairLook,
+  type HostView,
+  mayAcceptInput,
+  type PairView,
   peerIn,
   successorOf,
-} from "./look.ts";
+} from "./view.ts";
 
 interface Follower {
   readonly boot: RandomId;
@@ -27,7 +27,7 @@ interface Follower {
 export class LockstepWatch {
   readonly #ledger: Ledger;
   /** Id in the ledger of a boot, by host and boot; absent: the boot's own. */
-  readonly #lines = new Map<string, Map<RandomId, RandomId>>();
+  readonly #forks = new Map<string, Map<RandomId, RandomId>>();
   /** The fork of the host that last ran each boot. */
   readonly #latest = new Map<RandomId, RandomId>();
   readonly #followers = new Map<string, Follower>();
@@ -38,8 +38,8 @@ export class LockstepWatch {
   /** Former standbys, whose disks may have writes that no active host executed. */
   #ended: Follower[] = [];
   /** The host that last took over each boot, and its entry count. */
-  readonly #wentOn = new Map<RandomId, { readonly host: string; readonly last: number }>();
-  #goneOn = 0;
+  readonly #takeovers = new Map<RandomId, { readonly host: string; readonly last: number }>();
+  #forkCount = 0;
 
   constructor(ledger: Ledger) {
     this.#ledger = ledger;
@@ -50,16 +50,16 @@ export class LockstepWatch {
     return boot !== undefined && this.#followed.has(boot);
   }
 
-  lineOf(host: string, boot: RandomId): RandomId {
-    return this.#lines.get(host)?.get(boot) ?? boot;
+  forkOf(host: string, boot: RandomId): RandomId {
+    return this.#forks.get(host)?.get(boot) ?? boot;
   }
 
   /** @returns whether this is a standby's result, which counts only after a takeover */
-  follow({ name, peek }: HostLook, vmBoot: VmBoot, result: MachineResult): boolean {
+  follow({ name, peek }: HostView, vmBoot: VmBoot, result: MachineResult): boolean {
     const lockstep = peek?.lockstep ?? null;
     if (lockstep?.role !== "standby" || lockstep.boot.id !== vmBoot.id) {
       // After a split brain the line of the side that was given up counts no more.
-      if (this.#lines.size > 0) this.#latest.set(vmBoot.id, this.lineOf(name, vmBoot.id));
+      if (this.#forks.size > 0) this.#latest.set(vmBoot.id, this.forkOf(name, vmBoot.id));
       this.#forgetAhead(vmBoot.id, result.exec);
       return false;
     }
@@ -90,7 +90,7 @@ export class LockstepWatch {
   }
 
   /** A host died. */
-  lose(name: string): void {
+  hostDied(name: string): void {
     const follower = this.#followers.get(name);
     if (follower === undefined) return;
     this.#followers.delete(name);
@@ -98,26 +98,26 @@ export class LockstepWatch {
   }
 
   /** Before a boot from disk, registers the writes that a standby made ahead of the active host. */
-  recall(): void {
+  registerAhead(): void {
     const ended = this.#ended.filter(({ ahead }) => ahead.length > 0);
     this.#ended = [];
-    for (const { boot, exec, ahead } of ended) this.#nextLine({ boot, exec }, ahead);
+    for (const { boot, exec, ahead } of ended) this.#newFork({ boot, exec }, ahead);
   }
 
-  #nextLine({ boot, exec }: Pick<Follower, "boot" | "exec">, ahead: MachineResult[]): RandomId {
-    this.#goneOn += 1;
-    const line = `${boot}+${this.#goneOn}`;
-    this.#ledger.goOn(line, { boot: this.#latest.get(boot) ?? boot, exec }, ahead);
-    return line;
+  #newFork({ boot, exec }: Pick<Follower, "boot" | "exec">, ahead: MachineResult[]): RandomId {
+    this.#forkCount += 1;
+    const fork = `${boot}+${this.#forkCount}`;
+    this.#ledger.fork(fork, { boot: this.#latest.get(boot) ?? boot, exec }, ahead);
+    return fork;
   }
 
   /** Asked at each step and effect of a host: did it follow until now, and runs the VM? */
-  takenOver(host: HostLook, now: Micros): Finding {
+  takenOver(host: HostView, now: Micros): Finding {
     const { name, peek } = host;
     const short = this.#short.get(name);
     if (short !== undefined) {
       if (peek?.running !== true || peek.vmBoot?.id !== short.boot) this.#short.delete(name);
-      else if (mayTakeIn(host, now)) return short.detail;
+      else if (mayAcceptInput(host, now)) return short.detail;
     }
     if (peek?.lockstep?.role === "standby") this.#followerOf(name, peek.lockstep);
     const follower = this.#followers.get(name);
@@ -129,26 +129,30 @@ export class LockstepWatch {
       return null;
     }
     const from = this.#latest.get(boot) ?? boot;
-    const told = this.#ledger.boot(from)?.toldCause ?? 0;
-    const line = this.#nextLine(follower, ahead);
-    this.#lines.set(name, (this.#lines.get(name) ?? new Map<RandomId, RandomId>()).set(boot, line));
-    this.#latest.set(boot, line);
-    this.#wentOn.set(boot, { host: name, last: peek.lastEntry });
+    const told = this.#ledger.boot(from)?.releasedCause ?? 0;
+    const fork = this.#newFork(follower, ahead);
+    this.#forks.set(name, (this.#forks.get(name) ?? new Map<RandomId, RandomId>()).set(boot, fork));
+    this.#latest.set(boot, fork);
+    this.#takeovers.set(boot, { host: name, last: peek.lastEntry });
     if (peek.lastEntry >= told) return null;
     const detail = `${name} takes over with ${peek.lastEntry} entries, but output of entry ${told} was already released`;
-    if (mayTakeIn(host, now)) return detail;
+    if (mayAcceptInput(host, now)) return detail;
     this.#short.set(name, { boot, detail });
     return null;
   }
 
   /** A replaced active host must not release output for entries that its successor lacks. */
-  leftBehind(look: PairLook, { name, peek }: HostLook, output: ReleasedOutput | null): Finding {
+  replacedHostOutput(
+    view: PairView,
+    { name, peek }: HostView,
+    output: ReleasedOutput | null,
+  ): Finding {
     const boot = peek?.vmBoot?.id;
-    const since = boot === undefined ? undefined : this.#wentOn.get(boot);
+    const since = boot === undefined ? undefined : this.#takeovers.get(boot);
     if (output === null || since === undefined || since.host === name) return null;
-    const successor = peerIn(look, name);
+    const successor = peerIn(view, name);
     if (successor === null || successor.peek?.vmBoot?.id !== boot) return null;
-    if (output.cause <= since.last || !mayTakeIn(successor, look.now)) return null;
+    if (output.cause <= since.last || !mayAcceptInput(successor, view.now)) return null;
     return `${name} releases output of entry ${output.cause}; ${since.host} took over with ${since.last} entries`;
   }
 }
@@ -158,11 +162,11 @@ const AHEAD_MAX = 4_096;
 
 /** LS6: what leaves in lockstep has its cause in the standby's log. */
 export function outputRule(
-  look: PairLook,
-  runner: HostLook,
+  view: PairView,
+  active: HostView,
   output: ReleasedOutput | null,
 ): Finding {
-  const standby = output === null ? null : successorOf(look, runner);
+  const standby = output === null ? null : successorOf(view, active);
   if (output === null || standby === null || standby.last >= output.cause) return null;
-  return `${runner.name} releases output of entry ${output.cause}; its standby has ${standby.last} entries`;
+  return `${active.name} releases output of entry ${output.cause}; its standby has ${standby.last} entries`;
 }

@@ -1,10 +1,10 @@
 /** The invariants on a VM's log: log-order, time, input-kept, closed-log and silent-standby. */
 import type { RandomId } from "../../../../node/core/identity.ts";
 import type { Entry, Position, SessionId } from "../../../../node/core/machine/entry.ts";
-import { type Finding, type HostLook, type PairLook, successorOf } from "./look.ts";
+import { type Finding, type HostView, type PairView, successorOf } from "./view.ts";
 
 /** Client bytes that came with `entry`. */
-interface TakenIn {
+interface AcceptedInput {
   readonly from: Position;
   readonly end: Position;
   readonly entry: number;
@@ -14,7 +14,7 @@ interface HostLog {
   boot: RandomId;
   /** The last entry executed, or null. */
   last: Pick<Entry, "i" | "t"> | null;
-  readonly input: Map<SessionId, TakenIn[]>;
+  readonly input: Map<SessionId, AcceptedInput[]>;
 }
 
 export class LogWatch {
@@ -54,11 +54,11 @@ export class LogWatch {
    * The switch may drop client bytes only if every host that can take over from memory has them.
    */
   free(
-    look: PairLook,
-    runner: HostLook,
+    view: PairView,
+    active: HostView,
     { session, position }: { readonly session: SessionId; readonly position: Position },
   ): Finding {
-    const { name } = runner;
+    const { name } = active;
     const cause = this.#logs
       .get(name)
       ?.input.get(session)
@@ -68,7 +68,7 @@ export class LogWatch {
       // Keep the last one, to recognize new bytes.
       while (known.length > 1 && (known[0]?.end ?? position) <= position) known.shift();
     }
-    const standby = cause === undefined ? null : successorOf(look, runner);
+    const standby = cause === undefined ? null : successorOf(view, active);
     if (cause === undefined || standby === null || standby.last >= cause.entry) return null;
     return `${name} acknowledges session ${session} up to position ${position} (entry ${cause.entry}); its standby has ${standby.last} entries`;
   }
@@ -92,13 +92,13 @@ function note({ input }: HostLog, entry: Entry): void {
 /**
  * A claiming standby acknowledges no more entries, or the active host would release them (LS15).
  */
-export function closedLog({ name, peek }: HostLook): Finding {
+export function closedLog({ name, peek }: HostView): Finding {
   if (peek?.isClaiming !== true) return null;
   return `${name} acknowledges entries while it claims the right`;
 }
 
 /** Only the active host sends to clients. */
-export function silentStandby({ name, peek }: HostLook): Finding {
+export function silentStandby({ name, peek }: HostView): Finding {
   if (peek?.lockstep?.role !== "standby") return null;
   return `${name} is the standby but sends to clients`;
 }

@@ -2,11 +2,11 @@
  * The invariants on durable pages: lineage, single-arbiter, counter-monotone and stale-never-boots.
  */
 import type { Page } from "../../../../node/core/disk/page.ts";
-import type { Finding, HostLook, PairLook } from "./look.ts";
+import type { Finding, HostView, PairView } from "./view.ts";
 
 /** Unless a host is standalone, the generations are equal or one step apart (D11 to D14). */
-export function lineage({ hosts }: PairLook): Finding {
-  if (hosts.some(({ isForeign }) => isForeign)) return null;
+export function lineage({ hosts }: PairView): Finding {
+  if (hosts.some(({ isUntrusted }) => isUntrusted)) return null;
   const [low, high] = hosts.map(({ image }) => image.page());
   if (!isJoint(low) || !isJoint(high) || low.gen?.id === high.gen?.id) return null;
   const [open, ceded] = low.right === "ceded" ? [high, low] : [low, high];
@@ -20,8 +20,8 @@ function isJoint(page: Page | null | undefined): page is Page {
 }
 
 /** Each generation has one quorum service. */
-export function singleArbiter({ hosts }: PairLook): Finding {
-  if (hosts.some(({ isForeign }) => isForeign)) return null;
+export function singleArbiter({ hosts }: PairView): Finding {
+  if (hosts.some(({ isUntrusted }) => isUntrusted)) return null;
   const [low, high] = hosts.map(({ image }) => image.page());
   if (low?.right !== "open" || high?.right !== "open" || low.gen?.id !== high.gen?.id) return null;
   const [one, other] = [low.arbiter, high.arbiter];
@@ -39,7 +39,7 @@ export function counterMonotone(name: string, before: Page | null, after: Page |
 }
 
 /** Suspended or not: a VM runs over a copy that is current. */
-export function staleNeverBoots({ name, peek, image }: HostLook): Finding {
+export function staleNeverBoots({ name, peek, image }: HostView): Finding {
   const copy = image.page()?.copy;
   if (peek?.running !== true || copy === undefined || copy === "in-sync" || copy === "ahead")
     return null;

@@ -3,15 +3,15 @@
  * and the hosts' state. A dead host's page counts, since it may restart.
  */
 import type { Micros } from "../../../record/types.ts";
-import { type Finding, type HostLook, type PairLook, takesIn } from "./look.ts";
+import { acceptsInput, type Finding, type HostView, type PairView } from "./view.ts";
 
 /** Two hosts never accept input at once. Between steps, leases can only expire. */
-export function oneRunner({ now, hosts }: PairLook): Finding {
+export function oneRunner({ now, hosts }: PairView): Finding {
   if (!hosts.every(isRunning)) return null;
-  let first: HostLook | null = null;
+  let first: HostView | null = null;
   for (const host of hosts) {
-    if (!takesIn(host, now)) continue;
-    if (first !== null) return `${say(first)} and ${say(host)} both accept input`;
+    if (!acceptsInput(host, now)) continue;
+    if (first !== null) return `${describe(first)} and ${describe(host)} both accept input`;
     first = host;
   }
   return null;
@@ -23,11 +23,11 @@ export class OrphanWatch {
   #since: Micros = 0;
 
   /** @param graceUs the longest that a step of the protocol may take */
-  judge({ now, hosts }: PairLook, graceUs: Micros): Finding {
+  check({ now, hosts }: PairView, graceUs: Micros): Finding {
     const [low, high] = hosts;
     const session = low?.peek?.session?.id ?? null;
-    const isMet = session !== null && session === high?.peek?.session?.id;
-    if (!isMet || !hosts.every(isRunning)) {
+    const isConnected = session !== null && session === high?.peek?.session?.id;
+    if (!isConnected || !hosts.every(isRunning)) {
       this.#session = null;
       return null;
     }
@@ -42,11 +42,11 @@ export class OrphanWatch {
   }
 }
 
-function isRunning({ peek }: HostLook): boolean {
+function isRunning({ peek }: HostView): boolean {
   return peek?.running === true;
 }
 
-function say({ name, peek }: HostLook): string {
+function describe({ name, peek }: HostView): string {
   return `${name} (${peek?.right ?? "?"})`;
 }
 
@@ -59,8 +59,8 @@ const FORBIDDEN = [
 ] as const;
 
 /** No sequence of durable steps leads to a pair of rights that deadlocks or splits. */
-export function oneRight({ hosts }: PairLook): Finding {
-  if (hosts.some(({ isForeign }) => isForeign)) return null;
+export function oneRight({ hosts }: PairView): Finding {
+  if (hosts.some(({ isUntrusted }) => isUntrusted)) return null;
   const [low, high] = hosts.map(({ image }) => image.page());
   if (low === null || low === undefined || high === null || high === undefined) return null;
   const isForbidden = FORBIDDEN.some(
@@ -71,22 +71,22 @@ export function oneRight({ hosts }: PairLook): Finding {
 }
 
 /** If one host may go standalone, the other has no grant and cannot get one. */
-export function oneGrant({ hosts, record }: PairLook): Finding {
-  if (hosts.some(({ isForeign }) => isForeign)) return null;
-  for (const alone of hosts) {
-    const right = alone.image.page()?.right;
+export function oneGrant({ hosts, record }: PairView): Finding {
+  if (hosts.some(({ isUntrusted }) => isUntrusted)) return null;
+  for (const standalone of hosts) {
+    const right = standalone.image.page()?.right;
     if (right !== "sole" && right !== "elected") continue;
     for (const armed of hosts) {
       const page = armed.image.page();
-      if (armed === alone || page?.right !== "open" || page.copy !== "in-sync") continue;
+      if (armed === standalone || page?.right !== "open" || page.copy !== "in-sync") continue;
       const service = page.arbiter?.service;
-      const word = service === undefined ? null : record(service);
-      if (word === null || page.gen === null) continue;
-      const name = `${alone.name} is ${right}`;
-      if (word.holder === null && word.gen?.id === page.gen.id) {
+      const stored = service === undefined ? null : record(service);
+      if (stored === null || page.gen === null) continue;
+      const name = `${standalone.name} is ${right}`;
+      if (stored.holder === null && stored.gen?.id === page.gen.id) {
         return `${name} while ${service} would still grant the generation of ${armed.name}`;
       }
-      if (word.holder === armed.name && word.from?.id === page.gen.id) {
+      if (stored.holder === armed.name && stored.from?.id === page.gen.id) {
         return `${name} while ${service} has granted the same generation to ${armed.name}`;
       }
     }

@@ -5,18 +5,18 @@
 
 import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
 import type { Micros } from "../../../record/types.ts";
-import { type Finding, type PairLook, peerIn } from "./look.ts";
+import { type Finding, type PairView, peerIn } from "./view.ts";
 
 /** Since when each host's belief is wrong, and in which session. */
-export type Doubts = Map<string, { readonly session: string; readonly since: Micros }>;
+export type StaleViews = Map<string, { readonly session: string; readonly since: Micros }>;
 
 type Session = NonNullable<HostPeek["session"]>;
 
 /** @param graceUs the longest that a step may take, but for a page that the peer's disk holds up */
-export function sessionTruth(look: PairLook, doubts: Doubts, graceUs: Micros): Finding {
-  for (const host of look.hosts) {
+export function sessionTruth(view: PairView, staleViews: StaleViews, graceUs: Micros): Finding {
+  for (const host of view.hosts) {
     const { name } = host;
-    const peer = peerIn(look, name);
+    const peer = peerIn(view, name);
     const mine = host.peek?.session ?? null;
     const other = peer?.peek ?? null;
     const theirs = other?.session ?? null;
@@ -27,26 +27,26 @@ export function sessionTruth(look: PairLook, doubts: Doubts, graceUs: Micros): F
     }
     const session = isShared && !agrees(mine, other) ? mine : null;
     if (session === null) {
-      if (doubts.size > 0) doubts.delete(name);
+      if (staleViews.size > 0) staleViews.delete(name);
       continue;
     }
-    const doubt = doubts.get(name);
-    if (doubt?.session !== session.id) {
-      doubts.set(name, { session: session.id, since: look.now });
+    const stale = staleViews.get(name);
+    if (stale?.session !== session.id) {
+      staleViews.set(name, { session: session.id, since: view.now });
       continue;
     }
-    if (look.now - doubt.since <= graceUs) continue;
-    const span = ((look.now - doubt.since) / 1_000).toFixed(0);
-    const said = peer?.peek?.page.right ?? "nothing";
-    return `${name} believes for ${span} ms that its peer is ${session.peerRight}; its page says ${said}`;
+    if (view.now - stale.since <= graceUs) continue;
+    const span = ((view.now - stale.since) / 1_000).toFixed(0);
+    const actual = peer?.peek?.page.right ?? "nothing";
+    return `${name} believes for ${span} ms that its peer is ${session.peerRight}; its page says ${actual}`;
   }
   return null;
 }
 
 function agrees(session: Session, peer: HostPeek): boolean {
   const { page, pageNext, right } = peer;
-  const isSaid = session.peerRight === page.right || session.peerRight === right;
-  if (isSaid && session.peerGen === (page.gen?.id ?? null)) return true;
+  const isRightKnown = session.peerRight === page.right || session.peerRight === right;
+  if (isRightKnown && session.peerGen === (page.gen?.id ?? null)) return true;
   // The peer may wait for a stalled disk if no other host could serve.
   const isUnderWay = peer.commitsUnderWay > 0 && pageNext !== page;
   return (

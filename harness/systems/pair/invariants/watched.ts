@@ -6,21 +6,21 @@ import type { Micros } from "../../../record/types.ts";
 import type { DiskSource } from "../../../rig/rig.ts";
 import type { Reach } from "./copies.ts";
 import { type BlockKey, createDiskImage, keyOf } from "./disk-image.ts";
-import type { HostLook, PairLook } from "./look.ts";
+import type { HostView, PairView } from "./view.ts";
 
-export interface ObservedHost extends Pick<HostLook, "name" | "clock"> {
+export interface ObservedHost extends Pick<HostView, "name" | "clock"> {
   /** Null while no process runs. */
   core(): { peek(): HostPeek } | null;
   disk(): DiskSource;
 }
 
-export interface Watched extends HostLook {
-  isForeign: boolean;
+export interface Watched extends HostView {
+  isUntrusted: boolean;
   /** Its disk was damaged or replaced at some time in this run. */
   wasDamaged: boolean;
   readonly host: ObservedHost;
-  peek: HostLook["peek"];
-  image: HostLook["image"];
+  peek: HostView["peek"];
+  image: HostView["image"];
   readonly reach: Reach;
   /** Blocks about to be repaired. See `noteRepairs`. */
   readonly repairs: Set<BlockKey>;
@@ -33,25 +33,25 @@ export function watch(host: ObservedHost): Watched {
   const { name, clock } = host;
   const image = createDiskImage(host.disk());
   const reach: Reach = new Map();
-  const nothing = { peek: null, reach, completed: 0, boot: null, isForeign: false };
+  const nothing = { peek: null, reach, completed: 0, boot: null, isUntrusted: false };
   return { host, name, clock, image, repairs: new Set(), wasDamaged: false, ...nothing };
 }
 
-export function lookAt(
+export function createPairView(
   hosts: readonly Watched[],
   now: () => Micros,
-  record: PairLook["record"],
-): PairLook {
-  return new Look(now, hosts, record);
+  record: PairView["record"],
+): PairView {
+  return new LiveView(now, hosts, record);
 }
 
 /** A class: an object literal with an accessor of its own is slow from the second one on. */
-class Look implements PairLook {
-  readonly hosts: PairLook["hosts"];
-  readonly record: PairLook["record"];
+class LiveView implements PairView {
+  readonly hosts: PairView["hosts"];
+  readonly record: PairView["record"];
   readonly #now: () => Micros;
 
-  constructor(now: () => Micros, hosts: PairLook["hosts"], record: PairLook["record"]) {
+  constructor(now: () => Micros, hosts: PairView["hosts"], record: PairView["record"]) {
     this.#now = now;
     this.hosts = hosts;
     this.record = record;
@@ -89,12 +89,12 @@ export function noteRepairs(
   if (!isRepairable) return;
   const peer = hosts.find((other) => other !== host);
   for (const { key, sum } of blocks) {
-    const isDamaged = host.isForeign || (host.wasDamaged && host.image.sum(key) === sum);
+    const isDamaged = host.isUntrusted || (host.wasDamaged && host.image.sum(key) === sum);
     if (isDamaged && peer?.image.sum(key) === sum) host.repairs.add(key);
   }
 }
 
-export function wasForced({ image }: HostLook): boolean {
+export function wasForced({ image }: HostView): boolean {
   const kind = image.page()?.gen?.kind;
   return kind === "forced" || kind === "damaged";
 }

@@ -26,14 +26,14 @@ const SAVE_US = 5_000;
 const CHECK_US = 100;
 
 export function createHostDisk(world: World, options: Options): HostDisk {
-  const { store, disk, tell, isAlive } = options;
+  const { store, disk, tell: deliver, isAlive } = options;
   const queue = createCommitQueue(world, options);
   const later = (span: number, action: () => void): void => {
     world.clock.after(span, () => {
       if (isAlive()) action();
     });
   };
-  const probed = (error: string | null): void => tell({ kind: "disk-probed", error });
+  const probed = (error: string | null): void => deliver({ kind: "disk-probed", error });
   const probe = (): void => {
     options.reopen();
     const failure = attemptRead(() => {
@@ -44,7 +44,7 @@ export function createHostDisk(world: World, options: Options): HostDisk {
     else probed(failure.failed);
   };
   const reload = (): void =>
-    load(options, (contents) => tell({ kind: "start", disk: contents, ids: [] }), probed);
+    load(options, (contents) => deliver({ kind: "start", disk: contents, ids: [] }), probed);
   return {
     load: (done, failed) => load(options, done, failed),
     isIdle: () => queue.isIdle(),
@@ -59,12 +59,12 @@ export function createHostDisk(world: World, options: Options): HostDisk {
         case "save-blocks": {
           // Saved blocks go to a place that the simulator does not break.
           const file = `saved by ${options.host}`;
-          return later(SAVE_US, () => tell({ kind: "blocks-saved", token: effect.token, file }));
+          return later(SAVE_US, () => deliver({ kind: "blocks-saved", token: effect.token, file }));
         }
         case "check-disk": {
           const found = attemptRead(() => store.check(effect.slice));
           const result = "failed" in found ? { error: found.failed } : found;
-          return later(CHECK_US, () => tell({ kind: "disk-checked", result }));
+          return later(CHECK_US, () => deliver({ kind: "disk-checked", result }));
         }
         case "probe-disk":
           return queue.whenIdle(() => later(CHECK_US, probe));

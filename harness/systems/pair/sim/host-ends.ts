@@ -6,41 +6,41 @@ import type { LinkEnd } from "../../../bed/sim/link.ts";
 import type { HostInput } from "./core.ts";
 
 /** The process at this end. */
-export interface Hearer {
+export interface LinkOwner {
   isAlive(): boolean;
   isPaused(): boolean;
-  tell(event: HostInput): void;
+  deliver(event: HostInput): void;
 }
 
-export function pathEnd(hearer: Hearer, path: string): LinkEnd<PeerFrame> {
+export function pathEnd(owner: LinkOwner, path: string): LinkEnd<PeerFrame> {
   return {
-    isAlive: () => hearer.isAlive(),
-    isPaused: () => hearer.isPaused(),
-    up: (conn) => hearer.tell({ kind: "path-up", path, conn }),
-    down: (conn) => hearer.tell({ kind: "path-down", path, conn }),
-    refused: () => hearer.tell({ kind: "path-refused", path }),
-    frame: (conn, frame) => hearer.tell({ kind: "peer-frame", path, conn, frame }),
+    isAlive: () => owner.isAlive(),
+    isPaused: () => owner.isPaused(),
+    up: (conn) => owner.deliver({ kind: "path-up", path, conn }),
+    down: (conn) => owner.deliver({ kind: "path-down", path, conn }),
+    refused: () => owner.deliver({ kind: "path-refused", path }),
+    frame: (conn, frame) => owner.deliver({ kind: "peer-frame", path, conn, frame }),
   };
 }
 
-export function serviceEnd(hearer: Hearer, service: string): LinkEnd<QuorumFrame<QuorumAnswer>> {
+export function serviceEnd(owner: LinkOwner, service: string): LinkEnd<QuorumFrame<QuorumAnswer>> {
   return {
-    isAlive: () => hearer.isAlive(),
-    isPaused: () => hearer.isPaused(),
-    up: (conn) => hearer.tell({ kind: "service-up", service, conn }),
-    down: (conn) => hearer.tell({ kind: "service-down", service, conn }),
+    isAlive: () => owner.isAlive(),
+    isPaused: () => owner.isPaused(),
+    up: (conn) => owner.deliver({ kind: "service-up", service, conn }),
+    down: (conn) => owner.deliver({ kind: "service-down", service, conn }),
     refused: () => undefined,
-    frame: (conn, frame) => hearer.tell({ kind: "service-frame", service, conn, frame }),
+    frame: (conn, frame) => owner.deliver({ kind: "service-frame", service, conn, frame }),
   };
 }
 
-export function switchEnd(hearer: Hearer, name: string): LinkEnd<FromSwitch> {
+export function switchEnd(owner: LinkOwner, name: string): LinkEnd<FromSwitch> {
   return {
-    isAlive: () => hearer.isAlive(),
-    isPaused: () => hearer.isPaused(),
-    up: (conn) => hearer.tell({ kind: "switch-up", switch: name, conn }),
-    down: (conn) => hearer.tell({ kind: "switch-down", switch: name, conn }),
+    isAlive: () => owner.isAlive(),
+    isPaused: () => owner.isPaused(),
+    up: (conn) => owner.deliver({ kind: "switch-up", switch: name, conn }),
+    down: (conn) => owner.deliver({ kind: "switch-down", switch: name, conn }),
     refused: () => undefined,
-    frame: (conn, frame) => hearer.tell({ kind: "switch-frame", switch: name, conn, frame }),
+    frame: (conn, frame) => owner.deliver({ kind: "switch-frame", switch: name, conn, frame }),
   };
 }

@@ -39,7 +39,7 @@ import { createMachineRoom, type MachineRoom } from "../../vm/sim/machine-room.t
 import type { Watch } from "../invariants/watch.ts";
 import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createHostDisk, type HostDisk } from "./host-disk.ts";
-import { type Hearer, pathEnd, serviceEnd, switchEnd } from "./host-ends.ts";
+import { type LinkOwner, pathEnd, serviceEnd, switchEnd } from "./host-ends.ts";
 import { SimWan } from "./sim-wan.ts";
 
 export interface SimHostOptions {
@@ -100,11 +100,11 @@ class Host implements SimHost {
   readonly #switches = new Map<string, Outlet<ToSwitch>>();
   #core: Core | null = null;
   #driver: HostDisk | null = null;
-  readonly #still: Standstill;
+  readonly #standstill: Standstill;
   #room: MachineRoom;
   #isAlive = true;
   /** The incarnation, from 0. Timers of older ones are ignored. */
-  #life = 0;
+  #incarnation = 0;
   #armed: (() => boolean) | null = null;
   #areIdsWanted = false;
 
@@ -116,7 +116,7 @@ class Host implements SimHost {
     this.#options = options;
     this.#draws = drawsOf(world, this.source);
     this.#ids = drawsOf(world, `${this.source}/ids`);
-    this.#still = createStandstill(drawsOf(world, `${this.source}/still`));
+    this.#standstill = createStandstill(drawsOf(world, `${this.source}/still`));
     this.clock = drawHostClock((of) => drawsOf(world, `${this.source}/${of}`), config.timing);
     this.#disk = createDisk({
       clock: world.clock,
@@ -138,21 +138,21 @@ class Host implements SimHost {
 
   start(): void {
     this.#isAlive = true;
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     this.#world.clock.after(this.#draws.below(START_MAX_US), () => {
-      if (this.#isLife(life)) this.#world.guarded(this.name, () => this.#boot());
+      if (this.#isIncarnation(incarnation)) this.#world.guarded(this.name, () => this.#boot());
     });
   }
 
   kill(): void {
     if (!this.#isAlive) return;
     this.#isAlive = false;
-    this.#life += 1;
+    this.#incarnation += 1;
     this.#armed = null;
     this.#core = null;
     this.#driver = null;
     this.#areIdsWanted = false;
-    this.#still.reset();
+    this.#standstill.reset();
     this.#room.stop();
     this.#disk.powerOff();
     this.#options.watch.died(this.name);
@@ -163,15 +163,15 @@ class Host implements SimHost {
   }
 
   hold(as: Standing): void {
-    if (this.#isAlive) this.#still.hold(as);
+    if (this.#isAlive) this.#standstill.hold(as);
   }
 
   end(as: Standing): void {
-    this.#still.end(as);
+    this.#standstill.end(as);
   }
 
   is(as: Standing): boolean {
-    return this.#still.is(as);
+    return this.#standstill.is(as);
   }
 
   quiesce(): void {
@@ -179,13 +179,13 @@ class Host implements SimHost {
   }
 
   isQuiet(): boolean {
-    if (!this.#isAlive || this.#still.isComplete()) return true;
-    const isOwing = this.core()?.peek().isOwing === true;
-    return !isOwing && (this.#driver?.isIdle() ?? true) && !this.#room.isBusy();
+    if (!this.#isAlive || this.#standstill.isComplete()) return true;
+    const hasPendingWrites = this.core()?.peek().hasPendingWrites === true;
+    return !hasPendingWrites && (this.#driver?.isIdle() ?? true) && !this.#room.isBusy();
   }
 
   operate(command: OperatorCommand): void {
-    this.#tell({ kind: "operator", command });
+    this.#deliver({ kind: "operator", command });
   }
 
   machine(): MachineRoom {
@@ -209,7 +209,7 @@ class Host implements SimHost {
 
   attachPath(id: string, outlet: Outlet<PeerFrame>): LinkEnd<PeerFrame> {
     this.#paths.set(id, outlet);
-    return pathEnd(this.#hearer, id);
+    return pathEnd(this.#owner, id);
   }
 
   attachService(
@@ -217,51 +217,51 @@ class Host implements SimHost {
     outlet: Outlet<QuorumFrame<QuorumRequest>>,
   ): LinkEnd<QuorumFrame<QuorumAnswer>> {
     this.#services.set(id, outlet);
-    return serviceEnd(this.#hearer, id);
+    return serviceEnd(this.#owner, id);
   }
 
   attachSwitch(id: string, outlet: Outlet<ToSwitch>): LinkEnd<FromSwitch> {
     this.#switches.set(id, outlet);
-    return switchEnd(this.#hearer, id);
+    return switchEnd(this.#owner, id);
   }
 
-  readonly #hearer: Hearer = {
+  readonly #owner: LinkOwner = {
     isAlive: () => this.core() !== null,
-    isPaused: () => this.#still.isComplete(),
-    tell: (event) => {
+    isPaused: () => this.#standstill.isComplete(),
+    deliver: (event) => {
       const isClient = event.kind === "switch-frame" && event.frame.kind === "client";
-      if (isClient) this.#still.passClient(() => this.#tell(event));
-      else this.#tell(event);
+      if (isClient) this.#standstill.passClient(() => this.#deliver(event));
+      else this.#deliver(event);
     },
   };
 
-  readonly wan = new SimWan(this.#hearer);
+  readonly wan = new SimWan(this.#owner);
 
   #boot(): void {
     const { config, makeCore } = this.#options;
     const { cluster, vm, volumes, host } = config;
     const store = createStore(this.#disk, crc32, { cluster, host, vm, volumes });
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     this.#driver = createHostDisk(this.#world, {
       host,
       reopen: () => this.#disk.reopen(),
       disk: { flush: this.#flush },
       store,
       draws: this.#draws,
-      isAlive: () => this.#isLife(life),
-      tell: (told) => this.#tell(told),
+      isAlive: () => this.#isIncarnation(incarnation),
+      tell: (told) => this.#deliver(told),
     });
     this.#driver.load(
-      (contents) => this.#begin(makeCore(config), contents, life),
+      (contents) => this.#begin(makeCore(config), contents, incarnation),
       (code, why) => this.#failDisk(code, why),
     );
   }
 
-  #begin(core: Core, disk: DiskContents, life: number): void {
+  #begin(core: Core, disk: DiskContents, incarnation: number): void {
     this.#core = core;
-    this.#tell({ kind: "start", disk, ids: this.#drawIds() });
+    this.#deliver({ kind: "start", disk, ids: this.#drawIds() });
     this.#startTicks();
-    if (life > 0) reportStart(this.#world, this.name, life);
+    if (incarnation > 0) reportStart(this.#world, this.name, incarnation);
     this.#options.ready();
   }
 
@@ -272,30 +272,30 @@ class Host implements SimHost {
 
   /** A paused process sees the completion only when it resumes. */
   readonly #flush: SimDisk["flush"] = (done) => {
-    this.#disk.flush((error) => this.#still.pass(() => done(error)));
+    this.#disk.flush((error) => this.#standstill.pass(() => done(error)));
   };
 
-  #isLife(life: number): boolean {
-    return this.#isAlive && life === this.#life;
+  #isIncarnation(incarnation: number): boolean {
+    return this.#isAlive && incarnation === this.#incarnation;
   }
 
   #startTicks(): void {
     const periodUs = millis(this.#options.config.timing.tick);
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     const next = (): void =>
       this.#world.clock.after(periodUs + this.#draws.below(TICK_JITTER_US), due);
     const fire = (): void => {
-      this.#tell({ kind: "tick" });
-      if (this.#isLife(life)) next();
+      this.#deliver({ kind: "tick" });
+      if (this.#isIncarnation(incarnation)) next();
     };
     const due = (): void => {
-      if (this.#isLife(life)) this.#still.passTimer(fire);
+      if (this.#isIncarnation(incarnation)) this.#standstill.passTimer(fire);
     };
     next();
   }
 
-  #tell(event: HostInput): void {
-    if (this.#still.isComplete()) this.#still.pass(() => this.#step(event));
+  #deliver(event: HostInput): void {
+    if (this.#standstill.isComplete()) this.#standstill.pass(() => this.#step(event));
     else this.#step(event);
   }
 
@@ -383,7 +383,7 @@ class Host implements SimHost {
       ...machines,
       tell: (news) => {
         if (news.kind === "machine-result") watch.result(this.name, news.vmBoot, news.result);
-        this.#tell(news);
+        this.#deliver(news);
       },
     });
   }

@@ -56,7 +56,7 @@ class Service implements SimQuorum {
   #underWay: readonly QuorumRecord[] | null = null;
   #isAlive = true;
   /** The incarnation, from 0. Work of older ones is dropped. */
-  #life = 0;
+  #incarnation = 0;
 
   constructor(world: World, options: SimQuorumOptions) {
     this.name = options.name;
@@ -76,13 +76,13 @@ class Service implements SimQuorum {
     if (this.#isAlive) return;
     this.#isAlive = true;
     this.#service = this.#newService();
-    reportStart(this.#world, this.name, this.#life);
+    reportStart(this.#world, this.name, this.#incarnation);
   }
 
   kill(): void {
     if (!this.#isAlive) return;
     this.#isAlive = false;
-    this.#life += 1;
+    this.#incarnation += 1;
     this.#links.clear();
     // The store is replaced whole: the new one is there, or the old one.
     if (this.#underWay !== null && this.#draws.chance(500)) this.#land(this.#underWay);
@@ -145,11 +145,11 @@ class Service implements SimQuorum {
   }
 
   #persist(token: number, records: readonly QuorumRecord[]): void {
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     this.#underWay = records;
     const span = this.#draws.between(PERSIST_US.min, PERSIST_US.max);
     this.#world.clock.after(span, () => {
-      if (life !== this.#life) return;
+      if (incarnation !== this.#incarnation) return;
       this.#land(records);
       this.#take({ kind: "persisted", token });
     });

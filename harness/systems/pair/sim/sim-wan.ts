@@ -3,17 +3,17 @@ import type { WanEffect, WanFrame } from "../../../../node/core/dr/contract/mess
 import { encodeDr, parseWanFrame } from "../../../../node/wire/dr.ts";
 import type { AnyLink, LinkEnd, SimLink } from "../../../bed/sim/link.ts";
 import { parcelOf, type World } from "../../../bed/sim/world.ts";
-import type { Hearer } from "./host-ends.ts";
+import type { LinkOwner } from "./host-ends.ts";
 
 const CODEC = { encode: encodeDr, parse: parseWanFrame };
 
 /** One host's WAN connections. */
 export class SimWan {
-  readonly #hearer: Hearer;
+  readonly #owner: LinkOwner;
   readonly #senders = new Map<number, (effect: WanEffect) => void>();
 
-  constructor(hearer: Hearer) {
-    this.#hearer = hearer;
+  constructor(owner: LinkOwner) {
+    this.#owner = owner;
   }
 
   send(effect: WanEffect): void {
@@ -21,17 +21,17 @@ export class SimWan {
   }
 
   attach(send: (effect: WanEffect) => void): LinkEnd<WanFrame> {
-    const hearer = this.#hearer;
+    const owner = this.#owner;
     return {
-      isAlive: () => hearer.isAlive(),
-      isPaused: () => hearer.isPaused(),
+      isAlive: () => owner.isAlive(),
+      isPaused: () => owner.isPaused(),
       up: (conn) => {
         this.#senders.set(conn, send);
-        hearer.tell({ kind: "wan", conn, what: "up" });
+        owner.deliver({ kind: "wan", conn, what: "up" });
       },
-      down: (conn) => hearer.tell({ kind: "wan", conn, what: "down" }),
+      down: (conn) => owner.deliver({ kind: "wan", conn, what: "down" }),
       refused: () => undefined,
-      frame: (conn, frame) => hearer.tell({ kind: "wan", conn, what: "frame", frame }),
+      frame: (conn, frame) => owner.deliver({ kind: "wan", conn, what: "frame", frame }),
     };
   }
 }

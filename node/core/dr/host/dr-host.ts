@@ -68,13 +68,13 @@ class DrHost implements HostCore {
 
   /** Returns true for an event that the wrapped core must not see. */
   #take(event: HostEvent): boolean {
-    if (event.kind === "machine-result") this.#takeResult(event);
+    if (event.kind === "machine-result") this.#onResult(event);
     if (event.kind === "switch-frame" && event.frame.kind === "beat")
-      this.#running?.site.takeSwitchEpoch(event.frame.epoch ?? 0);
-    if (event.kind === "wan") this.#takeWan(event);
+      this.#running?.site.onSwitchEpoch(event.frame.epoch ?? 0);
+    if (event.kind === "wan") this.#onWanEvent(event);
     else if (event.kind === "operator" && "force" in event.command) this.#promote(event.command);
     else if ((event.kind === "blocks-saved" || event.kind === "save-failed") && event.token < 0)
-      this.#takeSaved(event);
+      this.#onSaved(event);
     else return false;
     return true;
   }
@@ -118,20 +118,20 @@ class DrHost implements HostCore {
     this.#wan.advance(mayAct ? site.record : null, this.#now);
   }
 
-  #takeResult({ vmBoot, result }: EventOf<"machine-result">): void {
+  #onResult({ vmBoot, result }: EventOf<"machine-result">): void {
     const running = this.#running;
     if (running === null || !sameBoot(running.vmBoot, vmBoot)) return;
-    running.calls.takeResult(result);
+    running.calls.onResult(result);
     for (const write of result.writes) {
-      if (write.volume === GUEST_VOLUME) running.site.takeWrite(write);
+      if (write.volume === GUEST_VOLUME) running.site.onWrite(write);
     }
   }
 
-  #takeWan(event: WanEvent): void {
+  #onWanEvent(event: WanEvent): void {
     const link = this.#wan.take(event, this.#now);
     if (link === null || event.what !== "frame") return;
     const { frame } = event;
-    const fits = this.#running?.site.takeMessage(link, frame) ?? frame.kind === "heartbeat";
+    const fits = this.#running?.site.onMessage(link, frame) ?? frame.kind === "heartbeat";
     if (!fits) this.#wan.close(link);
   }
 
@@ -141,12 +141,12 @@ class DrHost implements HostCore {
     let why: string | null = "this host is not ready to run the VM";
     if (site !== this.#dr.site) why = `send this command to the ${site} site`;
     else if (this.#running !== null && this.peek().mayIntake(this.#now))
-      why = this.#running.site.takeCommand(command);
+      why = this.#running.site.onCommand(command);
     const state = why === null ? "accepted" : "refused";
     this.#emit({ kind: "note", note: { what: "operator", op, state, why: why ?? "" } });
   }
 
-  #takeSaved(event: EventOf<"blocks-saved" | "save-failed">): void {
+  #onSaved(event: EventOf<"blocks-saved" | "save-failed">): void {
     if (event.token !== this.#saveToken || this.#save === null) return;
     const { blocks, done } = this.#save;
     if (event.kind === "blocks-saved")

@@ -31,7 +31,7 @@ export class MachineCalls {
     }
   }
 
-  takeResult({ writes, replies = [] }: MachineResult): void {
+  onResult({ writes, replies = [] }: MachineResult): void {
     for (const reply of replies) {
       this.#lastWrite = reply.lastWrite;
       this.#running.get(reply.entry)?.(reply);

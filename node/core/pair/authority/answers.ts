@@ -3,8 +3,8 @@
 import { sameGeneration } from "../../identity.ts";
 import type { QuorumAnswer, QuorumFrame } from "../../quorum/messages.ts";
 import { mark } from "../../vm/host.ts";
-import { placeInPast } from "../reconnect/stale-snapshot.ts";
-import { arbiterNow, override, seenCounter } from "../session/services.ts";
+import { historyIndexOf } from "../reconnect/stale-snapshot.ts";
+import { currentQuorumService, override, seenCounter } from "../session/services.ts";
 import { persistPage } from "../state/commits.ts";
 import { note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -20,7 +20,7 @@ export function serviceDown(host: HostState, service: ServiceState, conn: number
     cancelClaim(host, "the service's connection closed");
 }
 
-export function takeAnswer(
+export function onAnswer(
   host: HostState,
   service: ServiceState,
   frame: QuorumFrame<QuorumAnswer>,
@@ -90,7 +90,7 @@ function noteRecord(
   service.record = record;
   const { page } = host;
   // The service missed this host going standalone, and could still grant the peer's claim.
-  if (right === "sole" && record.holder === null && placeInPast(page, record.gen) !== null)
+  if (right === "sole" && record.holder === null && historyIndexOf(page, record.gen) !== null)
     override(host, service);
   const isOwnArbiter = page.right === "open" && page.arbiter?.service === service.id;
   if (isOwnArbiter && body.kind !== "grant") rememberCounter(host);
@@ -104,7 +104,7 @@ function noteRecord(
  * counter of a grant is persisted with the standalone page.
  */
 function rememberCounter(host: HostState): void {
-  const arbiter = arbiterNow(host);
+  const arbiter = currentQuorumService(host);
   if (!host.isStarted || arbiter === host.pageNext.arbiter) return;
   persistPage(host, { ...host.pageNext, arbiter }, { kind: "nothing" });
 }

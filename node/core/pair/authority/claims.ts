@@ -10,7 +10,7 @@ import type { HostConfig } from "../contract/contract.ts";
 import { isForced } from "../reconnect/reconnect.ts";
 import { dropShadow } from "../session/end-lockstep.ts";
 import { isAwaitingHello, mustSendHello } from "../session/paths.ts";
-import { arbiterNow, ask, repeat, seenCounter, serviceOf } from "../session/services.ts";
+import { ask, currentQuorumService, repeat, seenCounter, serviceOf } from "../session/services.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { persistPage, persistTwice } from "../state/commits.ts";
 import { copyOf, isHalted, isRightChanging, note, rightOf } from "../state/context.ts";
@@ -33,7 +33,7 @@ export function nextGeneration(
 }
 
 /** Switches never follow a lower generation number, so it must exceed every known one. */
-export function numberedAbove(
+export function withHigherNumber(
   gen: Generation,
   known: readonly (Generation | null | undefined)[],
 ): Generation {
@@ -93,12 +93,12 @@ export function isPeerForced({ services, page, config }: HostState): boolean {
 }
 
 export function goStandaloneIfDue(host: HostState): void {
-  if (!mayGoStandalone(host) || isLeadOfPeer(host) || isPeerForced(host)) return;
+  if (!mayGoStandalone(host) || mayPeerClaimFirst(host) || isPeerForced(host)) return;
   // This precedes the disk check, or a hello would slip out during each probe of the disk.
-  if (isClaimHeldBack(host)) staySilent(host);
+  if (isClaimHeldBack(host)) withholdHello(host);
   if (!isDiskAnswering(host)) return;
   const right = rightOf(host);
-  if (right === "elected" || isElectedInPassing(host)) {
+  if (right === "elected" || isElectedWhileArmed(host)) {
     becomeStandalone(
       host,
       nextGeneration(host, "alone", drawId(host)),
@@ -167,7 +167,7 @@ function isClaimHeldBack(host: HostState): boolean {
 }
 
 /** A hello would keep the peer from suspecting this host, and so from taking over. */
-function staySilent({ handshake, suspicion, now, config }: HostState): void {
+function withholdHello({ handshake, suspicion, now, config }: HostState): void {
   if (now - suspicion.since >= config.timing.stepTimeout) return;
   handshake.schedule(Math.max(handshake.dueAt, now + config.timing.tick));
 }
@@ -176,7 +176,7 @@ function staySilent({ handshake, suspicion, now, config }: HostState): void {
  * In a partition both hosts suspect each other within a heartbeat. The standby lets the active host
  * claim first, which saves a reboot.
  */
-function isLeadOfPeer(host: HostState): boolean {
+function mayPeerClaimFirst(host: HostState): boolean {
   const { vm, shadow, suspicion, now, config } = host;
   if (rightOf(host) !== "open" || config.services.length === 0) return false;
   if (vm.kind === "running" || suspicion.isGone || suspicion.exclusion !== null) return false;
@@ -190,7 +190,7 @@ function isLeadOfPeer(host: HostState): boolean {
  * While a pair is briefly armed without a quorum service, only the host that made the generation
  * may go standalone.
  */
-function isElectedInPassing({ page, pageNext, config }: HostState): boolean {
+function isElectedWhileArmed({ page, pageNext, config }: HostState): boolean {
   const isOwn = page.right === "open" && pageNext.right === "open" && page.arbiter === null;
   return isOwn && page.gen?.by === config.host && !mayStayArmed(config);
 }
@@ -270,7 +270,7 @@ export function becomeStandalone(host: HostState, gen: Generation, why: string):
       right: "sole",
       copy: "ahead",
       base: joint === null ? null : { gen: joint, parent },
-      arbiter: arbiterNow(host),
+      arbiter: currentQuorumService(host),
       hold: page.hold?.kind === "mismatch" ? null : page.hold,
     },
     { kind: "sole", why },

@@ -2,7 +2,7 @@
  * A grant cannot be revoked, so a host that could not use it must not ask for it (P28, P29).
  * Otherwise a half-connected host wins the claim and blocks its healthy peer.
  */
-import { ask, BEATS_MISSED, serviceOf } from "../session/services.ts";
+import { ask, HEARTBEATS_MISSED, serviceOf } from "../session/services.ts";
 import { rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { ServiceState } from "../state/session.ts";
@@ -16,30 +16,30 @@ export function isClaimDeferred(host: HostState, service: ServiceState): boolean
 function isReceiving(host: HostState, { heardAt, connectedAt }: ServiceState): boolean {
   const { silence, quorumBeat } = host.config.timing;
   const repliedAt = Math.max(heardAt ?? connectedAt, connectedAt);
-  if (host.now - repliedAt > BEATS_MISSED * quorumBeat) return false;
+  if (host.now - repliedAt > HEARTBEATS_MISSED * quorumBeat) return false;
   const hasTimedOut = host.paths.some(({ silentFor }) => silentFor >= silence);
   return !hasTimedOut || repliedAt >= host.suspicion.since - silence / 4;
 }
 
 /** A host without clients loses nothing by waiting until its peer has had time to claim. */
 function isYieldingToPeer({ lan, suspicion, vm, now, config }: HostState): boolean {
-  if (!lan.isDoubtful || suspicion.isGone) return false;
+  if (!lan.hasMissedProbe || suspicion.isGone) return false;
   const { silence, claimRetry } = config.timing;
   // If neither host has clients, the active one still claims first.
   return now < suspicion.since + claimRetry + (vm.kind === "running" ? 2 : 3) * silence;
 }
 
 /** Probes the service while the peer falls silent, so that the pre-vote costs no round trip. */
-export function probeArbiterIfDue(host: HostState): void {
+export function probeQuorumIfDue(host: HostState): void {
   const { page, paths, suspicion, now } = host;
   const { silence, beat } = host.config.timing;
   if (page.arbiter === null || rightOf(host) !== "open") return;
   const service = serviceOf(host, page.arbiter.service);
-  if (service === undefined || service.record === null || now - service.beatAt < beat) return;
+  if (service === undefined || service.record === null || now - service.heartbeatAt < beat) return;
   const isNeeded = suspicion.isSuspected
     ? now - suspicion.since < silence && !isReceiving(host, service)
     : paths.every(({ silentFor }) => silentFor >= silence / 3);
   if (!isNeeded) return;
-  service.beatAt = now;
+  service.heartbeatAt = now;
   ask(host, service, { kind: "beat" });
 }

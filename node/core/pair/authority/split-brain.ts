@@ -15,15 +15,15 @@ import { emit, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blocksOf, blocksOfRuns } from "../state/keys.ts";
 import type { OpenSession } from "../state/session.ts";
-import { numberedAbove } from "./claims.ts";
+import { withHigherNumber } from "./claims.ts";
 
-export function meetSplitBrain(host: HostState, session: OpenSession): void {
+export function handleSplitBrain(host: HostState, session: OpenSession): void {
   note(host, {
     what: "alert",
     code: "split-brain",
     detail: "both hosts ran standalone: run resolve --keep to choose a copy",
   });
-  if (isToStay(host)) {
+  if (isChosenCopy(host)) {
     sendStream(host, session, { kind: "discard" });
     return;
   }
@@ -35,7 +35,7 @@ export function meetSplitBrain(host: HostState, session: OpenSession): void {
 }
 
 /** An operator chose this copy. Each handshake repeats that until the peer discards its own. */
-function isToStay({ pageNext }: HostState): boolean {
+function isChosenCopy({ pageNext }: HostState): boolean {
   return pageNext.hold?.kind === "keep";
 }
 
@@ -52,7 +52,7 @@ export function endHold(host: HostState): void {
 
 /** A `resolve` command expires when its split brain ends. */
 export function expireResolve(host: HostState, { verdict }: OpenSession): void {
-  if (!isToStay(host) || verdict.kind === "split-brain") return;
+  if (!isChosenCopy(host) || verdict.kind === "split-brain") return;
   persistPage(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
   if (verdict.kind === "discard") return;
   mark(host, "nothing-to-resolve");
@@ -66,12 +66,12 @@ export function discardOwn(host: HostState): void {
   persistPage(host, { ...host.pageNext, hold }, { kind: "chosen" });
 }
 
-export function takeDiscard(host: HostState, session: OpenSession): void {
+export function onDiscard(host: HostState, session: OpenSession): void {
   if (session.verdict.kind !== "split-brain") {
     mark(host, "discard-ignored");
     return;
   }
-  if (isToStay(host)) {
+  if (isChosenCopy(host)) {
     // Both commands stay in force until one is reversed.
     mark(host, "words-contradict");
     note(host, {
@@ -86,7 +86,7 @@ export function takeDiscard(host: HostState, session: OpenSession): void {
 }
 
 /** An operator told the peer to keep this copy. That cancels an earlier discard here. */
-export function takeBack(host: HostState): void {
+export function cancelDiscard(host: HostState): void {
   const { right, hold, gen } = host.pageNext;
   if (right !== "sole") return;
   const kept = { ...host.pageNext, gen: genAbovePeer(host) };
@@ -104,7 +104,7 @@ export function genAbovePeer({ pageNext, services }: HostState): Generation | nu
   const records = services.map(({ record }) => record?.gen ?? null);
   const others = [peer?.gen ?? null, ...records].filter((it) => !sameGeneration(it, gen));
   const own = hold?.kind === "discard" ? { ...gen, n: gen.n + 2 } : gen;
-  return numberedAbove(own, others);
+  return withHigherNumber(own, others);
 }
 
 /** Once its disk is idle, the discarding host sends the blocks that only it may hold. */
@@ -126,7 +126,7 @@ export function sendMapsIfDue(host: HostState): void {
  * The kept host marks these blocks first. Otherwise a crash could leave a resync target with
  * differences that no map records.
  */
-export function takeMaps(
+export function onMaps(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "maps" },
@@ -136,7 +136,7 @@ export function takeMaps(
     mark(host, "maps-ignored");
     return;
   }
-  const ops = doLineagesMeet(host.page.base, body.base)
+  const ops = haveCommonGeneration(host.page.base, body.base)
     ? [
         ...body.dirty.flatMap((runs) =>
           host.dirty.add(
@@ -154,7 +154,7 @@ export function takeMaps(
     persistPage(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
 }
 
-function doLineagesMeet(one: Lineage | null, two: Lineage | null): boolean {
+function haveCommonGeneration(one: Lineage | null, two: Lineage | null): boolean {
   if (one === null || two === null) return false;
   return [one.gen, one.parent].some((left) =>
     [two.gen, two.parent].some((right) => sameGeneration(left, right)),
@@ -166,7 +166,7 @@ export function sendMapped(host: HostState, session: OpenSession): void {
   sendStream(host, session, { kind: "mapped", blocks });
 }
 
-export function takeMapped(
+export function onMapped(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "mapped" },

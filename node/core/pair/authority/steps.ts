@@ -15,7 +15,7 @@ import { persistPage, persistTwice } from "../state/commits.ts";
 import { isHalted, isRightChanging, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PendingStep, ServiceState } from "../state/session.ts";
-import { isDiskAnswering, mayStayArmed, nextGeneration, numberedAbove } from "./claims.ts";
+import { isDiskAnswering, mayStayArmed, nextGeneration, withHigherNumber } from "./claims.ts";
 
 export function endStepIfLate(host: HostState): void {
   const { session } = host;
@@ -39,11 +39,12 @@ export function armIfDue(host: HostState): void {
   if (host.vm.kind === "running" && host.lease.tooFarSince !== null) return;
   const service = servicesSeenByBoth(host, session)[0];
   if (service === undefined || service.record === null) {
-    if (mayStayArmed(host.config) || isPassing(host, session)) armAlone(host, session);
+    if (mayStayArmed(host.config) || isMovingElection(host, session))
+      armWithoutQuorum(host, session);
     return;
   }
   const next = nextGeneration(host, "joint", drawId(host));
-  const gen = numberedAbove(next, [service.record.gen]);
+  const gen = withHigherNumber(next, [service.record.gen]);
   const request = ask(host, service, { kind: "register", gen, counter: service.record.counter });
   if (request === null || service.conn === null) return;
   session.step = {
@@ -59,15 +60,15 @@ export function armIfDue(host: HostState): void {
  * needed when the peer has the better copy, runs the VM or is favoured (P32), when this host leaves,
  * and when a switch requires a higher generation.
  */
-function isPassing(host: HostState, session: OpenSession): boolean {
+function isMovingElection(host: HostState, session: OpenSession): boolean {
   if (resyncSourceOf(session) !== null || session.isLeaveSent) return true;
   if (host.claim.mustRearm && host.config.services.length === 0) return true;
   if (host.vm.kind !== "none") return favoursPeer(host, session);
   return session.peerBoot !== null && !session.isFavoured;
 }
 
-/** Arms without a quorum service. See `isElectedInPassing`. */
-function armAlone(host: HostState, session: OpenSession): void {
+/** Arms without a quorum service. See `isElectedWhileArmed`. */
+function armWithoutQuorum(host: HostState, session: OpenSession): void {
   const gen = nextGeneration(host, "joint", drawId(host));
   host.claim.rearmed();
   persistTwice(
@@ -94,7 +95,7 @@ export function resyncSourceOf({ verdict }: OpenSession): HostId | null {
  * The elected host goes standalone when the copies differ or the peer leaves. An `open` host first
  * asks the peer to cede, so no quorum service is needed.
  */
-export function partIfDue(host: HostState): void {
+export function leavePairIfDue(host: HostState): void {
   const session = syncedSession(host);
   if (session === null || !isFree(host, session) || rightOf(host) !== "elected") return;
   if (isHalted(host)) return;
@@ -148,7 +149,7 @@ export function sendArmed(host: HostState, session: OpenSession): void {
   sendStream(host, session, { kind: "armed", gen, arbiter }, parent.id);
 }
 
-export function takeArmed(
+export function onArmed(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "armed" },
@@ -172,7 +173,7 @@ export function disarmIfDue(host: HostState): void {
   const session = syncedSession(host);
   if (session === null || rightOf(host) !== "open") return;
   const why = whyDisarm(host, session);
-  if (why === null || !isAsker(host, session) || !isFree(host, session)) return;
+  if (why === null || !isRequester(host, session) || !isFree(host, session)) return;
   // The peer will leave this generation, so it must first be durable in both slots here.
   if (session.peerRight !== "open" || host.pages.length > 0) return;
   // A host that cannot persist its election would block a peer that has ceded.
@@ -211,7 +212,7 @@ function isTooFar(host: HostState, { openedAt }: OpenSession): boolean {
 }
 
 /** The host that asks is elected: usually the active host, else the lower one. */
-function isAsker(host: HostState, session: OpenSession): boolean {
+function isRequester(host: HostState, session: OpenSession): boolean {
   const equaliser = resyncSourceOf(session);
   if (equaliser !== null) return equaliser === host.config.host;
   if (session.isLeaving) return true;
@@ -240,7 +241,7 @@ function isServiceLost(host: HostState, session: OpenSession): boolean {
   return host.claim.serviceLost.hasHeld(!isSeen, host.now, unseenUntilLost(host));
 }
 
-export function takeCede(
+export function onCede(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "cede" },
@@ -274,16 +275,16 @@ export function takeCede(
 }
 
 /** Retries a `cede` that arrived during a page write or while the VM ran here. */
-export function takeHeldCede(host: HostState): void {
+export function resumeHeldCede(host: HostState): void {
   const { session } = host;
   if (session.kind !== "open" || session.heldCede === null || isRightChanging(host)) return;
   if (host.vm.kind !== "none" && host.claim.mustRearm) return;
   const { gen, from } = session.heldCede;
   session.heldCede = null;
-  takeCede(host, session, { kind: "cede", gen }, from);
+  onCede(host, session, { kind: "cede", gen }, from);
 }
 
-export function takeCeded(
+export function onCeded(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "ceded" },

@@ -115,7 +115,7 @@ export interface LockstepView {
   /** Highest entry in this host's log. */
   readonly last: number;
   /** This standby passed the VM on and has no confirmation. */
-  readonly isPasser: boolean;
+  readonly isAwaitingTakeover: boolean;
 }
 
 export interface CopiedBlock {

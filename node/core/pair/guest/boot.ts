@@ -8,7 +8,7 @@ import { isPeerForced, isPromiseOver } from "../authority/claims.ts";
 import type { HostEvent } from "../contract/contract.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
 import { backOff } from "../session/close.ts";
-import { beatNow } from "../session/heartbeats.ts";
+import { sendHeartbeat } from "../session/heartbeats.ts";
 import { isPeerSilent, mustSendHello } from "../session/paths.ts";
 import { isPeerRunning, sendStream } from "../session/send.ts";
 import { commit, persistPage } from "../state/commits.ts";
@@ -91,11 +91,11 @@ function isHeld(host: HostState): boolean {
 function isBootTurn(host: HostState): boolean {
   const right = rightOf(host);
   if (right === "sole") return isStandaloneBootTurn(host);
-  const par = syncedSession(host);
-  if (par === null || par.step !== null || copyOf(host) !== "in-sync") return false;
-  if (par.verdict.kind === "par" && par.verdict.equalise !== null) return false;
-  if (par.turn !== host.config.host || isPeerRunning(par, host)) return false;
-  if (host.intents.count > 0 || !par.peerIntentsEmpty) return false;
+  const synced = syncedSession(host);
+  if (synced === null || synced.step !== null || copyOf(host) !== "in-sync") return false;
+  if (synced.verdict.kind === "par" && synced.verdict.equalise !== null) return false;
+  if (synced.turn !== host.config.host || isPeerRunning(synced, host)) return false;
+  if (host.intents.count > 0 || !synced.peerIntentsEmpty) return false;
   // Even an elected host needs a lease, since its peer may have begun a boot in an earlier session.
   return host.lease.isHeld(host.now);
 }
@@ -157,7 +157,7 @@ function fetchSession(host: HostState): OpenSession | null {
 }
 
 /** Accepts the peer's block if it matches the checksum that was written here. */
-export function takeFetched(
+export function onFetched(
   host: HostState,
   volume: number,
   lba: number,
@@ -224,5 +224,5 @@ export function machineReady(host: HostState, event: HostEvent & { kind: "machin
   if (host.page.right !== "sole" && !host.dirty.isEmpty) clearDirty(host);
   startRunning(host, vm.vmBoot);
   const { session } = host;
-  if (session.kind === "open") beatNow(host, session);
+  if (session.kind === "open") sendHeartbeat(host, session);
 }

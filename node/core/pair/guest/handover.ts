@@ -18,7 +18,7 @@ import { isSettled } from "../storage/complete.ts";
 export function endMoveIfCut(host: HostState): void {
   if (host.move.handover === null && !host.move.isDraining) return;
   // The next handshake shows whether the peer took the VM.
-  if (syncedSession(host) !== null || host.shadow?.isPasser === true) return;
+  if (syncedSession(host) !== null || host.shadow?.isAwaitingTakeover === true) return;
   mark(host, "move-cut");
   endMove(host, "the session with the peer ended: try again");
 }
@@ -56,7 +56,7 @@ export function handOverIfDue(host: HostState): void {
 }
 
 /** The peer stopped the VM with both copies in sync. This host boots once it has a lease. */
-export function takeHandover(host: HostState, session: OpenSession, vmBoot: VmBoot): void {
+export function onHandover(host: HostState, session: OpenSession, vmBoot: VmBoot): void {
   if (session.verdict.kind !== "par" || host.vm.kind !== "none") {
     mark(host, "handover-ignored");
     return;
@@ -107,7 +107,7 @@ export function leaveIfDue(host: HostState): void {
 export const DRAINED = "drained";
 
 /** A `bye` completes a drain if `from` is the generation in which this host ceded. */
-export function takeBye(
+export function onBye(
   host: HostState,
   session: OpenSession,
   reason: string,

@@ -1,18 +1,18 @@
 /** Handles the switches. An active host that loses them all migrates the VM to its peer. */
 
-import { announceTo, takeSwitchFrame, withdraw } from "../../vm/sessions.ts";
+import { announceTo, onSwitchFrame, withdraw } from "../../vm/sessions.ts";
 import type { HostEvent } from "../contract/contract.ts";
 import { closeSession } from "../session/close.ts";
 import { isLanLost } from "../session/paths.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { isHalted, isOverPeer, note, rightOf, syncedSession } from "../state/context.ts";
+import { isHalted, isRedirected, note, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 
 /** Milliseconds. If the switch itself were down, the peer would have missed a probe too. */
-const HEARD = 60;
+const SWITCH_ALIVE_WITHIN = 60;
 /** Milliseconds of LAN silence at the peer after which a requested move is refused. */
-const UNREACHED = 1_000;
+const PEER_LAN_SILENCE = 1_000;
 
 /** This automatic move is cancelled if a switch returns before the peer has the VM. */
 export function leaveSilentLanIfDue(host: HostState): void {
@@ -22,7 +22,7 @@ export function leaveSilentLanIfDue(host: HostState): void {
     if (handover?.op === null) host.move.endHandover();
     return;
   }
-  if (isOverPeer(host)) {
+  if (isRedirected(host)) {
     giveUpRedirectIfDue(host);
     return;
   }
@@ -49,14 +49,14 @@ function giveUpRedirectIfDue(host: HostState): void {
 }
 
 function hasPeerClients({ peerLanSilentFor }: OpenSession): boolean {
-  return peerLanSilentFor !== null && peerLanSilentFor < HEARD;
+  return peerLanSilentFor !== null && peerLanSilentFor < SWITCH_ALIVE_WITHIN;
 }
 
 export function isPeerUnreached(host: HostState, { peerLanSilentFor }: OpenSession): boolean {
-  return !isLanLost(host) && peerLanSilentFor !== null && peerLanSilentFor >= UNREACHED;
+  return !isLanLost(host) && peerLanSilentFor !== null && peerLanSilentFor >= PEER_LAN_SILENCE;
 }
 
-export function takeSwitch(
+export function onSwitchEvent(
   host: HostState,
   event: HostEvent & { kind: "switch-up" | "switch-down" | "switch-frame" },
 ): void {
@@ -71,7 +71,7 @@ export function takeSwitch(
     host.lan.disconnected(event.switch);
     return;
   }
-  const isRejected = takeSwitchFrame(host, vm, event.switch, event.frame);
+  const isRejected = onSwitchFrame(host, vm, event.switch, event.frame);
   // The peer is not running the VM, so the switch remembers older disks. Outnumber them.
   if (isRejected && syncedSession(host) !== null && isArming(host)) host.claim.requireRearm();
 }

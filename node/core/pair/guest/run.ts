@@ -14,9 +14,9 @@ import {
   logEntries,
   noteResult,
 } from "../lockstep/active.ts";
-import { isCopyDoubted } from "../lockstep/mismatch.ts";
-import { EPOCHS_MAX, takeWrites, WRITES_MAX } from "../mirror/mirror.ts";
-import { isInputToWait } from "../resync/source.ts";
+import { isCopyUnverified } from "../lockstep/mismatch.ts";
+import { EPOCHS_MAX, onWrites, WRITES_MAX } from "../mirror/mirror.ts";
+import { mustPauseInput } from "../resync/source.ts";
 import { backOff } from "../session/close.ts";
 import { mayIntake } from "../session/heartbeats.ts";
 import { stopVm } from "../session/stop-vm.ts";
@@ -47,8 +47,8 @@ export function pump(host: HostState): void {
     vm.backlog = [];
     return;
   }
-  if (isMoving(host, vm) || isLogHeld(host, vm) || isCopyDoubted(host)) return;
-  if (isInputToWait(host)) return;
+  if (isMoving(host, vm) || isLogHeld(host, vm) || isCopyUnverified(host)) return;
+  if (mustPauseInput(host)) return;
   const payloads = nextInput(host, vm);
   if (payloads.length === 0) return;
   invariant(mayIntake(host, host.now), "input is taken in only with the right to it");
@@ -72,7 +72,7 @@ export function machineResult(host: HostState, boot: VmBoot, result: MachineResu
   vm.timerAt = result.timerAt;
   const isDrained = vm.exec < vm.inheritedTo && result.exec >= vm.inheritedTo;
   vm.exec = result.exec;
-  takeWrites(host, result);
+  onWrites(host, result);
   vm.held.push(...result.outputs);
   noteResult(host, vm, result);
   noteEnded(vm, result.ended);

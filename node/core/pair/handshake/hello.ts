@@ -6,20 +6,20 @@ import { cancelClaim } from "../authority/claims.ts";
 import type { HelloView, PathId, PeerBody, PeerFrame } from "../contract/frames.ts";
 import { isStalledTooLong, peerDiskDead } from "../health/failed-disk.ts";
 import { compareSettings, settingsOf } from "../health/settings.ts";
-import { unlikeness } from "../lockstep/compatibility.ts";
-import { isCopyDoubted, isCopySuspect } from "../lockstep/mismatch.ts";
+import { describeIncompatibility } from "../lockstep/compatibility.ts";
+import { isCopySuspect, isCopyUnverified } from "../lockstep/mismatch.ts";
 import { lockstepView } from "../lockstep/takeover.ts";
 import { reconnect } from "../reconnect/reconnect.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
 import { closeSession } from "../session/close.ts";
-import { heard, isUpAlink, pathOf } from "../session/paths.ts";
-import { isLower, sendLoose, sendStream } from "../session/send.ts";
+import { isUpAlink, pathOf, resetSilence } from "../session/paths.ts";
+import { isLower, sendStream, sendUnordered } from "../session/send.ts";
 import { seenServices } from "../session/services.ts";
 import { persistPage } from "../state/commits.ts";
 import { note, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { keptVerdict, type OpenSession, type PathState } from "../state/session.ts";
-import { isOwing } from "../storage/complete.ts";
+import { hasPendingWrites } from "../storage/complete.ts";
 import { enterVerdict } from "./verdicts.ts";
 
 /**
@@ -76,8 +76,9 @@ function viewOf(host: HostState): HelloView {
  */
 export function compareAgainIfDue(host: HostState): void {
   const session = syncedSession(host);
-  if (session?.verdict.kind !== "par" || host.vm.kind !== "running" || isOwing(host)) return;
-  if (!isCopyDoubted(host) || host.vm.isBusy || session.verdict.equalise !== null) return;
+  if (session?.verdict.kind !== "par" || host.vm.kind !== "running" || hasPendingWrites(host))
+    return;
+  if (!isCopyUnverified(host) || host.vm.isBusy || session.verdict.equalise !== null) return;
   // On a slow disk the new hello could be so late that the peer takes over.
   if (!isReadyForHello(host)) return;
   mark(host, "compared-again");
@@ -108,9 +109,10 @@ export function openIfDue(host: HostState): void {
   };
 
   // The peer's silence counts only from the first hello.
-  if (host.handshake.isRequired) for (const way of host.paths) if (way.conn !== null) heard(way);
+  if (host.handshake.isRequired)
+    for (const way of host.paths) if (way.conn !== null) resetSilence(way);
   host.handshake.sent(host.now + helloTimeout(host));
-  sendLoose(host, path, null, { kind: "hello", nonce, answers: null, view });
+  sendUnordered(host, path, null, { kind: "hello", nonce, answers: null, view });
 }
 
 /**
@@ -125,9 +127,9 @@ function helloTimeout(host: HostState): number {
 }
 
 /** A late reply shows that the peer is alive and the link slow. The next hello waits longer. */
-function learnFromLate(host: HostState, path: PathState, id: RandomId | null): boolean {
+function onLateReply(host: HostState, path: PathState, id: RandomId | null): boolean {
   if (!host.handshake.answeredLate(id, host.now)) return false;
-  heard(path);
+  resetSilence(path);
   return true;
 }
 
@@ -140,12 +142,12 @@ export function giveUpHelloIfDue(host: HostState): void {
   host.session = { kind: "none" };
 }
 
-export function takeHello(
+export function onHello(
   host: HostState,
   path: PathState,
   body: PeerBody & { kind: "hello" },
 ): void {
-  heard(path);
+  resetSilence(path);
   if (path.conn === null || path.config.role !== "alink") return;
   if (body.answers === null) {
     if (isLower(host)) return;
@@ -173,7 +175,7 @@ export function takeHello(
     session.conn !== path.conn
   ) {
     mark(host, "hello-answer-late");
-    if (learnFromLate(host, path, body.answers) && session.kind === "none")
+    if (onLateReply(host, path, body.answers) && session.kind === "none")
       host.handshake.schedule(host.now);
     return;
   }
@@ -186,7 +188,7 @@ export function takeHello(
 }
 
 /** Detects a one-way link: hellos keep arriving, but every reply is lost. */
-function isUnheard(host: HostState): boolean {
+function isLinkOneWay(host: HostState): boolean {
   const right = rightOf(host);
   // A standalone host needs no claim, but handshakes delay its boot.
   const isWaiting = right === "sole" && host.vm.kind === "none";
@@ -207,13 +209,13 @@ export function answerHelloIfDue(host: HostState): void {
     return;
   host.handshake.dropPending();
   // Never go standalone beside a peer that already is.
-  if (hello.view.page.right !== "sole" && isUnheard(host)) {
+  if (hello.view.page.right !== "sole" && isLinkOneWay(host)) {
     host.suspicion.exclude("the peer does not receive handshake replies", host.now);
     return;
   }
   const nonce = drawId(host);
   const mine = viewOf(host);
-  sendLoose(host, path, null, { kind: "hello", nonce, answers: hello.nonce, view: mine });
+  sendUnordered(host, path, null, { kind: "hello", nonce, answers: hello.nonce, view: mine });
   const { conn, view } = hello;
   const id = xorIds(hello.nonce, nonce);
   host.session = { kind: "answered", path: hello.path, conn, id, mine, view, since: host.now };
@@ -250,8 +252,8 @@ function openSession(
     isFavoured: false,
     hasFavouredPeer: false,
     peerLanSilentFor: null,
-    unlike: unlikeness(hello.mine.machine, hello.view.machine),
-    isUnlikeReported: false,
+    unlike: describeIncompatibility(hello.mine.machine, hello.view.machine),
+    isIncompatibilityReported: false,
     step: null,
     heldCede: null,
     heldPair: null,
@@ -267,14 +269,14 @@ function openSession(
   host.lease.sessionOpened(host.now);
   compareSettings(host, hello.view);
   if (hello.view.diskGood) host.suspicion.rejoined();
-  for (const path of host.paths) if (path.conn !== null) heard(path);
+  for (const path of host.paths) if (path.conn !== null) resetSilence(path);
   note(host, {
     what: "session",
     state: "open",
     verdict: verdict.row,
     why: verdict.kind === "refuse" ? verdict.why : verdict.kind,
   });
-  if (isBelieved(verdict)) rememberPeer(host, hello.view);
+  if (shouldStorePeerView(verdict)) rememberPeer(host, hello.view);
   return session;
 }
 
@@ -282,7 +284,7 @@ function openSession(
  * A refused peer's view is not stored, because the stored view exposes stale snapshots (D4). Nor is
  * one whose copy differs: if the session ends early, the next must see the restart again.
  */
-function isBelieved(verdict: Verdict): boolean {
+function shouldStorePeerView(verdict: Verdict): boolean {
   if (verdict.kind === "refuse") return false;
   return verdict.kind !== "par" || verdict.equalise === null;
 }
@@ -330,12 +332,12 @@ export function acceptFrame(
   if (session.kind !== "open" || frame.session !== session.id) {
     mark(host, "frame-of-another-session");
     // Tell the opener at once that this handshake was abandoned, which saves it a timeout.
-    const isGivenUp = learnFromLate(host, path, frame.session);
+    const isGivenUp = onLateReply(host, path, frame.session);
     if (isGivenUp || frame.body.kind === "opened")
-      sendLoose(host, path, frame.session, { kind: "bye", reason: "the handshake timed out" });
+      sendUnordered(host, path, frame.session, { kind: "bye", reason: "the handshake timed out" });
     return null;
   }
-  heard(path);
+  resetSilence(path);
   if (frame.number === 0) return session;
   if (
     path.config.id !== session.path ||

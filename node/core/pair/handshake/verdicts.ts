@@ -3,19 +3,19 @@
 import { succeed, UNPROTECTED } from "../../disk/page.ts";
 import { extentOf } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
-import { endHold, expireResolve, meetSplitBrain } from "../authority/split-brain.ts";
+import { endHold, expireResolve, handleSplitBrain } from "../authority/split-brain.ts";
 import { resyncSourceOf, sendArmed } from "../authority/steps.ts";
 import type { HelloView } from "../contract/frames.ts";
 import { checkPeerCopy } from "../lockstep/mismatch.ts";
-import { meetInLockstep } from "../lockstep/takeover.ts";
+import { connectInLockstep } from "../lockstep/takeover.ts";
 import { appliedOf, resend } from "../mirror/mirror.ts";
-import { isExtentAlike } from "../reconnect/equality.ts";
-import type { AtPar, Refusal, Verdict } from "../reconnect/verdict.ts";
+import { isExtentEqual } from "../reconnect/equality.ts";
+import type { InSyncVerdict, Refusal, Verdict } from "../reconnect/verdict.ts";
 import { protect } from "../resync/pairing.ts";
 import { beginSource, suspect } from "../resync/source.ts";
 import { beginTarget } from "../resync/target.ts";
 import { fetchTorn } from "../resync/torn.ts";
-import { beatNow, followBoot } from "../session/heartbeats.ts";
+import { followBoot, sendHeartbeat } from "../session/heartbeats.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { commit, persistPage, persistTwice } from "../state/commits.ts";
 import { note, rightOf } from "../state/context.ts";
@@ -41,11 +41,11 @@ export function enterVerdict(
   host.corrupt.torn.isBestCopy = isSurvivor || resyncSourceOf(session) === host.config.host;
   expireResolve(host, session);
   const isTarget = session.verdict.kind === "resync" && session.verdict.source === peer.host;
-  host.protection.peerMet(isTarget && peer.page.protection === UNPROTECTED);
-  const isResumed = meetInLockstep(host, session, mine, peer);
+  host.protection.onPeerConnected(isTarget && peer.page.protection === UNPROTECTED);
+  const isResumed = connectInLockstep(host, session, mine, peer);
   if (host.session !== session || host.suspicion.exclusion !== null) return;
   const { verdict } = session;
-  if (verdict.kind === "par" || verdict.kind === "resync") proveBlocks(host, mine, peer);
+  if (verdict.kind === "par" || verdict.kind === "resync") repairChecksumEntries(host, mine, peer);
   switch (verdict.kind) {
     case "refuse":
       refuse(host, verdict);
@@ -54,20 +54,20 @@ export function enterVerdict(
       protect(host, verdict.source);
       return;
     case "resync":
-      meetSole(host, session, verdict, { mine, peer });
+      connectStandalone(host, session, verdict, { mine, peer });
       return;
     case "redirect":
       if (verdict.runner === host.config.host) redirectToPeer(host, session, peer);
       return;
     case "split-brain":
-      meetSplitBrain(host, session);
+      handleSplitBrain(host, session);
       return;
     case "discard":
       if (verdict.loser === host.config.host)
         stopVm(host, "an operator chose the peer's copy", true);
       return;
     case "par":
-      meetInSync(host, session, verdict, { mine, peer, isResumed });
+      connectInSync(host, session, verdict, { mine, peer, isResumed });
       return;
   }
 }
@@ -80,10 +80,10 @@ export function isLeftToOperator({ verdict, peerRight, peerBoot }: OpenSession):
 }
 
 /** Rewrites corrupt checksum entries where the peer holds the same bytes, so this copy can boot. */
-function proveBlocks(host: HostState, mine: HelloView, peer: HelloView): void {
+function repairChecksumEntries(host: HostState, mine: HelloView, peer: HelloView): void {
   const alike = host.corrupt
     .unproven()
-    .filter(({ volume, lba }) => isExtentAlike(mine, peer, { volume, extent: extentOf(lba) }));
+    .filter(({ volume, lba }) => isExtentEqual(mine, peer, { volume, extent: extentOf(lba) }));
   if (alike.length === 0) return;
   mark(host, "block-repaired");
   commit(
@@ -139,7 +139,7 @@ function redirectToPeer(host: HostState, session: OpenSession, peer: HelloView):
   resend(host, session, appliedOf(host, peer));
 }
 
-function meetSole(
+function connectStandalone(
   host: HostState,
   session: OpenSession,
   verdict: Verdict & { kind: "resync" },
@@ -154,10 +154,10 @@ function meetSole(
   beginTarget(session);
 }
 
-function meetInSync(
+function connectInSync(
   host: HostState,
   session: OpenSession,
-  verdict: AtPar,
+  verdict: InSyncVerdict,
   by: { readonly mine: HelloView; readonly peer: HelloView; readonly isResumed: boolean },
 ): void {
   const { mine, peer, isResumed } = by;
@@ -175,7 +175,7 @@ function meetInSync(
   }
   // The VM finished booting during the handshake. The peer must learn the boot before its writes.
   const isReadySince = host.vm.kind === "running" && !mine.running;
-  if (isReadySince) beatNow(host, session);
+  if (isReadySince) sendHeartbeat(host, session);
   if (!isReadySince && !mine.running && !peer.running && verdict.equalise === null && !isResumed) {
     if (mine.intents.length > 0) mark(host, "intents-equal");
     clearAllIntents(host);

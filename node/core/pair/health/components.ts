@@ -3,7 +3,7 @@
 import type { Milliseconds } from "../../units.ts";
 import { needsPeerCopy } from "../authority/claims.ts";
 import type { Problem } from "../contract/health.ts";
-import { unlikePeer } from "../lockstep/join.ts";
+import { peerIncompatibility } from "../lockstep/join.ts";
 import { isPeerSilent } from "../session/paths.ts";
 import { seenServices } from "../session/services.ts";
 import { isAtLevel } from "../state/context.ts";
@@ -29,7 +29,8 @@ const degraded = (code: Problem["code"], detail: string): Problem => ({
 export function assess(host: HostState): readonly Finding[] {
   const seen = seenServices(host);
   const differences =
-    host.validation.settingsDiffer ?? (host.protection.level === 3 ? unlikePeer(host) : null);
+    host.validation.settingsDiffer ??
+    (host.protection.level === 3 ? peerIncompatibility(host) : null);
   return [
     ["disk", diskProblem(host)],
     ...host.paths.map((path): Finding => [path.config.id, linkProblem(host, path)]),

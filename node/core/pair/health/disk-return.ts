@@ -3,11 +3,11 @@
  * disk as at a start. The handshake then chooses a delta or a full resync.
  */
 import type { Milliseconds } from "../../units.ts";
-import { unlikePeer } from "../lockstep/join.ts";
+import { peerIncompatibility } from "../lockstep/join.ts";
 import { closeSession } from "../session/close.ts";
 import { dropShadow } from "../session/end-lockstep.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { emit, isOverPeer } from "../state/context.ts";
+import { emit, isRedirected } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 
 /** A redirected VM that cannot migrate within this time reboots on the peer instead. */
@@ -32,8 +32,8 @@ export function retryDisk(host: HostState): void {
 /** Without a session the VM is suspended, so the wait for a redirect is short. */
 function mayMigrate(host: HostState, waited: Milliseconds): boolean {
   if (host.vm.kind !== "running" || host.page.right === "sole") return false;
-  if (!isOverPeer(host)) return waited < host.config.timing.stepTimeout;
-  return unlikePeer(host) === null && waited < MIGRATE_MAX;
+  if (!isRedirected(host)) return waited < host.config.timing.stepTimeout;
+  return peerIncompatibility(host) === null && waited < MIGRATE_MAX;
 }
 
 export function diskProbed(host: HostState, error: string | null): void {

@@ -29,7 +29,7 @@ function derive(host: HostState): DerivedState {
     if (verdict.kind === "par" && verdict.equalise === null) {
       // Armed without a quorum service, only one host could go standalone.
       const isArmed = pageNext.arbiter !== null || mayStayArmed(host.config);
-      if (isPartOf(right) || isPartOf(peerRight) || !isArmed) return "pre-elected";
+      if (isPreElected(right) || isPreElected(peerRight) || !isArmed) return "pre-elected";
       if (right === "open" && peerRight === "open") return isAtLevel(host) ? "duplex" : "joining";
     }
     if (verdict.kind === "redirect") return "redirect";
@@ -41,6 +41,6 @@ function derive(host: HostState): DerivedState {
   return vm.kind === "running" ? "suspended" : "blocked";
 }
 
-function isPartOf(right: string): boolean {
+function isPreElected(right: string): boolean {
   return right === "elected" || right === "ceded";
 }

@@ -15,7 +15,7 @@ import { merged, sendCopies } from "../resync/source.ts";
 import { noteCopied, receive, sendReady } from "../resync/target.ts";
 import { closeSession } from "../session/close.ts";
 import { endLockstep } from "../session/end-lockstep.ts";
-import { beatNow } from "../session/heartbeats.ts";
+import { sendHeartbeat } from "../session/heartbeats.ts";
 import { sendStream } from "../session/send.ts";
 import { override, watchService } from "../session/services.ts";
 import { pageStored, persistPage } from "../state/commits.ts";
@@ -159,7 +159,7 @@ function follow(host: HostState, then: AfterPage): void {
     case "stepped-down":
     case "inconsistent": {
       const session = openSessionOf(host, then.session);
-      if (then.kind === "stepped-down") giveWay(host);
+      if (then.kind === "stepped-down") becomeResyncTarget(host);
       if (session === null) return;
       if (then.kind === "stepped-down") sendReady(host, session);
       else receive(host, session);
@@ -199,7 +199,7 @@ function follow(host: HostState, then: AfterPage): void {
 }
 
 /** This copy becomes a resync target. */
-function giveWay(host: HostState): void {
+function becomeResyncTarget(host: HostState): void {
   host.mismatch.machineReplaced();
   host.mismatch.rateCopy("trusted");
   endChoice(host, "peer", "the peer continues");
@@ -215,7 +215,8 @@ function answer(
     // In sync again, so the peer no longer gets to claim first.
     host.claim.schedule(host.now);
     const parent = host.page.parent?.id ?? null;
-    if (session !== null) sendStream(host, session, { kind: "paired", gen: present(host) }, parent);
+    if (session !== null)
+      sendStream(host, session, { kind: "paired", gen: currentGeneration(host) }, parent);
     becomeSynced(host, session);
     return;
   }
@@ -226,15 +227,15 @@ function answer(
   }
   if (session === null) return;
   session.peerRight = "elected";
-  session.peerGenNow = present(host);
-  sendStream(host, session, { kind: "ceded", gen: present(host) }, then.from);
+  session.peerGenNow = currentGeneration(host);
+  sendStream(host, session, { kind: "ceded", gen: currentGeneration(host) }, then.from);
 }
 
 function noteDone(host: HostState, op: "resolve" | "force-boot", why: string): void {
   note(host, { what: "operator", op, state: "done", why });
 }
 
-function present(host: HostState): NonNullable<Page["gen"]> {
+function currentGeneration(host: HostState): NonNullable<Page["gen"]> {
   invariant(host.page.gen !== null, "a step ends in a generation");
   return host.page.gen;
 }
@@ -256,5 +257,5 @@ function becomeSynced(host: HostState, session: OpenSession | null): void {
   }
   // No VM is running to clear the intents, and they would block a boot.
   if (host.vm.kind === "none" && session.peerBoot === null) clearAllIntents(host);
-  if (host.vm.kind !== "none" || session.turn === host.config.host) beatNow(host, session);
+  if (host.vm.kind !== "none" || session.turn === host.config.host) sendHeartbeat(host, session);
 }

@@ -5,12 +5,12 @@
 
 import { sameBoot } from "../../identity.ts";
 import { invariant, unreachable } from "../../invariant.ts";
-import { serviceDown, takeAnswer } from "../authority/answers.ts";
-import { probeArbiterIfDue } from "../authority/pre-vote.ts";
+import { onAnswer, serviceDown } from "../authority/answers.ts";
+import { probeQuorumIfDue } from "../authority/pre-vote.ts";
 import { watchReplication } from "../authority/slow-peer.ts";
 import type { HostConfig, HostEffect, HostEvent } from "../contract/contract.ts";
 import { machineReady, volumesRead } from "../guest/boot.ts";
-import { takeSwitch, withdrawPassedIfDue } from "../guest/lan.ts";
+import { onSwitchEvent, withdrawPassedIfDue } from "../guest/lan.ts";
 import { machineResult } from "../guest/run.ts";
 import { pathDown, pathRefused, pathUp } from "../handshake/path-events.ts";
 import { diskProbed } from "../health/disk-return.ts";
@@ -22,11 +22,11 @@ import { machineFrozen, machinePart } from "../lockstep/join.ts";
 import { machineRestored, shadowResult } from "../lockstep/standby.ts";
 import { tidyIntents } from "../mirror/mirror.ts";
 import { countSilence } from "../session/paths.ts";
-import { beatServices, serviceOf, serviceUp } from "../session/services.ts";
+import { heartbeatServices, serviceOf, serviceUp } from "../session/services.ts";
 import { type HostState, initialState } from "../state/host-state.ts";
 import { blocksRead, blocksSaved, committed } from "./durable.ts";
-import { takePeerFrame } from "./incoming.ts";
-import { takeCommand } from "./operator.ts";
+import { onPeerFrame } from "./incoming.ts";
+import { onCommand } from "./operator.ts";
 import { type HostPeek, peekInto } from "./peek.ts";
 import { reconcile } from "./reconcile.ts";
 import { start } from "./start.ts";
@@ -86,17 +86,17 @@ function take(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): void
       pathRefused(host, event.path);
       return;
     case "peer-frame":
-      takePeerFrame(host, event.path, event.conn, event.frame);
+      onPeerFrame(host, event.path, event.conn, event.frame);
       return;
     case "service-up":
     case "service-down":
     case "service-frame":
-      takeService(host, event);
+      onServiceEvent(host, event);
       return;
     case "switch-up":
     case "switch-down":
     case "switch-frame":
-      takeSwitch(host, event);
+      onSwitchEvent(host, event);
       return;
     case "disk-done":
     case "disk-failed":
@@ -106,17 +106,17 @@ function take(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): void
     case "blocks-read":
     case "blocks-saved":
     case "save-failed":
-      takeDisk(host, event);
+      onDiskEvent(host, event);
       return;
     case "operator":
-      takeCommand(host, event.command);
+      onCommand(host, event.command);
       return;
     case "machine-ready":
     case "machine-result":
     case "machine-frozen":
     case "machine-part":
     case "machine-restored":
-      takeMachine(host, event);
+      onMachineEvent(host, event);
       return;
     default:
       unreachable(event);
@@ -125,7 +125,7 @@ function take(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): void
 
 type MachineEvent = Extract<HostEvent, { readonly kind: `machine-${string}` }>;
 
-function takeMachine(host: HostState, event: MachineEvent): void {
+function onMachineEvent(host: HostState, event: MachineEvent): void {
   const { shadow } = host;
   switch (event.kind) {
     case "machine-ready":
@@ -158,13 +158,13 @@ function tick(host: HostState): void {
   watchMachine(host, counted);
   watchStandby(host, counted);
   watchReplication(host, counted);
-  beatServices(host);
-  probeArbiterIfDue(host);
+  heartbeatServices(host);
+  probeQuorumIfDue(host);
 
   tidyIntents(host);
 }
 
-function takeService(
+function onServiceEvent(
   host: HostState,
   event: HostEvent & { kind: "service-up" | "service-down" | "service-frame" },
 ): void {
@@ -172,7 +172,7 @@ function takeService(
   if (service === undefined) return;
   if (event.kind === "service-up") serviceUp(host, service, event.conn);
   else if (event.kind === "service-down") serviceDown(host, service, event.conn);
-  else if (service.conn === event.conn) takeAnswer(host, service, event.frame);
+  else if (service.conn === event.conn) onAnswer(host, service, event.frame);
 }
 
 type DiskEvent = Extract<
@@ -180,7 +180,7 @@ type DiskEvent = Extract<
   { readonly kind: `${"disk" | "volumes" | "blocks" | "save"}-${string}` }
 >;
 
-function takeDisk(host: HostState, event: DiskEvent): void {
+function onDiskEvent(host: HostState, event: DiskEvent): void {
   switch (event.kind) {
     case "disk-done":
       committed(host, event.token);

@@ -5,15 +5,15 @@ import { type Page, succeed } from "../../disk/page.ts";
 import type { DrCommand } from "../../dr/contract/messages.ts";
 import { type Generation, sameGeneration } from "../../identity.ts";
 import { drawId } from "../../vm/host.ts";
-import { cancelClaim, nextGeneration, numberedAbove } from "../authority/claims.ts";
+import { cancelClaim, nextGeneration, withHigherNumber } from "../authority/claims.ts";
 import { discardOwn, genAbovePeer } from "../authority/split-brain.ts";
 import type { OperatorCommand } from "../contract/contract.ts";
 import { DRAINED } from "../guest/handover.ts";
 import { isPeerUnreached } from "../guest/lan.ts";
 import { isLeftToOperator } from "../handshake/verdicts.ts";
-import { unlikePeer } from "../lockstep/join.ts";
+import { peerIncompatibility } from "../lockstep/join.ts";
 import { choose } from "../lockstep/mismatch.ts";
-import { placeInPast } from "../reconnect/stale-snapshot.ts";
+import { historyIndexOf } from "../reconnect/stale-snapshot.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
 import { sealTorn } from "../resync/torn.ts";
 import { closeSession } from "../session/close.ts";
@@ -30,7 +30,7 @@ import { beginProtect, beginUnprotect, refusalByProtection } from "./protect.ts"
 
 type PairCommand = Exclude<OperatorCommand, DrCommand>;
 
-export function takeCommand(host: HostState, command: OperatorCommand): void {
+export function onCommand(host: HostState, command: OperatorCommand): void {
   const why =
     "force" in command
       ? "there is no recovery site"
@@ -67,9 +67,9 @@ function refusalOf(host: HostState, command: PairCommand): string | null {
     case "switch-over":
       return refusalOfMove(host) ?? refusalElsewhere(host);
     case "migrate":
-      return refusalOfMove(host) ?? refusalElsewhere(host) ?? unlikePeer(host);
+      return refusalOfMove(host) ?? refusalElsewhere(host) ?? peerIncompatibility(host);
     case "level":
-      return refusalElsewhere(host) ?? (command.level === 3 ? unlikePeer(host) : null);
+      return refusalElsewhere(host) ?? (command.level === 3 ? peerIncompatibility(host) : null);
     case "drain":
       return refusalOfMove(host);
     case "undrain":
@@ -101,7 +101,7 @@ function refusalOfForce(host: HostState, damaged: boolean): string | null {
     return damaged ? null : "a block is corrupt: use --damaged to boot this copy anyway";
   if (session.kind === "open" && !isLeftToOperator(session))
     return "the peer is connected: a forced boot could cause a split brain";
-  if (isMeeting(host)) return MEETING;
+  if (isLookingForPeer(host)) return LOOKING_FOR_PEER;
   if (host.vm.kind === "booting" || mayIntake(host, host.now)) return "the VM runs here";
   const { right, copy, gen } = host.page;
   if (right === "sole") return "this host is standalone and boots without force";
@@ -111,13 +111,13 @@ function refusalOfForce(host: HostState, damaged: boolean): string | null {
   return null;
 }
 
-const MEETING = "still looking for the peer: try again";
+const LOOKING_FOR_PEER = "still looking for the peer: try again";
 
 /**
  * The peer is neither connected nor lost, and may be serving. This is bounded in time, because a
  * one-way link or repeated refusals never give a session.
  */
-function isMeeting(host: HostState): boolean {
+function isLookingForPeer(host: HostState): boolean {
   const { session, now, handshake, config } = host;
   if (session.kind === "open" || host.handshake.needsOperator || isPeerSilent(host)) return false;
   return now - handshake.since < config.timing.stepTimeout;
@@ -177,7 +177,7 @@ function isFollowed(host: HostState): boolean {
   const { vm } = host;
   const { level } = host.protection;
   if (vm.kind === "running" && vm.lock !== null) return true;
-  return level === 3 && unlikePeer(host) === null;
+  return level === 3 && peerIncompatibility(host) === null;
 }
 
 function resolve(host: HostState, keep: string, damaged: boolean): string | null {
@@ -193,9 +193,9 @@ function resolve(host: HostState, keep: string, damaged: boolean): string | null
       ? "this copy can only be booted by force"
       : "this host is not standalone: there is nothing to resolve";
   }
-  if (keep === config.peer && session.kind === "open" && !isOfTwo(session.verdict))
+  if (keep === config.peer && session.kind === "open" && !areBothStandalone(session.verdict))
     return "the peer is not standalone: there is nothing to resolve";
-  if (keep === config.peer && isMeeting(host)) return MEETING;
+  if (keep === config.peer && isLookingForPeer(host)) return LOOKING_FOR_PEER;
   if (keep === config.peer) {
     stopVm(host, "an operator chose the peer's copy", true);
     // The peer may have been told to discard its copy too.
@@ -207,10 +207,10 @@ function resolve(host: HostState, keep: string, damaged: boolean): string | null
   const isDue = known === "split-brain" || known === "discard";
   // Refuse a choice made in advance, when the peer's later writes cannot be known.
   const isPeerGranted = host.services.some(
-    ({ record }) => record?.holder === config.peer && !isKnownPast(page, record.gen),
+    ({ record }) => record?.holder === config.peer && !isObsoleteGrant(page, record.gen),
   );
   const isKnown = isDue || known === "keep" || isPeerGranted;
-  if (!isKnown && !(session.kind === "open" && isOfTwo(session.verdict)))
+  if (!isKnown && !(session.kind === "open" && areBothStandalone(session.verdict)))
     return `${config.peer} is not known to be standalone: send the command there, or retry after the hosts reconnect`;
   const hold = { kind: "keep", wallMs: null } as const;
   const kept = { ...host.pageNext, gen: genAbovePeer(host), hold };
@@ -222,12 +222,12 @@ function resolve(host: HostState, keep: string, damaged: boolean): string | null
 }
 
 /** A grant from before the copies were last in sync is irrelevant. */
-function isKnownPast(page: Page, gen: Generation | null): boolean {
-  return sameGeneration(page.gen, gen) || placeInPast(page, gen) !== null;
+function isObsoleteGrant(page: Page, gen: Generation | null): boolean {
+  return sameGeneration(page.gen, gen) || historyIndexOf(page, gen) !== null;
 }
 
 /** Both hosts are standalone. */
-function isOfTwo({ kind }: Verdict): boolean {
+function areBothStandalone({ kind }: Verdict): boolean {
   return kind === "split-brain" || kind === "discard";
 }
 
@@ -253,7 +253,7 @@ const UNKNOWN_MAX = 1_000;
 function force(host: HostState, command: OperatorCommand & { op: "force-boot" }): void {
   // A pending claim or handshake describes the state before the force (P8).
   cancelClaim(host, "an operator forces this copy");
-  host.protection.peerMet(false);
+  host.protection.onPeerConnected(false);
   stopVm(host, "an operator forces this copy");
   closeSession(host, "an operator forces this copy");
   host.eligibility.lift();
@@ -261,7 +261,10 @@ function force(host: HostState, command: OperatorCommand & { op: "force-boot" })
   const isDamaged = pageNext.copy === "inconsistent" || host.eligibility.badBlocks.length > 0;
   const next = nextGeneration(host, isDamaged ? "damaged" : "forced", drawId(host));
   const records = host.services.map(({ record }) => record?.gen);
-  const gen = numberedAbove({ ...next, n: next.n + UNKNOWN_MAX }, [pageNext.peer?.gen, ...records]);
+  const gen = withHigherNumber({ ...next, n: next.n + UNKNOWN_MAX }, [
+    pageNext.peer?.gen,
+    ...records,
+  ]);
   const joint = pageNext.gen?.kind === "joint" ? pageNext.gen : null;
   const parent = pageNext.parent?.kind === "joint" ? pageNext.parent : null;
   const ops = [...markIntentsDirty(host), ...sealBadBlocks(host), ...sealTorn(host)];
@@ -276,7 +279,7 @@ function force(host: HostState, command: OperatorCommand & { op: "force-boot" })
       ...succeed(withoutHalfPairing(pageNext), gen),
       right: "sole",
       copy: "ahead",
-      base: joint === null ? baseOfLone(pageNext) : { gen: joint, parent },
+      base: joint === null ? standaloneBaseOf(pageNext) : { gen: joint, parent },
       resyncFrom: null,
       hold: { kind: "force", wallMs: command.wallMs },
     },
@@ -286,7 +289,7 @@ function force(host: HostState, command: OperatorCommand & { op: "force-boot" })
 }
 
 /** A copy that was already standalone keeps its dirty map. */
-function baseOfLone({ right, base }: Page): Page["base"] {
+function standaloneBaseOf({ right, base }: Page): Page["base"] {
   return right === "sole" ? base : null;
 }
 

@@ -6,7 +6,7 @@ import { mayIntake } from "../session/heartbeats.ts";
 import { copyOf, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { isLockstepOn } from "../state/lockstep.ts";
-import { isOwing } from "../storage/complete.ts";
+import { hasPendingWrites } from "../storage/complete.ts";
 
 /** A live, read-only view of the host for invariants and tests. */
 export interface HostPeek {
@@ -33,7 +33,7 @@ export interface HostPeek {
   readonly durable: number;
   readonly completed: number;
   /** The VM runs here and has incomplete writes. */
-  readonly isOwing: boolean;
+  readonly hasPendingWrites: boolean;
   /** Computed when asked for. */
   readonly intents: ReadonlyMap<VolumeId, ReadonlySet<number>>;
   readonly derived: DerivedState;
@@ -133,8 +133,8 @@ class Peek implements HostPeek {
     return this.#host.mirror.completed;
   }
 
-  get isOwing(): boolean {
-    return this.#host.vm.kind === "running" && isOwing(this.#host);
+  get hasPendingWrites(): boolean {
+    return this.#host.vm.kind === "running" && hasPendingWrites(this.#host);
   }
 
   get intents(): HostPeek["intents"] {

@@ -24,7 +24,7 @@ import type { ProtectionChange } from "../state/protection.ts";
 import type { OpenSession } from "../state/session.ts";
 
 /** Leaving the pair can take three transitions: arm, disarm and go standalone. */
-const PARTING_STEPS = 3;
+const LEAVE_STEPS = 3;
 const NEED_PROTECTION: readonly OperatorCommand["op"][] = [
   "switch-over",
   "migrate",
@@ -73,11 +73,11 @@ export function beginProtect(host: HostState, level: Level): string | null {
   return null;
 }
 
-export function takeReserve(host: HostState, session: OpenSession): void {
+export function onReserve(host: HostState, session: OpenSession): void {
   sendStream(host, session, { kind: "reserved", shortage: host.protection.reserve() });
 }
 
-export function takeReserved(host: HostState, session: OpenSession, shortage: string | null): void {
+export function onReserved(host: HostState, session: OpenSession, shortage: string | null): void {
   const { change } = host.protection;
   if (change?.phase !== "reserving" || change.session !== session.id) return;
   if (shortage !== null) {
@@ -92,7 +92,7 @@ export function takeReserved(host: HostState, session: OpenSession, shortage: st
 export function beginUnprotect(host: HostState): string | null {
   if (host.move.handover !== null || host.move.isDraining) return "the VM is being moved";
   finish(host, "refused", "cancelled by unprotect");
-  const deadline = host.now + PARTING_STEPS * host.config.timing.stepTimeout;
+  const deadline = host.now + LEAVE_STEPS * host.config.timing.stepTimeout;
   host.protection.advance({ op: "unprotect", phase: "parting", deadline });
   return null;
 }
@@ -115,7 +115,7 @@ export function changeProtectionIfDue(host: HostState): void {
   } else if (!host.disk.isGood) finish(host, "refused", "the disk failed");
   else if (change.phase === "connecting") awaitSession(host, change);
   else if (change.phase === "reserving") giveUpIfUnanswered(host, change);
-  else if (change.phase === "parting") part(host, change.deadline);
+  else if (change.phase === "parting") leavePair(host, change.deadline);
   else if (host.pages.length === 0) persisted(host, change.op);
 }
 
@@ -139,7 +139,7 @@ function giveUpIfUnanswered(
 }
 
 /** As in a drain, the peer cedes first. It can then never boot the copy that it is left with. */
-function part(host: HostState, deadline: number): void {
+function leavePair(host: HostState, deadline: number): void {
   if (rightOf(host) === "sole" && !isRightChanging(host)) {
     closeSession(host, "the VM is being unprotected");
     persist(host, "unprotect", UNPROTECTED);

@@ -15,8 +15,8 @@ import {
   armIfDue,
   disarmIfDue,
   endStepIfLate,
-  partIfDue,
-  takeHeldCede,
+  leavePairIfDue,
+  resumeHeldCede,
 } from "../authority/steps.ts";
 import { suspectIfDue } from "../authority/suspect.ts";
 import { bootIfDue, startMachineIfDue } from "../guest/boot.ts";
@@ -32,12 +32,12 @@ import {
 import { giveUpSilentPaths } from "../handshake/path-events.ts";
 import { joinIfDue, reportLevelChangeIfDue, sendLevelIfDue } from "../lockstep/join.ts";
 import { executeIfDue } from "../lockstep/standby.ts";
-import { pairIfDue, takeHeldPair } from "../resync/pairing.ts";
+import { pairIfDue, resumeHeldPair } from "../resync/pairing.ts";
 import { copyIfDue, mergeIfDue } from "../resync/source.ts";
 import { sendChecksumsIfDue, sendCopiedIfDue, stepDownIfDue } from "../resync/target.ts";
 import { resolveTornIfDue } from "../resync/torn.ts";
 import { endBackOffIfDue } from "../session/close.ts";
-import { beatIfDue } from "../session/heartbeats.ts";
+import { heartbeatIfDue } from "../session/heartbeats.ts";
 import { leaveSlowPathIfDue } from "../session/slow-path.ts";
 import type { HostState } from "../state/host-state.ts";
 import { startRoundIfDue } from "../storage/writer.ts";
@@ -63,7 +63,7 @@ export function reconcile(host: HostState): void {
 /** Exclusions precede suspicion, and suspicion of the peer precedes giving up single paths. */
 function detectFailures(host: HostState): void {
   endBackOffIfDue(host);
-  if (host.isStarted) partIfDue(host);
+  if (host.isStarted) leavePairIfDue(host);
   suspectIfDue(host);
   giveUpSilentPaths(host);
   leaveSlowPathIfDue(host);
@@ -75,8 +75,8 @@ function detectFailures(host: HostState): void {
  */
 function connectOrClaim(host: HostState): void {
   endStepIfLate(host);
-  takeHeldCede(host);
-  takeHeldPair(host);
+  resumeHeldCede(host);
+  resumeHeldPair(host);
   answerHelloIfDue(host);
   giveUpHelloIfDue(host);
   goStandaloneIfDue(host);
@@ -109,7 +109,7 @@ function placeVm(host: HostState): void {
 
 /** Lockstep begins and ends between batches, so this precedes new input. */
 function protectVm(host: HostState): void {
-  beatIfDue(host);
+  heartbeatIfDue(host);
   joinIfDue(host);
   reportLevelChangeIfDue(host);
   sendLevelIfDue(host);

@@ -6,7 +6,7 @@ import { isBlank } from "../../disk/slots.ts";
 import { drawId, mark } from "../../vm/host.ts";
 import type { HostEvent } from "../contract/contract.ts";
 import { sealTorn } from "../resync/torn.ts";
-import { heard } from "../session/paths.ts";
+import { resetSilence } from "../session/paths.ts";
 import { persistStart } from "../state/commits.ts";
 import { isHalted, note } from "../state/context.ts";
 import { emptyCopy, type HostState, initialState } from "../state/host-state.ts";
@@ -110,7 +110,7 @@ function forgetFailedDisk(host: HostState, found: DiskContents): DiskContents {
   host.disk.reloaded();
   host.eligibility.sessionOpened();
   host.handshake.linkUp(host.now, true);
-  for (const path of host.paths) heard(path);
+  for (const path of host.paths) resetSilence(path);
   for (const service of host.services) service.record = null;
   note(host, { what: "reattached", isBlank: page?.copy === "blank" });
   return { ...found, page };

@@ -76,7 +76,7 @@ export function sendLog(host: HostState, session: OpenSession, entries: readonly
     sendStream(host, session, { kind: "log", entries: entries.slice(from) });
 }
 
-export function takeLogged(host: HostState, body: PeerBody & { kind: "logged" }): void {
+export function onLogged(host: HostState, body: PeerBody & { kind: "logged" }): void {
   const { vm } = host;
   const lock = vm.kind === "running" ? vm.lock : null;
   if (vm.kind !== "running" || lock === null) {

@@ -13,7 +13,7 @@ const WORDS: Readonly<Record<Property, string>> = {
 };
 
 /** @returns how the hosts differ, for people; null: they do not */
-export function unlikeness(here: MachineBuild, peer: MachineBuild): string | null {
+export function describeIncompatibility(here: MachineBuild, peer: MachineBuild): string | null {
   if (here.engine === NATIVE_ENGINE)
     return "a native program is not deterministic, so it cannot run in lockstep";
   const differing = (Object.keys(WORDS) as Property[]).filter((key) => here[key] !== peer[key]);

@@ -20,7 +20,7 @@ export function passRedirected(host: HostState, vm: RunningVm): void {
   closeSession(host, "the redirect has ended");
 }
 
-export function takeRedirected(host: HostState, session: OpenSession): void {
+export function onRedirected(host: HostState, session: OpenSession): void {
   const { shadow } = host;
   if (session.verdict.kind !== "redirect" || shadow?.phase !== "on") return;
   host.lease.endPromise(host.now);

@@ -13,11 +13,11 @@ import type { RunningVm } from "../state/vm.ts";
 /** Unit: milliseconds. */
 const HANG_MAX = 1_000;
 /** The limit without a standby to compare with. A takeover can inherit thousands of entries. */
-const HANG_ALONE_MAX = 5_000;
+const HANG_STANDALONE_MAX = 5_000;
 /** Far more than one batch of input needs. */
 const RUN_MAX = 30_000;
 /** The limit doubles, since a guest's boot may really take longer. */
-const waitOf = (hung: number): number => HANG_ALONE_MAX * 2 ** hung;
+const waitOf = (hung: number): number => HANG_STANDALONE_MAX * 2 ** hung;
 
 /**
  * Stops a hung machine so that the peer can take over. `counted` is the time since the last tick,

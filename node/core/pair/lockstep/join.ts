@@ -12,7 +12,7 @@ import {
   followingSession,
   isHalted,
   isLockstepWanted,
-  isOverPeer,
+  isRedirected,
   note,
 } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -23,7 +23,7 @@ import type { RunningVm } from "../state/vm.ts";
 import { isSettled } from "../storage/complete.ts";
 import { sendLog } from "./active.ts";
 import { passRedirected } from "./end-redirect.ts";
-import { doubtUncompared, isCopyDoubted } from "./mismatch.ts";
+import { isCopyUnverified, markUncompared } from "./mismatch.ts";
 
 /**
  * Entries that the standby may lag when lockstep begins. On a long link it always lags by a round
@@ -35,7 +35,7 @@ const JOIN_MAX = 60_000;
 /** Bytes of input that the standby may buffer before the join restarts with a newer copy. */
 const KEPT_MAX = 64 * 1024 * 1024;
 /** Milliseconds without progress after which the standby's machine counts as hung. */
-const STILL_MAX = 1_000;
+const STALL_MAX = 1_000;
 
 export function joinIfDue(host: HostState): void {
   const { vm } = host;
@@ -45,7 +45,7 @@ export function joinIfDue(host: HostState): void {
   if (vm.kind !== "running" || session === null || vm.last === 0 || vm.backlog.length > 0) return;
   const { lock } = vm;
   if (lock !== null) {
-    goOn(host, session, vm, lock);
+    continueJoin(host, session, vm, lock);
     return;
   }
   if (!isJoinWanted(host, session) || isJoinPostponed(host)) return;
@@ -58,8 +58,8 @@ export function joinIfDue(host: HostState): void {
 }
 
 function isJoinWanted(host: HostState, { verdict, isLeaving }: OpenSession): boolean {
-  if (!host.disk.isGood) return isOverPeer(host) && host.disk.probation.passedAt !== null;
-  if (verdict.kind !== "par" || verdict.equalise !== null || isCopyDoubted(host)) return false;
+  if (!host.disk.isGood) return isRedirected(host) && host.disk.probation.passedAt !== null;
+  if (verdict.kind !== "par" || verdict.equalise !== null || isCopyUnverified(host)) return false;
   return isLockstepWanted(host) && !isLeaving;
 }
 
@@ -74,12 +74,12 @@ function isJoinPostponed(host: HostState): boolean {
 
 /** The VM stays at Level 2, which needs no machine at the peer. */
 function alertIncompatible(host: HostState, session: OpenSession, why: string): void {
-  if (session.isUnlikeReported) return;
-  session.isUnlikeReported = true;
+  if (session.isIncompatibilityReported) return;
+  session.isIncompatibilityReported = true;
   note(host, { what: "alert", code: "hosts-unlike", detail: why });
 }
 
-function goOn(
+function continueJoin(
   host: HostState,
   session: OpenSession,
   vm: RunningVm,
@@ -87,7 +87,7 @@ function goOn(
 ): void {
   if (lock.phase === "leaving") return;
   // Checked on every step, since input and output may be waiting.
-  if (lock.stalledFor(vm.exec, host.now) >= STILL_MAX) {
+  if (lock.stalledFor(vm.exec, host.now) >= STALL_MAX) {
     leaveLockstep(host, "the standby's machine hangs");
     return;
   }
@@ -106,29 +106,29 @@ function goOn(
     return;
   }
   if (lock.phase === "copying") sendParts(host, session, vm, lock);
-  else meetIfDue(host, session, vm, lock);
+  else barrierIfDue(host, session, vm, lock);
 }
 
 /** Pauses input until both hosts have finished everything, then starts lockstep. */
-function meetIfDue(
+function barrierIfDue(
   host: HostState,
   session: OpenSession,
   vm: RunningVm,
   lock: Readonly<ActiveLockstep>,
 ): void {
   if (lock.phase === "following") {
-    if (lock.exec === 0 || vm.last - lock.exec > NEAR || host.now < lock.meetAt) return;
-    lock.beginMeeting(host.handshake.roundTrip, host.now);
+    if (lock.exec === 0 || vm.last - lock.exec > NEAR || host.now < lock.barrierAt) return;
+    lock.beginBarrier(host.handshake.roundTrip, host.now);
   }
   if (lock.phase !== "meeting") return;
   if (!isSettled(host, vm) || lock.exec < vm.last) {
-    if (host.now < lock.meetAt) return;
+    if (host.now < lock.barrierAt) return;
     mark(host, "meeting-in-vain");
-    lock.meetingMissed(host.now);
+    lock.barrierMissed(host.now);
     return;
   }
   sendStream(host, session, { kind: "lockstep" });
-  if (isOverPeer(host)) {
+  if (isRedirected(host)) {
     passRedirected(host, vm);
     return;
   }
@@ -157,7 +157,7 @@ export function reportLevelChangeIfDue(host: HostState): void {
   if (!host.protection.isLevelChangePending) return;
   const isHere = vm.kind === "running";
   const isDone = isHere && (level === 3 ? vm.lock?.phase === "on" : vm.lock === null);
-  const unlike = level === 3 ? unlikePeer(host) : null;
+  const unlike = level === 3 ? peerIncompatibility(host) : null;
   if (isHere && !isDone && unlike === null) return;
   if (isDone && host.disk.isGood && !host.protection.isStoredIn(host.page)) return;
   host.protection.requestAnswered();
@@ -171,7 +171,7 @@ export function reportLevelChangeIfDue(host: HostState): void {
  * Why the machine of the peer in session could not follow this host's; null: it could, or there is
  * none.
  */
-export function unlikePeer(host: HostState): string | null {
+export function peerIncompatibility(host: HostState): string | null {
   return host.session.kind === "open" ? host.session.unlike : null;
 }
 
@@ -223,7 +223,7 @@ function sendParts(
   lock: Readonly<ActiveLockstep>,
 ): void {
   // A migration ignores the resync rate: clients may be waiting, and a redirected VM would reboot.
-  const isMigration = host.move.handover !== null || isOverPeer(host);
+  const isMigration = host.move.handover !== null || isRedirected(host);
   const rateKBps = isMigration ? 0 : host.policy.resyncKBps;
   for (;;) {
     const part = lock.copy.take(rateKBps, host.now);
@@ -247,7 +247,7 @@ export function machinePart(
   joining.lock.copy.read(part);
 }
 
-export function takeNext(host: HostState): void {
+export function onNextPart(host: HostState): void {
   const { vm } = host;
   if (vm.kind === "running") vm.lock?.partAcknowledged(host.now);
 }
@@ -255,7 +255,7 @@ export function takeNext(host: HostState): void {
 /**
  * The standby has no machine, and its disk is idle: what it did not write itself is mirrored to it.
  */
-export function takeLeft(
+export function onLeft(
   host: HostState,
   session: OpenSession,
   { why }: PeerBody & { kind: "left-lockstep" },
@@ -263,7 +263,7 @@ export function takeLeft(
   const { vm } = host;
   if (vm.kind !== "running" || vm.lock === null) return;
   const wasOn = isLockstepOn(vm);
-  if (wasOn) doubtUncompared(host, vm.lock, vm.lock.exec);
+  if (wasOn) markUncompared(host, vm.lock, vm.lock.exec);
   if (vm.lock.phase !== "leaving") host.protection.postponeJoin(host.now);
   endLockstep(host, why);
   if (wasOn) resend(host, session, host.mirror.peerDurable);

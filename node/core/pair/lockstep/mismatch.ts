@@ -8,7 +8,7 @@ import { mark } from "../../vm/host.ts";
 import type { HelloView, PeerBody } from "../contract/frames.ts";
 import { halt, sendMismatch } from "../mirror/divergence.ts";
 import { differencesOf } from "../reconnect/equality.ts";
-import { hasRestarted, unbroken } from "../reconnect/source.ts";
+import { hasRestarted, neverRestarted } from "../reconnect/source.ts";
 import { leaveLockstep } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import { persistPage } from "../state/commits.ts";
@@ -17,7 +17,7 @@ import type { HostState } from "../state/host-state.ts";
 import type { ActiveLockstep } from "../state/lockstep.ts";
 import { keptVerdict, type OpenSession } from "../state/session.ts";
 import type { RunningVm } from "../state/vm.ts";
-import { isOwing } from "../storage/complete.ts";
+import { hasPendingWrites } from "../storage/complete.ts";
 
 /** Found by the active host, which compares. `where` begins a sentence: "after entry 7". */
 export function machinesDiffer(host: HostState, vm: RunningVm, where: string): void {
@@ -38,14 +38,14 @@ export function machinesDiffer(host: HostState, vm: RunningVm, where: string): v
  * Lockstep ends, and the standby may have executed up to `to`. Beyond the last compared entry it
  * could have written anywhere.
  */
-export function doubtUncompared(host: HostState, lock: Readonly<ActiveLockstep>, to: number): void {
-  if (lock.comparison.compared < to) host.mismatch.doubtCopy();
+export function markUncompared(host: HostState, lock: Readonly<ActiveLockstep>, to: number): void {
+  if (lock.comparison.compared < to) host.mismatch.markCopyUnverified();
 }
 
 /**
  * Write checksums miss misplaced and extra writes, so input waits until the copies are compared.
  */
-export function isCopyDoubted(host: HostState): boolean {
+export function isCopyUnverified(host: HostState): boolean {
   const { vm } = host;
   const { peerCopy } = host.mismatch;
   return peerCopy === "doubted" && vm.kind === "running" && vm.lock === null;
@@ -53,7 +53,7 @@ export function isCopyDoubted(host: HostState): boolean {
 
 /** Any difference between the copies can be blamed on the standby's machine. */
 export function isCopySuspect(host: HostState): boolean {
-  return host.mismatch.peerCopy === "wrong" || (isCopyDoubted(host) && !isOwing(host));
+  return host.mismatch.peerCopy === "wrong" || (isCopyUnverified(host) && !hasPendingWrites(host));
 }
 
 /** Records the result of comparing the copies at the handshake. */
@@ -64,7 +64,7 @@ export function checkPeerCopy(host: HostState, mine: HelloView, peer: HelloView)
   if (inside + outside.length === 0) host.mirror.trustPeer();
 }
 
-export function takeMismatch(
+export function onMismatch(
   host: HostState,
   { where, isStop }: PeerBody & { kind: "mismatch" },
 ): void {
@@ -74,7 +74,7 @@ export function takeMismatch(
 }
 
 /** The standby's guest trapped. That is a mismatch unless this guest traps at the same entry. */
-export function takeTrapped(host: HostState, { at }: PeerBody & { kind: "trapped" }): void {
+export function onTrapped(host: HostState, { at }: PeerBody & { kind: "trapped" }): void {
   const { vm } = host;
   if (vm.kind !== "running" || vm.lock === null) return;
   vm.lock.comparison.standbyTrapped(at);
@@ -92,7 +92,7 @@ export function checkTrap(host: HostState, vm: RunningVm, lock: Readonly<ActiveL
  * If either host is halted at the handshake, both halt. The copies stay as they are until an
  * operator chooses one.
  */
-export function meetHalted(
+export function connectHalted(
   host: HostState,
   session: OpenSession,
   mine: HelloView,
@@ -104,13 +104,13 @@ export function meetHalted(
   session.verdict = keptVerdict({ ...verdict, equalise: null, isRepairing: false });
   endChoice(host, null, "the host could not become standalone: try again");
   halt(host);
-  host.mismatch.blameRestart(wornOf(host, mine, peer));
-  rememberWorn(host);
+  host.mismatch.blameRestart(firstRestartedOf(host, mine, peer));
+  persistFirstRestart(host);
   return true;
 }
 
 /** Persists which host restarted first, which cannot be worked out after both have. */
-function rememberWorn(host: HostState): void {
+function persistFirstRestart(host: HostState): void {
   const { pageNext } = host;
   const { worn } = host.mismatch;
   if (worn === null || pageNext.hold?.kind !== "mismatch" || pageNext.hold.worn === worn) return;
@@ -118,10 +118,10 @@ function rememberWorn(host: HostState): void {
 }
 
 /** The host whose restart may explain a difference between the copies. */
-function wornOf(host: HostState, mine: HelloView, peer: HelloView): HostId | null {
+function firstRestartedOf(host: HostState, mine: HelloView, peer: HelloView): HostId | null {
   const { inside, outside } = differencesOf(mine, peer);
   if (inside === 0 && outside.length === 0) return null;
-  const whole = unbroken(mine, peer);
+  const whole = neverRestarted(mine, peer);
   if (whole !== null) return whole === mine ? peer.host : mine.host;
   return hasRestarted(mine, peer) ? null : host.mismatch.worn;
 }
@@ -138,7 +138,7 @@ export function choose(host: HostState, keep: string, damaged: boolean): string 
   if (isFree && host.mismatch.worn === keep && !damaged) {
     return `${keep} has restarted and its copy may be corrupt: keep the other host, or use --damaged`;
   }
-  if (isOwn) return goOn(host);
+  if (isOwn) return continueStandalone(host);
   if (session === null)
     return `${keep} is unreachable: keep this host, or try again when it is back`;
   if (session.peerRight === "ceded") return NOT_ELECTED;
@@ -150,7 +150,7 @@ export function choose(host: HostState, keep: string, damaged: boolean): string 
 const NOT_ELECTED =
   "only the elected host can continue standalone: keep it, or try again when a quorum service is reachable";
 
-function goOn(host: HostState): string | null {
+function continueStandalone(host: HostState): string | null {
   const right = rightOf(host);
   if (host.eligibility.barred !== null)
     return `this host cannot continue: ${host.eligibility.barred.why}`;
@@ -160,8 +160,8 @@ function goOn(host: HostState): string | null {
   return null;
 }
 
-export function takeKeep(host: HostState): void {
-  const why = isHalted(host) ? goOn(host) : "this host is not halted";
+export function onKeep(host: HostState): void {
+  const why = isHalted(host) ? continueStandalone(host) : "this host is not halted";
   if (why !== null) note(host, { what: "operator", op: "resolve", state: "refused", why });
 }
 

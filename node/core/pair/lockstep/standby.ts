@@ -22,7 +22,7 @@ import { newPairVm, type RunningVm } from "../state/vm.ts";
 import { settle } from "../storage/complete.ts";
 import { enqueue } from "../storage/writer.ts";
 
-export function takeJoin(
+export function onJoin(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "join" },
@@ -50,7 +50,7 @@ export function takeJoin(
   host.shadow = new Shadow(vm, host.now);
 }
 
-export function takePart(
+export function onPart(
   host: HostState,
   session: OpenSession,
   { bytes, isLast }: PeerBody & { kind: "machine-part" },
@@ -82,7 +82,7 @@ export function machineRestored(host: HostState, vmBoot: VmBoot, state: Restored
 }
 
 /** The log is taken whole or not at all: a gap is a damaged stream. */
-export function takeLog(
+export function onLog(
   host: HostState,
   session: OpenSession,
   { entries }: PeerBody & { kind: "log" },
@@ -135,7 +135,7 @@ export function resendExecuted(
  * Lockstep begins: from the next entry this host writes its own copy and can take over from memory
  * (LS27, LS28).
  */
-export function beginOwn(host: HostState): void {
+export function beginOwnWrites(host: HostState): void {
   const { shadow } = host;
   if (shadow?.phase !== "following" || shadow.vm.exec < shadow.vm.last) {
     mark(host, "lockstep-ignored");
@@ -209,7 +209,7 @@ function keepOutputs({ vm }: Readonly<Shadow>, outputs: readonly MachineOutput[]
   }
 }
 
-export function takeLeave(
+export function onLeave(
   host: HostState,
   session: OpenSession,
   { level, why }: PeerBody & { kind: "leave-lockstep" },

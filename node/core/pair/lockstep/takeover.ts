@@ -9,7 +9,7 @@ import { sendMismatch } from "../mirror/divergence.ts";
 import { hasRestarted } from "../reconnect/source.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
 import { dropShadow, endLockstep, endMove } from "../session/end-lockstep.ts";
-import { beatNow } from "../session/heartbeats.ts";
+import { sendHeartbeat } from "../session/heartbeats.ts";
 import { isLower, sendStream } from "../session/send.ts";
 import { isRightChanging, note, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -19,7 +19,7 @@ import { Shadow } from "../state/shadow.ts";
 import type { RunningVm } from "../state/vm.ts";
 import { isSettled, settle } from "../storage/complete.ts";
 import { sendLog } from "./active.ts";
-import { doubtUncompared, meetHalted } from "./mismatch.ts";
+import { connectHalted, markUncompared } from "./mismatch.ts";
 import { giveUp, resendExecuted } from "./standby.ts";
 
 /** Runs once this host is durably standalone. Inherited entries precede new input (LS18). */
@@ -110,7 +110,7 @@ function becomeStandby(host: HostState, vm: RunningVm): void {
   host.vm = { kind: "none" };
 }
 
-export function takePass(
+export function onPass(
   host: HostState,
   session: OpenSession,
   { term, level }: PeerBody & { kind: "pass" },
@@ -131,13 +131,13 @@ export function takePass(
   vm.lock = ActiveLockstep.established(vm.last, host.now);
   sendStream(host, session, { kind: "took", term });
   note(host, { what: "lockstep", state: "took", entry: vm.last, why: "the peer passed the VM on" });
-  beatNow(host, session);
+  sendHeartbeat(host, session);
 }
 
-export function takeTook(host: HostState): void {
+export function onTookOver(host: HostState): void {
   const { shadow } = host;
   const { handover } = host.move;
-  if (shadow === null || !shadow.isPasser) return;
+  if (shadow === null || !shadow.isAwaitingTakeover) return;
   shadow.passConfirmed();
   // These receipts were kept in case the pass was lost. Switches do not repeat them.
   shadow.vm.taken.clear();
@@ -156,11 +156,11 @@ export function takeTook(host: HostState): void {
 
 export function lockstepView({ vm, shadow }: HostState): LockstepView | null {
   if (vm.kind === "running" && isLockstepOn(vm)) {
-    return { role: "runner", boot: vm.vmBoot.id, last: vm.last, isPasser: false };
+    return { role: "runner", boot: vm.vmBoot.id, last: vm.last, isAwaitingTakeover: false };
   }
   if (shadow === null || !shadow.isKept) return null;
   const { vmBoot, last } = shadow.vm;
-  return { role: "standby", boot: vmBoot.id, last, isPasser: shadow.isPasser };
+  return { role: "standby", boot: vmBoot.id, last, isAwaitingTakeover: shadow.isAwaitingTakeover };
 }
 
 /** Both hosts kept the same boot's log and agree which is active (LS26). Symmetric. */
@@ -169,7 +169,7 @@ function isResumable(verdict: Verdict, mine: HelloView, peer: HelloView): boolea
   if (own === null || other === null || own.boot !== other.boot) return false;
   if (verdict.kind !== "par" || verdict.equalise !== null) return false;
   const runners = [own, other].filter(({ role }) => role === "runner").length;
-  const passers = [own, other].filter(({ isPasser }) => isPasser).length;
+  const passers = [own, other].filter(({ isAwaitingTakeover }) => isAwaitingTakeover).length;
   if (runners > 0) return runners === 1;
   return passers === 1 || (passers === 2 && own.last === other.last);
 }
@@ -178,9 +178,13 @@ function isResumable(verdict: Verdict, mine: HelloView, peer: HelloView): boolea
  * Whether this host resumes after a lost pass. If both hosts passed, no entry was made in between
  * and the lower host resumes.
  */
-function isTakenBack(host: HostState, { isPasser }: Readonly<Shadow>, peer: HelloView): boolean {
-  if (peer.running || !isPasser) return false;
-  return peer.lockstep?.isPasser !== true || isLower(host);
+function isTakenBack(
+  host: HostState,
+  { isAwaitingTakeover }: Readonly<Shadow>,
+  peer: HelloView,
+): boolean {
+  if (peer.running || !isAwaitingTakeover) return false;
+  return peer.lockstep?.isAwaitingTakeover !== true || isLower(host);
 }
 
 /** A host misses a change of level while it is away, or if it restarts before storing it. */
@@ -191,22 +195,22 @@ function hasNewerLevel(peer: HelloView, mine: HelloView): boolean {
 }
 
 /** Resumes or ends lockstep in a new session. Returns true if the mirror has nothing to resend. */
-export function meetInLockstep(
+export function connectInLockstep(
   host: HostState,
   session: OpenSession,
   mine: HelloView,
   peer: HelloView,
 ): boolean {
   if (hasNewerLevel(peer, mine)) host.protection.follow(peer.level);
-  if (meetHalted(host, session, mine, peer)) return true;
-  if (favourMemory(host, session, mine, peer)) return true;
+  if (connectHalted(host, session, mine, peer)) return true;
+  if (electMemoryHolder(host, session, mine, peer)) return true;
   if (mine.lockstep === null && host.shadow === null && !isKept(host)) return false;
   if (isResumable(session.verdict, mine, peer)) {
     resumeLog(host, session, peer);
     return true;
   }
   if (host.shadow !== null) {
-    leaveMemory(host, session, peer);
+    takeOverOrDropMachine(host, session, peer);
     return true;
   }
   // Beside a standalone peer this VM stops, and its held acknowledgements must not be released.
@@ -222,7 +226,7 @@ function isKept({ vm }: HostState): boolean {
  * Only a host that may not go standalone still has the VM's memory. It is elected (T6) so that it
  * can take over. Symmetric.
  */
-function favourMemory(
+function electMemoryHolder(
   host: HostState,
   session: OpenSession,
   mine: HelloView,
@@ -249,12 +253,12 @@ function isElectable({ config }: HostState, { page, seen }: HelloView): boolean 
 function endKept(host: HostState, { verdict }: OpenSession): void {
   const { vm } = host;
   if (vm.kind === "running" && vm.lock !== null && verdict.kind === "par")
-    doubtUncompared(host, vm.lock, vm.last);
+    markUncompared(host, vm.lock, vm.last);
   endLockstep(host, "the peer keeps no machine");
 }
 
 /** Takes over, once, from an active host that lost its memory. Otherwise drops this machine. */
-function leaveMemory(host: HostState, { verdict }: OpenSession, peer: HelloView): void {
+function takeOverOrDropMachine(host: HostState, { verdict }: OpenSession, peer: HelloView): void {
   const right = rightOf(host);
   const { shadow } = host;
   // The peer's copy is unusable, so keep the machine for the takeover.
@@ -273,7 +277,7 @@ function resumeLog(host: HostState, session: OpenSession, peer: HelloView): void
   const last = peer.lockstep?.last ?? 0;
   mark(host, "lockstep-resumed");
   if (shadow !== null && !isTakenBack(host, shadow, peer)) {
-    takeTook(host);
+    onTookOver(host);
     resendWritten(host, session);
     resendExecuted(host, session, shadow);
     return;

@@ -17,7 +17,7 @@ export function sendMismatch(host: HostState, vm: RunningVm, where: string): boo
   // During a join the standby's machine has no effect yet.
   const isCounting = isLockstepOn(vm) && host.pageNext.right !== "sole";
   const isStop = config.mismatch === "stop" && isCounting;
-  if (isCounting) host.mismatch.doubtCopy();
+  if (isCounting) host.mismatch.markCopyUnverified();
   vm.lock?.comparison.diverged(where);
   if (session.kind === "open") sendStream(host, session, { kind: "mismatch", where, isStop });
   if (isStop) halt(host);

@@ -28,7 +28,7 @@ export const WRITES_MAX = 4_096;
  * Sends the VM's writes to the disk and the peer in parallel. In lockstep the standby makes its
  * own.
  */
-export function takeWrites(host: HostState, result: MachineResult): void {
+export function onWrites(host: HostState, result: MachineResult): void {
   const { mirror } = host;
   if (result.writes.length > 0) mirror.guestWrote(host.now);
   const session = flowSession(host);
@@ -78,7 +78,7 @@ function sendWrites(host: HostState, session: OpenSession, writes: readonly Gues
   }
 }
 
-export function takeWrote(host: HostState, body: PeerBody & { kind: "wrote" }): void {
+export function onWrote(host: HostState, body: PeerBody & { kind: "wrote" }): void {
   const { mirror } = host;
   // A later number would complete the write that differs.
   if (isHalted(host)) return;
@@ -139,7 +139,7 @@ export function resend(host: HostState, session: OpenSession, stated: number): v
 }
 
 /** The standby takes a mirrored write onto its disk. */
-export function takeMirrored(
+export function onMirrored(
   host: HostState,
   { write, isMoreDue }: PeerBody & { kind: "write" },
 ): void {

@@ -31,7 +31,7 @@ export function differencesOf(one: HelloView, two: HelloView): Difference {
 }
 
 /** Whether both hosts hold the same bytes there. */
-export function isExtentAlike(
+export function isExtentEqual(
   one: HelloView,
   two: HelloView,
   at: { readonly volume: VolumeId; readonly extent: number },

@@ -8,8 +8,8 @@ import { type Generation, type HostId, sameBoot, sameGeneration } from "../../id
 import type { ExtentList, HelloView } from "../contract/frames.ts";
 import { countExtents, differencesOf, extentsIn } from "./equality.ts";
 import { hasRestarted, sourceOf } from "./source.ts";
-import { hasLeft, isOldImage, placeInPast, placeOfCopy } from "./stale-snapshot.ts";
-import type { AtPar, Refusal, Row, Verdict } from "./verdict.ts";
+import { hasLeft, historyIndexOf, historyIndexOfCopy, isStaleSnapshot } from "./stale-snapshot.ts";
+import type { InSyncVerdict, Refusal, Row, Verdict } from "./verdict.ts";
 
 /** Commutative: `reconnect(x, y)` and `reconnect(y, x)` are the same verdict. */
 export function reconnect(one: HelloView, two: HelloView): Verdict {
@@ -18,13 +18,13 @@ export function reconnect(one: HelloView, two: HelloView): Verdict {
     foreign(low, high) ??
     otherGuest(low, high) ??
     blank(low, high) ??
-    remembered(low, high) ??
-    soleOfThePast(low, high) ??
+    checkRememberedStarts(low, high) ??
+    staleStandalone(low, high) ??
     splitBrain(low, high) ??
     deadDisk(low, high) ??
-    besideSole(low, high) ??
-    beside(low, high) ??
-    atPar(low, high)
+    withOneStandalone(low, high) ??
+    withQuarantined(low, high) ??
+    inSync(low, high)
   );
 }
 
@@ -76,14 +76,14 @@ function blank(low: HelloView, high: HelloView): Verdict | null {
   const blanks = [low, high].filter((view) => view.page.copy === "blank");
   const [first] = blanks;
   if (first === undefined) return null;
-  if (blanks.length === 1) return besideBlank(first === low ? high : low, first);
+  if (blanks.length === 1) return withBlankDisk(first === low ? high : low, first);
   const source = [low, high].find((view) => view.protect);
   return source === undefined
     ? refusal("D3", "both-blank", "both copies are blank and neither was told to protect")
     : { kind: "protect", row: "D3", source: source.host };
 }
 
-function besideBlank(other: HelloView, empty: HelloView): Verdict {
+function withBlankDisk(other: HelloView, empty: HelloView): Verdict {
   if (other.page.right === "sole" && other.page.hold?.kind !== "discard") {
     return { kind: "resync", row: "D2", source: other.host, isFull: true };
   }
@@ -93,9 +93,9 @@ function besideBlank(other: HelloView, empty: HelloView): Verdict {
 }
 
 /** D4: a disk with fewer starts than the peer remembers is a stale snapshot or a clone. */
-function remembered(low: HelloView, high: HelloView): Verdict | null {
+function checkRememberedStarts(low: HelloView, high: HelloView): Verdict | null {
   const old = [[low, high] as const, [high, low] as const].flatMap(([watcher, seen]) =>
-    isOldImage(watcher.page, seen.page) ? [{ watcher, seen }] : [],
+    isStaleSnapshot(watcher.page, seen.page) ? [{ watcher, seen }] : [],
   );
   const [first] = old;
   if (first === undefined) return null;
@@ -106,7 +106,7 @@ function remembered(low: HelloView, high: HelloView): Verdict | null {
 }
 
 /** D9: a standalone page from a generation that the pair has since left. */
-function soleOfThePast(low: HelloView, high: HelloView): Verdict | null {
+function staleStandalone(low: HelloView, high: HelloView): Verdict | null {
   for (const [past, other] of [
     [low, high],
     [high, low],
@@ -122,19 +122,19 @@ function soleOfThePast(low: HelloView, high: HelloView): Verdict | null {
 }
 
 function splitBrain(low: HelloView, high: HelloView): Verdict | null {
-  if (isGivenUpTo(low, high) || isGivenUpTo(high, low)) return null;
+  if (isDiscardDone(low, high) || isDiscardDone(high, low)) return null;
   const views = [low, high];
   // P23: a failed disk's page does not count.
   if (views.some(({ diskGood }) => !diskGood)) return null;
   const losers = views.filter((view) => view.page.hold?.kind === "discard");
   const [loser] = losers;
-  const areSole = views.every((view) => view.page.right === "sole");
-  if (loser !== undefined && losers.length === 1 && areSole) {
+  const areStandalone = views.every((view) => view.page.right === "sole");
+  if (loser !== undefined && losers.length === 1 && areStandalone) {
     const keeper = loser === low ? high : low;
     return { kind: "discard", row: "D5", keeper: keeper.host, loser: loser.host };
   }
   const isHeld = views.some((view) => view.page.hold?.kind === "split-brain");
-  if (areSole) return { kind: "split-brain", row: isHeld || losers.length > 0 ? "D5" : "D6" };
+  if (areStandalone) return { kind: "split-brain", row: isHeld || losers.length > 0 ? "D5" : "D6" };
   if (!isHeld && loser === undefined) return null;
   // The peer never went standalone, so there is nothing to discard.
   const isVoid = !isHeld && losers.length === 1 && loser?.page.right === "sole";
@@ -147,7 +147,7 @@ function splitBrain(low: HelloView, high: HelloView): Verdict | null {
 }
 
 /** The discard has been carried out, so any remaining hold is void. */
-function isGivenUpTo(sole: HelloView, other: HelloView): boolean {
+function isDiscardDone(sole: HelloView, other: HelloView): boolean {
   const { right, copy, resyncFrom } = other.page;
   const isGivenUp = right === "ceded" && copy !== "in-sync";
   return isGivenUp && sole.page.right === "sole" && sameGeneration(resyncFrom, sole.page.gen);
@@ -176,7 +176,7 @@ function deadDisk(low: HelloView, high: HelloView): Verdict | null {
     : refusal("dead-disk", "disk-dead", `${why}, and ${other.host} has booted since`);
 }
 
-function besideSole(low: HelloView, high: HelloView): Verdict | null {
+function withOneStandalone(low: HelloView, high: HelloView): Verdict | null {
   const sole = [low, high].find((view) => view.page.right === "sole");
   if (sole === undefined) return null;
   const other = sole === low ? high : low;
@@ -197,11 +197,11 @@ function besideSole(low: HelloView, high: HelloView): Verdict | null {
   if (mayFollow && isDeltaValid(sole, other)) {
     return { kind: "resync", row: isHalfPaired ? "D15" : "D7", source, isFull: false };
   }
-  const isDeeper = placeOfCopy(sole.page, other.page) !== null;
+  const isDeeper = historyIndexOfCopy(sole.page, other.page) !== null;
   if (mayFollow && (isDeeper || other.page.copy === "inconsistent")) {
     return { kind: "resync", row: "D8", source, isFull: true };
   }
-  if (placeInPast(other.page, sole.page.gen) !== null) {
+  if (historyIndexOf(other.page, sole.page.gen) !== null) {
     const why = `${source} restarted from a stale snapshot`;
     const survivor = survivorOf(other);
     return refusal("D9", "old-image", why, { quarantine: [source], keep: "behind", survivor });
@@ -228,7 +228,7 @@ function lineage(base: Lineage | null): readonly (Generation | null)[] {
 }
 
 /** A quarantined copy meets one that is not standalone. */
-function beside(low: HelloView, high: HelloView): Verdict | null {
+function withQuarantined(low: HelloView, high: HelloView): Verdict | null {
   const lost = [low, high].filter((view) => view.page.right === "none");
   const [first] = lost;
   if (first === undefined) return null;
@@ -240,9 +240,9 @@ function beside(low: HelloView, high: HelloView): Verdict | null {
   return refusal("D16", "quarantine", why, { survivor });
 }
 
-function atPar(low: HelloView, high: HelloView): Verdict {
+function inSync(low: HelloView, high: HelloView): Verdict {
   const views = [low, high];
-  if (views.some((view) => view.page.copy !== "in-sync")) return leftBehind(low, high);
+  if (views.some((view) => view.page.copy !== "in-sync")) return withStaleCopy(low, high);
   const isRearmDue = low.mustRearm || high.mustRearm;
   const of = (right: string): HelloView | undefined =>
     views.find((view) => view.page.right === right);
@@ -265,19 +265,19 @@ function atPar(low: HelloView, high: HelloView): Verdict {
     if (sameGeneration(open.page.parent, ceded.page.gen))
       return compared(low, high, { row: "D14", isRearmDue, first: null });
   }
-  return leftBehind(low, high);
+  return withStaleCopy(low, high);
 }
 
 /**
  * Both hosts persisted a later joint generation, so a copy from before it is a stale snapshot. This
  * also finds snapshots taken since the last start, which D4 misses.
  */
-function leftBehind(low: HelloView, high: HelloView): Verdict {
+function withStaleCopy(low: HelloView, high: HelloView): Verdict {
   for (const [old, other] of [
     [low, high],
     [high, low],
   ] as const) {
-    const isPast = placeOfCopy(other.page, old.page) !== null;
+    const isPast = historyIndexOfCopy(other.page, old.page) !== null;
     if (!isPast || other.page.copy !== "in-sync" || other.page.gen?.kind !== "joint") continue;
     const why = `${old.host} restarted from an obsolete generation`;
     const survivor = survivorOf(other);
@@ -291,34 +291,34 @@ function compared(
   low: HelloView,
   high: HelloView,
   by: {
-    readonly row: AtPar["row"];
+    readonly row: InSyncVerdict["row"];
     readonly isRearmDue: boolean;
     readonly first: HelloView | null;
   },
 ): Verdict {
   const { row, isRearmDue } = by;
   const { inside, outside } = differencesOf(low, high);
-  const par = { kind: "par", row, isRearmDue, silent: outside } as const;
+  const synced = { kind: "par", row, isRearmDue, silent: outside } as const;
   // Even with equal bytes, a block that fails its checksum must be rewritten.
   const isTorn = low.torn + high.torn > 0;
   const runner =
     [low, high].find((view) => view.running) ??
-    [low, high].find((view) => view.lockstep?.isPasser === true);
+    [low, high].find((view) => view.lockstep?.isAwaitingTakeover === true);
   if (runner !== undefined) {
     const standby = runner === low ? high : low;
     // Digests miss writes that are not yet on the active host's disk.
     const isBehind = runner.applied < runner.lastWrite;
     const isUntold =
       (inside > 0 && runner.doubts) || ((inside > 0 || isBehind) && hasRestarted(runner, standby));
-    if (outside.length === 0 && !isUntold && !isTorn) return { ...par, equalise: null };
-    return { ...par, equalise: runner.host };
+    if (outside.length === 0 && !isUntold && !isTorn) return { ...synced, equalise: null };
+    return { ...synced, equalise: runner.host };
   }
-  if (inside === 0 && outside.length === 0 && !isTorn) return { ...par, equalise: null };
+  if (inside === 0 && outside.length === 0 && !isTorn) return { ...synced, equalise: null };
   const source = sourceOf(low, high, by.first);
   if (low.mustFetch || high.mustFetch)
-    return { ...par, silent: [], equalise: (source ?? low).host, isRepairing: true };
-  if (source !== null) return { ...par, equalise: source.host };
-  if (!isRotAlone(outside, low, high)) {
+    return { ...synced, silent: [], equalise: (source ?? low).host, isRepairing: true };
+  if (source !== null) return { ...synced, equalise: source.host };
+  if (!isOnlyCorruption(outside, low, high)) {
     const count = countExtents(outside);
     return refusal(
       row,
@@ -327,11 +327,18 @@ function compared(
     );
   }
   // Either copy will do: the differences are unacknowledged writes or corrupt blocks.
-  return { ...par, equalise: low.protect === high.protect || low.protect ? low.host : high.host };
+  return {
+    ...synced,
+    equalise: low.protect === high.protect || low.protect ? low.host : high.host,
+  };
 }
 
 /** Known corrupt blocks explain every difference. They are fetched from the other copy at boot. */
-function isRotAlone(outside: readonly ExtentList[], low: HelloView, high: HelloView): boolean {
+function isOnlyCorruption(
+  outside: readonly ExtentList[],
+  low: HelloView,
+  high: HelloView,
+): boolean {
   return outside.every(({ volume, extents }) => {
     const rotten = new Set([...extentsIn(low.rotten, volume), ...extentsIn(high.rotten, volume)]);
     return extents.every((extent) => rotten.has(extent));

@@ -16,7 +16,7 @@ export function sourceOf(
     if (difference === 0) return null;
     return difference < 0 ? low : high;
   };
-  const running = unbroken(low, high);
+  const running = neverRestarted(low, high);
   return (
     lesser(({ filled }) => (filled === 0 ? 1 : 0)) ??
     lesser(({ rotten }) => Math.min(rotten.length, 1)) ??
@@ -42,7 +42,7 @@ export function hasRestarted(runner: HelloView, standby: HelloView): boolean {
  * The only host that has not restarted since the last session. The other may have lost flushed data
  * with its power, and its corrupt blocks look like torn writes.
  */
-export function unbroken(low: HelloView, high: HelloView): HelloView | null {
+export function neverRestarted(low: HelloView, high: HelloView): HelloView | null {
   // Recorded at the first restart during a mismatch halt.
   const worn = low.page.hold?.worn ?? high.page.hold?.worn;
   if (worn !== undefined) return worn === low.host ? high : low;

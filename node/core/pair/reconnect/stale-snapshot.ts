@@ -7,12 +7,13 @@ import { type Generation, sameGeneration } from "../../identity.ts";
  * remembered generation, it is the watcher that is stale. The watcher's own generation is used when
  * the peer was blank, or when the watcher is current and may remember a half-persisted pairing.
  */
-export function isOldImage(watcher: Page, seen: Page): boolean {
+export function isStaleSnapshot(watcher: Page, seen: Page): boolean {
   const memory = watcher.peer;
   if (memory === null || seen.right === "none") return false;
-  const isHeardInPast = memory.gen !== null && placeInPast(seen, memory.gen) !== null;
+  const isAnnouncedInPast = memory.gen !== null && historyIndexOf(seen, memory.gen) !== null;
   const isWhole = watcher.copy === "in-sync" || watcher.copy === "ahead";
-  if (isHeardInPast || ((isWhole || memory.gen === null) && hasLeft(seen, watcher))) return false;
+  if (isAnnouncedInPast || ((isWhole || memory.gen === null) && hasLeft(seen, watcher)))
+    return false;
   const { starts, startId, lastStartId } = seen;
   const isOlder = starts <= memory.starts && startId !== memory.startId;
   const isClone = starts === memory.starts + 1 && lastStartId !== memory.startId;
@@ -21,7 +22,7 @@ export function isOldImage(watcher: Page, seen: Page): boolean {
 
 /** Whether `other` has passed through a joint generation newer than that of `past`. */
 export function hasLeft(other: Page, past: Page): boolean {
-  const at = placeInPast(other, past.gen);
+  const at = historyIndexOf(other, past.gen);
   return at !== null && other.history.slice(0, at).some(({ kind }) => kind === "joint");
 }
 
@@ -29,15 +30,15 @@ export function hasLeft(other: Page, past: Page): boolean {
  * Position of the other copy's generation in this page's history. A ceded copy may hold a pairing
  * that its source never persisted; then its parent counts.
  */
-export function placeOfCopy(page: Page, { gen, parent, right }: Page): number | null {
-  return placeInPast(page, gen) ?? (right === "ceded" ? placeInPast(page, parent) : null);
+export function historyIndexOfCopy(page: Page, { gen, parent, right }: Page): number | null {
+  return historyIndexOf(page, gen) ?? (right === "ceded" ? historyIndexOf(page, parent) : null);
 }
 
 /**
  * Position of `gen` in the history, newest first, or null. A generation older than a full history
  * counts as just past its end.
  */
-export function placeInPast({ history }: Page, gen: Generation | null): number | null {
+export function historyIndexOf({ history }: Page, gen: Generation | null): number | null {
   const at = history.findIndex((left) => sameGeneration(left, gen));
   if (at !== -1) return at;
   const oldest = history[HISTORY_MAX - 1];

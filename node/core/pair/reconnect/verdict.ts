@@ -38,7 +38,7 @@ export interface Refusal {
   readonly survivor: HostId | null;
 }
 
-export interface AtPar {
+export interface InSyncVerdict {
   readonly kind: "par";
   readonly row: "D11" | "D12" | "D13" | "D14";
   readonly isRearmDue: boolean;
@@ -76,4 +76,4 @@ export type Verdict =
       readonly keeper: HostId;
       readonly loser: HostId;
     }
-  | AtPar;
+  | InSyncVerdict;

@@ -79,7 +79,7 @@ function isCaughtUp({ mirror }: HostState, { resync }: OpenSession): boolean {
   return first === undefined || first.number > copiedTo;
 }
 
-export function takePair(
+export function onPair(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "pair" },
@@ -123,14 +123,14 @@ function newerOf(heard: VmBoot | null, named: VmBoot | null): VmBoot | null {
 }
 
 /** With nothing to copy, `pair` can arrive before the target's page is durable. */
-export function takeHeldPair(host: HostState): void {
+export function resumeHeldPair(host: HostState): void {
   const { session } = host;
   if (session.kind !== "open" || session.heldPair === null) return;
   if (session.resync?.side !== "target" || session.resync.phase !== "receiving") return;
   const { body, from } = session.heldPair;
   session.heldPair = null;
   mark(host, "nothing-to-copy");
-  takePair(host, session, body, from);
+  onPair(host, session, body, from);
 }
 
 function isTarget(host: HostState, { verdict, resync }: OpenSession): boolean {
@@ -138,7 +138,7 @@ function isTarget(host: HostState, { verdict, resync }: OpenSession): boolean {
   return verdict.kind === "resync" && resync?.side === "target" && resync.phase === "receiving";
 }
 
-export function takePaired(
+export function onPaired(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "paired" },

@@ -63,7 +63,7 @@ function alertDivergence(host: HostState, what: string): void {
   note(host, { what: "alert", code: "silent-divergence", detail });
 }
 
-export function takeReady(
+export function onReady(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "ready" },
@@ -123,7 +123,7 @@ export function merged(host: HostState, session: OpenSession): void {
 }
 
 /** Queues blocks whose checksums differ and clears the rest. */
-export function takeSums(
+export function onSums(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "sums" },
@@ -138,7 +138,7 @@ export function takeSums(
     const key = blockKey(volume, lba);
     const isEqual = sum === host.checksums.of(volume, lba);
     if (!host.dirty.has(volume, lba)) {
-      if (!isEqual && !isOnItsWay(host, key)) silent.push(lba);
+      if (!isEqual && !isWriteInFlight(host, key)) silent.push(lba);
       continue;
     }
     if (isEqual && !host.writer.isPending(key) && !resync.isCopying(key))
@@ -154,7 +154,7 @@ export function takeSums(
 }
 
 /** A write to the block is in flight, so the checksums may differ for now. */
-function isOnItsWay(host: HostState, key: BlockKey): boolean {
+function isWriteInFlight(host: HostState, key: BlockKey): boolean {
   // The target may have it before this host's own disk.
   if (host.writer.isPending(key)) return true;
   return host.mirror.unacked.some(({ volume, lba }) => blockKey(volume, lba) === key);
@@ -181,7 +181,7 @@ function commitClearingIfDue(host: HostState, volume: VolumeId): void {
  * Input waits, or the resync would not end while this guest writes. The pause lasts at most a step
  * timeout, which covers both disks' queues.
  */
-export function isInputToWait({ session, config, handshake, now }: HostState): boolean {
+export function mustPauseInput({ session, config, handshake, now }: HostState): boolean {
   if (session.kind !== "open" || session.resync?.side !== "source") return false;
   return session.resync.isOutrun(config.timing.stepTimeout + 3 * handshake.roundTrip, now);
 }
@@ -238,7 +238,7 @@ export function sendCopies(
  * P22: the bit of a block goes when the block is durable at the target and was not touched since it
  * was read.
  */
-export function takeCopied(
+export function onCopied(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "copied" },

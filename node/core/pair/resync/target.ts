@@ -59,7 +59,7 @@ export function sendReady(host: HostState, session: OpenSession): void {
 }
 
 /** The source has merged this host's intents. Clear them and mark the copy inconsistent. */
-export function takeMerged(
+export function onMerged(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "merged" },
@@ -87,7 +87,7 @@ export function receive(host: HostState, session: OpenSession): void {
   startRoundIfDue(host);
 }
 
-export function takeSumsNext(host: HostState): void {
+export function onSumsNext(host: HostState): void {
   targetOf(host)?.resync.runAcknowledged(host.now);
 }
 
@@ -112,7 +112,7 @@ export function sendChecksumsIfDue(host: HostState): void {
   sendStream(host, target.session, { kind: "sums", volume, first: block, sums });
 }
 
-export function takeCopy(
+export function onCopy(
   host: HostState,
   session: OpenSession,
   body: PeerBody & { kind: "copy" },

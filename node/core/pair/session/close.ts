@@ -4,7 +4,7 @@ import type { OpenSession } from "../state/session.ts";
 import { markUnacked } from "../storage/complete.ts";
 import { cutLockstep, dropShadow } from "./end-lockstep.ts";
 import { pathOf } from "./paths.ts";
-import { sendLoose } from "./send.ts";
+import { sendUnordered } from "./send.ts";
 
 /** Stops booting, claiming and sending, so that the peer takes over. */
 export function barSelf(host: HostState, why: string): void {
@@ -44,7 +44,7 @@ export function closeSession(host: HostState, why: string): void {
   if (session.kind === "open") {
     const path = pathOf(host, session.path);
     if (path?.conn === session.conn)
-      sendLoose(host, path, session.id, { kind: "bye", reason: why });
+      sendUnordered(host, path, session.id, { kind: "bye", reason: why });
     note(host, { what: "session", state: "closed", verdict: session.verdict.row, why });
     host.handshake.begin(host.now);
     if (path?.conn !== session.conn || path.silentFor >= host.config.timing.silence) linkLost(host);

@@ -40,7 +40,8 @@ export function dropShadow(host: HostState, why: string): void {
   host.shadow = null;
   emit(host, { kind: "machine-stop" });
   note(host, { what: "lockstep", state: "off", entry: shadow.vm.last, why });
-  if (shadow.isPasser) endMove(host, "the peer continued without confirming the migration");
+  if (shadow.isAwaitingTakeover)
+    endMove(host, "the peer continued without confirming the migration");
   if (shadow.phase !== "on") return;
   host.writer.dropQueued();
   host.mirror.abandon();

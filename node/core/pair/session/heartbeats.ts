@@ -4,30 +4,35 @@ import { sameBoot, type VmBoot } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
 import type { PeerBody } from "../contract/frames.ts";
 import { persistPage } from "../state/commits.ts";
-import { copyOf, isHalted, isOverPeer, isStandalone, rightOf } from "../state/context.ts";
+import { copyOf, isHalted, isRedirected, isStandalone, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
 import { forgetBoot } from "../storage/writer.ts";
 import { closeSession } from "./close.ts";
-import { isLower, isPeerRunning, sendLoose } from "./send.ts";
+import { isLower, isPeerRunning, sendUnordered } from "./send.ts";
 import { favoursPeer, seenServices } from "./services.ts";
 
 /**
  * Heartbeats go out from the active host, or while none runs from the host whose turn it is to
  * boot.
  */
-function isBeater(host: HostState, session: OpenSession): boolean {
+function isHeartbeatSender(host: HostState, session: OpenSession): boolean {
   if (host.vm.kind !== "none") return true;
   return session.turn === host.config.host && !isPeerRunning(session, host);
 }
 
-export function beatIfDue(host: HostState): void {
+export function heartbeatIfDue(host: HostState): void {
   const { session } = host;
-  if (session.kind !== "open" || host.now < host.lease.beatAt || !isBeater(host, session)) return;
-  beatNow(host, session);
+  if (
+    session.kind !== "open" ||
+    host.now < host.lease.heartbeatAt ||
+    !isHeartbeatSender(host, session)
+  )
+    return;
+  sendHeartbeat(host, session);
 }
 
-export function beatNow(host: HostState, session: OpenSession): void {
+export function sendHeartbeat(host: HostState, session: OpenSession): void {
   const seq = host.lease.beat(host.now);
   const vmBoot = host.vm.kind === "running" ? host.vm.vmBoot : null;
   const seen = seenServices(host);
@@ -39,10 +44,10 @@ export function beatNow(host: HostState, session: OpenSession): void {
     favoursPeer: favoursPeer(host, session),
   } as const;
   session.hasFavouredPeer ||= body.favoursPeer;
-  for (const path of host.paths) sendLoose(host, path, session.id, body);
+  for (const path of host.paths) sendUnordered(host, path, session.id, body);
 }
 
-export function takeBeat(
+export function onHeartbeat(
   host: HostState,
   session: OpenSession,
   path: PathState,
@@ -53,11 +58,11 @@ export function takeBeat(
     return;
   }
   if (beat.seq < session.peerBeat) mark(host, "beat-overtaken");
-  else takeNews(host, session, beat);
+  else applyHeartbeat(host, session, beat);
   if (host.session !== session) return;
   const promised = mayConfirm(host, session, beat.vmBoot);
   if (promised) host.lease.promise(host.now);
-  sendLoose(host, path, session.id, {
+  sendUnordered(host, path, session.id, {
     kind: "beat-ok",
     seq: beat.seq,
     promised,
@@ -71,7 +76,11 @@ export function takeBeat(
 }
 
 /** Only the newest heartbeat counts. One from a slower path could name an earlier boot. */
-function takeNews(host: HostState, session: OpenSession, beat: PeerBody & { kind: "beat" }): void {
+function applyHeartbeat(
+  host: HostState,
+  session: OpenSession,
+  beat: PeerBody & { kind: "beat" },
+): void {
   session.peerBeat = beat.seq;
   session.peerSeen = beat.seen;
   session.isFavoured = beat.favoursPeer;
@@ -118,7 +127,7 @@ export function followBoot(host: HostState, vmBoot: VmBoot): void {
   persistPage(host, { ...host.pageNext, vmBoot }, { kind: "nothing" });
 }
 
-export function takeBeatOk(
+export function onHeartbeatAck(
   host: HostState,
   session: OpenSession,
   path: PathState,
@@ -134,11 +143,11 @@ export function takeBeatOk(
   }
   path.roundTrip = host.now - sentAt;
   if (answer.gen?.id === session.peerGenNow?.id) session.peerRight = answer.right;
-  if (!answer.promised || !mayBelieve(host, session, answer)) return;
+  if (!answer.promised || !isAckValid(host, session, answer)) return;
   host.lease.extend(sentAt);
 }
 
-function mayBelieve(
+function isAckValid(
   host: HostState,
   { verdict, turn }: OpenSession,
   answer: PeerBody & { kind: "beat-ok" },
@@ -153,7 +162,7 @@ function mayBelieve(
 /** P2: this host may accept input of its VM now. */
 export function mayIntake(host: HostState, now: number): boolean {
   if (host.vm.kind !== "running" || isHalted(host)) return false;
-  if (!host.disk.isGood) return isOverPeer(host) && host.lease.isHeld(now);
+  if (!host.disk.isGood) return isRedirected(host) && host.lease.isHeld(now);
   switch (rightOf(host)) {
     case "sole":
       return true;

@@ -49,7 +49,7 @@ function noteStarved(host: HostState, gap: number): void {
   }
 }
 
-export function heard(path: PathState): void {
+export function resetSilence(path: PathState): void {
   path.silentFor = 0;
   path.isUnproven = false;
 }

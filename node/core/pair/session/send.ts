@@ -32,7 +32,7 @@ export function sendStream(
 }
 
 /** Sends outside the stream, over one path. */
-export function sendLoose(
+export function sendUnordered(
   host: HostState,
   path: PathState,
   session: RandomId | null,

@@ -12,19 +12,19 @@ export function serviceOf(host: HostState, id: ServiceId): ServiceState | undefi
 }
 
 /** Heartbeats of a service that may be missed before it counts as unseen. */
-export const BEATS_MISSED = 3;
+export const HEARTBEATS_MISSED = 3;
 
 /**
  * For how long a quorum service must be unseen until it counts as lost, so that unseen and lost
  * together take `quorumLost`.
  */
 export function unseenUntilLost(host: HostState): number {
-  return host.config.timing.quorumLost - BEATS_MISSED * host.config.timing.quorumBeat;
+  return host.config.timing.quorumLost - HEARTBEATS_MISSED * host.config.timing.quorumBeat;
 }
 
 /** Services that replied recently and whose record is known. */
 export function seenServices(host: HostState): readonly ServiceId[] {
-  const since = host.now - BEATS_MISSED * host.config.timing.quorumBeat;
+  const since = host.now - HEARTBEATS_MISSED * host.config.timing.quorumBeat;
   return host.services
     .filter(({ record, heardAt }) => record !== null && heardAt !== null && heardAt > since)
     .map(({ id }) => id);
@@ -69,7 +69,7 @@ export function repeat(
  * The generation's quorum service, with the highest counter seen. A lower one means a restored
  * store.
  */
-export function arbiterNow(host: HostState): Arbiter | null {
+export function currentQuorumService(host: HostState): Arbiter | null {
   const { arbiter } = host.pageNext;
   const record = arbiter === null ? null : serviceOf(host, arbiter.service)?.record;
   if (arbiter === null || record?.instance !== arbiter.instance) return arbiter;
@@ -94,11 +94,11 @@ export function serviceUp(host: HostState, service: ServiceState, conn: number):
 /** On each connection, as soon as this host has read its page. */
 export function watchService(host: HostState, service: ServiceState): void {
   ask(host, service, watchBody(host, service));
-  tellForced(host, service);
+  reportForcedBoot(host, service);
 }
 
 /** A service that missed a forced boot would still grant the peer's claim. */
-function tellForced(host: HostState, service: ServiceState): void {
+function reportForcedBoot(host: HostState, service: ServiceState): void {
   const { gen, hold } = host.page;
   const isForced = gen?.kind === "forced" || gen?.kind === "damaged" || hold?.kind === "keep";
   if (isForced) override(host, service);
@@ -110,11 +110,11 @@ export function override(host: HostState, service: ServiceState): void {
   if (right === "sole" && gen !== null) ask(host, service, { kind: "override", gen });
 }
 
-export function beatServices(host: HostState): void {
+export function heartbeatServices(host: HostState): void {
   for (const service of host.services) {
-    if (service.conn === null || host.now - service.beatAt < host.config.timing.quorumBeat)
+    if (service.conn === null || host.now - service.heartbeatAt < host.config.timing.quorumBeat)
       continue;
-    service.beatAt = host.now;
+    service.heartbeatAt = host.now;
     ask(host, service, service.record === null ? watchBody(host, service) : { kind: "beat" });
   }
 }

@@ -6,7 +6,7 @@ import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
 import { closeSession } from "./close.ts";
 import { isUpAlink, pathOf } from "./paths.ts";
-import { sendLoose } from "./send.ts";
+import { sendUnordered } from "./send.ts";
 
 /** Of `stepTimeout`: how long the session's link must stay the slower one. */
 const SLOW_SHARE = 0.25;
@@ -29,7 +29,7 @@ export function leaveSlowPathIfDue(host: HostState): void {
   mark(host, "slow-path-left");
   note(host, { what: "alert", code: "link-slow", detail: `${why}: moving replication there` });
   // On the slow link this would queue behind the backlog, while the lease runs out.
-  sendLoose(host, faster, session.id, { kind: "bye", reason: why });
+  sendUnordered(host, faster, session.id, { kind: "bye", reason: why });
   closeSession(host, why);
   handshake.schedule(now);
 }

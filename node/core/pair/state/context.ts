@@ -24,7 +24,7 @@ export function isStandalone(host: HostState): boolean {
   return host.page.right === "sole" && host.pageNext.right === "sole";
 }
 
-const POWER = { none: 0, ceded: 1, open: 2, elected: 3, sole: 4 } as const satisfies Record<
+const RIGHT_RANK = { none: 0, ceded: 1, open: 2, elected: 3, sole: 4 } as const satisfies Record<
   Right,
   number
 >;
@@ -33,7 +33,7 @@ const POWER = { none: 0, ceded: 1, open: 2, elected: 3, sole: 4 } as const satis
 export function rightOf(host: HostState): Right {
   const { page, pageNext } = host;
   if (page.right === pageNext.right) return page.right;
-  return POWER[pageNext.right] < POWER[page.right] ? pageNext.right : page.right;
+  return RIGHT_RANK[pageNext.right] < RIGHT_RANK[page.right] ? pageNext.right : page.right;
 }
 
 /**
@@ -88,7 +88,7 @@ export function syncedSession(host: HostState): OpenSession | null {
 }
 
 /** The VM runs on the peer's copy. */
-export function isOverPeer({ session, config }: HostState): boolean {
+export function isRedirected({ session, config }: HostState): boolean {
   return (
     session.kind === "open" &&
     session.verdict.kind === "redirect" &&

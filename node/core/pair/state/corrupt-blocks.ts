@@ -1,6 +1,6 @@
 /** Blocks known to fail their checksum, until they are overwritten. */
 
-import type { DiskOp, ReadBlock, RottenBlock } from "../../disk/ops.ts";
+import type { CorruptBlock, DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { VolumeId } from "../../identity.ts";
 import { extentOf, type Lba } from "../../units.ts";
 import type { ExtentList } from "../contract/frames.ts";
@@ -51,7 +51,7 @@ export class CorruptBlocks {
     }));
   }
 
-  load(found: readonly RottenBlock[]): void {
+  load(found: readonly CorruptBlock[]): void {
     for (const { volume, lba, sum, data } of found) {
       const key = blockKey(volume, lba);
       const sumNow = this.#checksums.of(volume, lba);
@@ -60,7 +60,7 @@ export class CorruptBlocks {
     }
   }
 
-  loadTorn(found: readonly RottenBlock[]): void {
+  loadTorn(found: readonly CorruptBlock[]): void {
     for (const { volume, lba, sum, data } of found) {
       const sumNow = this.#checksums.of(volume, lba);
       this.#expected.set(blockKey(volume, lba), sum ?? sumNow);

@@ -151,7 +151,7 @@ export function initialState(given: HostConfig): HostState {
       connectedAt: 0,
       heardAt: null,
       nextRequest: 1,
-      beatAt: 0,
+      heartbeatAt: 0,
       isDoubted: false,
     })),
     ticks: { last: null, starved: { from: 0, uncounted: 0, isReported: false } },

@@ -3,13 +3,13 @@
 import type { Timing } from "../../timing.ts";
 import type { Instant } from "../../units.ts";
 
-const BEATS_KEPT = 64;
+const HEARTBEATS_KEPT = 64;
 
 export class Lease {
   until: Instant | null = null;
   /** This host neither boots nor accepts input before this. */
   promiseUntil: Instant = 0;
-  beatAt: Instant = 0;
+  heartbeatAt: Instant = 0;
   /** Since when confirmations have been too late for one lease to last until the next. */
   tooFarSince: Instant | null = null;
   readonly #timing: Timing;
@@ -22,10 +22,10 @@ export class Lease {
 
   /** Returns the sequence number of a heartbeat sent now. */
   beat(now: Instant): number {
-    this.beatAt = now + this.#timing.beat;
+    this.heartbeatAt = now + this.#timing.beat;
     this.#seq += 1;
     this.#sent.set(this.#seq, now);
-    this.#sent.delete(this.#seq - BEATS_KEPT);
+    this.#sent.delete(this.#seq - HEARTBEATS_KEPT);
     return this.#seq;
   }
 
@@ -67,12 +67,12 @@ export class Lease {
   /** The peer stopped its VM so that this host can boot it. */
   takeTurn(now: Instant): void {
     this.endPromise(now);
-    this.beatAt = now;
+    this.heartbeatAt = now;
     this.tooFarSince = null;
   }
 
   sessionOpened(now: Instant): void {
-    this.beatAt = now;
+    this.heartbeatAt = now;
     this.#sent.clear();
   }
 

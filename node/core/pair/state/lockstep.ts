@@ -8,9 +8,9 @@ import { MachineCopy } from "./machine-copy.ts";
 import { JOIN_WAIT } from "./protection.ts";
 
 /** How long input may wait for all writes to complete. */
-const MEET_MAX: Milliseconds = 100;
+const BARRIER_MAX: Milliseconds = 100;
 /** The wait grows by that much after each miss, this many times. */
-const MEET_EXTENSIONS = 4;
+const BARRIER_EXTENSIONS = 4;
 
 /** Memory is checksummed in slices, one per `DIGEST_EVERY` with input: all of it each second. */
 const DIGEST_TURNS = 20;
@@ -35,7 +35,7 @@ export class ActiveLockstep {
   /** When the join last made progress, or when lockstep began. */
   since: Instant;
   /** While `following`, the earliest time to meet. While `meeting`, the deadline. */
-  meetAt: Instant;
+  barrierAt: Instant;
   /** The last entry that the copy of the machine holds. */
   readonly copiedAt: number;
   /** The highest entry that the standby's machine has executed; 0 before it exists. */
@@ -44,9 +44,9 @@ export class ActiveLockstep {
   readonly log: Readonly<InputLog> = new InputLog();
   readonly comparison: Readonly<Comparison> = new Comparison();
   readonly #held: HeldMarks[] = [];
-  #missedMeetings = 0;
+  #missedBarriers = 0;
   #behindSince: Instant | null = null;
-  #stillSince: Instant | null = null;
+  #stalledSince: Instant | null = null;
   /** The entry that writes are waiting for the standby to execute, and the time so far. */
   #lag: { readonly entry: number; for: Milliseconds } | null = null;
   #digest: { readonly turn: number; readonly dueAt: Instant; readonly entry: number };
@@ -54,7 +54,7 @@ export class ActiveLockstep {
   /** Begins a join with a copy of the machine after entry `last`. */
   constructor(last: number, now: Instant) {
     this.since = now;
-    this.meetAt = now;
+    this.barrierAt = now;
     this.copiedAt = last;
     this.#digest = { turn: 0, dueAt: now, entry: last };
   }
@@ -83,17 +83,17 @@ export class ActiveLockstep {
     if (this.copy.acknowledged(now)) this.since = now;
   }
 
-  beginMeeting(roundTrip: Milliseconds, now: Instant): void {
+  beginBarrier(roundTrip: Milliseconds, now: Instant): void {
     this.phase = "meeting";
-    const pause = MEET_MAX * (1 + Math.min(this.#missedMeetings, MEET_EXTENSIONS));
+    const pause = BARRIER_MAX * (1 + Math.min(this.#missedBarriers, BARRIER_EXTENSIONS));
     // The standby's acknowledgement of the last entry takes a round trip, behind any queue.
-    this.meetAt = now + pause + Math.max(3 * roundTrip, this.copy.delay);
+    this.barrierAt = now + pause + Math.max(3 * roundTrip, this.copy.delay);
   }
 
-  meetingMissed(now: Instant): void {
-    this.#missedMeetings += 1;
+  barrierMissed(now: Instant): void {
+    this.#missedBarriers += 1;
     this.phase = "following";
-    this.meetAt = now + JOIN_WAIT;
+    this.barrierAt = now + JOIN_WAIT;
   }
 
   /** Both machines have executed up to `last`, and every write is complete. */
@@ -114,7 +114,7 @@ export class ActiveLockstep {
     const hasCopy = this.phase !== "freezing" && this.phase !== "copying";
     if (hasCopy && this.copy.isAcknowledged && exec > this.exec) {
       this.exec = exec;
-      this.#stillSince = null;
+      this.#stalledSince = null;
     }
     if (received > this.log.received) this.log.acknowledged(received);
   }
@@ -122,7 +122,7 @@ export class ActiveLockstep {
   /** A new session continues the log after entry `received`. */
   resume(received: number): void {
     this.log.acknowledged(received);
-    this.#stillSince = null;
+    this.#stalledSince = null;
   }
 
   holdMarks(cause: number, marks: readonly ReceiveMark[]): void {
@@ -143,8 +143,8 @@ export class ActiveLockstep {
   /** How long the standby's machine has stalled behind entry `exec`. A restoring one is exempt. */
   stalledFor(exec: number, now: Instant): Milliseconds {
     const isBehind = this.exec > 0 && this.exec < exec;
-    this.#stillSince = isBehind ? (this.#stillSince ?? now) : null;
-    return now - (this.#stillSince ?? now);
+    this.#stalledSince = isBehind ? (this.#stalledSince ?? now) : null;
+    return now - (this.#stalledSince ?? now);
   }
 
   /** How long the standby has taken so far to reach an awaited entry. Null awaits nothing. */

@@ -31,7 +31,7 @@ export class Mismatch {
     this.differedAt = null;
   }
 
-  doubtCopy(): void {
+  markCopyUnverified(): void {
     if (this.peerCopy === "trusted") this.peerCopy = "doubted";
   }
 

@@ -43,7 +43,7 @@ export class Protection {
     this.level = config.level;
     this.#config = config;
     this.#needs = needsOf(config.machine.memoryPages, config.volumes);
-    this.peerMet(false);
+    this.onPeerConnected(false);
   }
 
   /** Continues a `protect` that a restart interrupted. */
@@ -62,7 +62,7 @@ export class Protection {
     this.change = change;
   }
 
-  peerMet(isUnprotected: boolean): void {
+  onPeerConnected(isUnprotected: boolean): void {
     const { reservations, vm } = this.#config;
     this.isPeerUnprotected = isUnprotected;
     if (isUnprotected) reservations?.release(vm);
@@ -72,7 +72,7 @@ export class Protection {
   /** Sets aside room for the VM, or returns what is lacking. */
   reserve(): string | null {
     const shortage = this.#config.reservations?.shortage(this.#config.vm, this.#needs) ?? null;
-    if (shortage === null) this.peerMet(false);
+    if (shortage === null) this.onPeerConnected(false);
     return shortage;
   }
 

@@ -6,7 +6,7 @@ import { type BlockKey, blockKey, volumeOfKey } from "./keys.ts";
 import { Pacer } from "./pacer.ts";
 
 /** Bounds the work of one step when every queued block is being written. */
-const LOOKED_AT_MAX = 64;
+const SCANNED_MAX = 64;
 /** With this many blocks left, the resync is nearly done. */
 const NEAR = 512;
 /** How long a guest may keep rewriting the last blocks before its input pauses. */
@@ -90,7 +90,7 @@ export class ResyncSource {
     const batch: BlockKey[] = [];
     const later: BlockKey[] = [];
     for (const key of this.#queue) {
-      if (batch.length === size || batch.length + later.length === LOOKED_AT_MAX) break;
+      if (batch.length === size || batch.length + later.length === SCANNED_MAX) break;
       if (volumeOfKey(batch[0] ?? key) !== volumeOfKey(key)) break;
       (isBusy(key) ? later : batch).push(key);
     }

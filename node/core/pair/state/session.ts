@@ -31,7 +31,7 @@ export interface ServiceState {
   connectedAt: Instant;
   heardAt: Instant | null;
   nextRequest: number;
-  beatAt: Instant;
+  heartbeatAt: Instant;
   /** Its record looked stale once, which a delayed reply could explain. */
   isDoubted: boolean;
 }
@@ -42,10 +42,10 @@ export interface PendingStep {
   readonly gen: Generation;
   readonly deadline: Instant;
   /** `register`: the request, by its number on its connection. */
-  readonly asked: AskedOf | null;
+  readonly asked: ServiceRequestRef | null;
 }
 
-export interface AskedOf {
+export interface ServiceRequestRef {
   readonly service: ServiceId;
   readonly conn: number;
   readonly request: number;
@@ -106,7 +106,7 @@ export interface OpenSession {
   /** Why the hosts' machines cannot follow one log; null: they can. */
   readonly unlike: string | null;
   /** The alert has been raised. */
-  isUnlikeReported: boolean;
+  isIncompatibilityReported: boolean;
   step: PendingStep | null;
   /**
    * A `cede` that came while a page was in flight, or that was refused for the VM that ran here.

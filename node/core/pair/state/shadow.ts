@@ -27,7 +27,7 @@ export class Shadow {
   /** The checksum after the last executed entry. */
   sum: ChainSum | null = null;
   /** This host passed the VM on and has no confirmation. */
-  isPasser = false;
+  isAwaitingTakeover = false;
   readonly #parts: Uint8Array[] = [];
   /** Received and not given to the machine. */
   readonly #queue: Entry[] = [];
@@ -47,7 +47,7 @@ export class Shadow {
     // Counts from the last entry, since an idle VM may be taken back.
     const shadow = new Shadow(vm, vm.bootedAt + vm.lastT / 1_000);
     shadow.phase = "on";
-    shadow.isPasser = true;
+    shadow.isAwaitingTakeover = true;
     return shadow;
   }
 
@@ -128,7 +128,7 @@ export class Shadow {
   }
 
   passConfirmed(): void {
-    this.isPasser = false;
+    this.isAwaitingTakeover = false;
   }
 
   /** Allows one takeover from an active host that restarted. */

@@ -5,7 +5,7 @@
 
 import { mark } from "../../vm/host.ts";
 import { commit } from "../state/commits.ts";
-import { isOverPeer, isStandalone } from "../state/context.ts";
+import { isRedirected, isStandalone } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { RunningVm } from "../state/vm.ts";
 
@@ -15,14 +15,14 @@ import type { RunningVm } from "../state/vm.ts";
  */
 export function settle(host: HostState): void {
   const { mirror, writer } = host;
-  mirror.settle(isOverPeer(host) ? mirror.lastWrite : writer.durable);
+  mirror.settle(isRedirected(host) ? mirror.lastWrite : writer.durable);
 }
 
 /** Every write and flush of the VM is where it must be. */
 function isAllComplete(host: HostState): boolean {
   const { mirror } = host;
   return (
-    (host.writer.isIdle || isOverPeer(host)) &&
+    (host.writer.isIdle || isRedirected(host)) &&
     mirror.completed >= mirror.lastWrite &&
     mirror.completedFlush >= mirror.flushes
   );
@@ -57,7 +57,7 @@ export function forgetClean(host: HostState, upTo: number): void {
 }
 
 /** Writes of this host that are not durable here, or for which the peer has not answered. */
-export function isOwing(host: HostState): boolean {
+export function hasPendingWrites(host: HostState): boolean {
   return host.mirror.unacked.length > 0 || !host.writer.isIdle;
 }
 

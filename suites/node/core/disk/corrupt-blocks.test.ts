@@ -10,9 +10,9 @@ import {
   boot,
   completeOf,
   cutService,
+  healService,
   inputEvery,
   lackedBy,
-  mendService,
   openAll,
   stand,
 } from "../support/world.ts";
@@ -175,7 +175,7 @@ await t.test("a rotten entry of the elected host, while the service is away", (t
     for (const host of HOSTS) boot(world, host);
   });
   at(world, 11_005, () => openAll(world));
-  at(world, 13_000, () => mendService(world));
+  at(world, 13_000, () => healService(world));
   runTo(world, 20_000);
   isDuplex(t, world, "a");
   for (const host of HOSTS) t.same(lackedBy(world, host, owed), [], `all of it is on ${host}`);

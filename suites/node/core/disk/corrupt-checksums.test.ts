@@ -120,7 +120,7 @@ await t.test("the runner wrote to the same extent while the standby was away", (
  * Each applied record goes to the slot that is not in force, as
  * docs/internals/protocol/disk-format.md says.
  */
-function appliedOf(disk: Disk): { readonly rotNewest: () => void } {
+function appliedOf(disk: Disk): { readonly corruptNewest: () => void } {
   let [older, newest]: Disk["applied"][] = [null, disk.applied];
   Object.defineProperty(disk, "applied", {
     enumerable: true,
@@ -130,7 +130,7 @@ function appliedOf(disk: Disk): { readonly rotNewest: () => void } {
     },
   });
   return {
-    rotNewest: () => {
+    corruptNewest: () => {
       newest = older;
     },
   };
@@ -162,7 +162,7 @@ await t.test(
     };
     at(world, 9_000, () => input(world));
     at(world, 9_000.3, () => {
-      slots.rotNewest();
+      slots.corruptNewest();
       restart(world, "a");
     });
     at(world, 9_005, () => openAll(world));

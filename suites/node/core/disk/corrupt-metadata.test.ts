@@ -17,7 +17,7 @@ import {
   resyncing,
   written,
 } from "../support/courses.ts";
-import { pagesOf, rotNewest } from "../support/pages.ts";
+import { corruptNewest, pagesOf } from "../support/pages.ts";
 import {
   boot,
   completeOf,
@@ -43,7 +43,7 @@ await t.test(
     at(world, 14_000, () => die(world, "a"));
     inputEvery(world, 14_500, 14_900, 50);
     at(world, 15_000, () => {
-      rotNewest(world, "a", pages);
+      corruptNewest(world, "a", pages);
       boot(world, "a");
     });
     runTo(world, 17_000);
@@ -65,7 +65,7 @@ await t.test("a host that was drained is granted nothing", (t) => {
   at(world, 4_000, () => die(world, "b"));
   inputEvery(world, 4_100, 4_900, 50);
   at(world, 5_000, () => {
-    rotNewest(world, "b", pages);
+    corruptNewest(world, "b", pages);
     boot(world, "b");
   });
   runTo(world, 8_000);
@@ -88,7 +88,7 @@ await t.test("an elected host that steps down beside a forced peer is elected no
   runTo(world, 4_500);
   t.match(stand(world, "a"), { right: "ceded", derived: "resync-target" });
   die(world, "a");
-  rotNewest(world, "a", pages);
+  corruptNewest(world, "a", pages);
   at(world, 5_000, () => boot(world, "a"));
   runTo(world, 7_000);
   t.match(stand(world, "b"), { right: "sole", running: true, intake: true }, "b serves");
@@ -114,7 +114,7 @@ await t.test("a copy that took blocks of a resync is booted as a damaged one alo
   while (!sent.has("copied") && world.now < 5_000) runTo(world, world.now + 0.1);
   t.match(pages.at(-1), { copy: "inconsistent" }, "blocks were copied");
   for (const host of HOSTS) die(world, host);
-  rotNewest(world, "b", pages);
+  corruptNewest(world, "b", pages);
   boot(world, "b");
   runTo(world, world.now + 500);
   ask(world, "b", FORCE);
@@ -164,7 +164,7 @@ await t.test("a weaker right is told once, with its reason, though both slots ar
 });
 
 /** Every page that becomes durable goes to the slot that is not in force, over all processes. */
-function slotsOf(disk: Disk): { readonly rotNewest: () => void } {
+function slotsOf(disk: Disk): { readonly corruptNewest: () => void } {
   let [older, newest]: (Page | null)[] = [null, disk.page];
   Object.defineProperty(disk, "page", {
     enumerable: true,
@@ -174,7 +174,7 @@ function slotsOf(disk: Disk): { readonly rotNewest: () => void } {
     },
   });
   return {
-    rotNewest: () => {
+    corruptNewest: () => {
       newest = older;
     },
   };
@@ -193,7 +193,7 @@ await t.test("the newest slot of an elected standby rots", (t) => {
   }
   at(world, 7_000, () => {
     die(world, "a");
-    slots.rotNewest();
+    slots.corruptNewest();
     boot(world, "a");
   });
   at(world, 7_005, () => openAll(world));
@@ -228,7 +228,7 @@ await t.test(
     at(world, 8_505, () => openAll(world));
     at(world, 8_600, () => {
       die(world, "a");
-      slots.rotNewest();
+      slots.corruptNewest();
     });
     at(world, 9_000, () => boot(world, "a"));
     at(world, 9_005, () => openAll(world));
@@ -266,7 +266,7 @@ await t.test(
     const owed = completeOf(world, "b");
     t.ok(owed.size > 5, "clients were answered");
     die(world, "b");
-    slots.rotNewest();
+    slots.corruptNewest();
     boot(world, "b");
     at(world, 5_005, () => openAll(world));
     inputEvery(world, 6_000, 6_900, 50);
@@ -291,7 +291,7 @@ await t.test("the VM was moved, and its new host loses its power and a slot", (t
     at(world, world.now + 120, () => {
       t.match(stand(world, "b"), { durableRight: "open" });
       die(world, "b");
-      slots.rotNewest();
+      slots.corruptNewest();
       world.commitTime = () => 0.5;
     });
     at(world, world.now + 500, () => boot(world, "b"));
@@ -325,7 +325,7 @@ await t.test("the VM was moved, and its former host loses its power and a slot",
     at(world, world.now + 20, () => {
       t.match(stand(world, "b"), { running: true, durableRight: "open" });
       die(world, "a");
-      slots.rotNewest();
+      slots.corruptNewest();
       world.commitTime = () => 0.5;
     });
     at(world, world.now + 500, () => boot(world, "a"));
@@ -362,7 +362,7 @@ await t.test(
       at(world, world.now + 10, () => {
         owed = completeOf(world, "a");
         kill(world, "a");
-        slots.rotNewest();
+        slots.corruptNewest();
         world.commitTime = () => 0.5;
       });
       at(world, world.now + 300, () => boot(world, "a"));

@@ -85,7 +85,7 @@ await t.test("a write is shipped only once it is durable at the source", async (
 await t.test("a planned failover moves every write and saves nothing", async (t) => {
   const sites = synced();
   const { primary, recovery } = sites;
-  t.equal(recovery.site.takeCommand(PLANNED), null);
+  t.equal(recovery.site.onCommand(PLANNED), null);
   for (; primary.site.record?.role === "active" && primary.now < 5_000; sites.run(10))
     primary.write(3);
   const last = primary.device.fingerprint();
@@ -94,13 +94,13 @@ await t.test("a planned failover moves every write and saves nothing", async (t)
   t.has(primary.site.record, { role: "replica", epoch: 2 });
   t.equal(recovery.device.fingerprint(), last);
   t.same(primary.saved, []);
-  t.match(recovery.site.takeCommand(PLANNED), "already active");
+  t.match(recovery.site.onCommand(PLANNED), "already active");
 });
 
 await t.test("without the WAN a planned failover is refused", async (t) => {
   const sites = synced();
   sites.isJammed = true;
-  sites.run(3_000).recovery.site.takeCommand(PLANNED);
+  sites.run(3_000).recovery.site.onCommand(PLANNED);
   t.match(sites.run(10).recovery.last("operator"), { state: "refused", why: "--force" });
   sites.isJammed = false;
   t.equal(sites.run(1_000).primary.site.record?.role, "active");
@@ -109,7 +109,7 @@ await t.test("without the WAN a planned failover is refused", async (t) => {
 await t.test("an empty copy cannot be promoted", async (t) => {
   const sites = new Sites();
   sites.isJammed = true;
-  t.match(sites.run(100).recovery.site.takeCommand(FORCED), "no complete copy");
+  t.match(sites.run(100).recovery.site.onCommand(FORCED), "no complete copy");
 });
 
 await t.test("a returning site is overwritten only after its writes were saved", async (t) => {
@@ -117,7 +117,7 @@ await t.test("a returning site is overwritten only after its writes were saved",
   const { primary, recovery } = sites;
   sites.isJammed = true;
   primary.write(15, 10);
-  recovery.site.takeCommand(FORCED);
+  recovery.site.onCommand(FORCED);
   sites.run(100).recovery.write(5, 2);
   const [unshipped, promoted] = [primary.device.fingerprint(), recovery.device.fingerprint()];
   primary.saveError = "ENOSPC";
@@ -136,7 +136,7 @@ await t.test("a primary site on blank disks does not erase the copy", async (t) 
   const before = sites.recovery.device.fingerprint();
   sites.primary = new TestSite("primary", "rebuilt");
   t.has(sites.run(1_000).recovery.last("alert"), { code: "dr-unrelated-source" });
-  sites.recovery.site.takeCommand(FORCED);
+  sites.recovery.site.onCommand(FORCED);
   t.equal(sites.run(1_000).primary.device.fingerprint(), before);
 });
 
@@ -145,7 +145,7 @@ await t.test("a block outside the volume is refused", async (t) => {
   const blocks = [{ lba: GUEST_BLOCKS, data: new Uint8Array(4_096) }];
   const message = { kind: "blocks", blocks, end: "commit" } as const;
   t.same(
-    [...wan.links.values()].map((link) => site.takeMessage(link, message)),
+    [...wan.links.values()].map((link) => site.onMessage(link, message)),
     [false],
   );
 });

@@ -97,7 +97,7 @@ export class TestSite {
       this.#writes += 1;
       const data = new Uint8Array(new Uint32Array(BLOCK_SIZE / 4).fill(this.#writes).buffer);
       this.device.write(0, lba, data);
-      this.site.takeWrite({ lba, data });
+      this.site.onWrite({ lba, data });
     }
     this.device.flush();
   }
@@ -118,7 +118,7 @@ export class TestSite {
     const parsed = parseWanFrame(encodeDr(frame));
     if (!parsed.ok) throw new Error(parsed.why);
     const link = this.wan.take({ kind: "wan", what: "frame", conn, frame: parsed.value }, this.now);
-    if (link !== null && !this.site.takeMessage(link, parsed.value)) this.wan.close(link);
+    if (link !== null && !this.site.onMessage(link, parsed.value)) this.wan.close(link);
   }
 }
 

@@ -10,10 +10,10 @@ import {
   close,
   completeOf,
   cutService,
+  healService,
   inputEvery,
   kill,
   lackedBy,
-  mendService,
   openAll,
   stand,
 } from "../support/world.ts";
@@ -32,7 +32,7 @@ for (const fate of ["is cut off from its peer", "has died since"] as const) {
     inputEvery(world, 3_500, 4_500, 50);
     at(world, 5_000, () => {
       kill(world, "b");
-      mendService(world);
+      healService(world);
       boot(world, "b");
     });
     runTo(world, 6_900);
@@ -142,7 +142,7 @@ await t.test("a rotten block found between two sessions does not bar the elected
   runTo(world, 8_900);
   t.notOk(isDue, "the VM was moved back");
   t.match(stand(world, "a"), { right: "elected", running: true, intake: true, barred: null });
-  at(world, 9_000, () => mendService(world));
+  at(world, 9_000, () => healService(world));
   runTo(world, 15_000);
   isDuplex(t, world, "a");
   t.notOk(world.hosts.a.disk.rotten.has(3), "it is whole again");

@@ -4,7 +4,7 @@
  */
 import t from "tap";
 import { die, written } from "../support/courses.ts";
-import { boot, close, cutService, inputEvery, mendService, open, stand } from "../support/world.ts";
+import { boot, close, cutService, healService, inputEvery, open, stand } from "../support/world.ts";
 import { at, HOSTS, runTo, WAYS, type World } from "../support/world-state.ts";
 
 /** Links that are down on either side are dialled every 20 ms. */
@@ -44,7 +44,7 @@ for (const isAway of [false, true]) {
     }
     if (isAway) {
       at(world, 7_300, () => cutService(world));
-      at(world, 10_300, () => mendService(world));
+      at(world, 10_300, () => healService(world));
     }
     let twice = 0;
     let isAlone = false;

@@ -5,16 +5,16 @@
  */
 import t from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";
-import { AT_PAR, isAtPar, RUNS_ALONE, started, written } from "../support/courses.ts";
+import { IN_SYNC, isInSync, RUNS_STANDALONE, started, written } from "../support/courses.ts";
 import {
   blocksOf,
   boot,
   close,
   cutService,
+  healService,
   inputEvery,
   kill,
   lackedByPeer,
-  mendService,
   open,
   openAll,
   restart,
@@ -61,7 +61,7 @@ await t.test(
     world.onMachineReady = () => close(world, "alink0");
     inputEvery(world, 600, 1_000, 50);
     runTo(world, 3_000);
-    isAtPar(t, world);
+    isInSync(t, world);
     t.equal(stand(world, "a").completed, 9, "the boot's write and eight inputs are complete");
     t.same([...lacked], [], "the peer has all that is complete");
     t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
@@ -85,7 +85,7 @@ await t.test(
     at(world, 3_010, () => openAll(world));
     inputEvery(world, 3_600, 3_800, 50);
     runTo(world, 5_000);
-    isAtPar(t, world);
+    isInSync(t, world);
     t.equal(stand(world, "a").completed, 5, "the boot's write and four inputs are complete");
     t.same([...lacked], [], "the peer has all that is complete");
     t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
@@ -108,7 +108,7 @@ await t.test(
       open(world, "alink0");
     });
     at(world, 4_005, () => {
-      mendService(world);
+      healService(world);
       close(world, "alink0", "a");
       open(world, "alink1");
     });
@@ -120,9 +120,9 @@ await t.test(
     runTo(world, 3_990);
     t.match(stand(world, "b"), { right: "ceded", session: true });
     runTo(world, 4_290);
-    isAtPar(t, world);
+    isInSync(t, world);
     runTo(world, 7_300);
-    isAtPar(t, world);
+    isInSync(t, world);
     inputEvery(world, 7_300, 8_000, 100);
     runTo(world, 9_000);
     t.equal(stand(world, "a").completed, 18, "inputs complete again");
@@ -160,7 +160,7 @@ await t.test("a late hello of a former process bars nobody", (t) => {
   t.match(stand(world, "b"), { session: true, barred: null }, "`b` met the new process before");
   inputEvery(world, 5_000, 6_000, 200);
   runTo(world, 6_250);
-  isAtPar(t, world);
+  isInSync(t, world);
   t.equal(stand(world, "a").completed, 6, "the second boot's write and five inputs are complete");
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
   t.end();
@@ -178,7 +178,7 @@ await t.test("a host whose claims are refused still meets its peer", (t) => {
   t.ok(claims.includes("refused"), "somebody was refused");
   at(world, 3_000, () => openAll(world));
   runTo(world, 6_000);
-  isAtPar(t, world);
+  isInSync(t, world);
   t.end();
 });
 
@@ -196,7 +196,7 @@ await t.test("intents are cleared though the word that both copies are equal was
   };
   runTo(world, 8_900);
   t.equal(lost, 11, "it told of the last write");
-  isAtPar(t, world);
+  isInSync(t, world);
   for (const host of HOSTS) t.same(stand(world, host).intents, [], `no bit is set on ${host}`);
   t.end();
 });
@@ -207,7 +207,7 @@ await t.test("a session opens between hosts 106 ms of round trip apart", (t) => 
   const world = started(createWorld(timingFor({ peer: 110, quorum: 0 })));
   world.delay = () => 53;
   runTo(world, 5_000);
-  isAtPar(t, world);
+  isInSync(t, world);
   t.end();
 });
 
@@ -241,7 +241,7 @@ await t.test(
     t.same(claims, ["sent", "cancelled"]);
     const sessions = world.notes.filter(({ time, note }) => time > 499 && note.what === "session");
     t.equal(sessions.length, 2, "one session, at both ends", { notes: notesSince(world, 200) });
-    isAtPar(t, world);
+    isInSync(t, world);
     t.equal(stand(world, "a").gen, stand(world, "b").gen);
     t.end();
   },
@@ -258,14 +258,14 @@ await t.test("an A-link that swallows bytes costs one silence, not the service",
   runTo(world, 2_150);
   t.equal(stand(world, "a").completed, 11, "the first write after it waits");
   runTo(world, 2_240);
-  isAtPar(t, world);
+  isInSync(t, world);
   t.equal(
     stand(world, "a").completed,
     13,
     "after one silence and a beat it is complete, and the next one",
   );
   runTo(world, 3_050);
-  isAtPar(t, world);
+  isInSync(t, world);
   t.equal(stand(world, "a").completed, 20, "and so are all others");
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
   t.end();
@@ -277,7 +277,7 @@ await t.test("a hello that a link swallows is said over the other one", (t) => {
   world.delay = (way) => (way === "alink0" ? SWALLOWED : 0.3);
   started(world);
   runTo(world, 1_000);
-  isAtPar(t, world);
+  isInSync(t, world);
   t.end();
 });
 
@@ -290,7 +290,7 @@ await t.test(
     });
     inputEvery(world, 2_100, 3_000, 100);
     runTo(world, 3_050);
-    t.match(stand(world, "a"), RUNS_ALONE, "nothing can be mirrored, and nobody waits for it");
+    t.match(stand(world, "a"), RUNS_STANDALONE, "nothing can be mirrored, and nobody waits for it");
     t.match(stand(world, "b"), { running: false });
     t.equal(stand(world, "a").completed, 20);
     t.end();
@@ -346,12 +346,12 @@ await t.test("the runner's copy stays where its peer returns with an image from 
   at(world, 5_001, () => {
     world.hosts.a.disk = image;
   });
-  at(world, 6_000, () => mendService(world));
+  at(world, 6_000, () => healService(world));
   runTo(world, 5_900);
   t.match(stand(world, "b"), { running: true, intake: true });
   runTo(world, 9_000);
   for (const host of HOSTS)
-    t.match(stand(world, host), { ...AT_PAR, running: host === "b", barred: null }, host);
+    t.match(stand(world, host), { ...IN_SYNC, running: host === "b", barred: null }, host);
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
   t.end();
 });
@@ -370,6 +370,6 @@ await t.test("a path that the peer gives up as silent puts off no suspicion", (t
     suspected !== undefined && suspected.time >= 2_180 && suspected.time < 2_220,
     `${suspected?.time}`,
   );
-  t.match(stand(world, "a"), RUNS_ALONE);
+  t.match(stand(world, "a"), RUNS_STANDALONE);
   t.end();
 });

@@ -9,20 +9,20 @@ import {
   cut,
   die,
   FORCE,
-  isAtPar,
   isDuplex,
+  isInSync,
   NO_SERVICE,
   watchAnswers,
   written,
 } from "../support/courses.ts";
-import { pagesOf, rotNewest } from "../support/pages.ts";
+import { corruptNewest, pagesOf } from "../support/pages.ts";
 import {
   boot,
   completeOf,
   cutService,
+  healService,
   inputEvery,
   lackedBy,
-  mendService,
   openAll,
   restart,
   stand,
@@ -48,7 +48,7 @@ await t.test("the newest page of a host that was alone rots", (t) => {
   const owed = completeOf(world, "a");
   t.match(stand(world, "a"), { right: "sole", intake: true });
   die(world, "a");
-  rotNewest(world, "a", pages);
+  corruptNewest(world, "a", pages);
   at(world, 11_000, () => boot(world, "a"));
   at(world, 11_002, () => openAll(world));
   runTo(world, 16_000);
@@ -117,7 +117,7 @@ await t.test("the disk of the runner stands still for 1.3 s amid T5", (t) => {
   // One slot says `open`, the second one waits, and `b`, which has ceded, was told nothing yet: `a` gave its disk up, and `b` could not go on.
   const world = written();
   at(world, 2_000, () => cutService(world));
-  at(world, 5_000, () => mendService(world));
+  at(world, 5_000, () => healService(world));
   inputEvery(world, 1_000, 12_000, 50);
   let until = 0;
   world.commitTime = (host) => {
@@ -127,7 +127,7 @@ await t.test("the disk of the runner stands still for 1.3 s amid T5", (t) => {
   };
   runTo(world, 12_000);
   t.ok(until > 0, "it stood still");
-  isAtPar(t, world);
+  isInSync(t, world);
   t.end();
 });
 
@@ -137,7 +137,7 @@ await t.test("the runner's disk never answers again, and the service is away for
   inputEvery(world, 1_000, 12_000, 50);
   at(world, 3_000, () => cutService(world));
   world.commitTime = (host) => (host === "a" && world.now > 3_000 ? 1_000_000 : 0.5);
-  at(world, 6_000, () => mendService(world));
+  at(world, 6_000, () => healService(world));
   runTo(world, 10_000);
   const before = HOSTS.map((host) => stand(world, host).completed);
   runTo(world, 11_000);
@@ -198,7 +198,7 @@ await t.test("frames of a host that is alone are lost, and it restarts", (t) => 
   runTo(world, 8_000);
   t.match(stand(world, "b"), { right: "sole", intake: true }, "b serves");
   world.onSend = (frame) => frame;
-  at(world, 8_100, () => mendService(world));
+  at(world, 8_100, () => healService(world));
   runTo(world, 14_000);
   isDuplex(t, world, "b");
   t.end();
@@ -241,7 +241,7 @@ for (const hasService of [true, false]) {
       die(world, "a");
       world.hosts.a.disk = blankDisk();
       at(world, 3_000, () => {
-        if (hasService) mendService(world);
+        if (hasService) healService(world);
         boot(world, "a");
         openAll(world);
       });
@@ -281,7 +281,7 @@ for (const what of ["links", "service"] as const) {
       });
       at(world, 3_800, () => {
         if (what === "links") openAll(world);
-        else mendService(world);
+        else healService(world);
       });
       runTo(world, 7_000);
       const answers = watchAnswers(world);

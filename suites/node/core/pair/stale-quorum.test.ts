@@ -17,7 +17,7 @@ import {
   NO_SERVICE,
   written,
 } from "../support/courses.ts";
-import { boot, cutService, inputEvery, mendService, openAll, stand } from "../support/world.ts";
+import { boot, cutService, healService, inputEvery, openAll, stand } from "../support/world.ts";
 import { tell, tellService } from "../support/world-effects.ts";
 import { at, createWorld, type Host, runTo, type World } from "../support/world-state.ts";
 
@@ -81,7 +81,7 @@ await t.test("a service that forgot a grant, and starts again, does not give it 
   t.match(stand(world, "a"), { right: "sole", intake: true });
   cutService(world);
   startService();
-  at(world, 2_100, () => mendService(world));
+  at(world, 2_100, () => healService(world));
   inputEvery(world, 2_500, 3_500, 50);
   at(world, 3_000, () => boot(world, "b"));
   runTo(world, 4_000);
@@ -109,7 +109,7 @@ await t.test("a quorum service is set up anew while one host is alone", (t) => {
   cutService(world);
   const store = { cluster: "c", service: "q1", records: [], instance: "f".repeat(32) };
   world.services.q1 = createQuorumService({ ...store, confirmAfterRestart: false });
-  at(world, 2_100, () => mendService(world));
+  at(world, 2_100, () => healService(world));
   runTo(world, 4_000);
   const told = codesOf(world, 2_000).filter((code) => code === "quorum-behind").length;
   t.ok(told >= 1 && told <= 2, `told ${told} times`);
@@ -121,7 +121,7 @@ await t.test("a forced host that is told to stay still tells the service so", (t
   // record that `a` remembers `b` is alone, so the word is taken, and replaces the hold `force`. 4. The service is back, and is not told of the force. 5. `b` is back behind a cut link, asks for
   // its grant again, has it, and serves its old copy beside `a`.
   const world = forcedBesideLostGrant(t);
-  at(world, 14_000, () => mendService(world));
+  at(world, 14_000, () => healService(world));
   at(world, 14_500, () => boot(world, "b"));
   runTo(world, 18_000);
   t.match(stand(world, "a"), { right: "sole", running: true, intake: true }, "a serves");
@@ -134,9 +134,9 @@ await t.test("what another service granted long ago says nothing of the peer tod
   // is not refused. 5. `b` is forced, serves, and meets `a`: its copy is given up, unasked.
   const world = written();
   at(world, 1_000, () => cutService(world, "q1"));
-  at(world, 1_000, () => mendService(world, "q2"));
+  at(world, 1_000, () => healService(world, "q2"));
   at(world, 5_000, () => die(world, "a"));
-  at(world, 5_500, () => mendService(world, "q1"));
+  at(world, 5_500, () => healService(world, "q1"));
   at(world, 6_000, () => boot(world, "a"));
   at(world, 6_005, () => openAll(world));
   runTo(world, 9_400);
@@ -216,7 +216,7 @@ await t.test("a word that was void does not take the force with it", (t) => {
   runTo(world, 14_400);
   t.ok(isCut, "a has met b");
   t.equal(world.hosts.b.disk.page?.right, "open", "and b does not know");
-  at(world, 14_500, () => mendService(world));
+  at(world, 14_500, () => healService(world));
   runTo(world, 18_000);
   t.match(stand(world, "a"), { right: "sole", running: true, intake: true }, "a serves");
   t.match(stand(world, "b"), { running: false, intake: false }, "and b does not");

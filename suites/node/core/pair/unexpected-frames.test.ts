@@ -7,7 +7,7 @@ import type { HostMark } from "../../../../node/core/marks.ts";
 import type { PeerBody } from "../../../../node/core/pair/contract/frames.ts";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
 import { codesOf, isDuplex, resyncing, written } from "../support/courses.ts";
-import { close, cutService, inputEvery, mendService, open, stand } from "../support/world.ts";
+import { close, cutService, healService, inputEvery, open, stand } from "../support/world.ts";
 import { at, type Host, runTo } from "../support/world-state.ts";
 
 const GEN = { n: 9, id: "9".repeat(32), kind: "joint", by: "a" } as const;
@@ -22,7 +22,7 @@ interface Mistake {
 }
 
 /** Told to the standby. */
-const BY_THE_RUNNER: readonly Mistake[] = [
+const BY_THE_ACTIVE_HOST: readonly Mistake[] = [
   { mark: "armed-ignored", body: { kind: "armed", gen: GEN, arbiter: null } },
   {
     mark: "pair-ignored",
@@ -61,7 +61,7 @@ const BY_THE_STANDBY: readonly Mistake[] = [
 const SPARED = { a: "clean-to", b: "wrote" } as const satisfies Record<Host, PeerBody["kind"]>;
 
 for (const [from, mistakes] of [
-  ["a", BY_THE_RUNNER],
+  ["a", BY_THE_ACTIVE_HOST],
   ["b", BY_THE_STANDBY],
 ] as const) {
   for (const { mark, body } of mistakes) {
@@ -122,7 +122,7 @@ await t.test("an answer that never comes costs one timeout of its step", (t) => 
     inputEvery(world, 10_100, 10_900, 50);
     // The pair is to disarm, too: its arbiter is gone for a while.
     at(world, 20_000, () => cutService(world));
-    at(world, 23_000, () => mendService(world));
+    at(world, 23_000, () => healService(world));
     let isLost = false;
     world.onSend = (frame) => {
       if (isLost || frame.body.kind !== answer) return frame;
@@ -139,8 +139,8 @@ await t.test("an answer that never comes costs one timeout of its step", (t) => 
 await t.test("a pair goes back to its preferred quorum service when that has stayed", (t) => {
   const world = written();
   at(world, 1_000, () => cutService(world, "q1"));
-  at(world, 1_000, () => mendService(world, "q2"));
-  at(world, 4_000, () => mendService(world, "q1"));
+  at(world, 1_000, () => healService(world, "q2"));
+  at(world, 4_000, () => healService(world, "q1"));
   runTo(world, 13_000);
   t.equal(world.hosts.a.core.peek().page.arbiter?.service, "q2", "it has not stayed for 10 s");
   runTo(world, 16_000);

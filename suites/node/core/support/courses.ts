@@ -7,10 +7,10 @@ import {
   boot,
   close,
   cutService,
+  healService,
   inputEvery,
   kill,
   lackedByPeer,
-  mendService,
   openAll,
   stand,
 } from "./world.ts";
@@ -76,7 +76,7 @@ export function split(world: World): World {
     cut(world);
   });
   at(world, 11_000, () => ask(world, "b", FORCE));
-  at(world, 11_500, () => mendService(world));
+  at(world, 11_500, () => healService(world));
   at(world, 13_000, () => openAll(world));
   return world;
 }
@@ -106,19 +106,19 @@ export function answersOf(world: World, host: Host): readonly string[] {
   );
 }
 
-export const AT_PAR = {
+export const IN_SYNC = {
   ...{ right: "open", durableRight: "open" },
   ...{ derived: "duplex", session: true },
 } as const;
-export const RUNS_ALONE = {
+export const RUNS_STANDALONE = {
   ...{ right: "sole", durableRight: "sole" },
   ...{ running: true, intake: true },
 } as const;
 
 /** `a` serves and `b` backs it; writes may be under way. */
-export function isAtPar(t: Test, world: World): void {
-  t.match(stand(world, "a"), { ...AT_PAR, running: true, intake: true, barred: null }, "a serves");
-  t.match(stand(world, "b"), { ...AT_PAR, running: false, barred: null }, "b backs it");
+export function isInSync(t: Test, world: World): void {
+  t.match(stand(world, "a"), { ...IN_SYNC, running: true, intake: true, barred: null }, "a serves");
+  t.match(stand(world, "b"), { ...IN_SYNC, running: false, barred: null }, "b backs it");
 }
 
 /** `name` serves, backed by the other, and both hold the same. */

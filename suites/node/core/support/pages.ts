@@ -22,7 +22,7 @@ export function pagesOf(world: World, name: Host): readonly Page[] {
 }
 
 /** The slot that was written last cannot be read any more. */
-export function rotNewest(world: World, name: Host, pages: readonly Page[]): void {
+export function corruptNewest(world: World, name: Host, pages: readonly Page[]): void {
   const older = pages.at(-2);
   if (older === undefined) throw new Error("both slots were written");
   world.hosts[name].disk.page = older;

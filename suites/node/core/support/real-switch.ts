@@ -43,7 +43,7 @@ export function addSwitch(world: World, isHeard = true): RealSwitch {
   return {
     state,
     resets,
-    followed: () => state.vms.get("vm1")?.followed?.way?.host,
+    followed: () => state.vms.get("vm1")?.followed?.path?.host,
     lose(name) {
       const { switchConn: conn } = world.hosts[name];
       stepSwitch(state, { kind: "host-down", nowUs: world.now * 1_000, conn });

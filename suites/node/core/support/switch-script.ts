@@ -96,7 +96,7 @@ function step(scene: Scene, side: Side, content: Content): readonly string[] {
   const prefix = scene.sides.length > 1 ? `${side.name} ` : "";
   return effects.flatMap((effect) => {
     if (effect.kind === "send-trunk") side.said.push(effect);
-    const line = lineOf(effect, prefix !== "");
+    const line = forkOf(effect, prefix !== "");
     return line === "" ? [] : [prefix + line];
   });
 }
@@ -192,7 +192,7 @@ function hostFrame({ site }: Side, host: string, verb: string, words: readonly s
 const client = (session: number): number => Math.floor(session / 16);
 
 /** @param isFull with the ways of announcements and the routes of positions */
-function lineOf(effect: SwitchEffect, isFull: boolean): string {
+function forkOf(effect: SwitchEffect, isFull: boolean): string {
   switch (effect.kind) {
     case "send-host":
       return `${effect.conn === 1 ? "a" : "b"} < ${frameLine(effect.frame, isFull)}`;

@@ -41,7 +41,7 @@ export interface TwoSites {
   /** The VM answers with so many bytes. */
   ask(session: SessionId, bytes: number): void;
   cutTrunk(): void;
-  mendTrunk(): void;
+  healTrunk(): void;
 }
 
 /** @param trunkRate bytes that the trunk carries in a millisecond; `lanRate`: the link of `a` */
@@ -69,7 +69,7 @@ export function twoSites(trunkRate: number, lanRate = trunkRate): TwoSites {
     after(world, 20, tick);
   };
   tick();
-  pair.mendTrunk();
+  pair.healTrunk();
   runTo(world, 500);
   return {
     ...pair,
@@ -102,7 +102,7 @@ function createWires(world: World, rates: Readonly<Record<"trunk" | "lan", numbe
   };
 }
 
-interface SwitchPair extends Pick<TwoSites, "got" | "reset" | "sent" | "cutTrunk" | "mendTrunk"> {
+interface SwitchPair extends Pick<TwoSites, "got" | "reset" | "sent" | "cutTrunk" | "healTrunk"> {
   happen(site: Site, event: Event): void;
 }
 
@@ -148,7 +148,7 @@ function switchPair(wires: Wires, toHost: (frame: FromSwitch) => void): SwitchPa
       isCut = true;
       for (const site of SITES) happen(site, { kind: "trunk-down", conn: trunk });
     },
-    mendTrunk() {
+    healTrunk() {
       trunk += 1;
       isCut = false;
       for (const site of SITES) wires.clear(site);

@@ -26,7 +26,12 @@ const STEP_US = 2_500_000;
 /** An operator who forces a boot overrides the rights, and may give up acknowledged writes. */
 const VOID_AFTER_FORCE = ["one-right", "one-grant", "no-lost-ack", "peer-current"] as const;
 /** The shadow disk has valid checksums, so the invariants cannot tell that a block is corrupt. */
-const VOID_AFTER_ROT = ["intent-first", "no-lost-ack", "peer-current", "epoch-order"] as const;
+const VOID_AFTER_CORRUPTION = [
+  "intent-first",
+  "no-lost-ack",
+  "peer-current",
+  "epoch-order",
+] as const;
 
 const byWorld = new WeakMap<World, WorldInvariants>();
 
@@ -90,7 +95,7 @@ class WorldInvariants {
     for (const name of HOSTS) {
       const { disk } = this.#world.hosts[name];
       const shadow = this.#shadows[name];
-      if (disk.rotten.size > 0) allowViolations(this.#world, ...VOID_AFTER_ROT);
+      if (disk.rotten.size > 0) allowViolations(this.#world, ...VOID_AFTER_CORRUPTION);
       if (!shadow.equals(disk)) this.watch.replaced(name, shadow.load(disk));
     }
   }

@@ -145,7 +145,7 @@ export function cutService(world: World, service: Service = "q1"): void {
   }
 }
 
-export function mendService(world: World, service: Service = "q1"): void {
+export function healService(world: World, service: Service = "q1"): void {
   world.servicesUp.add(service);
   for (const name of HOSTS) connectService(world, world.hosts[name], service);
 }

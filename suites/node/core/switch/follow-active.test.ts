@@ -19,7 +19,7 @@ import {
   written,
 } from "../support/courses.ts";
 import { addSwitch } from "../support/real-switch.ts";
-import { boot, cutService, inputEvery, mendService, openAll, stand } from "../support/world.ts";
+import { boot, cutService, healService, inputEvery, openAll, stand } from "../support/world.ts";
 import { allowViolations } from "../support/world-invariants.ts";
 import { at, blankDisk, createWorld, HOSTS, type Host, runTo } from "../support/world-state.ts";
 
@@ -139,7 +139,7 @@ for (const isStoreNew of [false, true]) {
       const store = { cluster: "c", service: "q1", records: [], instance: "f".repeat(32) };
       cutService(world);
       world.services.q1 = createQuorumService({ ...store, confirmAfterRestart: false });
-      mendService(world);
+      healService(world);
     }
     for (const name of HOSTS) boot(world, name);
     openAll(world);

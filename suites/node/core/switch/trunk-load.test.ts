@@ -25,7 +25,7 @@ await t.test("a large reply is said twice at most when the trunk blinks", (t) =>
   runTo(world, 700);
   bed.cutTrunk();
   runTo(world, 720);
-  bed.mendTrunk();
+  bed.healTrunk();
   runTo(world, 1_500);
   bed.ask(EIGHT, 3);
   runTo(world, 1_600);

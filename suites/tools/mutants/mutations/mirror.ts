@@ -35,7 +35,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: COMPLETE,
-        find: "isOverPeer(host) ? mirror.lastWrite",
+        find: "isRedirected(host) ? mirror.lastWrite",
         replace: 'host.vm.kind === "running" ? mirror.lastWrite',
       },
     ],

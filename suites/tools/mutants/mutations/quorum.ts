@@ -18,7 +18,7 @@ export const QUORUM_MUTATIONS: readonly Mutation[] = [
       why: "The active host must lose its peer and its clients, but not the quorum service",
       suite: "suites/chaos/grey-links.test.ts",
     },
-    edits: [{ file: PRE_VOTE, find: "!lan.isDoubtful || ", replace: "lan.silentFor >= 0 || " }],
+    edits: [{ file: PRE_VOTE, find: "!lan.hasMissedProbe || ", replace: "lan.silentFor >= 0 || " }],
   },
   {
     name: "the quorum service grants before it persists",

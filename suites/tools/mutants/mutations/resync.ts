@@ -165,9 +165,9 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: RECONNECT,
-        find: '  if (areSole) return { kind: "split-brain", row: isHeld || losers.length > 0 ? "D5" : "D6" };\n',
+        find: '  if (areStandalone) return { kind: "split-brain", row: isHeld || losers.length > 0 ? "D5" : "D6" };\n',
         replace:
-          '  if (areSole) return { kind: "resync", row: "D7", source: low.host, isFull: false };\n',
+          '  if (areStandalone) return { kind: "resync", row: "D7", source: low.host, isFull: false };\n',
       },
     ],
   },

@@ -201,8 +201,9 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/pair/state/context.ts",
-        find: "return POWER[pageNext.right] < POWER[page.right] ? pageNext.right : page.right;",
-        replace: "return POWER[pageNext.right] < POWER[page.right] ? page.right : pageNext.right;",
+        find: "return RIGHT_RANK[pageNext.right] < RIGHT_RANK[page.right] ? pageNext.right : page.right;",
+        replace:
+          "return RIGHT_RANK[pageNext.right] < RIGHT_RANK[page.right] ? page.right : pageNext.right;",
       },
     ],
   },

@@ -6,7 +6,7 @@
 import t from "tap";
 import { createQuorumService } from "../../../../../node/core/quorum/service.ts";
 import { ask, codesOf, cut, die, isDuplex, locked, written } from "../../support/courses.ts";
-import { close, cutService, inputEvery, mendService, open, stand } from "../../support/world.ts";
+import { close, cutService, healService, inputEvery, open, stand } from "../../support/world.ts";
 import { at, createWorld, runTo, type World } from "../../support/world-state.ts";
 
 await t.test("a grant that both hosts know of is not given again by a store set back", (t) => {
@@ -24,7 +24,7 @@ await t.test("a grant that both hosts know of is not given again by a store set 
   world.services.q1 = createQuorumService({
     ...{ cluster: "c", service: "q1", instance, records: [image], confirmAfterRestart: false },
   });
-  at(world, 2_100, () => mendService(world));
+  at(world, 2_100, () => healService(world));
   runTo(world, 5_000);
   t.match(stand(world, "a"), { right: "sole", intake: true }, "a serves");
   t.match(stand(world, "b"), { right: "open", running: false }, "and b does not");
@@ -141,7 +141,7 @@ await t.test("a session opened anew amid a boot gives the VM to no second host",
   at(world, 10_000, () => {
     world.delay = () => 0.3;
   });
-  at(world, 16_000, () => mendService(world));
+  at(world, 16_000, () => healService(world));
   runTo(world, 22_000);
   isDuplex(t, world, "b");
   t.end();

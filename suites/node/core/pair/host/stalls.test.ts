@@ -14,7 +14,7 @@ import {
   watchTwice,
   written,
 } from "../../support/courses.ts";
-import { boot, cutService, inputEvery, mendService, openAll, stand } from "../../support/world.ts";
+import { boot, cutService, healService, inputEvery, openAll, stand } from "../../support/world.ts";
 import {
   at,
   createWorld,
@@ -120,7 +120,7 @@ for (const isBack of [false, true]) {
       inputEvery(world, 1_000, 30_000, 50);
       at(world, 2_000, () => cutService(world));
       standStill(world, "a", 6_000, 20_000);
-      if (isBack) at(world, 9_000, () => mendService(world));
+      if (isBack) at(world, 9_000, () => healService(world));
       at(world, 15_000, () => ask(world, "b", FORCE));
       runTo(world, 16_000);
       t.match(stand(world, "b"), { right: "sole", running: true, intake: true }, "b serves");

@@ -3,7 +3,7 @@
  * Method: as lockstep/progress.test.ts; each host's hello names an engine of its own. Times are milliseconds of virtual time.
  */
 import t from "tap";
-import { unlikeness } from "../../../../../node/core/pair/lockstep/compatibility.ts";
+import { describeIncompatibility } from "../../../../../node/core/pair/lockstep/compatibility.ts";
 import { answersOf, ask, codesOf, die, isDuplex, written } from "../../support/courses.ts";
 import { blocksOf, inputEvery, openAll, restart, stand } from "../../support/world.ts";
 import { at, createWorld, MACHINE, runTo, type World } from "../../support/world-state.ts";
@@ -11,11 +11,11 @@ import { at, createWorld, MACHINE, runTo, type World } from "../../support/world
 /** As after the package of one host was replaced by a newer one. */
 function unlike(): World {
   const world = createWorld();
-  beUnlike(world);
+  makeIncompatible(world);
   return written(world);
 }
 
-function beUnlike(world: World): void {
+function makeIncompatible(world: World): void {
   world.onSend = (frame, from) => {
     const { body } = frame;
     if (body.kind !== "hello") return frame;
@@ -33,10 +33,13 @@ function isLocked(world: World): boolean {
 }
 
 await t.test("what differs is named with both values, a hash by its beginning", (t) => {
-  t.equal(unlikeness(MACHINE, { ...MACHINE }), null);
+  t.equal(describeIncompatibility(MACHINE, { ...MACHINE }), null);
   const [here, peer] = ["0123456789abcdef".repeat(4), "f".repeat(64)];
   t.equal(
-    unlikeness({ ...MACHINE, guest: here }, { ...MACHINE, guest: peer, processor: "arm64" }),
+    describeIncompatibility(
+      { ...MACHINE, guest: here },
+      { ...MACHINE, guest: peer, processor: "arm64" },
+    ),
     "lockstep needs matching hosts: guest 0123456789ab… here and ffffffffffff… at the peer, processor family p here and arm64 at the peer",
   );
   t.end();
@@ -58,7 +61,7 @@ await t.test("a standby that comes back with another engine leaves the VM at Lev
   at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
   runTo(world, 2_000);
   t.ok(isLocked(world), "in lockstep");
-  beUnlike(world);
+  makeIncompatible(world);
   at(world, 2_000, () => die(world, "b"));
   at(world, 3_000, () => restart(world, "b"));
   at(world, 3_005, () => openAll(world));

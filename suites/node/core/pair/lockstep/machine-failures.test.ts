@@ -19,10 +19,10 @@ import {
   close,
   completeOf,
   cutService,
+  healService,
   input,
   inputEvery,
   lackedBy,
-  mendService,
   openAll,
   restart,
   stand,
@@ -224,7 +224,7 @@ await t.test("what both disks hold is not sent again when lockstep has ended", (
     isDead = true;
     die(world, "a");
   };
-  at(world, 2_500, () => mendService(world));
+  at(world, 2_500, () => healService(world));
   runTo(world, 4_000);
   t.match(stand(world, "b"), { right: "sole", running: true, intake: true });
   const { 0: to, 1: from } = blocksOf(world, "b");

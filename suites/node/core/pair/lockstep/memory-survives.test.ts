@@ -7,8 +7,8 @@ import { ask, cut, die, isDuplex, NO_SERVICE, written } from "../../support/cour
 import {
   boot,
   cutService,
+  healService,
   inputEvery,
-  mendService,
   openAll,
   restart,
   stand,
@@ -65,7 +65,7 @@ await t.test("clients keep their sessions when an elected runner returns with th
   inputEvery(world, 1_000, 12_000, 50);
   at(world, 2_000, () => cutService(world));
   at(world, 5_000, () => die(world, "a"));
-  at(world, 7_000, () => mendService(world));
+  at(world, 7_000, () => healService(world));
   at(world, 7_500, () => boot(world, "a"));
   at(world, 7_505, () => openAll(world));
   runTo(world, 14_000);
@@ -104,7 +104,7 @@ await t.test("no VM waits for a service that is gone again", (t) => {
   inputEvery(world, 1_000, 12_000, 50);
   at(world, 2_000, () => cutService(world));
   at(world, 5_000, () => die(world, "a"));
-  at(world, 7_000, () => mendService(world));
+  at(world, 7_000, () => healService(world));
   at(world, 7_500, () => boot(world, "a"));
   at(world, 7_503, () => cutService(world));
   at(world, 7_505, () => openAll(world));

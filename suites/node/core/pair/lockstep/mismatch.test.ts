@@ -9,8 +9,8 @@ import { answersOf, ask, codesOf, die, isDuplex, watchAnswers } from "../../supp
 import {
   close,
   cutService,
+  healService,
   input,
-  mendService,
   openAll,
   restart,
   stand,
@@ -325,7 +325,7 @@ await t.test("an operator whose word nobody grants is told to ask again", (t) =>
   runTo(world, 6_000);
   standsStill(t, world, HOSTS);
   t.same(answersOf(world, "a"), ["level accepted", "level done", ...RESOLVE_REFUSED]);
-  mendService(world);
+  healService(world);
   runTo(world, 8_000);
   ask(world, "a", { op: "resolve", keep: "b", damaged: false });
   runTo(world, 12_000);

@@ -12,9 +12,9 @@ import {
   boot,
   close,
   cutService,
+  healService,
   input,
   inputEvery,
-  mendService,
   open,
   openAll,
   stand,
@@ -60,7 +60,7 @@ await t.test("an epoch that takes longer than a silence on its way completes", (
   at(world, 2_000, () => input(world));
   inputEvery(world, 2_100, 3_000, 50);
   runTo(world, 10_000);
-  t.notOk(world.hosts.a.core.peek().isOwing, "every write is on both disks");
+  t.notOk(world.hosts.a.core.peek().hasPendingWrites, "every write is on both disks");
   isDuplex(t, world, "a");
   t.end();
 });
@@ -112,7 +112,7 @@ await t.test("stored differently while the arbiter is away for a moment", (t) =>
   };
   at(world, 3_000, () => cutService(world));
   at(world, 3_100, () => input(world));
-  at(world, 7_000, () => mendService(world));
+  at(world, 7_000, () => healService(world));
   runTo(world, 11_900);
   t.equal(changed, 12);
   t.notOk(isUnproven, "write 12 is not answered to the client while only `a` has it");
@@ -230,7 +230,7 @@ await t.test("stored differently, and the link breaks as the write is sent again
     if (changed > 0 && !wasAlone && completed >= changed && own !== other) {
       if (!isUnproven) {
         die(world, "a");
-        mendService(world);
+        healService(world);
       }
       isUnproven = true;
     }
@@ -295,7 +295,7 @@ await t.test("the standby's machine writes other bytes, ahead of the runner's", 
   world.sumOf = (name, entry) =>
     name === "b" && spoilt.number > 0 && world.now < 4_000 ? -entry : entry;
   world.runTime = (name) => (name === "a" ? 10 : 0.1);
-  const unproven = killUnproven(world, spoilt, () => mendService(world));
+  const unproven = killUnproven(world, spoilt, () => healService(world));
   at(world, 3_000, () => cutService(world));
   at(world, 3_100, () => input(world));
   runTo(world, 11_900);

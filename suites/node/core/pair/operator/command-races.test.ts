@@ -20,9 +20,9 @@ import {
   boot,
   close,
   cutService,
+  healService,
   inputEvery,
   kill,
-  mendService,
   openAll,
   restart,
   stand,
@@ -213,7 +213,7 @@ await t.test("an elected host follows the peer that was booted by force in its a
   at(world, 5_000, () => ask(world, "b", FORCE));
   inputEvery(world, 5_500, 6_000, 100);
   at(world, 7_000, () => {
-    mendService(world);
+    healService(world);
     boot(world, "a");
   });
   at(world, 7_005, () => openAll(world));

@@ -10,10 +10,10 @@ import {
   close,
   completeOf,
   cutService,
+  healService,
   inputEvery,
   kill,
   lackedBy,
-  mendService,
   openAll,
   restart,
   stand,
@@ -170,7 +170,7 @@ await t.test("a copy is booted by force, and the peer that comes back follows it
   t.match(world.hosts.b.disk.page?.hold, { kind: "force", wallMs: 1 });
   t.ok(codesOf(world).includes("forced"), "and an alert");
   at(world, 4_200, () => {
-    mendService(world);
+    healService(world);
     restart(world, "a");
   });
   at(world, 4_205, () => openAll(world));
@@ -246,7 +246,7 @@ for (const [told, keep] of [
     const loser = keep === "a" ? "b" : "a";
     let wasUnsaved = false;
     at(world, 5_000, () => {
-      mendService(world);
+      healService(world);
       ask(world, told, { op: "resolve", keep, damaged: false });
     });
     world.afterEach = () => {
@@ -278,7 +278,7 @@ await t.test("a word given without a session waits for one", (t) => {
     for (const way of WAYS) close(world, way);
   });
   at(world, 5_000, () => {
-    mendService(world);
+    healService(world);
     ask(world, "b", { op: "resolve", keep: "a", damaged: false });
   });
   runTo(world, 6_000);

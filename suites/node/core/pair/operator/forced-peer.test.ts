@@ -4,7 +4,7 @@
  */
 import t from "tap";
 import { ask, die, FORCE, isDuplex, keep, watchTwice, written } from "../../support/courses.ts";
-import { boot, cutService, inputEvery, mendService, openAll, stand } from "../../support/world.ts";
+import { boot, cutService, healService, inputEvery, openAll, stand } from "../../support/world.ts";
 import { at, runTo } from "../../support/world-state.ts";
 
 for (const fate of ["is cut off from its peer", "has died since"] as const) {
@@ -16,7 +16,7 @@ for (const fate of ["is cut off from its peer", "has died since"] as const) {
     t.match(stand(world, "a"), { right: "elected", running: true });
     at(world, 5_000, () => die(world, "a"));
     at(world, 6_000, () => ask(world, "b", FORCE));
-    at(world, 7_000, () => mendService(world));
+    at(world, 7_000, () => healService(world));
     inputEvery(world, 7_500, 8_500, 50);
     runTo(world, 9_000);
     t.match(stand(world, "b"), { right: "sole", running: true, intake: true }, "b serves");

@@ -18,9 +18,9 @@ import {
 import {
   boot,
   cutService,
+  healService,
   inputEvery,
   kill,
-  mendService,
   openAll,
   restart,
   stand,
@@ -185,7 +185,7 @@ await t.test(
       die(world, "a");
     });
     at(world, 3_000, () => ask(world, "b", FORCE));
-    at(world, 4_000, () => mendService(world));
+    at(world, 4_000, () => healService(world));
     inputEvery(world, 4_500, 40_000, 50);
     at(world, 30_000, () => boot(world, "a"));
     runTo(world, 40_000);

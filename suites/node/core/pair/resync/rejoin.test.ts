@@ -16,10 +16,10 @@ import {
   boot,
   close,
   completeOf,
+  healService,
   inputEvery,
   kill,
   lackedBy,
-  mendService,
   openAll,
   restart,
   stand,
@@ -209,7 +209,7 @@ await t.test("an answer of another service is not taken for the one that was ask
   const world = createWorld();
   for (const host of HOSTS) boot(world, host);
   at(world, 250, () => {
-    mendService(world, "q2");
+    healService(world, "q2");
     world.serviceDelays.set("q1", 500);
   });
   at(world, 400, () => openAll(world));

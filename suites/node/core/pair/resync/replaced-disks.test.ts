@@ -4,7 +4,7 @@
  * milliseconds of virtual time.
  */
 import t from "tap";
-import { isAtPar, RUNS_ALONE, written } from "../../support/courses.ts";
+import { isInSync, RUNS_STANDALONE, written } from "../../support/courses.ts";
 import {
   blocksOf,
   close,
@@ -39,12 +39,12 @@ await t.test("a disk once found to be an old image counts again only after a ful
   for (const time of [2_005, 3_005, 4_005]) at(world, time, () => openAll(world));
   at(world, 5_000, () => input(world));
   runTo(world, 2_900);
-  isAtPar(t, world);
+  isInSync(t, world);
   runTo(world, 3_990);
   t.match(stand(world, "b"), { right: "none", durableRight: "none", running: false });
-  t.match(stand(world, "a"), RUNS_ALONE);
+  t.match(stand(world, "a"), RUNS_STANDALONE);
   runTo(world, 7_000);
-  isAtPar(t, world);
+  isInSync(t, world);
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
   const verdicts = world.notes.flatMap(({ time, note }) =>
     time > 3_000 && note.what === "session" && note.state === "open" ? [note.verdict] : [],
@@ -75,7 +75,7 @@ for (const [victim, other] of [
     });
     inputEvery(world, 2_600, 5_000, 300);
     runTo(world, 1_490);
-    isAtPar(t, world);
+    isInSync(t, world);
     runTo(world, 4_500);
     const alone = { right: "sole", durableRight: "sole" };
     t.match(stand(world, other), alone, `${other} is alone`);
@@ -92,7 +92,7 @@ for (const [victim, other] of [
       for (const way of WAYS) close(world, way, "b");
     });
     runTo(world, 7_000);
-    t.match(stand(world, "b"), RUNS_ALONE, "b boots from its own copy");
+    t.match(stand(world, "b"), RUNS_STANDALONE, "b boots from its own copy");
     t.ok(owed.size > 3, `${owed.size} blocks were written completely`);
     t.same(lackedBy(world, "b", owed), [], "with every write that was complete");
     return t.end();
@@ -115,7 +115,7 @@ for (const how of ["blank", "unreadable"] as const) {
       at(world, 2_005, () => openAll(world));
       inputEvery(world, 2_100, 6_000, 300);
       runTo(world, 5_000);
-      isAtPar(t, world);
+      isInSync(t, world);
       const before = stand(world, "a").completed;
       runTo(world, 7_500);
       t.ok(stand(world, "a").completed > before, "inputs complete");
@@ -140,7 +140,7 @@ await t.test("when the preferred host cannot boot, the peer takes over", (t) => 
   at(world, 3_005, () => openAll(world));
   runTo(world, 4_900);
   t.match(stand(world, "a"), { running: false, barred: "bad-block" });
-  t.match(stand(world, "b"), RUNS_ALONE, "b serves alone");
+  t.match(stand(world, "b"), RUNS_STANDALONE, "b serves alone");
   t.end();
 });
 
@@ -153,7 +153,7 @@ await t.test("a rotten block found at a boot at par is taken from the peer", (t)
   });
   at(world, 3_005, () => openAll(world));
   runTo(world, 8_000);
-  isAtPar(t, world);
+  isInSync(t, world);
   t.notOk(world.hosts.a.disk.rotten.has(3), "it is whole again");
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
   const codes = world.notes.flatMap(({ note }) => (note.what === "alert" ? [note.code] : []));
@@ -191,7 +191,7 @@ await t.test("a write that the peer stored differently never completes on the pe
   t.notOk(isUnproven, "with a peer it stays incomplete");
   t.ok(wasAlone, "a went on alone");
   t.ok(stand(world, "a").completed >= 20, "alone it completes");
-  isAtPar(t, world);
+  isInSync(t, world);
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "the resync made them equal");
   t.end();
 });

@@ -5,9 +5,9 @@
 import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
 import type { MachineResult } from "../../../../node/core/machine/entry.ts";
 import type { ReleasedOutput } from "./ledger.ts";
-import { type Finding, type HostLook, type PairLook, peerIn } from "./look.ts";
+import { type Finding, type HostView, type PairView, peerIn } from "./view.ts";
 
-interface Told {
+interface MachineSums {
   readonly boot: RandomId;
   /** By entry, in their order. */
   readonly sums: Map<number, number>;
@@ -22,14 +22,14 @@ const KEPT_MAX = 8_192;
 /** Above the pages of any machine. */
 const PAGES = 2_048;
 
-export class SumBook {
-  readonly #told = new Map<string, Told>();
+export class MachineChecksums {
+  readonly #machines = new Map<string, MachineSums>();
 
   note(name: string, { id }: VmBoot, { chains, pages }: MachineResult): void {
-    const known = this.#told.get(name);
-    const told: Told =
+    const known = this.#machines.get(name);
+    const told: MachineSums =
       known?.boot === id ? known : { boot: id, sums: new Map(), pages: new Map(), last: 0 };
-    this.#told.set(name, told);
+    this.#machines.set(name, told);
     for (const { i, sum } of chains) {
       told.sums.set(i, sum);
       told.last = i;
@@ -44,10 +44,10 @@ export class SumBook {
   }
 
   /** Compares this result with the other machine's for the same entries. */
-  equalRule(look: PairLook, name: string, { chains, pages }: MachineResult): Finding {
-    const other = peerIn(look, name);
-    const [own, theirs] = [this.#told.get(name), this.#told.get(other?.name ?? "")];
-    if (own === undefined || theirs?.boot !== own.boot || !isInLockstep(look)) return null;
+  equalRule(view: PairView, name: string, { chains, pages }: MachineResult): Finding {
+    const other = peerIn(view, name);
+    const [own, theirs] = [this.#machines.get(name), this.#machines.get(other?.name ?? "")];
+    if (own === undefined || theirs?.boot !== own.boot || !isInLockstep(view)) return null;
     const differs = chains.find(({ i, sum }) => (theirs.sums.get(i) ?? sum) !== sum);
     if (differs !== undefined) return `after entry ${differs.i} the machines differ`;
     const page = pages.find(
@@ -60,15 +60,15 @@ export class SumBook {
 
   /** The host has a new machine, whose earlier state was copied. */
   forget(name: string): void {
-    this.#told.delete(name);
+    this.#machines.delete(name);
   }
 
-  releaseRule(look: PairLook, { name, peek }: HostLook, output: ReleasedOutput | null): Finding {
+  releaseRule(view: PairView, { name, peek }: HostView, output: ReleasedOutput | null): Finding {
     const lockstep = peek?.lockstep;
     if (output === null || lockstep?.role !== "runner" || !lockstep.isOn) return null;
-    const standby = peerIn(look, name);
-    const own = this.#told.get(name);
-    const other = this.#told.get(standby?.name ?? "");
+    const standby = peerIn(view, name);
+    const own = this.#machines.get(name);
+    const other = this.#machines.get(standby?.name ?? "");
     if (standby?.peek?.lockstep?.role !== "standby" || other?.boot !== own?.boot) return null;
     const { cause } = output;
     const [mine, theirs] = [own?.sums.get(cause), other?.sums.get(cause)];
@@ -81,9 +81,9 @@ export class SumBook {
 }
 
 /** Both follow one log, and each writes its own copy. */
-function isInLockstep({ hosts }: PairLook): boolean {
+function isInLockstep({ hosts }: PairView): boolean {
   const roles = hosts.map(({ peek }) => peek?.lockstep ?? null);
-  const runner = roles.find((lockstep) => lockstep?.role === "runner");
+  const active = roles.find((lockstep) => lockstep?.role === "runner");
   const standby = roles.find((lockstep) => lockstep?.role === "standby");
-  return runner?.isOn === true && standby?.boot.id === runner.boot.id;
+  return active?.isOn === true && standby?.boot.id === active.boot.id;
 }

@@ -30,7 +30,7 @@ const BACKLOG = 4_096;
 /** The identity that this process presents in every handshake. */
 export type Self = Omit<Hello, "path">;
 
-export interface GreetedServerOptions {
+export interface HandshakeServerOptions {
   readonly endpoint: Endpoint;
   readonly self: Self;
   readonly kind: MessageKind;
@@ -45,13 +45,15 @@ export interface GreetedServerOptions {
   refused(why: string): void;
 }
 
-export interface GreetedServer {
+export interface HandshakeServer {
   /** Closes every connection, including pending ones, and stops listening. */
   close(): void;
 }
 
 /** @throws EndProcess addressTaken when the address cannot be bound */
-export async function listenGreeted(options: GreetedServerOptions): Promise<GreetedServer> {
+export async function listenWithHandshake(
+  options: HandshakeServerOptions,
+): Promise<HandshakeServer> {
   const http = createServer({ maxHeaderSize: HELLO_BYTES_MAX, noDelay: true });
   const sockets = new WebSocketServer({
     noServer: true,
@@ -93,7 +95,7 @@ export async function listenGreeted(options: GreetedServerOptions): Promise<Gree
       return;
     }
     sockets.handleUpgrade(request, socket, head, (ws) => {
-      greet(ws, request.socket, options, { leave, turnAway });
+      handshake(ws, request.socket, options, { leave, turnAway });
     });
   });
   await listen(http, options.endpoint);
@@ -110,10 +112,10 @@ interface Pending {
   readonly turnAway: (socket: Duplex, why: string) => void;
 }
 
-function greet(
+function handshake(
   ws: WebSocket,
   socket: Socket,
-  options: GreetedServerOptions,
+  options: HandshakeServerOptions,
   { leave, turnAway }: Pending,
 ): void {
   const onError = (): void => turnAway(socket, "malformed");
@@ -142,7 +144,7 @@ function greet(
   });
 }
 
-function judge(text: string, { self, admit }: GreetedServerOptions): Parsed<Hello> {
+function judge(text: string, { self, admit }: HandshakeServerOptions): Parsed<Hello> {
   const hello = parseHello(text);
   if (!hello.ok) return hello;
   if (!isSameSecret(hello.value.secret, self.secret)) return { ok: false, why: "wrong secret" };

@@ -5,7 +5,7 @@ import type { Instant } from "../../../../node/core/units.ts";
 import type { Micros } from "../../../record/types.ts";
 import type { DiskImage } from "./disk-image.ts";
 
-export interface HostLook {
+export interface HostView {
   readonly name: string;
   /** State after its last step; null: no process. */
   readonly peek: HostPeek | null;
@@ -13,13 +13,13 @@ export interface HostLook {
   readonly clock: { read(at: Micros): Instant; when(instant: Instant): number };
   readonly image: DiskImage;
   /** The disk was damaged or replaced and is not yet resynced, so its contents are not checked. */
-  readonly isForeign: boolean;
+  readonly isUntrusted: boolean;
 }
 
-export interface PairLook {
+export interface PairView {
   readonly now: Micros;
   /** In host order. */
-  readonly hosts: readonly HostLook[];
+  readonly hosts: readonly HostView[];
   /** Durable record of a service for the VM; null: it has none. */
   readonly record: (service: string) => QuorumRecord | null;
 }
@@ -31,17 +31,17 @@ export type Finding = string | null;
  * The host accepts input on its own authority. Lockstep is excluded, because there output waits for
  * the standby (`output-rule`, `later-holder`).
  */
-export function takesIn(host: HostLook, now: Micros): boolean {
-  return host.peek?.lockstep?.isOn !== true && mayTakeIn(host, now);
+export function acceptsInput(host: HostView, now: Micros): boolean {
+  return host.peek?.lockstep?.isOn !== true && mayAcceptInput(host, now);
 }
 
 /** The host may accept input, under a lease or standalone, including in lockstep. */
-export function mayTakeIn({ peek, clock }: HostLook, now: Micros): boolean {
+export function mayAcceptInput({ peek, clock }: HostView, now: Micros): boolean {
   return peek?.running === true && peek.mayIntake(clock.read(now));
 }
 
-export function peerIn(look: PairLook, name: string): HostLook | null {
-  for (const host of look.hosts) if (host.name !== name) return host;
+export function peerIn(view: PairView, name: string): HostView | null {
+  for (const host of view.hosts) if (host.name !== name) return host;
   return null;
 }
 
@@ -49,20 +49,20 @@ export function peerIn(look: PairLook, name: string): HostLook | null {
  * The standby that could take over from memory, or null. It remains one until it learns that
  * lockstep ended or the active host is durably standalone (LS28).
  */
-export function successorOf(look: PairLook, runner: HostLook): LockstepPeek | null {
-  const { peek, name } = runner;
-  const standby = peerIn(look, name)?.peek?.lockstep;
+export function successorOf(view: PairView, active: HostView): LockstepPeek | null {
+  const { peek, name } = active;
+  const standby = peerIn(view, name)?.peek?.lockstep;
   if (standby?.role !== "standby" || peek?.running !== true) return null;
   if (standby.boot.id !== peek.vmBoot?.id) return null;
-  const isOn = peek.lockstep?.isOn === true || (standby.isOn && rightIn(runner) !== "sole");
+  const isOn = peek.lockstep?.isOn === true || (standby.isOn && rightIn(active) !== "sole");
   return isOn ? standby : null;
 }
 
 /** The persisted right; null without a page. */
-export function rightIn({ image }: HostLook): string | null {
+export function rightIn({ image }: HostView): string | null {
   return image.page()?.right ?? null;
 }
 
-export function isSomebodySole(hosts: readonly HostLook[]): boolean {
+export function isAnyStandalone(hosts: readonly HostView[]): boolean {
   return hosts.some((host) => rightIn(host) === "sole");
 }

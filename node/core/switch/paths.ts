@@ -2,7 +2,7 @@
 import type { HostId } from "../identity.ts";
 import { LAN_SILENCE_US } from "./contract.ts";
 import type { TrunkFrame } from "./frames.ts";
-import type { Out, Silence, SwitchState, Trunk, Way } from "./state.ts";
+import type { HostPath, Out, Silence, SwitchState, Trunk } from "./state.ts";
 
 export function newSilence(): Silence {
   return { us: 0, askedAtUs: 0, roundTripMs: 0 };
@@ -13,25 +13,25 @@ export function openLan(state: SwitchState, conn: number, host: HostId): void {
 }
 
 /** The path to a host over the trunk, created on first use. */
-export function trunkWay({ ways, conn, silence }: Trunk, host: HostId): Way {
-  const known = ways.get(host);
+export function trunkPath({ paths, conn, silence }: Trunk, host: HostId): HostPath {
+  const known = paths.get(host);
   if (known !== undefined) return known;
-  const way: Way = { host, via: "trunk", conn, heard: new Map(), silence };
-  ways.set(host, way);
-  return way;
+  const path: HostPath = { host, via: "trunk", conn, heard: new Map(), silence };
+  paths.set(host, path);
+  return path;
 }
 
 /** Direct links, oldest first, then the trunk. */
-export function waysOf(state: SwitchState, host: HostId): readonly Way[] {
-  const own = [...state.lan.values()].filter((way) => way.host === host);
-  const other = state.trunk?.ways.get(host);
+export function pathsTo(state: SwitchState, host: HostId): readonly HostPath[] {
+  const own = [...state.lan.values()].filter((path) => path.host === host);
+  const other = state.trunk?.paths.get(host);
   return other === undefined ? own : [...own, other];
 }
 
-export function isUsable({ silence }: Way): boolean {
+export function isUsable({ silence }: HostPath): boolean {
   return silence.us <= LAN_SILENCE_US;
 }
 
-export function tellTrunk({ trunk }: SwitchState, frame: TrunkFrame, out: Out): void {
+export function sendTrunk({ trunk }: SwitchState, frame: TrunkFrame, out: Out): void {
   if (trunk !== null) out.push({ kind: "send-trunk", conn: trunk.conn, frame });
 }
