@@ -64,6 +64,6 @@ async function start(given: ClusterOptions): Promise<Cluster> {
       : {}),
   };
   if (!usesContainers(options.bed)) return openCluster(options, process.env);
-  const { openRemoteCluster } = await import("./experiments/compose/remote-cluster.ts");
+  const { openRemoteCluster } = await import("./run/compose/remote-cluster.ts");
   return openRemoteCluster(options, process.env);
 }

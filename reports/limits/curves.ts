@@ -1,11 +1,32 @@
 /** A sweep checked against objectives: what `limits --json` prints and every other format shows. */
-import { milesOfRtt } from "../../harness/record/fibre.ts";
-import { type Answer, decide, type Judgement } from "./decision.ts";
-import { brokenRequirement, countedPoints, findLimit, fitLine, type Line, meets } from "./limit.ts";
-import { estimateOf, type Metric, type Objective, type Timed } from "./objective.ts";
-import { askedRtt, isUsable, type Measurement, measuredRtt, type Sweep } from "./sweep.ts";
+import type { Line } from "./limit.ts";
+import type { Estimate, Objective } from "./objective.ts";
+import type { Measurement, Sweep } from "./sweep.ts";
 
-interface Latency {
+export type Answer = "yes" | "no" | "undecided";
+
+export interface Judgement {
+  /** An objective, or a requirement of every sweep. */
+  readonly objective: string;
+  readonly answer: Answer;
+  /** In the objective's unit. Null for a requirement, or without samples. */
+  readonly estimate: Estimate | null;
+  /** The unused share of the objective's bound. Negative if it is missed. */
+  readonly margin: number | null;
+  /** Why the answer is undecided, or the requirement is broken. */
+  readonly why: string | null;
+}
+
+export const DOUBTS = {
+  few: "too few independent samples",
+  close: "the bound lies inside the confidence interval",
+  single: "one measurement, within 10 % of the bound",
+  short: "the test link was shorter than requested",
+  busy: "the machine was busy",
+  missing: "not measured",
+} as const;
+
+export interface Latency {
   readonly n: number;
   readonly p50: number | null;
   readonly p99: number | null;
@@ -70,130 +91,7 @@ export interface Findings {
   readonly dr: readonly Point[];
 }
 
-export function findingsOf(sweep: Sweep, objectives: readonly Objective[]): Findings {
-  const curves = sweep.levels.map((level) => curveOf(sweep, level, objectives));
-  const dr = (sweep.drMeasurements ?? []).map((point) => ({
-    ...pointOf(point, [], sweep.routeFactor),
-    meets: null,
-    answer: null,
-  }));
-  return { sweep, objectives, curves, dr };
-}
-
-export function curveOf(sweep: Sweep, level: number, objectives: readonly Objective[]): Curve {
-  const own = sweep.measurements.filter((point) => point.level === level);
-  // The point that was asked about stays first.
-  const measured = askedRtt(sweep) === null ? own.toSorted((a, b) => a.setRttMs - b.setRttMs) : own;
-  const points = measured.map((point) => pointOf(point, objectives, sweep.routeFactor));
-  // After a false failover writes are no longer mirrored, and so look fast.
-  const mirrored = points.filter((point) => point.usable && point.falseFailovers === 0);
-  const fitOf = (kind: "writeMs" | "requestMs"): Line | null =>
-    fitLine(
-      mirrored.flatMap((point) => {
-        const p50 = point[kind]?.p50 ?? null;
-        return p50 === null ? [] : [[point.rttMs, p50]];
-      }),
-    );
-  const fits = { fit: fitOf("writeMs"), requestFit: fitOf("requestMs") };
-  const curve = { level, points, ...fits, ...limitOf(measured, objectives, sweep.routeFactor) };
-  return { ...curve, decision: decisionOf(sweep, measured, objectives, curve) };
-}
-
 /** Whether the requests were seen to take longer with distance. */
 export function crossesLink({ requestFit }: Pick<Curve, "requestFit">): boolean {
   return (requestFit?.slope ?? 0) >= 0.5;
-}
-
-function decisionOf(
-  sweep: Sweep,
-  measured: readonly Measurement[],
-  objectives: readonly Objective[],
-  curve: Omit<Curve, "decision">,
-): Decision | null {
-  const asked = measured.find(({ setRttMs }) => setRttMs === askedRtt(sweep));
-  if (asked === undefined) return null;
-  const unsafe = measured.find(({ violations }) => violations.length > 0);
-  const judgement = { ...decide(unsafe ?? asked, objectives), holdsUpToRttMs: null };
-  if (judgement.answer !== "yes") return judgement;
-  if (sweep.isExternal === true && !crossesLink(curve)) {
-    const why = "the URL's requests were not seen to cross the link between the sites";
-    return { ...judgement, answer: "undecided", why };
-  }
-  if (countedPoints(measured).length < 2) return judgement;
-  // The last yes in an unbroken row, or the low end of the limit's interval.
-  const answers = curve.points.filter(({ usable }) => usable).sort((a, b) => a.rttMs - b.rttMs);
-  const firstOther = answers.findIndex(({ answer }) => answer !== "yes");
-  const confirmed = (firstOther < 0 ? answers.at(-1) : answers[firstOther - 1])?.rttMs ?? 0;
-  const holds = Math.max(measuredRtt(asked), confirmed, curve.limit?.low ?? 0);
-  return { ...judgement, holdsUpToRttMs: round(holds) };
-}
-
-function limitOf(
-  measured: readonly Measurement[],
-  objectives: readonly Objective[],
-  routeFactor: number,
-): Pick<Curve, "outcome" | "range" | "limit" | "breaksFirst" | "marginal"> {
-  const counted = countedPoints(measured);
-  const crossing = findLimit(counted, objectives);
-  if (crossing === null) {
-    return { outcome: "unknown", range: null, limit: null, breaksFirst: null, marginal: false };
-  }
-  const { value, low, high, objective: breaksFirst } = crossing;
-  const rtts = counted.map((point) => round(measuredRtt(point)));
-  const range = { from: Math.min(...rtts), to: Math.max(...rtts) };
-  if (value === Infinity) {
-    return { outcome: "beyond", range, limit: null, breaksFirst: null, marginal: low < value };
-  }
-  if (value === -Infinity) {
-    return {
-      outcome: "below",
-      range,
-      limit: null,
-      breaksFirst,
-      marginal: round(high) > range.from,
-    };
-  }
-  const limit = {
-    rttMs: round(value),
-    miles: round(milesOfRtt(value, routeFactor), 1),
-    low: round(Math.max(low, range.from)),
-    high: round(Math.min(high, range.to)),
-  };
-  return { outcome: "within", range, limit, breaksFirst, marginal: !Number.isFinite(high - low) };
-}
-
-function pointOf(point: Measurement, objectives: readonly Objective[], routeFactor: number): Point {
-  const { level: _level, writesMs, readsMs, requests, writesPerSecondAt32: _rate, ...rest } = point;
-  const value = (metric: Metric): number | null => {
-    const estimate = estimateOf(metric, point);
-    return estimate === null ? null : round(estimate.value);
-  };
-  const latency = (kind: Timed, n: number): Latency => ({
-    n,
-    p50: value({ kind, percentile: 50 }),
-    p99: value({ kind, percentile: 99 }),
-  });
-  const results = [brokenRequirement(point) === null, ...objectives.map((it) => meets(point, it))];
-  return {
-    ...rest,
-    rttMs: round(measuredRtt(point)),
-    miles: round(milesOfRtt(point.setRttMs, routeFactor), 1),
-    measuredMiles: round(milesOfRtt(measuredRtt(point), routeFactor), 1),
-    usable: isUsable(point),
-    writeMs: latency("write", writesMs.length),
-    readMs: latency("read", readsMs.length),
-    ...(requests && {
-      requestMs: { ...latency("request", requests.ms.length), failed: requests.failed },
-    }),
-    writesPerSecond: {
-      at1: value({ kind: "throughput", inFlight: 1 }),
-      at32: value({ kind: "throughput", inFlight: 32 }),
-    },
-    meets: results.includes(false) ? false : results.includes(null) ? null : true,
-    answer: decide(point, objectives).answer,
-  };
-}
-
-function round(value: number, decimals = 3): number {
-  return Number(value.toFixed(decimals));
 }

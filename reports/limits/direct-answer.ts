@@ -1,7 +1,6 @@
 /** The first lines of a report: "365 km: yes", with the margin and what breaks first. */
 import { describeAsGiven, describeDistance, describeLimits } from "./answer.ts";
-import type { Curve, Decision, Findings } from "./curves.ts";
-import type { Answer } from "./decision.ts";
+import type { Answer, Curve, Decision, Findings } from "./curves.ts";
 import { nameOf, type Objective } from "./objective.ts";
 import { askedRtt, subjectOf } from "./sweep.ts";
 

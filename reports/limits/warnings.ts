@@ -1,8 +1,7 @@
 /** What a reader must know before trusting the answer of a sweep. */
 import { describeDistance } from "./answer.ts";
 import { samplesToBound } from "./confidence.ts";
-import { type Curve, crossesLink, type Findings, type Point } from "./curves.ts";
-import { DOUBTS } from "./decision.ts";
+import { type Curve, crossesLink, DOUBTS, type Findings, type Point } from "./curves.ts";
 import { estimateOf, type Objective, overlapOf } from "./objective.ts";
 import { askedRtt, FAILED_REQUEST_MS, type Measurement, subjectOf } from "./sweep.ts";
 

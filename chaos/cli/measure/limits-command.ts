@@ -9,12 +9,11 @@ import { UsageError } from "../../../harness/support/usage-error.ts";
 import { expandSystemFlags, loadSystem, starterOf } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
-import { findingsOf } from "../../../reports/limits/curves.ts";
 import { answerAt } from "../../../reports/limits/direct-answer.ts";
 import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
 import { renderLimits } from "../../../reports/limits/text.ts";
-import { runSweep } from "../../experiments/batch/run-sweep.ts";
 import { pointReplay } from "../../experiments/limits/failed-point.ts";
+import { findingsOf } from "../../experiments/limits/findings.ts";
 import { badFlag, flagOf, type SweepFlags } from "../../experiments/limits/flags.ts";
 import {
   documentOf,
@@ -24,6 +23,7 @@ import {
   writeReports,
 } from "../../experiments/limits/folder.ts";
 import { withLink } from "../../experiments/limits/link.ts";
+import { runSweep } from "../../experiments/limits/run-sweep.ts";
 import { objectivesOf, requireMeasured, settingsOf } from "../../experiments/limits/settings.ts";
 import type { WorkloadChoice } from "../../experiments/limits/workload-requests.ts";
 import type { BedName } from "../../plan/choices.ts";

@@ -36,7 +36,7 @@ export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
       ...how,
     };
     if (!usesContainers(plan.bed)) return runScenario(plan, options);
-    const { runInCompose } = await import("../compose/remote-run.ts");
+    const { runInCompose } = await import("../../run/compose/remote-run.ts");
     return runInCompose(plan, options, place.env);
   };
 }

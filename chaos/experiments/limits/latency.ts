@@ -1,9 +1,9 @@
 /** The timed phases of a point: writes, reads and whole requests. */
 import { LOSS_STALL_MAX_MS } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { judge } from "../../../reports/limits/decision.ts";
 import type { Timed } from "../../../reports/limits/objective.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
+import { judge } from "./decision.ts";
 import type { Experiment } from "./experiment.ts";
 import { Incomplete, type Request } from "./load.ts";
 import { TimedRequests } from "./timed.ts";

@@ -1,8 +1,9 @@
 /** Chooses the next distance of a level from the points so far. */
 import { isSimulated } from "../../../harness/record/beds.ts";
-import { type Curve, curveOf } from "../../../reports/limits/curves.ts";
+import type { Curve } from "../../../reports/limits/curves.ts";
 import type { Objective } from "../../../reports/limits/objective.ts";
 import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
+import { curveOf } from "./findings.ts";
 
 const ADDED_MAX = { range: 6, single: 2 } as const;
 /** An interval is tight at this share of the range. */

@@ -1,10 +1,11 @@
 /** A yes needs confidence, and the search ends near the limit. */
 import t from "tap";
+import { decide } from "../../../chaos/experiments/limits/decision.ts";
+import { findingsOf } from "../../../chaos/experiments/limits/findings.ts";
 import { nextRtt } from "../../../chaos/experiments/limits/search.ts";
 import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
-import { findingsOf } from "../../../reports/limits/curves.ts";
-import { DOUBTS, decide } from "../../../reports/limits/decision.ts";
+import { DOUBTS } from "../../../reports/limits/curves.ts";
 import { answerOf, reasonsOf } from "../../../reports/limits/direct-answer.ts";
 import type { Measurement, Sweep } from "../../../reports/limits/sweep.ts";
 import { point, sweepOf } from "./support.ts";

@@ -1,9 +1,9 @@
 /** The limit of sweeps whose right answer is known. */
 import fc from "fast-check";
 import t from "tap";
+import { findingsOf } from "../../../chaos/experiments/limits/findings.ts";
 import { overloadOf } from "../../../chaos/experiments/limits/overload.ts";
 import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
-import { findingsOf } from "../../../reports/limits/curves.ts";
 import { answerOf } from "../../../reports/limits/direct-answer.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
 import { warningsOf } from "../../../reports/limits/warnings.ts";

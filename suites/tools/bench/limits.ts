@@ -2,11 +2,12 @@
 import { join } from "node:path";
 import { execa } from "execa";
 import { median } from "simple-statistics";
+import { findingsOf } from "../../../chaos/experiments/limits/findings.ts";
 import { loadSweep } from "../../../chaos/experiments/limits/folder.ts";
 import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { startLocal } from "../../../harness/systems/pair/real/start-real.ts";
-import { type Curve, findingsOf, type Point } from "../../../reports/limits/curves.ts";
+import type { Curve, Point } from "../../../reports/limits/curves.ts";
 import type { Bench } from "./bench.ts";
 import { REFERENCE, untilRedundant } from "./pair.ts";
 import { fact, type Row } from "./row.ts";

@@ -1,30 +1,13 @@
 /** Whether one point meets the objectives: yes and no need confidence, all else is undecided. */
-import { brokenRequirement } from "./limit.ts";
-import { type Estimate, estimateOf, latenciesOf, type Objective } from "./objective.ts";
-import { isUsable, type Measurement, measuredRtt, UNCHECKED } from "./sweep.ts";
-
-export type Answer = "yes" | "no" | "undecided";
-
-export interface Judgement {
-  /** An objective, or a requirement of every sweep. */
-  readonly objective: string;
-  readonly answer: Answer;
-  /** In the objective's unit. Null for a requirement, or without samples. */
-  readonly estimate: Estimate | null;
-  /** The unused share of the objective's bound. Negative if it is missed. */
-  readonly margin: number | null;
-  /** Why the answer is undecided, or the requirement is broken. */
-  readonly why: string | null;
-}
-
-export const DOUBTS = {
-  few: "too few independent samples",
-  close: "the bound lies inside the confidence interval",
-  single: "one measurement, within 10 % of the bound",
-  short: "the test link was shorter than requested",
-  busy: "the machine was busy",
-  missing: "not measured",
-} as const;
+import { type Answer, DOUBTS, type Judgement } from "../../../reports/limits/curves.ts";
+import { brokenRequirement } from "../../../reports/limits/limit.ts";
+import { estimateOf, latenciesOf, type Objective } from "../../../reports/limits/objective.ts";
+import {
+  isUsable,
+  type Measurement,
+  measuredRtt,
+  UNCHECKED,
+} from "../../../reports/limits/sweep.ts";
 
 /** Downtime and throughput have one sample a point, and so no interval. */
 const SINGLE_SPREAD = 0.1;

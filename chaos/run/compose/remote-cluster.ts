@@ -7,8 +7,8 @@ import type { RunEvent } from "../../../harness/record/types.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
-import type { Cluster } from "../../run/suite/cluster.ts";
-import { type ClusterOptions, OUT_VARIABLE, planOf } from "../../run/suite/options.ts";
+import type { Cluster } from "../suite/cluster.ts";
+import { type ClusterOptions, OUT_VARIABLE, planOf } from "../suite/options.ts";
 import type { PlainMethod, Update } from "./protocol.ts";
 import { type Session, startSession } from "./session.ts";
 

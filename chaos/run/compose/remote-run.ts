@@ -5,7 +5,7 @@ import { createRunFolder, RUN_FILES } from "../../../harness/record/run-folder.t
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { type RunOptions, type RunOutcome, runScenario } from "../../run/run.ts";
+import { type RunOptions, type RunOutcome, runScenario } from "../run.ts";
 import { startSession } from "./session.ts";
 
 /** As `runScenario`. */

@@ -8,16 +8,15 @@ import type { HostView } from "../../../harness/rig/rig.ts";
 import type { Proof } from "../../faults/fault.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { HandFault } from "../../plan/steps.ts";
-import type { RunOutcome } from "../../run/run.ts";
-import type { Cluster } from "../../run/suite/cluster.ts";
-import type { ClusterOptions } from "../../run/suite/options.ts";
-import type { PointJob, PointResult } from "../limits/run-point.ts";
+import type { RunOutcome } from "../run.ts";
+import type { Cluster } from "../suite/cluster.ts";
+import type { ClusterOptions } from "../suite/options.ts";
 
 /** The methods of `Cluster` that take and return plain data. */
 export type PlainMethod = "load" | "run" | "operate" | "audit" | "finish" | "close";
 
 /** A worker does one job: a run, a point of a sweep, or a suite's cluster. */
-export interface WorkerCalls {
+export interface WorkerCalls<PointJob = never, PointResult = unknown> {
   run(plan: Plan, by: { readonly commit: string; readonly replay: string }): Promise<RunOutcome>;
   measure(job: PointJob): Promise<PointResult>;
   open(options: ClusterOptions): Promise<Cluster["clients"]>;

@@ -15,12 +15,11 @@ import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import type { CallerCalls, WorkerCalls } from "./protocol.ts";
 
-const WORKER =
-  "run -T --no-deps controller node /app/dist/chaos/experiments/compose/worker/main.js".split(" ");
+const WORKER = "run -T --no-deps controller node /app/dist/chaos/cli/compose-worker.js".split(" ");
 
-export interface Session {
+export interface Session<Calls extends object = WorkerCalls> {
   readonly project: Project;
-  readonly worker: BirpcReturn<WorkerCalls, CallerCalls>;
+  readonly worker: BirpcReturn<Calls, CallerCalls>;
   /**
    * Copies the record into `folder` and removes the project.
    * @param hasFailed also saves the containers' output, as `compose.log`
@@ -29,10 +28,10 @@ export interface Session {
 }
 
 /** @throws HarnessError NO_DOCKER, COMPOSE_FAILED; nothing is then left behind */
-export async function startSession(
+export async function startSession<Job = never, Result = unknown>(
   spec: ClusterSpec,
   context: ProjectContext & Partial<Pick<CallerCalls, "update">>,
-): Promise<Session> {
+): Promise<Session<WorkerCalls<Job, Result>>> {
   const { env, signal, onProgress: progress, update = () => false } = context;
   const { hosts, services, switches } = systemOf(spec).topology(spec);
   requireContainers(hosts);
@@ -64,7 +63,7 @@ export async function startSession(
   });
   const stopProgress = project.reportWait("the controller container");
   void Promise.race([once(child.stdout, "data"), child]).then(stopProgress, stopProgress);
-  const worker = connectRpc<WorkerCalls, CallerCalls>(
+  const worker = connectRpc<WorkerCalls<Job, Result>, CallerCalls>(
     { progress, update },
     child.stdout,
     child.stdin,

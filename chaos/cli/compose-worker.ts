@@ -1,17 +1,20 @@
-/** The worker of ../protocol.ts. It takes calls on stdin and ends when stdin closes. */
+/**
+ * The entry point in the controller container of bed `compose` (chaos/run/compose/protocol.ts).
+ * It takes calls on stdin and ends when stdin closes.
+ */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { STATE, volumeOf } from "../../../../harness/bed/compose/layout.ts";
-import { packFiles } from "../../../../harness/bed/compose/packed-files.ts";
-import { connectRpc } from "../../../../harness/bed/compose/rpc.ts";
-import { pause } from "../../../../harness/bed/process/deadline.ts";
-import { factsOfMachine } from "../../../../harness/record/origin.ts";
-import { invariant } from "../../../../node/core/invariant.ts";
-import { bedStarter } from "../../../run/beds.ts";
-import { runScenario } from "../../../run/run.ts";
-import { type Cluster, type Injected, openCluster } from "../../../run/suite/cluster.ts";
-import { runPoint } from "../../limits/run-point.ts";
-import type { CallerCalls, WorkerCalls } from "../protocol.ts";
+import { STATE, volumeOf } from "../../harness/bed/compose/layout.ts";
+import { packFiles } from "../../harness/bed/compose/packed-files.ts";
+import { connectRpc } from "../../harness/bed/compose/rpc.ts";
+import { pause } from "../../harness/bed/process/deadline.ts";
+import { factsOfMachine } from "../../harness/record/origin.ts";
+import { invariant } from "../../node/core/invariant.ts";
+import { type PointJob, type PointResult, runPoint } from "../experiments/limits/run-point.ts";
+import { bedStarter } from "../run/beds.ts";
+import type { CallerCalls, WorkerCalls } from "../run/compose/protocol.ts";
+import { runScenario } from "../run/run.ts";
+import { type Cluster, type Injected, openCluster } from "../run/suite/cluster.ts";
 
 const RUN_FOLDER = join(STATE, "runs", "latest");
 const UPDATE_EVERY_MS = 20;
@@ -51,7 +54,7 @@ async function withCluster<Result>(act: (open: Cluster) => Promise<Result>): Pro
   }
 }
 
-const calls: WorkerCalls = {
+const calls: WorkerCalls<PointJob, PointResult> = {
   run: (plan, { commit, replay }) =>
     runScenario(plan, {
       startBed: bedStarter("compose", { env }),
@@ -92,5 +95,5 @@ const calls: WorkerCalls = {
   ],
 };
 
-const caller = connectRpc<CallerCalls, WorkerCalls>(calls, process.stdin, process.stdout);
+const caller = connectRpc<CallerCalls, typeof calls>(calls, process.stdin, process.stdout);
 process.stdin.on("end", () => process.exit(0));

@@ -6,7 +6,7 @@ import { usesContainers } from "../../../harness/record/beds.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
-import { DOUBTS, decide } from "../../../reports/limits/decision.ts";
+import { DOUBTS } from "../../../reports/limits/curves.ts";
 import { brokenRequirement } from "../../../reports/limits/limit.ts";
 import {
   askedRtt,
@@ -17,14 +17,15 @@ import {
 } from "../../../reports/limits/sweep.ts";
 import { samplesTaken, samplesWanted } from "../../../reports/limits/warnings.ts";
 import type { Sites } from "../../plan/sites.ts";
+import { startSession } from "../../run/compose/session.ts";
 import { planOf } from "../../run/suite/options.ts";
-import { startSession } from "../compose/session.ts";
-import type { Method } from "../limits/experiment.ts";
-import { saveSweep } from "../limits/folder.ts";
-import { type PointJob, type PointResult, runPoint } from "../limits/run-point.ts";
-import { nextRtt } from "../limits/search.ts";
-import type { Settings } from "../limits/settings.ts";
-import type { Context } from "../limits/testbed.ts";
+import { decide } from "./decision.ts";
+import type { Method } from "./experiment.ts";
+import { saveSweep } from "./folder.ts";
+import { type PointJob, type PointResult, runPoint } from "./run-point.ts";
+import { nextRtt } from "./search.ts";
+import type { Settings } from "./settings.ts";
+import type { Context } from "./testbed.ts";
 
 export interface SweepRun extends Context {
   readonly settings: Settings;
@@ -202,7 +203,7 @@ async function runPointInCompose(
   runDir: string,
   context: Context,
 ): Promise<PointResult> {
-  const session = await startSession(job.spec, context);
+  const session = await startSession<PointJob, PointResult>(job.spec, context);
   try {
     return await session.worker.measure(job);
   } finally {
