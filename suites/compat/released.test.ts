@@ -3,30 +3,22 @@
  * Method: gzipped output of commit c8fc6af for one restart of the active host. The record is from
  * the `sim` bed; the disks and the quorum store are from `local`. Never regenerate them.
  */
-import { readdirSync, readFileSync } from "node:fs";
-import { basename, join } from "node:path";
-import { gunzipSync } from "node:zlib";
+import { join } from "node:path";
 import t from "tap";
 import { readVerdict } from "../../harness/record/verdict-file.ts";
 import { openFileDevice } from "../../node/io/file-device.ts";
 import { openHostDisk } from "../../node/io/host-disk.ts";
 import { openQuorumStore } from "../../node/io/quorum-store.ts";
 import { commandHere } from "../chaos/cli/here.ts";
+import { unpacked } from "./fixtures.ts";
 
-const FIXTURES = "suites/compat/fixtures/0.1.0";
 const cluster = "c-0be9a416dbb79d66fe4d34331d53be28";
 const GENERATION = { n: 6, id: "b55e46443c109f8596fcc446de5441a8" };
 
-const folder = t.testdir(
-  Object.fromEntries(
-    readdirSync(FIXTURES).map((name) => [
-      basename(name, ".gz"),
-      gunzipSync(readFileSync(join(FIXTURES, name))),
-    ]),
-  ),
-);
+const files = unpacked("0.1.0");
 
 await t.test("the record re-checks to the same verdict and figures", async (t) => {
+  const folder = t.testdir(files);
   const { verdict, recovery, operations, lost, divergence } = readVerdict(
     join(folder, "verdict.json"),
   );
@@ -40,6 +32,7 @@ await t.test("the record re-checks to the same verdict and figures", async (t) =
 });
 
 await t.test("trace reads the record and audit reads the disks", async (t) => {
+  const folder = t.testdir(files);
   const commands = [
     [["trace", "."], /restart-host/],
     [["audit", "a.disk", "b.disk"], /14 (written )?blocks/],
@@ -53,12 +46,14 @@ await t.test("trace reads the record and audit reads the disks", async (t) => {
 
 // Events contain messages, so only one commit replays to identical bytes.
 await t.test("the plan replays to the same verdict", async (t) => {
+  const folder = t.testdir(files);
   const { out } = await commandHere(folder, "replay", ".", "--json");
   const recovery = [{ fault: "restart-host", target: "a" }];
   t.hasStrict(JSON.parse(out), { verdict: { verdict: "pass", seed: 1, recovery } });
 });
 
 await t.test("hosts and the quorum service load their stored generation", async (t) => {
+  const folder = t.testdir(files);
   for (const host of ["a", "b"]) {
     const device = openFileDevice(join(folder, `${host}.disk`), null);
     t.teardown(() => device.close());

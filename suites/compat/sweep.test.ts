@@ -1,22 +1,33 @@
 /**
- * Goal: a sweep stored by 90e8012 still opens, and its JSON keeps every field and figure.
- * Method: gzipped output of that release, without its absolute `folder`. Never regenerate it.
+ * A sweep stored by 90e8012 still opens, and its JSON keeps every field. Every figure is the same,
+ * except the confidence intervals: they are now exact, and so wider. `limits.json` is that
+ * release's output, without its absolute `folder`.
  */
-import { readFileSync } from "node:fs";
-import { gunzipSync } from "node:zlib";
 import t from "tap";
 import { commandHere } from "../chaos/cli/here.ts";
+import { unpacked } from "./fixtures.ts";
 
-const stored = (name: string): string =>
-  gunzipSync(readFileSync(`suites/compat/fixtures/90e8012-sweep/${name}.json.gz`)).toString();
+interface Limits {
+  readonly answer: string;
+  readonly curves: readonly { readonly limit: { readonly low: number; readonly high: number } }[];
+}
 
-await t.test("--from gives the released figures", async (t) => {
-  const dir = t.testdir({ "sweep.json": stored("sweep") });
-  const { status, out } = await commandHere(dir, "limits", "--from", ".", "--json");
+/** Today's intervals. The release had 6.711 to 6.854 ms and 6.753 to 6.878 ms. */
+const INTERVALS = [
+  { low: 6.678, high: 6.891 },
+  { low: 6.737, high: 6.886 },
+];
+
+await t.test("--from gives the released figures, with exact intervals", async (t) => {
+  const { "limits.json": printed, ...sweep } = unpacked("90e8012-sweep");
+  const { status, out } = await commandHere(t.testdir(sweep), "limits", "--from", ".", "--json");
   t.equal(status, 0);
-  // The confidence intervals are now exact, and so wider.
-  const withoutIntervals = (key: string, value: unknown): unknown =>
-    ["low", "high", "answer"].includes(key) ? undefined : value;
-  t.hasStrict(JSON.parse(out), JSON.parse(stored("limits"), withoutIntervals) as object);
-  t.match(out, "For write p50 < 8ms, Level 2 reaches 462 km (6.8 ms round trip, interval 4");
+  const released = JSON.parse(String(printed)) as Limits;
+  t.hasStrict(JSON.parse(out), {
+    ...released,
+    answer: released.answer.replace("457 to 466", "454 to 469").replace("459 to 468", "458 to 468"),
+    curves: released.curves.map((curve, index) => {
+      return { ...curve, limit: { ...curve.limit, ...INTERVALS[index] } };
+    }),
+  });
 });
