@@ -9,7 +9,7 @@ export type OperationEnd<Result = KeyValueResult> =
   /** Certainly did not happen. `error`: how that is known. */
   | { readonly kind: "fail"; readonly at: Micros; readonly error: string }
   /** Indeterminate: it may take effect at any time. Includes operations with no completion. */
-  | { readonly kind: "info" };
+  | { readonly kind: "info"; readonly error?: string };
 
 /** The `invoke` of a key-value operation, together with its end. */
 export interface Operation {
@@ -124,7 +124,7 @@ function endOf(line: Exclude<HistoryEvent, { type: "invoke" }>): OperationEnd<Js
     case "fail":
       return { kind: "fail", at: line.at, error: line.error };
     case "info":
-      return { kind: "info" };
+      return { kind: "info", error: line.error };
     default:
       return unreachable(line);
   }

@@ -30,6 +30,9 @@ export interface DurabilityFigures {
 }
 
 const LISTED_MAX = 100;
+const ERROR_LENGTH_MAX = 200;
+/** The harness's own errors, for reads that it never sent or cut off at its deadline. */
+const ABANDONED: ReadonlySet<string> = new Set(["NOT_CONNECTED", "CLOSED"]);
 
 export function checkDurability(
   operations: readonly Operation[],
@@ -81,32 +84,50 @@ function summarize(found: {
   readonly share: number;
 }): CheckResult {
   const name = "durability";
-  const looked = `${grouped(found.judged)} of ${counted(found.acknowledged, "acknowledged write")} read back`;
+  const coverage = `${grouped(found.judged)} of ${counted(found.acknowledged, "acknowledged write")} read back`;
+  const failures = describeFailures(found.unanswered);
   const [first] = found.lost;
   if (first?.judgement.kind === "lost") {
     const { op, key } = first.operation;
     const example = `operation ${op} on key ${JSON.stringify(key)}, found ${first.judgement.found}`;
     const count = `${found.lost.length} lost, up to ${found.oldestMs} ms old`;
-    return { name, verdict: "fail", why: `${looked}: ${count}; e.g. ${example}` };
+    return { name, verdict: "fail", why: `${coverage}: ${count}; e.g. ${example}${failures}` };
   }
   if (found.acknowledged === 0) {
     return { name, verdict: "unknown", why: "no write was acknowledged" };
   }
+  if (failures !== "") return { name, verdict: "unknown", why: `${coverage}${failures}` };
   if (found.judged < found.share * found.acknowledged) {
-    const why = `${looked}: fewer than ${found.share * 100} % can be checked`;
-    return { name, verdict: "unknown", why };
-  }
-  const [asked] = found.unanswered;
-  if (asked !== undefined) {
-    const key = JSON.stringify(asked.operation.key);
-    const why = `${looked}: no reply to the read-back of ${counted(found.unanswered.length, "write")}, e.g. key ${key}`;
+    const why = `${coverage}: fewer than ${found.share * 100} % can be checked`;
     return { name, verdict: "unknown", why };
   }
   const kept = `${counted(found.judged, "acknowledged write")} read back intact`;
   const rest = found.acknowledged - found.judged;
   const why =
     rest === 0
-      ? `${looked}: none missing or changed`
+      ? `${coverage}: none missing or changed`
       : `${kept}; ${grouped(rest)} others cannot be checked: overwritten, deleted or not read`;
   return { name, verdict: "pass", why };
+}
+
+/**
+ * Names the commonest error; empty if no read-back failed. A few reads are retried until the deadline
+ * and the rest are then abandoned, so the system's errors come first however many those are.
+ */
+function describeFailures(unanswered: readonly AcknowledgedWrite[]): string {
+  const errors = unanswered.flatMap(({ judgement }) =>
+    judgement.kind === "unanswered" ? judgement.errors : [],
+  );
+  const ofSystem = errors.filter((error) => !ABANDONED.has(error));
+  const counts = new Map<string, number>();
+  for (const error of ofSystem.length > 0 ? ofSystem : errors) {
+    counts.set(error, (counts.get(error) ?? 0) + 1);
+  }
+  const [commonest] = [...counts].sort(([, left], [, right]) => right - left);
+  if (commonest === undefined) return "";
+  const [error, count] = commonest;
+  const key = JSON.stringify(unanswered[0]?.operation.key);
+  const failed = `the read-back of ${counted(unanswered.length, "write")} failed, e.g. key ${key}`;
+  const quoted = JSON.stringify(error.slice(0, ERROR_LENGTH_MAX));
+  return `; ${failed}; commonest error: ${quoted} (${counted(count, "read")})`;
 }

@@ -7,8 +7,8 @@ export type Judgement =
   | { readonly kind: "kept" }
   /** `seenAt`: end of the read that showed the loss. */
   | { readonly kind: "lost"; readonly seenAt: Micros; readonly found: string }
-  /** The read-back got no reply. */
-  | { readonly kind: "unanswered" }
+  /** Every read-back failed or got no reply. */
+  | { readonly kind: "unanswered"; readonly errors: readonly string[] }
   /** It was not read back, or another write may have replaced it. */
   | { readonly kind: "unjudged" };
 
@@ -52,8 +52,8 @@ interface KeyUse {
 
 function noteUse(keys: Map<string, KeyUse>, operation: Operation): void {
   const { f, key, role, end } = operation;
-  const isLook = role === "readback" && (f === "read" || f === "list");
-  if (end.kind === "fail" && !isLook) return;
+  const isReadBack = role === "readback" && (f === "read" || f === "list");
+  if (end.kind === "fail" && !isReadBack) return;
   let use = keys.get(key);
   if (use === undefined) {
     use = { writes: 0, appends: 0, deletes: [], reads: [] };
@@ -62,7 +62,7 @@ function noteUse(keys: Map<string, KeyUse>, operation: Operation): void {
   if (isWrite(operation)) use.writes += 1;
   else if (f === "append") use.appends += 1;
   else if (f === "delete") use.deletes.push(operation);
-  else if (isLook) use.reads.push(operation);
+  else if (isReadBack) use.reads.push(operation);
 }
 
 function isWrite({ f }: Operation): boolean {
@@ -77,13 +77,13 @@ function judge(write: Operation, ackedAt: Micros, use: KeyUse): Judgement {
   // Where the clients used the key as both, either type is right.
   const isOfOneType = use.writes === 0 || use.appends === 0;
   const hiddenFrom = hiddenSince(write, use.deletes);
-  let isAsked = false;
+  const errors: string[] = [];
   let last: { readonly at: Micros; readonly judgement: Judgement } | null = null;
   for (const read of use.reads) {
     const { f, invokedAt, end } = read;
     const at = end.kind === "info" ? invokedAt : end.at;
     if (f !== wanted || invokedAt < ackedAt || at > hiddenFrom) continue;
-    isAsked = true;
+    if (end.kind !== "ok") errors.push(end.error ?? "no reply");
     if (last !== null && at < last.at) continue;
     if (end.kind === "ok") last = { at, judgement: compare(write, read, at) };
     else if (end.kind === "fail" && end.error.startsWith(OTHER_TYPE)) {
@@ -91,7 +91,7 @@ function judge(write: Operation, ackedAt: Micros, use: KeyUse): Judgement {
       last = { at, judgement: isOfOneType ? judgement : UNJUDGED };
     }
   }
-  return last?.judgement ?? (isAsked ? { kind: "unanswered" } : UNJUDGED);
+  return last?.judgement ?? (errors.length > 0 ? { kind: "unanswered", errors } : UNJUDGED);
 }
 
 /** From the first delete on that may have come after the write. */

@@ -73,3 +73,27 @@ await t.test("any removed or changed write is reported, even if it was read earl
   t.doesNotThrow(() => fc.assert(property, SEEDED));
   t.end();
 });
+
+await t.test("failed read-backs name the system's commonest error", async (t) => {
+  const whyOf = (...ends: readonly OperationEnd[]): string => {
+    const operations = ends.flatMap((end, op): Operation[] => {
+      const write = { ...COMMON, op, f: "write", key: `k${op}`, value: "v", role: "load" } as const;
+      const read = { ...write, op: 100 + op, f: "read", value: null, role: "readback" } as const;
+      const acknowledged = { kind: "ok", at: 1, value: null } as const;
+      return [
+        { ...write, invokedAt: 0, end: acknowledged },
+        { ...read, invokedAt: 2, end },
+      ];
+    });
+    return checkDurability(operations, []).check.why;
+  };
+  const gone = { kind: "info", error: "no such table" } as const;
+  const busy = { kind: "fail", at: 3, error: "busy" } as const;
+  const unsent = { ...busy, error: "NOT_CONNECTED" };
+  const found = (value: string | null): OperationEnd => ({ kind: "ok", at: 3, value });
+  t.match(whyOf(busy, gone, gone), /3 writes failed.*commonest error: "no such table" \(2 reads\)/);
+  t.match(whyOf(unsent, unsent, gone), '"no such table" (1 read)');
+  t.match(whyOf(unsent, unsent), '"NOT_CONNECTED" (2 reads)');
+  t.match(whyOf(found(null), busy), /1 lost.*"busy" \(1 read\)/);
+  t.notMatch(whyOf(found("v")), "error");
+});
