@@ -183,13 +183,13 @@ export interface Recovery {
   /** Absent if the cluster has one VM. */
   readonly vm?: string;
   /**
-   * Downtime. Null if unknown: no durable ack after the fault, silence at the end, or too coarse a
-   * resolution.
+   * Downtime. Null if unknown: the service did not return, was silent at the end, or the
+   * resolution is too coarse.
    */
   readonly interruptionMs: number | null;
   /**
    * The same gap, even if the resolution is too coarse; percentiles then use `measuredMs` +
-   * `resolutionMs`. Null if there was no durable ack after the fault.
+   * `resolutionMs`. Null if the service did not return.
    */
   readonly measuredMs: number | null;
   readonly resolutionMs: number | null;
@@ -203,7 +203,7 @@ export interface Recovery {
    * Null if the pair did not return to duplex: the plan left a host down, or it did not get there.
    */
   readonly redundantMs: number | null;
-  /** Other gaps between durable acks that exceed 5 × the longest baseline gap. */
+  /** Other gaps between acknowledgements that exceed 5 × the longest baseline gap. */
   readonly otherGaps: readonly { readonly atMs: number; readonly gapMs: number }[];
   /** Absent in records of version 0.1.0. */
   readonly writeLatencyMs?: FaultLatency;

@@ -105,7 +105,7 @@ export function unlessWithoutData(plan: Plan, check: CheckResult): CheckResult {
     : "only the workload's own checkers saw its data";
   if (check.name === "linearizability" || check.name === "durability")
     return notJudged(check.name, why);
-  return { ...check, why: check.why.replace("durable probe writes", "requests served") };
+  return check;
 }
 
 /** The requests of an HTTP workload that got the expected status. Null for any other workload. */

@@ -3,11 +3,10 @@
  * acknowledgements while others are served.
  */
 import type { HistoryLine, Micros } from "../../record/types.ts";
-import type { AcknowledgedWrite } from "../durability/read-back.ts";
 import type { Operation } from "../operations.ts";
 import { percentile } from "../stats.ts";
+import type { FaultWindow, Gap } from "./gaps.ts";
 import { leastAround } from "./least-around.ts";
-import type { Gap } from "./stages.ts";
 
 export interface Waits {
   /** Each runs from when a reply was due until the client got it or gave up. */
@@ -34,26 +33,20 @@ const DISTANT_MAX: Micros = 1_000_000;
  * up each after two seconds however long the stall is.
  */
 export function waitsOf(
-  probe: { readonly kept: readonly AcknowledgedWrite[]; readonly sent: readonly Operation[] },
+  sent: readonly Operation[],
   { calm, givenUp }: { readonly calm: Gap; readonly givenUp: ReadonlyMap<number, Micros> },
 ): Waits {
   const isCalm = (at: Micros): boolean => at >= calm.from && at < calm.to;
-  const latencies = probe.kept.flatMap(({ operation, ackedAt }) =>
-    isCalm(operation.invokedAt) ? [ackedAt - operation.invokedAt] : [],
+  const acked = sent.flatMap(({ invokedAt, end }) =>
+    end.kind === "ok" ? { at: invokedAt, took: end.at - invokedAt } : [],
   );
+  const latencies = acked.flatMap(({ at, took }) => (isCalm(at) ? took : []));
   const usual = percentile(latencies, 0.5) ?? 0;
-  const least = leastAround(
-    probe.kept.map(({ operation, ackedAt }) => {
-      return { at: operation.invokedAt, took: ackedAt - operation.invokedAt };
-    }),
-    AROUND,
-  );
+  const least = leastAround(acked, AROUND);
   const dueAt = (invokedAt: Micros): Micros =>
     invokedAt + Math.max(usual, Math.min(least(invokedAt), DISTANT_MAX));
-  const answered = probe.kept.map(({ operation, ackedAt }) => {
-    return { from: dueAt(operation.invokedAt), to: ackedAt, tookUs: ackedAt - operation.invokedAt };
-  });
-  const unanswered = probe.sent.flatMap(({ op, invokedAt }): readonly Gap[] => {
+  const answered = acked.map(({ at, took }) => ({ from: dueAt(at), to: at + took, tookUs: took }));
+  const unanswered = sent.flatMap(({ op, invokedAt }): readonly Gap[] => {
     const to = givenUp.get(op);
     return to === undefined ? [] : [{ from: dueAt(invokedAt), to }];
   });
@@ -73,7 +66,7 @@ export function waitsOf(
  */
 export function openWait(
   { spans, timely }: Waits,
-  { before, until }: { readonly before: Micros; readonly until: Micros },
+  { before, until }: FaultWindow,
   toleranceUs: Micros,
 ): Micros {
   const longest = spans.reduce(
@@ -88,7 +81,7 @@ export function openWait(
   return isQueueMoving ? 0 : longest;
 }
 
-/** @param spans in the order of their begins */
+/** @param spans in the order of their starts */
 function joined(spans: readonly Gap[]): readonly Gap[] {
   const found: Gap[] = [];
   for (const span of spans) {

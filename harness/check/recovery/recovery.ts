@@ -1,7 +1,7 @@
 /**
- * Measures downtime from durable acknowledgements: probe writes that were still present when read
- * back. Downtime is the longest gap between them, or one client's longest wait. Counting plain
- * acknowledgements would reward a system that loses writes.
+ * Measures downtime as clients saw it: the longest gap between acknowledged probe operations, or one
+ * client's longest wait. A write that was acknowledged and later lost still counts as served, since
+ * the loss says nothing about when the service was down. The durability check reports it.
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, HistoryLine, Micros, Recovery, RunEvent } from "../../record/types.ts";
@@ -9,9 +9,10 @@ import { type AcknowledgedWrite, judgeWrites } from "../durability/read-back.ts"
 import { type FaultInstant, faultsOf, healedAt } from "../events.ts";
 import { type Operation, phaseStart } from "../operations.ts";
 import { type Summary, summarize as summaryOf } from "../stats.ts";
+import { type FaultWindow, type Gap, gapsIn, lengthOf, longestOf, windowOf } from "./gaps.ts";
 import { type LatencyRecord, latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
 import { givenUpAt, openWait, type Waits, waitsOf } from "./probe-waits.ts";
-import { type Gap, redundantAfter, stagesOf, toldOfRecovery, UNSEEN_STAGES } from "./stages.ts";
+import { redundantAfter, stagesOf, toldOfRecovery, UNSEEN_STAGES } from "./stages.ts";
 
 export interface RecoveryOptions {
   /** End of the measurement. If null, it ends with the last probe. */
@@ -32,10 +33,9 @@ export interface RecoveryFigures {
   readonly availability: number | null;
   /** The period that `availability` covers; null without a fault. */
   readonly availabilityOverMs: number | null;
-  readonly durableAcks: number;
-  /** The longest baseline gap between durable acknowledgements; at least the probe period. */
+  /** The longest baseline gap between acknowledgements; at least the probe period. */
   readonly calmGapMs: number;
-  /** Latency of durable probe writes in the baseline. */
+  /** Latency of acknowledged probe writes in the baseline. */
   readonly calmWriteMs: Summary;
 }
 
@@ -61,8 +61,8 @@ export function checkRecovery(
 ): RecoveryFigures {
   const { lines, operations, events } = record;
   const faults = faultsOf(events);
-  const writes = record.writes ?? judgeWrites(operations);
-  const probes = probesOf(lines, operations, writes);
+  const probing = operations.filter(({ role }) => role === "probe");
+  const probes = probesOf(lines, probing);
   const period = options.probePeriodUs ?? 2_000;
   const faultPhaseEnd =
     options.convergedAt ?? phaseStart(lines, "final-reads") ?? lastInstant(lines);
@@ -79,23 +79,22 @@ export function checkRecovery(
 
   const meters = probes.map((probe) => ({
     probe,
-    gaps: between(probe.acks),
+    gaps: gapsOf(probe, faults[0]?.at ?? 0, options.convergedAt),
     latencyAround: latencyMeter({ sent: probe.sent, givenUp: probe.givenUp, ...periods }),
   }));
   const recovery = faults.flatMap((fault, index) => {
     const next = faults[index + 1]?.at ?? Number.POSITIVE_INFINITY;
     const span = { at: fault.at, healedAt: healedAt(fault, injections) };
     return meters.map(({ probe, gaps, latencyAround }, place): Recovery => {
-      const { site, acks, waits, lastAt } = probe;
-      const usual = Math.max(calmLongest[place] ?? period, waits.calmLongest);
-      const before = lastBegin(fault.at, next, usual);
-      const until = Math.min(options.convergedAt ?? Number.POSITIVE_INFINITY, lastAt);
-      const window = { after: fault.at, before, until };
+      const { site, waits } = probe;
+      const noise = GAP_FACTOR * Math.max(calmLongest[place] ?? period, waits.calmLongest);
+      const window = windowOf(fault.at, next, noise, gaps.open.to);
       const entry = recoverFrom(fault, {
-        gaps: gapsIn(gaps, window),
-        openUs: openGap(acks, window),
+        gaps: gapsIn(gaps.closed, window),
+        open: gapsIn([gaps.open], window)[0] ?? null,
         waits: gapsIn(waits.spans, window),
-        openWaitUs: openWait(waits, window, GAP_FACTOR * usual),
+        openWaitUs: openWait(waits, window, noise),
+        window,
         calmLongest: calmLongest[place] ?? period,
         calmWait: waits.calmLongest,
         period,
@@ -106,122 +105,70 @@ export function checkRecovery(
       return Object.assign(entry, { writeLatencyMs }, site === null ? {} : { site });
     });
   });
-  const availability = availabilityOf(operations, faults[0]?.at ?? null, faultPhaseEnd);
   const firstAt = faults[0]?.at;
-  const availabilityOverMs = firstAt === undefined ? null : (faultPhaseEnd - firstAt) / 1_000;
-  const durableAcks = probes.reduce((sum, { acks }) => sum + acks.length, 0);
-  const doubt = doubtOf(probes);
-  const check = summarize({ recovery, doubt, acks: durableAcks, options });
-  const calmGapMs = Math.max(period, ...calmLongest) / 1_000;
-  const calmWriteMs = calmWrites(writes, calmPhase(lines));
+  const writes = record.writes ?? judgeWrites(operations);
   return {
-    check,
+    check: summarize({ recovery, probes, forgotten: forgottenAfter(faults, writes), options }),
     recovery,
-    availability,
-    availabilityOverMs,
-    durableAcks,
-    calmGapMs,
-    calmWriteMs,
+    availability: availabilityOf(probing, firstAt ?? null, faultPhaseEnd),
+    availabilityOverMs: firstAt === undefined ? null : (faultPhaseEnd - firstAt) / 1_000,
+    calmGapMs: Math.max(period, ...calmLongest) / 1_000,
+    calmWriteMs: calmWrites(probing, calmPhase(lines)),
   };
 }
 
-function calmWrites(writes: readonly AcknowledgedWrite[], { from, to }: Gap): Summary {
-  const calm = writes.filter(({ operation, judgement }) => {
-    const { role, invokedAt } = operation;
-    return role === "probe" && judgement.kind === "kept" && invokedAt >= from && invokedAt < to;
-  });
-  return summaryOf(calm.map(({ operation, ackedAt }) => (ackedAt - operation.invokedAt) / 1_000));
+function calmWrites(probing: readonly Operation[], { from, to }: Gap): Summary {
+  return summaryOf(
+    probing.flatMap(({ invokedAt, end }) =>
+      end.kind === "ok" && invokedAt >= from && invokedAt < to ? (end.at - invokedAt) / 1_000 : [],
+    ),
+  );
 }
 
 /** The probe of one site. */
 interface SiteProbe extends Pick<LatencyRecord, "sent" | "givenUp"> {
   /** Null where there is only one. */
   readonly site: string | null;
-  /** Durable ones, in order. */
+  /** Ascending. */
   readonly acks: readonly Micros[];
   readonly waits: Waits;
-  /** When its timetable ended. */
-  readonly lastAt: Micros;
-  /** Acknowledged after the last durable ack, and not read back. */
-  readonly unread: number;
-  /** Refused after the last durable ack, for the guest's memory was full. */
-  readonly full: number;
 }
 
 /** At least one, in the order of their sites. */
 function probesOf(
   lines: readonly HistoryLine[],
-  operations: readonly Operation[],
-  writes: readonly AcknowledgedWrite[],
+  probing: readonly Operation[],
 ): readonly SiteProbe[] {
-  const probing = operations.filter(({ role }) => role === "probe");
   const sites = [...new Set(probing.map(({ site }) => site))].sort((left, right) =>
     (left ?? "") < (right ?? "") ? -1 : 1,
   );
-  const kept = writes.filter(
-    ({ operation, judgement }) => operation.role === "probe" && judgement.kind === "kept",
-  );
   const record = { calm: calmPhase(lines), givenUp: givenUpAt(lines) };
   return (sites.length === 0 ? [null] : sites).map((site) => {
-    const own = kept.filter(({ operation }) => operation.site === site);
     const sent = probing.filter((operation) => operation.site === site);
-    const acks = own.map(({ ackedAt }) => ackedAt).sort((left, right) => left - right);
-    const lastAck = acks.at(-1) ?? 0;
-    const isUnread = ({ operation, ackedAt, judgement }: AcknowledgedWrite): boolean =>
-      operation.site === site && ackedAt > lastAck && judgement.kind !== "lost";
-    return {
-      site,
-      sent,
-      givenUp: record.givenUp,
-      acks,
-      unread: writes.filter((write) => write.operation.role === "probe" && isUnread(write)).length,
-      full: sent.filter(({ end }) => {
-        return end.kind === "fail" && end.at > lastAck && end.error.startsWith(MEMORY_FULL);
-      }).length,
-      waits: waitsOf({ kept: own, sent }, record),
-      lastAt: lastProbe(sent),
-    };
+    const acks = sent
+      .flatMap(({ end }) => (end.kind === "ok" ? end.at : []))
+      .sort((left, right) => left - right);
+    return { site, sent, givenUp: record.givenUp, acks, waits: waitsOf(sent, record) };
   });
 }
 
-function between(acks: readonly Micros[]): readonly Gap[] {
-  return acks.slice(1).map((to, index) => ({ from: acks[index] ?? to, to }));
-}
-
 /**
- * A gap starts at the last acknowledgement, slightly before its fault. One that starts just before
- * the next fault belongs only to that fault, if service had clearly resumed after this one.
+ * Divides the whole measurement at the acknowledgements, so that no time is left out. It ends at
+ * convergence or with the probe's timetable; the `open` gap lasts until then.
  */
-function lastBegin(fault: Micros, next: Micros, usual: number): Micros {
-  return Math.max(next - usual, Math.min(next, fault + GAP_FACTOR * usual));
-}
-
-interface FaultWindow {
-  readonly after: Micros;
-  /** Gaps that start from here on belong to the next fault. */
-  readonly before: Micros;
-  readonly until: Micros;
-}
-
-/** A gap belongs to every fault whose window it overlaps. */
-function gapsIn(gaps: readonly Gap[], { after, before, until }: FaultWindow): readonly Gap[] {
-  return gaps.filter(({ from, to }) => to > after && to <= until && from < before);
-}
-
-/**
- * Microseconds from the last durable acknowledgement to the end of the window, which reveals a
- * service that never returned. 0 if that acknowledgement follows the next fault.
- */
-function openGap(acks: readonly Micros[], window: FaultWindow): number {
-  const last = acks.findLast((ack) => ack <= window.until);
-  return last === undefined || last >= window.before ? 0 : window.until - last;
-}
-
-function longestOf(gaps: readonly Gap[]): Gap | null {
-  return gaps.reduce<Gap | null>(
-    (best, gap) => (best === null || lengthOf(gap) > lengthOf(best) ? gap : best),
-    null,
-  );
+function gapsOf(
+  { sent, acks }: SiteProbe,
+  firstFault: Micros,
+  convergedAt: Micros | null,
+): { readonly closed: readonly Gap[]; readonly open: Gap } {
+  const start = Math.min(firstFault, sent[0]?.invokedAt ?? firstFault);
+  const lastSent = sent.reduce((last, { invokedAt }) => Math.max(last, invokedAt), 0);
+  const until = Math.min(convergedAt ?? lastSent, lastSent);
+  const seen = acks.filter((ack) => ack <= until);
+  return {
+    closed: seen.map((to, index) => ({ from: seen[index - 1] ?? start, to })),
+    open: { from: seen.at(-1) ?? start, to: until },
+  };
 }
 
 function calmPhase(lines: readonly HistoryLine[]): Gap {
@@ -237,7 +184,9 @@ function longestCalmGap(acks: readonly Micros[], lines: readonly HistoryLine[]):
 
 interface Seen {
   readonly gaps: readonly Gap[];
-  readonly openUs: number;
+  /** This fault's part of the gap that no acknowledgement ended. */
+  readonly open: Gap | null;
+  readonly window: FaultWindow;
   readonly waits: readonly Gap[];
   readonly openWaitUs: number;
   readonly calmLongest: number;
@@ -252,18 +201,22 @@ type Lag = Extract<HistoryLine, { readonly type: "lag" }>;
 function recoverFrom(fault: FaultInstant, seen: Seen): Recovery {
   const named = { fault: fault.fault, target: fault.target };
   const redundantMs = redundantAfter(fault, seen.events);
-  const silentUs = silenceAtEnd(seen);
+  const { open, window } = seen;
+  const openUs = open?.to === window.until ? lengthOf(open) : 0;
+  const isDown = openUs > GAP_FACTOR * seen.calmLongest;
+  const isStalled = seen.openWaitUs > GAP_FACTOR * Math.max(seen.calmLongest, seen.calmWait);
+  const silentUs = Math.max(isDown ? openUs : 0, isStalled ? seen.openWaitUs : 0);
   const silence = silentUs === 0 ? {} : { silentMs: silentUs / 1_000 };
-  const served = longestOf(seen.gaps);
-  if (served === null || (silentUs > 0 && seen.openUs > lengthOf(served))) {
+  const served = longestOf(open === null ? seen.gaps : [...seen.gaps, open]);
+  if (served === null || (served === open && (isDown || seen.gaps.length === 0))) {
     const unknown = { interruptionMs: null, measuredMs: null, resolutionMs: null, ...silence };
     return { ...named, ...unknown, stages: UNSEEN_STAGES, redundantMs, otherGaps: [] };
   }
   const wait = longestOf(seen.waits);
   // A wait caused by the same gap differs from it by at most a probe period or a baseline wait.
   const usual = Math.max(seen.period, seen.calmWait);
-  const isStill = wait !== null && lengthOf(wait) > lengthOf(served) + usual;
-  const longest = isStill ? wait : served;
+  const isWaitLonger = wait !== null && lengthOf(wait) > lengthOf(served) + usual;
+  const longest = isWaitLonger ? wait : served;
   const measuredMs = lengthOf(longest) / 1_000;
   const resolutionMs = Math.max(seen.period, worstLag(longest, seen.lags)) / 1_000;
   const isCoarse = resolutionMs > Math.max(RESOLUTION_MAX_MS, RESOLUTION_MAX_SHARE * measuredMs);
@@ -282,13 +235,6 @@ function recoverFrom(fault: FaultInstant, seen: Seen): Recovery {
   };
 }
 
-/** Microseconds that the service or a session has been silent at the end; 0 if within noise. */
-function silenceAtEnd({ openUs, openWaitUs, calmLongest, calmWait }: Seen): number {
-  const isServed = openUs <= GAP_FACTOR * calmLongest;
-  const isAnswered = openWaitUs <= GAP_FACTOR * Math.max(calmLongest, calmWait);
-  return Math.max(isServed ? 0 : openUs, isAnswered ? 0 : openWaitUs);
-}
-
 function worstLag(gap: Gap, lags: readonly Lag[]): number {
   let worst = 0;
   for (const { at, lagUs } of lags) {
@@ -298,54 +244,70 @@ function worstLag(gap: Gap, lags: readonly Lag[]): number {
 }
 
 function availabilityOf(
-  operations: readonly Operation[],
+  probing: readonly Operation[],
   from: Micros | null,
   to: Micros,
 ): number | null {
   if (from === null) return null;
   let slots = 0;
   let served = 0;
-  for (const { role, invokedAt, end } of operations) {
-    if (role !== "probe" || invokedAt < from || invokedAt > to) continue;
+  for (const { invokedAt, end } of probing) {
+    if (invokedAt < from || invokedAt > to) continue;
     slots += 1;
     if (end.kind === "ok" && end.at - invokedAt <= PROBE_DEADLINE_US) served += 1;
   }
   return slots === 0 ? null : served / slots;
 }
 
+/** Counts the probe writes lost after the last fault, unless one survived. */
+function forgottenAfter(
+  faults: readonly FaultInstant[],
+  writes: readonly AcknowledgedWrite[],
+): number {
+  const lastAt = faults.at(-1)?.at ?? Number.POSITIVE_INFINITY;
+  const outcomes = writes.flatMap(({ operation, judgement }) =>
+    operation.role === "probe" && operation.invokedAt > lastAt ? judgement.kind : [],
+  );
+  const isAllLost = outcomes.every((kind) => kind === "lost");
+  return isAllLost ? outcomes.length : 0;
+}
+
 function summarize(found: {
   readonly recovery: readonly Recovery[];
-  readonly doubt: string | null;
-  readonly acks: number;
+  readonly probes: readonly SiteProbe[];
+  readonly forgotten: number;
   readonly options: RecoveryOptions;
 }): CheckResult {
   const name = "recovery";
-  if (found.acks === 0) {
-    return { name, verdict: "unknown", why: "no probe write was acknowledged and read back" };
+  const { recovery, probes, forgotten } = found;
+  const acks = probes.reduce((sum, probe) => sum + probe.acks.length, 0);
+  if (acks === 0) return { name, verdict: "unknown", why: "no probe was acknowledged" };
+  if (recovery.length === 0) return { name, verdict: "unknown", why: "no fault was injected" };
+  const noun = probes[0]?.sent[0]?.f === "write" ? "acknowledged probe writes" : "requests served";
+  const why = `${acks} ${noun}: ${describeAll(recovery)}`;
+  if (found.options.isServiceOwed === false) return { name, verdict: "pass", why };
+  const isServed = recovery.every(({ measuredMs }) => measuredMs !== null);
+  const isSilent = recovery.some(({ silentMs }) => silentMs !== undefined);
+  const full = probes.reduce((sum, probe) => sum + refusedAsFull(probe), 0);
+  if ((!isServed || isSilent) && full > 0) {
+    const doubt = `${full} later writes were refused because the guest's memory was full`;
+    return { name, verdict: "unknown", why: `${why}; ${doubt}` };
   }
-  if (found.recovery.length === 0) {
-    return { name, verdict: "unknown", why: "no fault was injected" };
+  if (!isServed) return { name, verdict: "fail", why };
+  // A service that acknowledges writes and keeps none of them has not recovered.
+  if (forgotten > 0) {
+    const loss = `all ${forgotten} writes acknowledged after the last fault were lost`;
+    return { name, verdict: "fail", why: `${why}; ${loss}` };
   }
-  const described = describeAll(found.recovery);
-  const why = `${found.acks} durable probe writes: ${described}`;
-  const isOwed = found.options.isServiceOwed ?? true;
-  const isServed = found.recovery.every(({ measuredMs }) => measuredMs !== null);
-  const isSilent = found.recovery.some(({ silentMs }) => silentMs !== undefined);
-  if (isOwed && (!isServed || isSilent) && found.doubt !== null) {
-    return { name, verdict: "unknown", why: `${why}; ${found.doubt}` };
-  }
-  if (isOwed && !isServed) return { name, verdict: "fail", why };
-  return { name, verdict: isOwed && isSilent ? "unknown" : "pass", why };
+  return { name, verdict: isSilent ? "unknown" : "pass", why };
 }
 
-/** An explanation for final silence other than an outage, or null. */
-function doubtOf(probes: readonly SiteProbe[]): string | null {
-  const [unread, full] = probes.reduce(
-    ([reads, writes], probe) => [reads + probe.unread, writes + probe.full],
-    [0, 0],
-  );
-  if (unread > 0) return `${unread} later acknowledged writes were not read back`;
-  return full > 0 ? `${full} later writes were refused because the guest's memory was full` : null;
+/** Refusals after the last acknowledgement that the workload caused, by filling the guest. */
+function refusedAsFull({ sent, acks }: SiteProbe): number {
+  const lastAck = acks.at(-1) ?? 0;
+  return sent.filter(
+    ({ end }) => end.kind === "fail" && end.at > lastAck && end.error.startsWith(MEMORY_FULL),
+  ).length;
 }
 
 const DESCRIBED_MAX = 4;
@@ -374,15 +336,6 @@ function describe(entry: Recovery): string {
   }
   const doubt = entry.interruptionMs === null ? " (imprecise: the machine was overloaded)" : "";
   return `${what}: down for ${figure}${doubt}`;
-}
-
-/** When the probe's timetable ended. */
-function lastProbe(operations: readonly Operation[]): Micros {
-  return operations.reduce((last, { invokedAt }) => Math.max(last, invokedAt), 0);
-}
-
-function lengthOf(gap: Gap): number {
-  return gap.to - gap.from;
 }
 
 function lastInstant(lines: readonly HistoryLine[]): Micros {

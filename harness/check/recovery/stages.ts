@@ -2,6 +2,7 @@
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent, Stages } from "../../record/types.ts";
 import { type FaultInstant, nameOf } from "../events.ts";
+import type { Gap } from "./gaps.ts";
 
 export const UNSEEN_STAGES: Stages = {
   detectMs: null,
@@ -9,12 +10,6 @@ export const UNSEEN_STAGES: Stages = {
   startMs: null,
   serveMs: null,
 };
-
-/** Neighbouring durable acks. */
-export interface Gap {
-  readonly from: Micros;
-  readonly to: Micros;
-}
 
 /** The events that this module reads. */
 const TELLING: ReadonlySet<string> = new Set([
@@ -38,7 +33,7 @@ export function toldOfRecovery(events: readonly RunEvent[]): readonly RunEvent[]
 
 /**
  * Splits a gap into consecutive stages. Detect ends at the survivor's suspicion or claim, arbitrate
- * at its durable standalone right, start at its announcement, and serve at the first durable
+ * at its durable standalone right, start at its announcement, and serve at the first
  * acknowledgement. A stage is null if either boundary is missing, as when only the standby died.
  */
 export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEvent[]): Stages {

@@ -93,19 +93,19 @@ await t.test("recovery gives stored runs the verdict in their name", (t) => {
   t.end();
 });
 
-await t.test("the interruption runs between durable acks and splits into stages", (t) => {
+await t.test("downtime runs between acknowledgements and splits into stages", (t) => {
   const { check, recovery, availability } = recoveryOf("kill-active", 305_000);
   t.equal(check.verdict, "pass", check.why);
   t.equal(recovery.length, 1);
-  // The ack at 22.4 ms was forgotten: the last durable one came at 20.5 ms, the first one after at 270.0 ms.
+  // The write acknowledged at 22.4 ms was lost, but its client was served. The next came at 270 ms.
   t.match(recovery[0], {
     fault: "kill-host",
     target: "a",
-    interruptionMs: 249.5,
-    measuredMs: 249.5,
+    interruptionMs: 247.6,
+    measuredMs: 247.6,
     // The lag of 90 ms lies before the gap.
     resolutionMs: 3.2,
-    stages: { detectMs: 100, arbitrateMs: 10, startMs: 120, serveMs: 19.5 },
+    stages: { detectMs: 98.1, arbitrateMs: 10, startMs: 120, serveMs: 19.5 },
     redundantMs: null,
     otherGaps: [],
   });
@@ -142,10 +142,10 @@ await t.test("each site with a probe has an interruption of its own", (t) => {
     { convergedAt: 305_000 },
   );
   t.match(recovery, [
-    { site: "s1", fault: "kill-host", interruptionMs: 249.5 },
+    { site: "s1", fault: "kill-host", interruptionMs: 247.6 },
     { site: "s2", fault: "kill-host", interruptionMs: 2 },
   ]);
-  t.match(check.why, /clients of s1: down for 249\.5 .*clients of s2: down for 2\.0/);
+  t.match(check.why, /clients of s1: down for 247\.6 .*clients of s2: down for 2\.0/);
   const dark = first.filter((line) => line.type !== "ok");
   const none = [...dark, ...servedProbe("s2", 310_000)];
   const unserved = checkRecovery(
@@ -189,7 +189,7 @@ await t.test(
 
 await t.test("a second silence that nobody saw end makes the recovery unknown", (t) => {
   const { lines } = readHistory(storedPath("recovery/kill-active.history.ndjson"));
-  // The last durable ack came at 300 ms.
+  // The last acknowledgement came at 300 ms.
   const unanswered = Array.from({ length: 100 }, (_, slot): HistoryLine => {
     const [at, op] = [302_000 + 2_000 * slot, 50_000 + slot];
     const write = { f: "write", key: `late${slot}`, value: "v", role: "probe" } as const;
@@ -201,10 +201,10 @@ await t.test("a second silence that nobody saw end makes the recovery unknown", 
     { lines: all, operations: operationsOf(all), events },
     { convergedAt: 500_000 },
   );
-  t.match(recovery[0], { interruptionMs: null, measuredMs: 249.5, silentMs: 200 });
+  t.match(recovery[0], { interruptionMs: null, measuredMs: 247.6, silentMs: 200 });
   t.match(check, {
     verdict: "unknown",
-    why: /249\.5 ± 3\.2 ms, then probe writes failed or hung for the last 200\.0 ms/,
+    why: /247\.6 ± 3\.2 ms, then probe writes failed or hung for the last 200\.0 ms/,
   });
   t.end();
 });
@@ -218,7 +218,7 @@ await t.test("a client that was late makes the interruption unknown, not the ver
     { convergedAt: 305_000 },
   );
   t.equal(check.verdict, "pass");
-  t.match(recovery[0], { interruptionMs: null, measuredMs: 249.5, resolutionMs: 26 });
+  t.match(recovery[0], { interruptionMs: null, measuredMs: 247.6, resolutionMs: 26 });
   t.end();
 });
 

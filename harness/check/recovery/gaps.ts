@@ -1,0 +1,52 @@
+/** Attributes gaps in service to faults. */
+import type { Micros } from "../../record/types.ts";
+
+/** A period without an acknowledgement, for all clients or for one. */
+export interface Gap {
+  readonly from: Micros;
+  readonly to: Micros;
+}
+
+/** The part of a run that one fault accounts for. */
+export interface FaultWindow {
+  /** The injection. */
+  readonly after: Micros;
+  /** The injection of the next fault; infinity for the last. */
+  readonly next: Micros;
+  /** A gap that starts later than this and outlasts `next` is the next fault's outage. */
+  readonly before: Micros;
+  /** The end of the measurement. */
+  readonly until: Micros;
+}
+
+/**
+ * An outage starts at the last acknowledgement, slightly before the fault that causes it. It is not
+ * the earlier fault's if service had clearly continued after that one, and had paused for no more
+ * than `noise` when the next was injected.
+ */
+export function windowOf(after: Micros, next: Micros, noise: Micros, until: Micros): FaultWindow {
+  return { after, next, before: Math.max(next - noise, Math.min(next, after + noise)), until };
+}
+
+/**
+ * A gap counts in full for every fault whose window it overlaps, since a later fault may prolong it.
+ * Of the next fault's outage, only the part before that fault counts.
+ */
+export function gapsIn(gaps: readonly Gap[], window: FaultWindow): readonly Gap[] {
+  const { after, next, before, until } = window;
+  return gaps
+    .filter(({ from, to }) => to > after && to <= until && (from <= before || from < next))
+    .map((gap) => (gap.from > before && gap.to > next ? { from: gap.from, to: next } : gap));
+}
+
+/** The first of equally long ones. */
+export function longestOf(gaps: readonly Gap[]): Gap | null {
+  return gaps.reduce<Gap | null>(
+    (best, gap) => (best === null || lengthOf(gap) > lengthOf(best) ? gap : best),
+    null,
+  );
+}
+
+export function lengthOf(gap: Gap): number {
+  return gap.to - gap.from;
+}

@@ -1,0 +1,156 @@
+/** Downtime is what clients saw, whatever became of their writes, and belongs to its cause. */
+import { isDeepStrictEqual } from "node:util";
+import fc from "fast-check";
+import t from "tap";
+import { operationsOf } from "../../../harness/check/operations.ts";
+import { checkRecovery, type RecoveryFigures } from "../../../harness/check/recovery/recovery.ts";
+import type { HistoryLine, RunEvent } from "../../../harness/record/types.ts";
+
+/** Times are milliseconds. The probe writes every `PERIOD`, and faults start at `CALM`. */
+const [PERIOD, CALM] = [10, 200];
+
+interface Outcome {
+  readonly type: "ok" | "fail" | "info";
+  readonly took: number;
+  readonly readBack: "kept" | "lost" | "unread";
+}
+const SERVED: Outcome = { type: "ok", took: 1, readBack: "kept" };
+const LOST: Outcome = { ...SERVED, readBack: "lost" };
+const REFUSED: Outcome = { ...SERVED, type: "fail" };
+
+interface Run {
+  readonly faults: readonly number[];
+  readonly end: number;
+  readonly outcomeAt: (at: number) => Outcome;
+}
+
+function historyOf({ end, outcomeAt }: Run): readonly HistoryLine[] {
+  const lines: HistoryLine[] = [
+    { type: "phase", at: 0, phase: "calm" },
+    { type: "phase", at: CALM * 1_000, phase: "fault" },
+  ];
+  for (let ms = 0; ms <= end; ms += PERIOD) {
+    const { type, took, readBack } = outcomeAt(ms);
+    const [key, write] = [`p${ms}`, { process: ms, op: ms }];
+    const at = (ms + took) * 1_000;
+    lines.push(
+      { type: "invoke", at: ms * 1_000, ...write, f: "write", key, value: "v", role: "probe" },
+      type === "ok" ? { type, at, ...write, value: null } : { type, at, ...write, error: "down" },
+    );
+    if (readBack === "unread") continue;
+    const read = { at: (end + 5_000) * 1_000, process: ms + 1, op: ms + 1 };
+    lines.push(
+      { type: "invoke", ...read, f: "read", key, value: null, role: "readback" },
+      { type: "ok", ...read, value: readBack === "kept" ? "v" : null },
+    );
+  }
+  return lines;
+}
+
+function measure(run: Run): RecoveryFigures {
+  const lines = historyOf(run);
+  const events = run.faults.map((ms, index): RunEvent => {
+    const [at, fault] = [ms * 1_000, { fault: `fault-${index}`, target: "a" }];
+    return { at, source: "harness", what: "fault", state: "injected", ...fault, atInjectUs: at };
+  });
+  const options = { convergedAt: run.end * 1_000, probePeriodUs: PERIOD * 1_000 };
+  return checkRecovery({ lines, operations: operationsOf(lines), events }, options);
+}
+
+/** Counts, one millisecond at a time, the longest silence from `from` to `to`. */
+function longestSilence({ end, outcomeAt }: Run, from: number, to: number): number {
+  const acks = new Set<number>();
+  for (let ms = 0; ms <= end; ms += PERIOD) {
+    if (outcomeAt(ms).type === "ok") acks.add(ms + outcomeAt(ms).took);
+  }
+  let [longest, silence] = [0, 0];
+  for (let ms = from + 1; ms <= to; ms += 1) {
+    silence += 1;
+    longest = Math.max(longest, silence);
+    if (acks.has(ms)) silence = 0;
+  }
+  return longest;
+}
+
+const END = 2_000;
+const outcomes = fc.record({
+  type: fc.constantFrom("ok", "ok", "fail", "info"),
+  took: fc.oneof(fc.constant(1), fc.integer({ min: 1, max: 600 })),
+  readBack: fc.constantFrom("kept", "lost", "unread"),
+});
+/** Each stretch gives the writes in it one outcome. They may overlap, and cover the baseline. */
+const stretches = fc.array(
+  fc.record({ from: fc.nat(END), length: fc.nat(END / 2), outcome: outcomes }),
+  { maxLength: 6 },
+);
+const instants = fc.array(fc.integer({ min: CALM, max: END - 50 }), { minLength: 1, maxLength: 4 });
+const runs = fc.tuple(instants, stretches);
+
+function runOf([faults, drawn]: typeof runs extends fc.Arbitrary<infer It> ? It : never): Run {
+  return {
+    faults: faults.toSorted((left, right) => left - right),
+    end: END,
+    outcomeAt: (at) =>
+      drawn.find(({ from, length }) => at >= from && at < from + length)?.outcome ?? SERVED,
+  };
+}
+
+const SEEDED = { seed: 1, numRuns: 200 };
+
+await t.test("downtime is never less than the longest silence after a fault", async (t) => {
+  const property = fc.property(runs, (drawn) => {
+    const run = runOf(drawn);
+    // An outage without an end must state its length too, so that a gate can fail on it.
+    const reported = measure(run).recovery.map((it) =>
+      Math.max(it.measuredMs ?? 0, it.silentMs ?? 0),
+    );
+    return run.faults.every((at, index) => {
+      const own = longestSilence(run, at, run.faults[index + 1] ?? END);
+      const later = Math.max(...reported.slice(index));
+      return (reported[index] ?? 0) >= own && later >= longestSilence(run, at, END);
+    });
+  });
+  t.doesNotThrow(() => fc.assert(property, SEEDED));
+});
+
+await t.test("the read-back changes no figure", async (t) => {
+  const property = fc.property(runs, (drawn) => {
+    const run = runOf(drawn);
+    const kept = measure({
+      ...run,
+      outcomeAt: (at) => ({ ...run.outcomeAt(at), readBack: "kept" }),
+    });
+    return isDeepStrictEqual({ ...measure(run), check: null }, { ...kept, check: null });
+  });
+  t.doesNotThrow(() => fc.assert(property, { ...SEEDED, numRuns: 50 }));
+});
+
+/** A power loss at 1 s takes every earlier write with it, and 12.7 s to recover from. */
+const POWER_LOSS: Run = {
+  faults: [1_000],
+  end: 15_000,
+  outcomeAt: (at) => (at < 1_000 ? LOST : at < 13_690 ? REFUSED : SERVED),
+};
+
+await t.test("an outage is measured in full although the writes before it are lost", async (t) => {
+  t.match(measure(POWER_LOSS).recovery, [{ interruptionMs: 12_700 }]);
+});
+
+await t.test("a harmless earlier fault is not blamed for it", async (t) => {
+  const { check, recovery } = measure({ ...POWER_LOSS, faults: [400, 1_000] });
+  t.match(recovery, [{ interruptionMs: 10 }, { interruptionMs: 12_700 }]);
+  t.equal(check.verdict, "pass", check.why);
+});
+
+await t.test("nor is it blamed if a few writes failed just before the outage", async (t) => {
+  const { recovery } = measure({ ...POWER_LOSS, faults: [400, 1_025] });
+  t.match(recovery, [{ interruptionMs: 34 }, { interruptionMs: 12_700 }]);
+});
+
+await t.test("a service that keeps no write after the fault has not recovered", async (t) => {
+  const losing = (until: number): Run => {
+    return { faults: [500], end: END, outcomeAt: (at) => (at < until ? LOST : SERVED) };
+  };
+  t.match(measure(losing(END + 1)).check, { verdict: "fail", why: /all 150 writes .* were lost/ });
+  t.match(measure(losing(600)).check, { verdict: "pass" });
+});
