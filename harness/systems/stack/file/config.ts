@@ -33,16 +33,23 @@ const serviceSchema = v.looseObject({
   volumes_from: words,
   sysctls: mapOf(v.unknown()),
   cap_add: words,
+  security_opt: words,
   restart: text,
   scale: v.optional(v.number()),
   deploy: v.optional(v.looseObject({ replicas: v.optional(v.number()) })),
   healthcheck: v.optional(v.looseObject({ test: words, disable: v.optional(v.boolean()) })),
 });
 
+const networkSchema = v.looseObject({
+  internal: v.optional(v.boolean()),
+  driver: text,
+  ipam: v.optional(v.looseObject({ config: v.nullish(v.array(v.looseObject({ subnet: text }))) })),
+});
+
 const configSchema = v.object({
   name: v.string(),
   services: mapOf(serviceSchema),
-  networks: mapOf(v.nullable(v.looseObject({ internal: v.optional(v.boolean()), driver: text }))),
+  networks: mapOf(v.nullable(networkSchema)),
   volumes: mapOf(v.nullable(v.looseObject({}))),
   secrets: mapOf(v.looseObject({ file: text, environment: text })),
   configs: mapOf(v.looseObject({ file: text })),

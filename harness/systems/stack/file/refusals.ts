@@ -4,7 +4,8 @@ import type { Config, ServiceConfig } from "./config.ts";
 
 const HOST = "gives it access to this machine";
 const NAMESPACES = ["pid", "ipc", "uts", "userns_mode", "cgroup"];
-const CAPABILITIES = /^(CAP_)?(ALL|NET_ADMIN|SYS_(ADMIN|MODULE|RAWIO|BOOT|TIME)|DAC_READ_SEARCH)$/i;
+const CAPABILITIES =
+  /^(CAP_)?(ALL|BPF|(NET|MAC)_ADMIN|SYS_(ADMIN|MODULE|RAWIO|BOOT|TIME)|DAC_READ_SEARCH)$/i;
 const SYSTEM_FOLDER = /^\/($|(dev|proc|sys)(\/|$)|(var\/)?run$|var\/lib\/docker(\/|$))/;
 
 /** Fields that are refused whenever they are set. */
@@ -57,8 +58,15 @@ function ofFields(service: ServiceConfig): readonly string[] {
     if (source.startsWith("container:")) found.push(`volumes_from: ${source} mounts real data`);
   if (JSON.stringify(deploy).includes('"devices":['))
     found.push("deploy.resources reserves this machine's devices");
-  const hooks = JSON.stringify([service["post_start"], service["pre_stop"]]);
-  if (hooks.includes('"privileged":true')) found.push(`a privileged hook ${HOST}`);
+  for (const option of service.security_opt ?? [])
+    if (/^systempaths[=:]unconfined$/.test(option)) found.push(`security_opt: ${option} ${HOST}`);
+  if (service["runtime"] === "nvidia") found.push(`runtime: nvidia ${FIELDS["gpus"]}`);
+  if (/security\.insecure|device/.test(JSON.stringify(service.build?.["entitlements"] ?? [])))
+    found.push(`build.entitlements ${HOST}`);
+  // Any field, so that a hook of a later Compose is covered. A run ignores `develop`.
+  for (const [field, value] of Object.entries(service))
+    if (!/^(develop$|x-)/.test(field) && JSON.stringify(value).includes('"privileged":true'))
+      found.push(`a privileged ${field === "build" ? field : `${field} hook`} ${HOST}`);
   return found;
 }
 
