@@ -35,6 +35,12 @@ await t.test("services that could reach the machine are refused by name", { skip
   hidden: { image: x, volumes: ["./s:/s"] }
   metrics: { image: x, volumes: ["/proc:/host:ro"] }
   typo: { image: x, labels: { faultline.outside: "yes" } }
+  early: { image: x, pre_start: [{ command: id, privileged: true }] }
+  late: { image: x, post_start: [{ command: id, privileged: "true" }] }
+  last: { image: x, pre_stop: [{ command: id, privileged: true }] }
+  built: { build: { context: ., privileged: true, entitlements: [security.insecure] } }
+  paths: { image: x, security_opt: [systempaths=unconfined] }
+  harmless-hook: { image: x, pre_start: [{ command: 'echo {"privileged":true}', privileged: false }] }
   harmless: { image: x, cap_add: [IPC_LOCK], volumes: ["./data:/data"], secrets: [key] }
 secrets: { key: { file: ./s } }
 `,
@@ -54,6 +60,12 @@ secrets: { key: { file: ./s } }
     /disk: devices gives it/,
     /admin: cap_add: NET_ADMIN lets it undo the faults/,
     /pids: pid: host/,
+    /early: a privileged pre_start hook gives it access/,
+    /late: a privileged post_start hook/,
+    /last: a privileged pre_stop hook/,
+    /built: a privileged build/,
+    /built: build\.entitlements/,
+    /paths: security_opt: systempaths=unconfined/,
     /proxy: the mount of .*engine\.sock is a socket/,
     /hidden: the mount of .* is a socket/,
     /metrics: the mount of \/proc is part of this machine's system/,
@@ -153,6 +165,60 @@ secrets: { key: { file: key.txt } }
   ];
   for (const secret of secrets) t.equal(redact(`<${secret}>`), "<[secret]>", secret);
   t.equal(redact("production 1"), "production 1");
+});
+
+await t.test("a secret is hidden whichever file Compose took it from", { skip }, async (t) => {
+  const service = (name: string, word: string): string =>
+    `services: { ${name}: { image: x, command: [run, "-x\${${word}}"] } }`;
+  const dir = t.testdir({
+    "compose.yml": `include:
+  - near/compose.yml
+  - { path: far.yml, env_file: far.env }
+  - { path: "\${PART}.yml", env_file: "\${PART}.env" }
+services:
+  app: { image: x, command: [run, "\${API_TOKEN}", "\${JOINED}"], secrets: [key] }
+  base: { extends: { file: base.yml, service: base } }
+secrets: { key: { environment: MOUNTED } }
+`,
+    "one.env": `API_TOKEN=swordfish\nHALF=7f3a\nJOINED=\${HALF}-91c2\n`,
+    "two.env": "MOUNTED: marlin\nPART=part\n",
+    near: { "compose.yml": service("near", "NEAR_KEY"), ".env": "NEAR_KEY=herring" },
+    "far.yml": service("far", "FAR_PASSWORD"),
+    "far.env": "export FAR_PASSWORD='sardine'",
+    "base.yml": service("base", "CODE"),
+    "part.yml": `services: { part: { image: x, command: "run --code=\${CODE2}" } }`,
+    "part.env": "CODE2=9d41-be07",
+  });
+  const { redact } = await readStack("compose.yml", dir, {
+    ...process.env,
+    COMPOSE_ENV_FILES: [join(dir, "one.env"), join(dir, "two.env")].join(),
+    CODE: "55e1-0c9b",
+  });
+  for (const it of "swordfish 7f3a-91c2 marlin herring sardine 55e1-0c9b 9d41-be07".split(" "))
+    t.equal(redact(`<${it}>`), "<[secret]>", it);
+});
+
+await t.test("ordinary values and parts of words stay beside secrets", { skip }, async (t) => {
+  const dir = t.testdir({
+    "compose.yml": `services:
+  app: { image: "shop/api:\${TAG}", env_file: .env, command: "serve --port \${DB_PORT}" }
+  db: { image: postgres:18, environment: { POSTGRES_PASSWORD: postgres } }
+`,
+    ".env": `DB_HOST=db-1.internal\nDB_PORT=5432\nDB_NAME=orders_dev\nDEBUG=false\nTAG=2.1-rc1
+LOG=error\nUSE_AUTH=true\nAUTH_METHOD=trust\nTOKEN_TTL=3600\nKEYCLOAK_REALM=staff\nMAIL_PASSWORD=conn
+DATABASE_URL=postgres://clerk:s3cr%2Ft@db:5432/orders_dev?sslmode=disable&sslpassword=walrus
+HOOK_URL=https://hooks.example/services/T01/Zk81hQp0\nDSN=Server=db;Password=narwhal;Pooling=true`,
+  });
+  const { redact } = await readStack("compose.yml", dir, process.env);
+  const plain = `error: app cannot connect to postgresql at db-1.internal:5432, orders_dev, tls=false
+    shop/api:2.1-rc1 postgres:18 as postgres, trust true for 3600 s in staff`;
+  t.equal(redact(plain), plain);
+  for (const marked of [
+    "postgres://clerk:<s3cr%2Ft>@db:5432/orders_dev?sslmode=disable&sslpassword=<walrus>",
+    "postgres://postgres:<postgres>@db POSTGRES_PASSWORD=<postgres>",
+    "POST /services/x/<Zk81hQp0> with <s3cr/t>, <narwhal> and -p<conn>",
+  ])
+    t.equal(redact(marked.replace(/[<>]/g, "")), marked.replace(/<.*?>/g, "[secret]"));
 });
 
 await t.test("a client's URL lists hosts with one default port", async (t) => {

@@ -8,7 +8,7 @@ import { clientOf as etcdClient, etcdDialler, makeFirstLeader } from "../../etcd
 import { driver as postgres } from "../../postgres/client.ts";
 import { clientOf, isRefusal, redisDialler, serverRole } from "../../redis-sentinel.ts";
 import type { Env } from "../file/config.ts";
-import { contentOf } from "../file/secrets.ts";
+import { contentOf } from "../file/sources.ts";
 import type { Stack, StackNode } from "../file/stack.ts";
 import type { ClientUrl } from "../setup/client-url.ts";
 

@@ -1,79 +1,137 @@
 /** Finds the values that must not appear in a record, report or log, and removes them from text. */
-import { readFileSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { parseEnv } from "node:util";
+import { unescape as decoded } from "node:querystring";
 import type { Config, Env } from "./config.ts";
+import { contentOf, sourcesOf, type Variable } from "./sources.ts";
 
 export type Redact = (text: string) => string;
-type Variable = readonly [name: string, value: string | null | undefined];
 
-const SECRET_NAME = /pass|pwd|secret|token|key|credential|auth/i;
-const URL_PASSWORD = /:\/\/[^\s/:@]*:(\S+)@/;
+const anyOf = (words: string): string => `(?:${words.trim().split(/\s+/).join("|")})`;
+
+const SECRET_NAME =
+  /pass(?!enger|ive|port)|pwd|secret|token|key(?!cloak|space|db|word)|credential|auth(?!or(?!iz)|entik|elia)|(?<![a-z])(pw|pin|salt|sig)(?![a-z])/i;
+/** A name that ends like this describes a setting, even `PASSWORD_FILE` or `AUTH_METHOD`. */
+const SETTING_NAME = new RegExp(
+  `(?:^|[_.-])${anyOf(`host hostname addr address domain port url uri endpoint user username name db
+    database schema file path dir home sock level env mode method type driver provider algorithm
+    encryption enabled? disabled? required ttl timeout expiry length size region tz timezone lang
+    locale version tag image prefix queue topic bucket`)}s?$|^(old)?pwd$`,
+  "i",
+);
+/** Logs are full of these words, so hiding one would also reveal it. */
+const COMMON = new RegExp(
+  `^${anyOf("true false yes off none null password pass secret token admin root user test")}$`,
+  "i",
+);
+/** A word, a number with its unit, a version or IP address, or a path in lower case. */
+const ORDINARY =
+  /^([A-Z]?[a-z]{1,14}|[A-Z]{1,10}|\d{1,10}[a-zA-Z]{0,3}|v?\d+(\.\d+)+(:\d+)?|[a-z.-]+:\d{1,5}|\.{0,2}(\/[a-z._-]+)+\/?)$/;
+const RANDOM = /(?=[a-z]*\d)(?=\d*[a-z])[a-z\d]{16}/i;
+const URL_PARTS = /^[a-z][\w+.:-]*:\/\/(?:(\S*)@)?[^\s/?#]*(\S*)$/i;
+const URL_PASSWORD = /:\/\/[^\s/:@]*:(?:([^\s/@]+)@(?![^\s/,]*@)|(\S+)@)/g;
+/** `name=value`, `"name": "value"` and `--name value`, inside a longer value. */
+const PAIR =
+  /(?<![\w.-])(?=(?:(--[\w-]+) +(?!-)|([\w.-]+)["']?(?:=|: |:(?=")) *)(?:Bearer |Basic )?(?:"([^"]*)"|'([^']*)'|([^\s"';&,]+)))/g;
+/** Text after which a word is a password. */
+const BEFORE_PASSWORD = String.raw`(?<=://[^\s/:@]*:|(?:[Pp]ass|PASS|[Ss]ecret|SECRET)\w*["']?[=:] ?["']?)`;
+/** An escape, a colour code or the flag `-p` ends a word too. */
+const WORD_START = String.raw`(?:(?<![A-Za-z\d])|(?<=%[\dA-F]{2}|\\[nrt]|\[[\d;]*m|(?<!\w)-[ap]))`;
+const WORD_END = String.raw`(?![A-Za-z\d])`;
 /** Shorter values, such as `1` or `on`, are everywhere in a log. */
-const LENGTH_MIN = 4;
-const FILE_BYTES_MAX = 1_048_576;
-
-/** Empty if the file cannot be read. */
-export function contentOf(path: string | undefined): string {
-  try {
-    const stats = statSync(path ?? "");
-    return stats.isFile() && stats.size <= FILE_BYTES_MAX ? readFileSync(path ?? "", "utf8") : "";
-  } catch {
-    return "";
-  }
-}
+const LENGTH_MIN = 3;
 
 /**
- * A value is secret if its name suggests so, or if the compose files do not contain it: it then
- * comes from `env_file`, `.env` or the shell.
+ * A value is secret if its name suggests so, or if it is no ordinary setting and the compose files
+ * do not contain it: it then comes from an env file or the shell.
  *
  * @param config absent before Compose has read the files
  */
 export function redactorOf(files: readonly string[], env: Env, config?: Config): Redact {
-  const source = files.map(contentOf).join("\n");
-  const secrets = Object.values(config?.secrets ?? {});
-  const dotEnv: Env = { ...parseEnv(contentOf(join(dirname(files[0] ?? ""), ".env"))) };
-  const used = [...source.matchAll(/(?<!\$)\$\{?(\w+)/g)].map(([, name = ""]) => name);
-  const variables: readonly Variable[] = [
-    ...Object.entries(dotEnv),
-    ...[
-      ...used,
-      ...secrets.map(({ environment = "" }) => environment),
-      "PGPASSWORD",
-      "REDISCLI_AUTH",
-    ]
-      .filter((name) => !["PWD", "HOME"].includes(name))
-      .map((name) => [name, env[name]] as const),
-    ...Object.values(config?.services ?? {}).flatMap(({ environment, build }) =>
-      [environment, build?.args ?? {}].flatMap((it) => Object.entries(it)),
-    ),
-    ...secrets.map(({ file }) => ["secret", contentOf(file)] as const),
-  ];
-  const values = variables.flatMap(([name, value]) => {
-    if (value === null || value === undefined) return [];
-    const isNamed = SECRET_NAME.test(name);
-    const parts = isNamed || !source.includes(value) ? [value, ...value.split("\n")] : [];
-    const password = URL_PASSWORD.exec(value)?.[1] ?? "";
-    return [...parts, password, decoded(password)]
-      .map((part) => part.trim())
-      .filter(({ length }) => length >= (isNamed ? LENGTH_MIN - 1 : LENGTH_MIN));
-  });
-  const forms = values.flatMap((it) => [it, JSON.stringify(it).slice(1, -1), encoded(it)]);
-  const longestFirst = [...new Set(forms)].sort((left, right) => right.length - left.length);
-  if (longestFirst.length === 0) return (text) => text;
-  const literals = longestFirst.map((it) => it.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
-  const pattern = new RegExp(literals.join("|"), "g");
+  const { text: source, variables: ofFiles } = sourcesOf(files, env);
+  const references = [source, ...ofFiles.map(([, value]) => value)].join("\n");
+  const used = new Set([...references.matchAll(/\$\{?(\w+)/g)].map(([, name]) => name));
+  const ofShell = Object.entries(env).filter(([name]) => used.has(name) || isSecretName(name));
+  const ofSecrets = Object.values(config?.secrets ?? {}).flatMap(({ file, environment }) => [
+    contentOf(file),
+    env[environment ?? ""],
+    ...ofFiles.flatMap(([name, value]) => (name === environment ? value : [])),
+  ]);
+  const secrets = [
+    ...ofFiles,
+    ...ofShell,
+    ...ofSecrets.map((value) => ["secret", value] as const),
+    ...variablesOf(config),
+  ].flatMap(([name, value]) => secretsIn(name, value?.trim() ?? "", source));
+  const names = Object.entries(config?.services ?? {}).flatMap(([name, { image = "" }]) => [
+    name,
+    image,
+    ...image.split(/[/:]/),
+  ]);
+  const forms = secrets
+    .filter(({ length }) => length >= LENGTH_MIN)
+    .flatMap((it) => [it, JSON.stringify(it).slice(1, -1), encoded(it)]);
+  const patterns = [...new Set(forms)]
+    .sort((left, right) => right.length - left.length)
+    .map((it) => patternOf(it, COMMON.test(it) || names.includes(it)));
+  if (patterns.length === 0) return (text) => text;
+  const pattern = new RegExp(patterns.join("|"), "g");
   return (text) => text.replace(pattern, "[secret]");
+}
+
+function isSecretName(name: string): boolean {
+  return SECRET_NAME.test(name) && !SETTING_NAME.test(name);
+}
+
+/** What the containers get. It includes the values of files that `sourcesOf` has missed. */
+function variablesOf(config: Config | undefined): readonly Variable[] {
+  const walk = (name: string, value: unknown): readonly Variable[] => {
+    if (typeof value === "string") return [[name, value]];
+    if (Array.isArray(value) && value.every((it) => typeof it === "string"))
+      return [...value, value.join(" ")].map((it) => ["", it]);
+    return Object.entries(value ?? {}).flatMap(([key, it]) => walk(key, it));
+  };
+  const fields = /^(environment|command|entrypoint|labels|(pre|post)_\w+)$/;
+  return [
+    ...Object.values(config?.services ?? {}).flatMap((service) => [
+      ...Object.entries(service).flatMap(([key, it]) => (fields.test(key) ? walk("", it) : [])),
+      ...walk("", [service.build?.args, service.healthcheck?.test]),
+    ]),
+    ...Object.values(config?.configs ?? {}).flatMap((it) => walk("", it["content"])),
+  ];
+}
+
+/** @param name empty for a command or another text, of which only single words can be secret */
+function secretsIn(name: string, value: string, source: string): readonly string[] {
+  const pairs = [...value.matchAll(PAIR)].flatMap(([, flag, key = flag ?? "", ...rest]) =>
+    isSecretName(key) ? rest.join("") : [],
+  );
+  const passwords = [...value.matchAll(URL_PASSWORD)].map(([, plain, odd = ""]) => plain ?? odd);
+  // A script's own `$PASSWORD` is no value.
+  const inner = [...pairs, ...passwords].flatMap((it) =>
+    it.startsWith("$") && source.includes(it) ? [] : [it, decoded(it)],
+  );
+  if (isSecretName(name)) return [...inner, value, ...value.split("\n").map((it) => it.trim())];
+  const isForeign = (text: string): boolean => !ORDINARY.test(text) && !source.includes(text);
+  const [url, user = "", rest = ""] = URL_PARTS.exec(value) ?? [];
+  if (url !== undefined) {
+    const isWords = (text: string): boolean => /^[a-z]{1,14}([_.-][a-z]{1,14})*$/.test(text);
+    const parts = [user.replace(/:.*/, ""), ...rest.split(/[/?&=#;]/)];
+    return [...inner, ...parts.filter((it) => isForeign(it) && !isWords(it))];
+  }
+  if (name === "") {
+    const words = value.split(/[\s"'=;,()]+/).filter(isForeign);
+    return [...inner, ...words.flatMap((word) => secretsIn("word", word, source))];
+  }
+  const isSetting = SETTING_NAME.test(name) && !RANDOM.test(value);
+  return isSetting ? inner : [...inner, ...[value, ...value.split("\n")].filter(isForeign)];
+}
+
+/** A secret that could be part of a word or a number is hidden only where it stands alone. */
+function patternOf(secret: string, isCommon: boolean): string {
+  const literal = secret.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+  if (!isCommon && !/^([A-Z]?[a-z]{1,11}|\d{1,7}|\w{1,5})$/.test(secret)) return literal;
+  return `(?=${literal})${isCommon ? BEFORE_PASSWORD : WORD_START}${literal}${WORD_END}`;
 }
 
 function encoded(text: string): string {
   return encodeURIComponent(Buffer.from(text).toString());
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }
