@@ -52,7 +52,14 @@ export async function reportFindings(bed: StackBed, doubts: readonly string[]): 
     ...(links.everDelayed.length === 0 ? [] : ["TCP handshakes were not delayed."]),
     ...(containers.exits.length === 0 ? [] : [SIGKILL_NOTE]),
   ];
-  bed.report("stack", { name: stack.name, proxied, direct, warnings, notes });
+  const leaks = [...links.leaks].map((id) => `packets passed the cut of ${id}`);
+  bed.report("stack", {
+    name: stack.name,
+    proxied,
+    direct: [...leaks, ...direct],
+    warnings,
+    notes,
+  });
 }
 
 /** A bypass is no fault of the system. It makes the run `unknown`. */

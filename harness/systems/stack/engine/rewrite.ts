@@ -23,6 +23,8 @@ export interface Rewriting {
 /** The only network on which a port can be published. Only the gateway is on it. */
 const DOOR = "faultline-door";
 const SOCKET_VOLUME = "faultline-sockets";
+/** Faults act on IPv4, and an engine's default may be dual stack. */
+const IPV4_ONLY = { enable_ipv6: false };
 /** Docker refuses these on a container that uses the network of another. */
 const MOVED = ["hostname", "domainname", "dns", "dns_search", "dns_opt", "extra_hosts"];
 /** Labels could make a reverse proxy send real requests here. */
@@ -72,7 +74,7 @@ export function rewrite(rewriting: Rewriting): Fields {
     ]),
     networks: {
       ...Object.fromEntries(used.map((name) => [name, networkOf(name, config, held)])),
-      [DOOR]: {},
+      [DOOR]: IPV4_ONLY,
     },
     volumes: Object.fromEntries(volumes.map((name) => [name, {}])),
     secrets: mapValues(config.secrets, (it) => without(it, ["name"])),
@@ -86,9 +88,11 @@ function networkOf(name: string, config: Config, nodes: readonly StackNode[]): F
   // A fixed subnet clashes with the running project, and that of a macvlan is the user's LAN.
   const isFixed =
     driver === "bridge" && members.some((it) => it.config.networks[name]?.ipv4_address);
+  const subnets = ipam?.config?.filter(({ subnet }) => !subnet?.includes(":"));
   return {
+    ...IPV4_ONLY,
     internal: internal || !members.some(({ mayGoOutside }) => mayGoOutside),
-    ...(isFixed ? { ipam } : {}),
+    ...(isFixed ? { ipam: { ...ipam, config: subnets } } : {}),
   };
 }
 

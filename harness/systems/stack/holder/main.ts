@@ -5,11 +5,19 @@
 import { execFile, spawn } from "node:child_process";
 import { get } from "node:http";
 import { connect, createServer, type Socket } from "node:net";
-import { networkInterfaces } from "node:os";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connectRpc } from "../../../bed/compose/rpc.ts";
-import { activity, isHeld, knock, listeningPorts, ping, tryPort } from "./probes.ts";
+import {
+  activity,
+  addresses,
+  isHeld,
+  knock,
+  listeningPorts,
+  onKnock,
+  ping,
+  tryPort,
+} from "./probes.ts";
 import { type HarnessCalls, type HolderCalls, PORTS, type Preamble, SOCKETS } from "./protocol.ts";
 
 const [name = "", role] = process.argv.slice(2);
@@ -20,10 +28,13 @@ const SCAN_MS = 100;
 /** The most of a core that scans may use, unless that needs a longer rest than this. */
 const SCAN_SHARE = 0.03;
 const REST_MAX_MS = 600;
+/** A refusal makes a caller fall back to IPv4 at once. */
+const NO_IPV6 = "*filter\n-A INPUT ! -i lo -j DROP\n-A OUTPUT ! -o lo -j REJECT\nCOMMIT\n";
+const knocks: string[] = [];
 
 function iptables(program: string, args: readonly string[], input = ""): Promise<string> {
   return new Promise((resolve, reject) => {
-    const child = execFile(`/usr/sbin/iptables-nft-${program}`, args, (error, stdout, stderr) =>
+    const child = execFile(`/usr/sbin/${program}`, args, (error, stdout, stderr) =>
       error === null ? resolve(stdout) : reject(new Error(stderr.trim() || error.message)),
     );
     child.stdin?.on("error", () => undefined).end(input);
@@ -60,19 +71,22 @@ function serve(socket: Socket): void {
     }
   };
   const calls: HolderCalls = {
-    addresses: () =>
-      Object.values(networkInterfaces())
-        .flatMap((all) => all ?? [])
-        .flatMap(({ family, internal, cidr }) => (family === "IPv4" && !internal && cidr) || []),
+    addresses,
     async watch() {
       const version = await startProxy();
       // The harness reports its own failure.
       scan().catch(() => undefined);
       return version;
     },
-    restore: async (rules) => void (await iptables("restore", ["--noflush"], rules)),
-    save: () => iptables("save", ["-c", "-t", "filter"]),
-    knock,
+    restore: async (rules) => void (await iptables("iptables-nft-restore", ["--noflush"], rules)),
+    save: () => iptables("iptables-nft-save", ["-c", "-t", "filter"]),
+    async blockIPv6() {
+      await iptables("ip6tables-nft-restore", [], NO_IPV6).catch((error: unknown) => {
+        if (addresses().some((it) => it.includes(":"))) throw error;
+      });
+    },
+    knock: (holder, to) => knock(`${holder} ${name}`, to),
+    takeKnocks: () => knocks.splice(0),
     ping,
     isHeld,
     tryPort,
@@ -116,6 +130,10 @@ function accept(socket: Socket): void {
 createServer({ noDelay: true }, (socket) => {
   socket.on("error", () => socket.destroy()).pipe(socket);
 }).listen(PORTS.echo, "0.0.0.0");
+onKnock((message) => {
+  const [to, from = ""] = message.split(" ");
+  if (to === name) knocks.push(from);
+});
 createServer(SERVER, accept).listen(`${SOCKETS}/${name}.sock`);
 if (role === "gateway") createServer(SERVER, accept).listen(PORTS.gateway, "0.0.0.0");
 process.on("SIGTERM", () => process.exit(0));

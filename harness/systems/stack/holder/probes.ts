@@ -3,6 +3,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
+import { networkInterfaces } from "node:os";
 import type { Address } from "../../../rig/connection.ts";
 import { PORTS } from "./protocol.ts";
 
@@ -88,8 +89,29 @@ export function tryPort(to: Address): Promise<string | null> {
   });
 }
 
-export async function knock(address: string): Promise<void> {
-  const socket = createSocket("udp4");
-  await new Promise((resolve) => socket.send(".", PORTS.echo, address, resolve));
-  socket.close();
+export function addresses(): readonly string[] {
+  return Object.values(networkInterfaces())
+    .flatMap((all) => all ?? [])
+    .flatMap(({ internal, cidr }) => (!internal && cidr) || []);
+}
+
+/** The multicast address of all nodes stands for the receiver's link-local addresses. */
+export async function knock(message: string, to: readonly string[]): Promise<void> {
+  const allNodes = Object.entries(networkInterfaces()).flatMap(([device, all = []]) =>
+    all.some(({ family, internal }) => family === "IPv6" && !internal) ? `ff02::1%${device}` : [],
+  );
+  for (const address of [...allNodes, ...to]) {
+    const socket = createSocket(address.includes(":") ? "udp6" : "udp4");
+    await new Promise((sent) => socket.on("error", sent).send(message, PORTS.echo, address, sent));
+    socket.close();
+  }
+}
+
+export function onKnock(take: (message: string) => void): void {
+  for (const type of ["udp4", "udp6"] as const) {
+    createSocket({ type, ipv6Only: type === "udp6" }, (message) => take(String(message)))
+      // The kernel has no IPv6.
+      .on("error", () => undefined)
+      .bind(PORTS.echo);
+  }
 }

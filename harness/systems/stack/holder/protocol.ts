@@ -13,7 +13,7 @@ export interface Preamble {
 }
 
 export interface HolderCalls {
-  /** Its IPv4 addresses with their prefix lengths, without loopback. */
+  /** Its addresses with their prefix lengths, without loopback. */
   addresses(): readonly string[];
   /** Starts the calls of `listening`. Returns Toxiproxy's version once its API answers. */
   watch(): Promise<string>;
@@ -21,8 +21,12 @@ export interface HolderCalls {
   restore(rules: string): Promise<void>;
   /** The filter rules with their counters. */
   save(): Promise<string>;
-  /** Sends a datagram that a cut must stop. */
-  knock(address: string): Promise<void>;
+  /** Blocks IPv6 except on loopback. Rejects only if that fails and the holder has an address. */
+  blockIPv6(): Promise<void>;
+  /** Sends datagrams that a cut must stop to a holder: to these addresses, and to link-local ones. */
+  knock(holder: string, addresses: readonly string[]): Promise<void>;
+  /** The holders whose datagrams have arrived since the last call. */
+  takeKnocks(): readonly string[];
   /** Round trips to another holder through its proxy, in milliseconds. */
   ping(address: string, count: number): Promise<readonly number[]>;
   /** Whether that holder's proxy accepts a connection and then holds a ping back for this long. */

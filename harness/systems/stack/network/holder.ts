@@ -1,6 +1,6 @@
 /** The harness's side of one holder: the rules and proxies for what its node receives. */
 import { once } from "node:events";
-import { BlockList } from "node:net";
+import { BlockList, isIPv4 } from "node:net";
 import type { BirpcReturn } from "birpc";
 import { connectRpc } from "../../../bed/compose/rpc.ts";
 import { createProxyLinks, type ProxyLinks } from "../../../bed/proxy/proxy-links.ts";
@@ -61,6 +61,8 @@ export class Holder {
       via: `127.77.${Math.floor(index / 250)}.${1 + (index % 250)}`,
     }));
     await this.#restore(baseRules(this.routes, mayGoOutside));
+    // A service's `sysctls` can give it link-local addresses, also on a network without IPv6.
+    await this.calls.blockIPv6().catch((cause: unknown) => this.#failRules(cause));
   }
 
   /** From now on every port of the node gets proxies. Returns Toxiproxy's version. */
@@ -75,6 +77,13 @@ export class Holder {
   /** The address at which this holder reaches a peer. */
   addressOf(peer: string): string {
     return this.routes.find((route) => route.peer === peer)?.from ?? "";
+  }
+
+  /** Sends a datagram on every path to a peer. */
+  knock(peer: Holder): Promise<void> {
+    const shared = this.routes.flatMap((it) => (it.peer === peer.name ? it.from : []));
+    const ipv6 = peer.addresses.flatMap((it) => /^(?!fe80).*:.*(?=\/)/.exec(it) ?? []);
+    return this.calls.knock(peer.name, [...ipv6, ...shared]);
   }
 
   setDelay(peer: string, delays: Delays): Promise<void> {
@@ -127,12 +136,14 @@ export class Holder {
   }
 
   async #restore(rules: string): Promise<void> {
-    await this.calls.restore(rules).catch((cause: unknown) => {
-      if (cause instanceof HarnessError) throw cause;
-      const message = `cannot set the firewall rules of ${this.name}: ${messageOf(cause)}`;
-      const hint = "The engine's kernel needs nf_tables with NAT, xt_conntrack and xt_socket.";
-      throw new HarnessError("COMPOSE_FAILED", message, { hint, cause });
-    });
+    await this.calls.restore(rules).catch((cause: unknown) => this.#failRules(cause));
+  }
+
+  #failRules(cause: unknown): never {
+    if (cause instanceof HarnessError) throw cause;
+    const message = `cannot set the firewall rules of ${this.name}: ${messageOf(cause)}`;
+    const hint = "The engine's kernel needs nf_tables with NAT, xt_conntrack and xt_socket.";
+    throw new HarnessError("COMPOSE_FAILED", message, { hint, cause });
   }
 
   #inTurn(act: () => Promise<void>): Promise<void> {
@@ -145,6 +156,7 @@ export class Holder {
 function sharedAddresses(own: Holder, peer: Holder): readonly Pick<Route, "from" | "to">[] {
   return own.addresses.flatMap((cidr) => {
     const [to = "", length] = cidr.split("/");
+    if (!isIPv4(to)) return [];
     const subnet = new BlockList();
     subnet.addSubnet(to, Number(length));
     const theirs = peer.addresses.map((it) => it.split("/")[0] ?? "");

@@ -39,6 +39,8 @@ interface Link {
 
 export class StackLinks {
   geography: Geography;
+  /** The links on which packets passed a cut. */
+  readonly leaks = new Set<string>();
   readonly #topology: Topology;
   readonly #links: readonly Link[];
 
@@ -98,7 +100,7 @@ export class StackLinks {
     }
   }
 
-  /** The proof is the receiver's count of dropped packets. Each sender sends one to be sure. */
+  /** The proof: each sender knocks on every path, and the receiver drops packets and gets none. */
   async cut(ids: readonly string[], kind: CutKind, direction: Direction): Promise<void> {
     if (kind === "refuse" && direction !== "both") {
       throw new HarnessError("BAD_SCENARIO", `a refused link has no direction: ${direction}`, {
@@ -109,14 +111,19 @@ export class StackLinks {
     for (const link of links) link.cut = { kind, direction };
     await this.#applyCuts(links);
     const ways = links.flatMap(waysCut);
-    await Promise.all(ways.map(([from, to]) => from.calls.knock(from.addressOf(to.name))));
+    await Promise.all(ways.map(([from, to]) => from.knock(to)));
     const receivers = [...new Set(ways.map(([, to]) => to))];
     const counters = new Map(
       await Promise.all(receivers.map(async (to) => [to, await to.counters()] as const)),
     );
+    const knocks = new Map(
+      await Promise.all(receivers.map(async (to) => [to, await to.calls.takeKnocks()] as const)),
+    );
     for (const link of links) {
+      const isLeaking = waysCut(link).some(([from, to]) => knocks.get(to)?.includes(from.name));
+      if (isLeaking) this.leaks.add(link.name.id);
       const drops = waysCut(link).map(([from, to]) => counters.get(to)?.get(`cut ${from.name}`));
-      link.stopped += Math.min(...drops.map((count) => count ?? 0));
+      if (!isLeaking) link.stopped += Math.min(...drops.map((count) => count ?? 0));
     }
   }
 

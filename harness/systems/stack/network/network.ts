@@ -111,7 +111,7 @@ export class StackNetwork {
 
   #way(from: string, to: string, port: number): readonly [holder: string, to: Address] {
     const [holder, target] = [this.holderOf(from), this.holderOf(to)];
-    const [own = ""] = (holder.addresses[0] ?? "").split("/");
+    const [own = ""] = (holder.addresses.find((it) => !it.includes(":")) ?? "").split("/");
     return [
       holder.name,
       { address: holder === target ? own : holder.addressOf(target.name), port },

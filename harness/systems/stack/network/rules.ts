@@ -63,7 +63,7 @@ export function baseRules(routes: readonly Route[], mayGoOutside: boolean): stri
     "-A INPUT -p tcp --syn -m conntrack --ctstate DNAT -j PROXIED",
     "-A INPUT -m conntrack --ctstate DNAT,RELATED,INVALID -j ACCEPT",
     "-A INPUT -m conntrack --ctdir REPLY -j ACCEPT",
-    `-A INPUT -p udp --dport ${PORTS.echo} -j DROP`,
+    `-A INPUT -p udp --dport ${PORTS.echo} -j ACCEPT`,
     ...proxied,
     ...others,
     `-A INPUT ${ESTABLISHED} ${counted("direct", OUTSIDE)}`,
