@@ -1,4 +1,5 @@
 /** The verdict of a run, however it ended. */
+
 import { existsSync, statfsSync } from "node:fs";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { readHistory } from "../../harness/record/reader.ts";
@@ -12,8 +13,9 @@ import { Interrupted } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { runCustomCheckers } from "./verdict/custom-checks.ts";
 import { evidenceOf } from "./verdict/evidence.ts";
-import { judge, judgeUnfinished, NOTHING_JUDGED } from "./verdict/judge.ts";
+import { judge } from "./verdict/judge.ts";
 import { identityOf } from "./verdict/system.ts";
+import { judgeUnfinished } from "./verdict/unfinished.ts";
 import { runWorkloadCheckers } from "./verdict/workload.ts";
 
 /** Less than this left in a run's file system may have failed any write of the run. Unit: bytes. */
@@ -44,8 +46,16 @@ export function conclude(run: EndedRun): VerdictDocument {
   const stuck = stuckAtStart(failure, plan);
   if (stuck !== null)
     record.add({ at: rig?.now() ?? 0, source: "harness", what: "never-served", why: stuck });
-  const broken = (why: unknown): VerdictDocument => {
-    return { ...head, ...NOTHING_JUDGED, verdict: "broken", broken: describeFailure(why) };
+  const unfinished = (
+    end: Parameters<typeof judgeUnfinished>[2],
+    why?: unknown,
+  ): VerdictDocument => {
+    const judged = judgeUnfinished(plan, { lines: history.lines, events: record.events() }, end);
+    return {
+      ...head,
+      ...judged,
+      broken: judged.verdict === "broken" ? describeFailure(why) : null,
+    };
   };
   const full = isSimulated(bed) ? null : spaceFailure(record.folder);
   if (failure === null) {
@@ -58,18 +68,11 @@ export function conclude(run: EndedRun): VerdictDocument {
     }))
       record.add(result);
     const judged = judge(evidenceOf(plan, history.lines, record.events()));
-    if (judged.verdict !== "pass" && full !== null) return broken(full);
+    if (judged.verdict !== "pass" && full !== null) return unfinished("broken", full);
     return { ...head, ...judged, broken: null };
   }
-  if (failure instanceof Interrupted) {
-    const why = "the run was interrupted";
-    const check = { name: "run", verdict: "unknown", why } as const;
-    return { ...head, ...NOTHING_JUDGED, verdict: "unknown", checks: [check], broken: null };
-  }
-  if (full !== null) return broken(full);
-  const failed = judgeUnfinished(record.events());
-  if (failed !== null) return { ...head, ...failed, broken: null };
-  return broken(failure);
+  if (failure instanceof Interrupted) return unfinished("interrupted");
+  return full === null ? unfinished("failed", failure) : unfinished("broken", full);
 }
 
 /** Reports a full run folder, which makes process failures meaningless. Null if there is space. */

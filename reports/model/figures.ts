@@ -56,10 +56,10 @@ export function figuresOf(run: VerdictDocument): RunFigures {
     lostWrites: isJudged("durability") ? run.lost.acknowledged : null,
     silentBlocks: isJudged("divergence") ? run.divergence.silentBlocks : null,
     problems,
-    reasons:
-      broken === null
-        ? problems.map(({ name, why }) => `${name}: ${why}`)
-        : [`${broken.code}: ${broken.message}`],
+    reasons: [
+      ...(broken === null ? [] : [`${broken.code}: ${broken.message}`]),
+      ...problems.map(({ name, why }) => `${name}: ${why}`),
+    ],
     caveats: caveatsOf(run),
   };
 }

@@ -19,7 +19,7 @@ export interface BatchOptions {
   readonly onResult: (run: RunEntry, done: number) => void;
 }
 
-/** After Ctrl-C no task starts, and the result holds the runs that finished. */
+/** After Ctrl-C no task starts, and the result holds the runs that finished or failed. */
 export async function runBatch(
   tasks: readonly Task[],
   { jobs = defaultJobs(), clusters = [], onResult }: BatchOptions,
@@ -33,7 +33,7 @@ export async function runBatch(
       if (task === undefined || place.signal.aborted) return false;
       const began = performance.now();
       const outcome = await runner(task);
-      if (outcome.isInterrupted) return false;
+      if (outcome.isInterrupted && outcome.verdict.verdict !== "fail") return false;
       const run = entryOf(task.scenario.title, task.scenario.planFor(task.seed), outcome, began);
       runs.push(run);
       onResult(run, runs.length);

@@ -1,13 +1,11 @@
 /** Computes a run's verdict from the plan's checkers and the checks that apply to every run. */
 
-import { checkBaseline } from "../../../harness/check/baseline.ts";
 import {
   type DurabilityFigures,
   durabilityOf,
 } from "../../../harness/check/durability/durability.ts";
 import { judgeWrites } from "../../../harness/check/durability/read-back.ts";
 import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
-import { checkInvariants } from "../../../harness/check/invariants.ts";
 import { countOperations, isKeyValue, type Operation } from "../../../harness/check/operations.ts";
 import { checkChoices } from "../../../harness/check/pair/choices.ts";
 import { findSplit, solePeriods } from "../../../harness/check/pair/sole-periods.ts";
@@ -36,7 +34,6 @@ import type {
   RunEvent,
   VerdictDocument,
 } from "../../../harness/record/types.ts";
-import { WORKLOAD_PROCESS } from "../../../harness/rig/rig.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
 import type { InjectedFault } from "../timeline/injections.ts";
@@ -46,7 +43,7 @@ import { type Period, periodsOf } from "./able-hosts.ts";
 import { type Judged, judgeByVm } from "./by-vm.ts";
 import { customChecksIn } from "./custom-checks.ts";
 import { type DrFindings, judgeDr } from "./dr.ts";
-import { type Evidence, exitsOf } from "./evidence.ts";
+import type { Evidence } from "./evidence.ts";
 import { checkExpectations } from "./expectations.ts";
 import { checkGates, gatesOfRun } from "./gates.ts";
 import { checkLiveness } from "./liveness.ts";
@@ -216,26 +213,6 @@ function runCheckers(
     ),
   );
   return { operations: dr.surviving, split, durability, recovery };
-}
-
-/**
- * Checks a run that the harness could not finish. Only a missing baseline and violations reported
- * by the system count, since they may be the cause. Null if there are none.
- */
-export function judgeUnfinished(events: readonly RunEvent[]): Judged | null {
-  const checks = [
-    ...events
-      .filter(({ source, what }) => source === "harness" && what === "never-served")
-      .map(({ why }) => ({ name: "start", verdict: "fail", why: String(why) }) as const),
-    guardChecker("invariants", () => ({ check: checkInvariants(events) })).check,
-    // The clients are the rig's own.
-    checkProcesses(
-      exitsOf(events).filter(({ process }) => process !== WORKLOAD_PROCESS),
-      { areRulesChecked: true },
-    ),
-  ].filter(({ verdict }) => verdict === "fail");
-  const all = [...checks, ...checkBaseline(events)];
-  return all.length === 0 ? null : { ...NOTHING_JUDGED, verdict: composeVerdict(all), checks: all };
 }
 
 const NOTHING_LOST: VerdictDocument["lost"] = { acknowledged: 0, oldestMs: null };

@@ -1,4 +1,5 @@
 /** Checks a stored run again from its record, and compares the result with its stored verdict. */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { truncationCheck } from "../../../harness/check/history/check-history.ts";
@@ -14,8 +15,9 @@ import { hasCapability } from "../../../harness/systems/registry.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
-import { judge, judgeUnfinished, NOTHING_JUDGED } from "./judge.ts";
+import { judge } from "./judge.ts";
 import { identityOf } from "./system.ts";
+import { judgeUnfinished } from "./unfinished.ts";
 
 export interface Recheck extends VerdictDocument {
   /** Null if the run has no stored verdict. */
@@ -32,8 +34,10 @@ export function recheckRun(path: string, given: string): Recheck {
   const history = existsSync(historyPath) ? readHistory(historyPath) : NO_HISTORY;
   const events = readEvents(join(path, RUN_FILES.events));
   const evidence = evidenceOf(plan, history.lines, events.lines);
-  const isWhole = hasFinished(evidence) && stored.broken === null;
-  const judged = isWhole ? judge(evidence) : judgeRest(stored, evidence.events);
+  const isWhole = hasFinished(evidence) && !stored.isUnfinished;
+  const judged = isWhole
+    ? judge(evidence)
+    : judgeUnfinished(plan, evidence, stored.broken === null ? "interrupted" : "broken");
   const cut =
     truncationCheck(RUN_FILES.history, history.truncated) ??
     truncationCheck(RUN_FILES.events, events.truncated);
@@ -52,42 +56,35 @@ export function recheckRun(path: string, given: string): Recheck {
   };
 }
 
-/** A run ends with the audit of its disks or, for a system without them, with its read-back. */
+/** A run ends with its read-back, which follows the audit of its disks if it has any. */
 function hasFinished({ plan, lines, audit, watchedTo }: Evidence): boolean {
-  if (hasCapability(plan.topology, "disks")) return audit !== null;
-  return watchedTo !== null && phaseStart(lines, "end") !== null;
+  const isAudited = hasCapability(plan.topology, "disks") ? audit !== null : watchedTo !== null;
+  return isAudited && phaseStart(lines, "end") !== null;
 }
 
 const NO_HISTORY = { lines: [], truncated: null } as const;
-
-type Judged = ReturnType<typeof judge>;
-
-/** A run that ended before its audit fails if it recorded a violation. It cannot pass. */
-function judgeRest(
-  { broken }: Stored,
-  events: Parameters<typeof judgeUnfinished>[0],
-): Omit<Judged, "verdict"> & { readonly verdict: VerdictDocument["verdict"] } {
-  if (broken !== null) return { ...NOTHING_JUDGED, verdict: "broken" };
-  const failed = judgeUnfinished(events);
-  if (failed !== null) return failed;
-  const check = { name: "run", verdict: "unknown", why: "the run was interrupted" } as const;
-  return { ...NOTHING_JUDGED, verdict: "unknown", checks: [check] };
-}
 
 interface Stored {
   /** Null: the run left no verdict. */
   readonly document: Readonly<Record<string, unknown>> | null;
   readonly broken: VerdictDocument["broken"];
+  /** The verdict says that the run was interrupted or broken, perhaps after its read-back. */
+  readonly isUnfinished: boolean;
 }
 
 function storedIn(path: string): Stored {
-  if (!existsSync(path)) return { document: null, broken: null };
+  if (!existsSync(path)) return { document: null, broken: null, isUnfinished: false };
   const document = readDocument(path);
   const broken = document["broken"];
-  if (typeof broken !== "object" || broken === null) return { document, broken: null };
+  if (typeof broken !== "object" || broken === null)
+    return { document, broken: null, isUnfinished: checksByName(document["checks"]).has("run") };
   const fields: Readonly<Record<string, unknown>> = { ...broken };
   const [code, message, hint] = [fields["code"], fields["message"], fields["hint"]].map(textOf);
-  return { document, broken: { code: code ?? "", message: message ?? "", hint: hint ?? "" } };
+  return {
+    document,
+    broken: { code: code ?? "", message: message ?? "", hint: hint ?? "" },
+    isUnfinished: true,
+  };
 }
 
 /** An unreadable plan is a damaged record here, not a usage error. */

@@ -2,6 +2,7 @@
  * Goal: a run ends with the verdict that its evidence deserves, leaves a readable folder and a torn-down bed, whatever went wrong.
  * Method: runs of the shipped scenarios on a bed in memory that does one thing wrong each; a fault's own promises on the same bed.
  */
+
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,7 +18,8 @@ import {
 } from "../../../chaos/run/run.ts";
 import { HandFaults } from "../../../chaos/run/timeline/by-hand.ts";
 import { evidenceOf } from "../../../chaos/run/verdict/evidence.ts";
-import { judge, judgeUnfinished } from "../../../chaos/run/verdict/judge.ts";
+import { judge } from "../../../chaos/run/verdict/judge.ts";
+import { recheckRun } from "../../../chaos/run/verdict/recheck.ts";
 import { readDocument, readEvents, readHistory } from "../../../harness/record/reader.ts";
 import type { RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
@@ -45,6 +47,7 @@ async function run(
     signal?: AbortSignal;
     bed?: "sim" | "local";
     keep?: RunOptions["keep"];
+    onProgress?: RunOptions["onProgress"];
   } = {},
 ): Promise<Ran> {
   let rig: FakeRig | null = null;
@@ -60,7 +63,7 @@ async function run(
     commit: "c0ffee",
     environment: { node: process.version },
     replayOf: (folder) => `again ${folder}`,
-    onProgress: () => undefined,
+    onProgress: more.onProgress ?? (() => undefined),
     ...(more.signal === undefined ? {} : { signal: more.signal }),
     ...(more.keep === undefined ? {} : { keep: more.keep }),
   });
@@ -217,7 +220,7 @@ await t.test(
     const { verdict, folder } = await run({ neverDuplex: true });
     t.equal(verdict.verdict, "fail");
     t.match(checkNamed(verdict, "start"), /^fail: the pair was not redundant within 10000 ms/);
-    const again = judgeUnfinished(readEvents(join(folder, "events.ndjson")).lines);
+    const again = recheckRun(folder, folder);
     t.match(again, { verdict: "fail", checks: [{ name: "start" }] }, "by the record alone");
     const real = await run({ neverDuplex: true }, { bed: "local" });
     t.equal(real.verdict.broken?.code, "NO_CONVERGENCE");
@@ -252,6 +255,34 @@ await t.test("an interrupted run is torn down, kept, and unknown", async (t) => 
   t.equal(verdict.verdict, "unknown");
   t.equal(rig?.calls.at(-1), "teardown");
   t.match(readDocument(join(folder, "verdict.json")), { verdict: "unknown" });
+  t.end();
+});
+
+await t.test("the history of an unfinished run is counted and checked", async (t) => {
+  const interruptedAt = (line: string, wrongs: Wrongs): Promise<Ran> => {
+    const interruption = new AbortController();
+    const onProgress = (said: string): void => {
+      if (said === line) interruption.abort();
+    };
+    return run(wrongs, { signal: interruption.signal, onProgress });
+  };
+  const whole = (await run({})).verdict.operations;
+  const late = "comparing the disks";
+  const table = [
+    ["unknown", 0, await interruptedAt(late, {})],
+    ["fail", 1, await interruptedAt(late, { losesWrite: true })],
+    ["broken", 0, await run({ teardownThrows: true })],
+    ["broken", 1, await run({ teardownThrows: true, losesWrite: true })],
+  ] as const;
+  for (const [expected, lost, { verdict, folder }] of table) {
+    t.match(verdict, { verdict: expected, operations: whole, lost: { acknowledged: lost } });
+    t.match(checkNamed(verdict, "durability"), lost === 0 ? /^pass/ : /^fail/);
+    t.same(recheckRun(folder, folder).stored?.differences, []);
+  }
+  const { verdict, folder } = await interruptedAt("converged", { losesWrite: true });
+  t.match(verdict, { verdict: "unknown", lost: { acknowledged: 0 } }, "nothing was read back");
+  t.ok(verdict.operations.ok > 0);
+  t.same(recheckRun(folder, folder).stored?.differences, []);
   t.end();
 });
 

@@ -1,0 +1,75 @@
+/** The verdict of a run that was interrupted, or that the harness could not finish. */
+import { checkBaseline } from "../../../harness/check/baseline.ts";
+import { checkInvariants } from "../../../harness/check/invariants.ts";
+import { composeVerdict, guardChecker } from "../../../harness/check/verdict.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
+import type { CheckResult, HistoryLine, RunEvent } from "../../../harness/record/types.ts";
+import { WORKLOAD_PROCESS } from "../../../harness/rig/rig.ts";
+import { findWorkload } from "../../../harness/workload/registry.ts";
+import type { Plan } from "../../plan/plan.ts";
+import type { Judged } from "./by-vm.ts";
+import { evidenceOf, exitsOf } from "./evidence.ts";
+import { judge, NOTHING_JUDGED } from "./judge.ts";
+import { checkProcesses } from "./processes.ts";
+
+/** No continuation of a run can undo a failure of these checks. */
+const SAFETY = [
+  ...["linearizability", "durability", "one-runner", "replies", "consistent-prefix"],
+  ...["one-instance", "fencing"],
+];
+
+const INTERRUPTED = { name: "run", verdict: "unknown", why: "the run was interrupted" } as const;
+
+/**
+ * Counts the operations so far and runs the safety checks on them. The result never passes. It is
+ * `broken` if the harness failed, unless the record shows that the system caused the failure.
+ */
+export function judgeUnfinished(
+  plan: Plan,
+  {
+    lines,
+    events,
+  }: { readonly lines: readonly HistoryLine[]; readonly events: readonly RunEvent[] },
+  end: "interrupted" | "failed" | "broken",
+): Judged {
+  const causes = end === "broken" ? [] : causesIn(events);
+  const soFar = judgeSoFar(plan, lines, events);
+  const isOpen = causes.length === 0;
+  const checks = [...causes, ...soFar.checks];
+  if (isOpen && end !== "interrupted") return { ...soFar, verdict: "broken" };
+  if (isOpen) checks.push(INTERRUPTED);
+  return { ...soFar, checks, verdict: composeVerdict(checks) };
+}
+
+/** What the system did that may have ended the run. */
+function causesIn(events: readonly RunEvent[]): readonly CheckResult[] {
+  const failed = [
+    ...eventsNamed(events, "never-served").map(
+      ({ why }) => ({ name: "start", verdict: "fail", why: String(why) }) as const,
+    ),
+    guardChecker("invariants", () => ({ check: checkInvariants(events) })).check,
+    // The clients belong to the harness.
+    checkProcesses(
+      exitsOf(events).filter(({ process }) => process !== WORKLOAD_PROCESS),
+      { areRulesChecked: true },
+    ),
+  ].filter(({ verdict }) => verdict === "fail");
+  return [...failed, ...checkBaseline(events)];
+}
+
+function judgeSoFar(
+  plan: Plan,
+  lines: readonly HistoryLine[],
+  events: readonly RunEvent[],
+): Omit<Judged, "verdict"> {
+  if (!lines.some(({ type }) => type === "invoke")) return NOTHING_JUDGED;
+  const { violations = [] } = plan.expect;
+  const ofWorkload = findWorkload(plan.workload.spec.workload ?? "")?.checkers ?? [];
+  const names = [...SAFETY, ...ofWorkload.map(({ name }) => name)];
+  const { checks, operations, lost } = judge(evidenceOf(plan, lines, events));
+  // A violation that the scenario expects may still have been to come.
+  const isDecided = ({ name, verdict }: CheckResult): boolean =>
+    names.includes(name) &&
+    (verdict === "pass" || (verdict === "fail" && !violations.includes(name)));
+  return { ...NOTHING_JUDGED, checks: checks.filter(isDecided), operations, lost };
+}
