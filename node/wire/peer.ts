@@ -146,7 +146,7 @@ interface JsonFrame extends Omit<PeerFrame, "body"> {
 const body: Check<JsonBody> = variants<JsonBody>({
   hello: { nonce: randomId, answers: orNull(randomId), view: helloView },
   opened: {},
-  beat: { seq: count, vmBoot: orNull(vmBoot), seen, favoursPeer: flag },
+  beat: { seq: count, vmBoot: orNull(vmBoot), seen, favoursPeer: flag, flushMs: orAbsent(count) },
   "beat-ok": {
     seq: count,
     promised: flag,
@@ -156,6 +156,7 @@ const body: Check<JsonBody> = variants<JsonBody>({
     intentsEmpty: flag,
     seen,
     lanSilentFor: count,
+    flushMs: orAbsent(count),
   },
   wrote: { upTo: count, sums: listOf(pairOf(count, uint32), WROTE_SUMS_MAX) },
   "clean-to": { number: count },

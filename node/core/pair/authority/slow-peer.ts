@@ -5,7 +5,7 @@
 import type { Milliseconds } from "../../units.ts";
 import { closeSession } from "../session/close.ts";
 import { seenServices } from "../session/services.ts";
-import { isHalted, note, rightOf } from "../state/context.ts";
+import { isHalted, note, peerFlushMs, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { knownToStandby } from "../state/lockstep.ts";
 import { mayStayArmed } from "./claims.ts";
@@ -27,7 +27,9 @@ export function watchReplication(host: HostState, counted: Milliseconds): void {
     // All input waits until the standby confirms that it has left lockstep.
     entry: vm.lock?.phase === "leaving" ? 0 : knownToStandby(vm),
   };
-  const isLate = lag.tick(counted, sent, acked, LAG_SHARE * stepTimeout);
+  // P35: an equally slow disk may be a round behind, which is two flushes.
+  const allowance = 2 * Math.min(host.disk.flushMs, peerFlushMs(host));
+  const isLate = lag.tick(counted, sent, acked, LAG_SHARE * stepTimeout + allowance);
   if (!isLate || lag.laggingFor < stepTimeout) return;
   if (host.suspicion.isSuspected || !mayContinue(host)) return;
   const detail = `the peer's acknowledgements have lagged for ${Math.round(lag.laggingFor)} ms: continuing without it`;

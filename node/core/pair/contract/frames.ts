@@ -161,6 +161,8 @@ export type PeerBody =
       readonly seen: readonly ServiceId[];
       /** The sender wants the receiver to be the elected host (P32). */
       readonly favoursPeer: boolean;
+      /** How long the sender's flushes take. Absent unless its disk is slow or stalled (P35). */
+      readonly flushMs?: number | undefined;
     }
   /** `promised` false: the frame proves life only and grants no lease. */
   | {
@@ -173,6 +175,8 @@ export type PeerBody =
       readonly intentsEmpty: boolean;
       /** Milliseconds since the sender received a frame from a switch. */
       readonly lanSilentFor: number;
+      /** As in `beat`. */
+      readonly flushMs?: number | undefined;
       readonly seen: readonly ServiceId[];
     }
   /**

@@ -252,6 +252,7 @@ function openSession(
     isFavoured: false,
     hasFavouredPeer: false,
     peerLanSilentFor: null,
+    peerFlushMs: 0,
     unlike: describeIncompatibility(hello.mine.machine, hello.view.machine),
     isIncompatibilityReported: false,
     step: null,

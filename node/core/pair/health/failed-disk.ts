@@ -7,7 +7,7 @@ import { isUpAlink, pathOf } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { abandonPages } from "../state/commits.ts";
-import { note, rightOf } from "../state/context.ts";
+import { note, peerFlushMs, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 
 /**
@@ -35,24 +35,27 @@ export function diskFailed(host: HostState, code: string): void {
 
 /** Fails a stalled, slow or unreadable disk. Only on-time ticks count against it. */
 export function watchDisk(host: HostState, counted: number): void {
-  host.disk.tick(counted);
+  host.disk.tick(counted, peerFlushMs(host));
   if (host.disk.unfitFor === 0) {
     host.disk.keep();
     return;
   }
   const { diskStall, silence } = host.config.timing;
   const { disk, vm } = host;
-  // If both disks stall, as on shared storage, the standby fails its own first.
+  // If both disks are unfit, the standby fails its own first.
   const lead = vm.kind === "none" ? 0 : silence;
   const silent = `nothing became durable for ${Math.round(disk.silentFor)} ms`;
-  if (disk.unfitFor < diskStall || isNeeded(host)) {
+  // P35: giving up a slow disk for one that is no faster costs the redundancy and gains nothing.
+  const isPeerNoFaster = disk.readError === null && disk.outpacedFor < diskStall;
+  if (disk.unfitFor < diskStall || isNeeded(host) || isPeerNoFaster) {
     // The lead starts when the peer could take over, which may happen for both hosts at once.
     host.disk.keep();
-    const detail = `${silent}; waiting for the disk because the peer cannot take over`;
+    const why = isNeeded(host) ? "the peer cannot take over" : "the peer's is no faster";
+    const detail = `${silent}; waiting for the disk because ${why}`;
     const limit = diskStall + lead;
     const isFirst = disk.silentFor >= limit && disk.silentFor - counted < limit;
     if (isFirst) note(host, { what: "alert", code: "disk-stands-still", detail });
-    if (isStalledTooLong(host) && host.paths.some(isUpAlink)) {
+    if (isStalledTooLong(host) && isNeeded(host) && host.paths.some(isUpAlink)) {
       stopVm(host, "the disk is stalled");
       // A required hello prevents a new claim, and a pending claim would prevent the hello.
       cancelClaim(host, "the disk is stalled");

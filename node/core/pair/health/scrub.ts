@@ -8,7 +8,7 @@ import type { HostEvent } from "../contract/contract.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
 import { sendStream } from "../session/send.ts";
 import { commit, persistPage } from "../state/commits.ts";
-import { emit, note, syncedSession } from "../state/context.ts";
+import { emit, note, peerFlushMs, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blocksOf } from "../state/keys.ts";
 import { CHECK_EVERY } from "../state/validation.ts";
@@ -40,7 +40,8 @@ export function diskChecked(
     return;
   }
   disk.readBack(result.isPageIntact ? null : "the metadata page reads back wrong");
-  const isDoubted = !result.isPageIntact || disk.lateFor > 0;
+  // A peer with a slow disk needs a current measurement of this one (P35).
+  const isDoubted = !result.isPageIntact || disk.lateFor > 0 || peerFlushMs(host) > 0;
   const isIdle = disk.commits.size === 0 && (isDoubted || host.now - disk.answeredAt >= IDLE_MAX);
   if (host.pages.length === 0 && (isIdle || !result.isPageIntact))
     persistPage(host, host.pageNext, { kind: "nothing" });

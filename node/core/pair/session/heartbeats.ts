@@ -42,6 +42,7 @@ export function sendHeartbeat(host: HostState, session: OpenSession): void {
     vmBoot,
     seen,
     favoursPeer: favoursPeer(host, session),
+    flushMs: host.disk.flushMs || undefined,
   } as const;
   session.hasFavouredPeer ||= body.favoursPeer;
   for (const path of host.paths) sendUnordered(host, path, session.id, body);
@@ -72,6 +73,7 @@ export function onHeartbeat(
     intentsEmpty: host.intents.count === 0,
     seen: seenServices(host),
     lanSilentFor: Math.round(host.lan.silentFor),
+    flushMs: host.disk.flushMs || undefined,
   });
 }
 
@@ -83,6 +85,7 @@ function applyHeartbeat(
 ): void {
   session.peerBeat = beat.seq;
   session.peerSeen = beat.seen;
+  session.peerFlushMs = beat.flushMs ?? 0;
   session.isFavoured = beat.favoursPeer;
   session.peerBoot = beat.vmBoot;
   if (beat.vmBoot !== null && isFollowing(session)) followBoot(host, beat.vmBoot);
@@ -134,6 +137,7 @@ export function onHeartbeatAck(
   answer: PeerBody & { kind: "beat-ok" },
 ): void {
   session.peerSeen = answer.seen;
+  session.peerFlushMs = answer.flushMs ?? 0;
   session.peerLanSilentFor = answer.lanSilentFor;
   session.peerIntentsEmpty = answer.intentsEmpty;
   const sentAt = host.lease.answered(answer.seq, host.now);

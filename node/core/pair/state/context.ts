@@ -124,3 +124,8 @@ export function isUnprotected({ page, pageNext }: HostState): boolean {
   const isSet = page.protection === UNPROTECTED || pageNext.protection === UNPROTECTED;
   return isSet && pageNext.right === "sole";
 }
+
+/** The `DiskHealth.flushMs` that the peer last reported; 0 without a session. */
+export function peerFlushMs({ session }: HostState): number {
+  return session.kind === "open" ? session.peerFlushMs : 0;
+}

@@ -48,6 +48,9 @@ export type AfterPage =
   | { readonly kind: "inconsistent"; readonly session: RandomId }
   | { readonly kind: "discarded" };
 
+/** A slow disk is worth giving up only for one that is this many times as fast. */
+const SPEED_UP_MIN = 2;
+
 export class DiskHealth {
   /** Why the disk is out of service. */
   failure: string | null = null;
@@ -60,6 +63,9 @@ export class DiskHealth {
   answeredAt: Instant = 0;
   /** Counted time for which commits have been waiting and none has completed. */
   silentFor: Milliseconds = 0;
+  /** Counted time since the peer's disk was last about as slow as this one, or slower. */
+  outpacedFor: Milliseconds = Number.POSITIVE_INFINITY;
+  #lastSlowFlush: Milliseconds = 0;
   #spareFor: Milliseconds = 0;
   #token = 0;
   readonly #slowMs: Milliseconds;
@@ -80,6 +86,12 @@ export class DiskHealth {
   /** For how long flushes have been slow or stalled. */
   get lateFor(): Milliseconds {
     return this.#slowFor + (this.silentFor >= this.#slowMs ? this.silentFor : 0);
+  }
+
+  /** How long a flush takes while the disk is slow or stalled; otherwise 0. */
+  get flushMs(): Milliseconds {
+    if (this.lateFor === 0) return 0;
+    return Math.round(Math.max(this.#slowFor > 0 ? this.#lastSlowFlush : 0, this.silentFor));
   }
 
   /** For how long the disk has been slow, stalled or unreadable. */
@@ -104,6 +116,7 @@ export class DiskHealth {
 
   completed(token: number, now: Instant): void {
     this.commits.delete(token);
+    if (this.silentFor >= this.#slowMs) this.#lastSlowFlush = this.silentFor;
     this.#slowFor =
       this.silentFor >= this.#slowMs ? this.lateFor : Math.max(0, this.#slowFor - this.silentFor);
     if (this.#timed?.token === token) {
@@ -114,9 +127,10 @@ export class DiskHealth {
     this.answeredAt = now;
   }
 
-  tick(counted: Milliseconds): void {
+  tick(counted: Milliseconds, peerFlushMs: Milliseconds): void {
     this.silentFor = this.commits.size === 0 ? 0 : this.silentFor + counted;
     this.#unreadableFor = this.readError === null ? 0 : this.#unreadableFor + counted;
+    this.outpacedFor = this.flushMs < SPEED_UP_MIN * peerFlushMs ? 0 : this.outpacedFor + counted;
   }
 
   /** The disk is working, or the peer could not take over. */

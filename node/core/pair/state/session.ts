@@ -103,6 +103,8 @@ export interface OpenSession {
   hasFavouredPeer: boolean;
   /** The peer's `Lan.silentFor`, once reported. */
   peerLanSilentFor: number | null;
+  /** The peer's `DiskHealth.flushMs`. */
+  peerFlushMs: Milliseconds;
   /** Why the hosts' machines cannot follow one log; null: they can. */
   readonly unlike: string | null;
   /** The alert has been raised. */

@@ -53,4 +53,15 @@ export const DISK_MUTATIONS: readonly Mutation[] = [
       },
     ],
   },
+  {
+    name: "a slow disk is given up although the peer's is no faster",
+    rule: "P35",
+    edits: [
+      { file: "node/core/pair/health/failed-disk.ts", find: " || isPeerNoFaster", replace: "" },
+    ],
+    beyondPlans: {
+      why: "Giving up a disk is safe, and no check requires redundancy while a fault lasts",
+      suite: "suites/node/core/pair/health/slow-disks.test.ts",
+    },
+  },
 ];
