@@ -6,6 +6,8 @@ import type { FaultSpan, Span } from "../model/timeline.ts";
 import { CHART_SECONDS, type ChartView, type LatencyPoint } from "./view.ts";
 
 export const PROBE_PERIOD_MS = 10;
+/** The probe skips periods while it waits for a reply, for at most this long. */
+export const PROBE_OVERDUE_MS = 100;
 /** A gap is attributed to a fault if it starts within this many seconds of the injection. */
 const ATTRIBUTION = 1;
 /** Without a fault or a failed write, a gap shorter than this many seconds is only latency. */
@@ -14,6 +16,8 @@ const STALL = 0.25;
 /** The time between two consecutive acknowledgements. */
 interface Gap extends Span {
   readonly hasFailure: boolean;
+  /** The probe's interval when the gap began. */
+  readonly resolutionMs: number;
 }
 
 const lengthOf = ({ from, to }: Span): number => to - from;
@@ -29,6 +33,7 @@ export class LatencySeries {
   #startedAt = 0;
   #acknowledgedAt: number | null = null;
   #hasFailure = false;
+  #resolutionMs = 0;
   #downtime: { readonly gap: Gap; readonly cause: FaultSpan | undefined } | null = null;
 
   /** @param noun what the probe sends */
@@ -47,8 +52,12 @@ export class LatencySeries {
 
   acknowledge(sentAt: number, now: number): void {
     const from = this.#acknowledgedAt;
-    if (from !== null) this.#gaps.push({ from, to: now, hasFailure: this.#hasFailure });
-    this.#latencies.push(1_000 * (now - sentAt));
+    const [hasFailure, resolutionMs] = [this.#hasFailure, this.#resolutionMs];
+    if (from !== null) this.#gaps.push({ from, to: now, hasFailure, resolutionMs });
+    const latencyMs = 1_000 * (now - sentAt);
+    const periods = Math.ceil(Math.min(latencyMs, PROBE_OVERDUE_MS) / this.periodMs);
+    this.#resolutionMs = Math.max(1, periods) * this.periodMs;
+    this.#latencies.push(latencyMs);
     this.#acknowledgedAt = now;
     this.#hasFailure = false;
   }
@@ -72,10 +81,14 @@ export class LatencySeries {
   #consider(gap: Gap, faults: readonly FaultSpan[]): void {
     const last = this.#downtime;
     if (last !== null && gap.to < last.gap.to) return;
-    const cause = faults.findLast(({ from }) => from < gap.to && gap.from < from + ATTRIBUTION);
+    const near = faults.filter(({ from }) => from < gap.to && gap.from < from + ATTRIBUTION);
+    // A fault that was injected when the outage had already begun did not cause it.
+    const cause = near.findLast(({ from }) => from < gap.from + STALL) ?? near[0];
     if (cause === undefined) {
       if (gap === last?.gap || (!gap.hasFailure && lengthOf(gap) < STALL)) return;
-    } else if (last?.cause?.from === cause.from && lengthOf(gap) < lengthOf(last.gap)) return;
+    } else if (last !== null && cause.from < last.gap.to && lengthOf(gap) < lengthOf(last.gap)) {
+      return;
+    }
     this.#downtime = { gap, cause };
   }
 
@@ -90,7 +103,8 @@ export class LatencySeries {
     const { gap, cause } = this.#downtime;
     const when = cause === undefined ? `at ${whole(gap.from)} s` : `after ${cause.label}`;
     const value = `${whole(1_000 * lengthOf(gap))} ms`;
-    return { label, value, detail: `longest gap between replies ${when}, ± ${this.periodMs} ms` };
+    const detail = `longest gap between replies ${when}, ± ${gap.resolutionMs} ms`;
+    return { label, value, detail };
   }
 
   #latencyFact(now: number): Fact {

@@ -31,6 +31,14 @@ await t.test("an outage shows while it lasts and needs no injected fault", async
   t.match(series.advance(5.2, []).facts[0], { value: /^50 ms/ });
 });
 
+await t.test("a fault during an outage neither takes the blame nor hides it", async (t) => {
+  const series = new LatencySeries();
+  serve(series, 0, 1_000);
+  serve(series, 5_000, 5_400);
+  const { facts } = series.advance(5.4, [KILL, { label: "cut-link", from: 4.5, to: 4.7 }]);
+  t.match(facts[0], { value: "4,000 ms", detail: "kill-host of a" });
+});
+
 await t.test("a fault while no page was open gets no downtime", async (t) => {
   const series = new LatencySeries();
   serve(series, 0, 500);

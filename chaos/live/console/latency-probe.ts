@@ -1,20 +1,29 @@
-/** A client that writes one key on a fixed schedule, whether or not earlier writes were answered. */
+/**
+ * The console's client. It must not overload what it measures, so it waits for a reply before it
+ * writes again. If the reply is overdue it writes anyway, slowly and to another key: one hung
+ * request must not hide a recovery, and writes to one row would queue for its lock.
+ */
 import type { ClusterStatus } from "../../../harness/cluster/control.ts";
 import type { Session } from "../../../harness/rig/connection.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import { startTimetable } from "../../../harness/workload/loops.ts";
-import { LatencySeries, PROBE_PERIOD_MS } from "../../../reports/console/latency-series.ts";
+import {
+  LatencySeries,
+  PROBE_OVERDUE_MS,
+  PROBE_PERIOD_MS,
+} from "../../../reports/console/latency-series.ts";
 import { seconds } from "../../../reports/model/format.ts";
 import type { LiveContext } from "../context.ts";
 import { hasTwoSites } from "../distance.ts";
 import type { ProbeClient } from "./probe-client.ts";
 
-/** In a key-value guest it expires, so the console leaves nothing in the user's data. */
+/** In a key-value guest the keys expire, so the console leaves nothing in the user's data. */
 const KEY = "faultline:console";
 /** An application's request costs far more than a write of one key. */
 const REQUEST_PERIOD_MS = 100;
 
 type Rig = LiveContext["rig"];
+type Timing = Pick<Rig, "now" | "clientClock">;
 
 /** One stopped probe for each VM, or for a system without VMs, at each site. */
 export function probesFor(
@@ -42,11 +51,11 @@ export function probesFor(
 export class LatencyProbe {
   readonly name: string;
   readonly series: LatencySeries;
-  readonly #rig: Rig;
+  readonly #rig: Timing;
   readonly #connect: () => Session;
   #stop: (() => void) | undefined;
 
-  constructor(name: string, rig: Rig, connect: () => Session, noun = "write") {
+  constructor(name: string, rig: Timing, connect: () => Session, noun = "write") {
     this.series = new LatencySeries(noun, noun === "write" ? PROBE_PERIOD_MS : REQUEST_PERIOD_MS);
     this.name = name;
     this.#rig = rig;
@@ -59,10 +68,21 @@ export class LatencyProbe {
     const now = (): number => seconds(this.#rig.now());
     const session = this.#connect();
     this.series.restart(now());
+    const prefix = `${KEY}:${this.name.replaceAll(/\W+/g, "-")}`;
+    const busyKeys = new Set<number>();
+    let lastSent = { at: 0, isPending: false };
     const stop = startTimetable(this.#rig.clientClock, this.series.periodMs * 1_000, () => {
-      const sentAt = now();
-      session.invoke("touch", [KEY], ({ kind }) => {
-        if (kind === "ok") this.series.acknowledge(sentAt, now());
+      const isDue = 1_000 * (now() - lastSent.at) > PROBE_OVERDUE_MS - this.series.periodMs / 2;
+      if (lastSent.isPending && !isDue) return;
+      const sent = { at: now(), isPending: true };
+      lastSent = sent;
+      let key = 0;
+      while (busyKeys.has(key)) key += 1;
+      busyKeys.add(key);
+      session.invoke("touch", [`${prefix}:${key}`], ({ kind }) => {
+        sent.isPending = false;
+        busyKeys.delete(key);
+        if (kind === "ok") this.series.acknowledge(sent.at, now());
         else this.series.fail();
       });
     });
