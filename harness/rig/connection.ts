@@ -32,6 +32,8 @@ export interface Clock {
 export interface Session {
   /** The node that it connects to. Absent where a switch decides that. */
   readonly node?: string | undefined;
+  /** Why the last attempt to connect failed, if the client knows. */
+  readonly connectError?: string | undefined;
   isOpen(): boolean;
   /**
    * Calls a method of the client (see `SystemClient`), `ping`, or `touch`: a write of a key
@@ -41,6 +43,11 @@ export interface Session {
   invoke(method: string, args: readonly unknown[], done: (ending: Ending) => void): void;
   /** Closes permanently. Calls in flight end immediately as `info`. */
   close(): void;
+}
+
+/** The error of a call that was not sent. */
+export function notConnected(cause?: string): string {
+  return cause === undefined ? "NOT_CONNECTED" : `NOT_CONNECTED: ${cause}`;
 }
 
 export interface DialOptions {

@@ -69,6 +69,11 @@ export class Bulk {
     return this.#batch === null;
   }
 
+  /** Why a connection could not be opened, if its client knows. */
+  get connectError(): string | undefined {
+    return this.#lanes.find(({ session }) => session.connectError)?.session.connectError;
+  }
+
   /** Starts nothing more. The batch is done when the operations in flight have ended. */
   abandon(): void {
     this.#isAbandoned = true;

@@ -1,6 +1,6 @@
 /** The final reads of a run. Each is retried until it succeeds or the system stops replying. */
 import type { Micros } from "../record/types.ts";
-import type { Clock } from "../rig/connection.ts";
+import { type Clock, notConnected, type Session } from "../rig/connection.ts";
 import type { Bulk } from "./bulk.ts";
 import type { Choice } from "./choice.ts";
 import { createSlotPool, type Recorder } from "./recorder.ts";
@@ -75,7 +75,13 @@ export async function readBack(
   for (const { bulk, recorder, unsent } of started) {
     bulk.close();
     const slots = createSlotPool(recorder);
-    for (const choice of unsent) slots.start(choice, null, () => undefined);
+    const error = notConnected(bulk.connectError);
+    const closed: Session = {
+      isOpen: () => false,
+      invoke: (_method, _args, done) => done({ kind: "fail", error }),
+      close: () => undefined,
+    };
+    for (const choice of unsent) slots.start(choice, closed, () => undefined);
   }
   return deadline;
 }

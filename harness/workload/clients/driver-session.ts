@@ -6,6 +6,7 @@ import { isKeyValueResult } from "../../record/parse.ts";
 import type { Json } from "../../record/types.ts";
 import {
   type DialOptions,
+  notConnected,
   type Session,
   type SessionDriver,
   TIMEOUT_MS,
@@ -53,6 +54,7 @@ export async function verified<Client extends Closable>(
 }
 
 export class DriverSession<Where> implements Session {
+  connectError: string | undefined;
   readonly #driver: SessionDriver<Where>;
   readonly #options: DialOptions;
   readonly #pending = new Set<(ending: Ending) => void>();
@@ -61,8 +63,6 @@ export class DriverSession<Where> implements Session {
   /** Counts dropped connections, which invalidates attempts that are under way. */
   #generation = 0;
   #isClosed = false;
-  /** Why the last attempt to connect failed. */
-  #refusal = "";
 
   constructor(driver: SessionDriver<Where>, where: Where, options: DialOptions = {}) {
     this.#driver = driver;
@@ -89,7 +89,7 @@ export class DriverSession<Where> implements Session {
   invoke(method: string, args: readonly unknown[], done: (ending: Ending) => void): void {
     const client = this.#client;
     if (client === null) {
-      setImmediate(done, { kind: "info", error: `NOT_CONNECTED${this.#refusal}` });
+      setImmediate(done, { kind: "info", error: notConnected(this.connectError) });
       return;
     }
     const end = (ending: Ending): void => {
@@ -128,7 +128,7 @@ export class DriverSession<Where> implements Session {
     await pause(afterMs);
     if (this.#isClosed || generation !== this.#generation) return;
     const client = await this.#driver.connect(this.#where).catch((error: unknown) => {
-      this.#refusal = `: ${messageOf(error)}`;
+      this.connectError = messageOf(error);
       return null;
     });
     if (client === null || generation !== this.#generation) {
@@ -137,6 +137,7 @@ export class DriverSession<Where> implements Session {
       return;
     }
     this.#client = client;
+    this.connectError = undefined;
     this.#options.opened?.();
   }
 }

@@ -6,7 +6,7 @@ import { readBack } from "../../../harness/workload/read-back.ts";
 import { createRecorder } from "../../../harness/workload/recorder.ts";
 
 /** Reads 100 keys with a deadline of 5 s, at 0.1 s a read, and counts the outcomes. */
-async function outcomes(reply: Ending): Promise<unknown> {
+async function outcomes(reply: Ending, connectError?: string, errors = new Set<string>()) {
   const time = createClock({ below: () => 0 });
   const clock: Clock = {
     ...time,
@@ -17,9 +17,13 @@ async function outcomes(reply: Ending): Promise<unknown> {
       return condition();
     },
   };
-  const recorder = createRecorder(() => undefined, clock.now);
+  const recorder = createRecorder(
+    (line) => line.type === "fail" && errors.add(line.error),
+    clock.now,
+  );
   const session: Session = {
-    isOpen: () => true,
+    connectError,
+    isOpen: () => connectError === undefined,
     invoke: (_method, _args, done) => clock.after(100_000, () => done(reply)),
     close: () => undefined,
   };
@@ -37,4 +41,10 @@ await t.test("the read-back continues for as long as the system replies", async 
   t.same(await outcomes({ kind: "ok", value: null }), { ok: 100, fail: 0, info: 0 });
   const silent = await outcomes({ kind: "info", error: "TIMEOUT" });
   t.same(silent, { ok: 0, fail: 99, info: 49 }, "keys that were never read count as failed");
+});
+
+await t.test("reads that found no connection record why it failed", async (t) => {
+  const errors = new Set<string>();
+  await outcomes({ kind: "ok", value: null }, "stream not found", errors);
+  t.same([...errors], ["NOT_CONNECTED: stream not found"]);
 });
