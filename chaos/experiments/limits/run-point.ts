@@ -5,7 +5,8 @@ import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import { openHistory } from "../../../harness/record/writer.ts";
 import { type ClusterSpec, has, type SiteName } from "../../../harness/rig/rig.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
+import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
+import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { DR_WRITES_PER_SECOND, type Measurement } from "../../../reports/limits/sweep.ts";
 import type { BedName } from "../../plan/choices.ts";
 import type { Plan } from "../../plan/plan.ts";
@@ -106,11 +107,20 @@ export function planOfPoint(
         ...(url && { options: url.options }),
         sites: probedSites(topology),
       },
-      probePeriodMs,
+      probePeriodMs: Math.max(probePeriodMs, shortestPeriodMs(topology)),
       afterServiceMs: 300,
     },
     checks: defaultChecks(systemOf(topology)),
   };
+}
+
+/**
+ * A server's client needs a connection for each write in flight, and a write takes up to three round
+ * trips. Ten writes a round trip stay within its pool. A WebAssembly guest pipelines any number.
+ */
+function shortestPeriodMs(spec: ClusterSpec): number {
+  const isPipelined = hasCapability(spec, "vm") && guestOf(spec).wasm !== undefined;
+  return isPipelined ? 0 : Math.ceil((2 * spec.linkDelayMs) / 10);
 }
 
 /** Downtime is that of the surviving site's clients. Only a VM needs a probe at the lost site too. */
