@@ -301,7 +301,7 @@ export interface VerdictDocument {
   readonly intendedOutage?: string;
   /** Absent if there was no such period. It does not exempt the run from any gate. */
   readonly unavailableByDesign?: readonly Outage[];
-  /** Present if the machine was too busy to measure times well: a sentence for users. */
+  /** Present if the machine or the system was too busy to measure times well: a warning. */
   readonly overload?: string;
   readonly replay: string;
   /** Set when the verdict is `broken`: the code, message and hint of the harness failure. */

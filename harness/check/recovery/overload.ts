@@ -1,4 +1,4 @@
-/** Evidence in a history that the machine was too busy to measure times well. */
+/** Evidence in a history that the machine or the system was too busy to measure times well. */
 import type { HistoryLine, Micros, Recovery } from "../../record/types.ts";
 import { phaseStart } from "../operations.ts";
 import { percentile } from "../stats.ts";
@@ -7,8 +7,20 @@ import { RESOLUTION_MAX_MS } from "./recovery.ts";
 /** Limit for the p90 of the clients' worst event-loop lag per 100 ms. */
 const USUAL_LAG_MAX_MS = 10;
 
-/** One sentence for users, or null if there is no sign of overload. */
+/** Probes are queueing if their median wait exceeds this time, and this multiple of the fastest. */
+const QUEUED = { minMs: 250, factor: 10 } as const;
+
+/** A warning for users, or null if there is no sign of overload. */
 export function overloadIn(
+  lines: readonly HistoryLine[],
+  recovery: readonly Recovery[],
+  until: Micros | null,
+): string | null {
+  const warnings = [lateTimers(lines, recovery, until), queuedProbes(lines)];
+  return warnings.filter((warning) => warning !== null).join("; ") || null;
+}
+
+function lateTimers(
   lines: readonly HistoryLine[],
   recovery: readonly Recovery[],
   until: Micros | null,
@@ -23,4 +35,31 @@ export function overloadIn(
   if (usual <= USUAL_LAG_MAX_MS && !isCoarse) return null;
   const late = `up to ${worst.toFixed(0)} ms late (p90 ${usual.toFixed(0)} ms)`;
   return `the machine was overloaded: client timers fired ${late}, so times may be too high`;
+}
+
+/** The probe keeps its rate, so a system that serves fewer requests than that builds up a queue. */
+function queuedProbes(lines: readonly HistoryLine[]): string | null {
+  const [calmAt, faultAt] = [phaseStart(lines, "calm") ?? 0, phaseStart(lines, "fault") ?? 0];
+  const sites = new Map<string | undefined, { fastestMs: number; readonly waitsMs: number[] }>();
+  const sent = new Map<number, { readonly at: Micros; readonly site?: string | undefined }>();
+  for (const line of lines) {
+    if (line.type === "invoke" && line.role === "probe" && line.at < faultAt)
+      sent.set(line.op, line);
+    if ((line.type !== "ok" && line.type !== "info") || line.at >= faultAt) continue;
+    const invoke = sent.get(line.op);
+    if (invoke === undefined) continue;
+    const site = sites.get(invoke.site) ?? { fastestMs: Infinity, waitsMs: [] };
+    sites.set(invoke.site, site);
+    const waitMs = (line.at - invoke.at) / 1_000;
+    if (line.type === "ok") site.fastestMs = Math.min(site.fastestMs, waitMs);
+    if (line.at >= calmAt) site.waitsMs.push(waitMs);
+  }
+  for (const { fastestMs, waitsMs } of sites.values()) {
+    const medianMs = percentile(waitsMs, 0.5) ?? 0;
+    if (medianMs <= Math.max(QUEUED.minMs, QUEUED.factor * fastestMs)) continue;
+    const waited = `probes waited ${medianMs.toFixed(0)} ms (the fastest ${fastestMs.toFixed(0)} ms)`;
+    const remedy = "lower --rate, with --workload probe or a URL";
+    return `the system was overloaded before any fault: ${waited}, so times are too high; ${remedy}`;
+  }
+  return null;
 }

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
 import t from "tap";
 import { operationsOf } from "../../../harness/check/operations.ts";
+import { overloadIn } from "../../../harness/check/recovery/overload.ts";
 import { checkRecovery, type RecoveryFigures } from "../../../harness/check/recovery/recovery.ts";
 import type { HistoryLine, RunEvent } from "../../../harness/record/types.ts";
 
@@ -24,10 +25,10 @@ interface Run {
   readonly outcomeAt: (at: number) => Outcome;
 }
 
-function historyOf({ end, outcomeAt }: Run): readonly HistoryLine[] {
+function historyOf({ end, outcomeAt }: Run, calm = CALM): readonly HistoryLine[] {
   const lines: HistoryLine[] = [
     { type: "phase", at: 0, phase: "calm" },
-    { type: "phase", at: CALM * 1_000, phase: "fault" },
+    { type: "phase", at: calm * 1_000, phase: "fault" },
   ];
   for (let ms = 0; ms <= end; ms += PERIOD) {
     const { type, took, readBack } = outcomeAt(ms);
@@ -153,4 +154,14 @@ await t.test("a service that keeps no write after the fault has not recovered", 
   };
   t.match(measure(losing(END + 1)).check, { verdict: "fail", why: /all 150 writes .* were lost/ });
   t.match(measure(losing(600)).check, { verdict: "pass" });
+});
+
+await t.test("a probe that queues before any fault gets a warning", async (t) => {
+  const warningFor = (tookAt: (at: number) => number): string | null => {
+    const outcomeAt = (at: number): Outcome => ({ ...SERVED, took: tookAt(at) });
+    return overloadIn(historyOf({ faults: [], end: 3_000, outcomeAt }, 3_000), [], null);
+  };
+  const [serial, distant] = [(at: number): number => 15 + at / 2, (): number => 400];
+  t.match(warningFor(serial), /overloaded before any fault.*the fastest 15 ms.*--rate/);
+  t.equal(warningFor(distant), null);
 });
