@@ -3,6 +3,7 @@ import * as v from "valibot";
 import { type BedName, isSimulated, usesContainers } from "../../harness/record/beds.ts";
 import type { ClusterSpec, WorkloadSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import { isModulePath } from "../../harness/support/user-module.ts";
 import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
 import { hasCapability, operationsOfSystem, systemOf } from "../../harness/systems/registry.ts";
@@ -11,13 +12,11 @@ import { operationsOfClient } from "../../harness/workload/clients/guest-endpoin
 import { hasOwnOperations } from "../../harness/workload/clients/own-operations.ts";
 import type { WorkloadOptions } from "../../harness/workload/contract.ts";
 import { isUrl, workloadOf } from "../../harness/workload/registry.ts";
-import { LOAD_QUANTITIES } from "./load-quantities.ts";
 import { parseOptions } from "./problems.ts";
+import { LOAD_FIELDS } from "./settings.ts";
 
 export const loadSchema = v.strictObject({
-  rate: v.optional(LOAD_QUANTITIES.rate),
-  valueBytes: v.optional(LOAD_QUANTITIES.valueBytes),
-  timeoutMs: v.optional(LOAD_QUANTITIES.timeoutMs),
+  ...v.partial(v.object(LOAD_FIELDS)).entries,
   /** The workload's own options. */
   options: v.optional(v.record(v.string(), v.union([v.string(), v.number()]))),
 });
@@ -50,9 +49,12 @@ const CONNECTIONS_MAX = 240;
 
 /** `later` overrides `earlier`, field by field. */
 export function mergeLoads(earlier: LoadSettings, later: LoadSettings = {}): LoadSettings {
-  const given = Object.entries(later).filter(([, value]) => value !== undefined);
   const options = { ...earlier.options, ...later.options };
-  return { ...earlier, ...Object.fromEntries(given), options };
+  return { ...earlier, ...withoutUndefined(later), options };
+}
+
+function withoutUndefined(fields: object): object {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }
 
 /**
@@ -62,15 +64,15 @@ export function mergeLoads(earlier: LoadSettings, later: LoadSettings = {}): Loa
  */
 export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings = {}): Whole {
   const { name, spec, probePeriodMs } = plan.workload;
-  const { rate, valueBytes, timeoutMs } = settings;
+  const { rate, options: given, ...fields } = settings;
   const hasClients = spec.kind === "reference";
   const isBuiltIn = !isModulePath(name);
   if (
-    valueBytes !== undefined &&
+    fields.valueBytes !== undefined &&
     (!hasClients || (isBuiltIn && hasOwnOperations(workloadOf(name))))
   )
     throw new UnfitWorkload(name, "writes no values of a chosen size", "Leave valueBytes out.");
-  const options = parseWorkloadOptions(name, settings.options);
+  const options = parseWorkloadOptions(name, given);
   const workload = {
     ...plan.workload,
     // Without clients, the probe is the load.
@@ -78,8 +80,7 @@ export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings
     spec: {
       ...spec,
       ...(rate === undefined || !hasClients ? {} : { rate }),
-      ...(valueBytes === undefined ? {} : { valueBytes }),
-      ...(timeoutMs === undefined ? {} : { timeoutMs }),
+      ...withoutUndefined(fields),
       ...(Object.keys(options).length === 0 ? {} : { options }),
     },
   };
@@ -92,7 +93,7 @@ function parseWorkloadOptions(name: string, given: WorkloadOptions = {}): Worklo
   const { options = {} } = workloadOf(name);
   const hint = `The options of the workload ${name}: ${Object.keys(options).join(", ") || "none"}.`;
   const status: v.ObjectEntries = isUrl(name)
-    ? { status: v.optional(LOAD_QUANTITIES.status, 200) }
+    ? { status: v.optional(wholeNumber(200, 599), 200) }
     : {};
   const schema = v.strictObject({ ...optionSchemasOf(options), ...status });
   return parseOptions(schema, given, hint) as WorkloadOptions;

@@ -18,7 +18,6 @@ import { parseDataFile } from "./data-file.ts";
 import { drEntries } from "./dr.ts";
 import { type Expectations, expectationsSchema, gatesSchema } from "./expectations-schema.ts";
 import { type LoadSettings, mergeLoads, withLoad } from "./load.ts";
-import { LOAD_QUANTITIES } from "./load-quantities.ts";
 import { policySchema } from "./policy.ts";
 import {
   budgetSchema,
@@ -28,6 +27,7 @@ import {
   nameSchema,
   type Scenario,
 } from "./scenario.ts";
+import { LOAD_FIELDS } from "./settings.ts";
 import { geographyEntries } from "./sites.ts";
 import { countSchema, PROTECTIONS, type Protection, planStepsSchema } from "./steps.ts";
 import { systemEntries } from "./system.ts";
@@ -73,14 +73,14 @@ const planSchema = v.strictObject({
       kind: v.picklist(["reference", "probe", "none"]),
       workload: v.exactOptional(v.string()),
       options: v.exactOptional(v.record(v.string(), v.union([v.string(), v.number()]))),
-      rate: v.exactOptional(LOAD_QUANTITIES.rate),
-      timeoutMs: v.exactOptional(LOAD_QUANTITIES.timeoutMs),
+      ...LOAD_FIELDS,
       clients: countSchema,
       idleClients: v.exactOptional(countSchema),
       thinkMs: countSchema,
       warmUpMs: countSchema,
       calmMs: countSchema,
       seed: seedSchema,
+      // Random plans draw sizes outside the range of the flag.
       valueBytes: v.optional(v.pipe(countSchema, v.minValue(1)), VALUE_BYTES),
       ...clientsEntries,
     }),

@@ -2,9 +2,9 @@
 import { type Command, Option } from "@commander-js/extra-typings";
 import { BEDS } from "../../plan/choices.ts";
 import type { End } from "../shared/exit-status.ts";
+import { addOption, GUEST } from "../shared/setting-options.ts";
 import type { Shell } from "../shared/shell.ts";
 import { SITE_FLAGS } from "../shared/site-options.ts";
-import { addOption, GUEST } from "../shared/system-options.ts";
 import { OUT_FOLDER, parseSeed, parseSpan, parseTimes } from "../shared/values.ts";
 
 const HELP = `

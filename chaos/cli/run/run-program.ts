@@ -1,22 +1,17 @@
 /** Options and help of the commands that run tests: `run`, `sim`, `suite` and `merge`. */
 import { type Command, Option } from "@commander-js/extra-typings";
-import { BEDS } from "../../plan/choices.ts";
-import { LOAD_QUANTITIES } from "../../plan/load-quantities.ts";
 import { PROFILES } from "../../random/profiles.ts";
 import { type End, EXIT_HELP } from "../shared/exit-status.ts";
-import { BASELINE, parseLimit, parseShare, REPORTER, SHARD } from "../shared/report-options.ts";
+import { BASELINE, REPORTER, SHARD } from "../shared/report-options.ts";
+import { GUEST, SITE, settingOptions } from "../shared/setting-options.ts";
 import type { Shell } from "../shared/shell.ts";
-import { addOption, GUEST, OPTION, SITE, SYSTEM } from "../shared/system-options.ts";
 import {
-  flagOf,
   OUT_FOLDER,
-  parseCount,
   parseJobs,
   parseLevel,
   parseMinutes,
   parseSeed,
   parseSeeds,
-  parseSpan,
 } from "../shared/values.ts";
 
 const RUN_HELP = `
@@ -53,15 +48,13 @@ Example:
 ${EXIT_HELP}`;
 
 export function addRun(program: Command, shell: Shell, end: End): void {
-  program
-    .command("run")
+  const command = program.command("run");
+  for (const option of settingOptions()) command.addOption(option);
+  command
     .description("Run scenarios and print their verdicts.")
     .argument("[scenarios...]", "names (see `list`), globs, files or folders")
     .option("--all", "run every built-in scenario")
-    .option(...SYSTEM)
-    .option(...OPTION)
     .option(...SITE)
-    .option(...GUEST)
     .option("--seed <n>", "seed (default: random; 1 for many scenarios)", parseSeed)
     .option("--seeds <first..last>", "run each of these seeds", parseSeeds)
     .option("--jobs <n>", "parallel runs (default: as the cores allow)", parseJobs)
@@ -72,27 +65,8 @@ export function addRun(program: Command, shell: Shell, end: End): void {
         "hostCommand",
       ]),
     )
-    .addOption(new Option("--bed <bed>", "test bed (default: the scenario's first)").choices(BEDS))
-    .option("--level <n>", "override the protection level: 2 or 3", parseLevel)
-    .option("--workload <name|file|url>", "override the workload (see `list`)")
-    .option("--workload-option <name=value>", "an option of that workload; repeatable", addOption)
-    .option("--rate <n>", "operations a second, in an open loop", flagOf(LOAD_QUANTITIES.rate))
-    .option("--value-bytes <n>", "size of the values written", flagOf(LOAD_QUANTITIES.valueBytes))
-    .option(
-      "--client-timeout <time>",
-      "how long clients wait (default: 2s)",
-      flagOf(LOAD_QUANTITIES.timeoutMs),
-    )
-    .option("--boot-ms <ms>", "extra boot time of the guest", parseSpan, 0)
     .option("--plan <file>", "reuse the plan.json of an earlier run")
-    .option("--host-command <command>", "run this program as the host (bed local)")
     .option("--keep", "leave the cluster up after a failure", false)
-    .option("--max-downtime <time>", "fail above this downtime, such as 2s", parseLimit)
-    .option("--max-redundancy <time>", "fail above this time to redundancy", parseLimit)
-    .option("--min-availability <share>", "fail below this availability, such as 99%", parseShare)
-    .option("--max-write-latency <time>", "fail above this p99 during a fault", parseLimit)
-    .option("--max-lost-writes <n>", "fail above this many lost writes", parseCount)
-    .option("--max-rpo <time>", "fail if an older write was lost", parseLimit)
     .option(...BASELINE)
     .option(...SHARD)
     .option(...REPORTER)

@@ -26,12 +26,8 @@ const FLAGS: Readonly<Record<string, Groups>> = {
     "Timeouts and policies:": `${TIMEOUTS} policy release mismatch`,
     "Pool (Level 1):": "hosts host-memory tolerate pool-vms",
   },
-  run: {
-    "What to run:": `all bed ${UNDER_TEST} boot-ms seed seeds plan host-command`,
-    "Load:": "workload workload-option rate value-bytes client-timeout",
-    "Gates:":
-      "max-downtime max-redundancy min-availability max-write-latency max-lost-writes max-rpo baseline",
-  },
+  // Settings bring their own heading.
+  run: { "What to run:": "all site seed seeds plan", "Load:": "", "Gates:": "baseline" },
   limits: {
     "Link:": "miles km rtt link route-factor jitter loss bandwidth quorum-rtt",
     "Application:": "objective request workload workload-option rate boot-ms",
@@ -60,13 +56,18 @@ function grouped(groups: Groups, items: readonly Item[]): HelpConfiguration {
   for (const [heading, names] of Object.entries(groups)) {
     for (const item of items) if (names.split(" ").includes(item.name())) item.helpGroup(heading);
   }
+  const headings = Object.keys(groups);
   const order = Object.values(groups).join(" ").split(" ");
-  const rank = (item: Item): number =>
-    order.includes(item.name()) ? order.indexOf(item.name()) : order.length;
+  const rank = (list: readonly string[], word: string): number =>
+    list.includes(word) ? list.indexOf(word) : list.length;
   return {
     // Commander would order the groups by when their items were added.
     groupItems(_added, visible, groupOf) {
-      const sorted = visible.toSorted((one, other) => rank(one) - rank(other));
+      const sorted = visible.toSorted(
+        (one, other) =>
+          rank(headings, groupOf(one)) - rank(headings, groupOf(other)) ||
+          rank(order, one.name()) - rank(order, other.name()),
+      );
       return new Help().groupItems(sorted, sorted, groupOf);
     },
   };

@@ -1,6 +1,5 @@
-/** Options for CI: reporters, shards, baselines and gates. */
+/** Options for CI: reporters, shards and baselines. */
 import { InvalidArgumentError } from "@commander-js/extra-typings";
-import { readDuration } from "../../../harness/support/input/duration.ts";
 import type { Shard } from "../../../reports/ci/summary.ts";
 import { REPORTERS, type ReporterChoice } from "../../experiments/batch/reporter-names.ts";
 
@@ -35,20 +34,4 @@ function parseShard(text: string): Shard {
   const [, index = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(text)?.map(Number) ?? [];
   if (index >= 1 && index <= count && count <= SHARDS_MAX) return { index, count };
   throw new InvalidArgumentError(`Use i/n with 1 <= i <= n <= ${SHARDS_MAX}, as in 2/4.`);
-}
-
-/** @returns milliseconds */
-export function parseLimit(text: string): number {
-  const ms = readDuration(text);
-  if (ms !== null && Number.isFinite(ms)) return ms;
-  throw new InvalidArgumentError("Use a time such as 500ms or 1.5s.");
-}
-
-/** @returns a share from 0 to 1 */
-export function parseShare(text: string): number {
-  const [, digits, percent] = /^(\d*\.?\d+) ?(%)?$/.exec(text) ?? [];
-  // An exponent shifts the decimal point exactly; 99.9 / 100 is not 0.999.
-  const share = Number(percent === undefined ? digits : `${digits}e-2`);
-  if (share <= 1) return share;
-  throw new InvalidArgumentError("Use a percentage such as 99.9%, or a share such as 0.999.");
 }

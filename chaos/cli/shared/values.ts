@@ -1,13 +1,8 @@
 /** Values of options, from text. */
 import { InvalidArgumentError } from "@commander-js/extra-typings";
 import * as v from "valibot";
-import {
-  duration,
-  percentage,
-  type Quantity,
-  wholeNumber,
-} from "../../../harness/support/input/quantities.ts";
-import type { Level } from "../../plan/system.ts";
+import { duration, percentage, wholeNumber } from "../../../harness/support/input/quantities.ts";
+import { SETTINGS } from "../../plan/settings.ts";
 
 /** The default of `--out`. */
 export const OUT_FOLDER = ".faultline";
@@ -40,13 +35,8 @@ export function parseSeeds(text: string): SeedRange {
   return { first, last };
 }
 
-export function parseLevel(text: string): Level {
-  if (/^[123]$/.test(text)) return Number(text) as Level;
-  throw new InvalidArgumentError("Write 1, 2 or 3.");
-}
-
-export function parseCount(text: string): number {
-  return parseFlag(wholeNumber(), text);
+export function parseLevel(text: string): 1 | 2 | 3 {
+  return parseFlag(SETTINGS.level.schema, text);
 }
 
 export function parseJobs(text: string): number {
@@ -95,16 +85,11 @@ export function parsePercent(text: string): number {
   return parseFlag(percentage, text);
 }
 
-/** The parser of a flag that has a scenario field's range. */
-export function flagOf(schema: Quantity): (text: string) => number {
-  return (text) => parseFlag(schema, text);
-}
-
 function parseWhole(text: string, min: number, max: number): number {
   return parseFlag(wholeNumber(min, max), text);
 }
 
-function parseFlag(schema: Quantity, text: string): number {
+export function parseFlag<Value>(schema: v.GenericSchema<unknown, Value>, text: string): Value {
   const parsed = v.safeParse(schema, text);
   if (parsed.success) return parsed.output;
   // Commander has already quoted the value.

@@ -20,11 +20,17 @@ export interface CampaignOptions {
 /** How a campaign runs each seed, here or on a queue's worker. */
 export function campaignRuns({
   profile,
+  level,
   ...rest
 }: Pick<RunsAsked, "level" | "guest" | "workload" | "out" | "commit"> & {
   readonly profile: string;
 }): RunsAsked {
-  return { ...rest, name: `swarm/${profile}`, bootMs: 0, isLean: true };
+  return {
+    ...rest,
+    level: level === 2 ? undefined : level,
+    name: `swarm/${profile}`,
+    isLean: true,
+  };
 }
 
 export async function runCampaign(

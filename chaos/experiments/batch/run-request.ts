@@ -5,7 +5,6 @@ import { isSimulated, usesChildProcesses } from "../../../harness/record/beds.ts
 import { commitOf } from "../../../harness/record/origin.ts";
 import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { isModulePath } from "../../../harness/support/user-module.ts";
 import {
   expandSystemFlags,
   loadSystem,
@@ -14,38 +13,33 @@ import {
 } from "../../../harness/systems/registry.ts";
 import { guestOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
-import type { BedName } from "../../plan/choices.ts";
+import { applyGates } from "../../plan/apply-settings.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 import { requireFittingWorkload } from "../../plan/load.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
-import type { Level } from "../../plan/system.ts";
+import { givenIn, type RunSettings, wordsOf } from "../../plan/settings.ts";
 import type { Baseline } from "./baseline.ts";
-import { type GateOptions, gatesFrom, withGates } from "./gate-flags.ts";
-import { type LoadFlags, loadFrom } from "./load-flags.ts";
 import { loadSelection, type Selection } from "./plan-batch.ts";
 import type { ReportOptions } from "./reporters.ts";
 import { canBePinned } from "./run-batch.ts";
-import { prepareRuns, refuseWithoutDevices, type ScenarioRuns } from "./scenario-runs.ts";
+import {
+  isBesidePlan,
+  prepareRuns,
+  refuseWithoutDevices,
+  type ScenarioRuns,
+} from "./scenario-runs.ts";
 import { allScenarios, expandPattern } from "./select.ts";
 import { readIntactSummary } from "./summary-file.ts";
 import type { Place, SeedRange } from "./types.ts";
 
-export interface RunFlags extends ReportOptions, GateOptions, LoadFlags {
-  readonly system?: string | undefined;
-  readonly option?: Readonly<Record<string, string>> | undefined;
-  readonly guest?: string | undefined;
+/** The settings of each run, and the flags that select, place and report the runs. */
+export interface RunFlags extends RunSettings, ReportOptions {
   readonly all?: boolean;
-  readonly baseline?: string | undefined;
   readonly seed?: number | undefined;
   readonly seeds?: SeedRange | undefined;
   /** Runs of a batch at once; undefined: as many as the cores allow. */
   readonly jobs?: number | undefined;
-  readonly bed?: BedName | undefined;
-  readonly level?: Level | undefined;
-  readonly workload?: string | undefined;
-  readonly bootMs: number;
   readonly plan?: string | undefined;
-  readonly hostCommand?: string | undefined;
   readonly keep: boolean;
   readonly queue?: string | true | undefined;
 }
@@ -86,24 +80,8 @@ export async function readRequest(
   }
   const isSingle = names.length === 1 && name === patterns[0] && options.shard === undefined;
   refuseConflicts(options, isSingle);
-  const { bed, level, workload, bootMs, out } = options;
-  const hostCommand = options.hostCommand?.split(" ").filter((word) => word !== "");
   const commit = commitOf(place.packageRoot);
-  const settings = {
-    system: options.system,
-    options: options.option,
-    guest: options.guest,
-    bed,
-    level,
-    workload,
-    load: loadFrom(options),
-    bootMs,
-    out,
-    commit,
-    hostCommand,
-    gates: gatesFrom(options),
-    isQueued: options.queue !== undefined,
-  };
+  const settings = { ...options, commit };
   const selection = isSingle
     ? { scenarios: [prepareRuns({ ...settings, name }, place)], skipped: [] }
     : loadSelection(names, settings, place);
@@ -117,20 +95,21 @@ export async function readRequest(
 }
 
 function refuseConflicts(options: RunFlags, isSingle: boolean): void {
-  const { seed, seeds, plan, level, workload, bootMs } = options;
+  const { seed, seeds, plan, bootMs } = options;
   if (!isSingle && (plan !== undefined || options.keep)) {
     throw new UsageError("--plan and --keep need a single scenario", "Name one, without --shard.");
   }
   if (seeds !== undefined && (seed !== undefined || plan !== undefined)) {
     throw new UsageError("--seeds cannot be combined with --seed or --plan", "Give one of them.");
   }
-  // A workload's file or URL must be named again, since a plan cannot load it.
-  const isOtherLoad =
-    (workload !== undefined && !isModulePath(workload)) || loadFrom(options) !== undefined;
-  if (plan !== undefined && (level !== undefined || isOtherLoad || bootMs !== 0)) {
+  const held = givenIn({ ...options, bootMs: bootMs || undefined, option: undefined }).find(
+    (it) => !isBesidePlan(it) && it.gate === undefined,
+  );
+  if (plan !== undefined && held !== undefined) {
+    const [flag] = wordsOf(held);
     throw new UsageError(
-      "--plan holds the level, the workload and the boot delay already",
-      "Leave --level, --boot-ms and the workload's flags out, or change the plan file.",
+      `--plan holds the value of ${flag} already`,
+      `Leave ${flag} out, or change the plan file.`,
     );
   }
 }
@@ -207,5 +186,5 @@ export function readPlan(
   }
   requireFittingWorkload(plan);
   if (options.queue === undefined) refuseWithoutDevices(plan, place);
-  return withGates(plan, gatesFrom(options));
+  return applyGates(plan, options);
 }

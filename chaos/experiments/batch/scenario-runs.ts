@@ -3,7 +3,6 @@
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { isSimulated, usesChildProcesses, usesContainers } from "../../../harness/record/beds.ts";
-import type { Gates } from "../../../harness/record/types.ts";
 import type { SystemDefinition } from "../../../harness/rig/definition.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
@@ -11,46 +10,36 @@ import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { hasCapability, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
+import { applyGates, applyToRandomPlan } from "../../plan/apply-settings.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
 import type { BedName } from "../../plan/choices.ts";
-import { type LoadSettings, UnfitWorkload, withLoad } from "../../plan/load.ts";
-import { withGuest, withWorkload } from "../../plan/on-profile.ts";
+import { UnfitWorkload } from "../../plan/load.ts";
 import { onGuest, onSystem } from "../../plan/on-system.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
 import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
+import { fieldsOf, givenIn, type RunSettings, wordsOf } from "../../plan/settings.ts";
 import { type Level, parseSystem, type SystemChoice } from "../../plan/system.ts";
 import { planSwarm, profileNamed } from "../../random/draw-plan.ts";
 import { randomScenarioFor } from "../../random/system-plan.ts";
 import { requireDevices } from "../../run/beds.ts";
 import type { RunOptions, RunOutcome } from "../../run/run.ts";
-import { gateArguments, withGates } from "./gate-flags.ts";
-import { loadArguments } from "./load-flags.ts";
 import { planRunner } from "./plan-runs.ts";
 import type { Place } from "./types.ts";
 
-/** The requested options, as plain data that can be sent to a worker thread. */
-export interface RunsAsked extends SystemChoice {
+/** Plain data, which can be sent to a worker thread. Files are named as their loaders returned. */
+export interface RunsAsked extends RunSettings {
   /** A built-in scenario, a random profile or a file path. */
   readonly name: string;
-  readonly bed?: BedName | undefined;
-  /** Undefined: the scenario's own; of a profile: 2. */
-  readonly level?: Level | undefined;
-  /** As `loadWorkload` returned it. */
-  readonly workload?: string | undefined;
-  readonly load?: LoadSettings | undefined;
-  /** Unit: milliseconds. */
-  readonly bootMs: number;
-  readonly gates?: Gates;
+  /** The file of `--plan`, which replaces the plan that the seed gives. */
+  readonly plan?: string | undefined;
   /** Folder for run folders. */
   readonly out: string;
-  /** Program in place of the built host; absent: none. */
-  readonly hostCommand?: readonly string[] | undefined;
   /** Faultline's commit, for the record. */
   readonly commit: string;
   /** Records only runs that do not pass, by running them again. For bed `sim` only. */
   readonly isLean?: boolean;
   /** Workers do the runs, so this machine need not be able to. */
-  readonly isQueued?: boolean;
+  readonly queue?: string | true | undefined;
 }
 
 export interface ScenarioRuns {
@@ -83,13 +72,13 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
   const { cwd } = place;
   const plans = plansOf(asked, cwd);
   refuseUnfitWorkload(plans);
-  if (asked.isQueued !== true && !isSimulated(plans.bed))
+  if (asked.queue === undefined && !isSimulated(plans.bed))
     refuseWithoutDevices(plans.planFor(1), place);
   const runPlan = planRunner(asked, place);
   return {
     asked,
     ...plans,
-    planFor: (seed) => withGates(plans.planFor(seed), asked.gates),
+    planFor: (seed) => applyGates(plans.planFor(seed), asked),
     run: (plan, onProgress, keep) => {
       const run = (isRecorded: boolean): Promise<RunOutcome> =>
         runPlan(plan, {
@@ -139,8 +128,8 @@ type Plans = Pick<ScenarioRuns, "name" | "title" | "bed" | "planFor">;
 
 /** A scenario's plans, or those that a profile draws. */
 function plansOf(asked: RunsAsked, cwd: string): Plans {
-  const { name, level, workload, load, bootMs } = asked;
-  const choice = { system: asked.system, options: asked.options, guest: asked.guest };
+  const { name, level, workload, bootMs = 0 } = asked;
+  const choice = { system: asked.system, options: asked.option, guest: asked.guest };
   const profile = profileNamed(name);
   const system = SYSTEMS.find((it) => name === `swarm/${it.name}` && "randomScenario" in it);
   if (system !== undefined || (profile !== null && hasCapability(choice, "vm")))
@@ -152,7 +141,7 @@ function plansOf(asked: RunsAsked, cwd: string): Plans {
   const options = {
     bed,
     bootDelayMs: bootMs,
-    load,
+    load: fieldsOf(asked, "load"),
     ...(level === undefined || level === 1 ? {} : { level }),
     ...(workload === undefined ? {} : { workload }),
   };
@@ -168,7 +157,7 @@ function plansOf(asked: RunsAsked, cwd: string): Plans {
 
 /** Random plans for Faultline's own hosts. They also draw the cluster. */
 function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): Plans {
-  const { name, bed = "sim", level, workload, load, guest } = asked;
+  const { name, bed = "sim", level, guest, bootMs = 0 } = asked;
   const profile = profileNamed(name);
   const system = asked.system === undefined ? (named ?? systemOf({})) : systemOf(asked);
   const isOwn = system.randomScenario !== undefined;
@@ -176,10 +165,10 @@ function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): 
     const hint = `Use swarm/everything --system ${system.name}.`;
     throw new UsageError(`${system.name} has no profile ${name}`, hint);
   }
-  if (asked.options !== undefined) {
+  if (asked.option !== undefined) {
     throw new UsageError("a profile draws the cluster's options itself", "Leave --option out.");
   }
-  if (asked.bootMs !== 0) {
+  if (bootMs !== 0) {
     throw new UsageError("a profile draws the boot delay itself", "Leave --boot-ms out.");
   }
   refuseLevel({ name, level: 2, system: system.name }, level);
@@ -190,8 +179,7 @@ function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): 
     const fields = { system: system.name, level, swarm: true, ...system.randomScenario?.(seed) };
     return planRun(scenarioFrom(name, fields), { seed, bed });
   };
-  const planFor = (seed: number): Plan =>
-    withLoad(withWorkload(withGuest(draw(seed), guest), workload), load);
+  const planFor = (seed: number): Plan => applyToRandomPlan(draw(seed), asked);
   return { name, title: "Random faults", bed, planFor };
 }
 
@@ -247,30 +235,18 @@ function refuseLevel(
   );
 }
 
-/** A simulated run repeats from its seed; a real-time run repeats from its stored plan. */
-export function replayCommand(
-  asked: RunsAsked,
-  { seed, bed, gates }: Plan,
-  folder: string,
-): string {
-  const words = ["run", asked.name, "--seed", String(seed), "--bed", bed];
-  if (asked.system !== undefined) words.push("--system", asked.system);
-  if (asked.guest !== undefined) words.push("--guest", asked.guest);
-  const { workload } = asked;
-  if (workload !== undefined && (isSimulated(bed) || isModulePath(workload)))
-    words.push("--workload", workload);
-  if (!isSimulated(bed)) {
-    words.push("--plan", `${folder}/plan.json`);
-    if (asked.hostCommand !== undefined) words.push("--host-command", asked.hostCommand.join(" "));
-  } else {
-    const isOwn =
-      asked.level === undefined || (profileNamed(asked.name) !== null && asked.level === 2);
-    if (!isOwn) words.push("--level", String(asked.level));
-    words.push(...loadArguments(asked.load));
-    if (asked.bootMs !== 0) words.push("--boot-ms", String(asked.bootMs));
-    for (const option of Object.entries(asked.options ?? {}))
-      words.push("--option", option.join("="));
-    words.push(...gateArguments(gates));
-  }
+/** A simulated run repeats from its seed. A real-time run, or one of `--plan`, needs its plan. */
+export function replayCommand(asked: RunsAsked, { seed, bed }: Plan, folder: string): string {
+  const isStored = !isSimulated(bed) || asked.plan !== undefined;
+  const settings = givenIn({ ...asked, bed }).filter((it) => !isStored || isBesidePlan(it));
+  const words = ["run", asked.name, "--seed", String(seed), ...settings.flatMap(wordsOf)];
+  if (isStored) words.push("--plan", `${folder}/plan.json`);
   return [FAULTLINE, ...words.map(quoted)].join(" ");
+}
+
+/** A plan cannot load a workload's file or URL, so that too must be named again. */
+export function isBesidePlan(given: ReturnType<typeof givenIn>[number]): boolean {
+  return given.name === "workload"
+    ? isModulePath(String(given.value))
+    : given.isBesidePlan === true;
 }

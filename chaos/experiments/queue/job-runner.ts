@@ -87,7 +87,7 @@ export class JobRunner {
 
   /** Null if it was interrupted. */
   async #runPlan({ plan, commit, isReal }: Of<"plan">): Promise<PlanResult | null> {
-    const asked = { name: plan.scenario, bootMs: 0, commit, out: this.#out };
+    const asked = { name: plan.scenario, commit, out: this.#out };
     const how = { replayOf: () => "", onProgress: () => undefined };
     const began = performance.now();
     const { folder, isInterrupted } = await (isReal

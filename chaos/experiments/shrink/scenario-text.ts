@@ -4,9 +4,9 @@ import * as v from "valibot";
 import { stringify } from "yaml";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
-import { LOAD_QUANTITIES } from "../../plan/load-quantities.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
 import { parseScenario } from "../../plan/scenario.ts";
+import { LOAD_FIELDS } from "../../plan/settings.ts";
 import { isFaultStep, type PlanStep } from "../../plan/steps.ts";
 import { workloadFor } from "../../plan/workloads.ts";
 
@@ -75,10 +75,11 @@ function scenarioOf(plan: Plan, name: string): object {
 }
 
 function loadOf({ workload: { name, spec }, bed, seed, swarm }: Plan): object {
-  const { rate, valueBytes, timeoutMs, options, sites, keys } = spec;
+  const { valueBytes, options, sites, keys } = spec;
   const usual = workloadFor(name, { bed, seed, swarm, clients: { sites, keys } }).spec.valueBytes;
-  const isSized = valueBytes !== usual && v.is(LOAD_QUANTITIES.valueBytes, valueBytes);
-  const load = { rate, timeoutMs, options, ...(isSized ? { valueBytes } : {}) };
+  const isSized = valueBytes !== usual && v.is(LOAD_FIELDS.valueBytes, valueBytes);
+  const fields = Object.entries(spec).filter(([it]) => it in LOAD_FIELDS && it !== "valueBytes");
+  const load = { ...Object.fromEntries(fields), options, ...(isSized ? { valueBytes } : {}) };
   return Object.values(load).some((value) => value !== undefined) ? { load } : {};
 }
 

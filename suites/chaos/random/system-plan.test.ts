@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { prepareRuns, type RunsAsked } from "../../../chaos/experiments/batch/scenario-runs.ts";
-import { withGuest } from "../../../chaos/plan/on-profile.ts";
+import { applyToRandomPlan } from "../../../chaos/plan/apply-settings.ts";
 import type { Plan } from "../../../chaos/plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../../../chaos/plan/steps.ts";
 import { planSwarm } from "../../../chaos/random/draw-plan.ts";
@@ -54,7 +54,7 @@ await t.test("other systems get one fault at a time, on their witnesses too", as
 await t.test("faults last longer for a system with longer timeouts", async (t) => {
   const longest = (electionMs: number): number =>
     Math.max(
-      ...plansOf({ system: "etcd", options: { electionMs } }, 10)
+      ...plansOf({ system: "etcd", option: { electionMs: String(electionMs) } }, 10)
         .flatMap(({ steps }) => steps.filter(isFaultStep))
         .map(({ forMs }) => forMs ?? 0),
     );
@@ -85,7 +85,7 @@ await t.test("every random plan of the pair has room for SQLite", async (t) => {
       planSwarm("everything", { seed, bed: "sim", level }),
     );
     t.ok(plans.some(({ topology }) => topology.volumeBlocks < 64));
-    t.doesNotThrow(() => plans.map((plan) => withGuest(plan, "sqlite")));
+    t.doesNotThrow(() => plans.map((plan) => applyToRandomPlan(plan, { guest: "sqlite" })));
   }
 });
 
