@@ -9,7 +9,7 @@ import type { Micros } from "../../record/types.ts";
 import type { Operation } from "../operations.ts";
 import { createListTrie, type ListTrie } from "./list-trie.ts";
 import { createPending, type Pending } from "./pending.ts";
-import { ANY, isOwed, NOWHERE, type Step, UNSEEN } from "./step.ts";
+import { ANY, isRequired, NOWHERE, type Step, UNSEEN } from "./step.ts";
 
 export interface Model {
   readonly steps: readonly Step[];
@@ -39,8 +39,8 @@ export function registerModel(operations: readonly Operation[]): Model {
   const stateOf = (value: string | null): number => states.get(value) ?? UNSEEN;
   const steps = happened.map((operation) => {
     const { f, value, expected } = operation;
-    const isSole = f !== "read" && value !== null && writes.get(value) === 1;
-    const endedAt = effectiveEnd(operation, isSole ? firstSeen.get(value) : undefined);
+    const isUnique = f !== "read" && value !== null && writes.get(value) === 1;
+    const endedAt = effectiveEnd(operation, isUnique ? firstSeen.get(value) : undefined);
     const seen = f === "read" ? registerValue(operation) : expected;
     const isRead = f === "read" || (f === "cas" && expected === value);
     const isUnread = !isRead && !observed.has(value);
@@ -49,21 +49,21 @@ export function registerModel(operations: readonly Operation[]): Model {
       invokedAt: operation.invokedAt,
       endedAt,
       isRead,
-      isMute: isUnread && f !== "cas",
+      isUnobserved: isUnread && f !== "cas",
       isReset: f === "write" || f === "delete",
       needs: isRead || f === "cas" ? stateOf(seen) : ANY,
       argument: isUnread ? UNSEEN : stateOf(isRead ? seen : value),
     };
   });
-  const owed = createPending(steps, needOf, ({ endedAt }) => endedAt);
+  const required = createPending(steps, needOf, ({ endedAt }) => endedAt);
   const writers = createPending(steps, writtenState, ({ invokedAt }) => invokedAt);
   return {
     steps,
     initial: 0,
     next: nextRegister,
     serves: (step, read) => read.isRead && step.argument === read.needs,
-    ...together([owed, writers]),
-    isDeadEnd: (from, to) => from !== to && writers.smallest(from) > owed.smallest(from),
+    ...together([required, writers]),
+    isDeadEnd: (from, to) => from !== to && writers.smallest(from) > required.smallest(from),
   };
 }
 
@@ -72,7 +72,7 @@ function nextRegister(state: number, { needs, argument }: Step): number {
 }
 
 function needOf(step: Step): number {
-  return isOwed(step) ? step.needs : UNSEEN;
+  return isRequired(step) ? step.needs : UNSEEN;
 }
 
 function writtenState({ isRead, argument }: Step): number {
@@ -103,22 +103,22 @@ export function listModel(operations: readonly Operation[]): Model {
     const element = f === "append" ? trie.element(value ?? "") : undefined;
     const isUnread = f === "append" && element === undefined;
     if (end.kind === "fail" || (end.kind === "info" && (f === "list" || isUnread))) return [];
-    const isSole = f === "append" && appends.get(value) === 1;
+    const isUnique = f === "append" && appends.get(value) === 1;
     const state = nodes.get(operation);
     return [
       {
         operation,
         invokedAt: operation.invokedAt,
-        endedAt: effectiveEnd(operation, isSole ? element?.firstSeen : undefined),
+        endedAt: effectiveEnd(operation, isUnique ? element?.firstSeen : undefined),
         isRead: f === "list",
-        isMute: isUnread,
+        isUnobserved: isUnread,
         isReset: f === "delete",
         needs: state ?? ANY,
         argument: state ?? element?.id ?? UNSEEN,
       },
     ];
   });
-  const isSole = trie.elements().map((text) => appends.get(text) === 1);
+  const isUnique = trie.elements().map((text) => appends.get(text) === 1);
   return {
     steps,
     initial: 0,
@@ -127,10 +127,10 @@ export function listModel(operations: readonly Operation[]): Model {
       if (step.isReset) return 0;
       const child = trie.child(state, step.argument);
       // The element is unique and was observed, which this position would make impossible.
-      return child === UNSEEN && isSole[step.argument] === true ? NOWHERE : child;
+      return child === UNSEEN && isUnique[step.argument] === true ? NOWHERE : child;
     },
     serves: () => false,
-    ...listDeadEnds(steps, trie, isSole),
+    ...listDeadEnds(steps, trie, isUnique),
   };
 }
 
@@ -157,7 +157,7 @@ function addLists(
 function listDeadEnds(
   steps: readonly Step[],
   trie: ListTrie,
-  isSole: readonly boolean[],
+  isUnique: readonly boolean[],
 ): Pick<Model, "place" | "putBack" | "isDeadEnd"> {
   const endOf = ({ endedAt }: Step): number => endedAt;
   const here = createPending(steps, needOf, endOf);
@@ -173,7 +173,7 @@ function listDeadEnds(
     isDeadEnd(from, to) {
       if (from === to) return false;
       const root = trie.rootOf(from);
-      const isLast = root > 0 && isSole[trie.elementAt(root)] === true;
+      const isLast = root > 0 && isUnique[trie.elementAt(root)] === true;
       if (to <= 0 && isLast && below.smallest(root) !== Number.POSITIVE_INFINITY) return true;
       if (to === 0) return false;
       const lost = here.smallest(from);

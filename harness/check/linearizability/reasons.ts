@@ -5,7 +5,7 @@
 
 import type { Operation } from "../operations.ts";
 import { listValue, registerValue } from "./models.ts";
-import { isOwed, type Step } from "./step.ts";
+import { isRequired, type Step } from "./step.ts";
 
 /** Beyond this length, the explanation would take longer than the search. */
 const STEPS_MAX = 5_000;
@@ -181,7 +181,7 @@ function witnessOf({ operation: write }: Step, steps: readonly Step[]): Step | u
 
 function readsByEnd(steps: readonly Step[]): readonly Step[] {
   return steps
-    .filter(isOwed)
+    .filter(isRequired)
     .sort((left, right) => left.endedAt - right.endedAt || left.operation.op - right.operation.op);
 }
 

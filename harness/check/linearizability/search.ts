@@ -1,9 +1,9 @@
 /**
  * Searches for an order of one key's operations that respects real time and the model. This is Wing
  * and Gong's algorithm with Lowe's memoization, on a linked list and without recursion. Only writes
- * branch: a read that matches the state is placed at once. A mute write, whose value was never
- * observed, goes just before the next overwrite, or at once if the state is already unseen. The
- * search ends when all required steps are placed, since the remaining writes fit in any order.
+ * branch: a read that matches the state is placed at once. A write whose value was never observed
+ * goes just before the next overwrite, or at once if the state is already unseen. The search ends
+ * when all required steps are placed, since the remaining writes fit in any order.
  */
 import { Memory } from "./memory.ts";
 import type { Model } from "./models.ts";
@@ -16,10 +16,10 @@ export type SearchResult =
   | { readonly kind: "violation"; readonly blocked: Step | null }
   | { readonly kind: "gave-up"; readonly why: "asked" | "memory" };
 
-/** `mayGoOn` is asked at every new configuration. */
-export function search(model: Model, mayGoOn: () => boolean): SearchResult {
+/** `mayContinue` is called at every new configuration. */
+export function search(model: Model, mayContinue: () => boolean): SearchResult {
   const timeline = new Timeline(model);
-  if (timeline.owedLeft() === 0) return { kind: "linearizable" };
+  if (timeline.requiredLeft() === 0) return { kind: "linearizable" };
   const memory = new Memory();
   /** By depth: steps placed, the state then, and where in `choices` its candidates are. */
   const placed: number[] = [];
@@ -32,7 +32,7 @@ export function search(model: Model, mayGoOn: () => boolean): SearchResult {
 
   const enter = (state: number): "done" | "full" | "going" => {
     timeline.settle(state);
-    if (timeline.owedLeft() === 0) return "done";
+    if (timeline.requiredLeft() === 0) return "done";
     if (timeline.placedCount() > furthest) {
       furthest = timeline.placedCount();
       blocked = timeline.firstToEnd();
@@ -61,7 +61,7 @@ export function search(model: Model, mayGoOn: () => boolean): SearchResult {
     const index = choices.pop() ?? 0;
     const next = timeline.place(index, state);
     if (next === NOWHERE || model.isDeadEnd(state, next)) continue;
-    if (!mayGoOn()) return { kind: "gave-up", why: "asked" };
+    if (!mayContinue()) return { kind: "gave-up", why: "asked" };
     const entered = enter(next);
     if (entered === "done") return { kind: "linearizable" };
     if (entered === "full") return { kind: "gave-up", why: "memory" };

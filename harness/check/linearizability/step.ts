@@ -17,7 +17,7 @@ export interface Step {
   /** Changes nothing. */
   readonly isRead: boolean;
   /** Leads to UNSEEN from every state. */
-  readonly isMute: boolean;
+  readonly isUnobserved: boolean;
   /** Leads to the same state from every state. */
   readonly isReset: boolean;
   /** State that it must find, or `ANY`. */
@@ -27,6 +27,6 @@ export interface Step {
 }
 
 /** Every valid order must contain this step. Plain writes may be left over. */
-export function isOwed(step: Step): boolean {
+export function isRequired(step: Step): boolean {
   return step.needs !== ANY && step.endedAt !== Number.POSITIVE_INFINITY;
 }

@@ -7,7 +7,7 @@
 import type { Operation } from "../operations.ts";
 import { type Model, registerValue, together } from "./models.ts";
 import { createPending } from "./pending.ts";
-import { ANY, isOwed, NOWHERE, type Step, UNSEEN } from "./step.ts";
+import { ANY, isRequired, NOWHERE, type Step, UNSEEN } from "./step.ts";
 
 export function stringModel(operations: readonly Operation[]): Model {
   const possible = operations.filter(
@@ -16,10 +16,10 @@ export function stringModel(operations: readonly Operation[]): Model {
   const strings = new Strings(possible.flatMap((operation) => observedBy(operation) ?? []));
   const steps = possible
     .map((operation) => stepOf(operation, strings))
-    .filter(({ isMute, operation }) => !isMute || operation.end.kind === "ok");
+    .filter(({ isUnobserved, operation }) => !isUnobserved || operation.end.kind === "ok");
   const reads = createPending(
     steps,
-    (step) => (isOwed(step) ? 0 : UNSEEN),
+    (step) => (isRequired(step) ? 0 : UNSEEN),
     (step) => step.endedAt,
   );
   const resets = createPending(
@@ -56,7 +56,7 @@ function stepOf(operation: Operation, strings: Strings): Step {
     invokedAt,
     endedAt: end.kind === "ok" ? end.at : Number.POSITIVE_INFINITY,
     isRead: f === "read",
-    isMute: observed === null && argument === UNSEEN,
+    isUnobserved: observed === null && argument === UNSEEN,
     isReset: f === "write" || f === "delete",
     needs: observed === null ? ANY : strings.stateOf(observed),
     argument,

@@ -4,7 +4,7 @@
  * completion may come next.
  */
 import type { Model } from "./models.ts";
-import { isOwed, type Step, UNSEEN } from "./step.ts";
+import { isRequired, type Step, UNSEEN } from "./step.ts";
 
 export class Timeline {
   /** Numbers of `describe`; overwritten by the next call. */
@@ -26,7 +26,7 @@ export class Timeline {
   readonly #endless: readonly (readonly number[])[];
   readonly #classOf: Int32Array;
   readonly #placed: number[] = [];
-  #owedLeft = 0;
+  #requiredLeft = 0;
 
   constructor(model: Model) {
     const { steps } = model;
@@ -71,12 +71,12 @@ export class Timeline {
     this.#endless = endless;
     this.used = new Int32Array(endless.length);
     this.base = new Int32Array(tail + 1);
-    for (const step of steps) if (isOwed(step)) this.#owedLeft += 1;
+    for (const step of steps) if (isRequired(step)) this.#requiredLeft += 1;
   }
 
   /** Steps that must be placed and are not. */
-  owedLeft(): number {
-    return this.#owedLeft;
+  requiredLeft(): number {
+    return this.#requiredLeft;
   }
 
   placedCount(): number {
@@ -90,14 +90,14 @@ export class Timeline {
     return this.#steps[at(this.#stepOf, entry)] ?? null;
   }
 
-  /** Places every read that matches, and every mute write once nothing is lost by it. */
+  /** Places every matching read and, if the state is unseen, every unobserved write. */
   settle(state: number): void {
     let entry = at(this.#next, 0);
     while (at(this.#isEnd, entry) === 0) {
       const index = at(this.#stepOf, entry);
       const step = stepAt(this.#steps, index);
       entry = at(this.#next, entry);
-      const isWanted = step.isRead ? step.needs === state : step.isMute && state === UNSEEN;
+      const isWanted = step.isRead ? step.needs === state : step.isUnobserved && state === UNSEEN;
       if (!isWanted) continue;
       // Its end may be the very next entry.
       if (entry === at(this.#endOf, index)) entry = at(this.#next, entry);
@@ -105,26 +105,26 @@ export class Timeline {
     }
   }
 
-  /** Places a step, after the mute ones that it makes forgotten. Returns the state after it. */
+  /** Places a step, after the unobserved writes that it overwrites. Returns the new state. */
   place(index: number, state: number): number {
     const step = stepAt(this.#steps, index);
-    if (step.isReset && !step.isMute) this.#placeMute();
+    if (step.isReset && !step.isUnobserved) this.#placeUnobserved();
     this.#unlink(index, step);
     return this.#model.next(state, step);
   }
 
-  /** Adds the writes that may come next, best last. One mute write stands for all of them. */
+  /** Adds the writes that may come next, best last. One unobserved write stands for all of them. */
   addCandidates(choices: number[]): void {
     const from = choices.length;
-    let mute = -1;
+    let unobserved = -1;
     let entry = at(this.#next, 0);
     for (; at(this.#isEnd, entry) === 0; entry = at(this.#next, entry)) {
       const index = at(this.#stepOf, entry);
       const step = stepAt(this.#steps, index);
-      if (step.isMute) mute = mute < 0 ? index : mute;
+      if (step.isUnobserved) unobserved = unobserved < 0 ? index : unobserved;
       else if (!step.isRead) choices.push(index);
     }
-    if (mute >= 0) choices.push(mute);
+    if (unobserved >= 0) choices.push(unobserved);
     for (let group = 0; group < this.#endless.length; group += 1) {
       const index = this.#endless[group]?.[at(this.used, group)];
       if (index !== undefined && at(this.#beginOf, index) < entry) choices.push(index);
@@ -135,13 +135,14 @@ export class Timeline {
 
   /** Prefers the step that ends first among the most urgent step and those that enable it. */
   #raise(choices: number[], from: number, urgent: number): void {
-    const owed = this.#steps[urgent];
+    const required = this.#steps[urgent];
     let best = -1;
     let bestEnd = Number.POSITIVE_INFINITY;
     for (let place = from; place < choices.length; place += 1) {
       const index = choices[place] ?? 0;
       const step = stepAt(this.#steps, index);
-      const isHelp = index === urgent || (owed !== undefined && this.#model.serves(step, owed));
+      const isHelp =
+        index === urgent || (required !== undefined && this.#model.serves(step, required));
       if (!isHelp || step.endedAt >= bestEnd) continue;
       best = place;
       bestEnd = step.endedAt;
@@ -175,7 +176,7 @@ export class Timeline {
       const index = this.#placed.pop() ?? 0;
       const step = stepAt(this.#steps, index);
       this.#model.putBack(index);
-      if (isOwed(step)) this.#owedLeft += 1;
+      if (isRequired(step)) this.#requiredLeft += 1;
       if (step.endedAt === Number.POSITIVE_INFINITY) {
         const group = at(this.#classOf, index);
         this.used[group] = at(this.used, group) - 1;
@@ -186,13 +187,13 @@ export class Timeline {
     }
   }
 
-  #placeMute(): void {
+  #placeUnobserved(): void {
     let entry = at(this.#next, 0);
     while (at(this.#isEnd, entry) === 0) {
       const index = at(this.#stepOf, entry);
       const step = stepAt(this.#steps, index);
       entry = at(this.#next, entry);
-      if (!step.isMute) continue;
+      if (!step.isUnobserved) continue;
       if (entry === at(this.#endOf, index)) entry = at(this.#next, entry);
       this.#unlink(index, step);
     }
@@ -201,7 +202,7 @@ export class Timeline {
   #unlink(index: number, step: Step): void {
     this.#placed.push(index);
     this.#model.place(index);
-    if (isOwed(step)) this.#owedLeft -= 1;
+    if (isRequired(step)) this.#requiredLeft -= 1;
     if (step.endedAt === Number.POSITIVE_INFINITY) {
       const group = at(this.#classOf, index);
       this.used[group] = at(this.used, group) + 1;
