@@ -27,20 +27,8 @@ export interface RecordFile<Line> {
  * @throws HarnessError BAD_RECORD naming file and line
  */
 export function* historyLines(path: string): Generator<HistoryLine, Truncation | null> {
-  return yield* withHeader(path, rawLines(path));
-}
-
-/** @throws HarnessError BAD_RECORD naming file and line */
-export function parseHistoryText(text: string, name: string): RecordFile<HistoryLine> {
-  return collect(withHeader(name, linesOf(text)));
-}
-
-function* withHeader(
-  path: string,
-  source: Iterable<RawLine>,
-): Generator<HistoryLine, Truncation | null> {
   let count = 0;
-  const truncated = yield* parsedLines(path, source, (value): Parsed<HistoryLine> => {
+  const truncated = yield* parsedLines(path, (value): Parsed<HistoryLine> => {
     const parsed = parseHistoryLine(value);
     count += 1;
     if (!parsed.ok || (parsed.value.type === "header") === (count === 1)) return parsed;
@@ -55,7 +43,7 @@ function* withHeader(
 
 /** @throws HarnessError BAD_RECORD naming file and line */
 export function* eventLines(path: string): Generator<RunEvent, Truncation | null> {
-  return yield* parsedLines(path, rawLines(path), parseEvent);
+  return yield* parsedLines(path, parseEvent);
 }
 
 /** @throws HarnessError BAD_RECORD naming file and line */
@@ -97,10 +85,9 @@ function collect<Line>(source: Generator<Line, Truncation | null>): RecordFile<L
 
 function* parsedLines<Line>(
   path: string,
-  source: Iterable<RawLine>,
   parse: (value: unknown) => Parsed<Line>,
 ): Generator<Line, Truncation | null> {
-  for (const { text, line, isWhole } of source) {
+  for (const { text, line, isWhole } of rawLines(path)) {
     if (text.trim() === "") continue;
     const json = parseJson(text);
     if (!json.ok && !isWhole) return { line, text };

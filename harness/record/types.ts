@@ -107,7 +107,7 @@ export interface CheckResult {
 export interface CycleStep {
   readonly name: string;
   readonly detail: string;
-  readonly edge: "ww" | "wr" | "rw";
+  readonly edge: "ww" | "wr" | "rw" | "rt";
   readonly why: string;
 }
 

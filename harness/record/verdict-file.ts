@@ -11,7 +11,7 @@ export const findingSchema = v.object({
   why: text,
   cycle: v.exactOptional(
     v.array(
-      v.object({ name: text, detail: text, edge: v.picklist(["ww", "wr", "rw"]), why: text }),
+      v.object({ name: text, detail: text, edge: v.picklist(["ww", "wr", "rw", "rt"]), why: text }),
     ),
   ),
 });

@@ -4,6 +4,7 @@ import type {
   HistoryOptions,
   HistoryResult,
 } from "../../../harness/check/history/check-history.ts";
+import { parseNumber } from "../../../harness/check/values.ts";
 import { EXIT_STATUS, WORST_FIRST } from "../../../harness/check/verdict.ts";
 import { counted, grouped } from "../../../harness/check/wording.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
@@ -21,7 +22,9 @@ export interface CheckCommandOptions extends HistoryOptions {
   readonly json: boolean;
 }
 
-type Summary = Pick<Recheck, "verdict" | "checks"> & Partial<Pick<Recheck, "broken">>;
+type Summary = Pick<Recheck, "verdict" | "checks"> &
+  Partial<Pick<Recheck, "broken">> &
+  Pick<HistoryResult, "skipped">;
 
 /**
  * @returns the exit status of the worst verdict
@@ -49,7 +52,7 @@ function refuseMismatch({ model, isolation, initial }: CheckCommandOptions): voi
   if (initial === undefined || model === undefined) return;
   if (model !== "bank")
     throw new UsageError(`the model ${model} has no --initial`, "Leave it out.");
-  if (!/^-?\d+$/.test(initial)) {
+  if (parseNumber(initial) === null) {
     throw new UsageError("a bank's --initial is its total", "For example: --initial 100");
   }
 }
@@ -89,12 +92,19 @@ function checkRows(checks: Summary["checks"]): Row[] {
   return checks.map(({ verdict, name, why }) => [verdict, `${name}: ${why}`]);
 }
 
+function skippedRows({ skipped }: Pick<HistoryResult, "skipped">): Row[] {
+  if (skipped === undefined) return [];
+  const count = counted(skipped.count, "operation");
+  return [["not checked", `${count} outside the model: ${skipped.functions.join(", ")}`]];
+}
+
 function renderSummary(
   path: string,
-  { verdict, checks, broken = null }: Summary,
+  { verdict, checks, broken = null, ...rest }: Summary,
   screen: Screen,
 ): string {
   const rows = checkRows(checks.filter((check) => check.verdict !== "pass"));
+  rows.push(...skippedRows(rest));
   if (broken !== null) rows.push([broken.code, broken.message], ["hint", broken.hint]);
   return (
     headline(verdict, nameOf(path), screen) + (rows.length > 0 ? renderRows(rows, screen) : "")
@@ -108,6 +118,7 @@ function renderHistory(path: string, result: HistoryResult, screen: Screen): str
     ...result.notJudged.map(
       (name): Row => ["not checked", `${name}: no read has the role "readback"`],
     ),
+    ...skippedRows(result),
     ["operations", `${grouped(ok)} ok, ${grouped(fail)} failed, ${grouped(info)} indeterminate`],
   ];
   return `${headline(result.verdict, nameOf(path), screen)}\n${renderRows(rows, screen)}`;

@@ -10,7 +10,8 @@ import { OUT_FOLDER, parseLines, parseSpan } from "../shared/values.ts";
 const CHECK_HELP = `
 Reads Faultline's JSON and Jepsen's EDN, JSON and logs, up to 256 MiB, plain or
 gzipped (docs/reference/check.md). A truncated history never passes. A run
-folder is checked again and compared with its stored verdict.
+folder is checked again and compared with its stored verdict; with --model, its
+history is checked against that model instead.
 
 Examples:
   faultline check history.ndjson

@@ -17,8 +17,9 @@ import type { Place } from "../batch/types.ts";
 export async function checkPath(
   given: string,
   options: HistoryOptions,
-  { cwd, signal }: Place,
+  place: Place,
 ): Promise<HistoryResult | Recheck> {
+  const { cwd, signal } = place;
   const path = given === "-" ? given : resolve(cwd, given);
   const hint = "Name a history file or a run folder (docs/reference/check.md).";
   if (given !== "-" && !existsSync(path)) throw new UsageError(`${given} does not exist`, hint);
@@ -29,9 +30,9 @@ export async function checkPath(
   if (!existsSync(join(path, RUN_FILES.plan))) {
     throw new UsageError(`${given} is a folder without ${RUN_FILES.plan}`, hint);
   }
-  const flag = (["initial", "model"] as const).find((name) => options[name] !== undefined);
-  if (flag !== undefined) {
-    throw new UsageError(`--${flag} is for history files, but ${given} is a run`, "Leave it out.");
+  if (options.model !== undefined) return checkPath(join(given, RUN_FILES.history), options, place);
+  if (options.initial !== undefined) {
+    throw new UsageError(`--initial is for history files, but ${given} is a run`, "Leave it out.");
   }
   const { recheckRun } = await import("../../run/verdict/recheck.ts");
   return recheckRun(path, given);

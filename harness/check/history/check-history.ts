@@ -5,12 +5,12 @@ import { UsageError } from "../../support/usage-error.ts";
 import { runChecker } from "../checker.ts";
 import { checkDurability } from "../durability/durability.ts";
 import { judgeLinearizability } from "../linearizability/linearizability.ts";
-import { countOperations, isKeyValue } from "../operations.ts";
+import { type AnyOperation, countOperations, isKeyValue } from "../operations.ts";
 import type { IsolationLevel } from "../transactions/anomalies.ts";
 import { composeVerdict } from "../verdict.ts";
 import { counted } from "../wording.ts";
 import type { History } from "./formats.ts";
-import { hintFor } from "./hints.ts";
+import { hintFor, initialOf, isObservation } from "./hints.ts";
 import { MODELS, type ModelName } from "./models.ts";
 
 export interface HistoryResult {
@@ -20,6 +20,8 @@ export interface HistoryResult {
   readonly operations: ReturnType<typeof countOperations>;
   /** Checks that do not apply to this history. */
   readonly notJudged: readonly string[];
+  /** The operations that are not part of the chosen model, if there are any. */
+  readonly skipped?: { readonly count: number; readonly functions: readonly string[] };
   readonly truncated: string | null;
 }
 
@@ -36,7 +38,13 @@ export interface HistoryOptions {
 export function checkHistory(history: History, options: HistoryOptions): HistoryResult {
   const { format, truncated } = history;
   const { budgetMs, initial: total, model, isolation } = options;
-  const operations = history.operations.filter(({ workload }) => workload === model);
+  const isChecked = ({ f, workload }: AnyOperation): boolean =>
+    model === undefined
+      ? workload === undefined
+      : workload !== undefined && MODELS[model].functions.includes(f);
+  const operations = history.operations.filter(isChecked);
+  const others = history.operations.filter((operation) => !isChecked(operation));
+  const functions = [...new Set(others.map(({ f }) => f))];
   const input = { operations, events: [], options: { budgetMs, total, isolation } };
   const isDurabilityChecked = operations.some(({ role }) => role === "readback");
   const cut = truncationCheck("the history", truncated);
@@ -52,6 +60,7 @@ export function checkHistory(history: History, options: HistoryOptions): History
     checks,
     operations: countOperations(operations),
     notJudged: isDurabilityChecked || model !== undefined ? [] : ["durability"],
+    ...(others.length === 0 ? {} : { skipped: { count: others.length, functions } }),
     truncated: cut?.why ?? null,
   };
 }
@@ -77,18 +86,18 @@ function checkOrder(history: History, { budgetMs, initial }: HistoryOptions): Ch
     throw new UsageError("--initial is for registers, but the history has lists", "Leave it out.");
   }
   const isJepsen = format.startsWith("jepsen");
-  const options = { budgetMs, appendsToStrings: isJepsen, initial };
+  const first = initial === undefined ? undefined : initialOf(initial, operations);
+  const options = { budgetMs, appendsToStrings: isJepsen, initial: first };
   const { check, violations } = judgeLinearizability(operations, options);
-  const hasSuccess = operations.some(({ f, end }) => f !== "ping" && end.kind === "ok");
-  if (check.verdict === "pass" && !hasSuccess) {
-    const why = `${counted(operations.length, "operation")}, and none succeeded`;
+  if (check.verdict === "pass" && !operations.some(isObservation)) {
+    const why = `${counted(operations.length, "operation")}, and no read succeeded`;
     return { name: check.name, verdict: "unknown", why };
   }
   const [violation] = violations;
   if (violation === undefined) return check;
   if (doubt !== undefined) throw doubt;
   const hint = hintFor(violation, operations, { ...options, info: isJepsen ? ":info" : '"info"' });
-  return hint === null ? check : { ...check, why: `${check.why}; ${hint}` };
+  return { ...check, why: check.why + hint };
 }
 
 /** A truncated file cannot pass, because the missing part may hold a violation. */

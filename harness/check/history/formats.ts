@@ -1,21 +1,15 @@
 /** Recognises the format of a history by its content, and parses it. */
-
-import { parseHistoryLine } from "../../record/parse.ts";
-import {
-  parseHistoryText,
-  parseJson,
-  type RecordFile,
-  type Truncation,
-} from "../../record/reader.ts";
-import type { HistoryLine } from "../../record/types.ts";
+import { isFields, parseHistoryLine } from "../../record/parse.ts";
+import type { Truncation } from "../../record/reader.ts";
+import type { HistoryLine, Json } from "../../record/types.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { type AnyOperation, allOperationsOf } from "../operations.ts";
+import { fieldOf, idOf, isList, isNumber } from "../values.ts";
 import { badHistory } from "./bad-history.ts";
-import { jepsenOperations } from "./jepsen.ts";
-import { isJepsenJson, jsonEntries, ndjsonEntries } from "./jepsen-json.ts";
-import { modelOperations } from "./jepsen-model.ts";
-import { type Entry, ednEntries, isEdn, isLog, logEntries } from "./jepsen-syntax.ts";
-import type { ModelName } from "./models.ts";
+import { ednEntries, entryOf, isEdn, isLog, logEntries } from "./entries.ts";
+import { FUNCTIONS, jepsenOperations } from "./jepsen.ts";
+import { isJsonArray, jsonEvents } from "./json.ts";
+import { MODELS, type ModelName, modelHint, modelOperations, takesNoKeys } from "./models.ts";
 import { checkOperationCount } from "./size-limit.ts";
 
 export interface History {
@@ -27,68 +21,93 @@ export interface History {
 }
 
 /**
- * @param model what a Jepsen history's operations mean. Default: registers, lists and strings.
+ * @param model what the operations mean. Default: registers, lists and strings.
  * @throws HarnessError BAD_RECORD naming the file and, if possible, the line
  */
 export function parseHistory(text: string, name: string, model?: ModelName): History {
   const format = formatOf(text, name);
-  if (format === "json" || format === "ndjson") {
-    const { lines, truncated } = (format === "json" ? parseLines : parseHistoryText)(text, name);
-    try {
-      return { format, operations: allOperationsOf(lines), truncated };
-    } catch (error: unknown) {
-      throw error instanceof HarnessError ? badHistory(name, null, error.message) : error;
-    }
-  }
+  if (format === "json" || format === "ndjson") return { format, ...parseOwn(text, name, model) };
   checkOperationCount(text, name);
-  const { lines, truncated } = JEPSEN_READERS[format](text, name);
+  const { lines, truncated } =
+    format === "jepsen-json"
+      ? jsonEvents(text, name, (event, line) => entryOf(event, name, line))
+      : (format === "jepsen-edn" ? ednEntries : logEntries)(text, name);
+  // A process with a name is a client only if it calls the model's functions.
+  const functions = model === undefined ? [...FUNCTIONS.keys()] : MODELS[model].functions;
+  const entries = lines.filter(({ process, f }) => isNumber(process) || functions.includes(f));
   if (model !== undefined)
-    return { format, operations: modelOperations(lines, name, model), truncated };
-  const { operations, doubt } = jepsenOperations(lines, name);
+    return { format, operations: modelOperations(entries, name, model), truncated };
+  const { operations, doubt } = jepsenOperations(entries, name);
   if (doubt === null) return { format, operations, truncated };
   const why = `unsupported shape: ${doubt.why}, so this is not a plain register or list`;
   return { format, operations, truncated, doubt: badHistory(name, doubt.line, why) };
 }
 
-const JEPSEN_READERS = {
-  "jepsen-edn": ednEntries,
-  "jepsen-log": logEntries,
-  "jepsen-json"(text: string, name: string): RecordFile<Entry> {
-    if (!ARRAY_START.test(text)) return ndjsonEntries(text, name);
-    const { lines, truncated } = parseArray(text, name);
-    return { lines: jsonEntries(lines, name), truncated };
-  },
-};
-
-const ARRAY_START = /^\s*\[\s*[{\]]/;
-
 function formatOf(text: string, name: string): History["format"] {
+  if (!/\S/.test(text)) throw badHistory(name, null, "the history is empty");
   if (isEdn(text)) return "jepsen-edn";
-  if (ARRAY_START.test(text)) return isJepsenJson(text) ? "jepsen-json" : "json";
-  if (/^\s*(?:\{|$)/.test(text)) return isJepsenJson(text) ? "jepsen-json" : "ndjson";
+  if (isJsonArray(text) || /^\s*\{/.test(text)) {
+    // Faultline's own histories start with a header, and number their operations with `op`.
+    const start = text.slice(0, 4_096);
+    const isOwn =
+      /"op"\s*:|"header"/.test(start) || !/":?type"\s*:\s*":?(invoke|info)"/.test(start);
+    if (!isOwn) return "jepsen-json";
+    return isJsonArray(text) ? "json" : "ndjson";
+  }
   if (isLog(text)) return "jepsen-log";
   throw badHistory(name, 1, "expected NDJSON, a JSON array, Jepsen EDN or a Jepsen log");
 }
 
-function parseArray(text: string, name: string): RecordFile<unknown> {
-  let json = parseJson(text);
-  let truncated: Truncation | null = null;
-  if (!json.ok && !/\}[\s,]*\]\s*$/.test(text)) {
-    const complete = text.slice(0, text.lastIndexOf("}") + 1);
-    const repaired = parseJson(`${complete}]`);
-    if (repaired.ok) json = repaired;
-    truncated = { line: complete.split("\n").length, text: text.slice(complete.length) };
+/** In a run's history, the workload's operations name it. Without any such, all are the model's. */
+function parseOwn(text: string, name: string, model?: ModelName): Omit<History, "format"> {
+  const isArray = isJsonArray(text);
+  const firstCall = text.lastIndexOf("{", text.indexOf('"invoke"'));
+  const implied = /"workload"\s*:/.test(text.slice(firstCall)) ? undefined : model;
+  const open = new Map<Json | undefined, Json>();
+  let count = 0;
+  const { lines, truncated } = jsonEvents(text, name, (event, line): HistoryLine => {
+    const refusal = (why: string): Error =>
+      isArray ? badHistory(name, null, `element ${line}: ${why}`) : badHistory(name, line, why);
+    const [type, op, f] = ["type", "op", "f"].map((field) => fieldOf(event, field));
+    if (type === "invoke") open.set(op, event);
+    const parsed = parseHistoryLine(asRecorded(event, open.get(op), implied));
+    if (type !== "invoke") open.delete(op);
+    if (!parsed.ok) throw refusal(parsed.why + (typeof f === "string" ? modelHint(f) : ""));
+    count += 1;
+    if (isArray || (type === "header") === (count === 1)) return parsed.value;
+    throw refusal(count === 1 ? "the first line must be the header" : "a second header");
+  });
+  if (count === 0 && !isArray) throw badHistory(name, 1, "expected a complete header line");
+  const mixed = model === undefined ? null : mixedStores(lines, model);
+  if (mixed !== null) throw badHistory(name, null, mixed);
+  try {
+    return { operations: allOperationsOf(lines), truncated };
+  } catch (error: unknown) {
+    throw error instanceof HarnessError ? badHistory(name, null, error.message) : error;
   }
-  if (!json.ok) throw badHistory(name, null, json.why);
-  return { lines: [json.value].flat(), truncated };
 }
 
-function parseLines(text: string, name: string): RecordFile<HistoryLine> {
-  const { lines: elements, truncated } = parseArray(text, name);
-  const lines = elements.map((element, index) => {
-    const parsed = parseHistoryLine(element);
-    if (!parsed.ok) throw badHistory(name, null, `element ${index + 1}: ${parsed.why}`);
-    return parsed.value;
-  });
-  return { lines, truncated };
+/** The event as a run records it: keys are strings, and so are the values of registers and lists. */
+function asRecorded(event: Json, invocation: Json | undefined, model?: ModelName): unknown {
+  if (!isFields(event)) return event;
+  const { type, seed = null, key, expected, value = null } = event;
+  const workload = fieldOf(invocation, "workload") ?? event["workload"] ?? model;
+  if (type === "header") return isNumber(seed) ? { ...event, seed: 0 } : event;
+  if (workload !== undefined) return { ...event, workload, key: idOf(key ?? "") };
+  const id = (it: Json | undefined): string | null | undefined =>
+    it === null || it === undefined ? it : idOf(it);
+  const result =
+    fieldOf(invocation, "f") === "list" && type === "ok" && isList(value)
+      ? value.map(idOf)
+      : id(value);
+  return { ...event, key: id(key), expected: id(expected), value: result };
+}
+
+/** Why the operations of a model do not all concern one store, or null. */
+function mixedStores(lines: readonly HistoryLine[], model: ModelName): string | null {
+  const calls = lines.flatMap((line) => (line.type === "invoke" && line.workload ? line : []));
+  if (calls.some(({ vm }) => vm !== calls[0]?.vm))
+    return '--model checks one VM; split the history by its field "vm"';
+  const reads = calls.filter(({ f }) => f === "read" && MODELS[model].functions.includes(f));
+  return reads.some(({ key }) => key !== reads[0]?.key) ? takesNoKeys(model) : null;
 }

@@ -1,14 +1,13 @@
-/** Turns the entries of a Jepsen history into operations. Their order in the file is their time. */
-import { type EDNVal, toEDNString } from "edn-data";
-import type { OperationName } from "../../record/types.ts";
-import type { Operation, OperationEnd } from "../operations.ts";
+/** Turns the entries of a Jepsen history into operations on registers, lists or strings. */
+import type { Json, OperationName } from "../../record/types.ts";
+import type { Operation } from "../operations.ts";
+import { REGISTER_TRANSACTIONS } from "../transactions/lists.ts";
+import { idOf, isCollection, isList, keywordOf, textOf } from "../values.ts";
 import { badHistory } from "./bad-history.ts";
-import { pairsOf } from "./jepsen-pairs.ts";
-import { doubtAbout, hasMicroOperations, isCollection, type Payload } from "./jepsen-shape.ts";
-import type { Entry } from "./jepsen-syntax.ts";
+import { type Entry, endOf, originOf, pairsOf } from "./entries.ts";
 import { modelHint } from "./models.ts";
 
-const FUNCTIONS: ReadonlyMap<string, OperationName> = new Map([
+export const FUNCTIONS: ReadonlyMap<string, OperationName> = new Map([
   ["read", "read"],
   ["get", "read"],
   ["write", "write"],
@@ -41,25 +40,33 @@ export interface JepsenHistory {
 export function jepsenOperations(entries: readonly Entry[], name: string): JepsenHistory {
   const dialect = dialectOf(entries, name);
   let doubt: JepsenHistory["doubt"] = null;
-  const operations = pairsOf(entries, name).map(({ entry, at, completion }) => {
-    const operation = invocationOf(entry, at, dialect);
-    if (completion === null) return operation;
-    if (completion.entry.type === "ok") doubt ??= doubtOf(entry, completion.entry, dialect);
-    return { ...operation, end: completionOf(completion.entry, completion.at, dialect) };
+  const operations = pairsOf(entries, name).map((pair) => {
+    const { entry, completion } = pair;
+    const call = callOf(entry, dialect);
+    if (completion?.entry.type === "ok" && doubt === null) {
+      const why = doubtAbout(entry, completion.entry, dialect);
+      if (why !== null) doubt = { line: completion.entry.line, why: `the :${entry.f} ${why}` };
+    }
+    const end = endOf(completion, (completed) => resultOf(completed, dialect));
+    return { end, ...call, ...originOf(pair) };
   });
   return { operations, doubt };
 }
 
-function doubtOf(invocation: Entry, completion: Entry, dialect: Dialect): JepsenHistory["doubt"] {
-  const { f, line } = completion;
-  const payloadOf = ({ key = invocation.key, value }: Entry): Payload =>
-    dialect.hasTuples && isPair(value)
-      ? { key: value[0], value: value[1] }
-      : { key: key ?? null, value };
-  const invoked = payloadOf(invocation);
-  const completed = completion.value === null ? { ...invoked, value: null } : payloadOf(completion);
-  const why = doubtAbout(FUNCTIONS.get(f) ?? f, { invoked, completed }, dialect.readsScalars);
-  return why === null ? null : { line, why: `the :${f} ${why}` };
+/** Why a successful operation may mean something other than the checker assumes, or null. */
+function doubtAbout(invocation: Entry, completion: Entry, dialect: Dialect): string | null {
+  if (completion.value === null) return null;
+  const payloadOf = ({ key = invocation.key ?? null, value }: Entry): readonly [Json, Json] =>
+    dialect.hasTuples && isPair(value) ? value : [key, value];
+  const [[key, sent], [returnedKey, returned]] = [payloadOf(invocation), payloadOf(completion)];
+  if (textOf(key) !== textOf(returnedKey)) return "completes with another key";
+  const f = FUNCTIONS.get(invocation.f);
+  const isChanged = (): boolean => textOf(sent) !== textOf(returned);
+  if (f === "delete" || returned === null) return null;
+  if (f !== "read") return isChanged() ? "completes with another value" : null;
+  if (isCollection(sent) && isChanged()) return "is invoked with a collection";
+  const isWrapped = dialect.readsScalars && isCollection(returned);
+  return isWrapped ? "returns a collection, but only single values are written" : null;
 }
 
 function dialectOf(entries: readonly Entry[], name: string): Dialect {
@@ -71,7 +78,7 @@ function dialectOf(entries: readonly Entry[], name: string): Dialect {
   const readsList = ({ f, type, value }: Entry): boolean =>
     type === "ok" &&
     FUNCTIONS.get(f) === "read" &&
-    Array.isArray(hasTuples && isPair(value) ? value[1] : value);
+    isList(hasTuples && isPair(value) ? value[1] : value);
   const used = new Set(entries.map(({ f }) => f));
   const hasWrites = used.has("write") || used.has("put") || used.has("cas");
   const hasLists = (used.has("append") || !hasWrites) && entries.some(readsList);
@@ -86,66 +93,62 @@ function dialectOf(entries: readonly Entry[], name: string): Dialect {
   return { name, hasTuples, hasLists, isEmptyNil, readsScalars };
 }
 
-function invocationOf(entry: Entry, at: number, dialect: Dialect): Operation {
-  const { line, process } = entry;
+function callOf(
+  entry: Entry,
+  dialect: Dialect,
+): Pick<Operation, "f" | "key" | "expected" | "value"> {
+  const refusal = (why: string): Error => badHistory(dialect.name, entry.line, why);
+  const steps = microFunctionsOf(entry.value);
+  if (steps.includes("w") || steps.includes("write")) throw refusal(REGISTER_TRANSACTIONS);
   const f = FUNCTIONS.get(entry.f);
   if (f === undefined) {
     const known = [...FUNCTIONS.keys()].join(", :");
-    throw badHistory(
-      dialect.name,
-      line,
-      `:${entry.f} is not supported, only :${known}${modelHint(entry.f)}`,
-    );
+    throw refusal(`:${entry.f} is not supported, only :${known}${modelHint(entry.f)}`);
   }
-  if (hasMicroOperations(entry)) {
-    throw badHistory(dialect.name, line, "micro-operations need --model list-append");
-  }
+  if (steps.length > 0) throw refusal("micro-operations need --model list-append");
   const [key, argument] = keyAndValue(entry, dialect);
   const change = f === "cas" ? argument : [null, f === "read" || f === "delete" ? null : argument];
-  if (!isPair(change))
-    throw badHistory(dialect.name, line, "the value of a :cas must be [old new]");
+  if (!isPair(change)) throw refusal("the value of a :cas must be [old new]");
+  // A string takes the text of whatever is appended to it.
+  const isText = !dialect.hasLists && typeof argument !== "string";
+  const appended = (): string => (isText ? textOf(argument) : idOf(argument));
   return {
-    op: at,
-    line,
-    process,
     f: f === "read" && dialect.hasLists ? "list" : f,
-    key: textOf(key, line, dialect) ?? "",
-    expected: textOf(change[0], line, dialect),
-    value: textOf(change[1], line, dialect),
-    role: "load",
-    site: null,
-    invokedAt: at,
-    end: { kind: "info" },
+    key: idOf(key),
+    expected: stateOf(change[0], dialect),
+    value: f === "append" ? appended() : stateOf(change[1], dialect),
   };
 }
 
-function completionOf(entry: Entry, at: number, dialect: Dialect): OperationEnd {
-  const { type, f, line } = entry;
-  if (type === "info") return { kind: "info" };
-  if (type === "fail") return { kind: "fail", at, error: "failed" };
-  if (FUNCTIONS.get(f) !== "read") return { kind: "ok", at, value: null };
-  const [, value] = keyAndValue(entry, dialect);
-  if (!dialect.hasLists || value === null)
-    return { kind: "ok", at, value: textOf(value, line, dialect) };
-  if (!Array.isArray(value))
-    throw badHistory(dialect.name, line, "expected a list, as in other reads");
-  return { kind: "ok", at, value: value.map((element) => textOf(element, line, dialect) ?? "") };
+const MICRO_FUNCTIONS = ["r", "w", "read", "write", "append", "cas"];
+
+/** The functions of a transaction such as `[[:r 0 nil] [:w 1 2]]`, alone or under a key. */
+function microFunctionsOf(value: Json): readonly string[] {
+  if (!isList(value)) return [];
+  const found = value.map((it) => (isList(it) && it.length === 3 ? (keywordOf(it[0]) ?? "") : ""));
+  return found.every((f) => MICRO_FUNCTIONS.includes(f))
+    ? found
+    : microFunctionsOf(value[1] ?? null);
 }
 
-function keyAndValue({ key, value, line }: Entry, dialect: Dialect): readonly [EDNVal, EDNVal] {
+function resultOf(entry: Entry, dialect: Dialect): string | null | readonly string[] {
+  if (FUNCTIONS.get(entry.f) !== "read") return null;
+  const [, value] = keyAndValue(entry, dialect);
+  if (!dialect.hasLists || value === null) return stateOf(value, dialect);
+  if (isList(value)) return value.map(idOf);
+  throw badHistory(dialect.name, entry.line, "expected a list, as in other reads");
+}
+
+function keyAndValue({ key, value, line }: Entry, dialect: Dialect): readonly [Json, Json] {
   if (!dialect.hasTuples) return [key ?? "register", value];
   if (!isPair(value)) throw badHistory(dialect.name, line, "expected [key value]");
   return value;
 }
 
-function textOf(value: EDNVal, line: number, { name, isEmptyNil }: Dialect): string | null {
-  if (value === null || (value === "" && isEmptyNil)) return null;
-  if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) {
-    throw badHistory(name, line, "an integer above 2^53 needs the suffix N to be compared exactly");
-  }
-  return typeof value === "object" ? toEDNString(value) : String(value);
+function stateOf(value: Json, { isEmptyNil }: Dialect): string | null {
+  return value === null || (value === "" && isEmptyNil) ? null : idOf(value);
 }
 
-function isPair(value: EDNVal): value is [EDNVal, EDNVal] {
-  return Array.isArray(value) && value.length === 2;
+function isPair(value: Json): value is readonly [Json, Json] {
+  return isList(value) && value.length === 2;
 }

@@ -8,6 +8,7 @@
 import type { CheckResult, HistoryLine } from "../../record/types.ts";
 import { unreachable } from "../../support/errors.ts";
 import { type Operation, operationsOf } from "../operations.ts";
+import { textOfId } from "../values.ts";
 import { counted } from "../wording.ts";
 import { listModel, registerModel } from "./models.ts";
 import { type Conflict, explainList, explainRegister, explainSearch } from "./reasons.ts";
@@ -43,13 +44,13 @@ export interface LinearizabilityFigures {
   readonly undecided: readonly { readonly key: string; readonly reason: string }[];
 }
 
-/** The check stops after this many failing keys. */
+/** Further failing keys are only counted. */
 const VIOLATIONS_MAX = 5;
 
 /** The check's answer on one key. */
 type KeyAnswer =
   | { readonly kind: "linearizable" }
-  | { readonly kind: "violation"; readonly conflict: Conflict }
+  | { readonly kind: "violation"; readonly explain: () => Conflict }
   | { readonly kind: "undecided"; readonly reason: string };
 
 /** @throws HarnessError BAD_RECORD for a history that is malformed */
@@ -71,21 +72,21 @@ export function judgeLinearizability(
   const violations: Violation[] = [];
   const undecided: { key: string; reason: string }[] = [];
   let operations = 0;
-  let judged = 0;
+  let failed = 0;
   for (const [key, ofKey] of keys) {
-    if (violations.length === VIOLATIONS_MAX) break;
     operations += ofKey.length;
-    judged += 1;
     const answer = judgeKey(
       withInitial(ofKey, options.initial),
       budget,
       options.appendsToStrings ?? false,
     );
-    if (answer.kind === "violation") violations.push({ key, ...answer.conflict });
     if (answer.kind === "undecided") undecided.push({ key, reason: answer.reason });
+    if (answer.kind !== "violation") continue;
+    failed += 1;
+    if (failed <= VIOLATIONS_MAX) violations.push({ key, ...answer.explain() });
   }
-  const figures = { keys: judged, operations, violations, undecided };
-  return { check: summarize(figures), ...figures };
+  const figures = { keys: keys.size, operations, violations, undecided };
+  return { check: summarize(figures, failed), ...figures };
 }
 
 /** The initial value is a write that ended before the key's first operation began. */
@@ -164,7 +165,7 @@ function judgeKey(
     case "violation": {
       return {
         kind: "violation",
-        conflict: explain(model.steps, operations) ?? explainSearch(result.blocked, states),
+        explain: () => explain(model.steps, operations) ?? explainSearch(result.blocked, states),
       };
     }
     default:
@@ -178,21 +179,21 @@ function nameSpent(isMemory: boolean, states: number, { budgetMs, statesMax }: B
   return `the budget of ${budgetMs} ms for all keys`;
 }
 
-function summarize(figures: Omit<LinearizabilityFigures, "check">): CheckResult {
+function summarize(figures: Omit<LinearizabilityFigures, "check">, failed: number): CheckResult {
   const name = "linearizability";
   const { keys, operations, violations, undecided } = figures;
   const looked = `${counted(operations, "operation")} on ${counted(keys, "key")}`;
   const [violation] = violations;
   if (violation !== undefined) {
-    const more =
-      violations.length > 1 ? ` (and ${counted(violations.length - 1, "more key")})` : "";
-    const why = `${looked}: key ${JSON.stringify(violation.key)}${more}: ${violation.reason}`;
+    const more = failed > 1 ? ` (and ${counted(failed - 1, "more key")})` : "";
+    const open = undecided.length > 0 ? `, ${undecided.length} of them undecided` : "";
+    const why = `${looked}${open}: key ${textOfId(violation.key)}${more}: ${violation.reason}`;
     return { name, verdict: "fail", why };
   }
   const [first] = undecided;
   if (first !== undefined) {
     const more = undecided.length > 1 ? ` (and ${counted(undecided.length - 1, "more key")})` : "";
-    const why = `${looked}: key ${JSON.stringify(first.key)}${more}: ${first.reason}`;
+    const why = `${looked}: key ${textOfId(first.key)}${more}: ${first.reason}`;
     return { name, verdict: "unknown", why };
   }
   if (operations === 0)

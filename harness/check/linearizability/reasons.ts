@@ -4,6 +4,7 @@
  */
 
 import type { Operation } from "../operations.ts";
+import { textOfId } from "../values.ts";
 import { listValue, registerValue } from "./models.ts";
 import { isRequired, type Step } from "./step.ts";
 
@@ -71,7 +72,7 @@ export function explainList(steps: readonly Step[], all: readonly Operation[]): 
       if (failed !== null) return failed;
       return conflict(
         [read],
-        `${returned(read, elements)}, but no client had appended ${JSON.stringify(foreign)} by then`,
+        `${returned(read, elements)}, but no client had appended ${textOfId(foreign)} by then`,
       );
     }
     const missing = appends.find(
@@ -214,11 +215,12 @@ function onNode({ operation: { node } }: Step): string {
   return node === undefined ? "" : ` on node ${node}`;
 }
 
-/** A value as JSON of at most `length` characters. */
+/** A value in at most `length` characters. */
 export function shortened(value: string | null | readonly string[], length = 80): string {
-  const text = JSON.stringify(
-    typeof value === "string" ? unpadded(value) : (value?.map(unpadded) ?? null),
-  );
+  const show = (id: string): string => textOfId(unpadded(id));
+  let text = "null";
+  if (value !== null)
+    text = typeof value === "string" ? show(value) : `[${value.map(show).join()}]`;
   return text.length <= length ? text : `${text.slice(0, length - 3)}…`;
 }
 

@@ -11,6 +11,11 @@ export const ANOMALIES = {
   "G-single": "read skew or lost update",
   "G-nonadjacent": "long fork",
   "G2-item": "write skew",
+  "G0-realtime": "appends out of real-time order",
+  "G1c-realtime": "a read from the future",
+  "G-single-realtime": "stale read",
+  "G-nonadjacent-realtime": "stale reads",
+  "G2-item-realtime": "stale reads",
 } as const;
 export type AnomalyName = keyof typeof ANOMALIES;
 
@@ -20,9 +25,13 @@ export interface Anomaly {
   readonly cycle?: readonly CycleStep[];
 }
 
-/** What each level permits. Without predicate reads, repeatable read equals serializable. */
+/**
+ * What each level permits; the first is the default. Without predicate reads, repeatable read equals
+ * serializable. Only strict serializability is checked against real time.
+ */
 export const PERMITTED = {
   serializable: [],
+  "strict-serializable": [],
   "repeatable-read": [],
   "snapshot-isolation": ["G2-item"],
   "read-committed": ["G-single", "G-nonadjacent", "G2-item"],

@@ -1,43 +1,87 @@
 /** Checks transfers between accounts: every read of all balances must show the same total. */
 import type { Json } from "../../record/types.ts";
 import type { Checker } from "../checker.ts";
+import type { AnyOperation } from "../operations.ts";
+import {
+  isCollection,
+  isNumber,
+  namedField,
+  parseNumber,
+  sumOf,
+  textOf,
+  withType,
+} from "../values.ts";
 import { counted, grouped } from "../wording.ts";
 import { nameOf } from "./lists.ts";
-
-/** Null unless `balances` is a list of numbers, or a map from accounts to numbers. */
-function totalOf(balances: Json): number | null {
-  if (typeof balances !== "object" || balances === null) return null;
-  const values: readonly unknown[] = Object.values(balances);
-  const numbers = values.filter((value) => typeof value === "number");
-  return numbers.length < values.length ? null : numbers.reduce((sum, value) => sum + value, 0);
-}
 
 /** The option `total` is the expected sum. Without it, the first read sets it. */
 export const bankChecker: Checker = {
   name: "bank",
   summary: "every read of all accounts shows the same total",
-  check({ operations, options }) {
-    const reads = operations.flatMap((read) =>
-      read.f === "read" && read.end.kind === "ok" ? [{ read, total: totalOf(read.end.value) }] : [],
+  check({ operations, options: { total: given } }) {
+    const all = readsOf(operations);
+    const reads = all.flatMap(({ read, balances }) =>
+      balances === null ? [] : { read, balances, total: totalOf(balances) },
     );
-    const odd = reads.find(({ total }) => total === null);
+    const isGiven = typeof given === "string" || typeof given === "number";
+    const expected = isGiven
+      ? textOf(parseNumber(`${given}`))
+      : reads.find(({ total }) => total !== null)?.total;
+    const wrong = reads.filter(({ total }) => total !== null && total !== expected);
+    const invalid = reads.filter(({ total }) => total === null);
+    const found = (some: typeof reads, what: string): readonly string[] =>
+      some.slice(0, 1).map(({ read, balances, total }) => {
+        const shown = total ?? withType(textOf(balances.find((it) => !isNumber(it)) ?? null));
+        const count = `${grouped(some.length)} of ${counted(all.length, "read")}`;
+        return `${count} showed ${what}; the first, ${nameOf(read)}, showed ${shown}`;
+      });
+    const problems = [
+      ...found(wrong, `a total other than ${expected}`),
+      ...found(invalid, "a balance that is not a number"),
+    ];
+    if (problems.length > 0) return { verdict: "fail", why: problems.join("; ") };
+    const odd = all.find(({ balances }) => balances === null);
     if (odd !== undefined) {
       return { verdict: "unknown", why: `${nameOf(odd.read)} read something other than balances` };
     }
-    const expected = Number(options["total"] ?? reads[0]?.total);
-    const wrong = reads.filter(({ total }) => total !== expected);
-    const [first] = wrong;
-    if (first !== undefined) {
-      const count = `${grouped(wrong.length)} of ${counted(reads.length, "read")}`;
-      const why = `${count} showed a total other than ${expected}; the first, ${nameOf(first.read)}, showed ${first.total}`;
-      return { verdict: "fail", why };
-    }
     const transfers = operations.filter(({ f, end }) => f === "transfer" && end.kind === "ok");
     const doneAt = transfers.reduce((first, { invokedAt }) => Math.min(first, invokedAt), Infinity);
-    if (!reads.some(({ read }) => read.invokedAt > doneAt)) {
-      return { verdict: "unknown", why: "no read followed a committed transfer" };
+    if (!reads.some(({ read, balances }) => read.invokedAt > doneAt && balances.length > 0)) {
+      return { verdict: "unknown", why: "no read of balances followed a committed transfer" };
+    }
+    if (!isGiven && reads.length === 1) {
+      return { verdict: "unknown", why: "only one read succeeded; give the total with --initial" };
     }
     const why = `${counted(reads.length, "read")} showed the total ${expected}, across ${counted(transfers.length, "transfer")}`;
     return { verdict: "pass", why };
   },
 };
+
+/** A history that writes every amount and balance as a string has changed no type. */
+function readsOf(
+  operations: readonly AnyOperation[],
+): readonly { readonly read: AnyOperation; readonly balances: readonly Json[] | null }[] {
+  const reads = operations.flatMap((read) =>
+    read.f === "read" && read.end.kind === "ok"
+      ? { read, balances: balancesOf(read.end.value) }
+      : [],
+  );
+  const isQuoted = ({ f, value }: AnyOperation): boolean =>
+    f !== "transfer" || typeof namedField(value, "amount") === "string";
+  if (!operations.every(isQuoted) || reads.some(({ balances }) => balances?.some(isNumber)))
+    return reads;
+  const unquoted = (it: Json): Json => (typeof it === "string" ? (parseNumber(it) ?? it) : it);
+  return reads.map(({ read, balances }) => ({ read, balances: balances?.map(unquoted) ?? null }));
+}
+
+/** Null unless the value is a list of balances, or a map from accounts to balances. */
+function balancesOf(value: Json): readonly Json[] | null {
+  if (value === null) return [];
+  if (!isCollection(value)) return null;
+  const balances: readonly Json[] = Object.values(value);
+  return balances.some(isCollection) ? null : balances;
+}
+
+function totalOf(balances: readonly Json[]): string | null {
+  return balances.every(isNumber) ? textOf(sumOf(balances)) : null;
+}

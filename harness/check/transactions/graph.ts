@@ -1,7 +1,10 @@
 /** A directed graph of dependencies between transactions, and the search for its cycles. */
 
-/** Bits, so that a search can follow any subset of the kinds. */
-export const EDGE = { ww: 1, wr: 2, rw: 4 } as const;
+/**
+ * Bits, so that a search can follow any subset of the kinds. `implied` is a ww edge that no read
+ * shows, but whose reverse would close a G-single cycle. `rt` is real-time order.
+ */
+export const EDGE = { ww: 1, wr: 2, rw: 4, implied: 8, rt: 16 } as const;
 
 export interface Edge<Label> {
   readonly from: number;
@@ -74,21 +77,30 @@ export class Graph<Label> {
     return component;
   }
 
+  /** Breadth-first, the edge by which each node is first reached from `start`. */
+  *walk(start: number, follows: (edge: Edge<Label>) => boolean): Generator<Edge<Label>> {
+    // A set iterates over the entries that are added meanwhile.
+    const reached = new Set([start]);
+    for (const node of reached) {
+      for (const edge of this.#out[node] ?? []) {
+        if (reached.has(edge.to) || !follows(edge)) continue;
+        reached.add(edge.to);
+        yield edge;
+      }
+    }
+  }
+
   /** The shortest cycle that starts with `first` and returns over edges that `follows` accepts. */
   cycleThrough(first: Edge<Label>, follows: (edge: Edge<Label>) => boolean): Edge<Label>[] | null {
-    const reachedBy = new Map([[first.to, first]]);
-    // A map iterates over the entries that are added meanwhile, which makes this breadth-first.
-    for (const node of reachedBy.keys()) {
-      for (const edge of this.#out[node] ?? []) {
-        if (reachedBy.has(edge.to) || !follows(edge)) continue;
-        reachedBy.set(edge.to, edge);
-        if (edge.to !== first.from) continue;
-        const cycle = [edge];
-        for (let last = edge; last !== first; cycle.push(last)) {
-          last = reachedBy.get(last.from) ?? first;
-        }
-        return cycle.reverse();
+    const reachedBy = new Map<number, Edge<Label>>();
+    for (const edge of this.walk(first.to, follows)) {
+      reachedBy.set(edge.to, edge);
+      if (edge.to !== first.from) continue;
+      const cycle = [edge];
+      for (let last = edge; last !== first; cycle.push(last)) {
+        last = reachedBy.get(last.from) ?? first;
       }
+      return cycle.reverse();
     }
     return null;
   }

@@ -5,6 +5,7 @@
  */
 import type { Checker, Finding } from "../checker.ts";
 import type { AnyOperation } from "../operations.ts";
+import { changedType } from "../values.ts";
 import { counted } from "../wording.ts";
 import {
   ANOMALIES,
@@ -15,9 +16,9 @@ import {
   type IsolationLevel,
   PERMITTED,
 } from "./anomalies.ts";
-import { findCycles } from "./cycles.ts";
+import { findCycles, findRealTimeCycle } from "./cycles.ts";
 import { dependenciesOf } from "./dependencies.ts";
-import { listsOf, UnsupportedHistory } from "./lists.ts";
+import { listsOf, microOperationsOf, UnsupportedHistory } from "./lists.ts";
 import { versionsOf } from "./versions.ts";
 
 const BUDGET_MS = 60_000;
@@ -37,7 +38,7 @@ export const listAppendChecker: Checker = {
   },
 };
 
-export interface Analysis {
+interface Analysis {
   readonly anomalies: readonly Anomaly[];
   /** False if the search for G-single ran out of time. */
   readonly isComplete: boolean;
@@ -46,15 +47,21 @@ export interface Analysis {
 }
 
 /** @throws UnsupportedHistory */
-export function analyse(operations: readonly AnyOperation[], budgetMs: number): Analysis {
+function analyse(
+  operations: readonly AnyOperation[],
+  isStrict: boolean,
+  budgetMs: number,
+): Analysis {
   const deadline = performance.now() + budgetMs;
   const found = new Examples();
   const lists = listsOf(operations, found).flatMap(
     (list) => versionsOf(list, { operations, found }) ?? [],
   );
-  const graph = dependenciesOf(operations, lists, found);
+  const dependencies = dependenciesOf(operations, lists, found);
   const isOutOfTime = (): boolean => performance.now() >= deadline;
-  const isComplete = findCycles(graph, { operations, found, isOutOfTime });
+  const search = { operations, found, isOutOfTime };
+  const isComplete = findCycles(dependencies, search);
+  if (isStrict && isComplete && found.list().length === 0) findRealTimeCycle(dependencies, search);
   return {
     anomalies: found.list(),
     isComplete,
@@ -67,13 +74,15 @@ function checkIsolation(
   level: IsolationLevel,
   budgetMs: number,
 ): Finding {
-  const { anomalies, isComplete, hasEvidence } = analyse(operations, budgetMs);
+  const isStrict = level === "strict-serializable";
+  const { anomalies, isComplete, hasEvidence } = analyse(operations, isStrict, budgetMs);
   const permitted: readonly AnomalyName[] = PERMITTED[level];
   const [first, ...others] = anomalies.filter(({ name }) => !permitted.includes(name));
   const names = (some: readonly Anomaly[]): string => some.map(({ name }) => name).join(", ");
   if (first !== undefined) {
     const more = others.length === 0 ? "" : `. Also found: ${names(others)}`;
-    const why = `${first.name} (${ANOMALIES[first.name]}) violates ${level}: ${first.why}${more}`;
+    const retyped = first.name === "corrupt" ? changedTypeIn(operations) : "";
+    const why = `${first.name} (${ANOMALIES[first.name]}) violates ${level}: ${first.why}${retyped}${more}`;
     return { verdict: "fail", why, ...(first.cycle === undefined ? {} : { cycle: first.cycle }) };
   }
   if (!isComplete && !permitted.includes("G-single")) {
@@ -86,5 +95,15 @@ function checkIsolation(
   );
   const allowed =
     anomalies.length === 0 ? "" : `; it permits the ${names(anomalies)} that they show`;
-  return { verdict: "pass", why: `${committed} committed, and ${level} holds${allowed}` };
+  const note = isStrict ? "" : "; real-time order is not checked (strict-serializable checks it)";
+  return { verdict: "pass", why: `${committed} committed, and ${level} holds${allowed}${note}` };
+}
+
+function changedTypeIn(operations: readonly AnyOperation[]): string {
+  const [written, read] = [new Set<string>(), new Set<string>()];
+  for (const [f, key, value] of operations.flatMap(microOperationsOf)) {
+    if (f === "append") written.add(`${key} ${value}`);
+    else for (const element of value ?? []) read.add(`${key} ${element}`);
+  }
+  return changedType([...written], read);
 }

@@ -1,7 +1,10 @@
 /** Collects the appends and reads of each list from a history of list-append transactions. */
+import type { Json } from "../../record/types.ts";
 import type { AnyOperation } from "../operations.ts";
+import { isCollection, isList, keywordOf, textOf } from "../values.ts";
 import type { Examples } from "./anomalies.ts";
 
+/** A key or an element, as the text of its value. A number stands for its own text. */
 export type Element = string | number;
 export type MicroOperation =
   | readonly ["append", Element, Element]
@@ -38,22 +41,33 @@ export function nameOf({ op, line }: AnyOperation): string {
   return line === undefined ? `T${op}` : `T${op} (line ${line})`;
 }
 
-const isElement = (value: unknown): boolean =>
-  typeof value === "number" || typeof value === "string";
+export const REGISTER_TRANSACTIONS =
+  "micro-operations that write registers (Elle's rw-register) are not supported, only appends to lists";
 
-function isMicroOperation(item: unknown): item is MicroOperation {
-  if (!Array.isArray(item) || item.length !== 3 || !isElement(item[1])) return false;
-  const value: unknown = item[2];
-  if (item[0] === "append") return isElement(value);
-  return item[0] === "r" && (value === null || (Array.isArray(value) && value.every(isElement)));
-}
+const isPlain = (value: Json): value is number => typeof value === "number";
+const elementOf = (value: Json): Element => (isPlain(value) ? value : textOf(value));
 
 /** @throws UnsupportedHistory */
 export function microOperationsOf(operation: AnyOperation): readonly MicroOperation[] {
-  const items: unknown = operation.end.kind === "ok" ? operation.end.value : operation.value;
-  if (Array.isArray(items) && items.every(isMicroOperation)) return items;
-  const shape = '["append", key, element] and ["r", key, list]';
-  throw new UnsupportedHistory(`${nameOf(operation)} is not a list of ${shape}`);
+  const items = operation.end.kind === "ok" ? operation.end.value : operation.value;
+  const refuse = (
+    why = 'expected a list of ["append", key, element] and ["r", key, list]',
+  ): never => {
+    throw new UnsupportedHistory(`${nameOf(operation)}: ${why}`);
+  };
+  return (isList(items) ? items : refuse()).map((item): MicroOperation => {
+    const [name, key = null, value = null] = isList(item) && item.length === 3 ? item : refuse();
+    const f = keywordOf(name);
+    if (f === "append") return [f, elementOf(key), elementOf(value)];
+    if (f === "w" || (f === "r" && value !== null && !isCollection(value)))
+      return refuse(REGISTER_TRANSACTIONS);
+    if (f !== "r" || (value !== null && !isList(value))) return refuse();
+    return [
+      f,
+      elementOf(key),
+      value === null || value.every(isPlain) ? value : value.map(elementOf),
+    ];
+  });
 }
 
 /** @throws UnsupportedHistory */

@@ -1,27 +1,27 @@
 /** Checks a set that clients only add to: its last read holds exactly what may have been added. */
-import type { Json } from "../../record/types.ts";
 import type { Checker } from "../checker.ts";
 import type { AnyOperation } from "../operations.ts";
+import { changedType, membersOf, textOf } from "../values.ts";
 import { counted, grouped } from "../wording.ts";
 
 const EXAMPLES = 5;
-
-const textOf = (element: Json): string => JSON.stringify(element);
 
 export const setChecker: Checker = {
   name: "set",
   summary: "the last read has every acknowledged element, and none that was not added",
   check({ operations }) {
-    const read = operations.findLast(({ f, end }) => f === "read" && end.kind === "ok");
+    const reads = operations.filter(({ f, end }) => f === "read" && end.kind === "ok");
+    const read = reads.at(-1);
     if (read?.end.kind !== "ok") return { verdict: "unknown", why: "the set was never read" };
-    const elements = read.end.value ?? [];
-    if (!Array.isArray(elements)) return { verdict: "unknown", why: "the last read is not a list" };
-    const present = new Set((elements as readonly Json[]).map(textOf));
+    const { at, value: result } = read.end;
+    const elements = membersOf(result ?? []);
+    if (elements === null) return { verdict: "unknown", why: "the last read is not a list" };
+    const present = new Set(elements.map(textOf));
     const adds = operations.filter(({ f }) => f === "add");
     const added = (is: (add: AnyOperation) => boolean): Set<string> =>
       new Set(adds.filter(is).map(({ value }) => textOf(value)));
     const required = added(({ end }) => end.kind === "ok" && end.at < read.invokedAt);
-    const possible = added(({ end }) => end.kind !== "fail");
+    const possible = added(({ end, invokedAt }) => end.kind !== "fail" && invokedAt <= at);
     const lost = [...required].filter((element) => !present.has(element));
     const unexpected = [...present].filter((element) => !possible.has(element));
     const problems = [
@@ -31,11 +31,19 @@ export const setChecker: Checker = {
       ),
       problem(unexpected, "in the last read whose add failed or was never sent"),
     ].flat();
-    if (problems.length > 0) return { verdict: "fail", why: problems.join("; ") };
+    if (problems.length > 0) {
+      return { verdict: "fail", why: problems.join("; ") + changedType([...possible], unexpected) };
+    }
     if (required.size === 0) {
       return { verdict: "unknown", why: "no add was acknowledged before the last read" };
     }
-    const why = `the last read has all of ${counted(required.size, "acknowledged element")}`;
+    const later = adds.filter(({ end }) => end.kind === "ok" && end.at >= read.invokedAt);
+    const unchecked = [
+      ...(reads.length > 1 ? [counted(reads.length - 1, "earlier read")] : []),
+      ...(later.length > 0 ? [counted(later.length, "later add")] : []),
+    ];
+    const note = unchecked.length === 0 ? "" : ` (not checked: ${unchecked.join(", ")})`;
+    const why = `the last read has all of ${counted(required.size, "acknowledged element")}${note}`;
     return { verdict: "pass", why };
   },
 };

@@ -9,6 +9,12 @@ const OPEN_LISTS = 6;
 /** A list is replaced after this many appends, which keeps its reads short. */
 const APPENDS_MAX = 32;
 
+/** SQL has no name for these levels. PostgreSQL calls snapshot isolation repeatable read. */
+const SQL_LEVELS = new Map<unknown, Isolation>([
+  ["snapshot-isolation", "repeatable-read"],
+  ["strict-serializable", "serializable"],
+]);
+
 type Step = readonly ["append", number, number] | readonly ["r", number, null];
 
 const transaction = (steps: readonly Step[]): Call => ({ f: "txn", value: steps });
@@ -52,8 +58,7 @@ export const listAppend: WorkloadDefinition = {
   },
   async invoke(client, { value }, { isolation }) {
     const steps = value as readonly Step[];
-    // SQL has no word for snapshot isolation. PostgreSQL calls it repeatable read.
-    const level = isolation === "snapshot-isolation" ? "repeatable-read" : (isolation as Isolation);
+    const level = SQL_LEVELS.get(isolation) ?? (isolation as Isolation);
     const rows = await client.sql(statementsOf(steps), level, OWN_SCHEMA);
     const lists = new Map(
       rows.map(([key, text]) => [Number(key), String(text).split(" ").map(Number)]),

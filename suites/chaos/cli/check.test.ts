@@ -44,9 +44,10 @@ await t.test("a history above the limits is refused", async (t) => {
 });
 
 await t.test("long EDN values on one line fit in a small heap", async (t) => {
-  const event = (type: string): string =>
-    `{:process 0 :type :${type} :f :write :value "${"x".repeat(900)}"}`;
-  const input = (event("invoke") + event("ok")).repeat(2_000);
+  const event = (type: string, f = "write"): string =>
+    `{:process 0 :type :${type} :f :${f} :value "${"x".repeat(900)}"}`;
+  const input =
+    (event("invoke") + event("ok")).repeat(1_999) + event("invoke", "read") + event("ok", "read");
   const args = ["--max-old-space-size=64", ...CHECK, "-"];
   t.match((await node(process.execPath, args, { input })).stdout, /^PASS[\s\S]*2,000 ok/);
 });

@@ -3,11 +3,12 @@ import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkHistory } from "../../../harness/check/history/check-history.ts";
 import { parseHistory } from "../../../harness/check/history/formats.ts";
+import { isObservation } from "../../../harness/check/history/hints.ts";
 import {
   checkLinearizability,
   judgeLinearizability,
 } from "../../../harness/check/linearizability/linearizability.ts";
-import type { Operation } from "../../../harness/check/operations.ts";
+import { type Operation, operationsOf } from "../../../harness/check/operations.ts";
 import { drawsFrom } from "./generated-history.ts";
 import { toJepsen } from "./jepsen-writer.ts";
 import { nearlyRightHistory } from "./small-history.ts";
@@ -36,7 +37,9 @@ function spellings(seed: number): readonly string[] {
 await t.test("all formats agree, whole and truncated", (t) => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= 150; seed += 1) {
-    const { verdict } = checkLinearizability(nearlyRightHistory(seed)).check;
+    const lines = nearlyRightHistory(seed);
+    const found = checkLinearizability(lines).check.verdict;
+    const verdict = operationsOf(lines).some(isObservation) ? found : "unknown";
     seen.add(verdict);
     const wrong = spellings(seed).filter((text) => {
       const cut = check(text.slice(0, -4 - (seed % 8) - (text.endsWith("end") ? 6 : 0))).verdict;
@@ -46,7 +49,7 @@ await t.test("all formats agree, whole and truncated", (t) => {
     });
     if (wrong.length > 0) t.fail(`seed ${seed}`, { wrong });
   }
-  t.same([...seen].sort(), ["fail", "pass"]);
+  t.same([...seen].sort(), ["fail", "pass", "unknown"]);
   t.end();
 });
 
@@ -75,7 +78,8 @@ await t.test("invalid histories are refused with the line and the cause", (t) =>
     "0 :invoke :read nil\n0 :okay :read 1\n": /h:2: .* got :okay/,
     "0 :invoke :cas 1\n": /\[old new\]/,
     "0 :invoke :cas [1\n": /EDN value/,
-    "0 :invoke :write 9007199254740993\n": /suffix N/,
+    "0 :invoke :txn [[:w 1 5]]\n": /rw-register/,
+    " \n": /is empty/,
     "{:type :invoke :f :read}\n": /:process/,
     "{:process 0 :type :invoke :f :read}\n]\n": /h:2: invalid EDN/,
     "[{}]": /element 1/,
@@ -95,7 +99,7 @@ const why = (text: string): string => check(text).checks[0]?.why ?? "";
 
 await t.test("a history in which nothing succeeded is unknown", async (t) => {
   const refused = call("write", "1", "1", "fail") + call("read", "nil", "nil", "info");
-  t.match(check(refused), { verdict: "unknown", checks: [{ why: /none succeeded/ }] });
+  t.match(check(refused), { verdict: "unknown", checks: [{ why: /no read succeeded/ }] });
   t.equal(check(refused + call("read", "nil")).verdict, "pass");
 });
 
@@ -130,10 +134,10 @@ await t.test("durability says why some writes cannot be checked", async (t) => {
 await t.test("a failed write that was read is named", async (t) => {
   const seen = call("write", "1") + call("write", "2", "2", "fail") + call("read", "nil", "2");
   t.equal(check(seen).verdict, "fail");
-  t.match(why(seen), /only the write on line 3 wrote "2", and it is recorded as failed; .* :info/);
+  t.match(why(seen), /only the write on line 3 wrote 2, and it is recorded as failed; .* :info/);
   t.match(why(call("write", "2") + seen), /overwritten .*; if the write on line 5 timed out/);
   const list = call("append", "1", "1", "fail") + call("read", "nil", "[1]");
-  t.match(why(list), /only the append on line 1 wrote "1".* :info/);
+  t.match(why(list), /only the append on line 1 wrote 1.* :info/);
   t.notMatch(why(call("write", "1") + call("read", "nil", "2")), /:info/);
 });
 

@@ -44,6 +44,8 @@ await t.test("each anomaly fails from the level that forbids it", async (t) => {
     ["G-single", 1, "x+1 y+1;x=1 y="],
     ["G-single", 1, "?x+1 y+1;x=1 y="],
     ["G-single", 1, "x+1;x=1 x+2;x=1 x+3"],
+    ["G-single", 1, "x= x+1 y+1;y= x+2;y=1"],
+    ["G-single", 1, "w+1;w=1 x= y+1 z+1;y= x+1 z+2"],
     ["G-nonadjacent", 1, "x+1;y+1;x=1 y=;x= y=1"],
     ["G-nonadjacent", 1, "x+1 z+1;y+1 w+1;z=1 y=;x= w=1"],
     ["G2-item", 2, "x= y+1;y= x+1;x=1 y=1"],
@@ -65,14 +67,14 @@ await t.test("a cycle names its steps; nothing to judge is unknown", async (t) =
     isolated("x= y+1;y= x+1")?.cycle?.toSorted((a, b) => a.name.localeCompare(b.name)),
     [
       {
-        detail: "read(x) = [], append(y, 1)",
+        detail: 'read("x") = [], append("y", 1)',
         edge: "rw",
-        why: "T0 missed T2's append of 1 to key x",
+        why: 'T0 missed T2\'s append of 1 to key "x"',
       },
       {
-        detail: "read(y) = [], append(x, 1)",
+        detail: 'read("y") = [], append("x", 1)',
         edge: "rw",
-        why: "T2 missed T0's append of 1 to key y",
+        why: 'T2 missed T0\'s append of 1 to key "y"',
       },
     ],
   );
@@ -83,6 +85,34 @@ await t.test("a cycle names its steps; nothing to judge is unknown", async (t) =
   });
   const late = { isolation: "snapshot-isolation", budgetMs: 0 } as const;
   t.match(isolated("x= y+1;y= x+1;x=1 y=1", late), { verdict: "unknown", why: "longer than" });
+});
+
+await t.test("a long fork is no write skew, and a long cycle is told briefly", async (t) => {
+  t.notMatch(isolated("x+1;y+1;x=1 y=;x= y=1")?.why, /G2-item/);
+  const ring = Array.from({ length: 1_000 }, (_, key): Call => {
+    const micros = [
+      ["append", key, 1],
+      ["r", (key + 1) % 1_000, []],
+    ];
+    return ["txn", micros, "ok"];
+  });
+  t.match(check(ring, { model: "list-append" }), {
+    why: "992 more steps",
+    cycle: { length: 1_000 },
+  });
+});
+
+await t.test("only strict serializability checks real time, and the others say so", async (t) => {
+  for (const [history, why] of [
+    ["x+1;x=1;x=", /^G-single-realtime .*T4 missed T0's .*; T\d ended before T4 began$/],
+    ["x+1;x+2;x+3;x=13", /^G-single-realtime /],
+    ["x+1;x+2;x=21", /^G0-realtime /],
+    ["x=1;x+1", /^G1c-realtime /],
+  ] as const) {
+    t.match(isolated(history), { verdict: "pass", why: "real-time order is not checked" });
+    t.match(isolated(history, { isolation: "strict-serializable" }), { verdict: "fail", why });
+  }
+  t.match(isolated("?x+1;x=;!x+2;x=1", { isolation: "strict-serializable" }), { why: /holds$/ });
 });
 
 type State = Readonly<Record<string, readonly number[]>>;
@@ -144,6 +174,54 @@ for (const isolation of ["serializable", "snapshot-isolation"] as const) {
   });
 }
 
+await t.test("the verdict for strict-serializable equals that of brute force", async (t) => {
+  const timed = fc.record({
+    from: fc.nat(8),
+    span: fc.nat(3),
+    steps: fc.array(fc.tuple(fc.constantFrom("x", "y"), fc.boolean()), { maxLength: 3 }),
+  });
+  const seen = { pass: 0, fail: 0 };
+  const property = fc.property(fc.array(timed, { minLength: 2, maxLength: 5 }), (drawn) => {
+    // The transactions run one after another, whatever their time stamps say.
+    const lists = { x: [] as number[], y: [] as number[] };
+    const all = drawn.map(({ from, span, steps }, op) => {
+      const value = steps.map(([key, isRead]): Micro => {
+        return isRead
+          ? ["r", key, [...lists[key]]]
+          : ["append", key, lists[key].push(lists[key].length + 1)];
+      });
+      return { op, from, to: from + span, value };
+    });
+    const hasOrder = (rest: typeof all, state: State): boolean =>
+      rest.length === 0 ||
+      rest.some((it) => {
+        const next = rest.some(({ to }) => to < it.from) ? null : commit(it.value, state, state);
+        return (
+          next !== null &&
+          hasOrder(
+            rest.filter((other) => other !== it),
+            next,
+          )
+        );
+      });
+    const events = all.flatMap(({ op, from, to, value }) => [
+      { type: "invoke", at: from, process: op, op, f: "txn", value },
+      { type: "ok", at: to, process: op, op, value },
+    ]);
+    const history = parseHistory(JSON.stringify(events), "h", "list-append");
+    const options = {
+      model: "list-append",
+      isolation: "strict-serializable",
+      budgetMs: 1e4,
+    } as const;
+    const hasFailed = checkHistory(history, options).verdict === "fail";
+    seen[hasFailed ? "fail" : "pass"] += 1;
+    return hasFailed !== hasOrder(all, {});
+  });
+  fc.assert(property, { seed: 1, numRuns: 1_500 });
+  t.ok(seen.pass > 200 && seen.fail > 200, JSON.stringify(seen));
+});
+
 await t.test("a set keeps what was acknowledged, and only what may have been added", async (t) => {
   const adds: Call[] = [
     ["add", 1, "ok"],
@@ -156,7 +234,7 @@ await t.test("a set keeps what was acknowledged, and only what may have been add
   t.match(after([2]), { verdict: "fail", why: "missing from the last read: 1" });
   t.match(after([1, 3]), { verdict: "fail", why: "never sent: 3" });
   t.equal(check([["read", null, "ok", []], ...adds], { model: "set" })?.verdict, "unknown");
-  t.throws(() => check([["add", ["key", 1], "ok"]], { model: "set" }), /takes no keys/);
+  t.throws(() => check([["read", ["key", null], "ok"]], { model: "set" }), /takes no keys/);
   t.throws(() => check(adds, {}), /try --model set/);
 });
 

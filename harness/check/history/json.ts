@@ -1,0 +1,73 @@
+/** Reads the events of a JSON history, in one array or one to a line, without rounding numbers. */
+import { linesOf, parseJson, type RecordFile } from "../../record/reader.ts";
+import type { Json } from "../../record/types.ts";
+import { literal, parseNumber } from "../values.ts";
+import { badHistory } from "./bad-history.ts";
+import { DEPTH_MAX, TOO_DEEP } from "./edn.ts";
+
+export const isJsonArray = (text: string): boolean => /^\s*\[\s*[{\]]/.test(text);
+
+/** A double holds every number of up to 15 digits. */
+const MAY_ROUND = /[:,[]\s*-?(?:[\d.]{16}|[\d.]+[eE])/;
+/** These match strings too, so that nothing inside one counts. */
+const NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+const BRACKET = /"[^"\\]*(?:\\.[^"\\]*)*"?|[[\]{}]/g;
+
+/**
+ * @param convert gets each event with its line, or its place in the array. Null drops the event.
+ * @throws HarnessError BAD_RECORD
+ */
+export function jsonEvents<Event>(
+  text: string,
+  name: string,
+  convert: (event: Json, line: number) => Event | null,
+): RecordFile<Event> {
+  const lines: Event[] = [];
+  const add = (event: Json, line: number): void => {
+    if (isTooDeep(event, 0)) throw badHistory(name, line, TOO_DEEP);
+    const converted = convert(event, line);
+    if (converted !== null) lines.push(converted);
+  };
+  if (isJsonArray(text)) {
+    const { lines: events, truncated } = parseArray(text, name);
+    for (const [index, event] of events.entries()) add(event, index + 1);
+    return { lines, truncated };
+  }
+  for (const raw of linesOf(text)) {
+    if (raw.text.trim() === "") continue;
+    const json = parseExactly(raw.text);
+    if (!json.ok && !raw.isWhole) return { lines, truncated: raw };
+    if (!json.ok) throw badHistory(name, raw.line, json.why);
+    add(json.value as Json, raw.line);
+  }
+  return { lines, truncated: null };
+}
+
+function parseExactly(text: string): ReturnType<typeof parseJson> {
+  const json = parseJson(text);
+  if (!json.ok || !MAY_ROUND.test(text)) return json;
+  const exact = (token: string): string =>
+    token.startsWith('"') ? token : JSON.stringify(parseNumber(token) ?? literal(token));
+  return parseJson(text.replaceAll(NUMBER, exact));
+}
+
+function parseArray(text: string, name: string): RecordFile<Json> {
+  const json = parseExactly(text);
+  if (json.ok) return { lines: json.value as Json[], truncated: null };
+  let [depth, end] = [0, 0];
+  for (const { 0: token, index } of text.matchAll(BRACKET)) {
+    if (token === "[" || token === "{") depth += 1;
+    if (token === "]" || token === "}") depth -= 1;
+    if (token === "}" && depth === 1) end = index + 1;
+  }
+  const complete = text.slice(0, end);
+  const repaired = depth > 0 ? parseExactly(`${complete}]`) : json;
+  if (!repaired.ok) throw badHistory(name, null, json.why);
+  const truncated = { line: complete.split("\n").length, text: text.slice(end) };
+  return { lines: repaired.value as Json[], truncated };
+}
+
+function isTooDeep(value: Json, depth: number): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return depth > DEPTH_MAX || Object.values(value).some((it: Json) => isTooDeep(it, depth + 1));
+}
