@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Bed, RealFacilities } from "../../rig/bed.ts";
-import type { CutKind, Direction, Geography, LinkDelay, ProcessExit } from "../../rig/rig.ts";
+import type { Geography, ProcessExit } from "../../rig/rig.ts";
 import { requireAlive } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { lastLines } from "../process/child.ts";
@@ -164,36 +164,6 @@ export class RealBed extends RealTime implements Bed {
 
   exits(): readonly ProcessExit[] {
     return this.processes.exits;
-  }
-
-  async cut(links: readonly string[], kind: CutKind, direction: Direction): Promise<Micros> {
-    this.throwIfBroken();
-    return this.links.cut(links, kind, direction);
-  }
-
-  mend(links: readonly string[]): Promise<void> {
-    return this.links.mend(links);
-  }
-
-  stopped(link: string): number {
-    return this.links.stopped(link);
-  }
-
-  async delay(links: readonly string[], by: LinkDelay, direction: Direction): Promise<Micros> {
-    this.throwIfBroken();
-    return this.links.delay(links, by, direction);
-  }
-
-  undelay(links: readonly string[]): Promise<void> {
-    return this.links.undelay(links);
-  }
-
-  delayed(link: string): number {
-    return this.links.delayed(link);
-  }
-
-  roundTrips(link: string, count: number): Promise<readonly number[]> {
-    return this.links.roundTrips(link, count);
   }
 
   /** Idempotent, and safe at any stage of startup. Runs every step, whatever the others find. */

@@ -1,6 +1,8 @@
-/** The clock, the events and the waits of a bed that runs in real time. */
+/** The clock, events, waits and links of a bed that runs in real time. */
 import { asRunEvent, type FieldsOf } from "../../record/events.ts";
 import type { EventName, Micros, RunEvent } from "../../record/types.ts";
+import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
+import type { LinkTable } from "../proxy/link-table.ts";
 import { createEventLog, type EventLog } from "./event-log.ts";
 import { type RunClock, startRunClock } from "./run-clock.ts";
 
@@ -8,6 +10,7 @@ import { type RunClock, startRunClock } from "./run-clock.ts";
 const POLL_MS = 5;
 
 export abstract class RealTime {
+  abstract readonly links: LinkTable;
   readonly clock: RunClock = startRunClock();
   readonly log: EventLog = createEventLog();
   /** The teardown, once it has begun. It resolves to what could not be removed. */
@@ -44,6 +47,36 @@ export abstract class RealTime {
       if (left <= 0) return false;
       await this.log.next(Math.min(POLL_MS, Math.ceil(left / 1_000)));
     }
+  }
+
+  async cut(links: readonly string[], kind: CutKind, direction: Direction): Promise<Micros> {
+    this.throwIfBroken();
+    return this.links.cut(links, kind, direction);
+  }
+
+  mend(links: readonly string[]): Promise<void> {
+    return this.links.mend(links);
+  }
+
+  stopped(link: string): number {
+    return this.links.of(link).stopped;
+  }
+
+  async delay(links: readonly string[], by: LinkDelay, direction: Direction): Promise<Micros> {
+    this.throwIfBroken();
+    return this.links.delay(links, by, direction);
+  }
+
+  undelay(links: readonly string[]): Promise<void> {
+    return this.links.undelay(links);
+  }
+
+  delayed(link: string): number {
+    return this.links.of(link).delayed;
+  }
+
+  roundTrips(link: string, count: number): Promise<readonly number[]> {
+    return this.links.roundTrips(link, count);
   }
 
   events(): readonly RunEvent[] {

@@ -62,7 +62,10 @@ export async function startAdapter(
     await system.untilRedundant(context.signal);
     const ports = await tryPing(adapter, bed.plan, greetings);
     if (ports.length > 0) bed.report("ping-unanswered", { ports });
-    else await bed.links.calibrate(pingSeveral);
+    else {
+      bed.links.pinger = pingSeveral;
+      await bed.links.calibrate();
+    }
     await system.placeLeader();
     return system.toRig();
   } catch (error: unknown) {

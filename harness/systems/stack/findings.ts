@@ -28,7 +28,7 @@ function sharersOf({ nodes }: Stack): readonly string[] {
 /** Records the holders' counters, and what only the running stack knows. */
 export async function reportFindings(bed: StackBed, doubts: readonly string[]): Promise<void> {
   const { network, links, containers, stack } = bed;
-  const { proxied, direct, blocked } = await network.traffic(links.everDelayed);
+  const { proxied, direct, blocked } = await network.traffic([...links.everDelayed]);
   const unchecked = containers.all.flatMap(({ node, check, isFinished }) =>
     check === null && !isFinished ? node.name : [],
   );
@@ -49,7 +49,7 @@ export async function reportFindings(bed: StackBed, doubts: readonly string[]): 
     ...listed(unchecked, (it) => `Without a health check, and so counted as ready: ${it}.`),
     ...listed(containers.finished, (it) => `Completed before any fault, and not tested: ${it}.`),
     ...listed(blocked, (it) => `Connections to the outside were blocked for ${it}.`),
-    ...(links.everDelayed.length === 0 ? [] : ["TCP handshakes were not delayed."]),
+    ...(links.everDelayed.size === 0 ? [] : ["TCP handshakes were not delayed."]),
     ...(containers.exits.length === 0 ? [] : [SIGKILL_NOTE]),
   ];
   const leaks = [...links.leaks].map((id) => `packets passed the cut of ${id}`);

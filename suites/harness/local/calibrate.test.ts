@@ -1,6 +1,6 @@
 /** The proxy's delay is chosen so that the measured round trip is the wanted one. */
 import t from "tap";
-import { calibrate } from "../../../harness/bed/local/calibrate.ts";
+import { calibrate } from "../../../harness/bed/proxy/calibrate.ts";
 
 async function delayFor(wantedMs: number, excessMs: readonly number[]): Promise<number> {
   let delayMs = Math.round(wantedMs);

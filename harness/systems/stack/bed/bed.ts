@@ -14,11 +14,10 @@ import type {
   Topology,
 } from "../../../rig/rig.ts";
 import { requireAlive } from "../../../rig/targets.ts";
-import { HarnessError } from "../../../support/errors.ts";
 import { Containers } from "../engine/containers.ts";
 import type { StackProject } from "../engine/project.ts";
 import type { Stack } from "../file/stack.ts";
-import { StackLinks } from "../network/links.ts";
+import { HolderLinks } from "../network/links.ts";
 import type { StackNetwork } from "../network/network.ts";
 import { optionsOf, type StackOptions } from "../setup/options.ts";
 import { topologyOf } from "../setup/topology.ts";
@@ -31,10 +30,11 @@ export class StackBed extends RealTime implements Bed {
   readonly options: StackOptions;
   topology: Topology;
   readonly containers: Containers;
+  readonly links: HolderLinks;
   readonly real: RealFacilities;
   proxy = "";
   readonly #spec: SystemSpec;
-  #wired: { readonly network: StackNetwork; links?: StackLinks } | null = null;
+  #wired: { readonly network: StackNetwork } | null = null;
 
   constructor(project: StackProject, spec: SystemSpec, runDir: string, control: Address) {
     super();
@@ -48,13 +48,18 @@ export class StackBed extends RealTime implements Bed {
       onStart: (process, life) => this.report("started", { process, life }),
       onBroken: (error) => this.breakBy(error),
     });
+    this.links = new HolderLinks(this.topology, spec, {
+      holderOf: (node) => this.network.holderOf(node),
+      now: () => this.now(),
+      wake: () => this.log.wake(),
+    });
     this.real = {
       runDir,
       privateDir: join(project.folder, "private"),
       number: 0,
       control,
       geography: () => this.links.geography,
-      move: (to) => this.links.move(to).then(() => this.links.calibrate()),
+      move: (to) => this.links.move(to),
       calibrate: () => this.links.calibrate(),
     };
   }
@@ -64,18 +69,12 @@ export class StackBed extends RealTime implements Bed {
     return this.#wired.network;
   }
 
-  get links(): StackLinks {
-    invariant(this.#wired?.links !== undefined, "the holders run before the nodes");
-    return this.#wired.links;
-  }
-
   /** Takes over the running holders, and gives the links their distances. */
   async wire(network: StackNetwork, clients: readonly string[]): Promise<void> {
     this.#wired = { network };
     if (this.ending !== null) network.close();
     this.proxy = `toxiproxy ${await network.wire(clients, (error) => this.breakBy(error))}`;
-    this.#wired.links = new StackLinks(this.topology, this.#spec, (it) => network.holderOf(it));
-    await this.links.move(this.#spec);
+    await this.links.applyDistances();
   }
 
   /** Takes the services that have completed during the start-up out of the topology. */
@@ -119,36 +118,19 @@ export class StackBed extends RealTime implements Bed {
     return this.containers.exits;
   }
 
-  cut(links: readonly string[], kind: CutKind, direction: Direction): Promise<Micros> {
-    return this.#inject(() => this.links.cut(links, kind, direction));
+  override cut(links: readonly string[], kind: CutKind, direction: Direction): Promise<Micros> {
+    this.containers.hasFault = true;
+    return super.cut(links, kind, direction);
   }
 
-  async mend(links: readonly string[]): Promise<void> {
-    await this.links.mend(links);
+  override async mend(links: readonly string[]): Promise<void> {
+    await super.mend(links);
     this.containers.doubt();
   }
 
-  stopped(link: string): number {
-    return this.links.stopped(link);
-  }
-
-  delay(links: readonly string[], by: LinkDelay, direction: Direction): Promise<Micros> {
-    return this.#inject(() => this.links.delay(links, by, direction));
-  }
-
-  undelay(links: readonly string[]): Promise<void> {
-    return this.links.undelay(links);
-  }
-
-  delayed(link: string): number {
-    return this.links.delayed(link);
-  }
-
-  roundTrips(link: string, count: number): Promise<readonly number[]> {
-    return this.links.roundTrips(link, count).catch((cause: unknown) => {
-      const hint = "Heal the link first.";
-      throw new HarnessError("PROXY_FAILED", `no reply to a ping on ${link}`, { hint, cause });
-    });
+  override delay(links: readonly string[], by: LinkDelay, direction: Direction): Promise<Micros> {
+    this.containers.hasFault = true;
+    return super.delay(links, by, direction);
   }
 
   teardown(): Promise<readonly string[]> {
