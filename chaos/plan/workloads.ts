@@ -53,7 +53,10 @@ const CLIENTS = {
  */
 const PACED_THINK_MS = 40;
 
-/** Replies to the probe: for the JIT compilers, and for the baseline's percentiles. */
+/**
+ * Replies to the probe: for the JIT compilers, and for the baseline's percentiles. Without the
+ * warm-up, the baseline's write latency is several times too high.
+ */
 const ENOUGH = { warmUp: 800, calm: 250 } as const;
 /** The longest warm-up of such a plan, for a probe that is slower than usual. */
 export const WARM_UP_MAX_MS = 2_000;

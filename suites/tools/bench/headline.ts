@@ -34,8 +34,8 @@ const RECOVERED_WITHIN = "60s";
 const SYSTEMS: Readonly<Record<string, { timeoutMs: number; options: ClusterOptions }>> = {
   "Level 2": pair(200, { level: 2 }),
   "Level 3": pair(200, { level: 3 }),
-  "PostgreSQL on the Level 2 mirror": pair(600, { guest: "postgres" }),
-  "PostgreSQL with its own synchronous standby": {
+  "PostgreSQL, nearly empty, on the Level 2 mirror": pair(600, { guest: "postgres" }),
+  "PostgreSQL, nearly empty, with its own synchronous standby": {
     timeoutMs: 1_000,
     options: { system: "postgres", options: { promoteAfterMs: 1_000 } },
   },

@@ -8,42 +8,26 @@ import { execFileSync } from "node:child_process";
 import { cpus, loadavg, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 import { locateProxy } from "../../../harness/bed/proxy/find-proxy.ts";
-import { batches, localBaseline } from "./batches.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
-import { commands } from "./commands.ts";
 import { compose } from "./compose.ts";
-import { consoleRows } from "./console.ts";
-import { dr } from "./dr.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { guestLatency } from "./guest-latency.ts";
 import { headline } from "./headline.ts";
-import { htmlReport } from "./html-report.ts";
-import { jepsenRows } from "./jepsen.ts";
 import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
-import { listAppend } from "./list-append.ts";
-import { liveBusy, liveUse } from "./live.ts";
-import { lockstepCases } from "./lockstep.ts";
-import { lockstepLatency } from "./lockstep-latency.ts";
+import { migrations } from "./lockstep.ts";
 import { native, nativeKills, nativeSizes } from "./native.ts";
-import { planning, sweepTime } from "./planning.ts";
-import { pool } from "./pool.ts";
+import { planning } from "./planning.ts";
 import { PUBLISHED } from "./published.ts";
-import { queueOverhead } from "./queue.ts";
 import { falseAlarms, knownBugs } from "./random-plans.ts";
 import { type MeasuredGroup, renderFigures, renderGroup } from "./report.ts";
-import { resyncs } from "./resync.ts";
 import { type Row, unmeasured } from "./row.ts";
-import { runs } from "./runs.ts";
 import { writeSection } from "./section.ts";
 import { simulator } from "./simulator.ts";
 import { speed, testTime } from "./speed.ts";
 import { stacks } from "./stacks.ts";
 import { stalls } from "./stalls.ts";
-import { standstills } from "./standstill.ts";
-import { adapters, compareSystems } from "./systems.ts";
-import { protectionCost, tenVms } from "./vms.ts";
 
 const WORST_STATUS = 1;
 const USAGE_STATUS = 4;
@@ -57,11 +41,8 @@ const GROUPS: Readonly<Record<string, Group>> = {
   headline: { title: "Failure of the active host, `local`", measure: headline },
   kills: { title: "Host crashes at Level 2, `local`", measure: kills },
   "lockstep-kills": { title: "Host crashes at Level 3, `local`", measure: lockstepKills },
-  compare: { title: "A host crash in other systems, `local`", measure: compareSystems },
-  adapters: { title: "Lost writes and distance on real servers, `local`", measure: adapters },
   "false-alarms": { title: "Random plans on correct servers, `local`", measure: falseAlarms },
   "known-bugs": { title: "Random plans against known bugs, `local`", measure: knownBugs },
-  "list-append": { title: "The list-append checker", measure: listAppend },
   native: { title: "PostgreSQL and Redis on the mirrored disk, `local`", measure: native },
   "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },
   "native-size": {
@@ -69,50 +50,26 @@ const GROUPS: Readonly<Record<string, Group>> = {
     measure: nativeSizes,
   },
   lockstep: {
-    title: "Lockstep, `local`",
-    measure: lockstepCases,
+    title: "Live migration, `local`",
+    measure: migrations,
   },
-  "lockstep-latency": { title: "Latency at Level 3, `local`", measure: lockstepLatency },
-  standstill: { title: "Hangs and blackholes at Level 2, `local`", measure: standstills },
   stalls: { title: "Component failures at Level 2, `local`", measure: stalls },
   speed: { title: "Speed against the last release", measure: speed },
-  "test-time": { title: "`npm test` against the last release", measure: testTime },
-  vms: { title: "Ten VMs against one at Level 2, `local`", measure: tenVms },
-  "protection-cost": {
-    title: "Protected against unprotected throughput, `local`",
-    measure: protectionCost,
-  },
-  resync: { title: "Resync", measure: resyncs },
+  "test-time": { title: "`npm test`", measure: testTime },
   "guest-latency": { title: "Guest latency during resync", measure: guestLatency },
   "false-failovers": { title: "False failovers at Level 2", measure: falseFailovers },
   "lockstep-false-failovers": {
     title: "False failovers at Level 3",
     measure: lockstepFalseFailovers,
   },
-  jepsen: {
-    title: "Reading Jepsen histories",
-    measure: (bench) => Promise.resolve(jepsenRows(bench)),
-  },
   checker: {
     title: "The linearizability checker",
     measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),
   },
-  dr: { title: "Disaster recovery", measure: dr },
-  pool: { title: "Restarts in a pool", measure: pool },
   compose: { title: "The compose cluster", measure: compose },
   stacks: { title: "Your own compose file", measure: stacks },
   limits: { title: "Distance sweeps", measure: limits },
   planning: { title: "A planner's question", measure: planning },
-  "sweep-time": { title: "The default sweep against 90e8012, `local`", measure: sweepTime },
-  runs: { title: "Whole runs", measure: runs },
-  batches: { title: "All scenarios, `sim`", measure: batches },
-  baseline: { title: "Baselines, `local`", measure: localBaseline },
-  commands: { title: "Cluster start and stop", measure: commands },
-  "html-report": { title: "The HTML report", measure: htmlReport },
-  console: { title: "The web console", measure: consoleRows },
-  live: { title: "Memory and disk of a live cluster", measure: liveUse },
-  "live-busy": { title: "A live cluster on a busy machine", measure: liveBusy },
-  queue: { title: "Campaigns on a queue", measure: queueOverhead },
   simulator: { title: "Simulator speed", measure: simulator },
 };
 

@@ -8,8 +8,7 @@ import type { Bench } from "./bench.ts";
 import { interruptionRows } from "./interruption.ts";
 import { pidOf, residentMib } from "./memory.ts";
 import { fact, figure, type Row } from "./row.ts";
-import { withRecords } from "./scenario-batch.ts";
-import { faultline } from "./systems.ts";
+import { resultOf, withRecords } from "./scenario-batch.ts";
 
 /** Flushes per commit, and the tolerance. */
 const SLOPES = { postgres: [1, 0.15], redis: [2, 0.3] } as const;
@@ -82,7 +81,7 @@ async function slopes(bench: Bench): Promise<readonly Row[]> {
     const size = `--points ${bench.count(2, 5)} --samples ${bench.count(100, 500)}`;
     const words = `limits --guest ${guest} --rtt 0..20ms ${size}`;
     bench.say(words);
-    const { curves } = (await faultline(words)) as { curves: readonly Curve[] };
+    const { curves } = (await resultOf(words)) as { curves: readonly Curve[] };
     const slope = curves[0]?.fit?.slope ?? Number.NaN;
     const goal = { target: `${wanted} ± ${within}`, isMet: Math.abs(slope - wanted) <= within };
     rows.push(fact(`\`${guest}\`: commit p50 against round trip, slope`, slope.toFixed(2), goal));

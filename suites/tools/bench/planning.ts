@@ -5,18 +5,17 @@ import { packageRoot } from "../../../harness/support/package-paths.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
 import type { Bench } from "./bench.ts";
 import { PRINT_PEAK, within } from "./limits.ts";
-import { RELEASED, releasedRoot } from "./released-build.ts";
 import { fact, type Row } from "./row.ts";
 
 const REQUEST = ["--request", "12 writes, 3 reads, 40ms", "--objective"];
 
 export async function planning(bench: Bench): Promise<readonly Row[]> {
   const question = "--bed sim --km 365 --loss 0.1% --failure-timeout 1s".split(" ");
-  const sim = await limitsIn(packageRoot(), [...question, ...REQUEST, "request p99 < 200ms"]);
+  const sim = await runLimits([...question, ...REQUEST, "request p99 < 200ms"]);
   bench.say("planning: local points");
   const flags = ["--level", "2", "--samples", "40", ...REQUEST, "request p50 < 200ms"];
-  const swept = await limitsIn(packageRoot(), ["--rtt", "3,3.55,7.1,12", ...flags]);
-  const other = await limitsIn(packageRoot(), ["--rtt", "9.5", "--points", "2", ...flags]);
+  const swept = await runLimits(["--rtt", "3,3.55,7.1,12", ...flags]);
+  const other = await runLimits(["--rtt", "9.5", "--points", "2", ...flags]);
   const { slope = NaN, offsetMs = NaN } = swept.curves[0]?.requestFit ?? {};
   const measured = other.curves[0]?.points[0]?.requestMs?.p50 ?? NaN;
   const points = [swept, other].flatMap(({ curves }) => curves[0]?.points ?? []);
@@ -31,26 +30,8 @@ export async function planning(bench: Bench): Promise<readonly Row[]> {
   ];
 }
 
-export async function sweepTime(bench: Bench): Promise<readonly Row[]> {
-  const before = await limitsIn(await releasedRoot(bench.say), []);
-  bench.say("sweep-time: this build");
-  const now = await limitsIn(packageRoot(), []);
-  const widthOf = (curve?: Curve): number =>
-    (curve?.limit?.high ?? NaN) - (curve?.limit?.low ?? NaN);
-  const widths = now.curves.map((curve, index) => widthOf(curve) / widthOf(before.curves[index]));
-  return [
-    fact(
-      `Default sweep, seconds (${RELEASED}, then this build)`,
-      [before, now].map(({ seconds }) => seconds.toFixed(0)).join(", "),
-    ),
-    within("Ratio of the times", [now.seconds / before.seconds], 0, 0.6),
-    within("Ratio of the intervals' widths, Levels 2 and 3", widths, 0, 1),
-    within("Peak memory, MB", [now.peakMB], 0, 500),
-  ];
-}
-
-async function limitsIn(root: string, flags: readonly string[]) {
-  const command = [join(root, "harness/cli/bin.js"), "limits", "--json", ...flags];
+async function runLimits(flags: readonly string[]) {
+  const command = [join(packageRoot(), "harness/cli/bin.js"), "limits", "--json", ...flags];
   // Exit status 2, undecided, still has figures.
   const ended = await execa(process.execPath, ["--import", PRINT_PEAK, ...command], {
     reject: false,

@@ -15,8 +15,8 @@ const STEPS_MAX = 2;
 
 export async function falseAlarms(bench: Bench): Promise<readonly Row[]> {
   return [
-    await alarmsOf("etcd", bench.count(1, 100), bench),
-    await alarmsOf("postgres", bench.count(1, 50), bench),
+    await alarmsOf("etcd", bench.count(10, 100), bench),
+    await alarmsOf("postgres", bench.count(10, 50), bench),
   ];
 }
 
@@ -36,7 +36,7 @@ function alarmsOf(system: string, count: number, bench: Bench): Promise<Row> {
       .map(({ verdict }) => `seed ${verdict.seed}: ${verdict.verdict}`);
     return fact(
       `Random plans on ${system} ${runs[0]?.verdict.system?.version ?? ""}`,
-      [`${runs.length - others.length} of ${count} pass`, ...others].join("; "),
+      [`${runs.length - others.length} of ${count} passed at the first try`, ...others].join("; "),
       { target: "all pass", isMet: runs.length === count && others.length === 0 },
     );
   });

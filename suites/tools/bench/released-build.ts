@@ -1,10 +1,10 @@
-/** A build of the released commit, to measure against. */
+/** A build of the last release, to measure against. */
 import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { execa } from "execa";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 
-export const RELEASED = "90e8012";
+export const RELEASED = "f1906709";
 
 /** `FAULTLINE_RELEASED` names a built checkout. Otherwise one is built from git, once. */
 export async function releasedRoot(say: (line: string) => void): Promise<string> {

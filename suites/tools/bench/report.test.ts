@@ -35,7 +35,7 @@ await t.test("a section from uncommitted code is not written", (t) => {
   t.end();
 });
 
-await t.test("every published group has a place on a page without targets", (t) => {
+await t.test("every published group has figures, on a page without targets", (t) => {
   for (const name of Object.keys(PUBLISHED)) t.doesNotThrow(() => readSection(name), name);
   const folder = "docs/internals/measurements";
   for (const page of readdirSync(folder)) {

@@ -1,7 +1,4 @@
-/**
- * Goal: a row of a benchmark that has no number to compare, or to compare with, has met nothing.
- * Method: what lockstep-latency.ts gives without a round trip, guest-latency.ts without an answer, and interruption.ts without an end.
- */
+/** A benchmark row without a number, or without a bound to compare it with, misses its target. */
 import t from "tap";
 import { figure } from "./row.ts";
 import { withSection } from "./section.ts";

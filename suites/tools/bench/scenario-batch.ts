@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { execa } from "execa";
 import type { Recovery, VerdictDocument } from "../../../harness/record/types.ts";
 import type { BatchSummary } from "../../../reports/model/batch.ts";
 import { longestOf } from "../../../reports/model/figures.ts";
@@ -19,6 +20,16 @@ export async function withRecords<Found>(use: (out: string) => Promise<Found>): 
   } finally {
     rmSync(out, { recursive: true, force: true });
   }
+}
+
+/** Runs a command, and returns its JSON. */
+export function resultOf(words: string): Promise<unknown> {
+  return withRecords(async (out) => {
+    const args = ["harness/cli/bin.js", ...words.split(" "), "--json", "--out", out];
+    const { stdout, stderr } = await execa(process.execPath, args, { reject: false });
+    if (stdout === "") throw new Error(stderr);
+    return JSON.parse(stdout) as unknown;
+  });
 }
 
 /** @param scenario name, or path of a file */

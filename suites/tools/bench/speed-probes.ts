@@ -1,12 +1,10 @@
 /** The measurements of the `speed` group. Each drives one build through that build's own harness. */
-import { mkdtempSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import type { Cluster } from "../../../chaos/index.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
-import { freeEndpoint } from "../../e2e/node/small-cluster.ts";
 import { pidOf, residentMib } from "./memory.ts";
 
 export type Measure =
@@ -17,7 +15,6 @@ export type Measure =
   | "seconds"
   | "cpu"
   | "peak"
-  | "rate"
   | "passed"
   | "assertions";
 export type Samples = Partial<Record<Measure, readonly number[]>>;
@@ -32,7 +29,6 @@ export interface Build {
 }
 
 const SETS = 30_000;
-const SINGLE_SETS = 1_000;
 const COMMAND_TIMEOUT_MS = 180_000;
 
 async function withCluster(
@@ -52,24 +48,14 @@ async function withCluster(
   }
 }
 
-/** Measures SETs after a warm-up of the same length. */
-async function benchmarkSets({ address, port }: Endpoint, clients: number, count: number) {
-  const load = `-t set -c ${clients} -n ${count} -r 1000 -d 100`;
-  const args = `-h ${address} -p ${port} ${load} --csv`.split(" ");
+/** Measures SETs of 32 clients, after a warm-up of the same length. */
+async function setRate({ address, port }: Endpoint): Promise<Samples> {
+  const args = `-h ${address} -p ${port} -t set -c 32 -n ${SETS} -r 1000 -d 100 --csv`.split(" ");
   await execa("redis-benchmark", args, { timeout: COMMAND_TIMEOUT_MS });
   const { stdout } = await execa("redis-benchmark", args, { timeout: COMMAND_TIMEOUT_MS });
-  const [, rate, , , p50] = (stdout.split("\n").at(-1) ?? "").replaceAll('"', "").split(",");
-  return { rate: Number(rate), p50Ms: Number(p50) };
+  const [, rate] = (stdout.split("\n").at(-1) ?? "").replaceAll('"', "").split(",");
+  return { set: [Number(rate)] };
 }
-
-async function setRate(at: Endpoint): Promise<Samples> {
-  return { set: [(await benchmarkSets(at, 32, SETS)).rate] };
-}
-
-export const singleClient = (build: Build): Promise<Samples> =>
-  withCluster(build, async (client) => {
-    return { write: [(await benchmarkSets(client, 1, SINGLE_SETS)).p50Ms] };
-  });
 
 export const pairSets = (build: Build): Promise<Samples> =>
   withCluster(build, async (client, cluster) => {
@@ -79,23 +65,6 @@ export const pairSets = (build: Build): Promise<Samples> =>
     if (events.some(({ what }) => what === "claim")) throw new Error("the pair failed over");
     return { ...samples, rss: [largestHostMib(cluster)] };
   });
-
-export async function redisSets({ out }: Build): Promise<Samples> {
-  const at = await freeEndpoint();
-  const args = `--bind ${at.address} --port ${at.port} --appendonly yes --appendfsync always`;
-  const cwd = mkdtempSync(join(out, "redis-"));
-  const server = execa("redis-server", [...args.split(" "), "--save", ""], { cwd, reject: false });
-  try {
-    for await (const line of server) {
-      if (!line.includes("Ready to accept")) continue;
-      // Leaving the loop waits for the server's exit.
-      return await setRate(at).finally(() => server.kill());
-    }
-    throw new Error("redis-server did not start; is it installed?");
-  } finally {
-    server.kill();
-  }
-}
 
 function largestHostMib(cluster: Cluster): number {
   const sizes = cluster.hosts().map(({ host }) => residentMib(pidOf(host, cluster.events())) ?? 0);

@@ -5,20 +5,13 @@ import type { Bench } from "./bench.ts";
 import { RELEASED, releasedRoot } from "./released-build.ts";
 import { fact, type Row, unmeasured } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
-import { catchMutants, oneFailover, quickTests, realBatch, simRate } from "./speed-commands.ts";
-import {
-  type Build,
-  type Measure,
-  pairSets,
-  redisSets,
-  type Samples,
-  singleClient,
-} from "./speed-probes.ts";
+import { oneFailover, quickTests, realBatch, simulation } from "./speed-commands.ts";
+import { type Build, type Measure, pairSets, type Samples } from "./speed-probes.ts";
 
 type Probe = (build: Build) => Promise<Samples>;
-type Side = "now" | "released" | "reference";
+type Side = "now" | "released";
 
-/** Bounds apply to this build's median divided by the reference's, or else the released one's. */
+/** Bounds apply to this build's median divided by the release's. */
 interface Target {
   readonly measure: Measure;
   readonly what: string;
@@ -30,8 +23,6 @@ interface Case {
   readonly probe: Probe;
   /** Without and with `--full`. */
   readonly rounds: readonly [number, number];
-  /** The targets whose measure it yields are compared with it. */
-  readonly reference?: { readonly name: string; readonly probe: Probe };
   readonly targets: readonly Target[];
 }
 
@@ -42,18 +33,17 @@ const CASES: Readonly<Record<string, Case>> = {
     probe: realBatch,
     rounds: [1, 1],
     targets: [
-      { measure: "seconds", what: "`level2/*` and `level3/*` in `local`, s a run", atMost: 0.6 },
+      { measure: "seconds", what: "`level2/*` and `level3/*` in `local`, s a run", atMost: 1.1 },
       { measure: "passed", what: "… runs that passed, %" },
     ],
   },
   failover: {
     probe: oneFailover,
     rounds: [3, 8],
-    reference: { name: "a single client", probe: singleClient },
     targets: [
-      { measure: "cpu", what: "`level2/kill-active` in `local`, CPU s", atMost: 0.6 },
+      { measure: "cpu", what: "`level2/kill-active` in `local`, CPU s", atMost: 1.1 },
       { measure: "seconds", what: "… wall time, s" },
-      { measure: "write", what: "… write p50 before the fault, ms", atMost: 2 },
+      { measure: "write", what: "… write p50 before the fault, ms" },
       { measure: "resolution", what: "… resolution of the downtime, ms" },
       PEAK,
     ],
@@ -61,24 +51,15 @@ const CASES: Readonly<Record<string, Case>> = {
   throughput: {
     probe: pairSets,
     rounds: [2, 8],
-    reference: { name: "Redis with `appendfsync always`", probe: redisSets },
     targets: [
-      { measure: "set", what: "durable SETs a second, 32 clients, Level 2", atLeast: 0.3 },
+      { measure: "set", what: "durable SETs a second, 32 clients, Level 2", atLeast: 0.9 },
       { measure: "rss", what: "… RSS of the larger host, MiB", atMost: 1.1 },
     ],
   },
   simulator: {
-    probe: simRate,
+    probe: simulation,
     rounds: [1, 4],
-    targets: [
-      { measure: "rate", what: "simulated s per CPU s, the same random plans", atLeast: 1.6 },
-      PEAK,
-    ],
-  },
-  mutants: {
-    probe: catchMutants,
-    rounds: [1, 1],
-    targets: [{ measure: "cpu", what: "CPU s to catch a mutant", atMost: 0.5 }],
+    targets: [{ measure: "cpu", what: "the same random plans in `sim`, CPU s", atMost: 1.1 }, PEAK],
   },
 };
 
@@ -86,7 +67,7 @@ const TESTS: Case = {
   probe: quickTests,
   rounds: [1, 2],
   targets: [
-    { measure: "seconds", what: "`npm test`, wall time, s", atMost: 0.6 },
+    { measure: "seconds", what: "`npm test`, wall time, s", atMost: 0.75 },
     { measure: "cpu", what: "… CPU s" },
     { measure: "assertions", what: "… assertions passed" },
   ],
@@ -107,33 +88,29 @@ async function measureAll(cases: typeof CASES, bench: Bench): Promise<readonly R
 }
 
 function measureCase(each: Case, released: string, bench: Bench): Promise<readonly Row[]> {
-  const { probe, reference, targets } = each;
+  const { probe, targets } = each;
   return withRecords(async (out) => {
-    const found: Record<Side, Samples[]> = { now: [], released: [], reference: [] };
-    const order: Side[] = ["released", "reference", "now"];
+    const found: Record<Side, Samples[]> = { now: [], released: [] };
+    const order: Side[] = ["released", "now"];
     for (let round = 0; round < bench.count(...each.rounds); round += 1) {
       for (const side of order) {
-        const run = side === "reference" ? reference?.probe : probe;
         const root = side === "released" ? released : packageRoot();
-        found[side].push((await run?.({ root, released, out, isFull: bench.isFull })) ?? {});
+        found[side].push(await probe({ root, released, out, isFull: bench.isFull }));
       }
       order.reverse();
     }
-    return targets.map((target) => rowOf(target, found, reference?.name));
+    return targets.map((target) => rowOf(target, found));
   });
 }
 
-function rowOf(target: Target, found: Record<Side, Samples[]>, name?: string): Row {
+function rowOf(target: Target, found: Record<Side, Samples[]>): Row {
   const { measure, what, atMost, atLeast } = target;
   const valuesOf = (side: Side): number[] => found[side].flatMap((it) => it[measure] ?? []);
   const shown = (value: number): string => value.toFixed(value < 100 ? 1 : 0);
-  const reference = valuesOf("reference").length > 0 ? name : undefined;
   const [now, released] = [median(valuesOf("now")), median(valuesOf("released"))];
-  const base = reference === undefined ? released : median(valuesOf("reference"));
-  const ratio = now / base;
-  const own = `${shown(now)}: ${ratio.toFixed(2)} × ${reference ?? RELEASED} (${shown(base)})`;
-  const former = reference === undefined ? "" : `; ${RELEASED}: ${(released / base).toFixed(2)} ×`;
-  const text = `${own}${former}; n = ${valuesOf("now").length} each`;
+  const ratio = now / released;
+  const own = `${shown(now)}: ${ratio.toFixed(2)} × ${RELEASED} (${shown(released)})`;
+  const text = `${own}; n = ${valuesOf("now").length} each`;
   if (atMost !== undefined)
     return fact(what, text, { target: `≤ ${atMost} ×`, isMet: ratio <= atMost });
   if (atLeast === undefined) return fact(what, text);

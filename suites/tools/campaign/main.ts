@@ -1,15 +1,15 @@
 /**
- * Seeds of every scenario in simulated time, round after round, for so many minutes or so many seeds each. A seed that does not pass is printed with the command
- * that repeats it, and the campaign goes on. What came of it is written into docs/internals/measurements.
- * Usage: npm run campaign [-- --minutes 20 | --seeds 2000] [-- --from 1]. Exit 1 when a seed did not pass.
- * `-- --plans [--level 2] [--minutes 20]` runs random plans instead, from the first seed that none ran yet; `--result <file>` takes the document of such a
- * campaign that `faultline sim --json` has run elsewhere, `--note` what a reader must know.
+ * Simulates every scenario with seed after seed, and prints the seeds that did not pass.
+ * Usage: npm run campaign -- [--minutes 20 | --seeds 2000] [--from 1]. Exits 1 if one did not.
+ *
+ * `--plans [--level 2] [--minutes 20]` runs random plans instead, from the seed after the last one
+ * in docs/internals/measurements, and updates that page. `--result <file>` records the output of
+ * `faultline sim --json` there without a run, and `--note <text>` adds a remark.
  */
 import { execFileSync } from "node:child_process";
 import { cpus } from "node:os";
 import { parseArgs } from "node:util";
 import { loadScenario, scenarioNames } from "../../../chaos/plan/catalogue.ts";
-import { writeSection } from "../bench/section.ts";
 import { runPlans } from "./plans.ts";
 import { type Round, renderCampaign, type Tally } from "./report.ts";
 import { isInterrupted, runFaultline } from "./run-faultline.ts";
@@ -79,7 +79,6 @@ async function main(): Promise<void> {
     minutes: (performance.now() - began) / 60_000,
     from,
   });
-  writeSection("campaign", text);
   process.stdout.write(`${text}\n`);
   const isClean = [...tallies.values()].every(({ bad }) => bad.length === 0);
   process.exitCode ??= isClean ? 0 : FAILED_STATUS;

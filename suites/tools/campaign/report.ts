@@ -1,4 +1,4 @@
-/** A campaign as a section of the measurement pages. */
+/** The summary of a scenario campaign. */
 
 export interface Round {
   readonly n: number;
@@ -29,8 +29,6 @@ export function renderCampaign(
   const result = failed.length === 0 ? "All passed." : `Did not pass: ${failed.join(", ")}.`;
   const ran = [...tallies.values()].filter(({ seeds }) => seeds > 0).length;
   return [
-    "## Scenario campaign",
-    "",
     `\`npm run campaign\` on ${date} at ${commit}; ${cores} cores, Node ${node}.`,
     `${all} runs of ${ran} scenarios in \`sim\`, from seed ${from}, took ${minutes.toFixed(1)} min. ${result}`,
   ].join("\n");
