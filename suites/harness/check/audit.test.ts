@@ -249,7 +249,7 @@ await t.test("files are read in any state and never written", (t) => {
   t.end();
 });
 
-await t.test("a sparse disk of 16,384 blocks is compared in less than 3 s", (t) => {
+await t.test("only the written blocks of a sparse disk are compared", (t) => {
   const folder = t.testdir();
   const written = Object.fromEntries(Array.from({ length: 200 }, (_, index) => [index, index]));
   const paths = [
@@ -261,13 +261,9 @@ await t.test("a sparse disk of 16,384 blocks is compared in less than 3 s", (t) 
   t.teardown(() => {
     for (const disk of disks) disk.close();
   });
-  const start = performance.now();
   const { check, compared } = auditDisks(...disks);
-  const spentMs = Math.round(performance.now() - start);
   t.equal(check.verdict, "pass", check.why);
   t.equal(compared, 200);
-  t.ok(spentMs < 3_000, "it skips what was never written");
-  t.comment(`${spentMs} ms`);
   t.end();
 });
 

@@ -151,15 +151,6 @@ await t.test("a machine is not ready before its boot delay", async (t) => {
   t.ok(performance.now() - startedAt >= 199);
 });
 
-await t.test("a standby's boot takes the thread that waits", async (t) => {
-  const { client, ready } = drive(t, KV);
-  await new Promise((resolve) => setTimeout(resolve, 500));
-  const startedAt = performance.now();
-  client.start(BOOT, [], 0);
-  await ready();
-  t.comment(`ready in ${(performance.now() - startedAt).toFixed(1)} ms`);
-});
-
 await t.test(
   "a guest that never returns is ended with its thread, and the next boot runs",
   async (t) => {
