@@ -5,14 +5,15 @@
 import { spawn } from "node:child_process";
 import { constants, setPriority } from "node:os";
 import { createInterface } from "node:readline";
-import { isQuick } from "./test-tiers.mjs";
+import { tierOf } from "./test-tiers.mjs";
 
 /** These files depend on real time, so no two of them run together. */
-const REAL_TIME = /\/(e2e|node\/io|harness\/(local|workload))\/|\/long\/(?!simulated\/)/;
+const REAL_TIME =
+  /\/(e2e|node\/io|harness\/(local|workload))\/|\/project\/package\.|\/long\/(?!simulated\/)/;
 
 /**
- * The quick files of each group share a process, so they must not change global state. A process
- * for each would spend most of its time on loading and compiling. The longest group comes first.
+ * The quick files of each group share a process. A process for each would spend most of its time
+ * on loading and compiling. The longest group comes first.
  */
 const GROUPS = [
   ["node/core"],
@@ -22,7 +23,7 @@ const GROUPS = [
 
 function groupOf(file) {
   const path = file.replace("dist/suites/", "");
-  if (REAL_TIME.test(file) || !isQuick(path)) return undefined;
+  if (REAL_TIME.test(file) || tierOf(path) !== "quick") return undefined;
   return GROUPS.find((folders) => folders.some((folder) => path.startsWith(`${folder}/`)));
 }
 
@@ -56,10 +57,8 @@ async function runFile({ file, args }, flags) {
 /**
  * @param report gets the result of each file as a TAP subtest, and the line that closes it
  * @param flags for Node
- * @returns the number of subtests
  */
 export async function runSuites(files, report, flags) {
-  let count = 0;
   const groups = GROUPS.flatMap((group) => {
     const own = files.filter((file) => groupOf(file) === group);
     const file = own.length === 1 ? own[0] : `dist/suites/: ${group.join(", ")}`;
@@ -73,9 +72,8 @@ export async function runSuites(files, report, flags) {
   const inTurn = async (next) => {
     for (let job = next(); job !== undefined; job = next()) {
       const { file, lines, isGood, isEmpty, took } = await runFile(job, flags);
-      count += 1;
       const remark = isEmpty ? "SKIP no tests found" : `time=${took}ms`;
-      const point = `${isGood ? "" : "not "}ok ${count} - ${file} # ${remark}`;
+      const point = `${isGood ? "" : "not "}ok - ${file} # ${remark}`;
       const body = lines.map((line) => `    ${line}\n`).join("");
       report({ text: `# Subtest: ${file}\n${body}${point}\n`, point, isGood });
     }
@@ -84,5 +82,4 @@ export async function runSuites(files, report, flags) {
     inTurn(() => waiting.realTime.shift() ?? waiting.others.shift()),
     inTurn(() => waiting.others.shift()),
   ]);
-  return count;
 }

@@ -1,6 +1,6 @@
 /**
  * Counts the assertions in TAP text. The point that closes a subtest counts only if it fails while
- * nothing in it did (a timeout or a crash). Skips are not counted, but a file without tests fails.
+ * nothing in it did (a timeout or a crash). A file without tests fails.
  */
 import { Parser } from "tap-parser";
 import { stringify } from "yaml";
@@ -10,10 +10,14 @@ const FIGURES = /^# (local|compose) \S+: downtime /;
 
 /** @param print gets each skip, each failure with its diagnostics, and failover figures */
 export function countTap(text, print) {
-  const total = { passed: 0, failed: 0 };
+  const total = { passed: 0, failed: 0, skipped: 0 };
   const fail = (name, diag) => {
     total.failed += 1;
     print(`not ok - ${name}${diag ? `\n${stringify(diag).replace(/^/gm, "    ")}` : ""}`);
+  };
+  const skipTest = (name, reason) => {
+    total.skipped += 1;
+    print(`skipped - ${name}: ${reason}`);
   };
   const listen = (parser) => {
     let before = { ...total };
@@ -22,7 +26,7 @@ export function countTap(text, print) {
     parser.on("assert", ({ ok, skip, todo, fullname, diag }) => {
       const hasFailures = total.failed > before.failed;
       if (skip === "no tests found") fail(`${fullname} has no tests`);
-      else if (skip || todo) print(`skipped - ${fullname}: ${skip || todo}`);
+      else if (skip || todo) skipTest(fullname, skip || todo);
       else if (!ok && !hasFailures) fail(fullname, diag);
       else if (!hasFailures && total.passed === before.passed) total.passed += 1;
       before = { ...total };

@@ -1,4 +1,4 @@
-/** Which test files each command runs. A tier includes the ones before it. */
+/** Assigns every test file to one tier, and each tier to the command that runs it. */
 import { readdirSync } from "node:fs";
 
 /** Paths below suites/ that start clusters, servers or a browser, or simulate many runs. */
@@ -8,19 +8,38 @@ const SLOW = [
   /^chaos\/cli\/(baseline-guards|cli|sim|sqlite|workloads)\./,
   /^chaos\/(batch\/commands|grey-links|partial-outages|scenarios|faults\/hardware-faults|verdict\/gates)\./,
   /^harness\/(adapter|systems)\//,
-  /^tools\/docs\/tutorial\./,
+  /^(harness\/sim\/(sim|sites)|chaos\/faults\/damage-disk|node\/machine\/kv-memory)\./,
+  /^node\/core\/pair\/operator\/commands\./,
   /^reports\/(browser|limits\/page)\./,
-  /^(project\/static-checks|node\/machine\/build-gate|tools\/mutants\/few)\./,
+  /^tools\/(docs\/tutorial|mutants\/(few|scripted))\./,
+  /^(project\/static-checks|node\/machine\/build-gate)\./,
 ];
 
-/** @param file its path below suites/ */
-export const isQuick = (file) => ![/^long\//, ...SLOW].some((pattern) => pattern.test(file));
+const COMMANDS = {
+  quick: "npm test",
+  slow: "npm test -- --slow",
+  package: "npm test -- --package",
+  long: "npm test -- --long",
+};
 
-export function testFiles({ slow, long }) {
-  return readdirSync("suites", { recursive: true })
-    .filter((file) => file.endsWith(".test.ts"))
-    .filter((file) => long || !file.startsWith("long/"))
-    .filter((file) => long || slow || isQuick(file))
-    .sort()
-    .map((file) => `suites/${file}`);
+/** @param file its path below suites/ */
+export function tierOf(file) {
+  if (file.startsWith("long/")) return "long";
+  if (file.startsWith("project/package.")) return "package";
+  return SLOW.some((pattern) => pattern.test(file)) ? "slow" : "quick";
+}
+
+/** Every tier with its command and files. `--slow` includes the quick tier, as does no flag. */
+export function tiersFor(flags) {
+  const files = readdirSync("suites", { recursive: true }).filter((it) => it.endsWith(".test.ts"));
+  const quick = flags.slow || Object.keys(flags).length === 0;
+  return Object.entries(COMMANDS).map(([name, command]) => ({
+    name,
+    command,
+    isChosen: { ...flags, quick }[name] === true,
+    files: files
+      .filter((file) => tierOf(file) === name)
+      .sort()
+      .map((file) => `suites/${file}`),
+  }));
 }

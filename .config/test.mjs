@@ -1,22 +1,23 @@
 /**
  * Builds, runs the static checks, then the tests. The last line is `N passed, N failed`. It counts
  * assertions, plus one failure for a failed build, failed checks or a run without assertions.
- * Usage: node .config/test.mjs [--slow | --long | file ...]. Named files skip the static checks.
+ * The lines before it name what did not run. The static checks belong to the quick tier.
+ * Usage: node .config/test.mjs [--slow] [--package] [--long] | file ...
  */
 import { spawnSync } from "node:child_process";
 import { createWriteStream, existsSync, mkdirSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { runSuites } from "./run-suites.mjs";
 import { countTap } from "./tap-counter.mjs";
-import { testFiles } from "./test-tiers.mjs";
+import { tiersFor } from "./test-tiers.mjs";
 
 const RAW_TAP = ".tap/last-run.tap";
 
 const runNode = (script) =>
   spawnSync(process.execPath, [script], { stdio: ["ignore", "inherit", "inherit"] }).status === 0;
 
-const { values: tier, positionals: named } = parseArgs({
-  options: { slow: { type: "boolean" }, long: { type: "boolean" } },
+const { values: flags, positionals: named } = parseArgs({
+  options: { slow: { type: "boolean" }, package: { type: "boolean" }, long: { type: "boolean" } },
   allowPositionals: true,
 });
 
@@ -30,10 +31,11 @@ function buildTap() {
 }
 
 /** Prints a line for each file and the details of failures. `RAW_TAP` gets the whole stream. */
-async function countSuites(files) {
+async function countSuites(batches) {
   mkdirSync(".tap", { recursive: true });
   const raw = createWriteStream(RAW_TAP);
-  const total = { passed: 0, failed: 0 };
+  const total = { passed: 0, failed: 0, skipped: 0 };
+  let count = 0;
   const failures = [];
   raw.write("TAP version 14\n");
   const report = ({ text, point, isGood }) => {
@@ -42,12 +44,15 @@ async function countSuites(files) {
       if (line.startsWith("not ok")) failures.push(line.split("\n")[0]);
       console.log(line);
     });
+    count += 1;
+    total.skipped += counts.skipped;
     total.passed += counts.passed;
     total.failed += Math.max(counts.failed, isGood ? 0 : 1);
     console.log(point);
   };
   // Source maps slow the start of every process, so only named files get them.
-  const count = await runSuites(files, report, named.length > 0 ? ["--enable-source-maps"] : []);
+  const nodeFlags = named.length > 0 ? ["--enable-source-maps"] : [];
+  for (const files of batches) await runSuites(files.map(asBuilt), report, nodeFlags);
   raw.end(`1..${count}\n`);
   // Repeated here, because CI services often show only the end of a log.
   for (const failure of failures) console.log(failure);
@@ -66,18 +71,33 @@ function fail(why) {
   console.log(`FAILED  ${why}`);
 }
 
+const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
+
+function printNotRun(tiers, skipped) {
+  for (const { files, command, isChosen } of tiers) {
+    if (!isChosen) console.log(`left out: ${counted(files.length, "file")}; run ${command}`);
+  }
+  const remedy = skipped === 0 ? "" : "; .ci/run installs what they need and runs them";
+  console.log(`skipped: ${counted(skipped, "test")}${remedy}`);
+}
+
+const tiers = named.length > 0 ? [] : tiersFor(flags);
+const filesOf = (...names) =>
+  tiers.flatMap(({ name, isChosen, files }) => (isChosen && names.includes(name) ? files : []));
+
 const isBuilt = runNode(".config/build.mjs");
 if (!isBuilt) fail("build");
-if (named.length === 0 && !runNode(".config/check.mjs")) fail("check");
+if (filesOf("quick").length > 0 && !runNode(".config/check.mjs")) fail("check");
 if (isBuilt) {
   buildTap();
   writeBack();
-  const files = named.length > 0 ? named : testFiles(tier);
-  const suites = await countSuites(files.map(asBuilt));
+  // Packing rebuilds dist/, so no other test may run beside it.
+  const suites = await countSuites([named, filesOf("quick", "slow", "long"), filesOf("package")]);
   passed += suites.passed;
   failed += suites.failed;
   if (suites.passed + suites.failed === 0) fail("the suites asserted nothing");
   console.log(`every assertion is in ${RAW_TAP}`);
+  printNotRun(tiers, suites.skipped);
 }
 console.log(`${passed} passed, ${failed} failed`);
 if (failed > 0) process.exitCode = 1;

@@ -131,7 +131,7 @@ await t.test(
     const { output } = await runIn(clean, ["--input-type=module", "-e", script], stream);
     t.equal(
       output.trim(),
-      '{"passed":4,"failed":3}',
+      '{"passed":4,"failed":3,"skipped":1}',
       "second, c.test.ts and the empty d.test.ts failed",
     );
   },

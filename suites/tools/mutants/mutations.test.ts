@@ -2,13 +2,12 @@
  * Goal: every planted mistake still is one edit away from the sources. Whether random plans find it is the question of `npm run mutants`.
  * Method: each mutation is applied to the sources as they stand, and what comes out is parsed and compared.
  */
-import { readFileSync, rmSync } from "node:fs";
-import { join, resolve } from "node:path";
-import { execa } from "execa";
+import { readFileSync } from "node:fs";
+import { resolve } from "node:path";
 import t from "tap";
 import type { Mutation } from "./mutations/mutation.ts";
 import { MUTATIONS } from "./mutations.ts";
-import { copyProgram, mutate, plantInto, transpile } from "./plant.ts";
+import { mutate, transpile } from "./plant.ts";
 
 const ROOT = process.cwd();
 /** So many are asked for. */
@@ -24,30 +23,6 @@ await t.test("each mutation applies, and changes what the program does", async (
     for (const [file, source] of planted) {
       t.not(transpile(file, source), transpile(file, read(file)), `${mutation.name}: ${file}`);
     }
-  }
-});
-
-await t.test("what is beyond random plans is found by the suite that is named", async (t) => {
-  const { NODE_OPTIONS: _hooks, ...env } = process.env;
-  const options = { cwd: ROOT, extendEnv: false, reject: false };
-  const folder = copyProgram(ROOT);
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
-  const run = (suite: string, tap: Record<string, string>) =>
-    execa(process.execPath, [join(folder, "dist", suite.replace(/\.ts$/, ".js"))], {
-      ...options,
-      env: { ...env, ...tap },
-    });
-  for (const mutation of MUTATIONS) {
-    if (mutation.beyondPlans === undefined) continue;
-    const { suite } = mutation.beyondPlans;
-    const undo = plantInto(folder, ROOT, mutation);
-    const { exitCode, stdout } = await run(suite, { TAP_BAIL: "1" }).finally(undo);
-    t.equal(exitCode, 1, mutation.name);
-    t.match(stdout, /^ *not ok /m);
-    const failed = [...stdout.matchAll(/^# Subtest: (.*)$/gm)].at(-1)?.[1] ?? "";
-    const control = await run(suite, { TAP_GREP: `/^${failed.replaceAll(/[^\w ]/g, ".")}$/` });
-    const hasRun = control.stdout.includes(` - ${failed} # time=`);
-    t.ok(hasRun && control.exitCode === 0, `"${failed}" passes without the mutant`);
   }
 });
 

@@ -14,8 +14,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
-import { clusterFolder, findCluster } from "../../harness/cluster/cluster-file.ts";
-import { eventually, openClient } from "../e2e/local/echo.ts";
+import { clusterFolder, findCluster } from "../../../harness/cluster/cluster-file.ts";
+import { eventually, openClient } from "../local/echo.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
 const cwd = realpathSync(mkdtempSync(join(tmpdir(), "faultline-documented-")));

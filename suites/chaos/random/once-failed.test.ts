@@ -6,11 +6,11 @@ import { join } from "node:path";
 import t from "tap";
 import * as v from "valibot";
 import { parsePlan } from "../../../chaos/plan/plan.ts";
-import { passes } from "../../chaos/passes.ts";
+import { passes } from "../passes.ts";
 
 /** Plans that once failed, and why that was possible. Kept as data: what random plans draw from now on leaves them as they are. */
 const ONCE_FAILED = readFileSync(
-  join(process.cwd(), "suites/long/simulated/once-failed.ndjson"),
+  join(process.cwd(), "suites/chaos/random/once-failed.ndjson"),
   "utf8",
 )
   .trim()

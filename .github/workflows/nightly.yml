@@ -1,0 +1,34 @@
+# Faultline's own long tests and the search for mutants. Projects that use Faultline need only
+# chaos.yml.
+name: nightly
+
+on:
+  schedule:
+    - cron: "47 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    runs-on: ubuntu-latest
+    timeout-minutes: 150
+    # .ci/run needs root on Debian 12. It starts a Docker engine, whose data in /tmp cannot be on
+    # the container's overlay file system.
+    container:
+      image: golang:bookworm
+      options: --privileged --init
+      volumes: ["/tmp", "/dev:/dev"]
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 20 }
+      - run: apt-get update -qq && apt-get install -y -qq bzip2
+      - uses: mamba-org/setup-micromamba@v2
+        with: { init-shell: none }
+      - run: git config --global --add safe.directory "$PWD"
+      - run: .ci/run --nightly
+      - if: ${{ failure() }}
+        uses: actions/upload-artifact@v6
+        with: { name: tap-output, path: .tap/last-run.tap, include-hidden-files: true }
