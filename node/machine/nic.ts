@@ -101,7 +101,7 @@ export function createNic(outbox: Outbox, from: NicCopy): Nic {
     send(id, bytes, stamp) {
       const session = sendable(id);
       if (session === null || bytes.length === 0) return;
-      if (session.keptBytes + bytes.length > KEPT_BYTES_MAX) {
+      if (session.bufferedBytes + bytes.length > KEPT_BYTES_MAX) {
         resetByUs(session, stamp);
         dropped.push(id);
         return;

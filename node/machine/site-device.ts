@@ -1,6 +1,8 @@
 /**
- * The machine's part of disaster recovery. With a DR volume, the guest has power only while the
- * site record says `active`. That state is derived from the volume, so machine copies carry it.
+ * The virtual device for disaster recovery (DR). It lets the host read and write the VM's volumes
+ * through the input log, and switches the guest on and off: with a DR volume, the guest runs only
+ * while the role stored there is `active`. On a replica it is off, so that only replication changes
+ * the disk. The role lives on the volume, so a copy of the machine inherits it.
  */
 
 import type { CopyReply, CopyRequest } from "../core/dr/contract/messages.ts";
@@ -36,7 +38,10 @@ export class SiteDevice {
     this.#isGuestOn = blocks.count(DR_VOLUME) === 0 || readRecord(this.#copy).role === "active";
   }
 
-  /** Stands in for a guest without power. Returns true if it handled the entry. */
+  /**
+   * While the guest is off, handles its entries: a boot recovers the replica's journal, new
+   * connections are reset, and client bytes are dropped. Returns true if it consumed the entry.
+   */
   intercept(entry: Entry): boolean {
     if (this.#isGuestOn) return false;
     const { entropy, nic, blocks } = this.#devices;
@@ -50,6 +55,7 @@ export class SiteDevice {
     return entry.kind === "boot" || entry.kind === "session" || entry.kind === "input";
   }
 
+  /** Executes a DR request. A promotion boots the guest; a demotion resets its connections. */
   serve(request: CopyRequest): void {
     const devices = this.#devices;
     const found = serveCopy(this.#copy, request);
@@ -65,6 +71,7 @@ export class SiteDevice {
     this.#replies.push({ entry: devices.cause, lastWrite, record, ...found });
   }
 
+  /** Removes and returns the replies to the requests served so far. */
   take(): Pick<MachineResult, "replies"> | null {
     return this.#replies.length === 0 ? null : { replies: this.#replies.splice(0) };
   }

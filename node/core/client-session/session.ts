@@ -23,7 +23,7 @@ export interface ClientSession {
   /** Unacknowledged output, in position order and without gaps. */
   readonly kept: SentBytes[];
   /** Total bytes in `kept`. */
-  keptBytes: number;
+  bufferedBytes: number;
   /** The client has sent its FIN. */
   isReceiveFinished: boolean;
   /** The guest has sent its FIN. */
@@ -37,7 +37,7 @@ export const openedSession = (id: SessionId): ClientSession => ({
   nextSend: 1,
   sentThrough: 0,
   kept: [],
-  keptBytes: 0,
+  bufferedBytes: 0,
   isReceiveFinished: false,
   isSendFinished: false,
 });
@@ -75,7 +75,7 @@ export function send(session: ClientSession, bytes: Uint8Array): Position {
   invariant(!session.isSendFinished, "nothing is sent after fin");
   const position = session.nextSend;
   session.kept.push({ position, bytes });
-  session.keptBytes += bytes.length;
+  session.bufferedBytes += bytes.length;
   session.nextSend += bytes.length;
   return position;
 }
@@ -96,7 +96,7 @@ export function forgetSent(session: ClientSession, through: Position): void {
   let whole = 0;
   for (const { position, bytes } of session.kept) {
     if (position + bytes.length > through) break;
-    session.keptBytes -= bytes.length;
+    session.bufferedBytes -= bytes.length;
     whole += 1;
   }
   session.kept.splice(0, whole);
@@ -104,7 +104,7 @@ export function forgetSent(session: ClientSession, through: Position): void {
   if (first === undefined || first.position >= through) return;
   const cut = through - first.position;
   session.kept[0] = { position: through, bytes: first.bytes.subarray(cut) };
-  session.keptBytes -= cut;
+  session.bufferedBytes -= cut;
 }
 
 /** True once both directions are closed and all output, including the FIN, is acknowledged. */

@@ -1,6 +1,8 @@
 /**
- * The client → VM stream. Bytes go only to the followed host, and are retained until the machine's
- * receive acknowledgement frees them.
+ * The client → VM half of a session, which works like a TCP send buffer. The switch forwards bytes
+ * to the followed host: the one that it believes runs the VM. It buffers them until that host
+ * acknowledges them with a `rack` frame, so that it can retransmit them after a failover. As with
+ * SYN and FIN, `open` and `fin` each occupy one position of the stream.
  */
 
 import { sameBoot } from "../identity.ts";
@@ -45,10 +47,10 @@ export function onClientData(vm: VmState, session: Session, bytes: Uint8Array, o
   invariant(session.clientFinAt === null, "a client sends nothing after its fin");
   if (session.isGone || bytes.length === 0) return;
   session.kept.push(bytes);
-  session.keptBytes += bytes.length;
+  session.bufferedBytes += bytes.length;
   sendBytes(vm, session, session.received, bytes, out);
   session.received += bytes.length;
-  if (session.keptBytes > CLIENT_WINDOW && !session.isPaused) {
+  if (session.bufferedBytes > CLIENT_WINDOW && !session.isPaused) {
     session.isPaused = true;
     out.push({ kind: "pause-client", session: session.id });
   }
@@ -61,13 +63,16 @@ export function onClientFin(vm: VmState, session: Session, out: Out): void {
   send(vm, session, { position: session.clientFinAt, what: "fin", bytes: EMPTY }, out);
 }
 
-/** Notifies the followed host now, or as soon as a host announces the same boot. */
-export function loseClient(state: SwitchState, vm: VmState, session: Session, out: Out): void {
+/**
+ * The client's connection broke. Drops its buffer and resets the session at the followed host, now
+ * or as soon as a host announces the same boot.
+ */
+export function onClientLost(state: SwitchState, vm: VmState, session: Session, out: Out): void {
   if (session.isGone) return;
   session.isGone = true;
   vm.taken.delete(session.id);
   session.kept = [];
-  session.keptBytes = 0;
+  session.bufferedBytes = 0;
   sendSessionGone(state, vm, session, out);
 }
 
@@ -92,9 +97,9 @@ export function onReceiveAck(
     return void out.push({ kind: "mark", mark: "switch-rack-beyond" });
   }
   if (frame.position <= session.freed) return;
-  dropKept(session, frame.position);
+  dropBuffered(session, frame.position);
   session.freed = frame.position;
-  if (session.isPaused && session.keptBytes <= CLIENT_WINDOW / 2) {
+  if (session.isPaused && session.bufferedBytes <= CLIENT_WINDOW / 2) {
     session.isPaused = false;
     out.push({ kind: "resume-client", session: session.id });
   }
@@ -102,7 +107,7 @@ export function onReceiveAck(
 }
 
 /** Retransmits everything not yet freed to the currently followed host. */
-export function sendKept(state: SwitchState, vm: VmState, session: Session, out: Out): void {
+export function retransmit(state: SwitchState, vm: VmState, session: Session, out: Out): void {
   if (session.isGone) {
     sendSessionGone(state, vm, session, out);
     return;
@@ -130,18 +135,18 @@ export function forgetIfDone(state: SwitchState, vm: VmState, session: Session):
 
 const EMPTY = new Uint8Array(0);
 
-interface Piece {
+interface StreamEvent {
   readonly position: Position;
   readonly what: "open" | "data" | "fin" | "reset";
   readonly bytes: Uint8Array;
 }
 
-function send(vm: VmState, session: Session, piece: Piece, out: Out): void {
+function send(vm: VmState, session: Session, event: StreamEvent, out: Out): void {
   const { followed } = vm;
   if (followed === null || followed.path === null) return;
   const { announcement, route, path } = followed;
   const { vmBoot } = announcement;
-  const { position, what, bytes } = piece;
+  const { position, what, bytes } = event;
   const { id } = session;
   sendHost(
     path,
@@ -169,16 +174,16 @@ function sendSessionGone(state: SwitchState, vm: VmState, session: Session, out:
   forgetSession(state, vm, session);
 }
 
-/** Drops kept bytes below `position`. */
-function dropKept(session: Session, position: Position): void {
-  let excess = Math.min(position - Math.max(session.freed, 1), session.keptBytes);
+/** Drops buffered bytes below `position`. */
+function dropBuffered(session: Session, position: Position): void {
+  let excess = Math.min(position - Math.max(session.freed, 1), session.bufferedBytes);
   while (excess > 0) {
     const first = session.kept[0];
     invariant(first !== undefined, "kept bytes are counted");
     const dropped = Math.min(excess, first.length);
     if (dropped === first.length) session.kept.shift();
     else session.kept[0] = first.subarray(dropped);
-    session.keptBytes -= dropped;
+    session.bufferedBytes -= dropped;
     excess -= dropped;
   }
 }

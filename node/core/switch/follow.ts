@@ -9,7 +9,7 @@ import {
   sameGeneration,
   type VmBoot,
 } from "../identity.ts";
-import { sendKept } from "./client-stream.ts";
+import { retransmit } from "./client-stream.ts";
 import type { LossReason } from "./contract.ts";
 import type { Announcement, ToSwitch } from "./frames.ts";
 import { isUsable, pathsTo, sendTrunk } from "./paths.ts";
@@ -222,7 +222,7 @@ function startRoute(
   sendPositions(state, vm, out);
   for (const session of [...vm.sessions.values()]) {
     noteAsked(state, session);
-    sendKept(state, vm, session, out);
+    retransmit(state, vm, session, out);
   }
 }
 

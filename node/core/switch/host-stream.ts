@@ -6,7 +6,7 @@
  */
 import { sameBoot } from "../identity.ts";
 import { LAST_POSITION, type Position } from "../machine/entry.ts";
-import { forgetIfDone, loseClient } from "./client-stream.ts";
+import { forgetIfDone, onClientLost } from "./client-stream.ts";
 import { COMPARE_WINDOW, GAP_AGAIN_US, PENDING_OUTPUT_MAX } from "./contract.ts";
 import { isOtherSide } from "./follow.ts";
 import {
@@ -190,7 +190,7 @@ function giveUpIfStuck(state: SwitchState, vm: VmState, session: Session, out: O
   if (session.written - session.delivered <= PENDING_OUTPUT_MAX) return;
   out.push({ kind: "mark", mark: "switch-client-stuck" });
   out.push({ kind: "reset-client", session: session.id });
-  loseClient(state, vm, session, out);
+  onClientLost(state, vm, session, out);
 }
 
 function remember(session: Session, bytes: Uint8Array): void {

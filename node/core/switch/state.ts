@@ -9,7 +9,7 @@ export interface Session {
   readonly vm: VmId;
   /** Client → VM. Bytes from `max(freed, 1)` to `received`, without the fin. */
   kept: Uint8Array[];
-  keptBytes: number;
+  bufferedBytes: number;
   freed: Position;
   received: Position;
   clientFinAt: Position | null;
@@ -127,7 +127,7 @@ export function newSession(id: SessionId, vm: VmId): Session {
     id,
     vm,
     kept: [],
-    keptBytes: 0,
+    bufferedBytes: 0,
     freed: 0,
     received: 1,
     clientFinAt: null,

@@ -1,6 +1,6 @@
 import { unreachable } from "../invariant.ts";
 import type { SessionId } from "../machine/entry.ts";
-import { acceptClient, loseClient, onClientData, onClientFin } from "./client-stream.ts";
+import { acceptClient, onClientLost, onClientData, onClientFin } from "./client-stream.ts";
 import {
   REPORT_EVERY_US,
   type SwitchConfig,
@@ -69,7 +69,7 @@ export function stepSwitch(state: SwitchState, event: SwitchEvent): readonly Swi
       withSession(state, event.session, (vm, session) => onClientFin(vm, session, out));
       break;
     case "client-gone":
-      withSession(state, event.session, (vm, session) => loseClient(state, vm, session, out));
+      withSession(state, event.session, (vm, session) => onClientLost(state, vm, session, out));
       break;
     case "client-drained":
       withSession(state, event.session, (vm, session) =>

@@ -1,4 +1,8 @@
-/** Turns client bytes, receipts and timers into entries of the VM's input log. */
+/**
+ * Builds the VM's input log. Everything nondeterministic reaches the guest as a log entry: client
+ * bytes, timer ticks, random seeds, the wall clock, and receipts. A receipt says how much of the
+ * guest's output a client's socket has accepted, so that the machine can free it.
+ */
 
 import type { Entry, EntryPayload, Segment } from "../machine/entry.ts";
 import { BLOCK_SIZE, type Milliseconds } from "../units.ts";
@@ -6,15 +10,16 @@ import { noteVm, type VmHost } from "./host.ts";
 import { isReceived } from "./sessions.ts";
 import { drawSeed, type Vm } from "./state.ts";
 
-/**
- * Client bytes in one batch, at most: 64 blocks, so that a batch's log writes fit into one round.
- */
+/** Limits a batch's client bytes, so that the guest's writes for it fit into one disk commit. */
 const BATCH_MAX = 64 * BLOCK_SIZE;
 
-/** How long a client's receipt may wait for an input to ride with. Unit: milliseconds. */
-const RECEIPT_WAIT = 50;
+/** How long a receipt waits to be batched with client input before it is logged by itself. */
+const RECEIPT_WAIT: Milliseconds = 50;
 
-/** NTP polls at most this often (RFC 5905, MINPOLL), so a host's clock learns nothing sooner. */
+/**
+ * The shortest interval between wall clock entries. NTP corrects a host's clock no more often
+ * (RFC 5905, MINPOLL).
+ */
 const WALL_EVERY: Milliseconds = 16_000;
 
 /** Takes the next batch of input. The first batch boots the guest. */
@@ -22,6 +27,7 @@ export function nextInput(host: VmHost, vm: Vm): readonly EntryPayload[] {
   return vm.last === 0 ? [bootPayload(vm), wallPayload(host, vm)] : takeInput(host, vm);
 }
 
+/** Numbers and timestamps the payloads, and records when each was accepted. */
 export function appendEntries(
   host: VmHost,
   vm: Vm,
@@ -67,6 +73,7 @@ function bootPayload(vm: Vm): EntryPayload {
   return { kind: "boot", vmBoot: vm.vmBoot, seed: vm.seed };
 }
 
+/** Drains the inbox up to `BATCH_MAX`, skips retransmissions, and adds the entries that are due. */
 function takeInput(host: VmHost, vm: Vm): EntryPayload[] {
   const payloads: EntryPayload[] = [];
   let segments: Segment[] = [];
@@ -91,7 +98,7 @@ function takeInput(host: VmHost, vm: Vm): EntryPayload[] {
   }
   endInput();
   vm.inbox = vm.inbox.slice(count);
-  payloads.unshift(...receipts(host, vm, payloads.length > 0));
+  payloads.unshift(...takeReceipts(host, vm, payloads.length > 0));
   payloads.push(...timerTick(host, vm));
   if (vm.injected.length > 0) payloads.push(...vm.injected.splice(0));
   if (payloads.length === 0) return payloads;
@@ -101,8 +108,8 @@ function takeInput(host: VmHost, vm: Vm): EntryPayload[] {
   return isWallDue ? [wallPayload(host, vm), ...payloads] : payloads;
 }
 
-function receipts(host: VmHost, vm: Vm, isRiding: boolean): EntryPayload[] {
-  const isDue = vm.takenSince !== null && (isRiding || host.now - vm.takenSince >= RECEIPT_WAIT);
+function takeReceipts(host: VmHost, vm: Vm, hasInput: boolean): EntryPayload[] {
+  const isDue = vm.takenSince !== null && (hasInput || host.now - vm.takenSince >= RECEIPT_WAIT);
   if (!isDue) return [];
   const payloads = [...vm.taken].map(
     ([session, position]): EntryPayload => ({ kind: "sent-through", session, position }),

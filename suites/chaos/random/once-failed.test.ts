@@ -1,6 +1,4 @@
-/**
- * Goal: plans that once failed pass. Method: they are kept as data, and run in simulated time, in this process.
- */
+/** Regression test: plans that once failed are run again in the simulator. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -8,7 +6,10 @@ import * as v from "valibot";
 import { parsePlan } from "../../../chaos/plan/plan.ts";
 import { passes } from "../passes.ts";
 
-/** Plans that once failed, and why that was possible. Kept as data: what random plans draw from now on leaves them as they are. */
+/**
+ * Each plan, with the bug that it found. They are stored, so that changes to the plan generator do
+ * not alter them.
+ */
 const ONCE_FAILED = readFileSync(
   join(process.cwd(), "suites/chaos/random/once-failed.ndjson"),
   "utf8",

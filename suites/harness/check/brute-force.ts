@@ -57,7 +57,7 @@ function isValid(order: readonly Call[]): boolean {
       register = null;
       list = [];
     }
-    // A read without an end returned nothing to anybody.
+    // A read that never completed constrains nothing.
     if (end === Number.POSITIVE_INFINITY) continue;
     if (f === "read" && result !== resultOf(f, register)) return false;
     if (f === "list" && result !== resultOf(f, list)) return false;

@@ -1,6 +1,7 @@
 /**
- * Goal: each checker rejects a history that breaks its promise, accepts one that keeps it, and says unknown where it saw too little.
- * Method: stored histories and events with recognisable numbers; the recovery figures are worked out by hand in the comments.
+ * Each checker rejects a history that breaks its guarantee, accepts one that keeps it, and returns
+ * unknown if it saw too little. The histories and events are stored files; the comments derive the
+ * expected recovery figures.
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
@@ -88,7 +89,7 @@ await t.test("recovery gives stored runs the verdict in their name", (t) => {
     const { check } = checkRecovery(record, { convergedAt: 60_000 });
     t.equal(check.verdict, expected, `${title}: ${check.why}`);
     const isForgiven = checkRecovery(record, { convergedAt: 60_000, isServiceOwed: false }).check;
-    t.not(isForgiven.verdict, "fail", `${title}: nothing is owed outside the budget`);
+    t.not(isForgiven.verdict, "fail", `${title}: nothing is required outside the budget`);
   }
   t.end();
 });
@@ -132,7 +133,7 @@ function servedProbe(site: string, endUs: number): readonly HistoryLine[] {
   return lines;
 }
 
-await t.test("each site with a probe has an interruption of its own", (t) => {
+await t.test("each site with a probe has its own downtime", (t) => {
   const { lines } = readHistory(storedPath("recovery/kill-active.history.ndjson"));
   const first = lines.map((line) => (line.type === "invoke" ? { ...line, site: "s1" } : line));
   const both = [...first, ...servedProbe("s2", 310_000)];
@@ -152,16 +153,16 @@ await t.test("each site with a probe has an interruption of its own", (t) => {
     { lines: none, operations: operationsOf(none), events },
     { convergedAt: 305_000 },
   );
-  t.equal(unserved.check.verdict, "fail", "one site served does not serve the other");
+  t.equal(unserved.check.verdict, "fail", "service at one site does not count for the other");
   t.end();
 });
 
-await t.test("redundancy is back when the second host says duplex again", (t) => {
+await t.test("redundancy is restored when the second host reports duplex", (t) => {
   t.equal(recoveryOf("return", 700_000).recovery[0]?.redundantMs, 600);
   t.end();
 });
 
-await t.test("a pair that only the teardown ended was redundant all the time", (t) => {
+await t.test("a pair that lasted until the teardown was always redundant", (t) => {
   const duplex = (at: number, host: string): RunEvent => ({
     ...{ at, source: `host ${host}`, what: "state", derived: "duplex" },
   });
@@ -173,21 +174,21 @@ await t.test("a pair that only the teardown ended was redundant all the time", (
   const fault = { fault: "hang", target: "a", at: 10 };
   const after = (said: typeof events): number | null => redundantAfter(fault, toldOfRecovery(said));
   t.equal(after(events), 0);
-  t.equal(after(events.toSpliced(2, 1)), null, "before it an end is a loss");
+  t.equal(after(events.toSpliced(2, 1)), null, "an exit before the teardown is a loss of redundancy");
   t.end();
 });
 
 await t.test(
-  "a silence that lasts to the end of the window is no interruption but a missing service",
+  "an outage that lasts to the end of the window counts as no recovery",
   (t) => {
     const { check, recovery } = recoveryOf("kill-active", 200_000);
     t.match(recovery[0], { interruptionMs: null, measuredMs: null, resolutionMs: null });
-    t.equal(check.verdict, "fail", "a service that is owed and does not come back is a failure");
+    t.equal(check.verdict, "fail", "required service that does not return is a failure");
     t.end();
   },
 );
 
-await t.test("a second silence that nobody saw end makes the recovery unknown", (t) => {
+await t.test("a second outage with no observed end makes the recovery unknown", (t) => {
   const { lines } = readHistory(storedPath("recovery/kill-active.history.ndjson"));
   // The last acknowledgement came at 300 ms.
   const unanswered = Array.from({ length: 100 }, (_, slot): HistoryLine => {
@@ -209,7 +210,7 @@ await t.test("a second silence that nobody saw end makes the recovery unknown", 
   t.end();
 });
 
-await t.test("a client that was late makes the interruption unknown, not the verdict", (t) => {
+await t.test("a late client makes the downtime unknown, but not the verdict", (t) => {
   const { lines } = readHistory(storedPath("recovery/kill-active.history.ndjson"));
   const lag: HistoryLine = { type: "lag", at: 250_000, lagUs: 26_000 };
   const events = readEvents(storedPath("recovery/kill-active.events.ndjson")).lines;
@@ -241,7 +242,7 @@ await t.test("invariants gives stored events the verdict in their name", (t) => 
   t.end();
 });
 
-await t.test("a broken rule fails by event and by exit status", (t) => {
+await t.test("an invariant violation fails, whether an event or an exit status shows it", (t) => {
   const violation = {
     at: 5,
     source: "invariant",
@@ -257,7 +258,7 @@ await t.test("a broken rule fails by event and by exit status", (t) => {
   t.end();
 });
 
-await t.test("the worst check decides, and no check decides nothing", (t) => {
+await t.test("the worst check decides, and zero checks give no verdict", (t) => {
   const check = (verdict: CheckResult["verdict"]): CheckResult => ({ name: "n", verdict, why: "" });
   t.equal(composeVerdict([]), "unknown");
   t.equal(composeVerdict([check("pass"), check("pass")]), "pass");
@@ -276,7 +277,7 @@ await t.test("percentiles are nearest-rank", (t) => {
   t.end();
 });
 
-await t.test("an operation without an end counts as one that may have happened", (t) => {
+await t.test("an operation that never completed is indeterminate", (t) => {
   const { lines } = readHistory(storedPath("linearizability/good-unfinished.ndjson"));
   t.same(countOperations(operationsOf(lines)), { ok: 2, fail: 0, info: 2 });
   t.end();

@@ -1,4 +1,7 @@
-/** Goal: the copy, or the machine, that an operator chose is the one that stays. Method: records made by hand, each with its lawful neighbour. */
+/**
+ * The copy or machine that an operator chose must be the one that survives. Each test builds a
+ * record by hand, with a correct variant as its control.
+ */
 import t from "tap";
 import { checkChoices } from "../../../harness/check/pair/choices.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
@@ -10,7 +13,7 @@ const page = (at: number, host: string, right: string, gen: string, n: number): 
   ...{ right, gen, n, why: "t" },
 });
 
-await t.test("the copy that an operator chose is given up", (t) => {
+await t.test("discarding the copy that an operator chose fails", (t) => {
   const judged = (keep: string) => {
     const word = {
       at: 340_000,
@@ -27,7 +30,7 @@ await t.test("the copy that an operator chose is given up", (t) => {
   t.end();
 });
 
-await t.test("the machine that an operator chose is dropped", (t) => {
+await t.test("dropping the machine that an operator chose fails", (t) => {
   const judged = (keep: string) => {
     const still = (host: string): RunEvent => ({
       at: 1_000,
@@ -50,7 +53,7 @@ await t.test("the machine that an operator chose is dropped", (t) => {
   t.end();
 });
 
-await t.test("the machine that was chosen had not heard yet that both differ", (t) => {
+await t.test("the chosen machine may learn of the mismatch after the command", (t) => {
   const still = (at: number, host: string, derived: string): RunEvent => {
     return { at, source: `host ${host}`, what: "state", derived };
   };
@@ -70,7 +73,7 @@ await t.test("the machine that was chosen had not heard yet that both differ", (
 });
 
 await t.test(
-  "a host that ended before its disk said that it stands still does not know it",
+  "a host that died before it persisted its halt is not bound by it",
   (t) => {
     const judged = (isNoted: boolean) => {
       const still = { at: 1_000, source: "host b", what: "state", derived: "stopped" } as const;

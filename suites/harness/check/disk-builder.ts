@@ -1,5 +1,5 @@
 /**
- * Disks made byte by byte from docs/internals/protocol/disk-format.md. Shares no code with the
+ * Builds disks byte by byte from docs/internals/protocol/disk-format.md. Shares no code with the
  * reader.
  */
 import { crc32 } from "node:zlib";

@@ -1,4 +1,7 @@
-/** Histories of an imagined store that is correct: every operation takes effect at one instant between its begin and its end. */
+/**
+ * Histories of a correct store: every operation takes effect at one instant between its invocation
+ * and its completion.
+ */
 import type { HistoryLine } from "../../../harness/record/types.ts";
 
 export interface HistoryPlan {
@@ -7,9 +10,9 @@ export interface HistoryPlan {
   readonly operations: number;
   readonly clients: number;
   readonly kind: "register" | "list";
-  /** Share of operations whose end is never learnt. */
+  /** The share of operations that are indeterminate. */
   readonly infoShare: number;
-  /** Values are drawn from so many; 0: every value is new. */
+  /** The number of distinct values; 0 makes every value unique. */
   readonly values: number;
   /** Share of deletes. */
   readonly deleteShare: number;
@@ -43,7 +46,7 @@ interface Planned {
   readonly isInfo: boolean;
 }
 
-/** Of a cas that found another value. */
+/** The result of a cas that found another value. */
 const REFUSED = Symbol("refused");
 
 export function generateHistory(plan: HistoryPlan): readonly HistoryLine[] {
@@ -79,7 +82,7 @@ export function generateHistory(plan: HistoryPlan): readonly HistoryLine[] {
 function planOperations(plan: HistoryPlan, draw: Draw): readonly Planned[] {
   const planned: Planned[] = [];
   const clocks = Array.from({ length: plan.clients }, () => Math.floor(draw() * 1_000));
-  // An `info` ends its process: its client goes on under a number of its own.
+  // An `info` ends its process, so the client continues under a new process number.
   const processes = Array.from({ length: plan.clients }, (_, client) => client);
   let fresh = plan.clients;
   for (let op = 0; op < plan.operations; op += 1) {

@@ -1,6 +1,7 @@
 /**
- * Goal: the linearizability checker never accepts what has no order, never rejects what has one.
- * Method: stored histories; brute force by the definition on random small ones; generated long ones of a correct store.
+ * The linearizability checker accepts exactly the histories that have a valid order. It is tested
+ * on stored histories, against brute force on small random ones, and on long ones from a correct
+ * store.
  */
 import t from "tap";
 import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
@@ -57,7 +58,7 @@ await t.test("brute force agrees on 20,000 small histories", (t) => {
       if (verdict !== isRight) wrong.push(`${name}, seed ${seed}: ${verdict}`);
     }
   }
-  t.same(wrong, [], "no history is judged otherwise, none is undecided");
+  t.same(wrong, [], "every history gets the same verdict, and none is unknown");
   t.ok(seen.pass > count / 2 && seen.fail > count / 2, "both verdicts are common");
   for (const [what, n] of Object.entries(holds)) t.ok(n > count / 4, `${what} is common`);
   t.comment(`pass ${seen.pass}, fail ${seen.fail}; with ${JSON.stringify(holds)}`);
@@ -86,7 +87,7 @@ await t.test("100 keys of 1,000 operations by 10 clients pass", (t) => {
   t.end();
 });
 
-await t.test("2,000 operations on one key with 1 % unknown ends never fail", (t) => {
+await t.test("2,000 operations on one key, 1 % of them indeterminate, never fail", (t) => {
   const plans = [1, 2, 3].flatMap((seed): readonly HistoryPlan[] => [
     { ...ONE_KEY, seed },
     { ...ONE_KEY, seed, values: 10 },

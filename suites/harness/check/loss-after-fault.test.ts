@@ -1,6 +1,6 @@
 /**
- * Goal: how far back a loss reaches is told also of what was acknowledged after the last fault.
- * Method: a write every 100 ms, of which those in a window are gone when they are read back.
+ * The reported age of a loss also covers writes acknowledged after the last fault. The history has
+ * a write every 100 ms, and those in one window are missing at the read-back.
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
@@ -29,12 +29,12 @@ function reachOf(lost: { readonly from: number; readonly to: number }): number |
   return checkDurability(operationsOf(lines), [KILL]).lost.oldestMs;
 }
 
-await t.test("writes lost before the fault reach back from it", (t) => {
+await t.test("the age of writes lost before the fault is measured from it", (t) => {
   t.equal(reachOf({ from: 800_000, to: 1_000_000 }), 199);
   t.end();
 });
 
-await t.test("a loss of what came seconds after the fault is none of 0 ms", (t) => {
+await t.test("a loss of writes made seconds after the fault is not reported as 0 ms", (t) => {
   t.equal(reachOf({ from: 1_500_000, to: 5_600_000 }), 4_000);
   t.end();
 });

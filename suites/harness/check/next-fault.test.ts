@@ -1,6 +1,7 @@
 /**
- * Goal: an interruption is charged to the fault that caused it, and not to the one before as well.
- * Method: the probe's timetable, every 2 ms and answered after 0.3 ms, silent for 230 ms from the second of two faults on.
+ * Downtime is attributed to the fault that caused it, and not also to the previous one. The probe
+ * writes every 2 ms with a latency of 0.3 ms, and gets no reply for 230 ms after the second of two
+ * faults.
  */
 import t from "tap";
 import { operationsOf } from "../../../harness/check/operations.ts";
@@ -49,7 +50,7 @@ function recoveryOf(
   return checkRecovery(record, { convergedAt: END - 10_000 }).recovery;
 }
 
-await t.test("a fault that interrupts nothing is not charged with the next one's", (t) => {
+await t.test("a harmless fault is not charged with the next fault's downtime", (t) => {
   const events = [fault("delay-link", 1_000_000), fault("kill-host", 3_001_000)];
   const recovery = recoveryOf(events, { from: 3_001_000, to: 3_231_000 });
   t.match(recovery, [
@@ -69,7 +70,7 @@ await t.test("a service that never returns is charged to the fault that ended it
   t.end();
 });
 
-await t.test("a silence that two faults share is charged to both", (t) => {
+await t.test("an outage that two faults share is charged to both", (t) => {
   for (const second of [1_001_000, 1_003_000, 1_100_000]) {
     const events = [fault("kill-host", 1_001_000), fault("cut-link", second)];
     const recovery = recoveryOf(events, { from: 1_001_000, to: 1_231_000 });

@@ -1,6 +1,6 @@
 /**
- * Goal: an interruption is what a client waits for, also where other clients are served meanwhile.
- * Method: the probe's timetable over four connections, one of which stands still for a while; the others are answered after 0.3 ms.
+ * Downtime is the time that one client waits, even while other clients are served. The probe uses
+ * four connections: one stalls for a while, and the others get replies after 0.3 ms.
  */
 import t from "tap";
 import { operationsOf } from "../../../harness/check/operations.ts";
@@ -14,7 +14,7 @@ const KILL: RunEvent = {
 };
 const GIVEN_UP_AFTER = 2_000_000;
 
-/** One connection of four says nothing from `from` to `to`. */
+/** One of the four connections gets no reply from `from` to `to`. */
 interface Stall {
   readonly from: number;
   readonly to: number;
@@ -59,33 +59,33 @@ function recoveryOf(
   return checkRecovery(record, { convergedAt: END - 10_000 });
 }
 
-await t.test("a session that stands still is interrupted for as long", (t) => {
+await t.test("a stalled session counts as downtime for as long as it stalls", (t) => {
   const { check, recovery } = recoveryOf({ from: 1_000_000, to: 2_500_000 });
   t.equal(check.verdict, "pass", check.why);
   t.match(recovery, [{ interruptionMs: 1_499.7, resolutionMs: 2, otherGaps: [] }]);
   t.end();
 });
 
-await t.test("a client that gives up each of its writes waits on", (t) => {
+await t.test("a client whose writes all time out is still waiting", (t) => {
   const { recovery } = recoveryOf({ from: 1_000_000, to: 4_800_000 });
   t.ok((recovery[0]?.measuredMs ?? 0) > 3_700, `${recovery[0]?.measuredMs} ms of 3,800`);
   t.end();
 });
 
-await t.test("a session that is silent as the window ends makes its recovery unknown", (t) => {
+await t.test("a session that is still stalled at the end makes its recovery unknown", (t) => {
   const { check, recovery } = recoveryOf({ from: 5_000_000, to: END + 10_000 });
   t.equal(check.verdict, "unknown", check.why);
   t.match(recovery, [{ interruptionMs: null, silentMs: 989.7 }]);
   t.end();
 });
 
-await t.test("what an answer takes between hosts far apart is no interruption", (t) => {
+await t.test("the write latency between distant hosts is not downtime", (t) => {
   const { recovery } = recoveryOf({ from: 0, to: 0 }, () => 40_000);
   t.match(recovery, [{ interruptionMs: 2 }]);
   t.end();
 });
 
-await t.test("nor is it where the VM went there before the fault", (t) => {
+await t.test("nor is it if the VM moved there before the fault", (t) => {
   const { check, recovery } = recoveryOf({ from: 0, to: 0 }, (at) => (at < 700_000 ? 300 : 90_000));
   t.equal(check.verdict, "pass", check.why);
   t.match(recovery, [{ interruptionMs: 2 }]);

@@ -1,8 +1,8 @@
-/** Small histories on one key, right and wrong ones about equally often. */
+/** Small histories on one key, about half of them linearizable. */
 import type { HistoryLine } from "../../../harness/record/types.ts";
 import { drawsFrom, generateHistory, timeOf } from "./generated-history.ts";
 
-/** Operations, spans and results drawn at random. */
+/** Random operations, intervals and results. */
 export function smallHistory(seed: number): readonly HistoryLine[] {
   const draw = drawsFrom(seed);
   const below = (count: number): number => Math.floor(draw() * count);
@@ -47,7 +47,10 @@ export function smallHistory(seed: number): readonly HistoryLine[] {
   );
 }
 
-/** A history of a correct store, in more than half of the cases with one result in the place of another: a mistake that is hard to see. */
+/**
+ * A history of a correct store. In more than half of the cases one result is replaced by another,
+ * which is hard to detect.
+ */
 export function nearlyRightHistory(seed: number): readonly HistoryLine[] {
   const draw = drawsFrom(seed);
   const isList = draw() < 0.4;

@@ -1,25 +1,26 @@
 /**
- * Records of a pair that parted at 100 ms: host a goes on at 100 ms, host b at 110 ms, each followed by its site's switch; the hosts meet again at
- * 300 ms; everything is read back on both sides from 400 ms on. What goes wrong is told.
+ * Records of a split brain. Host a goes standalone at 100 ms and host b at 110 ms, and each site's
+ * switch follows its own host. The hosts reconnect at 300 ms, and both sides are read back from 400
+ * ms. The options introduce faults.
  */
 import type { HistoryLine, RunEvent } from "../../../harness/record/types.ts";
 
 export interface SplitWrongs {
-  /** Only one host goes on alone. */
+  /** Only one host goes standalone. */
   readonly isWhole?: boolean;
-  /** This host says nothing of the split. */
+  /** This host does not report the split brain. */
   readonly mute?: "a" | "b";
   /** Value that is read back on side b for a key that only side b wrote. */
   readonly onB?: string;
-  /** Value that is read back on side a for a key that was written before the pair parted. */
+  /** The value read back on side a for a key that was written before the split. */
   readonly before?: string;
-  /** Side b is asked for nothing after the pair parted. */
+  /** Side b gets no requests after the split. */
   readonly isIdle?: boolean;
-  /** Host b takes in input under the old generation after host a went on alone. */
+  /** Host b accepts input under the old generation after host a went standalone. */
   readonly isLate?: boolean;
-  /** Host b gives its side up at this instant. Unit: microseconds. */
+  /** When host b discards its side, in microseconds. */
   readonly resolvedAt?: number;
-  /** Side a is made whole 20 ms later, after another write to the key `old` by its own clients. */
+  /** Side a resyncs its peer 20 ms later, after its clients have written the key `old` again. */
   readonly isWritten?: boolean;
 }
 
@@ -109,12 +110,12 @@ export function splitHistory(wrongs: SplitWrongs = {}): readonly HistoryLine[] {
   const read = (value: string | null, key: string) => ({ f: "read", key, value }) as const;
   const look = (value: string | null, key: string) =>
     ({ f: "read", key, value, role: "readback" }) as const;
-  // Before: one history, whichever address was used.
+  // Before the split there is one history, whichever address was used.
   ask("s1", [50_000, 51_000], write("1", "old"));
   ask("s2", [52_000, 53_000], read("1", "old"));
-  // Under way when the pair parts: done on a's side, and it has reached b's disk.
+  // In flight at the split: completed on a's side, and also on b's disk.
   ask("s1", [99_000, 101_000], write("1", "half"));
-  // Sent to a by way of b's switch, and never answered.
+  // Sent to a through b's switch, and never answered.
   ask("s2", [120_000, null], write("1", "lost"));
   // Afterwards: both sides write the same key, and each reads its own.
   ask("s1", [200_000, 201_000], write("a", "both"));
@@ -133,7 +134,7 @@ export function splitHistory(wrongs: SplitWrongs = {}): readonly HistoryLine[] {
   ask("s1", [404_000, 405_000], look("a", "both"));
   ask("s1", [406_000, 407_000], look("2", "onA"));
   ask("s1", [408_000, 409_000], look(null, "onB"));
-  // A host that gave its side up before that holds the other side's copy.
+  // A host that has discarded its side by then holds the other side's copy.
   const isJoined = wrongs.resolvedAt !== undefined;
   ask("s2", [400_000, 401_000], look(isJoined ? old : "1", "old"));
   ask("s2", [402_000, 403_000], look("1", "half"));

@@ -1,6 +1,7 @@
 /**
- * Goal: an expected split brain is found, told and counted, each of its sides is judged by what its own clients saw, and nothing of that
- * excuses a run in which none is expected. Method: a constructed record of two sides, with one thing wrong at a time.
+ * An expected split brain is detected, reported and counted, and each side is checked against what
+ * its own clients saw. An unexpected one still fails. The tests build a record of two sides, with
+ * one fault at a time.
  */
 import t from "tap";
 import { auditFields, auditOf } from "../../../harness/check/disk/audit-event.ts";
@@ -39,7 +40,7 @@ const auditFound = (left: DiskBytes, right: DiskBytes) => {
   const guarded = guardChecker("divergence", () =>
     auditDisks(left, right, { isSplitExpected: true }),
   );
-  // By way of the event, as in a run.
+  // Pass it through the event, as a run does.
   const event = { at: 1, source: "harness", what: "audit", ...auditFields(guarded) } as const;
   const written: RunEvent = { ...event };
   return auditOf(written);
@@ -60,7 +61,7 @@ function judge(
   return { ...checkSplitBrain({ split, sides, events, audit }), sides };
 }
 
-await t.test("a split brain that both hosts tell of passes, and is counted on each side", (t) => {
+await t.test("a split brain that both hosts report passes, and is counted on each side", (t) => {
   const { check, splitBrain } = judge({});
   t.equal(check.verdict, "pass", check.why);
   t.same(splitBrain, {
@@ -77,14 +78,14 @@ await t.test("a split brain that both hosts tell of passes, and is counted on ea
   t.end();
 });
 
-await t.test("without a split brain, or a host that tells of it, the check fails", (t) => {
+await t.test("the check fails without a split brain, or if a host does not report it", (t) => {
   t.match(judge({ isWhole: true }), { check: { verdict: "fail", why: /none/ }, splitBrain: null });
   const mute = judge({ mute: "b" }).check;
   t.match(mute, { verdict: "fail", why: /not reported: state split-brain by b, alert .* by b/ });
   t.end();
 });
 
-await t.test("disks that do not show both sides fail the check, unread ones leave it open", (t) => {
+await t.test("disks that lack a side fail the check; unread disks make it unknown", (t) => {
   const equal = auditFound(DISKS.a, bytesOf({ host: "b", ...sole, written: { 0: 1, 3: 7 } })).found;
   t.match(judge({}, equal).check, { verdict: "fail", why: /the disks do not show both sides/ });
   t.match(judge({}, null).check, { verdict: "unknown", why: /not compared/ });
@@ -95,18 +96,18 @@ await t.test("disks that do not show both sides fail the check, unread ones leav
   t.end();
 });
 
-await t.test("a side that was given up is counted by what it had acknowledged", (t) => {
+await t.test("a discarded side is counted by the writes that it acknowledged", (t) => {
   const { check, splitBrain, sides } = judge({ resolvedAt: 350_000 }, null);
   t.match(check, { verdict: "pass", why: /reported by both, and resolved/ });
   t.match(splitBrain, { isResolved: true, sides: [{ acknowledged: 2 }, { acknowledged: 2 }] });
-  t.equal(durabilityBySide(sides, []).check.verdict, "pass", "what side b wrote is not owed");
+  t.equal(durabilityBySide(sides, []).check.verdict, "pass", "side b's writes are not required");
   const kept = judge({ resolvedAt: 350_000, isWritten: true }, null).sides;
   const whole = durabilityBySide(kept, []).check;
-  t.equal(whole.verdict, "pass", `the side that was kept owes what it wrote last: ${whole.why}`);
+  t.equal(whole.verdict, "pass", `the surviving side must keep its last write: ${whole.why}`);
   t.end();
 });
 
-await t.test("a host that gave its side up may serve the other side's history", (t) => {
+await t.test("a host that discarded its side may serve the other side's history", (t) => {
   const [a, b] = judge({ resolvedAt: 350_000 }).sides;
   // The switch of site b still follows host b, which holds the copy of a by then.
   t.ok(a?.operations.some(({ site, invokedAt }) => site === "s2" && invokedAt > 400_000));
@@ -121,9 +122,9 @@ await t.test("a host that gave its side up may serve the other side's history", 
 });
 
 await t.test(
-  "an answer that its client reads late is the old host's, unless the session went on",
+  "a reply read late belongs to the old host, unless its session survived",
   (t) => {
-    // Written at 300, read at 310: at 305 the operator gives side a up, and its switch follows b.
+    // Written at 300, read at 310. At 305 the operator discards side a, and its switch follows b.
     const acknowledgedBy = (
       then: readonly object[],
       { givenUpAt = null }: { readonly givenUpAt?: number | null } = {},
@@ -155,11 +156,11 @@ await t.test(
       { host: "b", boot: "A" },
     ];
     t.equal(acknowledgedBy([anew]), "a", "another boot: its sessions are new");
-    t.equal(acknowledgedBy([anew, anew]), "a", "which the switch says twice");
+    t.equal(acknowledgedBy([anew, anew]), "a", "also if the switch reports it twice");
     t.equal(acknowledgedBy([lost, goesOn]), "a", "the same boot, clients reset");
     t.equal(acknowledgedBy([goesOn, lost]), "a", "a moment after the switch followed b");
     t.equal(acknowledgedBy([goesOn]), "b", "from memory, in the same session");
-    t.equal(acknowledgedBy([], { givenUpAt: 305 }), "a", "its side was given up meanwhile");
+    t.equal(acknowledgedBy([], { givenUpAt: 305 }), "a", "its side was discarded meanwhile");
     t.end();
   },
 );
@@ -170,12 +171,12 @@ await t.test("each side is linearizable by itself, and both together are not", (
   t.equal(check.verdict, "pass", check.why);
   t.match(check.why, /side a: .*; side b: /);
   const whole = judgeLinearizability(operationsOf(splitHistory())).check;
-  t.equal(whole.verdict, "fail", "judged as one history the two sides contradict each other");
+  t.equal(whole.verdict, "fail", "checked as one history, the two sides contradict each other");
   t.equal(linearizabilityBySide(judge({ before: "0" }).sides).check.verdict, "fail");
   t.end();
 });
 
-await t.test("what was acknowledged before is owed by both sides, the rest by its own", (t) => {
+await t.test("both sides must keep earlier writes, and each its own later ones", (t) => {
   const { check, acknowledged, lost } = durabilityBySide(judge({}).sides, []);
   t.equal(check.verdict, "pass", check.why);
   t.equal(lost.acknowledged, 0);
@@ -215,15 +216,15 @@ await t.test("an acknowledged write is durable when its own side kept it", (t) =
 await t.test("each host may run under its own generation, and under no other", (t) => {
   const expected = { isSplitExpected: true };
   t.equal(checkOneRunner(splitEvents(), expected).check.verdict, "pass");
-  t.equal(checkOneRunner(splitEvents()).check.verdict, "fail", "where none is expected");
+  t.equal(checkOneRunner(splitEvents()).check.verdict, "fail", "if no split brain is expected");
   const late = checkOneRunner(splitEvents({ isLate: true }), expected).check;
   t.match(late, { verdict: "fail", why: /host b replied in generation 5/ });
   const resolved = splitEvents({ resolvedAt: 298_000 });
-  t.equal(checkOneRunner(resolved, expected).check.verdict, "pass", "they were alone at once");
+  t.equal(checkOneRunner(resolved, expected).check.verdict, "pass", "both were standalone at once");
   t.end();
 });
 
-await t.test("two hosts that were alone one after the other are no split brain", (t) => {
+await t.test("two hosts that were standalone in turn are not a split brain", (t) => {
   const isPageOfB = ({ source, what }: RunEvent): boolean => what === "page" && source === "host b";
   const events = splitEvents({ resolvedAt: 350_000 }).filter(isPageOfB);
   const later = {
@@ -239,7 +240,7 @@ await t.test("two hosts that were alone one after the other are no split brain",
   t.end();
 });
 
-await t.test("pages that both say sole fail the audit, unless a split brain is expected", (t) => {
+await t.test("two standalone pages fail the audit, unless a split brain is expected", (t) => {
   t.match(auditDisks(DISKS.a, DISKS.b), {
     check: { verdict: "fail", why: /split brain: .* differ in 4 blocks/ },
     divergence: { knownBlocks: 4, silentBlocks: 0, way: "two" },

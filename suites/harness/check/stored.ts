@@ -1,4 +1,7 @@
-/** Stored histories and events: `<folder>/<verdict>-<what it shows>.ndjson`, good ones pass, bad ones fail. */
+/**
+ * Stored histories and events, named `<folder>/<verdict>-<what it shows>.ndjson`. Good ones must
+ * pass and bad ones fail.
+ */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 

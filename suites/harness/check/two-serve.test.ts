@@ -1,4 +1,7 @@
-/** Goal: two hosts that serve at once do not pass, whatever rights they hold. Method: records made by hand, each with its lawful neighbour. */
+/**
+ * The one-runner check fails whenever two hosts serve at once, whatever rights they hold. The
+ * records are built by hand, most with a correct variant as a control.
+ */
 import t from "tap";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import type { EventStates } from "../../../harness/record/events.ts";
@@ -23,7 +26,7 @@ const outputs = (
   ...{ boot, gen, n, host, firstAtUs: first + 100, lastAtUs: last + 100, maxIntakeAtUs: last },
 });
 
-await t.test("two VMs serve at once under one joint generation", (t) => {
+await t.test("two VMs that serve at once in one generation fail", (t) => {
   const judged = (last: number) =>
     checkOneRunner([
       page(100, "a", "open", G5, 5),
@@ -33,12 +36,12 @@ await t.test("two VMs serve at once under one joint generation", (t) => {
       outputs("a", "x", [G5, 5], [2_000, last]),
       outputs("b", "y", [G5, 5], [21_000, 90_000]),
     ]).check;
-  t.equal(judged(19_000).verdict, "pass", "the VM was moved");
+  t.equal(judged(19_000).verdict, "pass", "a migration: a stopped before b began");
   t.equal(judged(80_000).verdict, "fail", judged(80_000).why);
   t.end();
 });
 
-await t.test("a host runs the VM beside the sole one that went on without a boot", (t) => {
+await t.test("a second VM beside a host that went standalone without a reboot fails", (t) => {
   const { check } = checkOneRunner([
     runs(1_000, "a", "x"),
     page(10_000, "a", "sole", G6, 6),
@@ -50,7 +53,7 @@ await t.test("a host runs the VM beside the sole one that went on without a boot
   t.end();
 });
 
-await t.test("a host serves on after it has passed the VM on", (t) => {
+await t.test("a host that keeps serving after it handed the VM over fails", (t) => {
   const judged = (again: number, last: number) =>
     checkOneRunner([
       page(100, "a", "open", G5, 5),
@@ -61,14 +64,15 @@ await t.test("a host serves on after it has passed the VM on", (t) => {
       outputs("a", "x", [G5, 5], [2_000, last]),
       outputs("b", "x", [G5, 5], [21_000, 50_000]),
     ]).check;
-  t.equal(judged(90_000, 19_000).verdict, "pass", "it left the VM alone");
+  t.equal(judged(90_000, 19_000).verdict, "pass", "a accepted no input after the handover");
   t.equal(judged(90_000, 60_000).verdict, "fail", judged(90_000, 60_000).why);
-  t.equal(judged(60_020, 60_000).verdict, "pass", "it took over, and repeats what its log holds");
+  t.equal(judged(60_020, 60_000).verdict, "pass", "a took the VM back, and released output from its log");
   t.end();
 });
 
-await t.test("a VM that was moved is in lockstep where it runs", (t) => {
-  // A-links blink: `a` claims, gives that up, and meets `b` again, which then releases what it took in meanwhile.
+await t.test("input accepted during the peer's claim is allowed only in lockstep", (t) => {
+  // The A-links drop briefly. `a` gets a grant, cancels its claim and reconnects. `b` then releases
+  // the output for input that it accepted in the meantime.
   const judged = (word: EventStates["lockstep"]) =>
     checkOneRunner([
       page(100, "a", "open", G5, 5),
@@ -83,11 +87,11 @@ await t.test("a VM that was moved is in lockstep where it runs", (t) => {
     ]).check;
   t.equal(judged("on").verdict, "pass", judged("on").why);
   t.equal(judged("took").verdict, "pass", judged("took").why);
-  t.equal(judged("off").verdict, "fail", "what left at Level 2 nobody else has");
+  t.equal(judged("off").verdict, "fail", "at Level 2, a has no log of that input");
   t.end();
 });
 
-await t.test("a side of a split serves on after it was given up", (t) => {
+await t.test("a side of a split brain that serves after it was discarded fails", (t) => {
   const judged = (intake: number) => {
     const late = outputs("b", "b", ["b".repeat(32), 6], [300_000, intake]);
     const events = [...splitEvents({ resolvedAt: 350_000 }), late];

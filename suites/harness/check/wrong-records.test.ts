@@ -1,6 +1,6 @@
 /**
- * Goal: a record of a wrong run does not pass, nor does one of a right run fail.
- * Method: records made by hand, each beside a lawful neighbour.
+ * Records of incorrect runs fail, and those of correct runs pass. Each is built by hand, with a
+ * correct variant as its control.
  */
 import t from "tap";
 import { checkChoices } from "../../../harness/check/pair/choices.ts";
@@ -16,7 +16,7 @@ const state = (at: number, host: string, derived: string): RunEvent => ({
   derived,
 });
 
-await t.test("a pair that was not redundant at the fault was not always so", (t) => {
+await t.test("a pair that was not redundant at the fault is not reported as always redundant", (t) => {
   const events = [
     ...[state(10, "a", "duplex"), state(10, "b", "duplex")],
     ...[state(1_000, "a", "joining"), state(1_000, "b", "joining")],
@@ -26,7 +26,7 @@ await t.test("a pair that was not redundant at the fault was not always so", (t)
   t.end();
 });
 
-await t.test("lines of different hosts need not be in the order of their times", (t) => {
+await t.test("events of different hosts may be recorded out of time order", (t) => {
   const sole: RunEvent = {
     ...{ at: 3_000, source: "host a", what: "page", right: "sole", gen: "6", n: 6, copy: "ahead" },
   };
@@ -47,12 +47,12 @@ await t.test("lines of different hosts need not be in the order of their times",
   t.match(
     checkChoices([stop, early, also, word, sole])[0],
     { verdict: "fail" },
-    "b is heard later",
+    "b's earlier event is recorded later",
   );
   t.end();
 });
 
-await t.test("a host that stands still goes on alone, and nobody was asked", (t) => {
+await t.test("a halted host that goes standalone without a command fails", (t) => {
   const stopped = [state(1_000, "a", "stopped"), state(1_000, "b", "stopped")];
   const page = { source: "host a", what: "page", gen: "6", n: 6 } as const;
   const alone = { ...page, at: 3_000, right: "sole", copy: "ahead" };
@@ -61,14 +61,14 @@ await t.test("a host that stands still goes on alone, and nobody was asked", (t)
   t.end();
 });
 
-await t.test("hosts settle a split brain by themselves", (t) => {
+await t.test("hosts that resolve a split brain without a command fail", (t) => {
   t.match(checkChoices(splitEvents({ resolvedAt: 350_000 })), [{ verdict: "fail" }]);
   t.same(checkChoices(splitEvents()), []);
   t.end();
 });
 
 await t.test(
-  "an old image that says sole is given up without a word, and lets one be kept",
+  "a stale standalone snapshot may be discarded without a command",
   (t) => {
     const page = (at: number, host: string, right: string, n: number): RunEvent => ({
       ...{ at, source: `host ${host}`, what: "page", right, gen: `${host}${n}`, n, copy: "ahead" },
@@ -88,7 +88,7 @@ await t.test(
   },
 );
 
-await t.test("a host that passed the running VM on goes on with it as well", (t) => {
+await t.test("a host that keeps running a VM that it handed over fails", (t) => {
   const judged = (last: number, lastOfOther = 8_000) => {
     const runs = (at: number, host: string): RunEvent => ({
       ...{ at, source: `host ${host}`, what: "vm", state: "announced", boot: "x", why: "runs" },
@@ -107,6 +107,6 @@ await t.test("a host that passed the running VM on goes on with it as well", (t)
   };
   t.equal(judged(1_900), "pass");
   t.equal(judged(7_000), "fail");
-  t.equal(judged(7_000, 1_900), "pass", "b was told late, and took nothing in");
+  t.equal(judged(7_000, 1_900), "pass", "b learned of the handover late, and accepted no input");
   t.end();
 });

@@ -1,6 +1,6 @@
 /**
- * Goal: a simulated client is told of an answer to no command, as one over TCP is.
- * Method: a switch that answers each command with OK, and the second one twice.
+ * A simulated client detects an unsolicited reply, as a TCP client does. The switch replies OK to
+ * each command, and twice to the second.
  */
 
 import t from "tap";
@@ -12,7 +12,7 @@ import { BASE_SPEC } from "../../support/spec.ts";
 
 const OK = Buffer.from("+OK\r\n");
 
-await t.test("an answer to no command ends the next one", async (t) => {
+await t.test("an unsolicited reply fails the next command", async (t) => {
   const { world, rig } = startParts(BASE_SPEC, { scenario: "connection", runDir: null });
   let served = 0;
   const connect = (_vm: string, events: ClientSocketEvents) => {

@@ -1,6 +1,6 @@
 /**
- * Goal: what a simulated disk loses is what a real one may lose. Method: writes, flushes and power failures on a clock of the test; the
- * durable image is compared over many seeds.
+ * A simulated disk loses only what a real one may lose. The tests write, flush and cut the power on
+ * a virtual clock, and compare the durable image over many seeds.
  */
 import t from "tap";
 import { createClock, type SimClock } from "../../../harness/bed/sim/clock.ts";
@@ -40,7 +40,7 @@ await t.test("reads see the cache, the durable image only what was flushed", (t)
 });
 
 await t.test(
-  "flushes end in the order of their calls, and cover what was written before them",
+  "flushes complete in order, and cover all earlier writes",
   (t) => {
     for (const seed of SEEDS) {
       const { clock, disk } = make(seed);
@@ -61,7 +61,7 @@ await t.test(
 );
 
 await t.test(
-  "a power failure keeps what was flushed and tears the rest at sector borders only",
+  "a power failure keeps flushed data and tears the rest only at sector boundaries",
   (t) => {
     const remains = new Set<string>();
     for (const seed of SEEDS) {
@@ -76,7 +76,7 @@ await t.test(
       });
       disk.powerOff();
       drain(clock);
-      t.notOk(isDone, "nobody is told of a flush that the failure cut short");
+      t.notOk(isDone, "an interrupted flush never completes");
       const bytes = disk.source("a").read(0, BLOCK);
       const sectors = Array.from({ length: 8 }, (_, index) => {
         const sector = new Set(bytes.subarray(index * SECTOR, (index + 1) * SECTOR));
@@ -84,7 +84,7 @@ await t.test(
         return sector.has(2) ? "n" : "o";
       });
       remains.add(sectors.join(""));
-      t.same(disk.read(0, BLOCK), bytes, "the next life reads what is left");
+      t.same(disk.read(0, BLOCK), bytes, "the next incarnation reads what survived");
     }
     t.ok(remains.has("oooooooo"), "some failures lose all of it");
     t.ok(remains.size > 10, "the seeds tear differently");

@@ -1,4 +1,4 @@
-/** Forged states of a pair, and what its guest wrote, for the rules to judge. */
+/** Hand-built states of a pair and its guest's writes, as input for the invariants. */
 
 import {
   type BlockKey,
@@ -36,11 +36,11 @@ export interface Forged {
   readonly parent?: Generation;
   readonly resyncFrom?: Generation;
   readonly arbiter?: Arbiter | null;
-  /** Whose writes the copy holds, and how many of them its record counts. */
+  /** The boot whose writes the copy holds, and how many its applied record counts. */
   readonly applied?: { readonly boot: RandomId; readonly number: number };
   readonly peek?: Partial<HostPeek> | null;
   readonly sums?: Readonly<Record<BlockKey, number>>;
-  /** Of these the checksum table says nothing. */
+  /** Blocks without a checksum entry. */
   readonly unwritten?: readonly BlockKey[];
   readonly intents?: readonly BlockKey[];
   readonly dirty?: readonly BlockKey[];
@@ -117,7 +117,7 @@ export function pair(
   return { now, hosts: [look("a", low), look("b", high)], record: () => record ?? null };
 }
 
-/** Asks every rule of a pair that has no hosts yet; `found` is told what is broken. */
+/** Watches all invariants of a pair that has no hosts yet, and reports violations to `found`. */
 export function watchFor(found: (name: string, detail: string) => void, mayFlip = false): Watch {
   return createRuleWatch({
     now: () => 0,
@@ -141,7 +141,10 @@ export function write(number: number, epoch: number, key: BlockKey, value: numbe
   return { number, epoch, cause: 1, volume: 0, lba: key, data: bytes, sum: sumOfBlock(bytes) };
 }
 
-/** X is written in epoch 1 and, after Y in epoch 2, again in epoch 3; the output after epoch 2 shows the first two. */
+/**
+ * X is written in epoch 1, Y in epoch 2, and X again in epoch 3. The output after epoch 2
+ * acknowledges the first two writes.
+ */
 export const NOTHING_DONE: MachineResult = {
   exec: 1,
   writes: [],

@@ -1,7 +1,4 @@
-/**
- * Goal: every rule that a simulated run asserts is able to fail, and holds in the lawful neighbour of each bad state. Method: forged states
- * for each rule.
- */
+/** Each invariant fails on a hand-built bad state, and holds on a similar correct one. */
 import t from "tap";
 import {
   bootHoldsAcknowledged,
@@ -117,19 +114,19 @@ await t.test("session-truth", (t) => {
       doubts,
       100,
     );
-  t.equal(at(0, "open"), null, "a message may be under way");
+  t.equal(at(0, "open"), null, "a message may be in flight");
   t.equal(at(100, "open"), null);
   t.match(at(101, "open"), /a believes .* that its peer is elected; its page says open/);
   t.equal(at(102, "elected"), null);
-  t.equal(at(300, "open"), null, "the doubt begins anew");
+  t.equal(at(300, "open"), null, "the grace period restarts");
   const pageNext = pageOf({ right: "elected" });
   const held = (commitsUnderWay: number): string | null => {
     const peek = { session: back, pageNext, commitsUnderWay };
     const look = pair({ peek: { session } }, { right: "open", peek }, { now: 500 });
     return sessionTruth(look, new Map(doubts), 100);
   };
-  t.equal(held(1), null, "the peer's disk stands still");
-  t.match(held(0), /a believes .* its page says open/, "nothing is on its way there");
+  t.equal(held(1), null, "the peer's disk is stalled");
+  t.match(held(0), /a believes .* its page says open/, "the peer has no commit in flight");
   const late = { ...session, received: 4 };
   const met = pair({ peek: { session: late } }, { peek: { session: back } });
   t.match(sessionTruth(met, new Map(), 100), /a received 4 frames .* its peer sent 3/);
@@ -147,9 +144,9 @@ await t.test("no-lost-ack", (t) => {
   t.match(book.release(BOOT, { session: 1, position: 1 }), { barrier: 2, cause: 1 });
   t.match(boots(1, 0), /b boots with version 0 of block 0\/8, version 1 was acknowledged/);
   t.match(boots(1, 9), /version -1 of block 0\/8/, "no guest wrote that");
-  t.equal(boots(9, 2), null, "torn by a newer write that nobody was shown");
+  t.equal(boots(9, 2), null, "torn by a newer write that no client saw");
   t.equal(boots(1, 2), null);
-  t.equal(boots(3, 2), null, "a later version holds the earlier one");
+  t.equal(boots(3, 2), null, "a later version supersedes the earlier one");
   const newer = { id: "c".repeat(32), n: 2 };
   book.begin(newer);
   t.equal(newestBootRuns(pair({ peek: RUNS }, {}), book), null);
@@ -183,16 +180,16 @@ await t.test("peer-current", (t) => {
   const torn = { sums: { [X]: 77 } };
   t.match(judged(holds, {}), /b holds version 0 of block 0\/7, version 1 is complete/);
   t.match(judged(holds, torn), /version -1/);
-  t.equal(judged(holds, { ...torn, intents: [X] }), null, "torn by a write that its intent names");
+  t.equal(judged(holds, { ...torn, intents: [X] }), null, "torn by a write that its intent bit covers");
   for (const host of pair({ ...torn, intents: [X] }, holds).hosts) learnTorn(host, book, [X]);
-  t.equal(judged(torn, torn), null, "torn alike when the power failed");
-  t.match(judged(torn, { sums: { [X]: 78 } }), /b holds version -1/, "as nothing left it");
+  t.equal(judged(torn, torn), null, "both disks tore identically in the power failure");
+  t.match(judged(torn, { sums: { [X]: 78 } }), /b holds version -1/, "contents that no write or tear produced");
   book.execute(BOOT, { ...NOTHING_DONE, writes: [write(4, 4, X, 4)] });
   completed.set(X, 3);
-  t.match(judged(torn, torn), /a holds version 2 .* version 3/, "older than a write since");
+  t.match(judged(torn, torn), /a holds version 2 .* version 3/, "older than a later completed write");
   completed.set(X, 1);
-  t.equal(judged(holds, { sums: { [X]: sumOf(3) } }), null, "a later one over it");
-  t.equal(judged({ ...holds, right: "sole" }, {}), null, "the one that is sole needs nobody");
+  t.equal(judged(holds, { sums: { [X]: sumOf(3) } }), null, "overwritten by a later version");
+  t.equal(judged({ ...holds, right: "sole" }, {}), null, "a standalone host needs no peer");
   t.end();
 });
 
@@ -201,10 +198,11 @@ await t.test("no-silent-divergence", (t) => {
     noSilentDivergence(pair(low, high).hosts, [X]);
   const sums = { [X]: sumOf(1) };
   t.match(judged({ sums }, {}), /block 0\/7 differs but is not marked/);
-  t.match(judged({ sums, dirty: [X] }, {}), /is not marked/, "a dirty bit counts while sole");
+  t.match(judged({ sums, dirty: [X] }, {}), /is not marked/, "a dirty bit counts while the host is standalone");
   t.equal(judged({ sums, intents: [X] }, {}), null);
   t.equal(judged({ sums, right: "sole", dirty: [X] }, {}), null);
-  // A first write that the power failure tore: its bytes are there, its entry is not, and hosts read zeros.
+  // A power failure tore a first write. Its bytes are on disk but its checksum entry is not, so
+  // hosts read zeros.
   t.equal(judged({ sums, unwritten: [X] }, {}), null);
   t.end();
 });
@@ -219,11 +217,11 @@ await t.test("intent-first", (t) => {
   const late = look("b", { copy: "inconsistent", resyncFrom: GEN });
   t.match(intentFirst(late, [source], [X]), /b writes block 0\/7 before/);
   const image = { ...late, isUntrusted: true };
-  t.equal(intentFirst(image, [source], [X]), null, "it is copied anew, whole");
+  t.equal(intentFirst(image, [source], [X]), null, "it gets a full resync");
   const pageless = { ...look("b"), image: { ...look("b").image, page: () => null } };
   t.match(intentFirst(pageless, [source], [X]), /b writes block 0\/7 before/);
   const lost = { ...pageless, isUntrusted: true };
-  t.equal(intentFirst(lost, [source], [X]), null, "its disk lied, and lost both pages");
+  t.equal(intentFirst(lost, [source], [X]), null, "its disk lost flushed writes, including both pages");
   t.end();
 });
 
@@ -263,8 +261,7 @@ await t.test("epoch-order", (t) => {
   t.end();
 });
 
-/** Of a host in lockstep whose log ends with entry `last`. */
-await t.test("every rule of the list has a test", async (t) => {
+await t.test("every invariant has a test", async (t) => {
   const { readFileSync } = await import("node:fs");
   const files = ["./invariants.test.js", "./lockstep-rules.test.js", "./page-rules.test.js"];
   const text = files.map((file) => readFileSync(new URL(file, import.meta.url), "utf8")).join("");

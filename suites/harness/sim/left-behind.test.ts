@@ -1,11 +1,11 @@
-/** Goal: a former runner lets nothing out that its successor lacks. Method: records made by hand, each with its lawful neighbour. */
+/** A replaced active host releases no output for log entries that its successor lacks. */
 import t from "tap";
 import { createLedger } from "../../../harness/systems/pair/invariants/ledger.ts";
 import { LockstepWatch, outputRule } from "../../../harness/systems/pair/invariants/lockstep.ts";
 import type { LockstepPeek } from "../../../node/core/pair/host/peek.ts";
 import { BOOT, look, NOTHING_DONE, OUTPUT, RUNS } from "./forged.ts";
 
-await t.test("a former runner lets out what its successor went on without", (t) => {
+await t.test("a replaced host must not release output that its successor lacks", (t) => {
   const lock = (role: "runner" | "standby", last: number): LockstepPeek => {
     return { role, isOn: true, boot: BOOT, last };
   };
@@ -19,7 +19,7 @@ await t.test("a former runner lets out what its successor went on without", (t) 
   const b = look("b", { right: "sole", copy: "ahead", peek: { ...RUNS, lastEntry: 4 } });
   const before = { now: 0, hosts: [a, standby], record: () => null };
   t.match(outputRule(before, a, { cause: 5, barrier: 0 }), /its standby has 4/, "a moment before");
-  t.equal(watch.takenOver(b, 0), null, "nobody was told of entry 5 yet");
+  t.equal(watch.takenOver(b, 0), null, "no output of entry 5 was released yet");
   const after = { now: 0, hosts: [a, b], record: () => null };
   const released = book.release(BOOT, { session: 2, position: 0 });
   t.match(watch.replacedHostOutput(after, a, released), /entry 5; b took over with 4/);

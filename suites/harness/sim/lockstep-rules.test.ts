@@ -1,7 +1,4 @@
-/**
- * Goal: every rule on lockstep that a simulated run asserts is able to fail, and holds in the lawful neighbour of each bad state. Method: forged states for each
- * rule.
- */
+/** Each lockstep invariant fails on a hand-built bad state, and holds on a similar correct one. */
 import t from "tap";
 import { createLedger } from "../../../harness/systems/pair/invariants/ledger.ts";
 import { LockstepWatch, outputRule } from "../../../harness/systems/pair/invariants/lockstep.ts";
@@ -37,9 +34,9 @@ await t.test("output-rule", (t) => {
   };
   t.match(judged({}, {}), /a releases output of entry 5; its standby has 4 entries/);
   t.equal(judged({}, { last: 5 }), null);
-  t.match(judged({ isOn: false }, {}), /has 4 entries/, "until the standby knows of the end");
-  t.equal(judged({ isOn: false }, {}, "sole"), null, "it may not go on beside one that is alone");
-  t.equal(judged({ isOn: false }, { isOn: false }), null, "at Level 2 nothing rests on the log");
+  t.match(judged({ isOn: false }, {}), /has 4 entries/, "until the standby learns that lockstep ended");
+  t.equal(judged({ isOn: false }, {}, "sole"), null, "it cannot take over from a standalone host");
+  t.equal(judged({ isOn: false }, { isOn: false }), null, "Level 2 does not depend on the log");
   t.equal(judged({}, { boot: { id: "c".repeat(32), n: 2 } }), null, "it follows another boot");
   t.end();
 });
@@ -53,11 +50,11 @@ await t.test("later-holder", (t) => {
     book.execute(BOOT, result);
     if (released) book.release(BOOT, { session: 2, position: 0 });
     const standby = look("b", { peek: { lockstep: inLockstep("standby", 4) } });
-    t.ok(watch.follow(standby, BOOT, { ...NOTHING_DONE, exec: 4 }), "it only follows");
+    t.ok(watch.follow(standby, BOOT, { ...NOTHING_DONE, exec: 4 }), "it is still the standby");
     t.equal(watch.takenOver(standby, 0), null);
     const runner = (may: boolean) =>
       look("b", { peek: { ...RUNS, lastEntry, mayIntake: () => may } });
-    t.equal(watch.takenOver(runner(false), 0), null, "a pass that came late harms nobody");
+    t.equal(watch.takenOver(runner(false), 0), null, "a late handover is harmless");
     return watch.takenOver(runner(true), 0);
   };
   t.match(
@@ -65,7 +62,7 @@ await t.test("later-holder", (t) => {
     /b takes over with 4 entries, but output of entry 5 was already released/,
   );
   t.equal(judged(5, true), null);
-  t.equal(judged(4, false), null, "nobody was told of entry 5");
+  t.equal(judged(4, false), null, "no output of entry 5 was released");
   t.end();
 });
 
@@ -76,7 +73,7 @@ await t.test("equal-state", (t) => {
     watch.effect("a", { kind: "note", note: { what: "alert", code, detail: "after entry 64" } });
     return found;
   };
-  t.same(judged("machines-differ", false), ["equal-state: a finds: after entry 64"]);
+  t.same(judged("machines-differ", false), ["equal-state: a reports that the machines differ: after entry 64"]);
   t.same(judged("machines-differ", true), [], "memory was flipped on purpose");
   t.same(judged("disk-dead", false), []);
   t.end();
@@ -94,14 +91,14 @@ await t.test("log-order", (t) => {
   t.match(next(BOOT.id, { i: 3, t: 1_000 }).order, /a executes entry 3 after 1/);
   t.match(next(BOOT.id, { i: 1, t: 1_000 }).order, /a executes entry 1 after 1/);
   t.equal(next(BOOT.id, { i: 2, t: 1_000 }).order, null);
-  t.equal(next(OTHER_BOOT, { i: 1, t: 0 }).order, null, "another boot begins anew");
+  t.equal(next(OTHER_BOOT, { i: 1, t: 0 }).order, null, "a new boot restarts the numbering");
   t.end();
 });
 
 await t.test("time", (t) => {
   t.match(next(BOOT.id, { i: 2, t: 999 }).time, /entry 2 is at 999, after 1000 us/);
   t.equal(next(BOOT.id, { i: 2, t: 1_000 }).time, null);
-  t.equal(next(OTHER_BOOT, { i: 1, t: 0 }).time, null, "another boot begins anew");
+  t.equal(next(OTHER_BOOT, { i: 1, t: 0 }).time, null, "a new boot restarts the numbering");
   t.end();
 });
 
@@ -113,7 +110,7 @@ await t.test("input-kept", (t) => {
       segments: [{ session: 7, position: 1, bytes: new Uint8Array(10) }],
       ...{ i: 2, t: 0 },
     },
-    // The switch says it again.
+    // The switch retransmits it.
     {
       kind: "input",
       segments: [{ session: 7, position: 1, bytes: new Uint8Array(10) }],
@@ -135,7 +132,7 @@ await t.test("input-kept", (t) => {
     const [host] = pairNow.hosts;
     if (host === undefined) return "no host";
     const free = () => watch.free(pairNow, host, { session: 7, position });
-    // Acknowledgements are repeated when a switch begins anew.
+    // Acknowledgements are repeated when a switch starts a new route.
     return free() ?? free();
   };
   t.match(judged(1, 0), /\(entry 1\); its standby has 0/, "the open");

@@ -1,6 +1,6 @@
 /**
- * Goal: a simulated link does what a real one may do and nothing else. Method: two ends that write down what they are told, on a clock of
- * the test; every claim over many seeds.
+ * A simulated link behaves only as a real one may. Both ends record their events on a virtual
+ * clock, and each property is tested over many seeds.
  */
 import t from "tap";
 import { createClock, type SimClock } from "../../../harness/bed/sim/clock.ts";
@@ -106,11 +106,11 @@ await t.test("both ends come up and frames arrive whole and in order", (t) => {
   t.end();
 });
 
-await t.test("a dial of a dead listener is refused until it lives", (t) => {
+await t.test("a dial to a dead listener is refused until it restarts", (t) => {
   const it = net(1);
   it.listener.isUp = false;
   it.run(100_000);
-  t.ok(it.dialler.heard.length >= 3, "it dials again and again");
+  t.ok(it.dialler.heard.length >= 3, "it keeps retrying");
   t.ok(it.dialler.heard.every((word) => word === "refused"));
   it.listener.isUp = true;
   it.run(100_000);
@@ -119,7 +119,7 @@ await t.test("a dial of a dead listener is refused until it lives", (t) => {
 });
 
 await t.test(
-  "at a death the oldest frames under way arrive, then the close; a seed draws how many",
+  "when an end dies, a random number of its oldest frames arrive before the close",
   (t) => {
     const counts = new Set<number>();
     for (const seed of SEEDS) {
@@ -140,7 +140,7 @@ await t.test(
   },
 );
 
-await t.test("a refused link closes at both ends, and comes back when mended", (t) => {
+await t.test("a refused link closes at both ends, and reconnects when healed", (t) => {
   const it = net(3);
   it.run(30_000);
   it.link.cut("refuse", "both");
@@ -154,7 +154,7 @@ await t.test("a refused link closes at both ends, and comes back when mended", (
   t.end();
 });
 
-await t.test("a black hole swallows one direction and closes when it is mended", (t) => {
+await t.test("a black hole drops one direction, and the connection closes when it is healed", (t) => {
   const it = net(4);
   it.run(30_000);
   it.link.cut("blackhole", "forward");
@@ -170,7 +170,7 @@ await t.test("a black hole swallows one direction and closes when it is mended",
   t.end();
 });
 
-await t.test("a jam keeps what it stops and delivers it in order when it is mended", (t) => {
+await t.test("a jam holds frames and delivers them in order when it is healed", (t) => {
   for (const seed of SEEDS) {
     const it = net(seed);
     it.run(30_000);
@@ -186,7 +186,7 @@ await t.test("a jam keeps what it stops and delivers it in order when it is mend
   t.end();
 });
 
-await t.test("a dial into a cut link hangs, is given up after a second, and tried again", (t) => {
+await t.test("a dial over a cut link hangs, times out after a second and is retried", (t) => {
   const it = net(5);
   it.link.cut("blackhole", "both");
   it.run(2_500_000);
@@ -197,7 +197,7 @@ await t.test("a dial into a cut link hangs, is given up after a second, and trie
   t.end();
 });
 
-await t.test("an end that closes hears its own close and dials again at once", (t) => {
+await t.test("an end that closes is notified of the close and redials at once", (t) => {
   const heard = new Set<string>();
   for (const seed of SEEDS) {
     const it = net(seed);
@@ -208,12 +208,12 @@ await t.test("an end that closes hears its own close and dials again at once", (
     t.same(it.dialler.heard, ["up", "down", "up"]);
     heard.add(it.listener.heard.join(" "));
   }
-  // The new connection may overtake what was under way on the old one, which then ends with it.
+  // The new connection may overtake frames in flight on the old one, which are then lost.
   t.same([...heard].sort(), ["up down up", "up last down up"]);
   t.end();
 });
 
-await t.test("a narrow link carries so many bytes a second in that direction, and no more", (t) => {
+await t.test("a rate limit caps the bytes per second in one direction", (t) => {
   for (const seed of SEEDS) {
     const it = net(seed);
     it.run(30_000);
@@ -222,8 +222,8 @@ await t.test("a narrow link carries so many bytes a second in that direction, an
     const texts = sayMany(it, "dialler", 10);
     say(it, "listener", "back");
     it.run(49_700);
-    t.ok(it.listener.heard.length <= 5, "four frames are through, and the greeting");
-    t.same(it.dialler.heard, ["up", "back"], "the other direction is as wide as ever");
+    t.ok(it.listener.heard.length <= 5, "four frames and the handshake have arrived");
+    t.same(it.dialler.heard, ["up", "back"], "the other direction is not limited");
     it.run(60_000);
     t.same(it.listener.heard, ["up", ...texts]);
     it.link.undelay();
@@ -234,7 +234,7 @@ await t.test("a narrow link carries so many bytes a second in that direction, an
   t.end();
 });
 
-await t.test("a slow link takes so much longer in that direction, and keeps the order", (t) => {
+await t.test("a delay applies in one direction, and keeps the order", (t) => {
   for (const seed of SEEDS) {
     const it = net(seed);
     it.run(30_000);
@@ -256,7 +256,7 @@ await t.test("a slow link takes so much longer in that direction, and keeps the 
   t.end();
 });
 
-await t.test("an end that stands still accepts and dials when it goes on", (t) => {
+await t.test("a paused end accepts and dials when it resumes", (t) => {
   const it = net(7);
   it.listener.stands = true;
   it.run(500_000);
@@ -278,7 +278,7 @@ await t.test("an end that stands still accepts and dials when it goes on", (t) =
   t.end();
 });
 
-await t.test("a dial that was given up meanwhile is not accepted any more", (t) => {
+await t.test("a dial that timed out meanwhile is not accepted", (t) => {
   const it = net(8);
   it.listener.stands = true;
   it.run(1_010_000);

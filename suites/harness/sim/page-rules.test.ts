@@ -1,6 +1,6 @@
 /**
- * Goal: what a disk's page and record may say, beside the peer's and after what they said before, is asserted. Method: forged states for
- * each rule, as in invariants.test.ts.
+ * The invariants on a disk's metadata page and applied record, compared with the peer's and with
+ * their earlier contents. The states are built by hand, as in invariants.test.ts.
  */
 import t from "tap";
 import {
@@ -50,15 +50,15 @@ await t.test("applied-true", (t) => {
   };
   const old = { [X]: sumOf(1), [Y]: sumOf(2) };
   t.match(judged(3, old), /b records 3 writes as applied but holds an older block 0\/7/);
-  t.equal(judged(2, old), null, "the third one comes again");
-  t.equal(judged(2, { ...old, [X]: sumOf(3) }), null, "a later one over it");
+  t.equal(judged(2, old), null, "the third write will be resent");
+  t.equal(judged(2, { ...old, [X]: sumOf(3) }), null, "overwritten by a later version");
   t.match(judged(2, { [X]: sumOf(1) }, { isApplied: true }), /holds an older block 0\/8/);
   t.equal(judged(2, old, { isApplied: true }), null);
-  t.equal(judged(3, old, { copy: "inconsistent" }), null, "a target takes blocks in any order");
+  t.equal(judged(3, old, { copy: "inconsistent" }), null, "a resync target receives blocks in any order");
   t.end();
 });
 
-await t.test("epoch-order, when a block goes back", (t) => {
+await t.test("epoch-order, when a block reverts", (t) => {
   const book = ledger();
   const judged = (sums: Readonly<Record<BlockKey, number>>, before: number | null): string | null =>
     epochKept(look("b", { sums }), book, { blocks: [X], before: [before] });
@@ -90,7 +90,7 @@ await t.test("lineage", (t) => {
   watch.effect("a", { kind: "mark", mark: "reconnect-D7" });
   t.same(found, []);
   watch.effect("a", { kind: "mark", mark: "reconnect-D17" });
-  t.same(found, ["lineage"], "the verdict that correct hosts never come to");
+  t.same(found, ["lineage"], "correct hosts never reach this verdict");
   t.end();
 });
 
@@ -106,8 +106,8 @@ await t.test("single-arbiter", (t) => {
 await t.test("stale-never-boots", (t) => {
   const judged = (copy: CopyState, running = true): string | null =>
     staleNeverBoots(look("a", { copy, peek: { running } }));
-  t.match(judged("inconsistent"), /a runs the VM over a copy that is inconsistent/);
-  t.match(judged("behind"), /over a copy that is behind/);
+  t.match(judged("inconsistent"), /a runs the VM on a copy that is inconsistent/);
+  t.match(judged("behind"), /on a copy that is behind/);
   t.equal(judged("ahead"), null);
   t.equal(judged("behind", false), null);
   t.end();
@@ -146,7 +146,7 @@ await t.test("cleared-when-equal", (t) => {
   const newer = { sums: { [X]: sumOf(3) } };
   const remembered = { ...newer, intents: [X] };
   t.equal(judged(older, [0], [X], remembered), null, "written since at the other host");
-  t.match(judged(older, [0], [X], newer), /differs/, "which nobody remembers");
+  t.match(judged(older, [0], [X], newer), /differs/, "but no intent bit covers that write");
   t.match(
     judged(newer, [0], [X], { ...older, intents: [X] }),
     /differs/,
@@ -155,8 +155,9 @@ await t.test("cleared-when-equal", (t) => {
   t.end();
 });
 
-// 1. The guest writes a block for the first time. 2. Both hosts lose their power: a's disk has a part of the bytes and no entry in the checksum table, b's has nothing.
-// 3. They meet, both read zeros there, nothing differs: both clear their intents (found by a seed, `swarm/everything` 2532).
+// 1. The guest writes a block for the first time. 2. Both hosts lose power. a's disk has part of
+// the bytes and no checksum entry; b's has nothing. 3. They reconnect. Both read zeros there, so
+// nothing differs and both clear their intents.
 await t.test("cleared-when-equal, after a first write that the power failure tore", (t) => {
   const judged = (high: Forged): string | null => {
     const torn = { sums: { [X]: sumOf(9) }, unwritten: [X] };
@@ -175,7 +176,7 @@ await t.test("counter-monotone", (t) => {
     pageOf({ arbiter: { ...ARBITER, counter, instance } });
   t.match(counterMonotone("a", page(2), page(1)), /a acts on record 1 of q1 after record 2/);
   t.equal(counterMonotone("a", page(2), page(2)), null);
-  t.equal(counterMonotone("a", page(2), page(1, "2".repeat(32))), null, "the service forgot");
+  t.equal(counterMonotone("a", page(2), page(1, "2".repeat(32))), null, "a new instance of the service starts again");
   t.equal(counterMonotone("a", null, page(1)), null);
   t.end();
 });
@@ -185,10 +186,10 @@ await t.test("no-orphan-vm", (t) => {
   const watch = new OrphanWatch();
   const at = (now: number, peek: Forged["peek"] = { ...RUNS, session }): string | null =>
     watch.check(pair({ peek: { ...RUNS, session } }, { peek }, { now }), 100);
-  t.equal(at(0), null, "one of them is about to end");
+  t.equal(at(0), null, "one VM is about to stop");
   t.match(at(101), /both hosts run the VM/);
   t.equal(at(102, { session }), null);
-  t.equal(at(103), null, "it counts anew");
-  t.equal(at(300, { ...RUNS, session: null }), null, "they have not met");
+  t.equal(at(103), null, "the grace period restarts");
+  t.equal(at(300, { ...RUNS, session: null }), null, "they have not reconnected");
   t.end();
 });

@@ -1,6 +1,6 @@
 /**
- * Goal: disks are compared when the peer has answered for every write, however slow the links are. Method: a pair whose runner writes over links that take longer than
- * hosts are quiet for.
+ * Disks are compared only after the peer has acknowledged every write, however slow the links are.
+ * Here the link delay exceeds the period for which the hosts must be quiet.
  */
 import t from "tap";
 import { auditDisks } from "../../../harness/check/disk/divergence.ts";
@@ -9,7 +9,7 @@ import { REFERENCE, referenceLoad, untilRedundant } from "../../tools/bench/pair
 
 const MS = 1_000;
 
-await t.test("a write that is still on its way is waited for", async (t) => {
+await t.test("quiescing waits for a write in flight", async (t) => {
   for (const seed of [1, 2, 3, 4]) {
     const rig = await startSim({ ...REFERENCE, seed }, { runDir: null, scenario: "quiesce" });
     await untilRedundant(rig);

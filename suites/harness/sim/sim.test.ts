@@ -1,6 +1,6 @@
 /**
- * Goal: one seed is one run, to the byte, and the pair survives what the two scenarios do to it. Method: whole runs through the same path
- * as the command, in a temporary folder.
+ * A seed determines a run byte for byte, and the pair survives both scenarios. The runs take the
+ * same path as the command, in a temporary folder.
  */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -75,7 +75,7 @@ for (const scenario of ["level2/kill-active", "level2/isolate-active"]) {
 }
 
 await t.test(
-  "frames that pass through their codecs and frames that do not give one run",
+  "encoding frames or passing them as objects gives the same run",
   async (t) => {
     for (const [scenario, seed] of [
       ["level2/kill-active", 5],
@@ -91,7 +91,7 @@ await t.test(
   },
 );
 
-await t.test("a core that breaks one of its own rules ends its host with status 10", async (t) => {
+await t.test("a failed assertion in the core ends its host with status 10", async (t) => {
   const { makeCore } = await import("../../../harness/systems/pair/sim/core.ts");
   const { rig, verdict } = await run("level2/kill-active", 1, {
     makeCore(config) {

@@ -1,7 +1,9 @@
 /**
- * Goal: two sites with a switch each serve their clients as one LAN does: over the trunk where their own link to the VM is gone, each byte
- * once; in a split brain each its own host. A second quorum service takes over from the first, and one that wants to be confirmed waits for it.
- * Method: simulated runs with load at both sites; what happened is read from the history and the events, and judged by the checkers.
+ * Two sites, each with a switch, serve their clients like one LAN. A site that loses its link to
+ * the active host uses the trunk between the switches, and each byte is delivered once. In a split
+ * brain, each site uses its own host. Also covers failover between quorum services, and a service
+ * that needs confirmation after a restart. The runs are simulated, with load at both sites, and go
+ * through the checkers.
  */
 
 import t, { type Test } from "tap";
@@ -64,7 +66,7 @@ function acksAt(rig: SimPairRig, site: string, from: Micros, to: Micros): number
   return operationsOf(rig.history).filter((it) => isAck(it) && it.invokedAt < to).length;
 }
 
-/** What a switch said since then of its way to the VM's host, in order. */
+/** The paths to the active host (`lan` or `trunk`) that a switch reported since then, in order. */
 function pathsTo(rig: SimPairRig, name: string, since: Micros): readonly unknown[] {
   return rig
     .events()
@@ -77,7 +79,7 @@ async function end({ rig, workload }: Scene): Promise<void> {
   await rig.quiesce();
 }
 
-/** No rule broken, nothing lost, nothing twice, nothing out of order. */
+/** Asserts the invariants, linearizability, durability and one-runner. */
 function isSound(t: Test, rig: SimPairRig, what: string): void {
   const events = rig.events();
   const operations = operationsOf(rig.history);
@@ -115,10 +117,10 @@ await t.test("a site whose link to the VM's host is cut is served over the trunk
     t.same(pathsTo(rig, "s1", at), ["trunk"], what);
     await pass(rig, 1_000);
     const served = acksAt(rig, "s1", at + 500 * MS, rig.now() - 50 * MS);
-    t.ok(served >= 95, `${what}: ${served} of 105 writes of the probe`);
+    t.ok(served >= 95, `${what}: ${served} of 105 probe writes`);
     t.ok(
       acksAt(rig, "s2", at, rig.now() - 50 * MS) >= 150,
-      `${what}: the other site is not touched`,
+      `${what}: the other site is unaffected`,
     );
     await rig.mend(["a>s1/lan"]);
     await pass(rig, 500);
@@ -128,7 +130,7 @@ await t.test("a site whose link to the VM's host is cut is served over the trunk
   }
 });
 
-await t.test("a cut trunk is no client's business while the own links stand", async (t) => {
+await t.test("a cut trunk does not affect clients while the direct links work", async (t) => {
   for (const [index, [kind, direction]] of CUTS.entries()) {
     const it = await scene(index + 20);
     const { rig } = it;
@@ -146,13 +148,13 @@ await t.test("a cut trunk is no client's business while the own links stand", as
   }
 });
 
-await t.test("ways that come and go, and a runner that dies behind the trunk", async (t) => {
+await t.test("both sites survive link failures and the death of a host behind the trunk", async (t) => {
   for (const seed of [31, 32, 33]) {
     const it = await scene(seed);
     const { rig } = it;
     await it.workload.phase("fault");
     const begin = rig.now();
-    // Host a is without any switch for less than 150 ms: the VM stays there.
+    // Host a has no switch for less than 150 ms, so the VM does not move.
     for (const [link, kind, lasts] of [
       ["a>s1/lan", "jam", 450],
       ["s1>s2/trunk", "jam", 450],
@@ -163,7 +165,7 @@ await t.test("ways that come and go, and a runner that dies behind the trunk", a
     }
     await rig.mend(["s1>s2/trunk", "a>s1/lan"]);
     await pass(rig, 700);
-    t.equal(pathsTo(rig, "s2", begin).at(-1), "trunk", "site b reaches host a by site a");
+    t.equal(pathsTo(rig, "s2", begin).at(-1), "trunk", "site b reaches host a through site a");
     const at = await rig.kill("a");
     await until(rig, () => isServedBy(rig, "b"), "host b took over");
     await pass(rig, 500);
@@ -184,18 +186,18 @@ await t.test("a switch that comes back serves its site again", async (t) => {
   await rig.start("s1");
   await pass(rig, 1_000);
   const served = acksAt(rig, "s1", from + 300 * MS, rig.now() - 50 * MS);
-  t.ok(served >= 60, `${served} of 65 writes of the probe`);
-  t.ok(acksAt(rig, "s2", from, rig.now() - 50 * MS) >= 90, "the other site's are not touched");
+  t.ok(served >= 60, `${served} of 65 probe writes`);
+  t.ok(acksAt(rig, "s2", from, rig.now() - 50 * MS) >= 90, "the other site's clients are unaffected");
   await end(it);
   isSound(t, rig, "after a restart of s1");
 });
 
-/** Everything that joins the sites. */
+/** Whether a link crosses between the sites. */
 const isWan = ({ dialler, listener }: { dialler: string; listener: string }): boolean =>
   ["a", "s1"].includes(dialler) !== ["a", "s1"].includes(listener);
 
 await t.test(
-  "in a split brain each site writes to its own host, and what both took can be counted",
+  "in a split brain each site writes to its own host, and both sides are durable",
   async (t) => {
     for (const kind of ["refuse", "blackhole"] as const) {
       const split = { quorum: "none", peerLoss: "continue" } as const;
@@ -225,7 +227,7 @@ await t.test(
             return source === `switch ${site}` && what === "announce" && state === "accepted";
           })
           .at(-1);
-        t.equal(last?.["host"], host, `${kind}: ${site} keeps its own host when all is mended`);
+        t.equal(last?.["host"], host, `${kind}: ${site} keeps its own host after the links heal`);
       }
       await end(it);
       const { lost, judged } = checkDurability(operationsOf(rig.history), rig.events());
@@ -261,7 +263,7 @@ await t.test("the second quorum service arbitrates when the first is gone", asyn
   }
 });
 
-await t.test("a service that wants to be confirmed is, while both hosts live", async (t) => {
+await t.test("a restarted quorum service grants again once both hosts confirm it", async (t) => {
   const it = await scene(71, { confirmAfterRestart: true });
   const { rig } = it;
   await rig.kill("q1");
@@ -276,7 +278,7 @@ await t.test("a service that wants to be confirmed is, while both hosts live", a
   isSound(t, rig, "confirmed by both");
 });
 
-await t.test("and grants nothing while one of them is dead, until it returns", async (t) => {
+await t.test("an unconfirmed quorum service grants nothing until the dead host returns", async (t) => {
   const it = await scene(72, { confirmAfterRestart: true });
   const { rig } = it;
   await it.workload.phase("fault");
@@ -284,11 +286,11 @@ await t.test("and grants nothing while one of them is dead, until it returns", a
   await pass(rig, 100);
   await rig.start("q1");
   await pass(rig, 3_000);
-  t.notOk(isServedBy(rig, "b"), "the price: nothing runs");
+  t.notOk(isServedBy(rig, "b"), "no host serves meanwhile");
   const refused = rig
     .events()
     .filter(({ source, what }) => source === "quorum q1" && what === "behind");
-  t.ok(refused.length > 0, "its claims are answered");
+  t.ok(refused.length > 0, "the service refuses b's claims");
   await rig.start("a");
   await until(rig, () => isServedBy(rig, "a") || isServedBy(rig, "b"), "somebody serves");
   await pass(rig, 500);
@@ -296,7 +298,7 @@ await t.test("and grants nothing while one of them is dead, until it returns", a
   isSound(t, rig, "both are back");
 });
 
-await t.test("a distance lies between the sites, and not inside one", async (t) => {
+await t.test("distance applies between sites, not within one", async (t) => {
   const ways = async (switches: ClusterSpec["switches"]): Promise<Record<string, number>> => {
     const { topology } = await startSim(
       { ...SPEC, switches, seed: 81 },
@@ -310,5 +312,5 @@ await t.test("a distance lies between the sites, and not inside one", async (t) 
     ...{ "a>s1/lan": 0, "b>s2/lan": 0, "a>s2/lan": 5, "b>s1/lan": 5, "s1>s2/trunk": 5 },
     ...{ "a>b/alink0": 5, "b>a/mgmt": 5, "a>q1/quorum": 5, "b>q1/quorum": 5 },
   });
-  t.same([...new Set(Object.values(await ways("one")))], [5], "one site has no other");
+  t.same([...new Set(Object.values(await ways("one")))], [5], "with one switch, every link has the delay");
 });

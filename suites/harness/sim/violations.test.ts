@@ -1,5 +1,5 @@
 /**
- * Goal: a run ends at the first broken rule, and says which. Method: cores with one planted mistake in whole runs.
+ * A run ends at the first invariant violation, and names it. Each run uses a mutant of the core.
  */
 
 import t from "tap";
@@ -35,7 +35,7 @@ async function violationOf(
 }
 
 await t.test(
-  "a core that leaves out intents is found in a run, which stands still then",
+  "a core that omits intents is caught, and the run stops there",
   async (t) => {
     const planted = changed((effect) =>
       effect.kind === "commit"
@@ -47,14 +47,14 @@ await t.test(
   },
 );
 
-await t.test("a core whose lease never ends is found in a run", async (t) => {
+await t.test("a core whose lease never expires is caught", async (t) => {
   const planted: MakeCore = (config) =>
     makeCore({ ...config, timing: { ...config.timing, lease: config.timing.lease + 30 } });
   t.same(await violationOf(planted), { name: "promise-covers-lease", isStill: true });
   t.end();
 });
 
-await t.test("a standby that says wrote before it has written is found in a run", async (t) => {
+await t.test("a standby that acknowledges a write before it is durable is caught", async (t) => {
   const planted = changed((effect) => {
     if (effect.kind !== "commit") return [effect];
     return [{ ...effect, ops: effect.ops.filter(({ op }) => op !== "block") }];

@@ -1,6 +1,6 @@
 /**
- * Goal: at Level 3 the guest's time of day never steps back, whichever host runs it and whatever its clock says.
- * Method: a client of the simulated pair asks for TIME all the while. Wall clocks of the hosts are seconds apart and jump; the VM is moved, its hosts die.
+ * At Level 3 the guest's wall clock never steps back, whichever host runs it. A client polls TIME
+ * while the VM migrates and its hosts die. The hosts' wall clocks are seconds apart, and jump.
  */
 
 import t from "tap";
@@ -11,16 +11,16 @@ import { BASE_SPEC } from "../../support/spec.ts";
 const MS = 1_000;
 const SPEC = { ...BASE_SPEC, level: 3 } as const;
 const ASK_EVERY = 5 * MS;
-/** Of a host's clock and of the guest's pace, beside the run's clock. */
+/** Bounds the rate error of a host's clock and the guest's, relative to the run's clock. */
 const PACE_BOUND = 0.011;
 
 interface Told {
-  /** When the answer came, on the run's clock, and what it said; unit: microseconds. */
+  /** When the reply arrived on the run's clock, and the time that it gave, in microseconds. */
   readonly at: number;
   readonly wall: number;
 }
 
-/** Asks one question after the other, over a connection that comes back by itself. */
+/** Sends TIME in a loop, and reconnects when needed. */
 function watchTime({ world, cluster }: SimParts): readonly Told[] {
   const told: Told[] = [];
   const lan = cluster.switches.get("s1");
@@ -45,7 +45,7 @@ async function until({ rig }: SimParts, what: string, holds: () => boolean): Pro
   throw new Error(`not within 20 s: ${what}; ${JSON.stringify(rig.events().slice(-5))}`);
 }
 
-/** In lockstep, and `host` runs the VM; null: any does. */
+/** The pair is in lockstep and `host` is active; null accepts either host. */
 const isWhole = ({ rig }: SimParts, host: string | null): boolean =>
   ["a", "b"].some((name) => {
     const lockstep = rig.peek(name)?.lockstep;
@@ -76,7 +76,7 @@ await t.test("TIME never goes back, over takeovers and migrations", async (t) =>
     t.same(
       rig.events().filter(({ what }) => what === "violation"),
       [],
-      `seed ${seed}: the rules`,
+      `seed ${seed}: the invariants hold`,
     );
     const spans = told.slice(1).map(({ at, wall }, index) => {
       const last = told[index] ?? { at, wall };
@@ -91,7 +91,7 @@ await t.test("TIME never goes back, over takeovers and migrations", async (t) =>
     const { at: from = 0, wall: begin = 0 } = told[0] ?? {};
     const { at: to = 0, wall: end = 0 } = told.at(-1) ?? {};
     const wrong = Math.abs(end - begin - (to - from));
-    t.ok(wrong < (to - from) * PACE_BOUND, `and all along a second took a second: ${wrong} us off`);
+    t.ok(wrong < (to - from) * PACE_BOUND, `the guest's clock kept its rate: ${wrong} us off`);
   }
-  t.ok(behind > 3, `${behind} times the next host's clock was behind what the client knew`);
+  t.ok(behind > 3, `${behind} times the new host's clock was behind the client's last reading`);
 });

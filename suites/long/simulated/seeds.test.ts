@@ -1,6 +1,6 @@
 /**
- * Goal: every scenario passes in simulated time, ten seeds each.
- * Method: the built command, in one thread: real processes have the other core.
+ * Every scenario passes in the simulator with ten seeds. The built command runs on one thread,
+ * which leaves a core for tests with real processes.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,8 +1,8 @@
 /**
- * Goal: the guest lives for hours in its memory and its volume: the log never fills, neither memory nor the part of the volume in use
- * grows, no entry stalls, and a boot is short whatever came before.
- * Method: a million changes, many to an entry, of the kinds that the reference workload makes; then a boot from what they left. Speeds are
- * comments: a shared core makes them vary.
+ * The kv guest can run for hours in fixed memory and disk: its log never fills, its disk usage
+ * stays flat, no log entry causes a burst of writes, and it boots quickly. The test applies a
+ * million changes like those of the reference workload, in batches, then boots from the resulting
+ * disk. Timings are printed but not asserted, because they vary on a shared CPU.
  */
 import t from "tap";
 import type { BootBlock, GuestWrite, Segment } from "../../../node/core/machine/entry.ts";
@@ -21,7 +21,10 @@ interface Model {
   readonly lists: Map<string, string[]>;
 }
 
-/** The next change, and the same to the model: a third each to shared keys, to keys written once, and to lists; what is old is deleted. */
+/**
+ * Returns command `n` and applies it to the model. Commands rotate between shared keys, write-once
+ * keys and lists. Old keys and lists are deleted.
+ */
 function change(model: Model, n: number): string {
   const value = `${n}`.padEnd(100, "v");
   const third = Math.floor(n / 3);
@@ -44,7 +47,7 @@ function change(model: Model, n: number): string {
   return push + command("DEL", `list-${list - LISTS_LIVE}`);
 }
 
-await t.test("a million changes go through 64 MiB, and a boot from them is short", async (t) => {
+await t.test("a million changes fit in 64 MiB, and survive a reboot", async (t) => {
   const machine = kvFactory(LARGE).start([]);
   const model: Model = { texts: new Map(), lists: new Map() };
   const volume = new Map<number, Uint8Array>();
@@ -78,9 +81,9 @@ await t.test("a million changes go through 64 MiB, and a boot from them is short
   }
   const spent = process.cpuUsage(begin);
   t.equal(errors, 0, "no change was refused");
-  t.ok(mostWrites < 20, `no entry of ${BATCH} changes wrote more than ${mostWrites} blocks`);
+  t.ok(mostWrites < 20, `a batch of ${BATCH} changes wrote at most ${mostWrites} blocks`);
   const [early = 0, late = 0] = [inUse[3], inUse.at(-1)];
-  t.ok(late <= early * 1.1, `${late} blocks in use, ${early} after a third of the way`);
+  t.ok(late <= early * 1.1, `${late} blocks in use at the end, ${early} after a third of the changes`);
   t.comment(
     `${((spent.user + spent.system) / CHANGES).toFixed(2)} µs a change, the test's own work included`,
   );
@@ -104,10 +107,10 @@ await t.test("a million changes go through 64 MiB, and a boot from them is short
   ].map(([key]) => key);
   t.same(wrong, [], "every key has its last value");
   const size = model.texts.size + model.lists.size;
-  t.equal(next.ask(1, command("DBSIZE")), `:${size}\r\n`, "and no other key is there");
+  t.equal(next.ask(1, command("DBSIZE")), `:${size}\r\n`, "and no other key exists");
 });
 
-/** The longest stall of one entry, in blocks written at once. */
+/** The most blocks that one log entry wrote, which bounds the longest stall. */
 function mostWritesOf(writes: readonly GuestWrite[]): number {
   const counts = new Map<number, number>();
   for (const { cause } of writes) counts.set(cause, (counts.get(cause) ?? 0) + 1);
@@ -117,7 +120,7 @@ function mostWritesOf(writes: readonly GuestWrite[]): number {
 const bulks = (elements: readonly string[]): string =>
   `*${elements.length}\r\n${elements.map((it) => `$${it.length}\r\n${it}\r\n`).join("")}`;
 
-await t.test("a long list is saved in parts while it is worked on as a queue", async (t) => {
+await t.test("a long list is checkpointed in parts while it is used as a queue", async (t) => {
   const rig = startRig(LARGE);
   rig.open(1);
   const queue: string[] = [];
@@ -150,7 +153,7 @@ await t.test("a long list is saved in parts while it is worked on as a queue", a
   const writes = rig.writes.slice(before);
   const most = mostWritesOf(writes);
   const checkpoints = writes.filter(({ lba }) => lba === 1 || lba === 2).length;
-  t.equal(wrong, 0, "each turn is answered, and every boot finds the list");
+  t.equal(wrong, 0, "every reply is correct, and every boot recovers the list");
   t.ok(halfway > 2, `${halfway} of 20 boots came in the middle of a checkpoint`);
   t.ok(checkpoints > 2, `${checkpoints} checkpoints of a list of ${queue.length} elements`);
   t.ok(most < 10, `no entry wrote more than ${most} blocks`);

@@ -1,7 +1,8 @@
 /**
- * Goal: whatever the links do, and whoever dies, no rule is broken and nothing acknowledged is lost. Method: each seed draws a handful of
- * cuts of all kinds and directions, mends and deaths; all rules are asked after every step, the outside checkers at the end. When it is
- * over, living hosts find each other again; more is not owed, since a storm may leave nobody with the right to run.
+ * No combination of link cuts and host deaths violates an invariant or loses an acknowledged write.
+ * Each seed picks a few cuts of any kind and direction, heals and kills. The invariants run after
+ * every step, and the history checkers at the end. Surviving hosts must reconnect afterwards.
+ * Service is not required, since a storm may leave no host with the right to run.
  */
 
 import t from "tap";
@@ -17,7 +18,7 @@ import type { SimPairRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
-/** A few seeds, and those that once failed: 737 and 971, where every answer to a hello came late for ever. */
+/** A few seeds, plus the regressions 737 and 971, in which every handshake reply arrived late. */
 const SEEDS = [...Array.from({ length: 16 }, (_, index) => index + 1), 737, 971];
 const SECOND_US = 1_000_000;
 const KINDS = ["refuse", "blackhole", "jam"] as const;
@@ -49,7 +50,7 @@ async function storm(seed: number): Promise<SimPairRig> {
   await rig.until(rig.now() + 2 * SECOND_US);
   t.ok(
     await rig.waitFor(() => isTogether(rig), rig.now() + SECOND_US),
-    `seed ${seed}: together again`,
+    `seed ${seed}: the hosts reconnect`,
   );
   await workload.finish(rig.now() + SECOND_US);
   await rig.quiesce();
@@ -76,7 +77,7 @@ async function strike(rig: SimPairRig, draws: Draws): Promise<void> {
   await rig.cut(ids, kind, direction ?? "both");
 }
 
-/** Two living hosts that see each other have a session, whatever it allows them; one that barred itself keeps silent. */
+/** Two live, connected hosts have a session, unless one has withdrawn and sends nothing. */
 function isTogether(rig: SimPairRig): boolean {
   const peeks = rig.topology.hosts.map((host) => rig.peek(host));
   if (peeks.some((peek) => peek === null || peek.barred !== null)) return true;
@@ -97,7 +98,7 @@ function judge(rig: SimPairRig): readonly CheckResult[] {
   ];
 }
 
-await t.test("no storm breaks a rule or loses what was acknowledged", async (t) => {
+await t.test("no storm violates an invariant or loses an acknowledged write", async (t) => {
   const marks = new Set<string>();
   for (const seed of SEEDS) {
     const rig = await storm(seed);

@@ -1,6 +1,7 @@
 /**
- * Goal: whatever dies, hangs, returns, is cut off or forgets, no rule is broken, nothing acknowledged is lost, and when it is over the pair is whole again.
- * Method: seeded tempests (tempest.ts) under all invariants and outside checkers. Seeds that once failed are named with what they found.
+ * No mix of crashes, pauses, link cuts and lost state violates an invariant or loses an
+ * acknowledged write, and the pair is redundant again afterwards. The runs are seeded (tempest.ts),
+ * with all invariants and checkers. Regression seeds name the bug that they found.
  */
 import t from "tap";
 import { auditDisks } from "../../../harness/check/disk/divergence.ts";
@@ -13,15 +14,15 @@ import type { CheckResult } from "../../../harness/record/types.ts";
 import { rage, type Tempest } from "./tempest.ts";
 
 const ONCE_FAILED: readonly (readonly [seed: number, found: string])[] = [
-  [3_002, "the rules knew no policy that lets both go on alone"],
-  [3_399, "open beside open of a generation both had left was impossible for ever"],
-  [20_535, "a step waited for ever on an A-link that swallows bytes while another one lives"],
-  [61_029, "a ceded runner whose elected peer came back without a write stood still for ever"],
-  [4_174, "an image put back within one start lost writes of a warm extent, silently"],
+  [3_002, "the invariants ignored the policy that permits a split brain"],
+  [3_399, "two `open` pages, one from an old generation, were refused for ever"],
+  [20_535, "a step waited for ever on a black-holed A-link although the other worked"],
+  [61_029, "a ceded active host hung when its elected peer returned without a write"],
+  [4_174, "a snapshot of the same incarnation silently lost writes in a warm extent"],
 ];
 const FRESH = Array.from({ length: 12 }, (_, index) => 100 + index);
 
-/** Marks that a dozen tempests must reach: else they are too calm to prove anything. */
+/** Coverage points that a dozen runs must reach, or their faults are too mild to prove anything. */
 const REACHED = ["reconnect-D7", "copied-and-touched", "peer-suspected", "reconnect-D12"];
 
 function judge({ rig, isWhole, wasSplit }: Tempest): readonly CheckResult[] {
@@ -43,7 +44,7 @@ await t.test("seeds that once failed", async (t) => {
     const tempest = await rage(seed);
     const failed = judge(tempest).filter(({ verdict }) => verdict === "fail");
     t.same(failed, [], `seed ${seed}: ${found}`, { log: tempest.log });
-    t.ok(tempest.isWhole, `seed ${seed}: whole again`, { log: tempest.log });
+    t.ok(tempest.isWhole, `seed ${seed}: redundant again`, { log: tempest.log });
   }
 });
 
@@ -53,7 +54,7 @@ await t.test("a dozen tempests", async (t) => {
     const tempest = await rage(seed);
     const failed = judge(tempest).filter(({ verdict }) => verdict === "fail");
     t.same(failed, [], `seed ${seed}`, { log: tempest.log });
-    t.ok(tempest.isWhole, `seed ${seed}: whole again`, { log: tempest.log });
+    t.ok(tempest.isWhole, `seed ${seed}: redundant again`, { log: tempest.log });
     for (const mark of tempest.rig.marks.keys()) marks.add(mark);
   }
   for (const mark of REACHED) t.ok(marks.has(mark), `they reach ${mark}`);

@@ -1,8 +1,9 @@
 /**
- * A seeded run in which everything may happen to a pair: hosts are killed, stopped, started again, lose their power together, get a blank disk or an old
- * image; links are cut in every way; quorum services come and go; an operator moves the VM. Then all is healed, and the pair has to be whole again.
- *
- * Each kind of blow is drawn from one stream in a fixed order, so that a seed keeps its meaning.
+ * A tempest is a seeded run with every kind of fault: hosts are killed, paused and restarted, lose
+ * power together, or get a blank disk or a stale snapshot; links are cut in every way; quorum
+ * services restart; an operator moves the VM. Then everything is healed, and the pair must become
+ * redundant again. Faults come from one random stream in a fixed order, so a seed stays
+ * reproducible.
  */
 import { type Draws, forkDraws } from "../../../harness/bed/sim/draws.ts";
 import type { SimPairRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
@@ -10,11 +11,14 @@ import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 
 export interface Tempest {
   readonly rig: SimPairRig;
-  /** Redundant and served again, in time. */
+  /** The pair was redundant and serving again in time. */
   readonly isWhole: boolean;
-  /** Nothing promised before it counts: both went on alone, by policy, and an operator chose. */
+  /**
+   * The policy allowed a split brain and an operator resolved it, so acknowledged writes may be
+   * lost.
+   */
   readonly wasSplit: boolean;
-  /** Blows, for people. */
+  /** The injected faults, for failure messages. */
   readonly log: readonly string[];
 }
 
@@ -32,7 +36,7 @@ interface Families {
 const SECOND_US = 1_000_000;
 const KINDS = ["refuse", "blackhole", "jam"] as const;
 const DIRECTIONS = ["both", "forward", "backward"] as const;
-/** For a pair that flapped, whose resync may wait for a minute. */
+/** Long enough for a pair that flapped, whose resync may back off for a minute. */
 const WHOLE_WITHIN_US = 90 * SECOND_US;
 const RESOLVES_MAX = 6;
 
@@ -70,13 +74,13 @@ export async function rage(seed: number): Promise<Tempest> {
     power: draws.chance(300),
     quorum: draws.chance(400),
     operator: draws.chance(300),
-    // A service that waits to be confirmed and a disk that has forgotten everything are a double fault.
+    // An unconfirmed quorum service together with a blank disk is a double fault.
     disk: draws.chance(300) && !confirmAfterRestart,
     split,
   });
   await healAll(rig);
   log.push(`${rig.now()} healed`);
-  // A link that swallowed bytes closes when it is mended: what looks whole before that is noticed is not.
+  // A black-holed connection closes when it is healed, so the pair may look redundant too early.
   await rig.until(rig.now() + SECOND_US);
   const isArmed = quorum !== "none" || split;
   const { isWhole, resolves } = await untilWhole(rig, draws, log, { isArmed, split });
@@ -206,7 +210,7 @@ async function switchOver(rig: SimPairRig, host: string): Promise<string> {
   return `switch over from ${host}`;
 }
 
-/** Only beside a good copy: the last one is nobody's to lose here. */
+/** Only while the peer has a good copy: these runs never destroy the last one. */
 async function changeDisk(rig: SimPairRig, draws: Draws, host: string): Promise<string> {
   const image = await rig.saveDisk(host);
   const isBlank = draws.chance(500);
@@ -215,12 +219,13 @@ async function changeDisk(rig: SimPairRig, draws: Draws, host: string): Promise<
   await rig.kill(host);
   await rig.replaceDisk(host, isBlank ? null : image);
   await rig.start(host);
-  // What came back is known by its peer alone: that one's end before they meet would be the loss of both copies.
+  // Only the peer can recognize the changed disk. Killing it before they reconnect would lose both
+  // copies.
   if (!isBlank) await untilMet(rig, host);
   return `${isBlank ? "blank disk" : "old image"} of ${host}`;
 }
 
-/** The links are mended if the hosts do not meet by themselves. */
+/** Heals the links if the hosts do not reconnect by themselves. */
 async function untilMet(rig: SimPairRig, host: string): Promise<void> {
   const isMet = (): boolean =>
     isDuplex(rig) || rig.hosts().some((view) => view.host === host && view.right === "none");

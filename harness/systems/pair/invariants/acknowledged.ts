@@ -27,7 +27,10 @@ export function bootHoldsAcknowledged(
   return null;
 }
 
-/** @param idOf the ledger's id of a boot, as that host runs it */
+/**
+ * A host accepts no input for an older boot once a newer boot has replied to a client.
+ * @param idOf maps a boot to its id in the ledger, which differs by host after a takeover
+ */
 export function newestBootRuns(
   { now, hosts }: PairView,
   ledger: Ledger,

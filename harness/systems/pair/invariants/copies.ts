@@ -151,13 +151,13 @@ export function dirtyBeforeAck(
   if (versionAt(host, ledger, key) < index) {
     return `${host.name} completes a write of ${nameOfKey(key)} that its disk lacks`;
   }
-  // A copy that was spoilt or exchanged is known by its digests.
+  // The handshake's digests find the differences of a damaged or replaced copy.
   if (peer.isUntrusted || host.image.hasDirty(key) || versionAt(peer, ledger, key) >= index)
     return null;
   return `${host.name} is standalone and completes a write of ${nameOfKey(key)} without marking it dirty`;
 }
 
-/** How far each boot's writes are on one disk without a gap. */
+/** For each boot, the number of its writes that one disk holds without a gap. */
 export type Reach = Map<string, number>;
 
 /**
@@ -215,7 +215,7 @@ export function epochKept(
   return null;
 }
 
-/** A write of the same boot and a later epoch that is what its block holds. */
+/** Finds a write on the disk from the same boot as `lost`, but from a later epoch. */
 function laterThan(lost: GuestVersion, host: HostView, ledger: Ledger): GuestVersion | null {
   const boot = ledger.boot(lost.boot);
   for (let number = boot?.count ?? 0; number > lost.number; number -= 1) {

@@ -32,7 +32,7 @@ import {
 import type { DiskSource } from "../../../rig/rig.ts";
 import type { LandedRange } from "./watch.ts";
 
-/** A block of any volume as one number. */
+/** A volume and a block address, packed into one number. */
 export type BlockKey = number;
 
 const VOLUME_FACTOR = 2 ** 32;
@@ -43,19 +43,19 @@ export const nameOfKey = (key: BlockKey): string =>
 /** One change to the durable contents. */
 export interface Landing {
   readonly isPage: boolean;
-  /** The record of how many writes are there. */
+  /** The applied record, which counts the writes on this disk, was written. */
   readonly isApplied: boolean;
   /** A bitmap bit was cleared. */
   readonly isCleared: boolean;
   /** The first block of each extent whose intent bit was cleared. */
   readonly cold: readonly BlockKey[];
   readonly blocks: readonly BlockKey[];
-  /** Sum that each of `blocks` had before; null: nothing was there. */
+  /** The previous checksum of each of `blocks`; null if it was unwritten. */
   readonly before: readonly (number | null)[];
 }
 
 export interface DiskImage {
-  /** Page in force; null before there is one, and when no slot can be read. */
+  /** The current metadata page; null before the first is written, or if no slot is readable. */
   page(): Page | null;
   /** The disk's applied record; null if no slot is valid. */
   applied(): { readonly boot: RandomId; readonly number: number } | null;
@@ -107,7 +107,7 @@ class Image implements DiskImage {
   #page: Page | null = null;
   #pageJson: string | undefined;
   #layoutJson: string | undefined;
-  /** As `VmLayout.applied`. */
+  /** The two slots of the applied record, in the order of `VmLayout.applied`. */
   readonly #records: (AppliedSlot | null)[] = [null, null];
   #applied: AppliedSlot | null = null;
 
@@ -151,7 +151,7 @@ class Image implements DiskImage {
     return isBlank(entry) ? ZERO_BLOCK_SUM : (this.sum(key) ?? ZERO_BLOCK_SUM);
   }
 
-  /** No write reaches over the border of two areas. */
+  /** Assumes that a write stays within one area of the disk. */
   blocksIn(offset: number, length: number): readonly BlockKey[] {
     const volume = this.#volumeAt(offset);
     if (volume === null) return [];
@@ -209,7 +209,7 @@ class Image implements DiskImage {
     this.#page = parsed?.ok === true ? parsed.value : null;
   }
 
-  /** @returns whether the range reaches a record */
+  /** @returns whether the range overlaps a slot of the applied record */
   #landRecord({ applied }: VmLayout, { offset, bytes }: LandedRange): boolean {
     let isReached = false;
     for (const [index, at] of applied.entries()) {
@@ -309,7 +309,7 @@ function readBits(
   return cleared;
 }
 
-/** Bits that were set before and are not any more. */
+/** Appends to `cleared` the bits that are set in `before` but not in `after`. */
 function noteCleared(
   before: Uint8Array,
   after: Uint8Array,

@@ -1,6 +1,7 @@
 /**
- * intake-has-right and promise-covers-lease. Recomputes P2 and P4 from the durable page and true
- * time, independently of the host.
+ * intake-has-right and promise-covers-lease: a host accepts input only with the right to (P2), and
+ * its peer waits out every lease that it granted (P4). Both are recomputed from the durable
+ * metadata page and true time, independently of the host.
  */
 
 import { unreachable } from "../../../../node/core/invariant.ts";
@@ -11,12 +12,12 @@ import { type Finding, type HostView, type PairView, peerIn } from "./view.ts";
 export function intakeHasRight(view: PairView, name: string, effect: HostEffect): Finding {
   if (effect.kind !== "machine-run") return null;
   const host = view.hosts.find((candidate) => candidate.name === name);
-  // The peer took it in.
+  // A standby only replays input that the active host accepted.
   if (host?.peek?.lockstep?.role === "standby") return null;
   // A redirected VM keeps running, under a lease, while its host's disk is swapped for a blank one.
   const page = host?.image.page() ?? (host?.isUntrusted === true ? host.peek?.page : null);
   if (host?.peek === null || host === undefined || page === null || page === undefined) {
-    return `${name} runs its machine without a page`;
+    return `${name} runs its machine without a metadata page`;
   }
   const isCurrent = page.copy === "in-sync" || page.copy === "ahead";
   if (!isCurrent) return `${name} accepts input on a copy that is ${page.copy}`;
@@ -41,10 +42,13 @@ function isLeased({ peek, clock }: HostView, now: number): boolean {
   return until !== null && now < clock.when(until);
 }
 
-/** Clocks are read as floating point numbers. Unit: microseconds. */
+/** Tolerance for floating-point error in clock readings, in microseconds. */
 const ROUNDING = 1e-3;
 
-/** While a lease is valid, on true time, the other host's promise behind it has not run out. */
+/**
+ * With each lease, the peer promises not to take over. In true time, that promise must last at
+ * least as long as the lease, or both hosts could serve at once.
+ */
 export function promiseCoversLease(view: PairView): Finding {
   for (const host of view.hosts) {
     const until = host.peek?.leaseUntil ?? null;

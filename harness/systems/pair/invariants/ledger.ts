@@ -11,39 +11,39 @@ import { type BlockKey, keyOf } from "./disk-image.ts";
 
 export interface GuestVersion {
   readonly key: BlockKey;
-  /** Place among all versions of its block; the block as it was before any write is version 0. */
+  /** Its index among the block's versions. Version 0 is the block before any write. */
   readonly index: number;
-  /** Entry that wrote it. */
+  /** The log entry that caused the write. */
   readonly cause: number;
   readonly epoch: number;
   readonly sum: number;
   readonly boot: RandomId;
-  /** Place among the writes of its boot, from 1. */
+  /** Its index among the writes of its boot, from 1. */
   readonly number: number;
 }
 
 /** The writes of one boot. */
 export interface BootLedger {
   readonly id: RandomId;
-  /** Place among all boots, from 0. */
+  /** Its index among all boots, from 0. */
   readonly order: number;
-  /** Writes so far. */
+  /** The number of writes so far. */
   readonly count: number;
-  /** How many of the oldest were dropped. */
+  /** How many of the oldest writes were dropped. */
   readonly forgotten: number;
-  /** Write `number`, from 1; undefined: there is none yet, or it is forgotten. */
+  /** The write with this index, from 1; undefined if it has not happened yet or was dropped. */
   write(number: number): GuestVersion | undefined;
-  /** Number of the last write of an epoch, of the ones so far while it has not ended. */
+  /** The index of an epoch's last write, or of its latest write if it is still open. */
   epochEnd(epoch: number): number;
-  /** Highest entry that caused an output which left. */
+  /** The highest log entry whose output was released to a client. */
   readonly releasedCause: number;
 }
 
 /** The history that must be kept. */
 export interface Retention {
-  /** Writes of this boot above this number may still be asked for. */
+  /** The writes of this boot above the returned index are still needed. */
   writesAbove(boot: RandomId): number;
-  /** Content that the block has on some disk. */
+  /** Whether some disk holds these contents for the block. */
   isHeld(key: BlockKey, sum: number): boolean;
 }
 
@@ -55,7 +55,7 @@ export interface ForkPoint {
 
 export interface ReleasedOutput {
   readonly barrier: number;
-  /** Entry that produced it. */
+  /** The log entry that produced the output. */
   readonly cause: number;
 }
 
@@ -82,7 +82,7 @@ export interface Ledger {
    * Registers torn contents as the block's newest version, even after its intent bit is cleared.
    */
   tear(key: BlockKey, sum: number): void;
-  /** Version as which torn content counts; −1: it is not known as torn. */
+  /** The version that torn contents count as; −1 if they are not registered as torn. */
   tornAs(key: BlockKey, sum: number | null): number;
   /**
    * All known writes with these contents, newest first. Both sides of a split may write the same.
@@ -92,15 +92,15 @@ export interface Ledger {
   version(key: BlockKey, index: number): GuestVersion | undefined;
   /** The block's newest version in a boot's first `count` writes; 0 if none is known. */
   versionAmong(key: BlockKey, boot: RandomId, count: number): number;
-  /** The version that readers were promised at least. */
+  /** The block's newest acknowledged version. No boot may see an older one. */
   required(key: BlockKey): number;
-  /** Blocks for which something was promised. */
+  /** The blocks that have an acknowledged version. */
   acknowledgedKeys(): Iterable<BlockKey>;
-  /** Nothing promised so far counts any more. */
+  /** Forgets all acknowledgements. Called when a split brain ends and one side is discarded. */
   resetAcknowledged(): void;
-  /** Newest boot of which anything was released; −1: none. */
+  /** The order of the newest boot that released any output; −1 if none has. */
   lastServingBoot(): number;
-  /** Versions and writes remembered. */
+  /** The number of records in memory. */
   size(): number;
   forget(keep: Retention): void;
 }
@@ -113,7 +113,7 @@ export function createLedger(): Ledger {
   return new WriteLedger();
 }
 
-/** A boot's writes and the ends of its epochs, without those that are forgotten. */
+/** A boot's writes and the ends of its epochs. The oldest are dropped by `forget`. */
 class Boot implements BootLedger {
   readonly id: RandomId;
   readonly order: number;
@@ -178,14 +178,14 @@ class Boot implements BootLedger {
     copy.#writes = this.#writes.filter(({ cause }) => cause <= exec);
     copy.#epochEnds = this.#epochEnds.filter((end) => end < copy.count);
     if (copy.#epochEnds.length === 0) copy.#epochEnds = this.#epochEnds.slice(0, 1);
-    for (const [session, { waiting, told }] of this.outputs) {
+    for (const [session, { waiting, released }] of this.outputs) {
       const kept = waiting.filter(({ cause }) => cause <= exec);
-      copy.outputs.set(session, { waiting: kept, told });
+      copy.outputs.set(session, { waiting: kept, released });
     }
     return copy;
   }
 
-  /** Writes up to `number`, and the epochs that end below, are never asked for again. */
+  /** Drops the acknowledged writes up to `number`, and the epochs that end before them. */
   forget(number: number): void {
     const count = Math.min(number, this.epochEnd(this.acknowledged)) - this.#forgottenWrites;
     if (count <= 0) return;
@@ -199,26 +199,26 @@ class Boot implements BootLedger {
   }
 }
 
-/** Made by another host that went on with the same boot. */
+/** Whether the write belongs to another fork of the same boot. */
 function isFromOtherFork({ boot }: GuestVersion, id: RandomId): boolean {
   const [one] = boot.split("+");
   const [other] = id.split("+");
   return boot !== id && one === other;
 }
 
-/** Outputs of one session that have not left their host. */
+/** One session's outputs that the host has not released yet. */
 interface SessionOutputs {
   waiting: { readonly end: number; readonly barrier: number; readonly cause: number }[];
   /** All output below this position was released. */
-  told: number;
+  released: number;
 }
 
 class WriteLedger implements Ledger {
   readonly #boots = new Map<RandomId, Boot>();
-  /** Ascending. */
+  /** Each block's versions, oldest first. */
   readonly #versions = new Map<BlockKey, GuestVersion[]>();
   readonly #required = new Map<BlockKey, number>();
-  /** Block by block, content and version. */
+  /** For each block: the checksum of torn contents → the version that they count as. */
   readonly #torn = new Map<BlockKey, Map<number, number>>();
   #lastServingBoot = -1;
 
@@ -240,7 +240,7 @@ class WriteLedger implements Ledger {
       const writes = result.writes.filter(isNew);
       const known = boot.outputs;
       const outputs = result.outputs.filter(({ session, position }) => {
-        const end = known.get(session)?.waiting.at(-1)?.end ?? known.get(session)?.told ?? 0;
+        const end = known.get(session)?.waiting.at(-1)?.end ?? known.get(session)?.released ?? 0;
         return position >= end;
       });
       this.execute({ id: as }, { ...result, writes, outputs });
@@ -255,13 +255,13 @@ class WriteLedger implements Ledger {
       const known = this.#versions.get(key);
       const index = (known?.at(-1)?.index ?? 0) + 1;
       const number = boot.count + 1;
-      // In lockstep both machines make each write, and the former active host may be much later.
+      // In lockstep both machines make each write, and the former active host may lag far behind.
       const twin = known?.findLast(
         (it) => it.sum === sum && it.cause === cause && isFromOtherFork(it, id),
       );
       const version: GuestVersion = { key, index, epoch, sum, boot: id, cause, number };
       // If this fork has since written the block, equal bytes are a new write, such as a retry.
-      const own = known?.findLast(({ boot: fork }) => fork === id)?.index ?? 0;
+      const own = known?.findLast(({ boot: writer }) => writer === id)?.index ?? 0;
       if (twin !== undefined && twin.number === number && twin.index > own) {
         boot.add({ ...version, index: twin.index });
         continue;
@@ -275,7 +275,7 @@ class WriteLedger implements Ledger {
       const end = position + (what === "data" ? bytes.length : 1);
       const outputs = boot.outputs.get(session);
       if (outputs === undefined)
-        boot.outputs.set(session, { waiting: [{ end, barrier, cause }], told: position });
+        boot.outputs.set(session, { waiting: [{ end, barrier, cause }], released: position });
       else outputs.waiting.push({ end, barrier, cause });
     }
   }
@@ -283,13 +283,13 @@ class WriteLedger implements Ledger {
   release({ id }: Pick<VmBoot, "id">, at: { readonly session: number; readonly position: number }) {
     const boot = this.#boots.get(id);
     const outputs = boot?.outputs.get(at.session);
-    if (boot === undefined || outputs === undefined || at.position < outputs.told) return null;
+    if (boot === undefined || outputs === undefined || at.position < outputs.released) return null;
     const { waiting } = outputs;
     const place = waiting.findIndex(({ end }) => end > at.position);
     const output = waiting[place];
     if (output === undefined) return null;
     waiting.splice(0, place + 1);
-    outputs.told = output.end;
+    outputs.released = output.end;
     this.#lastServingBoot = Math.max(this.#lastServingBoot, boot.order);
     this.#acknowledge(boot, output.barrier);
     const { barrier, cause } = output;
@@ -389,7 +389,7 @@ class WriteLedger implements Ledger {
   }
 }
 
-/** Sums of the blocks that a machine is started on. */
+/** The checksums of the blocks that a machine boots from. */
 export function sumsOf(blocks: readonly BootBlock[]): ReadonlyMap<BlockKey, number> {
   return new Map(blocks.map(({ volume, lba, data }) => [keyOf(volume, lba), sumOfBlock(data)]));
 }

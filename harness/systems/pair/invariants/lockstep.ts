@@ -1,6 +1,7 @@
 /**
- * output-rule, later-holder and equal-state. A takeover can abandon writes, so the ledger forks the
- * boot under a new id for each host that runs it.
+ * The lockstep invariants output-rule and later-holder: no client sees the output of a log entry
+ * that a takeover could lose. A takeover can abandon writes, so the ledger forks the boot under a
+ * new id for each host that runs it.
  */
 
 import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
@@ -26,7 +27,7 @@ interface Follower {
 
 export class LockstepWatch {
   readonly #ledger: Ledger;
-  /** Id in the ledger of a boot, by host and boot; absent: the boot's own. */
+  /** Host → boot → the id of its fork in the ledger. Without an entry, the boot's own id. */
   readonly #forks = new Map<string, Map<RandomId, RandomId>>();
   /** The fork of the host that last ran each boot. */
   readonly #latest = new Map<RandomId, RandomId>();
@@ -58,7 +59,7 @@ export class LockstepWatch {
   follow({ name, peek }: HostView, vmBoot: VmBoot, result: MachineResult): boolean {
     const lockstep = peek?.lockstep ?? null;
     if (lockstep?.role !== "standby" || lockstep.boot.id !== vmBoot.id) {
-      // After a split brain the line of the side that was given up counts no more.
+      // After a split brain, the fork of the discarded side no longer counts.
       if (this.#forks.size > 0) this.#latest.set(vmBoot.id, this.forkOf(name, vmBoot.id));
       this.#forgetAhead(vmBoot.id, result.exec);
       return false;
@@ -89,7 +90,7 @@ export class LockstepWatch {
     this.#ended.forEach(forget);
   }
 
-  /** A host died. */
+  /** Keeps a dead standby's results for `registerAhead`. */
   hostDied(name: string): void {
     const follower = this.#followers.get(name);
     if (follower === undefined) return;
@@ -111,7 +112,10 @@ export class LockstepWatch {
     return fork;
   }
 
-  /** Asked at each step and effect of a host: did it follow until now, and runs the VM? */
+  /**
+   * later-holder: detects that a standby has become the active host, and checks that it has every
+   * entry whose output was released. Called at each step and effect of a host.
+   */
   takenOver(host: HostView, now: Micros): Finding {
     const { name, peek } = host;
     const short = this.#short.get(name);
@@ -129,13 +133,13 @@ export class LockstepWatch {
       return null;
     }
     const from = this.#latest.get(boot) ?? boot;
-    const told = this.#ledger.boot(from)?.releasedCause ?? 0;
+    const released = this.#ledger.boot(from)?.releasedCause ?? 0;
     const fork = this.#newFork(follower, ahead);
     this.#forks.set(name, (this.#forks.get(name) ?? new Map<RandomId, RandomId>()).set(boot, fork));
     this.#latest.set(boot, fork);
     this.#takeovers.set(boot, { host: name, last: peek.lastEntry });
-    if (peek.lastEntry >= told) return null;
-    const detail = `${name} takes over with ${peek.lastEntry} entries, but output of entry ${told} was already released`;
+    if (peek.lastEntry >= released) return null;
+    const detail = `${name} takes over with ${peek.lastEntry} entries, but output of entry ${released} was already released`;
     if (mayAcceptInput(host, now)) return detail;
     this.#short.set(name, { boot, detail });
     return null;
@@ -160,7 +164,7 @@ export class LockstepWatch {
 /** How many batches a standby may be ahead of the active host. */
 const AHEAD_MAX = 4_096;
 
-/** LS6: what leaves in lockstep has its cause in the standby's log. */
+/** In lockstep, an output is released only once the standby has logged its entry (LS6). */
 export function outputRule(
   view: PairView,
   active: HostView,

@@ -3,7 +3,7 @@ import type { RandomId } from "../../../../node/core/identity.ts";
 import type { Entry, Position, SessionId } from "../../../../node/core/machine/entry.ts";
 import { type Finding, type HostView, type PairView, successorOf } from "./view.ts";
 
-/** Client bytes that came with `entry`. */
+/** The range of client bytes that log entry `entry` carried. */
 interface AcceptedInput {
   readonly from: Position;
   readonly end: Position;

@@ -9,17 +9,17 @@ import { type Finding, type HostView, type PairView, peerIn } from "./view.ts";
 
 interface MachineSums {
   readonly boot: RandomId;
-  /** By entry, in their order. */
+  /** Execution checksums by log entry, oldest first. */
   readonly sums: Map<number, number>;
   /** Memory checksums by entry and page. */
   readonly pages: Map<number, number>;
-  /** Last entry of which there is a sum. */
+  /** The last log entry that has a checksum. */
   last: number;
 }
 
-/** Entries of which a machine's sums are kept: outputs that are older were sent before. */
+/** How many checksums are kept per machine. The outputs of older entries are already released. */
 const KEPT_MAX = 8_192;
-/** Above the pages of any machine. */
+/** Exceeds any machine's number of memory pages, so that entry and page pack into one key. */
 const PAGES = 2_048;
 
 export class MachineChecksums {
@@ -27,15 +27,15 @@ export class MachineChecksums {
 
   note(name: string, { id }: VmBoot, { chains, pages }: MachineResult): void {
     const known = this.#machines.get(name);
-    const told: MachineSums =
+    const machine: MachineSums =
       known?.boot === id ? known : { boot: id, sums: new Map(), pages: new Map(), last: 0 };
-    this.#machines.set(name, told);
+    this.#machines.set(name, machine);
     for (const { i, sum } of chains) {
-      told.sums.set(i, sum);
-      told.last = i;
+      machine.sums.set(i, sum);
+      machine.last = i;
     }
-    for (const { i, page, sum } of pages) told.pages.set(i * PAGES + page, sum);
-    for (const kept of [told.sums, told.pages]) {
+    for (const { i, page, sum } of pages) machine.pages.set(i * PAGES + page, sum);
+    for (const kept of [machine.sums, machine.pages]) {
       for (const key of kept.keys()) {
         if (kept.size <= KEPT_MAX) break;
         kept.delete(key);
@@ -80,7 +80,7 @@ export class MachineChecksums {
   }
 }
 
-/** Both follow one log, and each writes its own copy. */
+/** Both machines execute the same log, and each writes its own copy of the disk. */
 function isInLockstep({ hosts }: PairView): boolean {
   const roles = hosts.map(({ peek }) => peek?.lockstep ?? null);
   const active = roles.find((lockstep) => lockstep?.role === "runner");

@@ -1,25 +1,34 @@
 /**
- * The invariants on durable pages: lineage, single-arbiter, counter-monotone and stale-never-boots.
+ * The invariants on the metadata page, a host's persisted protocol state (like DRBD's metadata). A
+ * page holds the host's right to run without its peer, the state of its copy, its generation (like
+ * DRBD's current UUID), and the quorum service that it registered with (`arbiter`).
  */
 import type { Page } from "../../../../node/core/disk/page.ts";
 import type { Finding, HostView, PairView } from "./view.ts";
 
-/** Unless a host is standalone, the generations are equal or one step apart (D11 to D14). */
+/**
+ * lineage: while both hosts are paired, their pages have the same generation. The exception is a
+ * transition that only one host has persisted: one page is `open`, the other `ceded`, and one
+ * generation is the parent of the other (D11 to D14).
+ */
 export function lineage({ hosts }: PairView): Finding {
   if (hosts.some(({ isUntrusted }) => isUntrusted)) return null;
   const [low, high] = hosts.map(({ image }) => image.page());
-  if (!isJoint(low) || !isJoint(high) || low.gen?.id === high.gen?.id) return null;
+  if (!isPaired(low) || !isPaired(high) || low.gen?.id === high.gen?.id) return null;
   const [open, ceded] = low.right === "ceded" ? [high, low] : [low, high];
-  const isStep = open.gen?.id === ceded.parent?.id || open.parent?.id === ceded.gen?.id;
-  if (open.right === "open" && ceded.right === "ceded" && isStep) return null;
+  const isOneStepApart = open.gen?.id === ceded.parent?.id || open.parent?.id === ceded.gen?.id;
+  if (open.right === "open" && ceded.right === "ceded" && isOneStepApart) return null;
   return `the hosts persisted different generations: ${low.right} in ${low.gen?.n} and ${high.right} in ${high.gen?.n}`;
 }
 
-function isJoint(page: Page | null | undefined): page is Page {
+function isPaired(page: Page | null | undefined): page is Page {
   return page?.right === "open" || page?.right === "elected" || page?.right === "ceded";
 }
 
-/** Each generation has one quorum service. */
+/**
+ * single-arbiter: both hosts of a generation use the same quorum service. Otherwise each could get
+ * a grant from a different one.
+ */
 export function singleArbiter({ hosts }: PairView): Finding {
   if (hosts.some(({ isUntrusted }) => isUntrusted)) return null;
   const [low, high] = hosts.map(({ image }) => image.page());
@@ -29,7 +38,11 @@ export function singleArbiter({ hosts }: PairView): Finding {
   return `one generation has two quorum services: ${one?.service ?? "none"} and ${other?.service ?? "none"}`;
 }
 
-/** @param before the host's page until now; null: it had none */
+/**
+ * counter-monotone: the quorum record's counter in a host's page never decreases for the same
+ * service instance. A lower counter means that the service's store was restored from a backup.
+ * @param before the host's previous page; null if it had none
+ */
 export function counterMonotone(name: string, before: Page | null, after: Page | null): Finding {
   const [old, now] = [before?.arbiter, after?.arbiter];
   if (old === null || old === undefined || now === null || now === undefined) return null;
@@ -38,10 +51,12 @@ export function counterMonotone(name: string, before: Page | null, after: Page |
   return `${name} acts on record ${now.counter} of ${now.service} after record ${old.counter}`;
 }
 
-/** Suspended or not: a VM runs over a copy that is current. */
+/**
+ * stale-never-boots: a host holds a running VM, even a suspended one, only on an up-to-date copy.
+ */
 export function staleNeverBoots({ name, peek, image }: HostView): Finding {
   const copy = image.page()?.copy;
   if (peek?.running !== true || copy === undefined || copy === "in-sync" || copy === "ahead")
     return null;
-  return `${name} runs the VM over a copy that is ${copy}`;
+  return `${name} runs the VM on a copy that is ${copy}`;
 }

@@ -1,6 +1,8 @@
 /**
- * one-runner, no-orphan-vm, one-right and one-grant. They use the durable pages, the quorum records
- * and the hosts' state. A dead host's page counts, since it may restart.
+ * The invariants on authority: one-runner, no-orphan-vm, one-right and one-grant. A host's right is
+ * what it may do without its peer: `sole` is standalone, `elected` may go standalone by itself,
+ * `open` needs a quorum grant first, and `ceded` may not. A dead host's metadata page counts, since
+ * the host may restart.
  */
 import type { Micros } from "../../../record/types.ts";
 import { acceptsInput, type Finding, type HostView, type PairView } from "./view.ts";
@@ -17,7 +19,10 @@ export function oneRunner({ now, hosts }: PairView): Finding {
   return null;
 }
 
-/** Two VMs, one of them suspended, are one too many when their hosts have met: it has to end. */
+/**
+ * no-orphan-vm: if both hosts hold a running VM when they reconnect, one must stop it in time, even
+ * if it is suspended.
+ */
 export class OrphanWatch {
   #session: string | null = null;
   #since: Micros = 0;
@@ -58,7 +63,7 @@ const FORBIDDEN = [
   ["ceded", "ceded"],
 ] as const;
 
-/** No sequence of durable steps leads to a pair of rights that deadlocks or splits. */
+/** The two persisted rights are compatible: they can neither deadlock nor cause a split brain. */
 export function oneRight({ hosts }: PairView): Finding {
   if (hosts.some(({ isUntrusted }) => isUntrusted)) return null;
   const [low, high] = hosts.map(({ image }) => image.page());

@@ -66,7 +66,7 @@ export interface RuleWatchOptions {
  * of blocks. A death, handshake or grant also triggers one.
  */
 const FULL_CHECK_EVERY = 1_000;
-/** Writes executed between two looks at what the ledger may forget. */
+/** How many guest writes pass before the ledger is trimmed again. */
 const FORGET_EVERY = 4_096;
 
 export function createRuleWatch(options: RuleWatchOptions): Watch {
@@ -82,12 +82,12 @@ class RuleWatch implements Watch {
   readonly #staleViews: StaleViews = new Map();
   readonly #orphans = new OrphanWatch();
   readonly #completed = new Map<BlockKey, number>();
-  /** By host: a machine that has run nothing yet. */
+  /** For each host, a machine that has started but executed nothing yet. */
   readonly #started = new Map<string, HostEffect & { readonly kind: "machine-start" }>();
   readonly #differing = new Set<BlockKey>();
   #watched: readonly Watched[] = [];
   #view: PairView | null = null;
-  /** Both are `sole`, and may be. */
+  /** Both hosts are standalone, and the policy or a forced boot permits that. */
   #isSplit = false;
   #stepsLeft = FULL_CHECK_EVERY;
   #executed = 0;
@@ -126,7 +126,7 @@ class RuleWatch implements Watch {
     } else if (effect.kind === "note") {
       const { note } = effect;
       if (note.what === "alert" && note.code === "machines-differ" && !this.#options.mayFlip())
-        this.#check("equal-state", `${name} finds: ${note.detail}`);
+        this.#check("equal-state", `${name} reports that the machines differ: ${note.detail}`);
     } else if (effect.kind === "mark") {
       const isUntrusted = this.#watched.some((host) => host.isUntrusted);
       if (effect.mark === "reconnect-D17" && !isUntrusted)
@@ -373,7 +373,7 @@ class RuleWatch implements Watch {
     return host;
   }
 
-  /** The hosts are known only when all are made. */
+  /** Built on first use, because the hosts are created after this watch. */
   #currentView(): PairView {
     if (this.#view === null) {
       const { now, record, hosts } = this.#options;

@@ -1,4 +1,4 @@
-/** Which rules there are. */
+/** The names of the pair's invariants. */
 
 /** Described in docs/internals/protocol/invariants.md. */
 export const RULES = [

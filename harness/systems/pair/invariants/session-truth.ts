@@ -7,12 +7,15 @@ import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
 import type { Micros } from "../../../record/types.ts";
 import { type Finding, type PairView, peerIn } from "./view.ts";
 
-/** Since when each host's belief is wrong, and in which session. */
+/** For each host whose view of its peer is out of date: since when, and in which session. */
 export type StaleViews = Map<string, { readonly session: string; readonly since: Micros }>;
 
 type Session = NonNullable<HostPeek["session"]>;
 
-/** @param graceUs the longest that a step may take, but for a page that the peer's disk holds up */
+/**
+ * @param graceUs how long a view may be out of date, unless the peer's disk is delaying its
+ * metadata page
+ */
 export function sessionTruth(view: PairView, staleViews: StaleViews, graceUs: Micros): Finding {
   for (const host of view.hosts) {
     const { name } = host;
@@ -48,9 +51,9 @@ function agrees(session: Session, peer: HostPeek): boolean {
   const isRightKnown = session.peerRight === page.right || session.peerRight === right;
   if (isRightKnown && session.peerGen === (page.gen?.id ?? null)) return true;
   // The peer may wait for a stalled disk if no other host could serve.
-  const isUnderWay = peer.commitsUnderWay > 0 && pageNext !== page;
+  const isCommitting = peer.commitsUnderWay > 0 && pageNext !== page;
   return (
-    isUnderWay &&
+    isCommitting &&
     session.peerRight === pageNext.right &&
     session.peerGen === (pageNext.gen?.id ?? null)
   );

@@ -7,7 +7,7 @@ import type { DiskImage } from "./disk-image.ts";
 
 export interface HostView {
   readonly name: string;
-  /** State after its last step; null: no process. */
+  /** The host's state after its last step; null while its process is down. */
   readonly peek: HostPeek | null;
   /** Converts between true time and the host's clock. */
   readonly clock: { read(at: Micros): Instant; when(instant: Instant): number };
@@ -20,7 +20,7 @@ export interface PairView {
   readonly now: Micros;
   /** In host order. */
   readonly hosts: readonly HostView[];
-  /** Durable record of a service for the VM; null: it has none. */
+  /** A quorum service's durable record for the VM; null if it has none. */
   readonly record: (service: string) => QuorumRecord | null;
 }
 

@@ -12,7 +12,7 @@ export interface Watch {
   stepped(host: string): void;
   /** Before the host receives the result. */
   result(host: string, vmBoot: VmBoot, result: MachineResult): void;
-  /** Bytes are given to a host's disk, into its cache. */
+  /** A write enters the cache of a host's disk. */
   given(host: string, offset: number, length: number): void;
   /** A flush or a power failure made these ranges durable, in this order. */
   landed(host: string, ranges: readonly LandedRange[]): void;

@@ -24,7 +24,7 @@ export interface Watched extends HostView {
   readonly reach: Reach;
   /** Blocks about to be repaired. See `noteRepairs`. */
   readonly repairs: Set<BlockKey>;
-  /** Highest completed write seen, of `boot`. */
+  /** The highest write of `boot` that the host has completed. */
   completed: number;
   boot: string | null;
 }
@@ -45,7 +45,7 @@ export function createPairView(
   return new LiveView(now, hosts, record);
 }
 
-/** A class: an object literal with an accessor of its own is slow from the second one on. */
+/** A class, because V8 is slow with many object literals that each define an accessor. */
 class LiveView implements PairView {
   readonly hosts: PairView["hosts"];
   readonly record: PairView["record"];

@@ -48,7 +48,7 @@ export interface Cluster {
   readonly hosts: ReadonlyMap<string, HostGroup>;
   readonly vms: readonly SimVm[];
   readonly services: ReadonlyMap<string, SimQuorum>;
-  /** One a site, in the order of the sites. */
+  /** One per site, in site order. */
   readonly switches: ReadonlyMap<string, SimSwitch>;
   /** By name, in the order hosts, services, switches. */
   readonly processes: ReadonlyMap<string, SimProcess>;

@@ -57,7 +57,7 @@ export function createHostDisk(world: World, options: Options): HostDisk {
         case "read-blocks":
           return queue.readBlocks(effect.token, effect.volume, effect.lbas);
         case "save-blocks": {
-          // Saved blocks go to a place that the simulator does not break.
+          // The simulator injects no faults into saved blocks.
           const file = `saved by ${options.host}`;
           return later(SAVE_US, () => deliver({ kind: "blocks-saved", token: effect.token, file }));
         }
@@ -75,7 +75,9 @@ export function createHostDisk(world: World, options: Options): HostDisk {
   };
 }
 
-/** What `open` formatted, and what survived without a flush, is made durable before it is used. */
+/**
+ * Loads the disk. Whatever `open` formatted, or survived without a flush, is made durable first.
+ */
 function load(
   { store, disk }: Options,
   done: (contents: DiskContents) => void,

@@ -20,7 +20,7 @@ export function groupHosts(members: ReadonlyMap<string, SimHost>): HostGroup {
   return {
     name: first.name,
     source: first.source,
-    // The simulator asks after every step, so one VM gets the short way.
+    // The simulator polls this after every step, so a single VM takes a fast path.
     isAlive: all.length === 1 ? () => first.isAlive() : () => all.every((host) => host.isAlive()),
     isQuiet: () => all.every((host) => host.isQuiet()),
     is: (as) => first.is(as),

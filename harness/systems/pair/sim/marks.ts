@@ -1,46 +1,38 @@
-/** Which rare branches a campaign must reach. */
+/** The coverage points that a campaign must reach. */
 import { HOST_MARKS, SWITCH_MARKS } from "../../../../node/core/marks.ts";
 
 /**
  * Reasons why random plans cannot reach a coverage point. Many of these points are scripted in
  * suites/node/core/pair/unexpected-frames.test.ts.
  */
-const STRANGERS = "the bed has one VM and one cluster, and nobody sends what is not his";
-const OPERATOR =
-  "of an operator's words a plan draws those that move or dial the VM, and the one that settles a split brain";
-const SAME =
-  "memory of a plan is broken only where no guest comes to, and equal machines stay equal";
-const ROT =
-  "a host whose disk rots reads it beside a good copy: it boots nobody and fills nobody before";
-const PAGES = "the metadata of a disk does not rot";
-const FEW_WRITES = "clients of a plan write to a few extents";
-const IN_ORDER =
-  "frames of a session come once and in their order: only a mistaken peer sends this one";
-const CLOSED = "the simulated network delivers nothing to an end that is closed";
-const GREETED =
-  "hosts greet and hand over when no write is under way, and a boot beats before it is handed over";
-const STALLED = "a disk that stalls is given up before a step is";
-const STAYED = "a preferred service counts when it has stayed for 10 s; plans are over before";
-const SILENT =
-  "what a disk holds that nobody wrote is found by the boot from it, before copies are compared";
-const IMAGES = "no image of a host that was alone is put back: what it is worth an operator says";
-const CORRECT = "only what a correct pair never comes to leads here";
-const WHOLE = "frames carry a checksum: what a host stores is what it was sent";
-const ONE_RUNNER = "only two runners at once could say two things for one position";
+const ONE_CLUSTER = "the bed has one VM and one cluster, so no frame comes from another";
+const OPERATOR = "plans use only the commands that move the VM, set its level or resolve a split brain";
+const UNUSED_MEMORY = "plans corrupt only memory that the guest never uses, so machines stay equal";
+const CORRUPTION = "a corrupt disk is found beside a good copy, before it boots or is a resync source";
+const PAGES = "plans do not corrupt a disk's metadata";
+const FEW_WRITES = "a plan's clients write to only a few extents";
+const IN_ORDER = "frames arrive once and in order, so only a faulty peer sends this one";
+const CLOSED = "the simulated network delivers nothing to a closed end";
+const NO_WRITE_IN_FLIGHT = "no write is in flight at a handshake or handover, and a boot's first heartbeat comes earlier";
+const STALLED = "a stalled disk is failed before a step times out";
+const PLANS_TOO_SHORT = "a preferred quorum service must be up for 10 s, and plans end sooner";
+const FOUND_AT_BOOT = "a boot finds corrupt blocks before the copies are compared";
+const SNAPSHOTS = "plans restore no snapshot of a standalone host: that needs an operator's decision";
+const CORRECT = "a correct pair never reaches this state";
+const CHECKSUMMED = "frames carry a checksum, so a host stores what it was sent";
+const ONE_ACTIVE_HOST = "only two active hosts could send different bytes for one position";
 const STORES = "no quorum service of a plan loses its store";
-const CROWD = "clients of a plan are few, and take what they are sent";
-const PATIENT =
-  "a client of a plan waits 2 s for its answer before it ends a session: by then what was lost on the way is said again";
-const ALIKE = "machines of a plan are equally fast, and one that stalls is back at once";
-const BRIEF =
-  "links of a plan open and close eight times at most, and no session is missed for 2 s";
-const UNHURT = "no guest of a plan traps where its peer could not take over";
+const FEW_CLIENTS = "a plan's clients are few, and read all that they are sent";
+const CLIENT_TIMEOUT = "a client waits 2 s before it closes a session, and by then lost bytes are retransmitted";
+const EQUAL_SPEED = "a plan's machines are equally fast, and their stalls are brief";
+const BRIEF = "a plan's links flap at most eight times, and never prevent a session for 2 s";
+const NO_TRAP = "in a plan, a guest traps only where the peer can take over";
 
 const BEYOND_PLANS: Readonly<Record<string, string>> = {
-  "answer-of-another-vm": STRANGERS,
-  "reconnect-D1": STRANGERS,
-  "switch-foreign-announcement": STRANGERS,
-  "switch-unknown-vm": STRANGERS,
+  "answer-of-another-vm": ONE_CLUSTER,
+  "reconnect-D1": ONE_CLUSTER,
+  "switch-foreign-announcement": ONE_CLUSTER,
+  "switch-unknown-vm": ONE_CLUSTER,
   "disarm-leave": OPERATOR,
   "discard-ignored": OPERATOR,
   "nothing-to-resolve": OPERATOR,
@@ -49,13 +41,13 @@ const BEYOND_PLANS: Readonly<Record<string, string>> = {
   "maps-ignored": OPERATOR,
   "mapped-ignored": OPERATOR,
   "words-contradict": OPERATOR,
-  "bad-block-at-source": ROT,
-  "block-repaired": ROT,
-  "trapped-alone": SAME,
+  "bad-block-at-source": CORRUPTION,
+  "block-repaired": CORRUPTION,
+  "trapped-alone": UNUSED_MEMORY,
   "peer-useless": BRIEF,
-  "turn-yielded": UNHURT,
-  "memory-not-usable": SAME,
-  "standby-behind": ALIKE,
+  "turn-yielded": NO_TRAP,
+  "memory-not-usable": UNUSED_MEMORY,
+  "standby-behind": EQUAL_SPEED,
   "both-pages-bad": PAGES,
   "intents-full": FEW_WRITES,
   "log-outgrew-copy": FEW_WRITES,
@@ -80,23 +72,23 @@ const BEYOND_PLANS: Readonly<Record<string, string>> = {
   "switch-not-home": IN_ORDER,
   "frame-of-a-dead-connection": CLOSED,
   "switch-old-trunk": CLOSED,
-  "boot-amid-writes": GREETED,
-  "handover-of-an-unseen-boot": GREETED,
+  "boot-amid-writes": NO_WRITE_IN_FLIGHT,
+  "handover-of-an-unseen-boot": NO_WRITE_IN_FLIGHT,
   "step-timeout-cede": STALLED,
   "step-timeout-pair": STALLED,
-  "disarm-preferred-back": STAYED,
-  "silent-blocks": SILENT,
-  "silent-divergence": SILENT,
-  "reconnect-D9": IMAGES,
+  "disarm-preferred-back": PLANS_TOO_SHORT,
+  "silent-blocks": FOUND_AT_BOOT,
+  "silent-divergence": FOUND_AT_BOOT,
+  "reconnect-D9": SNAPSHOTS,
   "reconnect-D10": CORRECT,
   "reconnect-D17": CORRECT,
-  "sums-differ": WHOLE,
-  "switch-conflict": ONE_RUNNER,
+  "sums-differ": CHECKSUMMED,
+  "switch-conflict": ONE_ACTIVE_HOST,
   "service-forgot": STORES,
-  "fin-beyond-a-gap": PATIENT,
-  "switch-client-stuck": CROWD,
-  "switch-full": CROWD,
-  "switch-rack-beyond": CROWD,
+  "fin-beyond-a-gap": CLIENT_TIMEOUT,
+  "switch-client-stuck": FEW_CLIENTS,
+  "switch-full": FEW_CLIENTS,
+  "switch-rack-beyond": FEW_CLIENTS,
 };
 
 /** Reachable only in lockstep. */
@@ -112,7 +104,7 @@ const LOCKSTEP: ReadonlySet<string> = new Set([
   "takeover-from-memory",
 ]);
 
-/** Marks that a campaign of the profile `everything` lists when it never reached them. */
+/** The coverage points that a campaign of the profile `everything` reports if it misses them. */
 export function listedMarks(level: number): readonly string[] {
   return [...HOST_MARKS, ...SWITCH_MARKS].filter(
     (mark) => !(mark in BEYOND_PLANS) && (level === 3 || !LOCKSTEP.has(mark)),

@@ -1,4 +1,4 @@
-/** The disks, clocks and quorum stores of a simulated pair, as faults and audits reach them. */
+/** Access to a simulated pair's disks, clocks and quorum stores, for faults and audits. */
 import { isDeepStrictEqual } from "node:util";
 import { invariant } from "../../../../node/core/invariant.ts";
 import type { QuorumRecord } from "../../../../node/core/quorum/messages.ts";

@@ -57,7 +57,7 @@ export interface SimHostOptions {
 export interface SimHost extends SimProcess {
   readonly wan: SimWan;
   readonly clock: FaultyHostClock;
-  /** Null: no process, or it has not started. */
+  /** Null while the process is down or still starting. */
   core(): Core | null;
   attachPath(id: string, outlet: Outlet<PeerFrame>): LinkEnd<PeerFrame>;
   attachService(
@@ -67,7 +67,7 @@ export interface SimHost extends SimProcess {
   attachSwitch(id: string, outlet: Outlet<ToSwitch>): LinkEnd<FromSwitch>;
   /** Kills the host between two effects of its next step for which the condition holds. */
   armKill(condition: () => boolean): void;
-  /** Nothing happens to a dead one. */
+  /** Has no effect on a dead host. */
   hold(as: Standing): void;
   end(as: Standing): void;
   is(as: Standing): boolean;
@@ -306,7 +306,7 @@ class Host implements SimHost {
     try {
       this.#perform(stepAt(core, event, this.clock, at));
       if (this.isAlive()) this.#options.watch.stepped(this.name);
-      // Before anything that waits: the core counts on them within its next steps.
+      // Refill the ids ahead of any queued event: the core needs them within its next steps.
       if (!this.#areIdsWanted) return;
       this.#areIdsWanted = false;
       this.#step({ kind: "ids", ids: this.#drawIds() });

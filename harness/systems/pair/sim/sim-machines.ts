@@ -4,7 +4,7 @@ import type { SimHost } from "./sim-host.ts";
 
 export interface SimMachinesOptions {
   readonly any: (host: string) => SimHost;
-  /** Throws for a dead one. */
+  /** Throws if the host is dead. */
   readonly living: (host: string) => SimHost;
   readonly now: () => Micros;
 }

@@ -84,7 +84,7 @@ class Service implements SimQuorum {
     this.#isAlive = false;
     this.#incarnation += 1;
     this.#links.clear();
-    // The store is replaced whole: the new one is there, or the old one.
+    // The store is replaced atomically: a crash leaves the old one or the new one.
     if (this.#underWay !== null && this.#draws.chance(500)) this.#land(this.#underWay);
     this.#underWay = null;
   }

@@ -32,7 +32,7 @@ export interface SimRigOptions {
   readonly killAtEffectPerMille: number;
 }
 
-/** A host steps at every tick, and every period of the probe brings a write. */
+/** A host steps at every tick, and the probe writes once per period. */
 const ARMED_KILL_MAX_US = millis(25);
 /** A heartbeat period is half of the longest round trip that the timeouts allow. */
 const QUIET_HEARTBEATS = 4;

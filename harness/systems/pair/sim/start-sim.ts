@@ -15,7 +15,7 @@ export interface SimOptions extends Omit<SimBedOptions, "seed"> {
   readonly killAtEffectPerMille?: number;
   /** Default: the built guest. */
   readonly factory?: MachineFactory;
-  /** Makes a host's core; a test puts a changed one in its place. */
+  /** Creates a host's core. Tests substitute a faulty one. */
   readonly makeCore?: MakeCore;
 }
 
@@ -33,7 +33,7 @@ export interface SimParts {
   readonly cluster: Cluster;
 }
 
-/** As `startSim`, with what the rig hides: a test may have clients of its own. */
+/** Like `startSim`, but also returns the internals, so that a test can attach its own clients. */
 export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
   const bed = new SimBed({ ...options, seed: spec.seed });
   const watchOf: ClusterOptions["watchOf"] = ({ clock, log, vm }, hosts) =>
@@ -72,5 +72,5 @@ export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
   return { rig, world: bed.world, cluster };
 }
 
-/** A step's timeout on the slowest clock, and the messages around it. */
+/** A step's timeout on the slowest clock, plus the delay of its messages. */
 const SLOWEST_STEP_US = millis(2_500);
