@@ -174,19 +174,20 @@ await t.test("a pair that lasted until the teardown was always redundant", (t) =
   const fault = { fault: "hang", target: "a", at: 10 };
   const after = (said: typeof events): number | null => redundantAfter(fault, toldOfRecovery(said));
   t.equal(after(events), 0);
-  t.equal(after(events.toSpliced(2, 1)), null, "an exit before the teardown is a loss of redundancy");
+  t.equal(
+    after(events.toSpliced(2, 1)),
+    null,
+    "an exit before the teardown is a loss of redundancy",
+  );
   t.end();
 });
 
-await t.test(
-  "an outage that lasts to the end of the window counts as no recovery",
-  (t) => {
-    const { check, recovery } = recoveryOf("kill-active", 200_000);
-    t.match(recovery[0], { interruptionMs: null, measuredMs: null, resolutionMs: null });
-    t.equal(check.verdict, "fail", "required service that does not return is a failure");
-    t.end();
-  },
-);
+await t.test("an outage that lasts to the end of the window counts as no recovery", (t) => {
+  const { check, recovery } = recoveryOf("kill-active", 200_000);
+  t.match(recovery[0], { interruptionMs: null, measuredMs: null, resolutionMs: null });
+  t.equal(check.verdict, "fail", "required service that does not return is a failure");
+  t.end();
+});
 
 await t.test("a second outage with no observed end makes the recovery unknown", (t) => {
   const { lines } = readHistory(storedPath("recovery/kill-active.history.ndjson"));

@@ -72,31 +72,28 @@ await t.test("the chosen machine may learn of the mismatch after the command", (
   t.end();
 });
 
-await t.test(
-  "a host that died before it persisted its halt is not bound by it",
-  (t) => {
-    const judged = (isNoted: boolean) => {
-      const still = { at: 1_000, source: "host b", what: "state", derived: "stopped" } as const;
-      const noted = isNoted ? [page(1_500, "b", "open", G6, 5)] : [];
-      const exit = {
-        at: 2_000,
-        source: "harness",
-        what: "exit",
-        process: "b",
-        signal: "SIGKILL",
-      } as const;
-      const word = {
-        at: 9_000,
-        source: "harness",
-        what: "asked",
-        op: "resolve",
-        on: "a",
-        keep: "a",
-      } as const;
-      return checkChoices([still, ...noted, exit, page(3_000, "b", "sole", G6, 6), word])[0];
-    };
-    t.match(judged(false), { verdict: "pass" });
-    t.match(judged(true), { verdict: "fail" });
-    t.end();
-  },
-);
+await t.test("a host that died before it persisted its halt is not bound by it", (t) => {
+  const judged = (isNoted: boolean) => {
+    const still = { at: 1_000, source: "host b", what: "state", derived: "stopped" } as const;
+    const noted = isNoted ? [page(1_500, "b", "open", G6, 5)] : [];
+    const exit = {
+      at: 2_000,
+      source: "harness",
+      what: "exit",
+      process: "b",
+      signal: "SIGKILL",
+    } as const;
+    const word = {
+      at: 9_000,
+      source: "harness",
+      what: "asked",
+      op: "resolve",
+      on: "a",
+      keep: "a",
+    } as const;
+    return checkChoices([still, ...noted, exit, page(3_000, "b", "sole", G6, 6), word])[0];
+  };
+  t.match(judged(false), { verdict: "pass" });
+  t.match(judged(true), { verdict: "fail" });
+  t.end();
+});

@@ -121,49 +121,46 @@ await t.test("a host that discarded its side may serve the other side's history"
   t.end();
 });
 
-await t.test(
-  "a reply read late belongs to the old host, unless its session survived",
-  (t) => {
-    // Written at 300, read at 310. At 305 the operator discards side a, and its switch follows b.
-    const acknowledgedBy = (
-      then: readonly object[],
-      { givenUpAt = null }: { readonly givenUpAt?: number | null } = {},
-    ): string | undefined => {
-      const switched = (at: number, fields: object): RunEvent => ({
-        ...{ at, source: "switch s1", what: "announce", state: "accepted" },
-        ...fields,
-      });
-      const events = [
-        switched(150, { host: "a", boot: "A" }),
-        ...then.map((fields, index) => switched(305 + index, fields)),
-      ];
-      const sideOf = (host: string) => ({
-        ...{ host, gen: host, n: 1, from: 100, until: 400, isGivenUp: false },
-        ...(host === "a" && givenUpAt !== null ? { until: givenUpAt, isGivenUp: true } : {}),
-      });
-      const split = { sides: [sideOf("a"), sideOf("b")], from: 100 } as const;
-      const operation: Operation = {
-        ...{ op: 1, process: 1, f: "write", key: "k", value: "1", role: "load", site: "s1" },
-        expected: null,
-        ...{ invokedAt: 300, end: { kind: "ok", at: 310, value: null } },
-      };
-      const sides = splitSides([operation], events, split);
-      return sides.find(({ acknowledged }) => acknowledged.length === 1)?.host;
-    };
-    const lost = { what: "sessions-reset", boot: "A" };
-    const [anew, goesOn] = [
-      { host: "b", boot: "B" },
-      { host: "b", boot: "A" },
+await t.test("a reply read late belongs to the old host, unless its session survived", (t) => {
+  // Written at 300, read at 310. At 305 the operator discards side a, and its switch follows b.
+  const acknowledgedBy = (
+    then: readonly object[],
+    { givenUpAt = null }: { readonly givenUpAt?: number | null } = {},
+  ): string | undefined => {
+    const switched = (at: number, fields: object): RunEvent => ({
+      ...{ at, source: "switch s1", what: "announce", state: "accepted" },
+      ...fields,
+    });
+    const events = [
+      switched(150, { host: "a", boot: "A" }),
+      ...then.map((fields, index) => switched(305 + index, fields)),
     ];
-    t.equal(acknowledgedBy([anew]), "a", "another boot: its sessions are new");
-    t.equal(acknowledgedBy([anew, anew]), "a", "also if the switch reports it twice");
-    t.equal(acknowledgedBy([lost, goesOn]), "a", "the same boot, clients reset");
-    t.equal(acknowledgedBy([goesOn, lost]), "a", "a moment after the switch followed b");
-    t.equal(acknowledgedBy([goesOn]), "b", "from memory, in the same session");
-    t.equal(acknowledgedBy([], { givenUpAt: 305 }), "a", "its side was discarded meanwhile");
-    t.end();
-  },
-);
+    const sideOf = (host: string) => ({
+      ...{ host, gen: host, n: 1, from: 100, until: 400, isGivenUp: false },
+      ...(host === "a" && givenUpAt !== null ? { until: givenUpAt, isGivenUp: true } : {}),
+    });
+    const split = { sides: [sideOf("a"), sideOf("b")], from: 100 } as const;
+    const operation: Operation = {
+      ...{ op: 1, process: 1, f: "write", key: "k", value: "1", role: "load", site: "s1" },
+      expected: null,
+      ...{ invokedAt: 300, end: { kind: "ok", at: 310, value: null } },
+    };
+    const sides = splitSides([operation], events, split);
+    return sides.find(({ acknowledged }) => acknowledged.length === 1)?.host;
+  };
+  const lost = { what: "sessions-reset", boot: "A" };
+  const [anew, goesOn] = [
+    { host: "b", boot: "B" },
+    { host: "b", boot: "A" },
+  ];
+  t.equal(acknowledgedBy([anew]), "a", "another boot: its sessions are new");
+  t.equal(acknowledgedBy([anew, anew]), "a", "also if the switch reports it twice");
+  t.equal(acknowledgedBy([lost, goesOn]), "a", "the same boot, clients reset");
+  t.equal(acknowledgedBy([goesOn, lost]), "a", "a moment after the switch followed b");
+  t.equal(acknowledgedBy([goesOn]), "b", "from memory, in the same session");
+  t.equal(acknowledgedBy([], { givenUpAt: 305 }), "a", "its side was discarded meanwhile");
+  t.end();
+});
 
 await t.test("each side is linearizable by itself, and both together are not", (t) => {
   const { sides } = judge({});

@@ -66,7 +66,11 @@ await t.test("a host that keeps serving after it handed the VM over fails", (t) 
     ]).check;
   t.equal(judged(90_000, 19_000).verdict, "pass", "a accepted no input after the handover");
   t.equal(judged(90_000, 60_000).verdict, "fail", judged(90_000, 60_000).why);
-  t.equal(judged(60_020, 60_000).verdict, "pass", "a took the VM back, and released output from its log");
+  t.equal(
+    judged(60_020, 60_000).verdict,
+    "pass",
+    "a took the VM back, and released output from its log",
+  );
   t.end();
 });
 

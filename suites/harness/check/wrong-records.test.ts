@@ -16,15 +16,18 @@ const state = (at: number, host: string, derived: string): RunEvent => ({
   derived,
 });
 
-await t.test("a pair that was not redundant at the fault is not reported as always redundant", (t) => {
-  const events = [
-    ...[state(10, "a", "duplex"), state(10, "b", "duplex")],
-    ...[state(1_000, "a", "joining"), state(1_000, "b", "joining")],
-    ...[state(3_002_000, "a", "duplex"), state(3_002_000, "b", "duplex")],
-  ];
-  t.equal(redundantAfter({ fault: "delay-link", target: "a", at: 2_000 }, events), 3_000);
-  t.end();
-});
+await t.test(
+  "a pair that was not redundant at the fault is not reported as always redundant",
+  (t) => {
+    const events = [
+      ...[state(10, "a", "duplex"), state(10, "b", "duplex")],
+      ...[state(1_000, "a", "joining"), state(1_000, "b", "joining")],
+      ...[state(3_002_000, "a", "duplex"), state(3_002_000, "b", "duplex")],
+    ];
+    t.equal(redundantAfter({ fault: "delay-link", target: "a", at: 2_000 }, events), 3_000);
+    t.end();
+  },
+);
 
 await t.test("events of different hosts may be recorded out of time order", (t) => {
   const sole: RunEvent = {
@@ -67,26 +70,23 @@ await t.test("hosts that resolve a split brain without a command fail", (t) => {
   t.end();
 });
 
-await t.test(
-  "a stale standalone snapshot may be discarded without a command",
-  (t) => {
-    const page = (at: number, host: string, right: string, n: number): RunEvent => ({
-      ...{ at, source: `host ${host}`, what: "page", right, gen: `${host}${n}`, n, copy: "ahead" },
-    });
-    const word = {
-      at: 900,
-      source: "harness",
-      what: "asked",
-      op: "resolve",
-      on: "a",
-      keep: "b",
-    } as const;
-    const pages = [page(100, "a", "sole", 4), page(200, "a", "open", 6), page(300, "b", "sole", 7)];
-    const back = [page(400, "a", "sole", 4), page(500, "a", "none", 4)];
-    t.match(checkChoices([...pages, ...back, word]), [{ verdict: "pass" }]);
-    t.end();
-  },
-);
+await t.test("a stale standalone snapshot may be discarded without a command", (t) => {
+  const page = (at: number, host: string, right: string, n: number): RunEvent => ({
+    ...{ at, source: `host ${host}`, what: "page", right, gen: `${host}${n}`, n, copy: "ahead" },
+  });
+  const word = {
+    at: 900,
+    source: "harness",
+    what: "asked",
+    op: "resolve",
+    on: "a",
+    keep: "b",
+  } as const;
+  const pages = [page(100, "a", "sole", 4), page(200, "a", "open", 6), page(300, "b", "sole", 7)];
+  const back = [page(400, "a", "sole", 4), page(500, "a", "none", 4)];
+  t.match(checkChoices([...pages, ...back, word]), [{ verdict: "pass" }]);
+  t.end();
+});
 
 await t.test("a host that keeps running a VM that it handed over fails", (t) => {
   const judged = (last: number, lastOfOther = 8_000) => {

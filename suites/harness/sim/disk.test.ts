@@ -39,26 +39,23 @@ await t.test("reads see the cache, the durable image only what was flushed", (t)
   t.end();
 });
 
-await t.test(
-  "flushes complete in order, and cover all earlier writes",
-  (t) => {
-    for (const seed of SEEDS) {
-      const { clock, disk } = make(seed);
-      const ends: number[] = [];
-      for (let index = 1; index <= 5; index += 1) {
-        disk.write(index * BLOCK, filled(index));
-        disk.flush(() => {
-          t.equal(disk.source("a").read(index * BLOCK, 1)[0], index);
-          ends.push(index);
-        });
-      }
-      drain(clock);
-      t.same(ends, [1, 2, 3, 4, 5]);
-      t.ok(disk.isIdle());
+await t.test("flushes complete in order, and cover all earlier writes", (t) => {
+  for (const seed of SEEDS) {
+    const { clock, disk } = make(seed);
+    const ends: number[] = [];
+    for (let index = 1; index <= 5; index += 1) {
+      disk.write(index * BLOCK, filled(index));
+      disk.flush(() => {
+        t.equal(disk.source("a").read(index * BLOCK, 1)[0], index);
+        ends.push(index);
+      });
     }
-    t.end();
-  },
-);
+    drain(clock);
+    t.same(ends, [1, 2, 3, 4, 5]);
+    t.ok(disk.isIdle());
+  }
+  t.end();
+});
 
 await t.test(
   "a power failure keeps flushed data and tears the rest only at sector boundaries",

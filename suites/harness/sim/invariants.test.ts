@@ -180,13 +180,25 @@ await t.test("peer-current", (t) => {
   const torn = { sums: { [X]: 77 } };
   t.match(judged(holds, {}), /b holds version 0 of block 0\/7, version 1 is complete/);
   t.match(judged(holds, torn), /version -1/);
-  t.equal(judged(holds, { ...torn, intents: [X] }), null, "torn by a write that its intent bit covers");
+  t.equal(
+    judged(holds, { ...torn, intents: [X] }),
+    null,
+    "torn by a write that its intent bit covers",
+  );
   for (const host of pair({ ...torn, intents: [X] }, holds).hosts) learnTorn(host, book, [X]);
   t.equal(judged(torn, torn), null, "both disks tore identically in the power failure");
-  t.match(judged(torn, { sums: { [X]: 78 } }), /b holds version -1/, "contents that no write or tear produced");
+  t.match(
+    judged(torn, { sums: { [X]: 78 } }),
+    /b holds version -1/,
+    "contents that no write or tear produced",
+  );
   book.execute(BOOT, { ...NOTHING_DONE, writes: [write(4, 4, X, 4)] });
   completed.set(X, 3);
-  t.match(judged(torn, torn), /a holds version 2 .* version 3/, "older than a later completed write");
+  t.match(
+    judged(torn, torn),
+    /a holds version 2 .* version 3/,
+    "older than a later completed write",
+  );
   completed.set(X, 1);
   t.equal(judged(holds, { sums: { [X]: sumOf(3) } }), null, "overwritten by a later version");
   t.equal(judged({ ...holds, right: "sole" }, {}), null, "a standalone host needs no peer");
@@ -198,7 +210,11 @@ await t.test("no-silent-divergence", (t) => {
     noSilentDivergence(pair(low, high).hosts, [X]);
   const sums = { [X]: sumOf(1) };
   t.match(judged({ sums }, {}), /block 0\/7 differs but is not marked/);
-  t.match(judged({ sums, dirty: [X] }, {}), /is not marked/, "a dirty bit counts while the host is standalone");
+  t.match(
+    judged({ sums, dirty: [X] }, {}),
+    /is not marked/,
+    "a dirty bit counts while the host is standalone",
+  );
   t.equal(judged({ sums, intents: [X] }, {}), null);
   t.equal(judged({ sums, right: "sole", dirty: [X] }, {}), null);
   // A power failure tore a first write. Its bytes are on disk but its checksum entry is not, so
@@ -221,7 +237,11 @@ await t.test("intent-first", (t) => {
   const pageless = { ...look("b"), image: { ...look("b").image, page: () => null } };
   t.match(intentFirst(pageless, [source], [X]), /b writes block 0\/7 before/);
   const lost = { ...pageless, isUntrusted: true };
-  t.equal(intentFirst(lost, [source], [X]), null, "its disk lost flushed writes, including both pages");
+  t.equal(
+    intentFirst(lost, [source], [X]),
+    null,
+    "its disk lost flushed writes, including both pages",
+  );
   t.end();
 });
 

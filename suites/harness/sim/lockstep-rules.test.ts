@@ -34,7 +34,11 @@ await t.test("output-rule", (t) => {
   };
   t.match(judged({}, {}), /a releases output of entry 5; its standby has 4 entries/);
   t.equal(judged({}, { last: 5 }), null);
-  t.match(judged({ isOn: false }, {}), /has 4 entries/, "until the standby learns that lockstep ended");
+  t.match(
+    judged({ isOn: false }, {}),
+    /has 4 entries/,
+    "until the standby learns that lockstep ended",
+  );
   t.equal(judged({ isOn: false }, {}, "sole"), null, "it cannot take over from a standalone host");
   t.equal(judged({ isOn: false }, { isOn: false }), null, "Level 2 does not depend on the log");
   t.equal(judged({}, { boot: { id: "c".repeat(32), n: 2 } }), null, "it follows another boot");
@@ -73,7 +77,9 @@ await t.test("equal-state", (t) => {
     watch.effect("a", { kind: "note", note: { what: "alert", code, detail: "after entry 64" } });
     return found;
   };
-  t.same(judged("machines-differ", false), ["equal-state: a reports that the machines differ: after entry 64"]);
+  t.same(judged("machines-differ", false), [
+    "equal-state: a reports that the machines differ: after entry 64",
+  ]);
   t.same(judged("machines-differ", true), [], "memory was flipped on purpose");
   t.same(judged("disk-dead", false), []);
   t.end();

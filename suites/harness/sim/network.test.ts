@@ -154,21 +154,24 @@ await t.test("a refused link closes at both ends, and reconnects when healed", (
   t.end();
 });
 
-await t.test("a black hole drops one direction, and the connection closes when it is healed", (t) => {
-  const it = net(4);
-  it.run(30_000);
-  it.link.cut("blackhole", "forward");
-  sayMany(it, "dialler", 5);
-  say(it, "listener", "back");
-  it.run(50_000);
-  t.same(it.listener.heard, ["up"]);
-  t.same(it.dialler.heard, ["up", "back"]);
-  t.equal(it.link.stopped(), 5);
-  it.link.mend();
-  it.run(100_000);
-  t.same(it.listener.heard, ["up", "down", "up"]);
-  t.end();
-});
+await t.test(
+  "a black hole drops one direction, and the connection closes when it is healed",
+  (t) => {
+    const it = net(4);
+    it.run(30_000);
+    it.link.cut("blackhole", "forward");
+    sayMany(it, "dialler", 5);
+    say(it, "listener", "back");
+    it.run(50_000);
+    t.same(it.listener.heard, ["up"]);
+    t.same(it.dialler.heard, ["up", "back"]);
+    t.equal(it.link.stopped(), 5);
+    it.link.mend();
+    it.run(100_000);
+    t.same(it.listener.heard, ["up", "down", "up"]);
+    t.end();
+  },
+);
 
 await t.test("a jam holds frames and delivers them in order when it is healed", (t) => {
   for (const seed of SEEDS) {

@@ -54,7 +54,11 @@ await t.test("applied-true", (t) => {
   t.equal(judged(2, { ...old, [X]: sumOf(3) }), null, "overwritten by a later version");
   t.match(judged(2, { [X]: sumOf(1) }, { isApplied: true }), /holds an older block 0\/8/);
   t.equal(judged(2, old, { isApplied: true }), null);
-  t.equal(judged(3, old, { copy: "inconsistent" }), null, "a resync target receives blocks in any order");
+  t.equal(
+    judged(3, old, { copy: "inconsistent" }),
+    null,
+    "a resync target receives blocks in any order",
+  );
   t.end();
 });
 
@@ -176,7 +180,11 @@ await t.test("counter-monotone", (t) => {
     pageOf({ arbiter: { ...ARBITER, counter, instance } });
   t.match(counterMonotone("a", page(2), page(1)), /a acts on record 1 of q1 after record 2/);
   t.equal(counterMonotone("a", page(2), page(2)), null);
-  t.equal(counterMonotone("a", page(2), page(1, "2".repeat(32))), null, "a new instance of the service starts again");
+  t.equal(
+    counterMonotone("a", page(2), page(1, "2".repeat(32))),
+    null,
+    "a new instance of the service starts again",
+  );
   t.equal(counterMonotone("a", null, page(1)), null);
   t.end();
 });

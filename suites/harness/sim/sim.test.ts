@@ -74,22 +74,19 @@ for (const scenario of ["level2/kill-active", "level2/isolate-active"]) {
   });
 }
 
-await t.test(
-  "encoding frames or passing them as objects gives the same run",
-  async (t) => {
-    for (const [scenario, seed] of [
-      ["level2/kill-active", 5],
-      ["level2/cascade", 1],
-      ["resync/blank-disk", 2],
-    ] as const) {
-      const encoded = await run(scenario, seed, { isEncoded: true });
-      const plain = await run(scenario, seed, { isEncoded: false });
-      t.equal(encoded.verdict.verdict, "pass", `${scenario}, seed ${seed}`);
-      t.same(filesOf(plain), filesOf(encoded), `${scenario}, seed ${seed}`);
-    }
-    t.end();
-  },
-);
+await t.test("encoding frames or passing them as objects gives the same run", async (t) => {
+  for (const [scenario, seed] of [
+    ["level2/kill-active", 5],
+    ["level2/cascade", 1],
+    ["resync/blank-disk", 2],
+  ] as const) {
+    const encoded = await run(scenario, seed, { isEncoded: true });
+    const plain = await run(scenario, seed, { isEncoded: false });
+    t.equal(encoded.verdict.verdict, "pass", `${scenario}, seed ${seed}`);
+    t.same(filesOf(plain), filesOf(encoded), `${scenario}, seed ${seed}`);
+  }
+  t.end();
+});
 
 await t.test("a failed assertion in the core ends its host with status 10", async (t) => {
   const { makeCore } = await import("../../../harness/systems/pair/sim/core.ts");

@@ -148,33 +148,36 @@ await t.test("a cut trunk does not affect clients while the direct links work", 
   }
 });
 
-await t.test("both sites survive link failures and the death of a host behind the trunk", async (t) => {
-  for (const seed of [31, 32, 33]) {
-    const it = await scene(seed);
-    const { rig } = it;
-    await it.workload.phase("fault");
-    const begin = rig.now();
-    // Host a has no switch for less than 150 ms, so the VM does not move.
-    for (const [link, kind, lasts] of [
-      ["a>s1/lan", "jam", 450],
-      ["s1>s2/trunk", "jam", 450],
-      ["a>s2/lan", "blackhole", 70],
-    ] as const) {
-      await rig.cut([link], kind, "both");
-      await pass(rig, lasts);
+await t.test(
+  "both sites survive link failures and the death of a host behind the trunk",
+  async (t) => {
+    for (const seed of [31, 32, 33]) {
+      const it = await scene(seed);
+      const { rig } = it;
+      await it.workload.phase("fault");
+      const begin = rig.now();
+      // Host a has no switch for less than 150 ms, so the VM does not move.
+      for (const [link, kind, lasts] of [
+        ["a>s1/lan", "jam", 450],
+        ["s1>s2/trunk", "jam", 450],
+        ["a>s2/lan", "blackhole", 70],
+      ] as const) {
+        await rig.cut([link], kind, "both");
+        await pass(rig, lasts);
+      }
+      await rig.mend(["s1>s2/trunk", "a>s1/lan"]);
+      await pass(rig, 700);
+      t.equal(pathsTo(rig, "s2", begin).at(-1), "trunk", "site b reaches host a through site a");
+      const at = await rig.kill("a");
+      await until(rig, () => isServedBy(rig, "b"), "host b took over");
+      await pass(rig, 500);
+      for (const site of ["s1", "s2"])
+        t.ok(acksAt(rig, site, at, rig.now()) >= 30, `${site} is served`);
+      await end(it);
+      isSound(t, rig, `seed ${seed}`);
     }
-    await rig.mend(["s1>s2/trunk", "a>s1/lan"]);
-    await pass(rig, 700);
-    t.equal(pathsTo(rig, "s2", begin).at(-1), "trunk", "site b reaches host a through site a");
-    const at = await rig.kill("a");
-    await until(rig, () => isServedBy(rig, "b"), "host b took over");
-    await pass(rig, 500);
-    for (const site of ["s1", "s2"])
-      t.ok(acksAt(rig, site, at, rig.now()) >= 30, `${site} is served`);
-    await end(it);
-    isSound(t, rig, `seed ${seed}`);
-  }
-});
+  },
+);
 
 await t.test("a switch that comes back serves its site again", async (t) => {
   const it = await scene(41);
@@ -187,7 +190,10 @@ await t.test("a switch that comes back serves its site again", async (t) => {
   await pass(rig, 1_000);
   const served = acksAt(rig, "s1", from + 300 * MS, rig.now() - 50 * MS);
   t.ok(served >= 60, `${served} of 65 probe writes`);
-  t.ok(acksAt(rig, "s2", from, rig.now() - 50 * MS) >= 90, "the other site's clients are unaffected");
+  t.ok(
+    acksAt(rig, "s2", from, rig.now() - 50 * MS) >= 90,
+    "the other site's clients are unaffected",
+  );
   await end(it);
   isSound(t, rig, "after a restart of s1");
 });
@@ -278,25 +284,28 @@ await t.test("a restarted quorum service grants again once both hosts confirm it
   isSound(t, rig, "confirmed by both");
 });
 
-await t.test("an unconfirmed quorum service grants nothing until the dead host returns", async (t) => {
-  const it = await scene(72, { confirmAfterRestart: true });
-  const { rig } = it;
-  await it.workload.phase("fault");
-  await rig.kill("q1", "a");
-  await pass(rig, 100);
-  await rig.start("q1");
-  await pass(rig, 3_000);
-  t.notOk(isServedBy(rig, "b"), "no host serves meanwhile");
-  const refused = rig
-    .events()
-    .filter(({ source, what }) => source === "quorum q1" && what === "behind");
-  t.ok(refused.length > 0, "the service refuses b's claims");
-  await rig.start("a");
-  await until(rig, () => isServedBy(rig, "a") || isServedBy(rig, "b"), "somebody serves");
-  await pass(rig, 500);
-  await end(it);
-  isSound(t, rig, "both are back");
-});
+await t.test(
+  "an unconfirmed quorum service grants nothing until the dead host returns",
+  async (t) => {
+    const it = await scene(72, { confirmAfterRestart: true });
+    const { rig } = it;
+    await it.workload.phase("fault");
+    await rig.kill("q1", "a");
+    await pass(rig, 100);
+    await rig.start("q1");
+    await pass(rig, 3_000);
+    t.notOk(isServedBy(rig, "b"), "no host serves meanwhile");
+    const refused = rig
+      .events()
+      .filter(({ source, what }) => source === "quorum q1" && what === "behind");
+    t.ok(refused.length > 0, "the service refuses b's claims");
+    await rig.start("a");
+    await until(rig, () => isServedBy(rig, "a") || isServedBy(rig, "b"), "somebody serves");
+    await pass(rig, 500);
+    await end(it);
+    isSound(t, rig, "both are back");
+  },
+);
 
 await t.test("distance applies between sites, not within one", async (t) => {
   const ways = async (switches: ClusterSpec["switches"]): Promise<Record<string, number>> => {
@@ -312,5 +321,9 @@ await t.test("distance applies between sites, not within one", async (t) => {
     ...{ "a>s1/lan": 0, "b>s2/lan": 0, "a>s2/lan": 5, "b>s1/lan": 5, "s1>s2/trunk": 5 },
     ...{ "a>b/alink0": 5, "b>a/mgmt": 5, "a>q1/quorum": 5, "b>q1/quorum": 5 },
   });
-  t.same([...new Set(Object.values(await ways("one")))], [5], "with one switch, every link has the delay");
+  t.same(
+    [...new Set(Object.values(await ways("one")))],
+    [5],
+    "with one switch, every link has the delay",
+  );
 });

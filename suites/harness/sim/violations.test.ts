@@ -34,18 +34,15 @@ async function violationOf(
   return { name: found[0]?.["name"], isStill: !isMet && rig.now() === before };
 }
 
-await t.test(
-  "a core that omits intents is caught, and the run stops there",
-  async (t) => {
-    const planted = changed((effect) =>
-      effect.kind === "commit"
-        ? [{ ...effect, ops: effect.ops.filter(({ op }) => op !== "intents") }]
-        : [effect],
-    );
-    t.same(await violationOf(planted), { name: "intent-first", isStill: true });
-    t.end();
-  },
-);
+await t.test("a core that omits intents is caught, and the run stops there", async (t) => {
+  const planted = changed((effect) =>
+    effect.kind === "commit"
+      ? [{ ...effect, ops: effect.ops.filter(({ op }) => op !== "intents") }]
+      : [effect],
+  );
+  t.same(await violationOf(planted), { name: "intent-first", isStill: true });
+  t.end();
+});
 
 await t.test("a core whose lease never expires is caught", async (t) => {
   const planted: MakeCore = (config) =>

@@ -83,7 +83,10 @@ await t.test("a million changes fit in 64 MiB, and survive a reboot", async (t) 
   t.equal(errors, 0, "no change was refused");
   t.ok(mostWrites < 20, `a batch of ${BATCH} changes wrote at most ${mostWrites} blocks`);
   const [early = 0, late = 0] = [inUse[3], inUse.at(-1)];
-  t.ok(late <= early * 1.1, `${late} blocks in use at the end, ${early} after a third of the changes`);
+  t.ok(
+    late <= early * 1.1,
+    `${late} blocks in use at the end, ${early} after a third of the changes`,
+  );
   t.comment(
     `${((spent.user + spent.system) / CHANGES).toFixed(2)} µs a change, the test's own work included`,
   );

@@ -6,24 +6,29 @@ import { HOST_MARKS, SWITCH_MARKS } from "../../../../node/core/marks.ts";
  * suites/node/core/pair/unexpected-frames.test.ts.
  */
 const ONE_CLUSTER = "the bed has one VM and one cluster, so no frame comes from another";
-const OPERATOR = "plans use only the commands that move the VM, set its level or resolve a split brain";
+const OPERATOR =
+  "plans use only the commands that move the VM, set its level or resolve a split brain";
 const UNUSED_MEMORY = "plans corrupt only memory that the guest never uses, so machines stay equal";
-const CORRUPTION = "a corrupt disk is found beside a good copy, before it boots or is a resync source";
+const CORRUPTION =
+  "a corrupt disk is found beside a good copy, before it boots or is a resync source";
 const PAGES = "plans do not corrupt a disk's metadata";
 const FEW_WRITES = "a plan's clients write to only a few extents";
 const IN_ORDER = "frames arrive once and in order, so only a faulty peer sends this one";
 const CLOSED = "the simulated network delivers nothing to a closed end";
-const NO_WRITE_IN_FLIGHT = "no write is in flight at a handshake or handover, and a boot's first heartbeat comes earlier";
+const NO_WRITE_IN_FLIGHT =
+  "no write is in flight at a handshake or handover, and a boot's first heartbeat comes earlier";
 const STALLED = "a stalled disk is failed before a step times out";
 const PLANS_TOO_SHORT = "a preferred quorum service must be up for 10 s, and plans end sooner";
 const FOUND_AT_BOOT = "a boot finds corrupt blocks before the copies are compared";
-const SNAPSHOTS = "plans restore no snapshot of a standalone host: that needs an operator's decision";
+const SNAPSHOTS =
+  "plans restore no snapshot of a standalone host: that needs an operator's decision";
 const CORRECT = "a correct pair never reaches this state";
 const CHECKSUMMED = "frames carry a checksum, so a host stores what it was sent";
 const ONE_ACTIVE_HOST = "only two active hosts could send different bytes for one position";
 const STORES = "no quorum service of a plan loses its store";
 const FEW_CLIENTS = "a plan's clients are few, and read all that they are sent";
-const CLIENT_TIMEOUT = "a client waits 2 s before it closes a session, and by then lost bytes are retransmitted";
+const CLIENT_TIMEOUT =
+  "a client waits 2 s before it closes a session, and by then lost bytes are retransmitted";
 const EQUAL_SPEED = "a plan's machines are equally fast, and their stalls are brief";
 const BRIEF = "a plan's links flap at most eight times, and never prevent a session for 2 s";
 const NO_TRAP = "in a plan, a guest traps only where the peer can take over";

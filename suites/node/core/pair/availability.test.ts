@@ -1,6 +1,6 @@
 /**
- * Goal: a pair serves, from a copy that holds all that was acknowledged, wherever one of its hosts could: schedules found by attacks on the finished core.
- * Method: host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * The pair serves, with every acknowledged write, whenever one of its hosts could. Scripted on two
+ * host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
@@ -20,9 +20,12 @@ import {
 import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
 for (const fate of ["is cut off from its peer", "has died since"] as const) {
-  await t.test(`a forced host started again, and ${fate} when the other one returns`, (t) => {
-    // 1. Service and `a` are lost together; `b` is forced, and nobody can be told. 2. `b` starts again, and the service is back. It is connected before the page of the start is
-    // durable, and then hears `watch` alone. 3. `a` returns, and was granted the generation from before the force: it served an old copy, beside `b`.
+  await t.test(`a forced host restarts, and ${fate} when its peer returns`, (t) => {
+    // 1. The quorum service and `a` fail together. `b` is forced, and cannot report that. 2. `b`
+    // restarts and the service returns. `b` connects before its startup page is durable, so it
+    // sends only `watch`. 3. `a` returns.
+    // Bug: `a` was granted the generation from before the force, and served a stale copy alongside
+    // `b`.
     const world = written();
     at(world, 2_000, () => {
       cutService(world);
@@ -48,10 +51,13 @@ for (const fate of ["is cut off from its peer", "has died since"] as const) {
 }
 
 for (const newer of ["neither", "the rotten one"] as const) {
-  await t.test(`a cold block rots, both hosts lose their power; ${newer} is newer`, (t) => {
-    // 1. The guest rests, every intent is cleared. 2. Block 3 of `a` rots: its bytes do not match its own checksum any more. 3. Both lose their power. 4. They meet: an extent
-    // differs that no log names, and both have restarted. Neither newer: refused for ever. `a` newer: it went alone, found the block at its boot, and was silent for ever beside
-    // a `b` that had ceded and holds everything.
+  await t.test(`a cold block is corrupted and both hosts lose power; ${newer} is newer`, (t) => {
+    // 1. The guest is idle, so every intent is cleared. 2. Block 3 of `a` is corrupted and fails
+    // its checksum. 3. Both hosts lose power. 4. They reconnect: both have restarted, and an extent
+    // differs that no intent covers.
+    // Bug: with neither copy newer, the handshake was refused for ever. With `a` newer, it went
+    // standalone, found the block at boot and withdrew for ever, although `b` had ceded and held
+    // everything.
     const world = written();
     runTo(world, 9_990);
     const owed = completeOf(world, "a");
@@ -76,11 +82,15 @@ for (const newer of ["neither", "the rotten one"] as const) {
   });
 }
 
-await t.test("a VM that becomes ready between a hello and its session is served on", (t) => {
-  // 1. No service: `a` is elected. The VM is moved to `b`, which has ceded. 2. While it boots alink0 closes; `b` answers the next hello: no VM runs. 3. The VM is ready, takes in
-  // input under its lease, and writes to cold extents. 4. The session opens on the views of before: `b` cleared the intents of writes that are under way, and sent them before the
-  // beat that names their boot. `a` took the first one for one of an older boot, and closed. 5. They meet again: extents differ that no log names. `b` may not go alone,
-  // `a` confirms no beat: the VM stood still, with both hosts and all links well.
+await t.test("a VM that becomes ready during the handshake keeps serving", (t) => {
+  // 1. There is no quorum service, and `a` is elected. The VM moves to `b`, which has ceded.
+  // 2. alink0 closes during the boot. `b` replies to the next hello that no VM runs. 3. The VM
+  // becomes ready, accepts input under its lease, and writes to cold extents. 4. The session opens
+  // with the outdated views.
+  // Bug: `b` cleared the intents of writes in flight, and sent the writes before the heartbeat that
+  // names their boot. `a` attributed the first to an older boot and closed the session. At the next
+  // handshake, extents differed that no intent covered. `b` could not go standalone and `a`
+  // acknowledged no heartbeat, so the VM hung although hosts and links were healthy.
   const world = written(
     createWorld(undefined, { release: "received", mismatch: "keep-active", bootDelay: 50 }),
   );
@@ -109,13 +119,15 @@ await t.test("a VM that becomes ready between a hello and its session is served 
   runTo(world, 8_000);
   t.notOk(isDue, "the VM was moved");
   t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
-  t.same(codesOf(world, 4_000), [], "and nobody is told that copies differ");
+  t.same(codesOf(world, 4_000), [], "and no divergence alert is raised");
   t.end();
 });
 
-await t.test("a rotten block found between two sessions does not bar the elected host", (t) => {
-  // 1. No service: `a` is elected, the VM runs on `b`. 2. A block of `a` rots under the running host. 3. The VM is moved back; while `a` reads its volumes alink0 closes, and the next
-  // session is a round trip away. 4. `a` finds the block with no session open, and barred itself for as long as its process lives: `b` has ceded, and nobody served, ever.
+await t.test("a corrupt block found between sessions does not bar the elected host", (t) => {
+  // 1. There is no quorum service. `a` is elected, and the VM runs on `b`. 2. A block of `a` is
+  // corrupted while `a` runs. 3. The VM moves back. While `a` reads its volumes, alink0 closes; the
+  // next session takes a round trip. 4. `a` finds the block with no session open.
+  // Bug: `a` barred itself until a restart. `b` had ceded, so no host ever served.
   const world = written();
   at(world, 1_500, () => cutService(world));
   at(world, 4_000, () => ask(world, "a", { op: "switch-over" }));
@@ -145,13 +157,16 @@ await t.test("a rotten block found between two sessions does not bar the elected
   at(world, 9_000, () => healService(world));
   runTo(world, 15_000);
   isDuplex(t, world, "a");
-  t.notOk(world.hosts.a.disk.rotten.has(3), "it is whole again");
+  t.notOk(world.hosts.a.disk.rotten.has(3), "the block is repaired");
   t.end();
 });
 
-await t.test("a block that is written more often than it can be copied becomes equal", (t) => {
-  // 1. `a` is alone, and its guest writes block 3 with every commit, as a database does its header. 2. `b` returns. Block 3 is dirty, so each write of it stays on `a`, and touches the
-  // copy that is under way: it was copied again and again, for as long as the load lasted. 3. `a` dies after hours: `b` is inconsistent.
+await t.test("a block that is rewritten faster than it can be copied still resyncs", (t) => {
+  // 1. `a` is standalone. Its guest writes block 3 with every commit, like a database header.
+  // 2. `b` returns. Block 3 is dirty, so its writes are not mirrored, and each invalidates the copy
+  // in flight.
+  // Bug: the block was copied again for as long as the load lasted. If `a` died hours later, `b`
+  // was still inconsistent.
   const world = resyncing();
   world.lbaOf = (number) => (number <= 12 ? number % 7 : 3);
   inputEvery(world, 10_500, 15_500, 1);

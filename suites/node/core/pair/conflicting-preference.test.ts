@@ -1,6 +1,6 @@
 /**
- * Goal: two hosts whose files differ in who is preferred do not wait for each other for ever.
- * Method: host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * Hosts that disagree about which of them is preferred do not wait for each other for ever.
+ * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { die, NO_SERVICE, written } from "../support/courses.ts";
@@ -9,8 +9,10 @@ import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
 for (const hasService of [true, false]) {
   const where = hasService ? "with" : "without";
-  await t.test(`each host is the preferred one by its own file, ${where} a service`, (t) => {
-    // Both lose their power. Each takes the turn to boot for its own, and confirmed the other's beats: both promises were renewed for ever.
+  await t.test(`each host's configuration prefers itself, ${where} a quorum service`, (t) => {
+    // Both hosts lose power.
+    // Bug: each claimed the turn to boot and acknowledged the other's heartbeats, so both promises
+    // were renewed for ever.
     const world = written(createWorld(undefined, hasService ? undefined : NO_SERVICE));
     at(world, 2_000, () => {
       for (const host of HOSTS) die(world, host);

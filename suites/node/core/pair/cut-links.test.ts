@@ -1,6 +1,6 @@
 /**
- * Goal: a cut of the links between two good hosts, however they close and open, costs the protection and not the VM.
- * Method: schedules found by attacking the finished core, told to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * Cutting the links between two healthy hosts costs redundancy but not the VM, however the links
+ * close and reopen. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 
 import t from "tap";
@@ -103,31 +103,37 @@ for (const took of [50, 60, 70, 80])
     t.end();
   });
 
-await t.test("links and service are away, the links return: the VM goes on at once", (t) => {
-  const waits: number[] = [];
-  for (let back = 12_000; back < 16_000; back += 500) {
-    const world = written();
-    inputEvery(world, 1_000, 20_000, 50);
-    at(world, 10_000, () => {
-      cutService(world);
-      cut(world);
-    });
-    at(world, back, () => openAll(world));
-    runTo(world, back);
-    while (!HOSTS.some((host) => stand(world, host).intake) && world.now < back + 6_000)
-      runTo(world, world.now + 5);
-    waits.push(world.now - back);
-  }
-  t.ok(Math.max(...waits) < 500, `ms without service after the links are back: ${waits.join(" ")}`);
-  t.end();
-});
+await t.test(
+  "links and quorum service are down; when the links return the VM resumes at once",
+  (t) => {
+    const waits: number[] = [];
+    for (let back = 12_000; back < 16_000; back += 500) {
+      const world = written();
+      inputEvery(world, 1_000, 20_000, 50);
+      at(world, 10_000, () => {
+        cutService(world);
+        cut(world);
+      });
+      at(world, back, () => openAll(world));
+      runTo(world, back);
+      while (!HOSTS.some((host) => stand(world, host).intake) && world.now < back + 6_000)
+        runTo(world, world.now + 5);
+      waits.push(world.now - back);
+    }
+    t.ok(
+      Math.max(...waits) < 500,
+      `ms without service after the links are back: ${waits.join(" ")}`,
+    );
+    t.end();
+  },
+);
 
-await t.test("b, cut off, is forced after the links are back, beside a, which serves", (t) => {
+await t.test("b is partitioned, and forced after the links return while a serves", (t) => {
   for (let after = 5; after < 2_000; after += 400) {
     const world = written();
     inputEvery(world, 1_000, 20_000, 50);
     at(world, 2_000, () => ask(world, "a", { op: "switch-over" }));
-    // All that b has but its switch swallows bytes; a is granted, and serves.
+    // Every link of b except the one to its switch is black-holed. a gets the grant and serves.
     at(world, 10_000, () => {
       cut(world);
       world.hosts.b.serviceConns.q1 = null;

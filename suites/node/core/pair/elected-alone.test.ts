@@ -1,6 +1,6 @@
 /**
- * Goal: a host that went on alone as the elected one, which no quorum service was asked for, is the only one that a service lets go on.
- * Method: host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * Once the elected host has gone standalone without asking a quorum service, no service may grant
+ * its peer. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { die, written } from "../support/courses.ts";
@@ -20,9 +20,12 @@ function redial(world: World): void {
 }
 
 for (const isAway of [false, true]) {
-  await t.test(`an old image claims; the service was ${isAway ? "away" : "there"}`, (t) => {
-    // 1. An image of `b` is kept; the disk of `a` takes 750 ms a commit. 2. `b` returns with the image: the copies differ, `a` is elected, and goes on alone. 3. `b` returns with it again. The disk of `a` keeps it from
-    // greeting: `b` hears nothing for a silence. 4. It claims from the generation that the service knows, is granted, and serves its old copy beside `a`.
+  await t.test(`a stale snapshot claims; the service was ${isAway ? "away" : "there"}`, (t) => {
+    // 1. A snapshot of `b` is taken. The disk of `a` needs 750 ms per commit. 2. `b` returns on the
+    // snapshot. The copies differ, so `a` is elected and goes standalone. 3. `b` returns on it
+    // again. The slow disk delays `a`'s handshake beyond `b`'s failure timeout.
+    // Bug: `b` claimed from the generation that the service knew, was granted, and served its stale
+    // copy alongside `a`.
     const world = written();
     inputEvery(world, 3_000, 12_500, 50);
     let image = structuredClone(world.hosts.b.disk);
@@ -53,7 +56,7 @@ for (const isAway of [false, true]) {
       if (HOSTS.every((name) => stand(world, name).intake)) twice += 1;
     };
     runTo(world, 12_500);
-    t.ok(isAlone, "a went on alone");
+    t.ok(isAlone, "a went standalone");
     t.equal(twice, 0, "instants at which both serve");
     t.end();
   });

@@ -1,7 +1,6 @@
 /**
- * Goal: schedules that once broke the pair stay harmless.
- * Method: each schedule is told step by step to two host cores in a small world (world.ts), which then are looked at from outside. Times are
- * milliseconds of virtual time.
+ * Regression tests for races during failover. Scripted on two host cores (support/world.ts); times
+ * are virtual milliseconds.
  */
 import t from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";
@@ -31,7 +30,7 @@ import {
   type World,
 } from "../support/world-state.ts";
 
-/** As good as for ever. Unit: milliseconds. */
+/** A delay that never ends in a test, in milliseconds. */
 const SWALLOWED = 1e9;
 
 /** Collects writes that completed, at any time, without the peer. */
@@ -50,91 +49,89 @@ function notesSince(world: World, since: number): readonly string[] {
     .map(({ time, host, note }) => `${time.toFixed(1)} ${host} ${JSON.stringify(note)}`);
 }
 
-await t.test(
-  "no write completes that a standby lacks which missed the first beat of its boot",
-  (t) => {
-    // 1. `a`'s machine is ready and its first beat is on its way. 2. alink0 closes at both ends, and the session with it. 3. The next session opens
-    // over alink1, and the boot's first write is sent on it. Only a beat told the standby which boot to follow, so it dropped that write, and its
-    // `wrote` for a later one completed both.
-    const world = started();
-    const lacked = watchCompletion(world);
+await t.test("a standby that missed a boot's first heartbeat still gets every write", (t) => {
+  // 1. `a`'s machine is ready, and its first heartbeat is in flight. 2. alink0 closes at both
+  // ends, which ends the session. 3. The next session opens over alink1 and carries the boot's
+  // first write.
+  // Bug: only a heartbeat told the standby which boot to follow, so it dropped that write. Its
+  // acknowledgement of a later write completed both.
+  const world = started();
+  const lacked = watchCompletion(world);
+  world.onMachineReady = () => close(world, "alink0");
+  inputEvery(world, 600, 1_000, 50);
+  runTo(world, 3_000);
+  isInSync(t, world);
+  t.equal(stand(world, "a").completed, 9, "the boot's write and eight inputs are complete");
+  t.same([...lacked], [], "the peer has every completed write");
+  t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
+  t.end();
+});
+
+await t.test("a standby that follows an older boot cannot acknowledge a new boot's writes", (t) => {
+  // 1. The pair runs boot 1, with writes. 2. `a` restarts and reboots the VM. 3. Its first
+  // heartbeat is lost with alink0. 4. Writes follow in the next session.
+  // Bug: the standby's page still named boot 1, so it acknowledged the writes as boot 1's. The
+  // heartbeat for boot 2 then found them in flight, and the core threw an InvariantViolation.
+  const world = started();
+  const lacked = watchCompletion(world);
+  inputEvery(world, 600, 1_000, 50);
+  at(world, 3_000, () => {
     world.onMachineReady = () => close(world, "alink0");
-    inputEvery(world, 600, 1_000, 50);
-    runTo(world, 3_000);
-    isInSync(t, world);
-    t.equal(stand(world, "a").completed, 9, "the boot's write and eight inputs are complete");
-    t.same([...lacked], [], "the peer has all that is complete");
-    t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
-    t.end();
-  },
-);
+    restart(world, "a");
+  });
+  at(world, 3_010, () => openAll(world));
+  inputEvery(world, 3_600, 3_800, 50);
+  runTo(world, 5_000);
+  isInSync(t, world);
+  t.equal(stand(world, "a").completed, 5, "the boot's write and four inputs are complete");
+  t.same([...lacked], [], "the peer has every completed write");
+  t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
+  t.end();
+});
 
-await t.test(
-  "no write of a new boot completes on the word of a standby that follows an older one",
-  (t) => {
-    // 1. The pair runs boot 1 with writes. 2. `a` restarts and boots the VM anew. 3. Its first beat is lost with alink0. 4. Writes follow on the
-    // next session. The standby's page still named boot 1, so it took the new writes for boot 1's and answered for them; the beat that named boot 2
-    // then found them under way, and the core ended by an InvariantViolation.
-    const world = started();
-    const lacked = watchCompletion(world);
-    inputEvery(world, 600, 1_000, 50);
-    at(world, 3_000, () => {
-      world.onMachineReady = () => close(world, "alink0");
-      restart(world, "a");
-    });
-    at(world, 3_010, () => openAll(world));
-    inputEvery(world, 3_600, 3_800, 50);
-    runTo(world, 5_000);
-    isInSync(t, world);
-    t.equal(stand(world, "a").completed, 5, "the boot's write and four inputs are complete");
-    t.same([...lacked], [], "the peer has all that is complete");
-    t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
-    t.end();
-  },
-);
+await t.test("a hello that arrives after its sender closed the connection bars no host", (t) => {
+  // 1. The quorum service fails, and the pair disarms. 2. The A-links flap, and alink0 delays
+  // `a`'s hello by 300 ms. 3. The service returns. `a` sees alink0 close, and opens a session
+  // over alink1 in which the pair arms again. 4. The outdated hello arrives over alink0, which is
+  // still open at `b`.
+  // Bug: `b` acted on it at once. It was incompatible with the new generation (D17), so `b`
+  // stayed barred.
+  const world = written();
+  at(world, 1_500, () => cutService(world));
+  at(world, 4_000, () => {
+    close(world, "alink0");
+    close(world, "alink1");
+    world.delay = (way, from) => (way === "alink0" && from === "a" ? 300 : 0.3);
+    open(world, "alink0");
+  });
+  at(world, 4_005, () => {
+    healService(world);
+    close(world, "alink0", "a");
+    open(world, "alink1");
+  });
+  at(world, 4_600, () => {
+    close(world, "alink0", "b");
+    world.delay = () => 0.3;
+    open(world, "alink0");
+  });
+  runTo(world, 3_990);
+  t.match(stand(world, "b"), { right: "ceded", session: true });
+  runTo(world, 4_290);
+  isInSync(t, world);
+  runTo(world, 7_300);
+  isInSync(t, world);
+  inputEvery(world, 7_300, 8_000, 100);
+  runTo(world, 9_000);
+  t.equal(stand(world, "a").completed, 18, "inputs complete again");
+  t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
+  t.end();
+});
 
-await t.test(
-  "a hello that arrives after its connection is closed for the sender bars nobody",
-  (t) => {
-    // 1. The service goes; the pair disarms. 2. The A-links flap, and alink0 carries `a`'s hello in 300 ms. 3. The service is back; `a` sees alink0
-    // close and opens a session over alink1, where the pair arms again. 4. The old hello arrives over alink0, whose end at `b` is still open, and
-    // says what `a` was before. `b` acted on its verdict at once: beside the new generation it was impossible (D17), and `b` stayed barred.
-    const world = written();
-    at(world, 1_500, () => cutService(world));
-    at(world, 4_000, () => {
-      close(world, "alink0");
-      close(world, "alink1");
-      world.delay = (way, from) => (way === "alink0" && from === "a" ? 300 : 0.3);
-      open(world, "alink0");
-    });
-    at(world, 4_005, () => {
-      healService(world);
-      close(world, "alink0", "a");
-      open(world, "alink1");
-    });
-    at(world, 4_600, () => {
-      close(world, "alink0", "b");
-      world.delay = () => 0.3;
-      open(world, "alink0");
-    });
-    runTo(world, 3_990);
-    t.match(stand(world, "b"), { right: "ceded", session: true });
-    runTo(world, 4_290);
-    isInSync(t, world);
-    runTo(world, 7_300);
-    isInSync(t, world);
-    inputEvery(world, 7_300, 8_000, 100);
-    runTo(world, 9_000);
-    t.equal(stand(world, "a").completed, 18, "inputs complete again");
-    t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
-    t.end();
-  },
-);
-
-await t.test("a late hello of a former process bars nobody", (t) => {
-  // 1. The A-links flap, and alink0 carries `a`'s hello in 250 ms. 2. `a` dies and starts again; `b` does not see alink0 close. 3. A session opens
-  // over alink1. 4. The dead process's hello arrives over alink0 and tells of fewer starts than `b` remembers. `b` acted on it at once and
-  // took `a`'s disk for an old image.
+await t.test("a late hello from a dead process bars no host", (t) => {
+  // 1. The A-links flap, and alink0 delays `a`'s hello by 250 ms. 2. `a` restarts. `b` does not see
+  // alink0 close. 3. A session opens over alink1. 4. The dead process's hello arrives, with a lower
+  // start count than `b` has recorded.
+  // Bug: `b` acted on it at once, and treated `a`'s disk as a stale snapshot.
   const world = written();
   at(world, 3_000, () => {
     close(world, "alink0");
@@ -157,7 +154,11 @@ await t.test("a late hello of a former process bars nobody", (t) => {
     open(world, "alink0");
   });
   runTo(world, 3_240);
-  t.match(stand(world, "b"), { session: true, barred: null }, "`b` met the new process before");
+  t.match(
+    stand(world, "b"),
+    { session: true, barred: null },
+    "`b` had connected to the new process",
+  );
   inputEvery(world, 5_000, 6_000, 200);
   runTo(world, 6_250);
   isInSync(t, world);
@@ -166,25 +167,29 @@ await t.test("a late hello of a former process bars nobody", (t) => {
   t.end();
 });
 
-await t.test("a host whose claims are refused still meets its peer", (t) => {
-  // 1. All ways close; `b` suspects `a` and is refused again and again, since `a` holds the grant. 2. The ways open. Each refusal put the next hello off by a
-  // second, and a claim is repeated every 100 ms: the hosts never met.
+await t.test("a host whose claims are refused still reconnects to its peer", (t) => {
+  // 1. All links close. `b` suspects `a`, and its claims are refused because `a` holds the grant.
+  // 2. The links reopen.
+  // Bug: each refusal delayed the next hello by a second, and claims repeat every 100 ms, so the
+  // hosts never reconnected.
   const world = written();
   at(world, 2_000, () => {
     for (const way of WAYS) close(world, way);
   });
   runTo(world, 3_000);
   const claims = world.notes.flatMap(({ note }) => (note.what === "claim" ? [note.state] : []));
-  t.ok(claims.includes("refused"), "somebody was refused");
+  t.ok(claims.includes("refused"), "a claim was refused");
   at(world, 3_000, () => openAll(world));
   runTo(world, 6_000);
   isInSync(t, world);
   t.end();
 });
 
-await t.test("intents are cleared though the word that both copies are equal was lost", (t) => {
-  // 1. The last `clean-to` is lost with alink0. 2. The next session opens over alink1, and no write follows. The runner remembered that it had
-  // said so and never said it again; the standby kept its bits, and a restart of both then found copies that may differ.
+await t.test("intents are cleared even if the last `clean-to` frame was lost", (t) => {
+  // 1. The last `clean-to` is lost with alink0. 2. The next session opens over alink1, and no write
+  // follows.
+  // Bug: the active host never resent the frame. The standby kept its intent bits, so after a
+  // restart of both hosts the copies counted as possibly different.
   const world = written();
   let lost = 0;
   world.onSend = (frame, from) => {
@@ -195,15 +200,16 @@ await t.test("intents are cleared though the word that both copies are equal was
     return null;
   };
   runTo(world, 8_900);
-  t.equal(lost, 11, "it told of the last write");
+  t.equal(lost, 11, "the frame covered the last write");
   isInSync(t, world);
   for (const host of HOSTS) t.same(stand(world, host).intents, [], `no bit is set on ${host}`);
   t.end();
 });
 
-await t.test("a session opens between hosts 106 ms of round trip apart", (t) => {
-  // 1. Every frame takes 53 ms, under the table of times for 110 ms. 2. `a` says hello. A hello was given up after the 100 ms in which a claim is
-  // repeated, so each answer came too late for its hello.
+await t.test("a session opens between hosts with a round trip of 106 ms", (t) => {
+  // Every frame takes 53 ms, with timeouts for a round trip of 110 ms.
+  // Bug: a hello timed out after the claim's retry interval of 100 ms, so every reply came too
+  // late.
   const world = started(createWorld(timingFor({ peer: 110, quorum: 0 })));
   world.delay = () => 53;
   runTo(world, 5_000);
@@ -212,11 +218,14 @@ await t.test("a session opens between hosts 106 ms of round trip apart", (t) => 
 });
 
 await t.test(
-  "a pair whose arming was cut off and whose claim was cancelled arms again in one session",
+  "after an interrupted arming and a cancelled claim, one session rearms the pair",
   (t) => {
-    // 1. `a` registered and is open; its `armed` is lost with every way. 2. `a` suspects `b` and claims; the service answers slowly. 3. The ways are
-    // back, and `a` cancels the claim. 4. They meet (D14): `a` sends `armed` again and, since the claim may have been granted, `cede` right behind
-    // it. `b` was still writing its page and dropped the `cede`, so the step timed out and took the session with it.
+    // 1. `a` has registered and is `open`, but its `armed` frame is lost with all links. 2. `a`
+    // suspects `b` and claims. The quorum service is slow to reply. 3. The links return, and `a`
+    // cancels the claim. 4. They reconnect (D14). `a` resends `armed`, directly followed by `cede`
+    // because the claim may have been granted.
+    // Bug: `b` was still writing its page and dropped the `cede`, so the step timed out and ended
+    // the session.
     const world = started();
     let isCut = false;
     world.onSend = (frame) => {
@@ -247,9 +256,11 @@ await t.test(
   },
 );
 
-await t.test("an A-link that swallows bytes costs one silence, not the service", (t) => {
-  // 1. alink0, which carries the stream, swallows everything and closes nothing. 2. Beats over alink1 and mgmt go on, so nobody is suspected; the
-  // mirrored write waits on alink0, and the guest with it, for as long as the link stays so. P26 let a session change its A-link only when that one closes.
+await t.test("a black-holed A-link costs one failure timeout, not the service", (t) => {
+  // alink0 carries the stream, and drops everything without closing. Heartbeats continue over
+  // alink1 and mgmt, so neither host is suspected.
+  // Bug: P26 let a session change its A-link only when that link closed, so the mirrored write and
+  // the guest waited indefinitely.
   const world = written();
   at(world, 2_000, () => {
     world.delay = (way) => (way === "alink0" ? SWALLOWED : 0.3);
@@ -262,7 +273,7 @@ await t.test("an A-link that swallows bytes costs one silence, not the service",
   t.equal(
     stand(world, "a").completed,
     13,
-    "after one silence and a beat it is complete, and the next one",
+    "it completes after a failure timeout and a heartbeat, as does the next",
   );
   runTo(world, 3_050);
   isInSync(t, world);
@@ -271,8 +282,9 @@ await t.test("an A-link that swallows bytes costs one silence, not the service",
   t.end();
 });
 
-await t.test("a hello that a link swallows is said over the other one", (t) => {
-  // 1. alink0 is up at both ends and swallows everything. 2. The lower host said every hello over the first A-link that is up.
+await t.test("a hello lost on a black-holed link is resent over the other one", (t) => {
+  // alink0 is up at both ends but drops everything.
+  // Bug: the lower host sent every hello over the first A-link that was up.
   const world = createWorld();
   world.delay = (way) => (way === "alink0" ? SWALLOWED : 0.3);
   started(world);
@@ -282,7 +294,7 @@ await t.test("a hello that a link swallows is said over the other one", (t) => {
 });
 
 await t.test(
-  "a runner whose A-links both swallow bytes goes on alone although mgmt is there",
+  "the active host goes standalone if both A-links are black-holed but mgmt works",
   (t) => {
     const world = written();
     at(world, 2_000, () => {
@@ -290,14 +302,21 @@ await t.test(
     });
     inputEvery(world, 2_100, 3_000, 100);
     runTo(world, 3_050);
-    t.match(stand(world, "a"), RUNS_STANDALONE, "nothing can be mirrored, and nobody waits for it");
+    t.match(
+      stand(world, "a"),
+      RUNS_STANDALONE,
+      "nothing can be mirrored, and no write waits for it",
+    );
     t.match(stand(world, "b"), { running: false });
     t.equal(stand(world, "a").completed, 20);
     t.end();
   },
 );
 
-/** The service is gone, `a` is elected, and the VM was moved to `b`, which ceded; at 5,000 `a` dies with writes that it never answered. */
+/**
+ * The quorum service is down, `a` is elected, and the VM has moved to `b`, which ceded. At 5,000
+ * `a` dies with unacknowledged writes.
+ */
 function movedAndKilled(): World {
   const world = written();
   at(world, 1_500, () => cutService(world));
@@ -317,27 +336,27 @@ function movedAndKilled(): World {
   return world;
 }
 
-await t.test(
-  "a VM that was moved goes on when the elected host dies amid a write, and returns",
-  (t) => {
-    // 1. The arbiter is lost: `a` is elected, `b` has ceded. 2. An operator moves the VM to `b`. 3. `a` dies with a write under way and returns: a warm extent
-    // differs, and after a restart the runner is to go alone. `b` might not, and `a` did not run: the VM stood still until a service came back.
-    const world = movedAndKilled();
-    const lacked = watchCompletion(world);
-    runTo(world, 4_980);
-    t.match(stand(world, "a"), { right: "ceded", running: false });
-    t.match(stand(world, "b"), { right: "elected", running: true, intake: true });
-    runTo(world, 9_000);
-    t.match(stand(world, "b"), { right: "elected", running: true, intake: true, barred: null });
-    t.match(stand(world, "a"), { right: "ceded", running: false, barred: null });
-    t.same([...lacked], [], "the peer has all that is complete");
-    t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
-    t.end();
-  },
-);
+await t.test("a moved VM resumes when the elected host dies during a write and returns", (t) => {
+  // 1. The quorum service is lost: `a` is elected and `b` has ceded. 2. An operator moves the VM
+  // to `b`. 3. `a` dies with a write in flight, and returns. A warm extent differs, so the active
+  // host should go standalone.
+  // Bug: `b` had no right to, and `a` was not running the VM, so it hung until a service
+  // returned.
+  const world = movedAndKilled();
+  const lacked = watchCompletion(world);
+  runTo(world, 4_980);
+  t.match(stand(world, "a"), { right: "ceded", running: false });
+  t.match(stand(world, "b"), { right: "elected", running: true, intake: true });
+  runTo(world, 9_000);
+  t.match(stand(world, "b"), { right: "elected", running: true, intake: true, barred: null });
+  t.match(stand(world, "a"), { right: "ceded", running: false, barred: null });
+  t.same([...lacked], [], "the peer has every completed write");
+  t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
+  t.end();
+});
 
-await t.test("the runner's copy stays where its peer returns with an image from before", (t) => {
-  // As above, but an image of `a` from before its last writes is put back: what it had answered for is lost there.
+await t.test("the active host's copy wins when its peer returns on a stale snapshot", (t) => {
+  // As above, but `a` is restored to a snapshot that lacks writes which it had acknowledged.
   const world = movedAndKilled();
   let image = blankDisk();
   at(world, 4_500, () => {
@@ -356,9 +375,10 @@ await t.test("the runner's copy stays where its peer returns with an image from 
   t.end();
 });
 
-await t.test("a path that the peer gives up as silent puts off no suspicion", (t) => {
-  // 1. Every link swallows all bytes. 2. `b` notices a moment earlier, gives alink0 up, and the end of that connection still comes through. 3. A closed path counted
-  // its silence from its close, so `a` suspected `b` a whole silence later than it should.
+await t.test("a path that the peer closes as silent does not delay failure detection", (t) => {
+  // 1. Every link is black-holed. 2. `b` notices slightly earlier and closes alink0, and that close
+  // still reaches `a`.
+  // Bug: a closed path restarted its timer, so `a` suspected `b` a whole failure timeout late.
   const world = written();
   at(world, 2_000, () => {
     world.delay = () => SWALLOWED;

@@ -1,13 +1,17 @@
 /**
- * Goal: links on which no lease outlasts its own way cost the protection, not the service, also where nobody runs the VM at that moment.
- * Method: as lockstep/progress.test.ts. Times are milliseconds of virtual time.
+ * Links so slow that every lease expires in transit cost redundancy but not the service, even if no
+ * host runs the VM at that moment. Scripted on two host cores (support/world.ts); times are virtual
+ * milliseconds.
  */
 import t from "tap";
 import { ask, cut, isDuplex, NO_SERVICE, written } from "../support/courses.ts";
 import { boot, inputEvery, kill, openAll, stand } from "../support/world.ts";
 import { createWorld, HOSTS, runTo, type World } from "../support/world-state.ts";
 
-/** One way: a beat is back after 184 ms, and its lease lasted 180; no path is silent for 200. */
+/**
+ * One-way delay. A heartbeat's reply takes 184 ms and its lease lasts 180, but no path reaches the
+ * failure timeout of 200.
+ */
 const FAR = 92;
 
 const isServed = (world: World): boolean => HOSTS.some((host) => stand(world, host).intake);
@@ -16,7 +20,9 @@ for (const policies of [undefined, NO_SERVICE]) {
   const where = policies === undefined ? "" : ", without a service";
   for (const op of ["switch-over", "drain"] as const)
     await t.test(`a VM at Level 2 is moved (${op}) over far links${where}`, (t) => {
-      // 1. The links become slow; `a`, elected, serves on. 2. An operator moves the VM: it ends on `a`. 3. `b` is to boot it with a lease, and each one has run out when it comes.
+      // 1. The links become slow. `a` is elected and keeps serving. 2. An operator moves the VM,
+      // which stops on `a`. 3. `b` needs a lease to boot it, but each one has expired when it
+      // arrives.
       const world = written(createWorld(undefined, policies));
       runTo(world, 2_000);
       world.delay = () => FAR;
@@ -34,7 +40,7 @@ for (const policies of [undefined, NO_SERVICE]) {
       t.end();
     });
 
-  await t.test(`both hosts have lost their power, and the links are far${where}`, (t) => {
+  await t.test(`both hosts lose power, and the links are far${where}`, (t) => {
     const world = written(createWorld(undefined, policies));
     runTo(world, 3_000);
     for (const host of HOSTS) kill(world, host);

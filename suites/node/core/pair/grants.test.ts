@@ -1,6 +1,6 @@
 /**
- * Goal: who is granted to go alone is the host that can serve, with all that was acknowledged.
- * Method: host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * The grant to go standalone goes to a host that can serve, with every acknowledged write. Scripted
+ * on two host cores (support/world.ts); times are virtual milliseconds.
  */
 
 import t, { type Test } from "tap";
@@ -29,7 +29,10 @@ import {
 import { READ, tell } from "../support/world-effects.ts";
 import { after, at, createWorld, HOSTS, runTo, WAYS, type World } from "../support/world-state.ts";
 
-/** A dip of the power at 10,000: `b` starts anew, and `a`'s disk answers nothing for so long. Somebody is to serve, with what was complete at `last`. */
+/**
+ * A power dip at 10,000: `b` restarts, and `a`'s disk stalls for the given time. Some host must
+ * then serve, with every write that was complete at `last`.
+ */
 function dip(t: Test, world: World, of: { readonly last: Instant; readonly silent: number }): void {
   runTo(world, of.last);
   const owed = completeOf(world, "a");
@@ -45,20 +48,23 @@ function dip(t: Test, world: World, of: { readonly last: Instant; readonly silen
     HOSTS.some((host) => stand(world, host).intake),
     "somebody serves",
   );
-  t.same(lackedBy(world, "b", owed), [], "with all that was acknowledged");
+  t.same(lackedBy(world, "b", owed), [], "with every acknowledged write");
 }
 
 for (const silent of [1_500, Number.MAX_SAFE_INTEGER]) {
   const span = silent === 1_500 ? "for a while" : "for good";
-  await t.test(`the peer dies, and the disk of an idle host answers nothing ${span}`, (t) => {
-    // A dip of the power: 1. `b` starts anew; `a`'s disk answers nothing. 2. `a` claims and is granted, and its page `sole` does not become durable: its disk counted as dead, for the life of the
-    // process. 3. `b` is back with all that was ever acknowledged, is to go alone, and is refused: the record names `a`. For ever.
+  await t.test(`the peer dies, and the disk of an idle host stalls ${span}`, (t) => {
+    // 1. In a power dip, `b` restarts and `a`'s disk stalls. 2. `a` claims and is granted, but
+    // cannot persist its standalone page. 3. `b` returns with every acknowledged write.
+    // Bug: `a`'s disk counted as dead until a restart, and `b` was refused for ever because the
+    // quorum record named `a`.
     dip(t, written(), { last: 9_990, silent });
     t.end();
   });
 
-  await t.test(`the same amid writes, ${span}`, (t) => {
-    // The disk's last answer is 200 ms old when `b` is suspected (a few ms where its process was killed), and counted as a proof.
+  await t.test(`the same during writes, ${span}`, (t) => {
+    // The disk last responded 200 ms before `b` is suspected (a few ms if its process was killed).
+    // Bug: that counted as proof of a working disk.
     const world = written();
     inputEvery(world, 9_000, 10_000, 5);
     dip(t, world, { last: 9_999, silent });
@@ -66,10 +72,13 @@ for (const silent of [1_500, Number.MAX_SAFE_INTEGER]) {
   });
 }
 
-await t.test("the links fail before the host with the lesser copy has ceded", (t) => {
-  // 1. `b` blinks, and its disk has lost block 3, as one does that is set back to an image within one start. 2. They meet: the copies differ, and both know that `a`, whose VM runs, is to go
-  // alone. It asks `b` to cede (T6). 3. All links are cut before `b` has. 4. Both suspect each other after the same silence, and `b` is a few milliseconds earlier (or nearer to the service): it is granted,
-  // boots without block 3, and `a` is refused. 5. The links are back: `a`, the only one that holds what was acknowledged, is made equal to `b`.
+await t.test("the links fail before the host with the older copy has ceded", (t) => {
+  // 1. `b` restarts quickly, and has lost block 3, as after restoring a snapshot of the same
+  // incarnation. 2. They reconnect. The copies differ, so the active host `a` should go standalone,
+  // and asks `b` to cede (T6). 3. All links are cut before `b` has ceded. 4. Both time out
+  // together, but `b` is a few milliseconds faster, or nearer to the quorum service.
+  // Bug: `b` was granted and booted without block 3. When the links returned, its resync overwrote
+  // the only copy of that acknowledged write.
   const world = written();
   runTo(world, 9_900);
   const owed = completeOf(world, "a");
@@ -97,9 +106,10 @@ await t.test("the links fail before the host with the lesser copy has ceded", (t
   t.end();
 });
 
-await t.test("the runner dies just after the lesser copy was made equal", (t) => {
-  // 1. `b` blinks and lacks block 3: its claim is put off by 2 s. 2. `a` goes alone and makes it equal, which takes little more than 1 s. 3. Duplex; `a` dies at once.
-  // 4. `b`, whose copy is whole, asks for nothing until the 2 s are over.
+await t.test("the active host dies just after it resynced the older copy", (t) => {
+  // 1. `b` restarts quickly and lacks block 3, so its claims are delayed by 2 s. 2. `a` goes
+  // standalone and resyncs it in just over 1 s. 3. The pair is duplex, and `a` dies at once.
+  // Bug: `b` had a complete copy, but did not claim until the 2 s were over.
   const world = written();
   at(world, 9_987, () => {
     die(world, "b");
@@ -115,7 +125,7 @@ await t.test("the runner dies just after the lesser copy was made equal", (t) =>
     after(world, 10, () => die(world, "a"));
   };
   runTo(world, 11_700);
-  t.ok(diedAt > 0 && diedAt < 11_300, "the pair was duplex a second after it had met");
+  t.ok(diedAt > 0 && diedAt < 11_300, "the pair was duplex a second after it reconnected");
   t.match(stand(world, "b"), { running: true, intake: true }, "b serves 400 ms later");
   t.end();
 });
@@ -136,7 +146,7 @@ for (const move of ["an operator moves it", "the switch loses a"] as const) {
       const boot = world.hosts.b.core.peek().vmBoot?.n;
       at(world, 10_000, () => (fault === "a dies" ? die(world, "a") : cut(world)));
       runTo(world, 20_000);
-      t.match(stand(world, "b"), { running: true, intake: true }, "and goes on");
+      t.match(stand(world, "b"), { running: true, intake: true }, "and keeps serving");
       t.equal(world.hosts.b.core.peek().vmBoot?.n, boot, "the same VM");
       t.equal(twice.count, 0, "never both");
       t.end();
@@ -144,7 +154,7 @@ for (const move of ["an operator moves it", "the switch loses a"] as const) {
   }
 }
 
-/** From now on writes fail there: a file system that became read-only, a full storage pool. */
+/** From now on that host's writes fail, as on a read-only file system or a full storage pool. */
 function refuseWrites(world: World): void {
   const { a } = world.hosts;
   const core = a.core;
@@ -164,25 +174,18 @@ function refuseWrites(world: World): void {
   a.core = { step, peek: () => core.peek() };
 }
 
-await t.test(
-  "the idle runner's disk takes no write any more, and the links are cut for 2 s",
-  (t) => {
-    for (let moment = 0; moment < 25; moment += 8) {
-      const world = written();
-      at(world, 10_000, () => refuseWrites(world));
-      at(world, 12_000 + moment, () => cut(world));
-      at(world, 14_000, () => openAll(world));
-      inputEvery(world, 15_000, 25_000, 50);
-      runTo(world, 25_000);
-      t.match(
-        stand(world, "b"),
-        { running: true, intake: true },
-        `b serves (cut at +${moment} ms)`,
-      );
-    }
-    t.end();
-  },
-);
+await t.test("the idle active host's disk rejects writes, and the links are cut for 2 s", (t) => {
+  for (let moment = 0; moment < 25; moment += 8) {
+    const world = written();
+    at(world, 10_000, () => refuseWrites(world));
+    at(world, 12_000 + moment, () => cut(world));
+    at(world, 14_000, () => openAll(world));
+    inputEvery(world, 15_000, 25_000, 50);
+    runTo(world, 25_000);
+    t.match(stand(world, "b"), { running: true, intake: true }, `b serves (cut at +${moment} ms)`);
+  }
+  t.end();
+});
 
 await t.test("the VM is moved to b, whose disk fails as the guest begins to write", (t) => {
   const stuck: string[] = [];
@@ -201,7 +204,7 @@ await t.test("the VM is moved to b, whose disk fails as the guest begins to writ
     if (!HOSTS.some((host) => stand(world, host).intake))
       stuck.push(`${moment} ms: a is ${right}; ${codesOf(world, 4_000).join()}`);
   }
-  t.same(stuck, [], "a has all data: it serves, or b over its copy");
+  t.same(stuck, [], "a has all data: it serves, or b is redirected to its copy");
   t.end();
 });
 
@@ -222,10 +225,14 @@ await t.test(
   },
 );
 
-await t.test("the VM is moved there and back while an answer to a beat is under way", (t) => {
+await t.test("the VM moves away and back while a heartbeat's reply is in flight", (t) => {
   const world = written();
-  // 1. mgmt is slower than the A-links. The VM writes nothing. 2. `b` has confirmed a beat of `a`; the answer over mgmt is under way. 3. The VM is moved to `b`: its promise to `a` ends. 4. It is moved back at once. 5. `b` loses
-  // its connections, and is refused when it dials; `a` sees nothing of that yet. 6. The answer of step 2 comes: `a` has a lease, and boots. 7. `b` has promised nothing since: it is granted, and boots.
+  // 1. mgmt is slower than the A-links. The VM writes nothing. 2. `b` acknowledges a heartbeat of
+  // `a`, and the reply over mgmt is in flight. 3. The VM moves to `b`, which ends its promise to
+  // `a`. 4. It moves back at once. 5. `b` loses its connections and its dials are refused. `a` has
+  // not noticed yet. 6. The reply of step 2 arrives.
+  // Bug: it gave `a` a lease, and `a` booted. `b` had made no promise since, so it was granted and
+  // booted too.
   world.delay = (way) => (way === "mgmt" ? 20 : 0.3);
   for (let time = 1_000; time < 4_000; time += 5) at(world, time, () => input(world, READ));
   runTo(world, 3_000);
@@ -234,7 +241,7 @@ await t.test("the VM is moved there and back while an answer to a beat is under 
   while (!stand(world, "b").intake && world.now < 3_100) runTo(world, world.now + 0.1);
   ask(world, "b", { op: "switch-over" });
   while (stand(world, "b").running && world.now < 3_100) runTo(world, world.now + 0.1);
-  // All that `b` hears from `a` ends: its connections are closed, and refused.
+  // `b` loses all contact with `a`: its connections are closed, and new ones refused.
   at(world, world.now + 0.25, () => {
     for (const way of WAYS) close(world, way, "b");
     tell(world, world.hosts.b, { kind: "path-refused", path: "mgmt" });

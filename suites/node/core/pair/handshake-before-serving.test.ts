@@ -1,6 +1,7 @@
 /**
- * Goal: a host that fell silent for a reason of its own, or started while its peer greeted it, hears what became of the VM before it serves; and hosts that cannot help each other say so once.
- * Method: schedules found by attacking the finished core, told to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * A host that withdrew, or that started during its peer's handshake, learns the VM's state before
+ * it serves. Hosts that cannot help each other raise one alert, not a stream. Scripted on two host
+ * cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import {
@@ -37,7 +38,7 @@ function trapAt(world: World, name: Host, time: number): void {
   };
 }
 
-/** As `written`, without a service; `elected` is. */
+/** Like `written`, but without a quorum service, and with `elected` as the elected host. */
 function preElected(elected: Host): World {
   const world = written(createWorld(undefined, NO_SERVICE));
   inputEvery(world, 1_000, 20_000, 50);
@@ -55,8 +56,10 @@ for (const elected of HOSTS) {
   const other = otherOf(elected);
 
   await t.test(`the guest of elected ${elected} traps, and its peer is forced`, (t) => {
-    // 1. The guest traps: its host falls silent for 2 s, and boots nothing. 2. An operator forces the peer, which serves. 3. The host comes back. Nobody had greeted it, for it is the lower one
-    // that greets: `a` took that for the peer's silence, and served its old copy beside `b`.
+    // 1. The guest traps. Its host withdraws for 2 s: it sends nothing and boots nothing. 2. An
+    // operator forces the peer, which serves. 3. The host rejoins. It has received no hello,
+    // because the lower host starts the handshake.
+    // Bug: `a` concluded that its peer was dead, and served its stale copy alongside `b`.
     const world = preElected(elected);
     const twice = watchTwice(world);
     runTo(world, 5_900);
@@ -71,8 +74,10 @@ for (const elected of HOSTS) {
   });
 
   await t.test(`elected ${elected} is back while the guest of its forced peer has trapped`, (t) => {
-    // 1. The elected host dies, its peer is forced, and serves. 2. The guest traps there, and the host falls silent, so that somebody else could take over. 3. The elected one is back, hears
-    // nobody, and serves its old copy: a split brain, over links that are well.
+    // 1. The elected host dies. Its peer is forced, and serves. 2. The guest traps there, and that
+    // host withdraws so that the other could take over. 3. The elected host returns and receives
+    // nothing.
+    // Bug: it served its stale copy, a split brain over healthy links.
     const world = preElected(elected);
     at(world, 6_000, () => die(world, elected));
     at(world, 6_500, () => ask(world, other, FORCE));
@@ -83,7 +88,7 @@ for (const elected of HOSTS) {
     });
     const twice = watchTwice(world);
     runTo(world, 15_000);
-    // Where the VM has failed it is left to the peer, which has been made equal.
+    // After a VM failure, the host leaves the VM to its resynced peer.
     t.equal(twice.count, 0, "never both");
     t.match(stand(world, elected), { running: true, intake: true }, `${elected} serves`);
     t.match(stand(world, other), { right: "ceded", running: false, session: true });
@@ -91,9 +96,11 @@ for (const elected of HOSTS) {
   });
 }
 
-await t.test("elected b is back beside a forced peer that greets seldom", (t) => {
-  // 1. Links of 60 ms one way: `a` learns to wait 240 ms for an answer. 2. They are well again; `b` dies, and `a` is forced. 3. `b` is back, and is greeted while the page of its start is on its way:
-  // it forgot that, heard nobody for 200 ms, and served its old copy beside `a`.
+await t.test("elected b returns while its forced peer retries the handshake slowly", (t) => {
+  // 1. With 60 ms each way, `a` learns to wait 240 ms for a reply. 2. The links recover. `b` dies,
+  // and `a` is forced. 3. `b` returns, and gets a hello while it is writing its startup page.
+  // Bug: `b` forgot that hello, received nothing for 200 ms, and served its stale copy alongside
+  // `a`.
   const world = preElected("b");
   const twice = watchTwice(world);
   at(world, 6_000, () => {
@@ -113,14 +120,15 @@ await t.test("elected b is back beside a forced peer that greets seldom", (t) =>
   runTo(world, 16_000);
   t.equal(twice.count, 0, "never both");
   t.match(stand(world, "a"), { running: true, intake: true }, "a serves");
-  t.match(stand(world, "b"), { right: "ceded", running: false, session: true }, "b backs it");
+  t.match(stand(world, "b"), { right: "ceded", running: false, session: true }, "b is the standby");
   t.end();
 });
 
 for (const name of HOSTS) {
   for (const how of ["was drained", "fell silent after a trap"] as const) {
-    await t.test(`${name} ${how}, and is forced beside a peer that serves`, (t) => {
-      // `force-boot` is refused while the peer is there. It was accepted: without a session this host could not know.
+    await t.test(`${name} ${how}, and is forced while its peer serves`, (t) => {
+      // `force-boot` must be refused while the peer is up.
+      // Bug: it was accepted, because without a session this host could not know that.
       const world = written();
       const twice = watchTwice(world);
       inputEvery(world, 1_000, 12_000, 50);
@@ -137,7 +145,7 @@ for (const name of HOSTS) {
   }
 
   await t.test(
-    `${name} fell silent after a trap, and its peer is gone behind links that are up`,
+    `${name} withdrew after a trap, and its peer is dead although the links are up`,
     (t) => {
       const world = written();
       trapAt(world, name, 5_000);
@@ -155,8 +163,10 @@ for (const name of HOSTS) {
   );
 }
 
-await t.test("a copy that was alone is lost, and its peer waits for an operator", (t) => {
-  // 1. `a` is granted, and serves alone. 2. Its disk is replaced. 3. `b` would go on, and is refused: it lacks what `a` acknowledged. They met again every 110 ms, with an alert on each host.
+await t.test("a standalone copy is lost, and the peer waits for an operator", (t) => {
+  // 1. `a` is granted, and serves standalone. 2. Its disk is replaced. 3. `b` claims and is
+  // refused, because it lacks writes that `a` acknowledged.
+  // Bug: the hosts reconnected every 110 ms, each time with an alert on both.
   const world = written();
   at(world, 2_000, () => cut(world));
   at(world, 4_000, () => die(world, "a"));
@@ -188,7 +198,7 @@ function preElectedB(): World {
 }
 
 for (const slow of [1, 100, 300, 600])
-  await t.test(`both lose power, a was forced; its disk takes ${slow} ms for the start`, (t) => {
+  await t.test(`both lose power after a was forced; its disk takes ${slow} ms at startup`, (t) => {
     const world = preElectedB();
     runTo(world, 5_900);
     t.match(stand(world, "b"), { right: "elected", running: true, session: true });
@@ -206,6 +216,6 @@ for (const slow of [1, 100, 300, 600])
     });
     runTo(world, 15_000);
     t.match(stand(world, "a"), { running: true, intake: true }, "a serves");
-    t.match(stand(world, "b"), { running: false }, "b does not serve its old copy");
+    t.match(stand(world, "b"), { running: false }, "b does not serve its stale copy");
     t.end();
   });

@@ -1,6 +1,6 @@
 /**
- * Goal: that a peer may be there, and greets late, costs a good host no more than the time in which nobody can tell.
- * Method: schedules found by attacking the finished core, told to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * A peer that may be up but is slow to handshake delays a healthy host only while its state is
+ * really unknown. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { ask, cut, die, isDuplex, NO_SERVICE, watchTwice, written } from "../support/courses.ts";
@@ -16,7 +16,10 @@ import {
 } from "../support/world.ts";
 import { at, createWorld, HOSTS, LAN_MS, runTo, type World } from "../support/world-state.ts";
 
-/** `b` is away from 3,000 to 3,500; its disk takes 5 ms for a commit as it starts. The second A-link comes up `later` than the first one: each is dialled anew by itself. */
+/**
+ * `b` is down from 3,000 to 3,500, and its disk takes 5 ms per commit at startup. Each A-link is
+ * redialled separately, and the second comes up `later` than the first.
+ */
 function returned(later: number, level: 2 | 3): World {
   const world = written();
   world.commitTime = (host) => (host === "b" && world.now < 3_600 ? 5 : 0.5);
@@ -34,7 +37,7 @@ function returned(later: number, level: 2 | 3): World {
 
 for (const level of [2, 3] as const) {
   for (const later of [0, 4]) {
-    await t.test(`Level ${level}, second link ${later} ms later: a dies without a word`, (t) => {
+    await t.test(`Level ${level}, second link ${later} ms later: a dies silently`, (t) => {
       const world = returned(later, level);
       runTo(world, 7_000);
       isDuplex(t, world, "a");
@@ -52,16 +55,19 @@ for (const level of [2, 3] as const) {
 }
 
 for (const later of [0, 4]) {
-  await t.test(`second link ${later} ms later: b runs the VM, all links swallow bytes`, (t) => {
-    const world = returned(later, 2);
-    at(world, 6_000, () => ask(world, "a", { op: "switch-over" }));
-    runTo(world, 7_000);
-    t.match(stand(world, "b"), { running: true, intake: true, session: true }, "b serves");
-    world.onSend = () => null;
-    runTo(world, 10_000);
-    t.match(stand(world, "b"), { running: true, intake: true }, "the VM stays where it runs");
-    t.end();
-  });
+  await t.test(
+    `second link ${later} ms later: b runs the VM, and all links are black-holed`,
+    (t) => {
+      const world = returned(later, 2);
+      at(world, 6_000, () => ask(world, "a", { op: "switch-over" }));
+      runTo(world, 7_000);
+      t.match(stand(world, "b"), { running: true, intake: true, session: true }, "b serves");
+      world.onSend = () => null;
+      runTo(world, 10_000);
+      t.match(stand(world, "b"), { running: true, intake: true }, "the VM stays where it runs");
+      t.end();
+    },
+  );
 }
 
 /** One link of three closes for 20 ms, again and again. */
@@ -72,7 +78,7 @@ function flap(world: World, from: number, every: number): void {
   }
 }
 
-/** @returns for how long from then on nobody served; the end is at 20,000 */
+/** @returns the downtime from then until the end at 20,000 */
 function unserved(world: World, from: number): number {
   for (let time = from; time < 20_000; time += 10) {
     runTo(world, time);
@@ -99,13 +105,16 @@ for (const took of [900, 1_000_000])
         });
         if (every !== null) flap(world, 6_500, every);
         const span = unserved(world, 6_010);
-        t.ok(span < 1_000, `nobody served for ${span} ms, beside a good b that sees the service`);
+        t.ok(
+          span < 1_000,
+          `${span} ms of downtime, although b is healthy and reaches the quorum service`,
+        );
         t.equal(twice.count, 0);
         t.end();
       },
     );
 
-await t.test("the guest traps at a alone, and links blink once before b has claimed", (t) => {
+await t.test("the guest traps only on a, and the links drop briefly before b has claimed", (t) => {
   const world = written();
   inputEvery(world, 1_000, 20_000, 50);
   let isDone = false;
@@ -117,12 +126,12 @@ await t.test("the guest traps at a alone, and links blink once before b has clai
   at(world, 5_100, () => cut(world));
   at(world, 5_110, () => openAll(world));
   const span = unserved(world, 5_010);
-  t.ok(span < 1_000, `nobody served for ${span} ms`);
+  t.ok(span < 1_000, `${span} ms of downtime`);
   t.end();
 });
 
 await t.test(
-  "no service; elected b runs the VM, a restarts on a disk that stands still; alink0 closes every 1,000 ms",
+  "no quorum service; elected b runs the VM, a restarts on a stalled disk; alink0 closes every 1,000 ms",
   (t) => {
     const world = written(createWorld(undefined, NO_SERVICE));
     inputEvery(world, 1_000, 20_000, 50);
@@ -149,9 +158,11 @@ await t.test(
 
 for (const first of [null, 6_600, 6_750, 6_900])
   await t.test(
-    `a's VM is idle, its disk takes 900 ms; b is back on a disk that stands still; alink0 closes every second from ${first} on`,
+    `a's VM is idle and its disk takes 900 ms; b returns on a stalled disk; alink0 closes every second from ${first}`,
     (t) => {
-      // 1. `a` suspects `b`, and asks its disk. 2. alink0 opens: `a` is to greet first, and did not, for that question is a page on its way. 3. It greets when the page is durable; the silence begins anew.
+      // 1. `a` suspects `b`, and tests its own disk with a page write. 2. alink0 opens. `a` should
+      // send the first hello, but the page write delays it.
+      // Bug: `a` sent it once the page was durable, which restarted the failure timeout.
       const world = written();
       inputEvery(world, 6_500, 20_000, 50);
       at(world, 6_000, () => {
@@ -169,14 +180,15 @@ for (const first of [null, 6_600, 6_750, 6_900])
         }
       runTo(world, 6_500);
       const span = unserved(world, 6_500);
-      t.ok(span < 3_000, `nobody served for ${span} ms, beside a good disk, though a slow one`);
+      t.ok(span < 3_000, `${span} ms of downtime, although a's slow disk works`);
       t.end();
     },
   );
 
-await t.test("no service; a jammed link lets old hellos through behind a new one", (t) => {
-  // 1. `a` greets over alink0 in vain, twice. 2. alink0 is free, and `a` greets over alink1, which is faster: `b` answers, and then answers both old hellos. 3. `a` opens the session
-  // of the first answer, in which `b` is no more.
+await t.test("no quorum service; a jammed link delivers old hellos after a new one", (t) => {
+  // 1. `a` sends two hellos over the jammed alink0. 2. alink0 clears, and `a` sends a third over
+  // the faster alink1. `b` replies to it, and then to both old hellos. 3. `a` opens the session of
+  // the first reply, which `b` has already left.
   const waits: number[] = [];
   for (let after = 99; after <= 106; after += 0.5) {
     const world = written();
@@ -201,6 +213,6 @@ await t.test("no service; a jammed link lets old hellos through behind a new one
     }
     waits.push(idle);
   }
-  t.ok(Math.max(...waits) < 100, `with all links there nobody serves for ${waits.join(", ")} ms`);
+  t.ok(Math.max(...waits) < 100, `downtime with all links up: ${waits.join(", ")} ms`);
   t.end();
 });

@@ -1,6 +1,7 @@
 /**
- * Goal: what is broken in one direction alone, stands still for a moment, or has rotted on both hosts, costs neither the service for ever nor an acknowledged write.
- * Method: schedules told to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * One-way links, stalled disks and corruption on both hosts cost neither an acknowledged write nor
+ * the service for good. Scripted on two host cores (support/world.ts); times are virtual
+ * milliseconds.
  */
 import t from "tap";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
@@ -37,9 +38,11 @@ import {
   type World,
 } from "../support/world-state.ts";
 
-await t.test("the newest page of a host that was alone rots", (t) => {
-  // 1. All links are cut; `a` is granted, and serves alone. 2. It loses its power, and the page that says `sole` rots: the other slot said `open`. 3. They meet as two that are equal, the
-  // copies differ, and `b`, which did not restart, was the source: all that `a` had acknowledged alone was overwritten.
+await t.test("the newest metadata page of a standalone host is corrupted", (t) => {
+  // 1. All links are cut. `a` is granted, and serves standalone. 2. It loses power, and its `sole`
+  // page is corrupted. The other slot says `open`.
+  // Bug: they reconnected as equals with different copies. `b` had not restarted and became the
+  // source, which overwrote everything that `a` had acknowledged while standalone.
   const world = written();
   const pages = pagesOf(world, "a");
   at(world, 2_000, () => cut(world));
@@ -52,11 +55,11 @@ await t.test("the newest page of a host that was alone rots", (t) => {
   at(world, 11_000, () => boot(world, "a"));
   at(world, 11_002, () => openAll(world));
   runTo(world, 16_000);
-  for (const host of HOSTS) t.same(lackedBy(world, host, owed), [], `all is on ${host}`);
+  for (const host of HOSTS) t.same(lackedBy(world, host, owed), [], `every write is on ${host}`);
   t.end();
 });
 
-/** From 5,000 to 6,300 ms nothing becomes durable there. */
+/** Stalls that host's disk from 5,000 to 6,300 ms. */
 function standStill(world: World, hosts: readonly Host[]): void {
   world.commitTime = (host) =>
     hosts.includes(host) && world.now > 5_000 && world.now < 6_300 ? 6_300 - world.now : 0.5;
@@ -64,8 +67,9 @@ function standStill(world: World, hosts: readonly Host[]): void {
 
 const isServed = (world: World): boolean => HOSTS.some((host) => stand(world, host).intake);
 
-await t.test("the disk of an elected host stands still for 1.3 s", (t) => {
-  // Without a service `a` is elected, and `b` has ceded: `a` called its disk dead for the life of the process, and nobody ever served again.
+await t.test("the disk of an elected host stalls for 1.3 s", (t) => {
+  // Without a quorum service, `a` is elected and `b` has ceded.
+  // Bug: `a` marked its disk dead until a restart, and no host served again.
   const world = written(createWorld(undefined, NO_SERVICE));
   inputEvery(world, 1_000, 12_000, 50);
   standStill(world, ["a"]);
@@ -74,8 +78,8 @@ await t.test("the disk of an elected host stands still for 1.3 s", (t) => {
   t.end();
 });
 
-await t.test("the disk of a host that is alone stands still for 1.3 s", (t) => {
-  // `b` returns later, and is refused: the service's record names `a`.
+await t.test("the disk of a standalone host stalls for 1.3 s", (t) => {
+  // `b` returns later and is refused, because the quorum record names `a`.
   const world = written();
   inputEvery(world, 1_000, 12_000, 50);
   at(world, 3_000, () => die(world, "b"));
@@ -87,8 +91,9 @@ await t.test("the disk of a host that is alone stands still for 1.3 s", (t) => {
   t.end();
 });
 
-await t.test("the disks of both hosts stand still for 1.3 s", (t) => {
-  // As on one storage. Both called their own dead, each told the other to go on alone, and nobody could.
+await t.test("the disks of both hosts stall for 1.3 s", (t) => {
+  // As on shared storage.
+  // Bug: each marked its own disk dead and told the other to go standalone, which neither could.
   const world = written();
   inputEvery(world, 1_000, 12_000, 50);
   standStill(world, HOSTS);
@@ -101,8 +106,10 @@ for (const [dead, left] of [
   ["b", "a"],
   ["a", "b"],
 ] as const) {
-  await t.test(`${dead} dies, and the disk of ${left} stands still for 1.3 s`, (t) => {
-    // What takes one host may shake the other one's disk. It was called dead before it could claim, and nobody served until somebody restarted it.
+  await t.test(`${dead} dies, and the disk of ${left} stalls for 1.3 s`, (t) => {
+    // The fault that kills one host may stall the other's disk.
+    // Bug: that disk was marked dead before its host could claim, and no host served until a
+    // restart.
     const world = written();
     inputEvery(world, 1_000, 12_000, 50);
     at(world, 5_000, () => die(world, dead));
@@ -113,8 +120,10 @@ for (const [dead, left] of [
   });
 }
 
-await t.test("the disk of the runner stands still for 1.3 s amid T5", (t) => {
-  // One slot says `open`, the second one waits, and `b`, which has ceded, was told nothing yet: `a` gave its disk up, and `b` could not go on.
+await t.test("the active host's disk stalls for 1.3 s while the pair arms (T5)", (t) => {
+  // One page slot says `open`, the second write is stalled, and `b`, which has ceded, knows nothing
+  // yet.
+  // Bug: `a` failed its disk, and `b` could not continue.
   const world = written();
   at(world, 2_000, () => cutService(world));
   at(world, 5_000, () => healService(world));
@@ -126,31 +135,37 @@ await t.test("the disk of the runner stands still for 1.3 s amid T5", (t) => {
     return host === "a" && world.now < until ? until - world.now : 0.5;
   };
   runTo(world, 12_000);
-  t.ok(until > 0, "it stood still");
+  t.ok(until > 0, "the disk stalled");
   isInSync(t, world);
   t.end();
 });
 
-await t.test("the runner's disk never answers again, and the service is away for a while", (t) => {
-  // `a` asked `b` to cede, and could not write down that it is elected. The service came back, and `b`, with a whole copy, waited for `a` for ever; nor could it be forced beside it.
-  const world = written();
-  inputEvery(world, 1_000, 12_000, 50);
-  at(world, 3_000, () => cutService(world));
-  world.commitTime = (host) => (host === "a" && world.now > 3_000 ? 1_000_000 : 0.5);
-  at(world, 6_000, () => healService(world));
-  runTo(world, 10_000);
-  const before = HOSTS.map((host) => stand(world, host).completed);
-  runTo(world, 11_000);
-  t.ok(isServed(world), "somebody serves");
-  t.ok(
-    HOSTS.some((host, at) => stand(world, host).completed >= (before[at] ?? 0) + 15),
-    "inputs complete",
-  );
-  t.end();
-});
+await t.test(
+  "the active host's disk stalls for ever, and the quorum service is down for a while",
+  (t) => {
+    // `a` asked `b` to cede, but could not persist that it is elected.
+    // Bug: after the service returned, `b` waited for `a` for ever despite its complete copy, and
+    // could not be forced.
+    const world = written();
+    inputEvery(world, 1_000, 12_000, 50);
+    at(world, 3_000, () => cutService(world));
+    world.commitTime = (host) => (host === "a" && world.now > 3_000 ? 1_000_000 : 0.5);
+    at(world, 6_000, () => healService(world));
+    runTo(world, 10_000);
+    const before = HOSTS.map((host) => stand(world, host).completed);
+    runTo(world, 11_000);
+    t.ok(isServed(world), "somebody serves");
+    t.ok(
+      HOSTS.some((host, at) => stand(world, host).completed >= (before[at] ?? 0) + 15),
+      "inputs complete",
+    );
+    t.end();
+  },
+);
 
-await t.test("frames of the elected runner are lost, those of its peer are not", (t) => {
-  // `a` says hello again and again, and each one ended the silence at `b`; every answer was lost. `b` neither met it nor went on alone, and no write completed for as long as the cut lasted.
+await t.test("frames from the elected active host are lost, but not those from its peer", (t) => {
+  // Bug: `a` kept sending hellos, each of which reset `b`'s failure timeout, and every reply was
+  // lost. `b` neither connected nor went standalone, so no write completed during the cut.
   const world = written();
   at(world, 1_000, () => ask(world, "a", { op: "switch-over" }));
   at(world, 1_500, () => cutService(world));
@@ -166,7 +181,9 @@ await t.test("frames of the elected runner are lost, those of its peer are not",
 });
 
 await t.test("frames of an elected host are lost, and its peer was forced", (t) => {
-  // 1. Elected `b` dies; `a` is forced, and serves. 2. `b` returns over links that carry the frames of `a` alone. Each hello says that `a` is alone; `b` counted it as lost all the same, and served its old copy beside it.
+  // 1. Elected `b` dies. `a` is forced, and serves. 2. `b` returns over links that carry only `a`'s
+  // frames. Each hello says that `a` is standalone.
+  // Bug: `b` still treated `a` as dead, and served its stale copy.
   const world = written();
   at(world, 1_000, () => ask(world, "a", { op: "switch-over" }));
   at(world, 1_500, () => cutService(world));
@@ -183,8 +200,10 @@ await t.test("frames of an elected host are lost, and its peer was forced", (t) 
   t.end();
 });
 
-await t.test("frames of a host that is alone are lost, and it restarts", (t) => {
-  // `a` has ceded, and says hello again and again. `b` answered each time, in vain, and booted no VM beside a hello: nobody served for as long as the cut lasted.
+await t.test("frames from a standalone host are lost, and it restarts", (t) => {
+  // `a` has ceded, and keeps sending hellos.
+  // Bug: `b`'s replies were lost, and it booted no VM while a handshake was open, so no host served
+  // during the cut.
   const world = written();
   at(world, 1_000, () => ask(world, "a", { op: "switch-over" }));
   at(world, 1_500, () => cutService(world));
@@ -204,15 +223,16 @@ await t.test("frames of a host that is alone are lost, and it restarts", (t) => 
   t.end();
 });
 
-/** Bytes change on the disk of a host without power, and the checksum there tells. */
+/** Corrupts a block of a powered-off host, so that it fails its checksum. */
 function rot(world: World, host: Host, lba: number): void {
   const { disk } = world.hosts[host];
   disk.blocks.set(lba, new Uint8Array(BLOCK_SIZE).fill(9));
   disk.rotten.add(lba);
 }
 
-await t.test("a block has rotted on each host, another one, and both lose their power", (t) => {
-  // Each holds the other's block whole. Neither copy was the better one, so both were barred for ever.
+await t.test("each host has a different corrupt block, and both lose power", (t) => {
+  // Each has a good copy of the other's block.
+  // Bug: neither copy was better, so both hosts were barred for ever.
   const world = written();
   runTo(world, 10_000);
   for (const host of HOSTS) die(world, host);
@@ -231,7 +251,9 @@ for (const hasService of [true, false]) {
   await t.test(
     `the elected host's disk is replaced, ${hasService ? "with" : "without"} a service`,
     (t) => {
-      // `b` has ceded, and holds the only copy. The alert asks for an operator, whose word `b` refused for as long as the blank peer was there.
+      // `b` has ceded, and holds the only copy.
+      // Bug: the alert asked for an operator, but `b` refused the command while the blank peer was
+      // up.
       const services = hasService ? {} : { services: [] };
       const policies = { release: "received", mismatch: "keep-active", ...services } as const;
       const world = written(createWorld(undefined, policies));
@@ -251,7 +273,7 @@ for (const hasService of [true, false]) {
       t.match(
         stand(world, "a"),
         { right: hasService ? "open" : "ceded", session: true },
-        "a backs it",
+        "a is the standby",
       );
       t.end();
     },
@@ -259,10 +281,12 @@ for (const hasService of [true, false]) {
 }
 
 for (const what of ["links", "service"] as const) {
-  await t.test(`both disks stand still for 1.6 s, and the ${what} for 1.3 of them`, (t) => {
-    // 1. One network carries the storage of both hosts, and the links between them (or to the service); it fails. 2. Nobody could take over, so both wait for their disks. 3. The links are back first.
-    // Each host finds that its peer could serve, and that its own disk has stood still for too long: both give it up, within the time that a word of it takes. 4. Nobody serves again until
-    // somebody restarts a host.
+  await t.test(`both disks stall for 1.6 s, and the ${what} for 1.3 s of that`, (t) => {
+    // 1. One network fails that carries both hosts' storage and the links between them (or to the
+    // quorum service). 2. Neither host could take over, so both wait for their disks. 3. The links
+    // return first.
+    // Bug: each host saw a usable peer and its own stalled disk, and both failed their disks before
+    // either learned of the other. No host served until a restart.
     for (const [delay, lag] of [
       [5, 0],
       [8, 4],
@@ -286,7 +310,7 @@ for (const what of ["links", "service"] as const) {
       runTo(world, 7_000);
       const answers = watchAnswers(world);
       runTo(world, 8_000);
-      t.ok(answers.a + answers.b > 40, "clients have answers");
+      t.ok(answers.a + answers.b > 40, "clients get replies");
     }
     t.end();
   });

@@ -1,6 +1,6 @@
 /**
- * Goal: what follows when two hosts meet is what the reconnect table says.
- * Method: pairs of views with what the verdict must hold, judged from both sides.
+ * The outcome of a handshake matches the reconnect table. Each case is a pair of host views with
+ * the expected verdict, evaluated on both hosts.
  */
 
 import t from "tap";
@@ -323,7 +323,7 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
   ],
 ];
 
-await t.test("each verdict says what follows, whoever asks", async (t) => {
+await t.test("each verdict has the expected details, on either host", async (t) => {
   for (const [title, what, one, two] of CONSEQUENCES) {
     t.match(reconnect(one, two), what, title);
     t.same(reconnect(two, one), reconnect(one, two), `${title}: the same from the other side`);

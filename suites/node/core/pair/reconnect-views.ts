@@ -1,4 +1,4 @@
-/** What hosts say of themselves when they meet, as the tests of the reconnect table tell it. */
+/** Builds the state that hosts report in a handshake, for the tests of the reconnect table. */
 
 import { blankPage, type Page, type Right } from "../../../../node/core/disk/page.ts";
 import type { Generation } from "../../../../node/core/identity.ts";
@@ -56,7 +56,7 @@ export const synced = (
     { right, copy: "in-sync", gen: own, parent, history: parent === null ? [] : [parent] },
     extra,
   );
-/** What a host remembers of its peer's first start. */
+/** A host's record of its peer's first start. */
 export const memoryOf = (startId: string): Page["peer"] => {
   return { gen: g2, right: "open", copy: "in-sync", starts: 1, startId };
 };
@@ -75,7 +75,7 @@ export const sole = (
     history,
   });
 export const LONG = Array.from({ length: 32 }, (_, index) => gen(98 - index, `L${index}`));
-/** Remembers more starts of its peer than the peer's disk has. */
+/** A view that has recorded more starts of its peer than the peer's disk shows. */
 export const withMemory = (host: HelloView, last: Generation | null = g1): HelloView => {
   const peer = { gen: last, right: "open", copy: "in-sync", starts: 9, startId: "x" } as const;
   return { ...host, page: { ...host.page, peer } };

@@ -1,6 +1,6 @@
 /**
- * Goal: two hosts that meet decide the same, by the row of the reconnect table that is theirs.
- * Method: every row of the table as a pair of views, judged from both sides; then all pairs of small views for symmetry.
+ * Two hosts that reconnect reach the same verdict, from the matching row of the reconnect table.
+ * Each row is evaluated on both hosts, and then all pairs of small views are tested for symmetry.
  */
 import t from "tap";
 import type { CopyState, Right } from "../../../../node/core/disk/page.ts";
@@ -121,41 +121,38 @@ const ROWS: readonly [title: string, row: string, one: HelloView, two: HelloView
   ],
 ];
 
-await t.test("each pair of views gives its row, whoever asks", async (t) => {
+await t.test("each pair of views selects its row, on either host", async (t) => {
   for (const [title, row, one, two] of ROWS) {
     t.equal(reconnect(one, two).row, row, title);
     t.same(reconnect(two, one), reconnect(one, two), `${title}: the same from the other side`);
   }
 });
 
-await t.test(
-  "a verdict that lets the hosts go on never comes from a copy that is not current",
-  async (t) => {
-    const rights: readonly Right[] = ["open", "elected", "ceded", "sole", "none"];
-    const copies: readonly CopyState[] = ["in-sync", "ahead", "behind", "inconsistent"];
-    let count = 0;
-    for (const right of rights)
-      for (const copy of copies)
-        for (const otherRight of rights)
-          for (const otherCopy of copies) {
-            const one = view("a", { right, copy, gen: g2 });
-            const two = view("b", { right: otherRight, copy: otherCopy, gen: g2 });
-            const verdict = reconnect(one, two);
-            t.same(reconnect(two, one), verdict, "symmetric");
-            if (verdict.kind === "par") {
-              count += 1;
-              t.equal(
-                `${copy} ${otherCopy}`,
-                "in-sync in-sync",
-                `${right} beside ${otherRight} at par`,
-              );
-            }
+await t.test("no verdict lets the hosts continue from an outdated copy", async (t) => {
+  const rights: readonly Right[] = ["open", "elected", "ceded", "sole", "none"];
+  const copies: readonly CopyState[] = ["in-sync", "ahead", "behind", "inconsistent"];
+  let count = 0;
+  for (const right of rights)
+    for (const copy of copies)
+      for (const otherRight of rights)
+        for (const otherCopy of copies) {
+          const one = view("a", { right, copy, gen: g2 });
+          const two = view("b", { right: otherRight, copy: otherCopy, gen: g2 });
+          const verdict = reconnect(one, two);
+          t.same(reconnect(two, one), verdict, "symmetric");
+          if (verdict.kind === "par") {
+            count += 1;
+            t.equal(
+              `${copy} ${otherCopy}`,
+              "in-sync in-sync",
+              `${right} and ${otherRight} are in sync`,
+            );
           }
-    t.equal(count, 3, "at par are open/open and elected/ceded in either order, nothing else");
-  },
-);
+        }
+  t.equal(count, 3, "only open/open and elected/ceded, in either order, are in sync");
+});
 
-await t.test("the table of times holds its relations from a LAN to 48 ms", async (t) => {
+await t.test("the timeouts stay consistent from a LAN to 48 ms", async (t) => {
   for (const peer of [0, 1, 5, 10, 20, 48]) {
     const timing = timingFor({ peer, quorum: peer });
     t.ok(timing.claimWait >= timing.lease, `a promise outlives its lease at ${peer} ms`);

@@ -1,6 +1,7 @@
 /**
- * Goal: links that are slower than the table of times is made for cost at most the protection, not the service.
- * Method: schedules found by an attack on the finished core, told to two host cores in the small world of world.ts. The table is a LAN's, the round trip is not.
+ * Links that are slower than the timeouts allow for cost at most redundancy, not the service. The
+ * timeouts here are a LAN's. Scripted on two host cores (support/world.ts); times are virtual
+ * milliseconds.
  */
 import t, { type Test } from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";
@@ -9,7 +10,7 @@ import { input, inputEvery, openAll, stand } from "../support/world.ts";
 import { READ } from "../support/world-effects.ts";
 import { after, at, createWorld, HOSTS, runTo, type World } from "../support/world-state.ts";
 
-/** Over slow links until 15 s, then over quick ones. */
+/** Runs over slow links until 15 s, then over fast ones. */
 function isServedThenDuplex(t: Test, world: World): void {
   inputEvery(world, 1_000, 20_000, 100);
   let served = 0;
@@ -26,8 +27,9 @@ function isServedThenDuplex(t: Test, world: World): void {
 
 for (const trip of [120, 150, 170, 190]) {
   await t.test(`a round trip of ${trip} ms, and a session that is lost meanwhile`, (t) => {
-    // Each hello was given up before its answer came, and the answer before its opener's word. Both hosts heard hellos, so nobody was suspected, and nobody served.
-    // From some 155 ms on there is no lease that lasts until the next one, though the session does.
+    // Bug: each hello timed out before its reply, and each reply before its confirmation. Both
+    // hosts received hellos, so neither was suspected and neither served. Above about 155 ms the
+    // session survives, but no lease lasts until the next.
     const world = written();
     at(world, 1_000, () => {
       world.delay = () => trip / 2;
@@ -40,8 +42,9 @@ for (const trip of [120, 150, 170, 190]) {
 }
 
 await t.test("a round trip of 160 ms, no service configured, policy continue", (t) => {
-  // T6 makes the runner the elected one, which needs no lease. Without a service the elected host arms the pair at once, before it asks whether the links are quick again: it needs a lease
-  // again, asks for T6 again, and so for as long as the links are slow. It served for no moment, and each round made two generations.
+  // Disarming (T6) elects the active host, which then needs no lease.
+  // Bug: without a quorum service, it rearmed at once without checking the links, needed a lease
+  // again and disarmed again. It never served, and each round made two generations.
   const world = written(createWorld(undefined, CONTINUE));
   at(world, 1_000, () => {
     world.delay = () => 80;
@@ -50,13 +53,13 @@ await t.test("a round trip of 160 ms, no service configured, policy continue", (
   t.end();
 });
 
-await t.test("a standby that is behind by the length of the link alone is near", (t) => {
-  // 10,000 reads a second, and 20 ms there and back: of 200 entries the runner cannot have heard yet. The standby was to be 64 behind at most, and its machine was copied again
-  // every minute, in vain.
+await t.test("a standby that lags only by the link delay counts as caught up", (t) => {
+  // At 10,000 reads a second and a round trip of 20 ms, 200 entries are always unacknowledged.
+  // Bug: the limit was 64, so the machine was copied again every minute, without success.
   const world = written(createWorld(timingFor({ peer: 20, quorum: 0 })));
   world.delay = () => 10;
   runTo(world, 2_000);
-  t.match(stand(world, "a"), { running: true, intake: true, right: "open" }, "a serves at par");
+  t.match(stand(world, "a"), { running: true, intake: true, right: "open" }, "a serves, in sync");
   const read = (): void => {
     input(world, READ);
     if (world.now < 3_500) after(world, 0.1, read);

@@ -1,6 +1,7 @@
 /**
- * Goal: with a quorum service that forgot, is new, or remembers what was long ago, and with none at all, nobody serves an old copy, and no VM stands still.
- * Method: host cores in the small world of world.ts; where the service starts again, a store keeps what it persisted. Times are milliseconds of virtual time.
+ * With a quorum service that lost state, is new, holds an old record or is absent, no host serves a
+ * stale copy and no VM hangs. A restarted service keeps what it persisted. Scripted on two host
+ * cores (support/world.ts); times are virtual milliseconds.
  */
 
 import t, { type Test } from "tap";
@@ -21,7 +22,7 @@ import { boot, cutService, healService, inputEvery, openAll, stand } from "../su
 import { tell, tellService } from "../support/world-effects.ts";
 import { at, createWorld, type Host, runTo, type World } from "../support/world-state.ts";
 
-/** One host alone dials the service anew. */
+/** Only this host redials the service. */
 function connect(world: World, name: Host): void {
   world.drawn += 1;
   const conn = world.drawn;
@@ -31,7 +32,10 @@ function connect(world: World, name: Host): void {
   tell(world, host, { kind: "service-up", service: "q1", conn });
 }
 
-/** `b` is granted, and dies before its page is durable; `a` is back without a service, is forced, and told to stay. */
+/**
+ * `b` is granted, and dies before its page is durable. `a` returns without a quorum service, is
+ * forced, and is chosen with `resolve`.
+ */
 function forcedBesideLostGrant(t: Test): World {
   const world = written();
   let isGranted = false;
@@ -48,15 +52,17 @@ function forcedBesideLostGrant(t: Test): World {
   at(world, 12_100, () => ask(world, "a", FORCE));
   runTo(world, 13_000);
   t.ok(isGranted, "b was granted");
-  t.equal(world.hosts.b.disk.page?.right, "open", "and could not write it down");
+  t.equal(world.hosts.b.disk.page?.right, "open", "and could not persist it");
   t.match(stand(world, "a"), { right: "sole", running: true, intake: true }, "a is forced");
   keep(world, "a", "a");
   return world;
 }
 
-await t.test("a service that forgot a grant, and starts again, does not give it anew", (t) => {
-  // 1. `b` dies, `a` is granted and serves. 2. The service's store is set back to an image from before; `a` says so, and nothing is granted. 3. `b` is back behind a cut link, and
-  // is turned away. 4. The service's process starts again: what it had been told was in memory alone. `b` is connected 10 ms before `a`, is granted, and serves its old copy beside `a`.
+await t.test("a service that lost a grant does not repeat it after a restart", (t) => {
+  // 1. `b` dies. `a` is granted, and serves. 2. The service's store is restored from an earlier
+  // backup. `a` reports that, and grants are blocked. 3. `b` returns, partitioned from `a`, and is
+  // refused. 4. The service restarts, and `b` connects 10 ms before `a`.
+  // Bug: the block was only in memory, so `b` was granted and served its stale copy alongside `a`.
   const world = written();
   runTo(world, 1_000);
   const { gen, arbiter } = world.hosts.b.disk.page ?? {};
@@ -85,7 +91,7 @@ await t.test("a service that forgot a grant, and starts again, does not give it 
   inputEvery(world, 2_500, 3_500, 50);
   at(world, 3_000, () => boot(world, "b"));
   runTo(world, 4_000);
-  t.equal(codesOf(world, 2_000).includes("quorum-behind"), true, "somebody was told");
+  t.equal(codesOf(world, 2_000).includes("quorum-behind"), true, "an alert was raised");
   t.match(stand(world, "b"), { right: "open", running: false }, "nothing is granted");
   cutService(world);
   at(world, 4_150, () => {
@@ -99,9 +105,11 @@ await t.test("a service that forgot a grant, and starts again, does not give it 
   t.end();
 });
 
-await t.test("a quorum service is set up anew while one host is alone", (t) => {
-  // 1. `b` dies, `a` is granted. 2. The service's machine is replaced: a new store, another instance. 3. `a` takes its record for one that forgot, and overrides it. The answer is of the
-  // other instance too: an alert and an override for each answer, as fast as the link, until `b` is back.
+await t.test("a quorum service is replaced while one host is standalone", (t) => {
+  // 1. `b` dies, and `a` is granted. 2. The service is replaced: a new store and a new instance id.
+  // 3. `a` treats the record as lost, and overrides it.
+  // Bug: the reply also came from the new instance, so each reply caused another alert and
+  // override, at link speed, until `b` returned.
   const world = written();
   at(world, 1_000, () => die(world, "b"));
   runTo(world, 2_000);
@@ -112,14 +120,18 @@ await t.test("a quorum service is set up anew while one host is alone", (t) => {
   at(world, 2_100, () => healService(world));
   runTo(world, 4_000);
   const told = codesOf(world, 2_000).filter((code) => code === "quorum-behind").length;
-  t.ok(told >= 1 && told <= 2, `told ${told} times`);
+  t.ok(told >= 1 && told <= 2, `${told} alerts`);
   t.end();
 });
 
-await t.test("a forced host that is told to stay still tells the service so", (t) => {
-  // 1. `a` dies; `b` is granted, and dies before its page is durable: its disk says `open`. 2. `a` is back, and refused. The service is lost, `a` is forced. 3. The operator says that `a` stays: by the
-  // record that `a` remembers `b` is alone, so the word is taken, and replaces the hold `force`. 4. The service is back, and is not told of the force. 5. `b` is back behind a cut link, asks for
-  // its grant again, has it, and serves its old copy beside `a`.
+await t.test("a forced host that `resolve` chose still reports the force to the service", (t) => {
+  // 1. `a` dies. `b` is granted, and dies before its page is durable, so its disk says `open`.
+  // 2. `a` returns and is refused. The service fails, and `a` is forced. 3. The operator chooses
+  // `a`. Its last quorum record shows `b` standalone, so the command is accepted and replaces the
+  // hold `force`. 4. The service returns. 5. `b` returns, partitioned from `a`, and repeats its
+  // claim.
+  // Bug: the service never learned of the force, so `b` was granted and served its stale copy
+  // alongside `a`.
   const world = forcedBesideLostGrant(t);
   at(world, 14_000, () => healService(world));
   at(world, 14_500, () => boot(world, "b"));
@@ -129,9 +141,11 @@ await t.test("a forced host that is told to stay still tells the service so", (t
   t.end();
 });
 
-await t.test("what another service granted long ago says nothing of the peer today", (t) => {
-  // 1. q1 is away, q2 arbitrates and grants `b`. 2. `a` is back, the pair is armed with q1: q2's record names `b` for ever. 3. `b` dies, `a` is granted by q1. 4. An operator says that `a` stays, and
-  // is not refused. 5. `b` is forced, serves, and meets `a`: its copy is given up, unasked.
+await t.test("an old grant from another service says nothing about the peer now", (t) => {
+  // 1. q1 is down, and q2 grants `b`. 2. `a` returns and the pair arms with q1, so q2's record
+  // names `b` for ever. 3. `b` dies, and q1 grants `a`. 4. An operator chooses `a` with `resolve`.
+  // 5. `b` is forced, serves, and reconnects.
+  // Bug: the command was accepted, and later discarded `b`'s copy without a new decision.
   const world = written();
   at(world, 1_000, () => cutService(world, "q1"));
   at(world, 1_000, () => healService(world, "q2"));
@@ -154,14 +168,16 @@ await t.test("what another service granted long ago says nothing of the peer tod
   t.match(
     stand(world, "b"),
     { durableRight: "sole", running: true, derived: "split-brain" },
-    "nobody has decided since b was forced",
+    "no operator has decided since b was forced",
   );
   t.end();
 });
 
-await t.test("the peer dies while the pair is armed for a higher number alone", (t) => {
-  // 1. No service, policy `preferred`: `a` is elected and runs. 2. A switch ignores it, so the pair arms, to disarm again: but only when the arbiter that it does not have was unseen for 700 ms.
-  // 3. `b` dies meanwhile. `a` is `open`, nobody can grant it anything, and its VM stands still until `b` is back.
+await t.test("the peer dies while the pair is armed only to raise its generation", (t) => {
+  // 1. With no quorum service and policy `preferred`, `a` is elected and active. 2. A switch
+  // ignores it, so the pair arms and disarms to get a higher generation. 3. `b` dies meanwhile.
+  // Bug: disarming waited 700 ms for the nonexistent service. `a` stayed `open` with no way to get
+  // a grant, and its VM hung until `b` returned.
   const world = written(createWorld(undefined, NO_SERVICE));
   runTo(world, 5_000);
   t.match(stand(world, "a"), { right: "elected", running: true, intake: true });
@@ -178,9 +194,11 @@ await t.test("the peer dies while the pair is armed for a higher number alone", 
   t.end();
 });
 
-await t.test("a switch that ignored an earlier word makes nobody arm anew", (t) => {
-  // Two sites, and the link of `a` to the other one's switch is slower than the way over the trunk. 1. `b` returns, and the pair announces two generations, a moment apart. 2. The switch hears the newer one
-  // first, and ignores the older one. 3. The pair armed anew, for a higher number: again two generations, for ever.
+await t.test("a switch that ignored an earlier announcement does not make the pair rearm", (t) => {
+  // There are two sites, and `a`'s link to the remote switch is slower than the path over the
+  // trunk. 1. `b` returns, and the pair announces two generations in quick succession. 2. The
+  // switch gets the newer one first, and ignores the older.
+  // Bug: the pair rearmed for a higher number, which announced two generations again, for ever.
   const world = written();
   runTo(world, 5_000);
   const { a } = world.hosts;
@@ -198,10 +216,13 @@ await t.test("a switch that ignored an earlier word makes nobody arm anew", (t) 
   t.end();
 });
 
-await t.test("a word that was void does not take the force with it", (t) => {
-  // 1. `b` is granted, and dies before its page is durable. 2. The service is lost, `a` is forced, and told to stay: `keep` replaces `force`. 3. `b` is back, and `a` has its answer: `b` is not alone,
-  // so the word is forgotten, and with it that `a` was forced. 4. The links are lost before `b` hears that the session is open: it has not ceded. 5. The service is back, and `a` tells it nothing.
-  // 6. `b` asks for its grant again, has it, and serves its old copy beside `a`.
+await t.test("an expired `resolve` command does not erase an earlier force", (t) => {
+  // 1. `b` is granted, and dies before its page is durable. 2. The service fails. `a` is forced and
+  // then chosen, so the hold `keep` replaces `force`. 3. `b` returns. It is not standalone, so the
+  // command expires. 4. The links fail before `b` learns that the session is open, so it has not
+  // ceded. 5. The service returns, and `b` repeats its claim.
+  // Bug: `a` forgot the force with the command, and reported nothing to the service. `b` was
+  // granted and served its stale copy alongside `a`.
   const world = forcedBesideLostGrant(t);
   let isCut = false;
   world.onSend = (frame, from) => {
@@ -214,7 +235,7 @@ await t.test("a word that was void does not take the force with it", (t) => {
   at(world, 13_500, () => boot(world, "b"));
   at(world, 13_505, () => openAll(world));
   runTo(world, 14_400);
-  t.ok(isCut, "a has met b");
+  t.ok(isCut, "a has connected to b");
   t.equal(world.hosts.b.disk.page?.right, "open", "and b does not know");
   at(world, 14_500, () => healService(world));
   runTo(world, 18_000);

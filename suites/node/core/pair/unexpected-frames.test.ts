@@ -21,7 +21,7 @@ interface Mistake {
   readonly body: PeerBody;
 }
 
-/** Told to the standby. */
+/** Frames that the standby receives. */
 const BY_THE_ACTIVE_HOST: readonly Mistake[] = [
   { mark: "armed-ignored", body: { kind: "armed", gen: GEN, arbiter: null } },
   {
@@ -40,7 +40,7 @@ const BY_THE_ACTIVE_HOST: readonly Mistake[] = [
   { mark: "pass-ignored", body: { kind: "pass", term: 9, level: 2 } },
 ];
 
-/** Told to the runner. */
+/** Frames that the active host receives. */
 const BY_THE_STANDBY: readonly Mistake[] = [
   { mark: "cede-ignored", body: { kind: "cede", gen: GEN } },
   { mark: "ceded-ignored", body: { kind: "ceded", gen: GEN } },
@@ -57,7 +57,7 @@ const BY_THE_STANDBY: readonly Mistake[] = [
   },
 ];
 
-/** Frames whose content the pair can do without for a while: the next ones say it again. */
+/** Frames that the pair can lose for a while, because later ones repeat their content. */
 const SPARED = { a: "clean-to", b: "wrote" } as const satisfies Record<Host, PeerBody["kind"]>;
 
 for (const [from, mistakes] of [
@@ -78,7 +78,7 @@ for (const [from, mistakes] of [
       runTo(world, 1_400);
       t.equal(isDue, false, "it was sent");
       t.ok(world.marks.has(mark), [...world.marks].join(", "));
-      // A session that is to have an answer has it in the next one.
+      // A session that expects a reply gets it in the next session.
       at(world, 1_450, () => close(world, "alink0"));
       at(world, 1_460, () => open(world, "alink0"));
       runTo(world, 6_000);
@@ -88,7 +88,7 @@ for (const [from, mistakes] of [
   }
 }
 
-await t.test("a target that names a block which nobody sent it", (t) => {
+await t.test("a resync target acknowledges a block that it was never sent", (t) => {
   const world = resyncing();
   inputEvery(world, 10_100, 10_900, 50);
   world.onSend = ({ body, ...frame }) => ({
@@ -101,7 +101,7 @@ await t.test("a target that names a block which nobody sent it", (t) => {
   t.end();
 });
 
-await t.test("an answer to a beat that was never sent gives no lease", (t) => {
+await t.test("a reply to a heartbeat that was never sent gives no lease", (t) => {
   const world = written();
   world.onSend = ({ body, ...frame }) => ({
     ...frame,
@@ -109,18 +109,18 @@ await t.test("an answer to a beat that was never sent gives no lease", (t) => {
   });
   runTo(world, 1_600);
   t.ok(world.marks.has("beat-ok-late"));
-  t.match(stand(world, "a"), { running: true, intake: false }, "a takes in nothing more");
+  t.match(stand(world, "a"), { running: true, intake: false }, "a accepts no more input");
   t.end();
 });
 
-await t.test("an answer that never comes costs one timeout of its step", (t) => {
+await t.test("a missing reply costs one step timeout", (t) => {
   for (const [answer, mark] of [
     ["paired", "step-timeout-pair"],
     ["ceded", "step-timeout-cede"],
   ] as const) {
     const world = resyncing();
     inputEvery(world, 10_100, 10_900, 50);
-    // The pair is to disarm, too: its arbiter is gone for a while.
+    // The quorum service is down for a while, so that the pair also disarms.
     at(world, 20_000, () => cutService(world));
     at(world, 23_000, () => healService(world));
     let isLost = false;
@@ -136,13 +136,13 @@ await t.test("an answer that never comes costs one timeout of its step", (t) => 
   t.end();
 });
 
-await t.test("a pair goes back to its preferred quorum service when that has stayed", (t) => {
+await t.test("a pair returns to its preferred quorum service once that is stable", (t) => {
   const world = written();
   at(world, 1_000, () => cutService(world, "q1"));
   at(world, 1_000, () => healService(world, "q2"));
   at(world, 4_000, () => healService(world, "q1"));
   runTo(world, 13_000);
-  t.equal(world.hosts.a.core.peek().page.arbiter?.service, "q2", "it has not stayed for 10 s");
+  t.equal(world.hosts.a.core.peek().page.arbiter?.service, "q2", "it has not been up for 10 s");
   runTo(world, 16_000);
   t.ok(world.marks.has("disarm-preferred-back"));
   t.equal(world.hosts.a.core.peek().page.arbiter?.service, "q1");
@@ -150,13 +150,13 @@ await t.test("a pair goes back to its preferred quorum service when that has sta
   t.end();
 });
 
-await t.test("what differs although no map names it is told, and made equal", (t) => {
+await t.test("an unmarked difference raises an alert, and is resynced", (t) => {
   const world = resyncing();
   inputEvery(world, 10_100, 10_900, 50);
   at(world, 10_500, () => world.hosts.b.disk.blocks.set(1_000, new Uint8Array(BLOCK_SIZE).fill(7)));
   runTo(world, 16_000);
   t.ok(world.marks.has("silent-divergence"), [...world.marks].join(", "));
-  t.ok(codesOf(world, 10_000).includes("silent-divergence"), "an operator is told");
+  t.ok(codesOf(world, 10_000).includes("silent-divergence"), "an alert is raised");
   isDuplex(t, world, "a");
   t.end();
 });

@@ -1,6 +1,7 @@
 /**
- * Goal: a client's request is carried out once, whatever its switch, its link and the VM's host do, and a host keeps nothing of clients that are gone.
- * Method: host cores in the small world with a real switch and real network devices (lan-bed.ts). Times are milliseconds of virtual time.
+ * A client's request executes exactly once, whatever happens to its switch, its link or the active
+ * host. A host keeps no state for clients that are gone. Scripted on two host cores with a real
+ * switch and virtual NICs (support/lan-bed.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { ask, die } from "../../support/courses.ts";
@@ -10,8 +11,9 @@ import { tell } from "../../support/world-effects.ts";
 import { HOSTS, runTo } from "../../support/world-state.ts";
 
 await t.test("clients are served by a switch whose wall clock was set back", (t) => {
-  // 1. The switch's machine starts with a clock that is ahead, and so does its process. 2. The clock is set right. 3. The process is started anew: its routes are lower than what the
-  // host remembers, for which all that the switch says is late, for ever.
+  // 1. The switch starts with a wall clock that is ahead. 2. The clock is corrected. 3. The switch
+  // restarts, so its route numbers are lower than those that the host has seen.
+  // Bug: the host discarded all its frames as late, for ever.
   const { world, lan } = served();
   lan.breakLink("a");
   lan.restart(FIRST_ROUTE / 2);
@@ -24,8 +26,10 @@ await t.test("clients are served by a switch whose wall clock was set back", (t)
   t.end();
 });
 
-await t.test("a host keeps nothing of a client that its machine has reset", (t) => {
-  // The client takes no answers, and is reset at 64 MiB. Its switch forgets it at once, and says of it no more what was taken: both hosts kept the 64 MiB until 1,024 others had ended.
+await t.test("a host keeps no state for a client that its machine has reset", (t) => {
+  // The client reads no replies, and is reset at 64 MiB. Its switch forgets it at once, and sends
+  // no more receipts.
+  // Bug: both hosts kept the 64 MiB until 1,024 other sessions had ended.
   const { world, lan } = served();
   lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
   lan.say(SEVEN, TOO_MUCH);
@@ -33,7 +37,7 @@ await t.test("a host keeps nothing of a client that its machine has reset", (t) 
   t.same(lan.done.a, [TOO_MUCH]);
   const { vmBoot } = world.hosts.a.core.peek();
   if (vmBoot === null) throw new Error("host a runs the VM");
-  // What it still has it would say again to a switch that lacks it.
+  // The host would retransmit whatever it still buffers to a switch that lacks it.
   lan.said.length = 0;
   const lacking = { session: SEVEN, delivered: 1, freed: 8, received: 8 };
   const route = 2 * FIRST_ROUTE;
@@ -45,7 +49,10 @@ await t.test("a host keeps nothing of a client that its machine has reset", (t) 
   t.end();
 });
 
-/** The answer to client 7, which has ended, is lost with the link; what client 6 sends meanwhile goes first over the next one, to a slow machine. */
+/**
+ * Client 7 has closed, and its reply is lost with the link. On the next link, the retransmission of
+ * client 6 comes first, and the machine is slow.
+ */
 function saidAgainBehind(bytes: Uint8Array): ReturnType<typeof served> {
   const bed = served();
   const { world, lan } = bed;
@@ -64,10 +71,13 @@ function saidAgainBehind(bytes: Uint8Array): ReturnType<typeof served> {
   return bed;
 }
 
-await t.test("a request is carried out once although its link breaks twice", (t) => {
-  // 1. The VM carries out what client 7 asked for; answer and acknowledgement are lost with the link. 2. The switch says all again, client 7 behind 320 KiB of client 6, which take two runs.
-  // 3. Client 7 has its answer; the second run begins with that, and the machine forgets 7. 4. The link breaks again; the switch knows of no 7 any more, so the host forgets what it has
-  // received of it. 5. What was said again at 2. still waits: the machine opens 7 anew.
+await t.test("a request executes once although its link breaks twice", (t) => {
+  // 1. The VM executes client 7's request. The reply and the acknowledgement are lost with the
+  // link. 2. The switch retransmits, with client 7 behind 320 KiB of client 6, which take two
+  // batches. 3. Client 7 gets its reply. The second batch starts with that receipt, and the machine
+  // forgets 7. 4. The link breaks again. The switch no longer lists 7, so the host forgets what it
+  // received from it.
+  // Bug: the retransmission of step 2 was still queued, and the machine opened 7 again.
   const { world, lan } = saidAgainBehind(new Uint8Array(340_000).fill(0x78));
   runTo(world, 412);
   lan.breakLink("a");
@@ -80,42 +90,48 @@ await t.test("a request is carried out once although its link breaks twice", (t)
   t.end();
 });
 
-await t.test("a request whose client ended behind it is carried out once", (t) => {
-  // 1. Client 7 sends a request and its end; the VM carries it out. 2. Answer and acknowledgement are lost with the link, which is dialled anew (or with the runner, from whose
-  // memory the peer goes on). 3. The switch says open, request and end again; they wait behind a run of 5 ms. 4. Client 7 takes the answer meanwhile. 5. The next batch begins
-  // with that: the machine forgets the session, then opens it anew, and carries the request out again, after a newer one that was answered.
+await t.test("a request executes once although its client closed right after it", (t) => {
+  // 1. Client 7 sends a request and closes. The VM executes it. 2. The reply and the
+  // acknowledgement are lost with the link, which is redialled, or with the active host, whose peer
+  // takes over from memory. 3. The switch retransmits the open, request and close. They queue
+  // behind a batch of 5 ms. 4. Client 7 reads the reply meanwhile, so the next batch starts with
+  // that receipt.
+  // Bug: the machine forgot the session, reopened it and executed the request again, after a newer
+  // one.
   const { world, lan } = saidAgainBehind(Buffer.from("SET k 2"));
   runTo(world, 450);
   t.same(lan.done.a, ["SET k 1", "SET k 2"]);
   t.end();
 });
 
-await t.test(
-  "a request is carried out once although its client was reset and the VM moved",
-  (t) => {
-    // 1. The VM carries out what client 7 asked for, and resets it. 2. `a` loses its way to the switch, and that with it. 3. A copy of the machine goes on on `b`: it had forgotten 7, and the switch
-    // had not. The request was new to it, or, when something of 7 had been acknowledged before, ignored: the client heard nothing, for ever.
-    for (const isKnown of [false, true]) {
-      const { world, lan } = served(HOSTS);
-      lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-      if (isKnown) runTo(world, 410);
-      lan.say(SEVEN, TOO_MUCH);
-      runTo(world, world.now + 0.35);
-      lan.breakLink("a");
-      world.reached.delete("a");
-      runTo(world, 2_000);
-      t.match(stand(world, "b"), { running: true, intake: true });
-      t.same([...lan.done.a, ...lan.done.b], [TOO_MUCH], "carried out once");
-      t.same(lan.reset, [SEVEN], "and the client is reset");
-    }
-    t.end();
-  },
-);
+await t.test("a request executes once although its client was reset and the VM moved", (t) => {
+  // 1. The VM executes client 7's request, and resets the client. 2. `a` loses its link to the
+  // switch, with the reply and the reset. 3. A copy of the machine continues on `b`. It has
+  // forgotten 7, but the switch has not.
+  // Bug: the machine executed the request again. If earlier bytes of 7 had been acknowledged, it
+  // ignored the request instead, and the client waited for ever.
+  for (const isKnown of [false, true]) {
+    const { world, lan } = served(HOSTS);
+    lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
+    if (isKnown) runTo(world, 410);
+    lan.say(SEVEN, TOO_MUCH);
+    runTo(world, world.now + 0.35);
+    lan.breakLink("a");
+    world.reached.delete("a");
+    runTo(world, 2_000);
+    t.match(stand(world, "b"), { running: true, intake: true });
+    t.same([...lan.done.a, ...lan.done.b], [TOO_MUCH], "executed once");
+    t.same(lan.reset, [SEVEN], "and the client is reset");
+  }
+  t.end();
+});
 
 for (const how of ["ends", "is gone"]) {
   await t.test(`a client that ${how} as the VM moves leaves nothing in the machine`, (t) => {
-    // 1. The standby in lockstep is 30 ms behind. 2. Client 7 asks, and ends; the switch forgets it. 3. The VM moves. 4. The switch says which clients there are; `b` has not met 7 yet, and then
-    // meets it in the log: its machine kept it until the next such list.
+    // 1. The standby in lockstep is 30 ms behind. 2. Client 7 sends a request and closes, and the
+    // switch forgets it. 3. The VM moves. 4. The switch lists its clients. `b` reaches client 7 in
+    // the log only afterwards.
+    // Bug: its machine kept 7 until the next such list.
     const { world, lan } = served(HOSTS);
     ask(world, "a", { op: "level", level: 3 });
     runTo(world, 1_900);
@@ -139,8 +155,10 @@ for (const how of ["ends", "is gone"]) {
   });
 }
 
-await t.test("a VM that was passed on is followed at the first word of its new host", (t) => {
-  // `a` never takes back that it has the VM. With one term for both the switch kept to `a`, told `b` so, and the hosts had to form their pair anew to be believed.
+await t.test("after a handover the switch follows the new host's first announcement", (t) => {
+  // `a` never withdraws its announcement.
+  // Bug: both hosts announced the same term, so the switch stayed with `a`, and the pair needed a
+  // new generation before `b` was followed.
   const { world, lan } = served(HOSTS);
   ask(world, "a", { op: "level", level: 3 });
   runTo(world, 2_000);
@@ -160,8 +178,10 @@ await t.test("a VM that was passed on is followed at the first word of its new h
   t.end();
 });
 
-await t.test("a switch that reaches only the former host of a VM refuses its clients", (t) => {
-  // `a` passes the VM on, and never took back that it has it: clients were accepted for nobody, for as long as the new host was out of reach.
+await t.test("a switch that reaches only the VM's former host refuses its clients", (t) => {
+  // `a` hands the VM over.
+  // Bug: it never withdrew its announcement, so the switch accepted clients that no host served
+  // while the new host was unreachable.
   const { world, lan } = served(["a"]);
   ask(world, "a", { op: "level", level: 3 });
   runTo(world, 2_000);
@@ -174,13 +194,19 @@ await t.test("a switch that reaches only the former host of a VM refuses its cli
   lan.say(SIX, "SET k 1");
   lan.dial("b");
   runTo(world, 4_100);
-  t.same(lan.done.b, ["SET k 1"], "who was there is served as soon as it hears the new one");
+  t.same(
+    lan.done.b,
+    ["SET k 1"],
+    "an existing client is served once the switch reaches the new host",
+  );
   t.end();
 });
 
-await t.test("a request is carried out once although a thousand clients came and went", (t) => {
-  // 1. The VM carries out what client 7 asked for, and resets it; the way to its switch is lost with that. 2. Clients of the other site come and go. 3. The way is back, and the switch says all of 7 again: the host
-  // had forgotten it behind 1,024 others.
+await t.test("a request executes once although a thousand clients came and went", (t) => {
+  // 1. The VM executes client 7's request and resets it. Both are lost with the link to its switch.
+  // 2. Clients of the other site connect and close. 3. The link returns, and the switch retransmits
+  // all of 7.
+  // Bug: the host had evicted 7 after 1,024 other sessions.
   const { world, lan } = served();
   lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
   lan.say(SEVEN, TOO_MUCH);
@@ -197,10 +223,12 @@ await t.test("a request is carried out once although a thousand clients came and
 
 for (const isReceiptLost of [false, true]) {
   await t.test(
-    `what a switch said to a host before the VM left it is late when it is back${isReceiptLost ? ", and a receipt is lost" : ""}`,
+    `frames sent before the VM left a host are stale when it returns${isReceiptLost ? ", and a receipt is lost" : ""}`,
     (t) => {
-      // 1. `a` dials its switch anew, whose list of sessions waits in that link. 2. The VM moves to `b`; client 7 comes, and is served there. 3. `b` dies: `a` goes on from memory, and the list arrives. 7 is not
-      // in it: the VM reset that client, or forgot it and carried its request out again.
+      // 1. `a` redials its switch, whose session list is delayed on that link. 2. The VM moves to
+      // `b`. Client 7 connects and is served there. 3. `b` dies and `a` takes over from memory. The
+      // old list arrives, without 7.
+      // Bug: the VM reset that client, or forgot it and executed its request again.
       const { world, lan } = served(HOSTS);
       ask(world, "a", { op: "level", level: 3 });
       runTo(world, 2_000);
@@ -229,9 +257,12 @@ for (const isReceiptLost of [false, true]) {
   );
 }
 
-await t.test("a receipt that comes late over the trunk takes back none that came since", (t) => {
-  // 1. The own link of client 7's switch to `a` is down: what 7 took is said over the trunk, which is slow. 2. The link is there again. 3. 7 has its last answer, and its end; its switch says so over
-  // the link, and forgets it. 4. Then the receipt of 1. arrives: the machine, told within 50 ms of one of both, heard of the older one, and kept 7 and its answer for ever, on both hosts.
+await t.test("a late receipt over the trunk does not undo a newer one", (t) => {
+  // 1. The direct link from client 7's switch to `a` is down, so 7's receipt goes over the slow
+  // trunk. 2. The link returns. 3. 7 reads its last reply and the close. Its switch sends that
+  // receipt over the link, and forgets it. 4. The receipt of step 1 arrives within the same 50 ms
+  // batch.
+  // Bug: the machine got only the older receipt, and kept 7 and its reply for ever, on both hosts.
   const { world, lan } = served();
   lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
   lan.say(SEVEN, "GET k");
@@ -248,10 +279,12 @@ await t.test("a receipt that comes late over the trunk takes back none that came
 
 for (const level of [2, 3] as const) {
   await t.test(
-    `Level ${level}: a VM whose host is heard by no switch moves, although that hears them`,
+    `Level ${level}: the VM leaves a host that receives from switches but cannot send`,
     (t) => {
-      // 1. Of all lan links of `a` only the direction towards it is left. 2. No switch hears `a`, and new clients are refused. 3. `a` had each question, and took it for a sign that its clients reach it: the
-      // VM stayed there as long as the links were so, beside a peer that the switches hear.
+      // 1. `a`'s LAN links carry only inbound traffic. 2. No switch receives from `a`, and new
+      // clients are refused.
+      // Bug: `a` took the switches' heartbeats as proof that clients could reach it. The VM stayed
+      // there, although the peer was reachable.
       const { world } = served();
       ask(world, "a", { op: "level", level });
       runTo(world, 2_000);

@@ -1,7 +1,7 @@
 /**
- * Goal: a machine that fails, and a quorum service that forgets, cost neither an acknowledged write nor the service for good.
- * Method: schedules found by an attack on the finished core, told step by step to two host cores in the small world of world.ts, which then are looked at from
- * outside. Times are milliseconds of virtual time.
+ * A failing machine, or a quorum service that loses state, costs neither an acknowledged write nor
+ * the service for good. Scripted on two host cores (support/world.ts); times are virtual
+ * milliseconds.
  */
 import t from "tap";
 import { createQuorumService } from "../../../../../node/core/quorum/service.ts";
@@ -9,9 +9,11 @@ import { ask, codesOf, cut, die, isDuplex, locked, written } from "../../support
 import { close, cutService, healService, inputEvery, open, stand } from "../../support/world.ts";
 import { at, createWorld, runTo, type World } from "../../support/world-state.ts";
 
-await t.test("a grant that both hosts know of is not given again by a store set back", (t) => {
-  // 1. An image of the service's store is kept. 2. The hosts are cut off from each other, `a` is granted, and `b` refused, which names the grant. 3. The image is put back.
-  // 4. `b` claims, and was granted the same generation: two hosts served. Each remembered the counter of its registration alone, and the image had that one.
+await t.test("a restored quorum store does not repeat a grant that both hosts know of", (t) => {
+  // 1. The quorum service's store is backed up. 2. The hosts are partitioned. `a` is granted, and
+  // the refusal to `b` names that grant. 3. The backup is restored. 4. `b` claims.
+  // Bug: `b` was granted the same generation, and both hosts served. Each had recorded only the
+  // counter of its registration, which the backup also had.
   const world = written();
   at(world, 1_000, () => cut(world));
   runTo(world, 2_000);
@@ -28,11 +30,11 @@ await t.test("a grant that both hosts know of is not given again by a store set 
   runTo(world, 5_000);
   t.match(stand(world, "a"), { right: "sole", intake: true }, "a serves");
   t.match(stand(world, "b"), { right: "open", running: false }, "and b does not");
-  t.equal(codesOf(world, 2_000).includes("quorum-behind"), true, "somebody was told");
+  t.equal(codesOf(world, 2_000).includes("quorum-behind"), true, "an alert was raised");
   t.end();
 });
 
-/** Of the VM that runs, in the next entry. */
+/** Makes the running VM trap in its next log entry. */
 function trapOnce(world: World): void {
   let isDue = true;
   world.trapsIn = () => {
@@ -43,7 +45,8 @@ function trapOnce(world: World): void {
 }
 
 await t.test("a guest that traps where no peer can take over boots again", (t) => {
-  // The host fell silent, so that its peer takes over, for as long as its process lived. But it was alone; or elected, and its peer had ceded.
+  // Bug: the host withdrew until a restart, so that its peer could take over. But the host was
+  // standalone, or elected with a peer that had ceded.
   for (const alone of ["the peer is dead", "no service is seen"] as const) {
     const world = written();
     inputEvery(world, 1_000, 9_000, 50);
@@ -52,14 +55,14 @@ await t.test("a guest that traps where no peer can take over boots again", (t) =
     runTo(world, 5_100);
     t.match(stand(world, "a"), { running: false }, alone);
     runTo(world, 9_000);
-    // Where the peer is there it has its turn.
+    // If the peer is up, it gets the turn to boot.
     const next = alone === "the peer is dead" ? "a" : "b";
     t.match(stand(world, next), { running: true, intake: true }, alone);
   }
   t.end();
 });
 
-await t.test("a host whose guest trapped backs its peer, who took over", (t) => {
+await t.test("a host whose guest trapped becomes the standby of its peer", (t) => {
   const world = written();
   inputEvery(world, 1_000, 3_000, 50);
   at(world, 2_000, () => trapOnce(world));
@@ -68,27 +71,24 @@ await t.test("a host whose guest trapped backs its peer, who took over", (t) => 
   t.end();
 });
 
-await t.test(
-  "a guest that traps at each boot is tried less and less often, and then left down",
-  (t) => {
-    const world = written();
-    at(world, 2_000, () => die(world, "b"));
-    at(world, 3_000, () => {
-      world.trapsIn = () => true;
-    });
-    inputEvery(world, 3_000, 3_001, 5);
-    runTo(world, 63_000);
-    const traps = (): number =>
-      codesOf(world, 3_000).filter((code) => code === "guest-trapped").length;
-    t.equal(traps(), 5);
-    runTo(world, 300_000);
-    t.equal(traps(), 7);
-    t.match(codesOf(world, 3_000), { length: 8, 7: "vm-left-down" });
-    t.end();
-  },
-);
+await t.test("a guest that traps at every boot is retried with back-off, then left down", (t) => {
+  const world = written();
+  at(world, 2_000, () => die(world, "b"));
+  at(world, 3_000, () => {
+    world.trapsIn = () => true;
+  });
+  inputEvery(world, 3_000, 3_001, 5);
+  runTo(world, 63_000);
+  const traps = (): number =>
+    codesOf(world, 3_000).filter((code) => code === "guest-trapped").length;
+  t.equal(traps(), 5);
+  runTo(world, 300_000);
+  t.equal(traps(), 7);
+  t.match(codesOf(world, 3_000), { length: 8, 7: "vm-left-down" });
+  t.end();
+});
 
-await t.test("a VM whose machine hangs on the elected host alone goes on at the other one", (t) => {
+await t.test("a VM that hangs only on the elected host continues on the other", (t) => {
   const world = locked();
   inputEvery(world, 1_000, 12_000, 50);
   at(world, 2_000, () => cutService(world));
@@ -105,8 +105,9 @@ await t.test("a VM whose machine hangs on the elected host alone goes on at the 
   t.end();
 });
 
-await t.test("a machine that hung before its runner died is replaced", (t) => {
-  // A runner leaves a standby whose machine hangs, after half a second. It dies before: the standby went on from a memory that does nothing, and called that serving.
+await t.test("a standby's machine that hung before the active host died is replaced", (t) => {
+  // The active host drops a hung standby after half a second, but here it dies first.
+  // Bug: the standby took over with the hung machine, and reported that it was serving.
   const world = locked();
   inputEvery(world, 1_000, 13_000, 50);
   at(world, 5_000, () => {
@@ -124,10 +125,13 @@ await t.test("a machine that hung before its runner died is replaced", (t) => {
   t.end();
 });
 
-await t.test("a session opened anew amid a boot gives the VM to no second host", (t) => {
-  // 1. No service: `a` is elected. 2. The VM is moved to `b`, which takes 3 s to boot it. 3. All links are slow for a while, and the one that carries the session is dialled
-  // anew: hellos come, and no answer in time, so nobody is suspected, and the promise of `a` runs out. 4. The session opens, it is the turn of `a` again, and both ran: each
-  // session ended at the first write, for ever.
+await t.test("a new session during a boot does not start the VM on a second host", (t) => {
+  // 1. There is no quorum service, and `a` is elected. 2. The VM moves to `b`, which needs 3 s to
+  // boot it. 3. All links are slow for a while, and the session's link is redialled. Hellos arrive
+  // but their replies are late, so no host is suspected, and `a`'s promise expires. 4. The session
+  // opens.
+  // Bug: `a` took the turn to boot again, so both ran the VM, and every session ended at its first
+  // write.
   const slow = { release: "received", mismatch: "keep-active", bootDelay: 3_000 } as const;
   const world = written(createWorld(undefined, slow));
   inputEvery(world, 3_000, 30_000, 50);

@@ -1,6 +1,6 @@
 /**
- * Goal: a VM that fails on one host alone is served by the other one, as soon as that has all of its data.
- * Method: schedules found by attacking the finished core, told to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * A VM that fails on only one host is served by the other, as soon as that host has all its data.
+ * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 
 import t, { type Test } from "tap";
@@ -20,7 +20,10 @@ import { boot, cutService, input, inputEvery, openAll, stand } from "../../suppo
 import { tell } from "../../support/world-effects.ts";
 import { at, createWorld, HOSTS, type Host, runTo, type World } from "../../support/world-state.ts";
 
-/** `b` is dead from 2,000 on, and the guest traps at each boot of `a`; after seven of them, at 125 s, it is left down. */
+/**
+ * `b` is dead from 2,000, and the guest traps at every boot on `a`. After seven boots, at 125 s, it
+ * is left down.
+ */
 function leftDown(t: Test, until: number): World {
   const world = written();
   at(world, 2_000, () => die(world, "b"));
@@ -37,9 +40,11 @@ for (const [what, until] of [
   ["still fails there", Number.POSITIVE_INFINITY],
   ["would run there again", 190_000],
 ] as const) {
-  await t.test(`a VM was left down on a host that is alone, and ${what}`, (t) => {
-    // 1. `b` dies. 2. The guest traps at each boot of `a`, and is left down there. 3. `b` is back, and made equal. T4 waited until the VM boots on `a`, which it was never to do: nobody served beside a
-    // whole copy, and `b` could not be forced beside a peer that is there.
+  await t.test(`a VM was left down on a standalone host, and ${what}`, (t) => {
+    // 1. `b` dies. 2. The guest traps at every boot on `a`, and is left down. 3. `b` returns and is
+    // resynced.
+    // Bug: pairing (T4) waited for the VM to boot on `a`, which never happened. No host served, and
+    // `b` could not be forced while its peer was up.
     const world = leftDown(t, until);
     runTo(world, 210_000);
     isDuplex(t, world, "b");
@@ -47,8 +52,9 @@ for (const [what, until] of [
   });
 }
 
-await t.test("a machine hangs in the first run of each boot, on one host alone", (t) => {
-  // It was replaced on that host for ever, after 5 s, 10 s, 20 s and so on, beside a peer that could have served.
+await t.test("a machine hangs in the first batch of every boot, on one host only", (t) => {
+  // Bug: it was replaced on that host for ever, after 5 s, 10 s, 20 s and so on, although the peer
+  // could have served.
   const world = started();
   world.runTime = (host) => (host === "a" ? 1e9 : 0.1);
   inputEvery(world, 1_000, 20_000, 50);
@@ -63,7 +69,7 @@ for (const why of ["no service is configured", "the service is away"] as const) 
   for (const how of why === "the service is away"
     ? (["traps"] as const)
     : (["traps", "hangs"] as const)) {
-    await t.test(`the guest ${how} on elected a alone, and ${why}`, (t) => {
+    await t.test(`the guest ${how} only on elected a, and ${why}`, (t) => {
       const isAway = why === "the service is away";
       const world = written(createWorld(undefined, isAway ? undefined : NO_SERVICE));
       if (isAway) at(world, 1_500, () => cutService(world));
@@ -71,11 +77,11 @@ for (const why of ["no service is configured", "the service is away"] as const) 
       runTo(world, 3_900);
       t.match(stand(world, "a"), { right: "elected", running: true, intake: true });
       t.match(stand(world, "b"), { right: "ceded", session: true });
-      // The processor of a is sick from here on; b's is not.
+      // From here on, only a's processor is faulty.
       if (how === "traps") world.trapsIn = (host) => host === "a" && world.now > 4_000;
       else {
         world.runTime = (host) => (host === "a" && world.now > 4_000 ? 1e9 : 0.1);
-        // As by a reboot of the guest: the machine ends nothing after its boot.
+        // As after a guest reboot: the machine completes nothing after its boot.
         let isDone = false;
         world.trapsIn = (host) => {
           if (isDone || host !== "a" || world.now < 3_950) return false;
@@ -95,15 +101,16 @@ for (const why of ["no service is configured", "the service is away"] as const) 
   }
 }
 
-await t.test("a machine hangs alone while the standby's, a copy of it, is ahead of it", (t) => {
-  // 1. Level 3 is asked for; `a`'s machine is copied. 2. It hangs in the next entry, on `a` alone. 3. `b`'s machine, made of the copy, executes that entry, and says so.
+await t.test("only the active machine hangs, while the standby's copy of it runs ahead", (t) => {
+  // 1. Level 3 is requested, and `a`'s machine is copied. 2. It hangs in the next entry, on `a`
+  // only. 3. The copy on `b` executes that entry, and reports it.
   const world = written();
   inputEvery(world, 2_000, 2_300, 1);
   inputEvery(world, 2_300, 15_000, 50);
   let isHung = false;
   world.runTime = (host) => (host === "a" && isHung ? 1e9 : 0.1);
   world.onSend = (frame, from) => {
-    // The whole copy was read: nothing more is asked of the machine.
+    // The whole copy has been read, so the machine gets no more requests.
     if (from === "a" && frame.body.kind === "machine-part" && frame.body.isLast) isHung = true;
     return frame;
   };
@@ -116,7 +123,7 @@ await t.test("a machine hangs alone while the standby's, a copy of it, is ahead 
   t.end();
 });
 
-await t.test("a machine hangs alone at Level 2, after it has served", (t) => {
+await t.test("a machine hangs on one host at Level 2, after it has served", (t) => {
   const world = written();
   inputEvery(world, 2_000, 40_000, 50);
   world.runTime = (host) => (host === "a" && world.now > 2_500 ? 1e9 : 0.1);
@@ -125,9 +132,10 @@ await t.test("a machine hangs alone at Level 2, after it has served", (t) => {
   t.end();
 });
 
-await t.test("a machine hangs alone, and the links blink before that shows", (t) => {
-  // 1. Lockstep is on; `a`'s machine hangs. 2. Before the second is over in which that would show, all links are cut for 400 ms: the runner claims first, is granted, and `b` gives its good memory up.
-  // 3. The pair is whole again; `a`'s machine ends nothing and gives no copy of itself.
+await t.test("a machine hangs on one host, and the links drop before that is detected", (t) => {
+  // 1. In lockstep, `a`'s machine hangs. 2. Within the second that detection takes, all links are
+  // cut for 400 ms. The active host claims first and is granted, so `b` drops its healthy machine.
+  // 3. The pair is in sync again, but `a`'s machine completes nothing and cannot be copied.
   const world = written();
   at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
   inputEvery(world, 1_500, 40_000, 50);
@@ -151,7 +159,7 @@ await t.test("a machine hangs alone, and the links blink before that shows", (t)
   t.end();
 });
 
-await t.test("the guest traps on elected a alone, amid writes", (t) => {
+await t.test("the guest traps only on elected a, during writes", (t) => {
   const world = written(createWorld(undefined, NO_SERVICE));
   inputEvery(world, 3_000, 30_000, 3);
   world.commitTime = (host) => (host === "b" ? 6 : 0.5);
@@ -168,7 +176,7 @@ await t.test("the guest traps on elected a alone, amid writes", (t) => {
 
 const CLIENTS = 400;
 
-/** What a run takes: so much for each `input` entry in it, on both hosts alike. */
+/** Makes a batch take the given time for each `input` entry in it, on both hosts. */
 function countRequests(world: World, perRequest: number): void {
   const requests: Record<Host, number> = { a: 0, b: 0 };
   for (const name of HOSTS) {
@@ -187,7 +195,7 @@ function countRequests(world: World, perRequest: number): void {
   world.runTime = (host) => 0.1 + requests[host] * perRequest;
 }
 
-/** So many clients connect at once, each with one request. */
+/** Connects many clients at once, each with one request. */
 function storm(world: World): void {
   const host = world.hosts.a;
   const { vmBoot } = host.core.peek();
@@ -239,14 +247,14 @@ for (const phase of ["at Level 2", "while the standby follows", "in lockstep"] a
             : [],
         );
         t.same(trouble, [], "nothing is stopped");
-        t.match(stand(world, "a"), { running: true, intake: true }, "a serves on");
+        t.match(stand(world, "a"), { running: true, intake: true }, "a keeps serving");
         t.end();
       },
     );
 
 for (const isInherited of [false, true])
   await t.test(
-    `one run takes 7 s ${isInherited ? "after a takeover from memory" : "on a host that is alone"}`,
+    `one batch takes 7 s ${isInherited ? "after a takeover from memory" : "on a standalone host"}`,
     (t) => {
       const world = isInherited ? locked() : written();
       const [dead, runner] = isInherited ? (["a", "b"] as const) : (["b", "a"] as const);
@@ -256,13 +264,13 @@ for (const isInherited of [false, true])
       runTo(world, 3_000);
       t.match(stand(world, runner), { running: true, intake: true });
       t.same(world.hosts[runner].core.peek().vmBoot, vmBoot);
-      // Nothing has come in since: the machine has nothing to do.
+      // No input has arrived since, so the machine is idle.
       runTo(world, 10_000);
       world.runTime = () => (world.now < 10_050 ? 7_000 : 0.1);
       at(world, 10_001, () => input(world));
       runTo(world, 30_000);
       t.same(codesOf(world, 3_000), [], "no alert");
-      t.same(world.hosts[runner].core.peek().vmBoot, vmBoot, "the VM lives on");
+      t.same(world.hosts[runner].core.peek().vmBoot, vmBoot, "the VM keeps running");
       t.end();
     },
   );

@@ -1,7 +1,8 @@
 /**
- * Goal: clients' requests are carried out once, and answered once, whatever breaks at whichever moment of a change of role or level.
- * Method: host cores, a real switch and real network devices (lan-bed.ts); a request every 0.6 ms, one client that ends its side behind its request, and one fault at each of several moments.
- * Times are milliseconds of virtual time.
+ * Each request is executed once and answered once, whatever breaks during a change of role or
+ * level. There is a request every 0.6 ms, one client closes right after its request, and one fault
+ * is tried at each of several moments. Scripted on two host cores with a real switch and virtual
+ * NICs (support/lan-bed.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { ask, cut, die } from "../../support/courses.ts";
@@ -41,7 +42,7 @@ const FAULTS: Readonly<Record<string, (world: World, lan: Lan) => void>> = {
   },
 };
 
-/** A process that is killed: its connections are refused from then on. */
+/** Kills a process. Connections to it are refused from then on. */
 function lose(world: World, lan: Lan, victim: Host): void {
   lan.breakLink(victim);
   die(world, victim);
@@ -50,7 +51,7 @@ function lose(world: World, lan: Lan, victim: Host): void {
     tell(world, world.hosts[other], { kind: "path-refused", path });
 }
 
-/** @returns what went wrong; nothing: null */
+/** @returns what went wrong, or null */
 function play(
   change: (world: World) => void,
   fault: (world: World, lan: Lan) => void,

@@ -1,6 +1,7 @@
 /**
- * Goal: what a client is told, and what is kept of it, holds when its session ends amid other trouble.
- * Method: schedules found by attacking the finished core, told to two host cores, a real switch and real network devices in the small world (lan-bed.ts). Times are milliseconds of virtual time.
+ * When a session ends during another fault, its client still gets the right bytes and no state is
+ * leaked. Scripted on two host cores with a real switch and virtual NICs (support/lan-bed.ts);
+ * times are virtual milliseconds.
  */
 import t from "tap";
 import { ask, die } from "../../support/courses.ts";
@@ -10,10 +11,13 @@ import { HOSTS, runTo } from "../../support/world-state.ts";
 
 for (const isStuck of [false, true])
   await t.test(
-    `a VM that speaks by itself, to a client that reads ${isStuck ? "nothing" : "all"}`,
+    `a VM sends unprompted to a client that reads ${isStuck ? "nothing" : "all"}`,
     (t) => {
-      // 1. The guest sends something every 50 ms by itself (a timer), to a client whose socket takes nothing any more; all other clients are quiet. 2. The switch hears its host all the time, so it asks it
-      // nothing; and it has nothing else to say. 3. For `a` it is silent; `b`, which says nothing, is asked, and hears it. The VM moves to `b`, and 350 ms later back, for ever.
+      // The guest sends on a timer every 50 ms, to a client whose socket is full. All other clients
+      // are idle.
+      // Bug: the switch saw constant traffic from `a`, so it sent it no heartbeats. `a` considered
+      // the switch dead while the idle `b` still got heartbeats. The VM moved to `b`, and back 350
+      // ms later, for ever.
       const { world, lan } = served(HOSTS);
       // The real switch is the only one.
       for (const name of HOSTS) world.reached.delete(name);
@@ -39,10 +43,13 @@ for (const isStuck of [false, true])
 
 for (const slow of [0.1, 400])
   await t.test(
-    `a client took its last answer as its host died; the standby's machine takes ${slow} ms for a run`,
+    `a client read its last reply as its host died; a batch takes the standby ${slow} ms`,
     (t) => {
-      // 1. Lockstep is on, and `b`'s machine is busy. 2. Client 7 says QUIT; `a`'s VM answers and closes; 7 has all of it, and has not closed yet. 3. `a` dies within the 50 ms in which it would tell the machines what
-      // 7 took. 4. `b` goes on; its switch says what 7 has, but `b` has not executed that entry: it has sent 7 nothing yet. 5. It does so, and the switch drops what 7 has. 6. 7 closes; the switch forgets it.
+      // 1. In lockstep, `b`'s machine is busy. 2. Client 7 sends QUIT. `a`'s VM replies and closes.
+      // 7 has read everything, but has not closed yet. 3. `a` dies within the 50 ms before it would
+      // log that receipt. 4. `b` takes over. The switch reports what 7 has read, but `b` has not
+      // executed that entry and has sent 7 nothing. 5. `b` executes it, and the switch drops the
+      // duplicate bytes. 6. 7 closes, and the switch forgets it.
       const { world, lan } = served(HOSTS);
       ask(world, "a", { op: "level", level: 3 });
       runTo(world, 1_500);
@@ -62,7 +69,7 @@ for (const slow of [0.1, 400])
       lan.happen({ kind: "client-fin", session: SEVEN });
       lan.say(SIX, "GET k");
       runTo(world, 10_000);
-      t.same(lan.kept(), [SIX], "the switch knows of client 6 alone");
+      t.same(lan.kept(), [SIX], "the switch knows only client 6");
       t.same(lan.sessionsOn("b"), [SIX], "and so does the machine");
       t.end();
     },
@@ -70,11 +77,16 @@ for (const slow of [0.1, 400])
 
 for (const others of [10, 1_100])
   await t.test(
-    `the way to a switch breaks behind an answer, and ${others} clients of the other site come and go`,
+    `the link to a switch breaks after a reply, and ${others} clients of the other site come and go`,
     (t) => {
-      // 1. Lockstep is on: what the standby's acknowledgement frees leaves together, answers before receipts. 2. Client 7 connects, asks and ends at once (`echo … | nc -N`); the machine was busy, and takes all of it in
-      // one run. 3. The way from `a` to the switch breaks right behind the answer, in this direction alone: 7 has everything, and the switch says so; the receipts are lost. 4. Clients of the other site come
-      // and go. `a` forgets 7 first, for its client has everything. 5. The link is dialled anew. Nothing of 7 was acknowledged: the switch says its open, its request and its end again, and all of it is new to `a`.
+      // 1. In lockstep, the standby's acknowledgement releases replies first, then acknowledgements
+      // of client bytes. 2. Client 7 connects, sends and closes at once (`echo … | nc -N`). The
+      // machine was busy, and executes it all in one batch. 3. The link from `a` to the switch
+      // breaks right after the reply, in that direction only. The switch reports that 7 has read
+      // everything, but the acknowledgements are lost. 4. Clients of the other site come and go.
+      // 5. The link is redialled, and the switch retransmits all of 7.
+      // Bug: `a` had evicted 7 first, because its client had read everything, and so treated it as
+      // new.
       const { world, lan } = served(HOSTS);
       ask(world, "a", { op: "level", level: 3 });
       runTo(world, 2_000);
@@ -96,14 +108,14 @@ for (const others of [10, 1_100])
       };
       runTo(world, 2_200);
       t.equal(lan.got.get(SEVEN), "+OK", "client 7 has its answer");
-      t.same(lan.sessionsOn("a"), [SIX], "and is over in the machine");
+      t.same(lan.sessionsOn("a"), [SIX], "and is closed in the machine");
       comeAndGo(world, others, 50);
       runTo(world, 2_500);
       lan.breakLink("a");
       runTo(world, 2_505);
       lan.dial("a");
       runTo(world, 3_000);
-      t.same(lan.done.a, ["GET k", "SET k 1"], "carried out once");
+      t.same(lan.done.a, ["GET k", "SET k 1"], "executed once");
       t.same(lan.kept(), [SIX]);
       t.end();
     },
@@ -111,8 +123,11 @@ for (const others of [10, 1_100])
 
 for (const others of [10, 1_100])
   await t.test(`a client is reset while ${others} others end within a round trip`, (t) => {
-    // 1. Lockstep is on; the links between the hosts take 40 ms for a moment. 2. The VM answers client 7 and resets it: both wait for the standby's acknowledgement. 3. Meanwhile clients of the other
-    // site's switch come and go: the host forgets 7, of which nothing is `sent` yet, behind 1,024 of them. 4. The acknowledgement is there: nobody knows any more by which switch 7 is reached.
+    // 1. In lockstep, the links between the hosts briefly take 40 ms. 2. The VM replies to client 7
+    // and resets it. Both outputs wait for the standby's acknowledgement. 3. Meanwhile, clients of
+    // the other site come and go. 4. The acknowledgement arrives.
+    // Bug: the host had evicted 7 after 1,024 other sessions, with nothing sent yet, and no longer
+    // knew its switch.
     const { world, lan } = served(HOSTS);
     ask(world, "a", { op: "level", level: 3 });
     runTo(world, 2_000);
@@ -129,16 +144,19 @@ for (const others of [10, 1_100])
     runTo(world, 10_000);
     lan.say(SEVEN, "GET k");
     runTo(world, 12_000);
-    t.same(lan.reset, [SEVEN], "client 7 hears that it is over");
+    t.same(lan.reset, [SEVEN], "client 7 is reset");
     t.end();
   });
 
 for (const others of [10, 1_100])
   await t.test(
-    `the receipt of an end is lost, and ${others} clients of the other site come and go`,
+    `the acknowledgement of a close is lost, and ${others} clients of the other site come and go`,
     (t) => {
-      // 1. Client 7 says QUIT: the VM answers and closes; the client has all of it, and closes too. 2. The receipt for its end is lost with the link of `a` to the switch. 3. Clients of the other site's
-      // switch come and go: the host forgets 7 behind 1,024 of them. 4. The link is back: the switch says the end again, which the machine ignores and nobody acknowledges.
+      // 1. Client 7 sends QUIT. The VM replies and closes, and the client reads it all and closes
+      // too. 2. The acknowledgement of that close is lost with `a`'s link to the switch. 3. Clients
+      // of the other site come and go, and the host evicts 7 after 1,024 of them. 4. The link
+      // returns, and the switch retransmits the close.
+      // Bug: the machine ignored it, and it was never acknowledged.
       const { world, lan } = served();
       lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
       lan.say(SEVEN, "QUIT");
@@ -148,7 +166,7 @@ for (const others of [10, 1_100])
       runTo(world, 500.35);
       lan.breakLink("a");
       runTo(world, 501);
-      t.same(lan.sessionsOn("a"), [], "over in the machine");
+      t.same(lan.sessionsOn("a"), [], "closed in the machine");
       comeAndGo(world, others);
       runTo(world, 600);
       for (let time = 700; time < 1_000; time += 100) {

@@ -1,6 +1,7 @@
 /**
- * Goal: a host that could say nothing takes its own silence for nobody else's, and one whose disk or machine stands still for ever leaves the VM to somebody.
- * Method: schedules found by attacking the finished core, told to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * A host that was itself stalled does not conclude that its peer is dead. A host whose disk or
+ * machine stalls for ever lets the VM run elsewhere. Scripted on two host cores (support/world.ts);
+ * times are virtual milliseconds.
  */
 import t from "tap";
 import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
@@ -25,7 +26,7 @@ import {
   type World,
 } from "../../support/world-state.ts";
 
-/** Nothing becomes durable there before `until`. */
+/** Stalls that host's disk until `until`. */
 function standStill(world: World, name: Host, from: number, until: number): void {
   world.commitTime = (host) =>
     host === name && world.now >= from && world.now < until ? until - world.now : 0.5;
@@ -36,9 +37,12 @@ for (const [back, took] of [
   ["a", 300],
   ["b", 300],
 ] as const) {
-  await t.test(`elected ${back} is back beside a forced peer, and starts in ${took} ms`, (t) => {
-    // 1. The service is away: `a` is elected. It dies, and an operator forces `b`, which serves. 2. `a` is back, and so are all links; its disk is busy, and takes 300 ms for the page of its
-    // start. 3. Until then it can say no hello, and the higher host says nothing before it hears one: `a` took that for the peer's silence, went alone at once, and served its old copy beside `b`.
+  await t.test(`elected ${back} returns to a forced peer, and starts in ${took} ms`, (t) => {
+    // 1. The quorum service is down, and `a` is elected. It dies, and an operator forces `b`, which
+    // serves. 2. `a` and all links return. Its disk is busy, and needs 300 ms for the startup page.
+    // 3. Until then `a` cannot send a hello, and the higher host sends nothing before it gets one.
+    // Bug: `a` concluded that its peer was dead, went standalone, and served its stale copy
+    // alongside `b`.
     const other = otherOf(back);
     const world = written();
     const twice = watchTwice(world);
@@ -53,14 +57,21 @@ for (const [back, took] of [
     runTo(world, 12_000);
     t.equal(twice.count, 0, "never both");
     t.match(stand(world, other), { running: true, intake: true }, `${other} serves`);
-    t.match(stand(world, back), { right: "ceded", running: false, session: true }, "it is backed");
+    t.match(
+      stand(world, back),
+      { right: "ceded", running: false, session: true },
+      "it has a standby",
+    );
     t.end();
   });
 }
 
-await t.test("the disk of an elected host stands still, and its peer is forced", (t) => {
-  // 1. No service; `a` is elected, the VM was moved to `b`. 2. `a`'s disk stands still for 10 s, and the links blink: `a` cannot greet, and `b` may not go alone. 3. An operator forces `b`. 4. The disk
-  // answers: `a` had heard nobody, for it had greeted nobody, and served its old copy beside `b`, over links that were well for 9 s.
+await t.test("the disk of an elected host stalls, and its peer is forced", (t) => {
+  // 1. There is no quorum service. `a` is elected, and the VM has moved to `b`. 2. `a`'s disk
+  // stalls for 10 s, and the links drop briefly. `a` cannot start a handshake, and `b` may not go
+  // standalone. 3. An operator forces `b`. 4. The disk recovers.
+  // Bug: `a` had received nothing, because it had sent no hello. It served its stale copy alongside
+  // `b`, although the links had been healthy for 9 s.
   const world = written();
   const twice = watchTwice(world);
   inputEvery(world, 1_000, 20_000, 50);
@@ -73,12 +84,14 @@ await t.test("the disk of an elected host stands still, and its peer is forced",
   runTo(world, 20_000);
   t.equal(twice.count, 0, "never both");
   t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
-  t.match(stand(world, "a"), { right: "ceded", running: false, session: true }, "a backs it");
+  t.match(stand(world, "a"), { right: "ceded", running: false, session: true }, "a is the standby");
   t.end();
 });
 
 await t.test("the same without an operator, by policy `continue`", (t) => {
-  // `b` goes on alone while `a`'s disk stands still. It answers, the links are well: `a` went alone too, unasked.
+  // `b` goes standalone while `a`'s disk is stalled.
+  // Bug: when the disk recovered, `a` went standalone too, without contacting `b` over the healthy
+  // links.
   const world = written(createWorld(undefined, CONTINUE));
   const twice = watchTwice(world);
   inputEvery(world, 1_000, 20_000, 50);
@@ -92,8 +105,9 @@ await t.test("the same without an operator, by policy `continue`", (t) => {
   t.end();
 });
 
-await t.test("a host that was alone comes back beside a forced peer, and starts slowly", (t) => {
-  // As above, but `a` had been granted: nobody boots in a split brain, as long as they can hear of it.
+await t.test("a formerly standalone host returns to a forced peer, and starts slowly", (t) => {
+  // As above, but `a` had been granted. No host boots into a split brain that it could have learned
+  // of.
   const world = written();
   const twice = watchTwice(world);
   inputEvery(world, 1_000, 12_000, 50);
@@ -112,9 +126,10 @@ await t.test("a host that was alone comes back beside a forced peer, and starts 
 
 for (const isBack of [false, true]) {
   await t.test(
-    `the disk of an elected host never answers again; the service is ${isBack ? "back" : "away"}`,
+    `the disk of an elected host stalls for ever; the service is ${isBack ? "back" : "away"}`,
     (t) => {
-      // `b` has ceded, and holds everything. `a` was waited for, for ever, and as long as it was there an operator's word on `b` was refused: "the peer is there".
+      // `b` has ceded, and holds everything.
+      // Bug: it waited for `a` for ever, and refused an operator's command because its peer was up.
       const world = written();
       const twice = watchTwice(world);
       inputEvery(world, 1_000, 30_000, 50);
@@ -124,11 +139,15 @@ for (const isBack of [false, true]) {
       at(world, 15_000, () => ask(world, "b", FORCE));
       runTo(world, 16_000);
       t.match(stand(world, "b"), { right: "sole", running: true, intake: true }, "b serves");
-      // It does answer after all.
+      // The disk recovers after all.
       runTo(world, 28_000);
       t.equal(twice.count, 0, "never both");
-      t.match(stand(world, "b"), { running: true, intake: true }, "b serves on");
-      t.match(stand(world, "a"), { running: false, session: true, barred: null }, "a backs it");
+      t.match(stand(world, "b"), { running: true, intake: true }, "b keeps serving");
+      t.match(
+        stand(world, "a"),
+        { running: false, session: true, barred: null },
+        "a is the standby",
+      );
       t.end();
     },
   );
@@ -138,8 +157,10 @@ for (const [what, first, later] of [
   ["hangs for ever in one machine, and takes 30 ms in the next", 1e9, 30],
   ["takes 7 s", 7_000, 7_000],
 ] as const) {
-  await t.test(`the first run of a guest ${what}`, (t) => {
-    // After 5 s the VM boots in another machine. That one had a single tick, and so had all that followed; and a guest that needs longer than 5 s had no chance at all.
+  await t.test(`the first batch of a guest ${what}`, (t) => {
+    // After 5 s the VM boots in a new machine.
+    // Bug: that machine and all later ones were given only one tick, and a guest that needs more
+    // than 5 s could never boot.
     const world = written();
     let hung: string | undefined;
     world.runTime = (host) => {
@@ -157,8 +178,10 @@ for (const [what, first, later] of [
   });
 }
 
-await t.test("a block has rotted on both hosts, and an operator boots one copy as it is", (t) => {
-  // `b` is to take the VM over, finds the block, and `a` has not got it either: `b` fell silent, so that `a` could take over, and stayed so until it was restarted. `a` was forced, and served without a peer for ever.
+await t.test("a block is corrupt on both hosts, and an operator boots one copy as it is", (t) => {
+  // `b` should take over, but finds the corrupt block, and `a` has no good copy of it.
+  // Bug: `b` withdrew so that `a` could take over, and stayed so until a restart. Once forced, `a`
+  // served without a peer for ever.
   const world = written();
   runTo(world, 5_000);
   for (const name of HOSTS) {
@@ -173,8 +196,9 @@ await t.test("a block has rotted on both hosts, and an operator boots one copy a
   t.end();
 });
 
-await t.test("a host that gave a boot up for a rotten block is made whole by its peer", (t) => {
-  // The peer's answer is of no use (it was read wrongly); the peer takes over and boots. The host comes back in the same process, and does not count as equal with that block.
+await t.test("a host that abandoned a boot for a corrupt block is repaired by its peer", (t) => {
+  // The peer's reply is unusable because of a bad read, so the peer takes over and boots. The host
+  // rejoins in the same process, and must not count as in sync while it has that block.
   const world = written();
   runTo(world, 5_000);
   const { disk } = world.hosts.b;
@@ -185,6 +209,6 @@ await t.test("a host that gave a boot up for a rotten block is made whole by its
   at(world, 5_000, () => ask(world, "a", { op: "switch-over" }));
   runTo(world, 20_000);
   isDuplex(t, world, "a");
-  t.same([...disk.rotten], [], "the block is whole");
+  t.same([...disk.rotten], [], "the block is repaired");
   t.end();
 });

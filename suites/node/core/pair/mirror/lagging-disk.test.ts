@@ -1,15 +1,19 @@
 /**
- * Goal: a write that the standby has answered for, and lost with an old image, is not taken for equal because the runner's own slow disk lacks it as well.
- * Method: host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * If the standby acknowledges a write and then loses it to a stale snapshot, the copies must not
+ * count as equal just because the active host's slow disk lacks the write too. Scripted on two host
+ * cores (support/world.ts); times are virtual milliseconds.
  */
 import t, { type Test } from "tap";
 import { die, resyncing, written } from "../../support/courses.ts";
 import { blocksOf, boot, input, inputEvery, openAll, stand } from "../../support/world.ts";
 import { at, runTo, type World } from "../../support/world-state.ts";
 
-await t.test("an image of the standby is put back while the runner's disk is slow", (t) => {
-  // 1. An image of `b` is kept. 2. The guest writes to a cold extent: `b` stores write 12 and answers; `a`'s disk takes 150 ms for the intent bit. 3. `b` is killed, the image put back, and it returns within
-  // 40 ms. 4. `a`'s digests do not hold write 12 yet, `b`'s neither: equal (D12). `a` does not send it again, for it was answered. 5. `a`'s disk has it: complete, answered. 6. `a` dies.
+await t.test("the standby is restored to a snapshot while the active host's disk is slow", (t) => {
+  // 1. A snapshot of `b` is taken. 2. The guest writes to a cold extent. `b` stores and
+  // acknowledges write 12, while `a`'s disk takes 150 ms for the intent bit. 3. `b` is killed,
+  // restored, and returns within 40 ms. 4. Neither host's digests include write 12, so they match
+  // (D12). 5. `a` completes the write and replies to the client. 6. `a` dies.
+  // Bug: `a` had not resent the write, because it was acknowledged.
   const world = written();
   let image = structuredClone(world.hosts.b.disk);
   at(world, 5_000, () => {
@@ -34,12 +38,14 @@ await t.test("an image of the standby is put back while the runner's disk is slo
   at(world, 9_000, () => die(world, "a"));
   runTo(world, 11_000);
   t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
-  t.match(blocksOf(world, "b"), { 300: "1.12" }, "with what was answered");
+  t.match(blocksOf(world, "b"), { 300: "1.12" }, "with the acknowledged write");
   t.end();
 });
 
-await t.test("the same amid a resync", (t) => {
-  // As above, but `a` is alone and `b` its target: write 24 goes to a clean block, so it is mirrored and gets no dirty bit. The intent bit is tidied away before the next resync merges the maps.
+await t.test("the same during a resync", (t) => {
+  // As above, but `a` is standalone and `b` is its resync target. Write 24 goes to a clean block,
+  // so it is mirrored and gets no dirty bit. Its intent bit is cleared before the next resync
+  // merges the maps.
   const world = resyncing();
   inputEvery(world, 10_300, 10_900, 50);
   let image = structuredClone(world.hosts.b.disk);
@@ -74,7 +80,10 @@ await t.test("the same amid a resync", (t) => {
   t.end();
 });
 
-/** `b` loses its power as `pair` is sent after 12,000, and something of its disk with it; it returns at once. By 20,000 all of that is there again. */
+/**
+ * `b` loses power, and some of its data, when `pair` is sent after 12,000. It returns at once. By
+ * 20,000 the data must be back.
+ */
 function loseAtPair(t: Test, world: World, lose: (hosts: World["hosts"]) => void): void {
   let isLost = false;
   world.onSend = (frame) => {
@@ -89,14 +98,18 @@ function loseAtPair(t: Test, world: World, lose: (hosts: World["hosts"]) => void
     return frame;
   };
   runTo(world, 20_000);
-  t.ok(isLost, "the schedule came about");
+  t.ok(isLost, "the fault hit at the intended moment");
   t.match(stand(world, "a"), { derived: "duplex" }, "duplex");
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
 }
 
-await t.test("a target loses what was copied to it, and the guest rests", (t) => {
-  // 1. `a` is alone, and writes. 2. `b` returns, and has all blocks; `pair` is on its way. 3. `b` loses its power, and what its disk had only acknowledged (or an image from the beginning of the resync is put back). 4. It returns at once: its digests differ in
-  // extents that `a`'s intent log names, so they are no silent divergence. 5. The guest rests: the bits are tidied away within the second for which the merge waits. 6. Nothing is dirty: T4.
+await t.test("a resync target loses the copied blocks, and the guest is idle", (t) => {
+  // 1. `a` is standalone, and writes. 2. `b` returns and receives all blocks. `pair` is in flight.
+  // 3. `b` loses power, and with it writes that its disk had acknowledged (or it is restored to the
+  // start of the resync). 4. It returns at once. Its digests differ only in extents that `a`'s
+  // intent log covers, so they raise no suspicion.
+  // Bug: with an idle guest, those bits were cleared during the second that the merge waits.
+  // Nothing was dirty, so the hosts paired (T4).
   const world = resyncing();
   inputEvery(world, 10_300, 11_950, 50);
   let image: typeof world.hosts.b.disk | null = null;
@@ -112,23 +125,20 @@ await t.test("a target loses what was copied to it, and the guest rests", (t) =>
   runTo(world, 22_000);
   t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
   const { 1000: _, ...answered } = blocksOf(world, "a");
-  t.match(blocksOf(world, "b"), answered, "with all that was answered");
+  t.match(blocksOf(world, "b"), answered, "with every acknowledged write");
   t.end();
 });
 
-await t.test(
-  "a target loses one block that its disk had acknowledged, and the guest rests",
-  (t) => {
-    // As above, but one block alone is lost with the power.
-    const world = resyncing();
-    inputEvery(world, 10_300, 11_950, 50);
-    let before: Uint8Array | undefined;
-    at(world, 11_500, () => {
-      before = world.hosts.b.disk.blocks.get(3);
-    });
-    loseAtPair(t, world, ({ b }) => {
-      if (before !== undefined) b.disk.blocks.set(3, before);
-    });
-    t.end();
-  },
-);
+await t.test("a resync target loses one flushed block, and the guest is idle", (t) => {
+  // As above, but the power failure loses only one block.
+  const world = resyncing();
+  inputEvery(world, 10_300, 11_950, 50);
+  let before: Uint8Array | undefined;
+  at(world, 11_500, () => {
+    before = world.hosts.b.disk.blocks.get(3);
+  });
+  loseAtPair(t, world, ({ b }) => {
+    if (before !== undefined) b.disk.blocks.set(3, before);
+  });
+  t.end();
+});

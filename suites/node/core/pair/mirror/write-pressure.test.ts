@@ -1,6 +1,7 @@
 /**
- * Goal: whatever a guest writes at once, or never flushes, the pair goes on: nothing waits for ever, nothing grows without bound.
- * Method: host cores in the small world of world.ts; what its guest writes is changed on the way to the core. Times are milliseconds of virtual time.
+ * However much a guest writes at once, and even if it never flushes, nothing waits for ever and no
+ * queue grows without bound. The tests alter the guest's writes before they reach the core.
+ * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { sumOfBlock } from "../../../../../node/core/block-sum.ts";
@@ -29,7 +30,7 @@ function changeResults(
   world.resultOf = (host, result, bootN) => (host === "a" ? change(result, bootN) : result);
 }
 
-/** The first write from `since` on comes with `more` others in its epoch, each to a block of its own. */
+/** Adds `more` writes, each to its own block, to the epoch of the first write after `since`. */
 function burst(world: World, since: Instant, more: number): void {
   let added = 0;
   changeResults(world, (result, bootN) => {
@@ -50,10 +51,13 @@ function burst(world: World, since: Instant, more: number): void {
   });
 }
 
-await t.test("an epoch that takes longer than a silence on its way completes", (t) => {
-  // 1. 100 Mbit/s. The guest writes 900 blocks and flushes once: 300 ms on the way. 2. `b` begins no part of an epoch whose rest is being sent, so it answers nothing; the beats of that
-  // A-link wait behind the writes. 3. After a silence `a` gives the link up; `b` drops what it has. 4. The next session sends all of it again, over the next link, for ever. The other ways
-  // prove that `b` lives, so nobody goes alone: the flush never completes, eight epochs later the VM takes in nothing more. All links and both hosts are well.
+await t.test("an epoch whose transfer outlasts the failure timeout completes", (t) => {
+  // At 100 Mbit/s, the guest writes 900 blocks and flushes once, which takes 300 ms to send. `b`
+  // waits for the whole epoch, so it acknowledges nothing, and that A-link's heartbeats queue
+  // behind the writes.
+  // Bug: `a` timed the link out, `b` dropped the partial epoch, and each new session started over.
+  // The other links proved `b` alive, so no host went standalone. The flush never completed, and
+  // eight epochs later the VM stopped accepting input.
   const world = written();
   limitRate(world, 12_500);
   burst(world, 2_000, 900);
@@ -65,9 +69,11 @@ await t.test("an epoch that takes longer than a silence on its way completes", (
   t.end();
 });
 
-await t.test("a guest that never flushes waits for its disk all the same", (t) => {
-  // 1. The guest counts something in one block, and never flushes. 2. Each write of the block is a round of its own, which the disk makes 20 times a second; inputs come a thousand
-  // times. 3. Only incomplete flushes hold input back: queue, and what the peer has not answered, grow by 4 KiB an input until a host has no memory left.
+await t.test("a guest that never flushes is still throttled by its disk", (t) => {
+  // The guest updates a counter in one block, and never flushes. Each write of the block needs its
+  // own commit: the disk does 20 a second, but 1,000 inputs arrive.
+  // Bug: only incomplete flushes held input back, so the queue and the unacknowledged writes grew
+  // by 4 KiB per input until a host ran out of memory.
   const world = written();
   changeResults(world, (result) => ({
     ...result,
@@ -83,14 +89,16 @@ await t.test("a guest that never flushes waits for its disk all the same", (t) =
   runTo(world, 8_000);
   const made = world.hosts.a.guest?.writes.length ?? 0;
   t.ok(made > 100, "it was served");
-  t.ok(made - stand(world, "a").completed <= 4_200, "and did not run away from its disk");
+  t.ok(made - stand(world, "a").completed <= 4_200, "and did not outrun its disk");
   t.end();
 });
 
-await t.test("stored differently while the arbiter is away for a moment", (t) => {
-  // 1. The service is away from 3,000 on; the pair is still armed. 2. `b` stores write 12 with other bytes, and answers with their sum: `a` gives `b` up
-  // and would go alone, but nobody grants it that. 3. After a `stepTimeout` the bar is in vain and the hosts meet: `b` says that it has
-  // applied write 12. 4. The service is back, both are armed. 5. `a` dies: `b` serves the other bytes.
+await t.test("the standby stores wrong bytes while the quorum service is briefly down", (t) => {
+  // 1. The quorum service is down from 3,000, with the pair still armed. 2. `b` stores wrong bytes
+  // for write 12, and acknowledges with their checksum. `a` excludes `b`, but gets no grant. 3. The
+  // exclusion expires after a `stepTimeout`, and the hosts reconnect. `b` reports write 12 as
+  // applied. 4. The service returns, and the pair is armed. 5. `a` dies.
+  // Bug: `b` served the wrong bytes.
   const world = written();
   let changed = 0;
   world.lbaOf = (number) => (number >= 12 ? 300 : number % 7);
@@ -115,7 +123,7 @@ await t.test("stored differently while the arbiter is away for a moment", (t) =>
   at(world, 7_000, () => healService(world));
   runTo(world, 11_900);
   t.equal(changed, 12);
-  t.notOk(isUnproven, "write 12 is not answered to the client while only `a` has it");
+  t.notOk(isUnproven, "write 12 is not acknowledged to the client while only `a` has it");
   const written12 = world.hosts.a.disk.blocks.get(300)?.[100];
   at(world, 12_000, () => die(world, "a"));
   runTo(world, 13_000);
@@ -123,15 +131,17 @@ await t.test("stored differently while the arbiter is away for a moment", (t) =>
   t.equal(
     world.hosts.b.disk.blocks.get(300)?.[100],
     written12,
-    "with what the client was answered for",
+    "with the bytes that were acknowledged to the client",
   );
   t.end();
 });
 
-await t.test("a late beat of a boot that hung, and a switch-over much later", (t) => {
-  // 1. mgmt is 40 ms slower than the A-links. 2. The machine of `a` hangs in the first run of boot 1; 5 s later it is replaced, in the same session (boot 2).
-  // 3. `b` follows boot 2 and stores its first write. 4. A beat of boot 1 comes over mgmt: `b` follows boot 1 again, and 10 ms later boot 2. 5. Much later an
-  // operator moves the VM to `b`.
+await t.test("a late heartbeat from a boot that hung does not break a later switch-over", (t) => {
+  // 1. mgmt is 40 ms slower than the A-links. 2. `a`'s machine hangs in the first batch of boot 1.
+  // After 5 s it is replaced by boot 2, in the same session. 3. `b` follows boot 2 and stores its
+  // first write. 4. A heartbeat of boot 1 arrives over mgmt. 5. Much later an operator moves the VM
+  // to `b`.
+  // Bug: in step 4, `b` went back to boot 1 for 10 ms.
   const world = started();
   world.runTime = () => (world.now < 1_000 ? 1e9 : 0.1);
   world.delay = (way) => (way === "mgmt" ? 40 : 0.3);
@@ -146,10 +156,13 @@ await t.test("a late beat of a boot that hung, and a switch-over much later", (t
   t.end();
 });
 
-await t.test("a VM boots while its host is paired, and the target's disk is slow", (t) => {
-  // 1. All is idle; `b` was away, and lacks nothing. 2. Both start. `a`, which was alone, boots the VM (boot 2) as the hosts meet: `merged` and `pair` follow each other, and `pair` names boot 1.
-  // 3. `b` holds `pair` back until its page says `inconsistent`, which takes 12 ms; meanwhile a beat names boot 2, and `b` follows it. 4. `b` takes the pair, and with it boot 1. 5. The first write
-  // of boot 2 comes before the next beat.
+await t.test("a VM boots during pairing, and the target's disk is slow", (t) => {
+  // 1. The guest is idle. `b` was down, but lacks nothing. 2. Both start. `a`, which was
+  // standalone, starts boot 2 as the hosts connect. `pair` directly follows `merged`, and names
+  // boot 1. 3. `b` holds `pair` for the 12 ms that it needs to persist `inconsistent`. Meanwhile a
+  // heartbeat names boot 2, and `b` follows it. 4. `b` handles `pair`. 5. The first write of boot 2
+  // arrives before the next heartbeat.
+  // Bug: in step 4, `b` went back to boot 1.
   for (let met = 11_270; met < 11_290; met += 1) {
     const world = written();
     at(world, 10_000, () => die(world, "b"));
@@ -175,9 +188,11 @@ await t.test("a VM boots while its host is paired, and the target's disk is slow
   t.end();
 });
 
-await t.test("a clean block beside a dirty one is written while the target tells its sums", (t) => {
-  // 1. `b` was away; every other extent has one dirty block. 2. `b` tells the sums of one extent after the other. 3. The guest writes a clean block of the last extent: `b` stores it and answers, `a`'s disk
-  // takes 40 ms. 4. The sums of that extent come: `b` has the new block, `a`'s book the old one, and nothing is unanswered.
+await t.test("a clean block in a dirty extent is written while the target sends checksums", (t) => {
+  // 1. `b` was down, and every other extent has one dirty block. 2. `b` sends its checksums extent
+  // by extent. 3. The guest writes a clean block of the last extent. `b` stores and acknowledges
+  // it, while `a`'s disk takes 40 ms. 4. That extent's checksums arrive. `b` has the new block,
+  // `a`'s table has the old one, and no write is unacknowledged.
   const world = written();
   let isMerged = false;
   world.lbaOf = (number) => (isMerged ? 64 * 14 + 5 : (number * 128) % 1_024);
@@ -194,13 +209,15 @@ await t.test("a clean block beside a dirty one is written while the target tells
   };
   runTo(world, 15_000);
   t.ok(isMerged);
-  t.same(codesOf(world, 11_000), [], "nothing differs that no map names");
+  t.same(codesOf(world, 11_000), [], "no unmarked difference is reported");
   t.end();
 });
 
-await t.test("stored differently, and the link breaks as the write is sent again", (t) => {
-  // 1. The service is away. 2. `b` stores write 12 with other bytes: `a` bars `b`, and is granted nothing. 3. They meet, and `a` sends write 12 again; alink0 breaks before it
-  // arrives. 4. They meet over alink1: `b` says that it has applied write 12. 5. `a` dies before it is alone.
+await t.test("the standby stores wrong bytes, and the link breaks during the resend", (t) => {
+  // 1. The quorum service is down. 2. `b` stores wrong bytes for write 12. `a` excludes `b`, but
+  // gets no grant. 3. They reconnect, and `a` resends write 12. alink0 breaks before it arrives.
+  // 4. They reconnect over alink1, and `b` reports write 12 as applied. 5. `a` dies before it is
+  // standalone.
   const world = written();
   let changed = 0;
   let resent = 0;
@@ -239,12 +256,19 @@ await t.test("stored differently, and the link breaks as the write is sent again
   at(world, 3_100, () => input(world));
   runTo(world, 11_900);
   t.equal(changed, 12);
-  t.notOk(isUnproven, "write 12 is not answered to the client while only `a` has it");
-  t.equal(world.hosts.b.disk.blocks.get(300)?.[100], 0, "b has what the client was answered for");
+  t.notOk(isUnproven, "write 12 is not acknowledged to the client while only `a` has it");
+  t.equal(
+    world.hosts.b.disk.blocks.get(300)?.[100],
+    0,
+    "b has the bytes that were acknowledged to the client",
+  );
   t.end();
 });
 
-/** From 3,000 on the VM writes block 300. The machine of `b` makes the first of these writes with another byte; `number` is 0 until then. */
+/**
+ * From 3,000 the VM writes block 300. `b`'s machine gets one byte of the first such write wrong.
+ * `number` is 0 until then.
+ */
 function spoilWrite(world: World): { readonly number: number } {
   const spoilt = { number: 0 };
   world.lbaOf = (number) => (world.now >= 3_000 ? 300 : number % 7);
@@ -268,7 +292,10 @@ function spoilWrite(world: World): { readonly number: number } {
   return spoilt;
 }
 
-/** `a` dies as soon as the spoilt write is complete there, `b` holds something else, and `a` was never alone. */
+/**
+ * Kills `a` if it completes the corrupted write while `b` holds other bytes and `a` was never
+ * standalone.
+ */
 function killUnproven(
   world: World,
   spoilt: { readonly number: number },
@@ -289,7 +316,7 @@ function killUnproven(
   return found;
 }
 
-await t.test("the standby's machine writes other bytes, ahead of the runner's", (t) => {
+await t.test("the standby's machine writes wrong bytes, ahead of the active machine", (t) => {
   const world = locked();
   const spoilt = spoilWrite(world);
   world.sumOf = (name, entry) =>
@@ -299,8 +326,12 @@ await t.test("the standby's machine writes other bytes, ahead of the runner's", 
   at(world, 3_000, () => cutService(world));
   at(world, 3_100, () => input(world));
   runTo(world, 11_900);
-  t.notOk(unproven.isFound, "the write is not answered to the client while only `a` has it");
-  t.equal(world.hosts.b.disk.blocks.get(300)?.[100], 0, "b has what the client was answered for");
+  t.notOk(unproven.isFound, "the write is not acknowledged to the client while only `a` has it");
+  t.equal(
+    world.hosts.b.disk.blocks.get(300)?.[100],
+    0,
+    "b has the bytes that were acknowledged to the client",
+  );
   t.end();
 });
 
@@ -316,7 +347,11 @@ await t.test("the machines differ, and the standby's disk takes 20 ms for its wr
   at(world, 3_100, () => input(world));
   runTo(world, 8_000);
   t.ok(spoilt.number > 0);
-  t.notOk(unproven.isFound, "the write is not answered to the client while only `a` has it");
-  t.equal(world.hosts.b.disk.blocks.get(300)?.[100], 0, "b has what the client was answered for");
+  t.notOk(unproven.isFound, "the write is not acknowledged to the client while only `a` has it");
+  t.equal(
+    world.hosts.b.disk.blocks.get(300)?.[100],
+    0,
+    "b has the bytes that were acknowledged to the client",
+  );
   t.end();
 });

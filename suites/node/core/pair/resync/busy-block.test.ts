@@ -1,6 +1,6 @@
 /**
- * Goal: a resync ends, however slow the target's disk is, beside a guest that writes the same block with every commit.
- * Method: host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * A resync finishes, however slow the target's disk is, while the guest rewrites one block with
+ * every commit. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { isDuplex, resyncing } from "../../support/courses.ts";
@@ -14,9 +14,11 @@ for (const [own, flush] of [
   [0.5, 110],
 ] as const) {
   await t.test(`the source's disk takes ${own} ms for a flush, the target's ${flush}`, (t) => {
-    // 1. `a` is alone, and its guest writes block 0 with every commit, each 4 ms. 2. `b` is back. Block 0 is all that differs. It is copied when no write of it waits for `a`'s disk, and touched before
-    // `b` has it. 3. After a second the guest's input waits for 100 ms: but eight epochs wait for `a`'s disk, a flush each, and the copy for two flushes of `b`'s. 4. The same again, for as long as the
-    // load lasts. 5. `a` dies: nobody serves.
+    // 1. `a` is standalone, and its guest writes block 0 with every commit, every 4 ms. 2. `b`
+    // returns, and only block 0 differs. It is copied when no write to it is queued on `a`, and
+    // rewritten before `b` has it. 3. After a second, input pauses for 100 ms.
+    // Bug: that was too short for `a`'s eight queued epochs, a flush each, plus two flushes on `b`.
+    // The cycle repeated while the load lasted, and if `a` died no host could serve.
     const world = resyncing();
     world.lbaOf = () => 0;
     inputEvery(world, 10_500, 20_000, 4);

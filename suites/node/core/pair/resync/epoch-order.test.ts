@@ -1,6 +1,6 @@
 /**
- * Goal: a copy that may be booted holds no write of an epoch without all epochs before it (P15), also right after a resync.
- * Method: schedules told to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * A bootable copy holds a write only with all earlier epochs (P15), even right after a resync.
+ * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { die, resyncing } from "../../support/courses.ts";
@@ -11,9 +11,12 @@ const HEADER = 0;
 const RECORDS = [600, 601, 602, 603, 604, 605];
 
 for (const flush of [5, 20]) {
-  await t.test(`the target's disk takes ${flush} ms, and its source dies as it is paired`, (t) => {
-    // 1. Only the guest's header is dirty still. 2. The guest writes six records to clean blocks, each with a flush, and the header that names them. 3. The records wait in `b`'s queue; the header
-    // was copied past them. 4. Nothing was dirty: T4, T5. 5. `a` dies, and `b` booted a header without its records.
+  await t.test(`the target's disk takes ${flush} ms, and its source dies during pairing`, (t) => {
+    // 1. Only the guest's header block is still dirty. 2. The guest writes six records to clean
+    // blocks, each with a flush, and then the header that refers to them. 3. The records wait in
+    // `b`'s queue, and the copy of the header overtakes them.
+    // Bug: nothing was dirty, so the hosts paired and armed (T4, T5). When `a` died, `b` booted a
+    // header without its records.
     const world = resyncing();
     inputEvery(world, 10_500, 11_500, 100);
     let first = Number.POSITIVE_INFINITY;

@@ -1,7 +1,6 @@
 /**
- * Goal: schedules of disks that are lost, exchanged or rotten, and once broke the pair, stay harmless.
- * Method: each schedule is told step by step to two host cores in a small world (world.ts), which then are looked at from outside. Times are
- * milliseconds of virtual time.
+ * Regression tests for lost, replaced and corrupt disks. Scripted on two host cores
+ * (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { isInSync, RUNS_STANDALONE, written } from "../../support/courses.ts";
@@ -20,42 +19,47 @@ import {
 } from "../../support/world.ts";
 import { at, blankDisk, runTo, WAYS } from "../../support/world-state.ts";
 
-await t.test("a disk once found to be an old image counts again only after a full resync", (t) => {
-  // 1. An image of `b`'s disk is kept before the first inputs. 2. `b` restarts, and `a` remembers its new start. 3. `b` is set back to the image:
-  // the hello shows it (D4). 4. `b` restarts once more. The hello that found the old image was remembered as the newest word of `b`, so the
-  // next one agreed with it.
-  const world = written();
-  let image = blankDisk();
-  at(world, 350, () => {
-    image = structuredClone(world.hosts.b.disk);
-  });
-  at(world, 2_000, () => restart(world, "b"));
-  at(world, 3_000, () => {
-    kill(world, "b");
-    world.hosts.b.disk = image;
-    restart(world, "b");
-  });
-  at(world, 4_000, () => restart(world, "b"));
-  for (const time of [2_005, 3_005, 4_005]) at(world, time, () => openAll(world));
-  at(world, 5_000, () => input(world));
-  runTo(world, 2_900);
-  isInSync(t, world);
-  runTo(world, 3_990);
-  t.match(stand(world, "b"), { right: "none", durableRight: "none", running: false });
-  t.match(stand(world, "a"), RUNS_STANDALONE);
-  runTo(world, 7_000);
-  isInSync(t, world);
-  t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
-  const verdicts = world.notes.flatMap(({ time, note }) =>
-    time > 3_000 && note.what === "session" && note.state === "open" ? [note.verdict] : [],
-  );
-  t.same([...new Set(verdicts)], ["D4", "D16"], "no session after the image is at par by itself");
-  const resyncs = world.notes.flatMap(({ note }) =>
-    note.what === "resync" && note.state === "started" ? [note.isFull] : [],
-  );
-  t.ok(resyncs.length > 0 && resyncs.every((isFull) => isFull), "every block was looked at");
-  t.end();
-});
+await t.test(
+  "a disk once found to be a stale snapshot is trusted only after a full resync",
+  (t) => {
+    // 1. A snapshot of `b`'s disk is taken before the first inputs. 2. `b` restarts, and `a` records
+    // the new start. 3. `b` is restored to the snapshot, which its hello reveals (D4). 4. `b`
+    // restarts again.
+    // Bug: `a` had stored the snapshot's hello as `b`'s latest state, so the next hello looked
+    // consistent.
+    const world = written();
+    let image = blankDisk();
+    at(world, 350, () => {
+      image = structuredClone(world.hosts.b.disk);
+    });
+    at(world, 2_000, () => restart(world, "b"));
+    at(world, 3_000, () => {
+      kill(world, "b");
+      world.hosts.b.disk = image;
+      restart(world, "b");
+    });
+    at(world, 4_000, () => restart(world, "b"));
+    for (const time of [2_005, 3_005, 4_005]) at(world, time, () => openAll(world));
+    at(world, 5_000, () => input(world));
+    runTo(world, 2_900);
+    isInSync(t, world);
+    runTo(world, 3_990);
+    t.match(stand(world, "b"), { right: "none", durableRight: "none", running: false });
+    t.match(stand(world, "a"), RUNS_STANDALONE);
+    runTo(world, 7_000);
+    isInSync(t, world);
+    t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
+    const verdicts = world.notes.flatMap(({ time, note }) =>
+      time > 3_000 && note.what === "session" && note.state === "open" ? [note.verdict] : [],
+    );
+    t.same([...new Set(verdicts)], ["D4", "D16"], "no session after the restore starts in sync");
+    const resyncs = world.notes.flatMap(({ note }) =>
+      note.what === "resync" && note.state === "started" ? [note.isFull] : [],
+    );
+    t.ok(resyncs.length > 0 && resyncs.every((isFull) => isFull), "every block was compared");
+    t.end();
+  },
+);
 
 for (const [victim, other] of [
   ["a", "b"],
@@ -63,8 +67,10 @@ for (const [victim, other] of [
 ] as const) {
   const title = victim === "a" ? "its VM goes on over the other's" : "the runner goes on alone";
   await t.test(`when ${victim}'s disk dies, ${title}`, (t) => {
-    // 1. A new session makes both remember each other as armed. 2. The disk of one host fails every commit. 3. Inputs go on. The host with the dead
-    // disk went on saying hello, so the other one met it again and again, never suspected it and never claimed.
+    // 1. In a new session, each host records the other as armed. 2. One host's disk fails every
+    // commit. 3. Input continues.
+    // Bug: that host kept sending hellos, so its peer kept reconnecting, and never suspected it or
+    // claimed.
     const world = written();
     at(world, 950, () => {
       close(world, "alink0");
@@ -78,7 +84,7 @@ for (const [victim, other] of [
     isInSync(t, world);
     runTo(world, 4_500);
     const alone = { right: "sole", durableRight: "sole" };
-    t.match(stand(world, other), alone, `${other} is alone`);
+    t.match(stand(world, other), alone, `${other} is standalone`);
     t.match(stand(world, "a"), { running: true, intake: true }, "the VM never moved");
     t.match(stand(world, "b"), { running: false });
     const before = stand(world, "a").completed;
@@ -86,7 +92,7 @@ for (const [victim, other] of [
     t.ok(stand(world, "a").completed > before, "inputs complete");
     if (victim === "b") return t.end();
     const owed = completeOf(world, "a");
-    // The disk's holder boots only after the session, and its promise, have ended.
+    // The host with the good disk boots only after the session and its promise have ended.
     at(world, 5_600, () => {
       kill(world, "a");
       for (const way of WAYS) close(world, way, "b");
@@ -94,17 +100,19 @@ for (const [victim, other] of [
     runTo(world, 7_000);
     t.match(stand(world, "b"), RUNS_STANDALONE, "b boots from its own copy");
     t.ok(owed.size > 3, `${owed.size} blocks were written completely`);
-    t.same(lackedBy(world, "b", owed), [], "with every write that was complete");
+    t.same(lackedBy(world, "b", owed), [], "with every completed write");
     return t.end();
   });
 }
 
 for (const how of ["blank", "unreadable"] as const) {
   await t.test(
-    `beside a standby that returns with a page that is ${how}, the runner goes on and makes it whole`,
+    `a standby returns with a page that is ${how}; the active host continues and resyncs it`,
     (t) => {
-      // 1. The standby restarts within 5 ms, before it is suspected, with a blank disk or with both page slots unreadable. 2. It meets the runner. The
-      // refusal barred the runner too: its lease ended, it could not claim, and the VM stood still beside a peer without a copy.
+      // 1. The standby restarts within 5 ms, before it is suspected, with a blank disk or two
+      // unreadable page slots. 2. It reconnects.
+      // Bug: the refused handshake barred the active host too. Its lease expired, it could not
+      // claim, and the VM hung.
       const world = written();
       at(world, 2_000, () => {
         kill(world, "b");
@@ -126,25 +134,27 @@ for (const how of ["blank", "unreadable"] as const) {
 }
 
 await t.test("when the preferred host cannot boot, the peer takes over", (t) => {
-  // 1. `a` dies, and a block of its disk rots. 2. `a` restarts, meets `b` at par and is to boot. 3. It finds the block and bars itself. It went on
-  // beating as the preferred host, and `b`, which promised it the right to run with every beat, waited for ever.
+  // 1. `a` dies, and a block of its disk is corrupted. 2. `a` restarts, reconnects in sync, and
+  // should boot. 3. It finds the block and bars itself.
+  // Bug: it kept sending heartbeats as the preferred host. `b` renewed its promise with each one,
+  // and waited for ever.
   const world = written();
   at(world, 3_000, () => {
     kill(world, "a");
     world.hosts.a.disk.rotten.add(3);
     restart(world, "a");
   });
-  // The peer's block does not help either: what it sends is of no use here.
+  // The peer's copy of the block is unusable too.
   world.onSend = (frame) =>
     frame.body.kind === "fetched" ? { ...frame, body: { ...frame.body, block: null } } : frame;
   at(world, 3_005, () => openAll(world));
   runTo(world, 4_900);
   t.match(stand(world, "a"), { running: false, barred: "bad-block" });
-  t.match(stand(world, "b"), RUNS_STANDALONE, "b serves alone");
+  t.match(stand(world, "b"), RUNS_STANDALONE, "b serves standalone");
   t.end();
 });
 
-await t.test("a rotten block found at a boot at par is taken from the peer", (t) => {
+await t.test("a corrupt block found at boot is fetched from the in-sync peer", (t) => {
   const world = written();
   at(world, 3_000, () => {
     kill(world, "a");
@@ -154,16 +164,18 @@ await t.test("a rotten block found at a boot at par is taken from the peer", (t)
   at(world, 3_005, () => openAll(world));
   runTo(world, 8_000);
   isInSync(t, world);
-  t.notOk(world.hosts.a.disk.rotten.has(3), "it is whole again");
+  t.notOk(world.hosts.a.disk.rotten.has(3), "the block is repaired");
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
   const codes = world.notes.flatMap(({ note }) => (note.what === "alert" ? [note.code] : []));
-  t.ok(codes.includes("bad-block"), "and somebody was told");
+  t.ok(codes.includes("bad-block"), "and an alert was raised");
   t.end();
 });
 
-await t.test("a write that the peer stored differently never completes on the peer's word", (t) => {
-  // 1. Inputs come faster than the peer answers. 2. A `wrote` of `b` names another sum for write 20. The write was sent again, behind newer ones of
-  // its block, and the next `wrote` completed it unproven, with an older block over a newer one at the peer.
+await t.test("the peer's acknowledgement never completes a write that it stored wrongly", (t) => {
+  // 1. Inputs arrive faster than the peer acknowledges. 2. `b`'s `wrote` frame has a wrong checksum
+  // for write 20.
+  // Bug: the write was resent after newer writes to its block. The next `wrote` completed it
+  // unverified, and the peer had older data over newer.
   const world = written();
   let forgedAt = 0;
   let isUnproven = false;
@@ -186,11 +198,11 @@ await t.test("a write that the peer stored differently never completes on the pe
   });
   inputEvery(world, 1_500, 1_510, 0.4);
   runTo(world, 1_520);
-  t.ok(forgedAt > 0, "the sum was forged");
+  t.ok(forgedAt > 0, "the checksum was forged");
   runTo(world, 4_000);
   t.notOk(isUnproven, "with a peer it stays incomplete");
-  t.ok(wasAlone, "a went on alone");
-  t.ok(stand(world, "a").completed >= 20, "alone it completes");
+  t.ok(wasAlone, "a went standalone");
+  t.ok(stand(world, "a").completed >= 20, "standalone, it completes");
   isInSync(t, world);
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "the resync made them equal");
   t.end();

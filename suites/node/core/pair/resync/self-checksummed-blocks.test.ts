@@ -1,6 +1,7 @@
 /**
- * Goal: a copy that is made equal holds what the other one holds, whatever the guest writes.
- * Method: host cores in the small world of world.ts; its guest ends each block with the CRC-32 of what is before it, as many page formats do. Times are milliseconds of virtual time.
+ * A resync copies every changed block, whatever it contains. Here the guest ends each block with
+ * the CRC-32 of its contents, as many page formats do. Scripted on two host cores
+ * (support/world.ts); times are virtual milliseconds.
  */
 import { crc32 } from "node:zlib";
 import t from "tap";
@@ -11,7 +12,7 @@ import { die, isDuplex, resyncing } from "../../support/courses.ts";
 import { blocksOf, inputEvery, stand } from "../../support/world.ts";
 import { runTo, type World } from "../../support/world-state.ts";
 
-/** What a real machine says of a block that its guest writes. */
+/** The checksum that a real machine reports for a written block. */
 function sumOf(data: Uint8Array): number {
   const device = createBlockDevice(createBlockCache([{ id: 0, blocks: 1 }], []), {
     written: 0,
@@ -21,7 +22,7 @@ function sumOf(data: Uint8Array): number {
   return device.take()[0]?.sum ?? 0;
 }
 
-/** Pages of `size` bytes, each with its own checksum behind it. */
+/** Pages of `size` bytes, each ending with its own checksum. */
 function sealPages(world: World, size: number): void {
   world.resultOf = (_, result) => {
     const writes = result.writes.map((write) => {
@@ -38,8 +39,10 @@ function sealPages(world: World, size: number): void {
 
 for (const size of [BLOCK_SIZE, 512]) {
   await t.test(`pages of ${size} bytes, each followed by its CRC-32`, (t) => {
-    // 1. `b` is away from 10,000 to 11,000; `a` is alone, and its guest writes blocks 0 to 6 anew. 2. `b` is made equal: its sums of these blocks are `a`'s, since the CRC-32 of anything that ends
-    // with its own CRC-32 is one and the same number. Nothing is copied. 3. Duplex. 4. `a` dies: `b` serves what was before 10,000.
+    // 1. `b` is down from 10,000 to 11,000. `a` is standalone, and its guest rewrites blocks 0 to
+    // 6. 2. `b` is resynced, and the pair is duplex. 3. `a` dies.
+    // Bug: all data that ends with its own CRC-32 has the same CRC-32. The checksums matched,
+    // nothing was copied, and `b` served the data from before 10,000.
     const world = resyncing();
     sealPages(world, size);
     inputEvery(world, 10_500, 10_900, 20);
@@ -51,7 +54,7 @@ for (const size of [BLOCK_SIZE, 512]) {
     t.match(stand(world, "b"), { running: true, intake: true }, "`b` took over");
     const { 1000: _, ...kept } = blocksOf(world, "b");
     const { 1000: __, ...owed } = served;
-    t.same(kept, owed, "with every write that was answered");
+    t.same(kept, owed, "with every acknowledged write");
     t.end();
   });
 }
