@@ -1,6 +1,6 @@
 import { unreachable } from "../invariant.ts";
 import type { SessionId } from "../machine/entry.ts";
-import { acceptClient, onClientLost, onClientData, onClientFin } from "./client-stream.ts";
+import { acceptClient, onClientData, onClientFin, onClientLost } from "./client-stream.ts";
 import {
   REPORT_EVERY_US,
   type SwitchConfig,

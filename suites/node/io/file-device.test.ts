@@ -1,6 +1,6 @@
 /**
- * Goal: a disk file loses exactly what was not flushed, and nothing else.
- * Method: a device beside a plain array of bytes, opened again without its cache; a process of its own that is killed.
+ * A disk file loses only unflushed data. The device is compared with a plain byte array and
+ * reopened without its cache, and a separate process is killed.
  */
 import { spawn } from "node:child_process";
 import { readFileSync, statSync } from "node:fs";
@@ -79,46 +79,49 @@ await t.test(
   },
 );
 
-await t.test("what goes early is read, overwritten and flushed like everything else", async (t) => {
-  t.testdir();
-  const SECTOR = 512;
-  const step = fc.record({
-    // Whole blocks are cached without a copy, so they get a share of their own.
-    sector: fc.oneof(fc.nat(SIZE / SECTOR - 1), fc.constantFrom(0, 8, 16)),
-    count: fc.oneof(fc.integer({ min: 1, max: 16 }), fc.constant(8)),
-    byte: fc.integer({ min: 1, max: 255 }),
-    isFlushed: fc.boolean(),
-  });
-  let nth = 0;
-  await fc.assert(
-    fc.asyncProperty(fc.nat(), fc.array(step, { maxLength: 40 }), async (seed, steps) => {
-      nth += 1;
-      const path = join(t.testdirName, `p${nth}`);
-      const device = openFileDevice(path, seed);
-      const seen = new Uint8Array(SIZE);
-      const given = new Map<Uint8Array, number>();
-      for (const { sector, count, byte, isFlushed } of steps) {
-        const at = sector * SECTOR;
-        const bytes = filled(Math.min(count * SECTOR, SIZE - at), byte);
-        device.write(at, bytes, true);
-        given.set(bytes, byte);
-        seen.set(bytes, at);
-        if (!Buffer.from(seen).equals(device.read(0, SIZE))) return false;
-        if (isFlushed && (await flush(device)) !== null) return false;
-      }
-      if ((await flush(device)) !== null || !device.isIdle) return false;
-      device.close();
-      const reopened = openFileDevice(path, null);
-      const isSame = Buffer.from(seen).equals(reopened.read(0, SIZE));
-      reopened.close();
-      return isSame && [...given].every(([bytes, byte]) => bytes.every((it) => it === byte));
-    }),
-    { numRuns: 100 },
-  );
-  t.pass("100 histories agree");
-});
+await t.test(
+  "data that is written back early is read, overwritten and flushed like any other",
+  async (t) => {
+    t.testdir();
+    const SECTOR = 512;
+    const step = fc.record({
+      // Whole blocks are cached without a copy, so they get a share of their own.
+      sector: fc.oneof(fc.nat(SIZE / SECTOR - 1), fc.constantFrom(0, 8, 16)),
+      count: fc.oneof(fc.integer({ min: 1, max: 16 }), fc.constant(8)),
+      byte: fc.integer({ min: 1, max: 255 }),
+      isFlushed: fc.boolean(),
+    });
+    let nth = 0;
+    await fc.assert(
+      fc.asyncProperty(fc.nat(), fc.array(step, { maxLength: 40 }), async (seed, steps) => {
+        nth += 1;
+        const path = join(t.testdirName, `p${nth}`);
+        const device = openFileDevice(path, seed);
+        const seen = new Uint8Array(SIZE);
+        const given = new Map<Uint8Array, number>();
+        for (const { sector, count, byte, isFlushed } of steps) {
+          const at = sector * SECTOR;
+          const bytes = filled(Math.min(count * SECTOR, SIZE - at), byte);
+          device.write(at, bytes, true);
+          given.set(bytes, byte);
+          seen.set(bytes, at);
+          if (!Buffer.from(seen).equals(device.read(0, SIZE))) return false;
+          if (isFlushed && (await flush(device)) !== null) return false;
+        }
+        if ((await flush(device)) !== null || !device.isIdle) return false;
+        device.close();
+        const reopened = openFileDevice(path, null);
+        const isSame = Buffer.from(seen).equals(reopened.read(0, SIZE));
+        reopened.close();
+        return isSame && [...given].every(([bytes, byte]) => bytes.every((it) => it === byte));
+      }),
+      { numRuns: 100 },
+    );
+    t.pass("100 histories agree");
+  },
+);
 
-await t.test("flushes that wait share one, and end in their order", async (t) => {
+await t.test("waiting flushes are merged, and complete in order", async (t) => {
   t.testdir();
   const { device } = deviceOf(t);
   const ended: number[] = [];
@@ -180,7 +183,7 @@ await t.test("a file stays sparse", async (t) => {
   device.close();
 });
 
-await t.test("a disk that cannot be opened has a name", (t) => {
+await t.test("a disk that cannot be opened gives a named error", (t) => {
   t.throws(() => openFileDevice(join(t.testdir(), "missing", "disk"), null), {
     message: /^disk file .*ENOENT/,
   });
@@ -208,11 +211,11 @@ const CUT_SHORT = `
   device.flush((error) => console.log(error));
 `;
 
-await t.test("a write that went early and was cut short fails the flush", async (t) => {
+await t.test("a short early write-back fails the flush", async (t) => {
   const urls = ["io/file-device.js", "core/disk/destage.js"].map(
     (file) => pathToFileURL(`dist/node/${file}`).href,
   );
-  // Files of this shell end at 6 KiB: in the middle of the write.
+  // This shell limits files to 6 KiB, which is in the middle of the write.
   const script = 'ulimit -f 6; unset NODE_OPTIONS; exec "$0" "$@"';
   const node = [process.execPath, "--input-type=module", "-e", CUT_SHORT, ...urls];
   const child = spawn("bash", ["-c", script, ...node, join(t.testdir(), "disk")]);
@@ -237,33 +240,30 @@ await t.test("a killed process has lost what it did not flush", async (t) => {
   t.strictSame(new Uint8Array(readFileSync(path)), filled(4_096, 1));
 });
 
-await t.test(
-  "what is not flushed reaches the file early in part, by a choice of the seed",
-  async (t) => {
-    t.testdir();
-    const WRITES = 400;
-    /** Of each write how many of its eight sectors are in the file although nothing was flushed. */
-    const leftOf = (seed: number, name: string): readonly number[] => {
-      const path = join(t.testdirName, name);
-      const device = openFileDevice(path, seed);
-      for (let write = 0; write < WRITES; write += 1) device.write(write * 4_096, filled(4_096, 7));
-      const file = readFileSync(path);
-      device.close();
-      return Array.from({ length: WRITES }, (_, write) => {
-        const sectors = Array.from({ length: 8 }, (_, at) => file[write * 4_096 + at * 512] === 7);
-        return sectors.filter((isThere) => isThere).length;
-      });
-    };
-    const left = leftOf(5, "one");
-    t.strictSame(leftOf(5, "same"), left, "equal seeds leave the same");
-    t.notSame(leftOf(6, "other"), left);
-    for (const [what, fits] of [
-      ["nothing", (count: number) => count === 0],
-      ["all", (count: number) => count === 8],
-      ["some", (count: number) => count > 0 && count < 8],
-    ] as const) {
-      const many = left.filter(fits).length;
-      t.ok(many > WRITES / 50, `${what} of ${many} writes`);
-    }
-  },
-);
+await t.test("the seed decides which unflushed sectors reach the file early", async (t) => {
+  t.testdir();
+  const WRITES = 400;
+  /** For each write, how many of its eight sectors reached the file without a flush. */
+  const leftOf = (seed: number, name: string): readonly number[] => {
+    const path = join(t.testdirName, name);
+    const device = openFileDevice(path, seed);
+    for (let write = 0; write < WRITES; write += 1) device.write(write * 4_096, filled(4_096, 7));
+    const file = readFileSync(path);
+    device.close();
+    return Array.from({ length: WRITES }, (_, write) => {
+      const sectors = Array.from({ length: 8 }, (_, at) => file[write * 4_096 + at * 512] === 7);
+      return sectors.filter((isThere) => isThere).length;
+    });
+  };
+  const left = leftOf(5, "one");
+  t.strictSame(leftOf(5, "same"), left, "equal seeds leave the same");
+  t.notSame(leftOf(6, "other"), left);
+  for (const [what, fits] of [
+    ["nothing", (count: number) => count === 0],
+    ["all", (count: number) => count === 8],
+    ["some", (count: number) => count > 0 && count < 8],
+  ] as const) {
+    const many = left.filter(fits).length;
+    t.ok(many > WRITES / 50, `${what} of ${many} writes`);
+  }
+});

@@ -1,6 +1,6 @@
 /**
- * Goal: no flush covers so much that a slow disk, which works, is taken for a dead one, and no reading takes so long that its host is.
- * Method: the commits of a resync's window on a device that counts; a full volume on one in memory.
+ * Flushes are small enough that a slow disk is not declared dead, and reads yield often enough that
+ * its host is not. The tests use a device that counts, and a full volume in memory.
  */
 import t from "tap";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
@@ -12,12 +12,15 @@ import { openHostDisk } from "../../../node/io/host-disk.ts";
 const BLOCKS = 4_096;
 const OWNER = { cluster: "c-1", host: "a", vm: "vm1", volumes: [{ id: 0, blocks: BLOCKS }] };
 const DATA = layoutOf(OWNER).volumes[0]?.data ?? 0;
-/** As a round of the mirror has. */
+/** The same as in one round of the mirror. */
 const BLOCKS_A_FLUSH = 256;
 
-await t.test("copies that come together are flushed in parts", async (t) => {
-  // 1. A guest wrote all over its volume while `b` was away. 2. The resync has 2,048 blocks on their way; all that arrive during a flush share the next one. 3. A disk that writes 300 scattered
-  // blocks a second takes 6 s for it: after one second without an answer it counts as dead, until the process starts again. 4. And then the same: the resync never ends.
+await t.test("resync blocks that arrive together are flushed in parts", async (t) => {
+  // The guest wrote all over its volume while `b` was down, so the resync has 2,048 blocks in
+  // flight.
+  // Bug: all that arrived during a flush shared the next one. At 300 scattered blocks a second that
+  // took 6 s, and after one second the disk counted as dead until a restart. The resync never
+  // finished.
   const bytes = new Uint8Array(DATA + BLOCK_SIZE * BLOCKS);
   const flushed: number[] = [];
   let given = 0;
@@ -74,8 +77,9 @@ function memoryDevice(): FileDevice {
   };
 }
 
-await t.test("a volume is read for a boot in turns, and as it is at one instant", async (t) => {
-  // Read in one go, a full volume of 64 MiB keeps its host from its peer for a second: that one takes the VM back.
+await t.test("a boot reads its volume in slices, from a single point in time", async (t) => {
+  // Reading a full volume of 64 MiB at once would block the host for a second, and its peer would
+  // take the VM back.
   const disk = await openHostDisk(memoryDevice(), OWNER);
   const blockOf = (lba: number, fill: number) => {
     const data = new Uint8Array(BLOCK_SIZE).fill(fill);

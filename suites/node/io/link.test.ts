@@ -1,6 +1,6 @@
 /**
- * Goal: a peer that takes nothing costs this process bounded memory, and one that was only stopped for a while loses nothing.
- * Method: a link in this process to a WebSocket that is paused while 80 MiB and more are sent to it.
+ * A peer that reads nothing costs bounded memory, and one that pauses briefly loses nothing. The
+ * link sends over 80 MiB to a paused WebSocket.
  */
 import { once } from "node:events";
 import t, { type Test } from "tap";
@@ -9,13 +9,13 @@ import { createLink, type Link } from "../../../node/io/link.ts";
 import { within } from "../../e2e/node/small-cluster.ts";
 
 const MIB = 1024 * 1024;
-/** More than may wait and the kernel holds. */
+/** More than the link's limit plus the kernel's buffers. */
 const SENT_AT_ONCE = 80;
 
 interface Linked {
   readonly link: Link;
   readonly peer: WebSocket;
-  /** When, by `performance.now()`. */
+  /** When the link closed, by `performance.now()`. */
   readonly closed: Promise<number>;
 }
 
@@ -53,18 +53,18 @@ function sendOn(t: Test, link: Link): void {
 }
 
 await t.test(
-  "a peer that takes nothing for 3 s, with over 64 MiB waiting, is given up",
+  "a peer that reads nothing for 3 s, with over 64 MiB queued, is dropped",
   async (t) => {
     const { link, peer, closed } = await linked(t);
     peer.pause();
     const since = performance.now();
     sendOn(t, link);
     const span = (await within(closed, "the end of the link")) - since;
-    t.ok(span >= 3_000, `it had its time: ${Math.round(span)} ms`);
+    t.ok(span >= 3_000, `it was dropped after ${Math.round(span)} ms`);
   },
 );
 
-await t.test("a peer that takes on after 2 s loses nothing", async (t) => {
+await t.test("a peer that resumes reading after 2 s loses nothing", async (t) => {
   const { link, peer, closed } = await linked(t);
   peer.pause();
   let received = 0;

@@ -1,7 +1,7 @@
 /**
- * Goal: a quorum service starts with exactly what its store last held, or not at all: nothing is granted on the strength of a store that is
- * damaged, cut short or somebody else's.
- * Method: stores on files of their own, changed by hand; each must be refused with its code and hint and stay as it is.
+ * A quorum service starts with exactly its last stored state, or not at all: it grants nothing from
+ * a corrupt, truncated or foreign store. Each such file must be refused with a code and a hint, and
+ * left unchanged.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -51,7 +51,10 @@ function refusalOf(file: string, owner: { cluster: string; service: string } = O
   }
 }
 
-/** The store with other content and a checksum that fits it: not damage, but a file that does not belong here. */
+/**
+ * Rewrites the store with other contents and a valid checksum, so that it is foreign but not
+ * corrupt.
+ */
 function rewrite({ file }: Stored, change: (content: Record<string, unknown>) => object): void {
   const { crc: _old, ...content } = JSON.parse(readFileSync(file, "utf8")) as Record<
     string,
@@ -61,27 +64,27 @@ function rewrite({ file }: Stored, change: (content: Record<string, unknown>) =>
   writeFileSync(file, JSON.stringify({ ...changed, crc: crc32(JSON.stringify(changed)) }));
 }
 
-await t.test("what was made durable is there after a start, under the same instance", async (t) => {
+await t.test("durable records survive a restart, under the same instance id", async (t) => {
   const { file, instance, record } = stored(t);
   const again = openQuorumStore(file, OWNER);
   t.equal(again.instance, instance);
   t.same(again.records, [record]);
 });
 
-await t.test("a store that is not there is a new one, which knows nothing", async (t) => {
+await t.test("a missing store is created empty", async (t) => {
   const { instance } = stored(t);
   const fresh = openQuorumStore(join(t.testdir(), "other.store"), OWNER);
   t.not(fresh.instance, instance);
   t.same(fresh.records, []);
 });
 
-await t.test("a power failure in the middle of a change leaves the store before it", async (t) => {
+await t.test("a power failure during a change leaves the previous store", async (t) => {
   const { file, record } = stored(t);
   writeFileSync(`${file}.new`, readFileSync(file, "utf8").slice(0, 40));
   t.same(openQuorumStore(file, OWNER).records, [record]);
 });
 
-await t.test("a store cut short at any length is refused, and stays as it is", async (t) => {
+await t.test("a store truncated at any length is refused, and left unchanged", async (t) => {
   const { file } = stored(t);
   const whole = readFileSync(file);
   for (let length = 0; length < whole.length; length += 1) {
@@ -159,7 +162,7 @@ await t.test("a store that cannot be read is refused too", async (t) => {
   t.throws(() => openQuorumStore(file, OWNER), { exit: "badFile", message: /EISDIR/ });
 });
 
-await t.test("a service with such a store ends before it takes in anybody", async (t) => {
+await t.test("a service with such a store exits before it accepts a connection", async (t) => {
   const { files, start } = await smallCluster(t);
   const { q1 } = files;
   const started = await start(q1);

@@ -3,19 +3,22 @@ import { setImmediate } from "node:timers/promises";
 import t from "tap";
 import { createReporter } from "../../../node/io/reporter.ts";
 
-await t.test("a late observer gets every event but the counts that another has had", async (t) => {
-  const reporter = createReporter(join(t.testdir(), "log"));
-  const [first, late]: [string[], string[]] = [[], []];
-  reporter.event("outputs", {});
-  reporter.follow(({ what }) => first.push(what));
-  for (let count = 0; count < 700; count += 1) {
-    reporter.event("state", {});
+await t.test(
+  "a late observer gets every event, except counts that another has consumed",
+  async (t) => {
+    const reporter = createReporter(join(t.testdir(), "log"));
+    const [first, late]: [string[], string[]] = [[], []];
     reporter.event("outputs", {});
-  }
-  reporter.follow(({ what }) => late.push(what));
-  reporter.event("outputs", {});
-  await setImmediate();
-  reporter.event("ended", {});
-  t.equal(first.length, 1_403);
-  t.same(late, ["outputs", ...Array<string>(700).fill("state"), "outputs", "ended"]);
-});
+    reporter.follow(({ what }) => first.push(what));
+    for (let count = 0; count < 700; count += 1) {
+      reporter.event("state", {});
+      reporter.event("outputs", {});
+    }
+    reporter.follow(({ what }) => late.push(what));
+    reporter.event("outputs", {});
+    await setImmediate();
+    reporter.event("ended", {});
+    t.equal(first.length, 1_403);
+    t.same(late, ["outputs", ...Array<string>(700).fill("state"), "outputs", "ended"]);
+  },
+);

@@ -1,6 +1,6 @@
 /**
- * Goal: a copy is given up only when all that was to be saved of it is in the file.
- * Method: a process whose files may not grow beyond 20 KiB saves ten blocks.
+ * A copy is discarded only once all its blocks are saved. Here a process whose files are limited to
+ * 20 KiB saves ten blocks.
  */
 import { spawn } from "node:child_process";
 import { readdirSync } from "node:fs";
@@ -25,5 +25,5 @@ await t.test("blocks for which the disk has no room are not saved", async (t) =>
   const child = spawn("bash", ["-c", script, ...node, join(folder, "a.disk")]);
   const said: Buffer = await new Promise((resolve) => child.stdout.once("data", resolve));
   t.same(JSON.parse(String(said)), { error: "EFBIG" });
-  t.same(readdirSync(folder), [], "no part of a file keeps the room that the disk needs");
+  t.same(readdirSync(folder), [], "no partial file is left to use up space");
 });

@@ -1,6 +1,7 @@
 /**
- * Goal: the committed guests are what their sources say, and no guest can be built that would differ between two hosts.
- * Method: run the build with `--check`; then check a folder of guests that each hold one offence.
+ * The committed guests match their sources, and the build rejects a guest that could behave
+ * differently on two hosts. The tests run it with `--check`, then on guests that each break one
+ * rule.
  */
 import { spawnSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -59,6 +60,6 @@ await t.test("a guest that breaks a rule is named with the rule", async (t) => {
   for (const { says } of Object.values(OFFENCES)) t.match(output, says);
 });
 
-await t.test("a folder without a guest has failed", async (t) => {
+await t.test("a folder without a guest fails", async (t) => {
   t.equal(build("--check", t.testdir({})).status, 1);
 });

@@ -1,7 +1,7 @@
 /**
- * Goal: a copy of a machine is that machine. Fed with the same entries, both give equal results, sums and memory, whatever the copied one
- * did while it was read.
- * Method: the key-value guest under random work, its copy read part by part between the entries; guests of a few bytes for the rest.
+ * A copy of a machine gives the same results, checksums and memory for the same entries, whatever
+ * the original did while it was being copied. The kv guest is copied in parts under random load;
+ * tiny guests cover the rest.
  */
 import t from "tap";
 import type {
@@ -22,14 +22,14 @@ const TINY = { guest: "tiny", memoryPages: 2, volumes: [{ id: 0, blocks: 8 }] };
 interface Listened {
   readonly rig: Rig;
   readonly machine: Machine;
-  /** All that was run since the last call, with what came of it. */
+  /** Returns the entries run since the last call, with their results. */
   readonly take: () => {
     readonly entries: readonly Entry[];
     readonly results: readonly MachineResult[];
   };
 }
 
-/** A rig that hears of every run, after it. */
+/** A rig that reports each batch after it has run. */
 function listen(
   factory: MachineFactory,
   seed: number,
@@ -65,7 +65,10 @@ const readable = (output: MachineOutput) => ({
   bytes: Buffer.from(output.bytes).toString("latin1"),
 });
 
-/** Results of many runs as if it had been one; sums of entries that only some cut reports are left out. */
+/**
+ * Merges the results of many batches into one. Omits the checksums that depend on where batches
+ * end.
+ */
 function merged(results: readonly MachineResult[]) {
   const last = results.at(-1);
   return {
@@ -80,7 +83,7 @@ function merged(results: readonly MachineResult[]) {
   };
 }
 
-/** The same entries in runs of other lengths. */
+/** Runs the same entries in batches of other lengths. */
 function runIn(machine: Machine, entries: readonly Entry[], length: number): MachineResult[] {
   const results: MachineResult[] = [];
   for (let at = 0; at < entries.length; at += length)
@@ -96,7 +99,7 @@ const readAll = (machine: Machine): readonly Uint8Array[] => {
 };
 
 await t.test(
-  "a copy that is read while the machine writes goes on as the machine did",
+  "a copy that is read while the machine writes behaves like the original",
   async (t) => {
     for (const seed of [1, 2, 3]) {
       const chance = chanceFrom(seed);
@@ -124,7 +127,7 @@ await t.test(
       t.ok(writes.length > before + 100, `${writes.length - before} blocks were written meanwhile`);
 
       const copy = KV.restore(parts);
-      t.equal(copy.machine.digest(), asFrozen, "the copy is the machine as it stood");
+      t.equal(copy.machine.digest(), asFrozen, "the copy is the machine as it was when frozen");
       rig.enter({ kind: "wall", offset: 0 });
       t.match(rig.ask(1, "TIME\r\n"), /^\*2\r\n\$10\r\n1000000001\r\n\$\d\r\n\d+\r\n$/);
       const { entries, results } = take();
@@ -135,7 +138,7 @@ await t.test(
   },
 );
 
-await t.test("what a copy tells of itself is what its host needs to go on", async (t) => {
+await t.test("a restored copy reports what its host needs to continue", async (t) => {
   const { rig, machine } = listen(KV, 1, () => undefined);
   rig.open(1);
   rig.open(2);
@@ -169,7 +172,7 @@ await t.test("a copy does not bring back what the guest cleared of its own data"
   t.equal(factory.restore(readAll(machine)).machine.digest(), machine.digest());
 });
 
-await t.test("a new copy takes the place of one that was not read to its end", async (t) => {
+await t.test("a new copy replaces one that was not fully read", async (t) => {
   const { rig, machine } = listen(KV, 1, () => undefined);
   rig.open(1);
   for (const value of ["1", "2"]) {
@@ -185,77 +188,74 @@ await t.test("a new copy takes the place of one that was not read to its end", a
   t.equal(machine.readFrozen(), null, "it is forgotten");
 });
 
-await t.test("memory made ready for a copy is left alone once there is one", async (t) => {
-  const { rig, machine } = listen(KV, 1, () => undefined);
-  rig.open(1);
-  t.ok(machine.reserve(), "4 MiB take more than one turn");
-  machine.freeze();
-  const digest = machine.digest();
-  rig.ask(1, "SET a b\r\n");
-  t.notOk(machine.reserve());
-  t.equal(KV.restore(readAll(machine)).machine.digest(), digest);
+await t.test(
+  "memory that was reserved for a copy is left alone once the copy exists",
+  async (t) => {
+    const { rig, machine } = listen(KV, 1, () => undefined);
+    rig.open(1);
+    t.ok(machine.reserve(), "4 MiB take more than one turn");
+    machine.freeze();
+    const digest = machine.digest();
+    rig.ask(1, "SET a b\r\n");
+    t.notOk(machine.reserve());
+    t.equal(KV.restore(readAll(machine)).machine.digest(), digest);
+  },
+);
+
+await t.test("checksums do not depend on batching, and show any difference", async (t) => {
+  const { rig, take } = listen(KV, 1, () => undefined);
+  play(rig, new Map(), chanceFrom(1), 150);
+  const { entries, results } = take();
+  const sums = merged(results).chains;
+  t.same(
+    sums.map(({ i }) => i),
+    [64, 128, entries.length],
+  );
+  for (const length of [1, 50, entries.length])
+    t.strictSame(merged(runIn(KV.start([]), entries, length)).chains, sums, `runs of ${length}`);
+
+  const volumes = [{ id: 0, blocks: 512 }];
+  const spec = { guest: "kv", memoryPages: 64, volumes, isEachSummed: true };
+  const each = createMachineFactory(KV_WASM, spec).start([]).run(entries).chains;
+  t.same(
+    each.map(({ i }) => i),
+    entries.map(({ i }) => i),
+    "by request there is one for each entry",
+  );
+  t.same(
+    each.filter(({ i }) => i % 64 === 0 || i === entries.length),
+    sums,
+  );
+
+  const late = entries.map((entry) => (entry.i > 100 ? { ...entry, t: entry.t + 1 } : entry));
+  const others = merged(runIn(KV.start([]), late, 9)).chains;
+  t.strictSame(others[0], sums[0]);
+  t.not(others[1]?.sum, sums[1]?.sum, "one microsecond is a difference");
+  t.not(others[2]?.sum, sums[2]?.sum, "for ever");
 });
 
-await t.test(
-  "sums do not depend on how entries are cut into runs, and any difference shows",
-  async (t) => {
-    const { rig, take } = listen(KV, 1, () => undefined);
-    play(rig, new Map(), chanceFrom(1), 150);
-    const { entries, results } = take();
-    const sums = merged(results).chains;
-    t.same(
-      sums.map(({ i }) => i),
-      [64, 128, entries.length],
-    );
-    for (const length of [1, 50, entries.length])
-      t.strictSame(merged(runIn(KV.start([]), entries, length)).chains, sums, `runs of ${length}`);
-
-    const volumes = [{ id: 0, blocks: 512 }];
-    const spec = { guest: "kv", memoryPages: 64, volumes, isEachSummed: true };
-    const each = createMachineFactory(KV_WASM, spec).start([]).run(entries).chains;
-    t.same(
-      each.map(({ i }) => i),
-      entries.map(({ i }) => i),
-      "by request there is one for each entry",
-    );
-    t.same(
-      each.filter(({ i }) => i % 64 === 0 || i === entries.length),
-      sums,
-    );
-
-    const late = entries.map((entry) => (entry.i > 100 ? { ...entry, t: entry.t + 1 } : entry));
-    const others = merged(runIn(KV.start([]), late, 9)).chains;
-    t.strictSame(others[0], sums[0]);
-    t.not(others[1]?.sum, sums[1]?.sum, "one microsecond is a difference");
-    t.not(others[2]?.sum, sums[2]?.sum, "for ever");
-  },
-);
-
-await t.test(
-  "a bit that flips is in the sum of its page, right after the entry that asks",
-  async (t) => {
-    const whole: EntryPayload = { kind: "digest", first: 0, count: 1_000 };
-    const [one, other] = [listen(KV, 1, () => undefined), listen(KV, 1, () => undefined)];
-    const expected = one.rig.enter(whole);
-    t.same(
-      expected.pages.map(({ i, page }) => [i, page]),
-      Array.from({ length: 64 }, (_, page) => [2, page]),
-    );
-    t.same(one.rig.enter({ kind: "digest", first: 60, count: 2 }).pages, [
-      { ...expected.pages[60], i: 3 },
-      { ...expected.pages[61], i: 3 },
-    ]);
-    other.machine.flip(9 * 65_536 + 5, 3);
-    const found = other.rig.enter(whole);
-    t.same(found.chains, expected.chains, "no output shows it yet");
-    t.same(
-      found.pages
-        .filter(({ page, sum }) => sum !== expected.pages[page]?.sum)
-        .map(({ page }) => page),
-      [9],
-    );
-  },
-);
+await t.test("a flipped bit changes its page's checksum at the next digest entry", async (t) => {
+  const whole: EntryPayload = { kind: "digest", first: 0, count: 1_000 };
+  const [one, other] = [listen(KV, 1, () => undefined), listen(KV, 1, () => undefined)];
+  const expected = one.rig.enter(whole);
+  t.same(
+    expected.pages.map(({ i, page }) => [i, page]),
+    Array.from({ length: 64 }, (_, page) => [2, page]),
+  );
+  t.same(one.rig.enter({ kind: "digest", first: 60, count: 2 }).pages, [
+    { ...expected.pages[60], i: 3 },
+    { ...expected.pages[61], i: 3 },
+  ]);
+  other.machine.flip(9 * 65_536 + 5, 3);
+  const found = other.rig.enter(whole);
+  t.same(found.chains, expected.chains, "no output shows it yet");
+  t.same(
+    found.pages
+      .filter(({ page, sum }) => sum !== expected.pages[page]?.sum)
+      .map(({ page }) => page),
+    [9],
+  );
+});
 
 await t.test("random bytes after a new seed come from it alone", async (t) => {
   const random: TinyGuest = {

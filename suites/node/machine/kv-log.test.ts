@@ -1,7 +1,8 @@
 /**
- * Goal: as long as memory and volume have room, no write is refused, however the log stands: neither new keys nor a transaction that was seen to fit.
- * Method: two checkpoints of a small store, so that the log jumps to the beginning of its area with the next record, and little of it is free until the next
- * checkpoint; then many new keys, one by one and in transactions.
+ * While memory and volume have room, no write is refused, wherever the log stands: neither new keys
+ * nor an accepted transaction. Two checkpoints of a small store make the log wrap with its next
+ * record, which leaves little free until the next checkpoint. Many new keys follow, singly and in
+ * transactions.
  */
 import t from "tap";
 import { command, type Rig, startRig, volumeAfter } from "./rig.ts";
@@ -15,7 +16,7 @@ function churn(rig: Rig, checkpoints: number): void {
 
 // Sizes differ, so that blocks end in different places.
 for (const bytes of [96, 104, 60, 200]) {
-  await t.test(`new keys of ${bytes} bytes after a jump of the log are all taken`, async (t) => {
+  await t.test(`new keys of ${bytes} bytes are all accepted after the log wraps`, async (t) => {
     const rig = startRig();
     rig.open(1);
     churn(rig, 2);
@@ -33,7 +34,7 @@ for (const bytes of [96, 104, 60, 200]) {
   });
 }
 
-await t.test("a transaction of 1.3 MB right before a jump of the log is carried out", async (t) => {
+await t.test("a transaction of 1.3 MB is executed just before the log wraps", async (t) => {
   const rig = startRig({ memoryPages: 512, volumeBlocks: 16_384 });
   rig.open(1);
   churn(rig, 2);
@@ -42,16 +43,16 @@ await t.test("a transaction of 1.3 MB right before a jump of the log is carried 
     command("SET", `k${`${n}`.padStart(5, "0")}`, "v".repeat(100)),
   );
   const found = rig.ask(1, `MULTI\r\n${sets.join("")}EXEC\r\n`);
-  t.equal(rig.last().trap, null, "the guest lives");
+  t.equal(rig.last().trap, null, "the guest survives");
   t.ok(found.endsWith(`*${count}\r\n${"+OK\r\n".repeat(count)}`), "each command is answered");
   t.equal(rig.ask(1, command("SET", "f", "1")), "+OK\r\n", "and so is the next one");
 });
 
-await t.test("after a transaction that makes 12,000 keys writes are taken", async (t) => {
+await t.test("writes are accepted after a transaction that creates 12,000 keys", async (t) => {
   const rig = startRig();
   rig.open(1);
   churn(rig, 2);
-  t.equal(rig.ask(1, command("SET", "j", "1")), "+OK\r\n", "with this one the log jumps");
+  t.equal(rig.ask(1, command("SET", "j", "1")), "+OK\r\n", "this one wraps the log");
   const sets = Array.from({ length: 6 }, (_, part) => {
     const pairs = Array.from({ length: 2000 }, (_, n) => [
       `k${`${part * 2000 + n}`.padStart(5, "0")}`,
@@ -60,10 +61,10 @@ await t.test("after a transaction that makes 12,000 keys writes are taken", asyn
     return command("MSET", ...pairs.flat());
   });
   const found = rig.ask(1, `MULTI\r\n${sets.join("")}EXEC\r\n`);
-  t.ok(found.endsWith(`*6\r\n${"+OK\r\n".repeat(6)}`), "it is carried out");
-  t.equal(rig.ask(1, command("SET", "f", "1")), "+OK\r\n", "the next write is taken");
+  t.ok(found.endsWith(`*6\r\n${"+OK\r\n".repeat(6)}`), "it is executed");
+  t.equal(rig.ask(1, command("SET", "f", "1")), "+OK\r\n", "the next write is accepted");
 
   const next = startRig({ seed: 2 }, volumeAfter([], rig.writes));
   next.open(1);
-  t.equal(next.ask(1, command("SET", "f", "2")), "+OK\r\n", "so it is after a boot");
+  t.equal(next.ask(1, command("SET", "f", "2")), "+OK\r\n", "also after a boot");
 });

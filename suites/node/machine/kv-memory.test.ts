@@ -1,6 +1,6 @@
 /**
- * Goal: a guest in a memory that cannot grow lives on: full is an answer and not an end, and space that was given back is used again.
- * Method: fill it, churn it, on a small volume too, and boot it again from what it wrote.
+ * A guest with fixed memory replies OOM when it is full, keeps running, and reuses freed space. The
+ * tests fill it, churn it, also on a small volume, and reboot it.
  */
 import t from "tap";
 import { chanceFrom } from "./lives.ts";
@@ -38,11 +38,11 @@ await t.test("a full memory answers OOM, and nothing that was acknowledged is lo
     return from.ask(1, command("GET", "k0")) === bulk(value(7));
   };
   t.ok(allThere(rig), "every value is as it was acknowledged");
-  t.equal(rig.last().trap, null, "the guest lives");
+  t.equal(rig.last().trap, null, "the guest survives");
 
   const next = startRig({ ...LARGE, seed: 2 }, volumeAfter([], rig.writes));
   next.open(1);
-  t.ok(allThere(next), "so it is after a boot");
+  t.ok(allThere(next), "also after a boot");
   t.equal(next.ask(1, command("SET", "more", value(0))), OOM, "and memory is as full as before");
 });
 
@@ -91,7 +91,7 @@ await t.test(
     const lost = [...last].filter(
       ([key, value]) => next.ask(1, command("GET", key)) !== bulk(value),
     );
-    t.same(lost, [], "so it is after a boot");
+    t.same(lost, [], "also after a boot");
   },
 );
 
@@ -106,12 +106,12 @@ await t.test("lists grow and shrink in a full memory without a trap", async (t) 
     t.ok(length > 500, `round ${round}: ${length} elements`);
     t.equal(rig.ask(1, command("DEL", "list")), ":1\r\n", "the list is deleted");
   }
-  t.equal(rig.last().trap, null, "the guest lives");
+  t.equal(rig.last().trap, null, "the guest survives");
 });
 
 type Model = Map<string, string | string[]>;
 
-/** What a model answers; it changes only when the guest did not refuse. */
+/** The model's reply. The model changes only if the guest accepted the command. */
 function answer(model: Model, words: readonly string[], found: string): string {
   const [name, key = "", ...rest] = words;
   if (found === OOM) return OOM;
@@ -138,7 +138,7 @@ function answer(model: Model, words: readonly string[], found: string): string {
   return array(taken);
 }
 
-await t.test("random work in a memory that is nearly full is answered as by a model", async (t) => {
+await t.test("random commands in nearly full memory match a model", async (t) => {
   const wrong: string[] = [];
   let refused = 0;
   for (const seed of [1, 2, 3]) {
@@ -225,7 +225,7 @@ await t.test("a small volume answers OOM, and the log never fills", async (t) =>
   t.equal(next.ask(1, command("SET", "more", value(0))), "+OK\r\n", "its space can be used again");
 });
 
-await t.test("one entry of more changes than the log holds is carried out", async (t) => {
+await t.test("an entry with more changes than the log holds is executed", async (t) => {
   const rig = startRig({ memoryPages: 64, volumeBlocks: 64 });
   rig.open(1);
   const text = Array.from({ length: 400 }, (_, n) =>
@@ -235,7 +235,7 @@ await t.test("one entry of more changes than the log holds is carried out", asyn
   t.ok(rig.last().flushes > 5, "with checkpoints in the middle");
 });
 
-await t.test("a transaction that cannot be logged whole is none", async (t) => {
+await t.test("a transaction too large for the log is aborted", async (t) => {
   const rig = startRig({ memoryPages: 64, volumeBlocks: 64 });
   rig.open(1);
   const sets = Array.from({ length: 12 }, (_, n) => command("SET", `k${n}`, "v".repeat(4000)));
@@ -247,12 +247,16 @@ await t.test("a transaction that cannot be logged whole is none", async (t) => {
   let reply = other.ask(1, "MULTI\r\n");
   const piece = command("SET", "k", "v".repeat(30_000)).repeat(2);
   for (let n = 0; n < 6 && !reply.includes("-OOM"); n += 1) reply += other.ask(1, piece);
-  t.match(reply, /-OOM too many unfinished commands\r\n$/, "a sixteenth of memory is for such");
-  t.match(other.ask(1, "EXEC\r\n"), /^-EXECABORT /, "and the transaction is none");
+  t.match(
+    reply,
+    /-OOM too many unfinished commands\r\n$/,
+    "transactions get a sixteenth of memory",
+  );
+  t.match(other.ask(1, "EXEC\r\n"), /^-EXECABORT /, "and the transaction is aborted");
   t.equal(other.ask(1, piece), "+OK\r\n+OK\r\n", "its memory is free again");
 });
 
-await t.test("a memory that is smaller than before says so at boot", async (t) => {
+await t.test("a boot with less memory than the data needs reports that", async (t) => {
   const large = { memoryPages: 128, volumeBlocks: 16_384 };
   const rig = startRig(large);
   rig.open(1);

@@ -1,6 +1,6 @@
 /**
- * Goal: a key with a time to live is there until exactly then and never again, over reboots and power failures too.
- * Method: virtual time moved by hand, with the ticks that the guest asks for; boots from what it wrote.
+ * A key with a TTL exists until exactly its expiry and never again, also across reboots and power
+ * failures. The tests advance virtual time, and deliver the ticks that the guest requests.
  */
 import t from "tap";
 import { survivors } from "./lives.ts";
@@ -18,7 +18,7 @@ function start(options: Parameters<typeof startRig>[0] = {}, before: Rig | null 
 const ask = (rig: Rig, line: string): string => rig.ask(1, `${line}\r\n`);
 const number = (reply: string): number => Number(/^:(-?\d+)\r\n$/.exec(reply)?.[1]);
 
-await t.test("a key lives to the microsecond, and no command sees it afterwards", async (t) => {
+await t.test("a key expires on the microsecond, and no command sees it afterwards", async (t) => {
   const gone: readonly (readonly [string, string])[] = [
     ["GET k", "$-1\r\n"],
     ["EXISTS k", ":0\r\n"],
@@ -51,18 +51,18 @@ await t.test("a key lives to the microsecond, and no command sees it afterwards"
   ask(list, "PEXPIRE l 100");
   list.wait(100 * MS);
   t.equal(ask(list, "LRANGE l 0 -1"), "*0\r\n");
-  t.equal(ask(list, "RPUSH l c"), ":1\r\n", "a new list is a new one");
-  t.equal(ask(list, "TTL l"), ":-1\r\n", "that lives on");
+  t.equal(ask(list, "RPUSH l c"), ":1\r\n", "the key starts a new list");
+  t.equal(ask(list, "TTL l"), ":-1\r\n", "which does not expire");
 });
 
-await t.test("the guest asks for a tick to remove what nobody asks for", async (t) => {
+await t.test("the guest sets a timer to remove expired keys that are never read", async (t) => {
   const rig = start();
   t.equal(rig.last().timerAt, null, "no key expires");
   ask(rig, "SET k v PX 500");
   t.ok((rig.last().timerAt ?? 0) > 0, "a timer is set");
   const before = rig.writes.length;
   rig.live(700 * MS);
-  t.ok(rig.writes.length > before, "its end is logged");
+  t.ok(rig.writes.length > before, "its expiry is logged");
   t.equal(rig.last().timerAt, null, "nothing is left to wait for");
   t.match(ask(rig, "INFO"), /expired_keys:1\r\n/);
   const next = start({ seed: 2 }, rig);
@@ -70,10 +70,10 @@ await t.test("the guest asks for a tick to remove what nobody asks for", async (
 
   ask(rig, "SET k v PX 500");
   ask(rig, "PERSIST k");
-  t.equal(rig.last().timerAt, null, "a key that lives on needs none");
+  t.equal(rig.last().timerAt, null, "a key without a TTL needs none");
 });
 
-await t.test("what remains of a time to live goes on over a boot, the outage aside", async (t) => {
+await t.test("the remaining TTL survives a boot, not counting the outage", async (t) => {
   const rig = start();
   ask(rig, "SET k v EX 100");
   ask(rig, "RPUSH l a");
@@ -87,7 +87,7 @@ await t.test("what remains of a time to live goes on over a boot, the outage asi
     t.ok(left >= remains - 1 && left <= remains + 1000, `${left} ms remain after the boot`);
   }
   next.live(61 * SECOND);
-  t.equal(ask(next, "EXISTS k l"), ":0\r\n", "then they end");
+  t.equal(ask(next, "EXISTS k l"), ":0\r\n", "then they expire");
   const third = start({ seed: 3 }, { ...next, writes: [...rig.writes, ...next.writes] });
   t.equal(ask(third, "EXISTS k l"), ":0\r\n", "for good");
 });
@@ -107,7 +107,7 @@ await t.test("a key that was seen expired stays so after any power failure", asy
   }
 });
 
-await t.test("a time to live that is not acknowledged does not outlive itself", async (t) => {
+await t.test("a power failure never extends an unacknowledged TTL", async (t) => {
   const rig = start();
   ask(rig, "SET old v");
   // Nothing is logged in this hour, since nothing expires.
@@ -128,36 +128,33 @@ await t.test("a time to live that is not acknowledged does not outlive itself", 
   }
 });
 
-await t.test(
-  "what changes a value keeps its time to live, what replaces it does not",
-  async (t) => {
-    const rig = start();
-    const keeping = [
-      "INCR k",
-      "APPEND k 1",
-      "DECRBY k 2",
-      "SET k 1 KEEPTTL",
-      "SET k 2 XX KEEPTTL GET",
-    ];
-    for (const line of keeping) {
-      ask(rig, "SET k 5 EX 100");
-      ask(rig, line);
-      t.equal(ask(rig, "TTL k"), ":100\r\n", line);
-    }
-    for (const line of ["SET k 1", "MSET k 1", "PERSIST k"]) {
-      ask(rig, "SET k 5 EX 100");
-      ask(rig, line);
-      t.equal(ask(rig, "TTL k"), ":-1\r\n", line);
-    }
-    const next = start({ seed: 2 }, rig);
-    t.equal(ask(next, "TTL k"), ":-1\r\n", "after a boot too");
-  },
-);
+await t.test("changing a value keeps its TTL, and replacing it does not", async (t) => {
+  const rig = start();
+  const keeping = [
+    "INCR k",
+    "APPEND k 1",
+    "DECRBY k 2",
+    "SET k 1 KEEPTTL",
+    "SET k 2 XX KEEPTTL GET",
+  ];
+  for (const line of keeping) {
+    ask(rig, "SET k 5 EX 100");
+    ask(rig, line);
+    t.equal(ask(rig, "TTL k"), ":100\r\n", line);
+  }
+  for (const line of ["SET k 1", "MSET k 1", "PERSIST k"]) {
+    ask(rig, "SET k 5 EX 100");
+    ask(rig, line);
+    t.equal(ask(rig, "TTL k"), ":-1\r\n", line);
+  }
+  const next = start({ seed: 2 }, rig);
+  t.equal(ask(next, "TTL k"), ":-1\r\n", "after a boot too");
+});
 
-await t.test("points in time are those of the wall clock when the command comes", async (t) => {
+await t.test("absolute expiry times use the wall clock at the time of the command", async (t) => {
   const unix = 1_800_000_000;
   const rig = start();
-  t.equal(ask(rig, "TIME"), "*2\r\n$1\r\n0\r\n$1\r\n0\r\n", "nobody told it any");
+  t.equal(ask(rig, "TIME"), "*2\r\n$1\r\n0\r\n$1\r\n0\r\n", "no wall clock was set");
   // The next entry has time 50.
   rig.enter({ kind: "wall", offset: unix * SECOND });
   t.equal(ask(rig, "TIME"), `*2\r\n$10\r\n${unix}\r\n$2\r\n50\r\n`);
@@ -175,7 +172,7 @@ await t.test("points in time are those of the wall clock when the command comes"
   }
   for (const line of ["EXPIREAT k 1", "PEXPIREAT k 0", "EXPIREAT k -5"]) {
     ask(rig, "SET k v");
-    t.equal(ask(rig, line), ":1\r\n", `${line}: it is over`);
+    t.equal(ask(rig, line), ":1\r\n", `${line}: it has expired`);
     t.equal(ask(rig, "EXISTS k"), ":0\r\n");
   }
   t.equal(ask(rig, "SET k old"), "+OK\r\n");
@@ -188,21 +185,21 @@ await t.test("points in time are those of the wall clock when the command comes"
   t.match(ask(rig, `EXPIREAT k ${2n ** 63n - 1n}`), /^-ERR invalid expire time in 'expireat'/);
 });
 
-await t.test("a key that was over before its last boot is removed by itself", async (t) => {
+await t.test("a key that expired before the last boot is removed unprompted", async (t) => {
   const rig = start();
   rig.live(10 * SECOND);
   ask(rig, "SET k v PX 50");
   rig.wait(60 * MS);
-  // Its record says what time it is, and the power fails before anybody looks for what has expired.
+  // Its record carries the time, and the power fails before the expiry scan.
   ask(rig, "SET other v PX 5000");
   const next = start({ seed: 2 }, rig);
-  t.same(next.writes, [], "nobody asks for anything");
+  t.same(next.writes, [], "no command is sent");
   next.live(7 * SECOND);
-  t.ok(next.writes.length > 0, "and yet its end is logged");
+  t.ok(next.writes.length > 0, "but its expiry is logged");
   t.match(ask(next, "INFO"), /expired_keys:2\r\n/);
 });
 
-await t.test("thousands of keys that end at once are removed in bounded entries", async (t) => {
+await t.test("thousands of keys that expire at once are removed in bounded steps", async (t) => {
   const rig = start({ volumeBlocks: 16_384 });
   const count = 6000;
   const sets = Array.from({ length: count }, (_, n) => command("SET", `k${n}`, "v", "PX", "1000"));

@@ -1,6 +1,6 @@
 /**
- * Goal: the key-value guest answers as Redis does, however a client's bytes arrive.
- * Method: a table of commands and replies; one stream cut at every offset; random commands beside a model, across reboots.
+ * The kv guest replies as Redis does, however a client's bytes are split. The tests use a table of
+ * commands, one stream cut at every offset, and random commands against a model across reboots.
  */
 import fc from "fast-check";
 import t from "tap";
@@ -96,14 +96,14 @@ const REPLIES: readonly (readonly [readonly string[], string])[] = [
   [["foobarbaz"], "-ERR unknown command 'foobarbaz', with args beginning with: \r\n"],
 ];
 
-await t.test("each command is answered in the words of Redis", async (t) => {
+await t.test("each command gets Redis's exact reply", async (t) => {
   const rig = startWithClient();
   for (const [words, reply] of REPLIES) {
     t.equal(rig.ask(1, command(...words)), reply, JSON.stringify(words.join(" ")));
   }
 });
 
-await t.test("a line of words is a command too, and an empty line is none", async (t) => {
+await t.test("inline commands work, and an empty line is ignored", async (t) => {
   const rig = startWithClient();
   t.equal(rig.ask(1, "SET  k\tv \r\n"), "+OK\r\n");
   t.equal(rig.ask(1, "\r\n\n*0\r\n*-1\r\nget k\n"), "$1\r\nv\r\n");
@@ -123,7 +123,7 @@ const PIPELINE = [
 const BYTES = PIPELINE.split("");
 const ANSWER = startWithClient().ask(1, PIPELINE);
 
-await t.test("a pipeline is answered alike wherever it is cut", async (t) => {
+await t.test("a pipeline gets the same replies wherever it is cut", async (t) => {
   t.equal(ANSWER.length > 100, true, "the pipeline is answered");
   const rig = startWithClient();
   for (let cut = 1; cut < PIPELINE.length; cut += 1) {
@@ -154,28 +154,25 @@ await t.test("unfinished commands of many sessions do not mix", async (t) => {
   );
 });
 
-await t.test(
-  "a session beyond the guest's table is turned away, and room comes back",
-  async (t) => {
-    const rig = startRig();
-    let session = 0;
-    do {
-      session += 1;
-      rig.open(session);
-    } while (rig.last().outputs.every(({ what }) => what !== "reset") && session < 2000);
-    t.ok(session > 128, "at least 128 sessions are taken");
-    t.equal(rig.ask(session - 1, "PING\r\n"), "+PONG\r\n", "the others live");
-    rig.enter({ kind: "session", session: 1, what: "fin" });
-    t.match(rig.last().outputs, [{ session: 1, what: "fin" }], "a client that closes is closed");
-    rig.enter({ kind: "session", session: 2, what: "reset" });
-    for (const next of [5001, 5002]) {
-      rig.open(next);
-      t.equal(rig.ask(next, "PING\r\n"), "+PONG\r\n", "a place is free again");
-    }
-  },
-);
+await t.test("a session beyond the guest's limit is refused until a slot frees up", async (t) => {
+  const rig = startRig();
+  let session = 0;
+  do {
+    session += 1;
+    rig.open(session);
+  } while (rig.last().outputs.every(({ what }) => what !== "reset") && session < 2000);
+  t.ok(session > 128, "at least 128 sessions are accepted");
+  t.equal(rig.ask(session - 1, "PING\r\n"), "+PONG\r\n", "the others stay open");
+  rig.enter({ kind: "session", session: 1, what: "fin" });
+  t.match(rig.last().outputs, [{ session: 1, what: "fin" }], "a client that closes is closed");
+  rig.enter({ kind: "session", session: 2, what: "reset" });
+  for (const next of [5001, 5002]) {
+    rig.open(next);
+    t.equal(rig.ask(next, "PING\r\n"), "+PONG\r\n", "a slot is free again");
+  }
+});
 
-await t.test("what breaks the protocol is named, and its session closed after it", async (t) => {
+await t.test("a protocol error is reported, and its session is then closed", async (t) => {
   const breaks: readonly (readonly [string, RegExp])[] = [
     ["*x\r\n", /^-ERR Protocol error: invalid multibulk length\r\n$/],
     ["*2000000\r\n", /^-ERR Protocol error: invalid multibulk length\r\n$/],
@@ -193,15 +190,15 @@ await t.test("what breaks the protocol is named, and its session closed after it
       for (let at = 0; at < text.length; at += size) found += rig.ask(1, text.slice(at, at + size));
       t.match(found.slice("+PONG\r\n".length), reply, JSON.stringify(text.slice(0, 20)));
       t.equal(rig.outputs.at(-1)?.what, "fin", "its session is closed");
-      t.equal(rig.ask(1, "PING\r\n"), "", "and hears nothing more");
+      t.equal(rig.ask(1, "PING\r\n"), "", "and gets nothing more");
       rig.enter({ kind: "session", session: 1, what: "fin" });
       rig.open(2);
-      t.equal(rig.ask(2, "PING\r\n"), "+PONG\r\n", "other sessions live");
+      t.equal(rig.ask(2, "PING\r\n"), "+PONG\r\n", "other sessions stay open");
     }
   }
 });
 
-await t.test("a command that is too long is answered, and its session goes on", async (t) => {
+await t.test("a command that is too long gets an error, and its session continues", async (t) => {
   const long = (bytes: number): string => "x".repeat(bytes);
   const many = Array.from({ length: 9000 }, () => "e");
   const cases: readonly (readonly [string, RegExp])[] = [
@@ -228,7 +225,7 @@ await t.test("a command that is too long is answered, and its session goes on", 
   const rig = startWithClient();
   const [big] = cases[1] ?? [""];
   const text = `MULTI\r\nSET a 1\r\n${big}EXEC\r\nEXISTS a\r\n`;
-  t.match(rig.ask(1, text), /-EXECABORT [^\n]*\r\n:0\r\n$/, "its transaction is none");
+  t.match(rig.ask(1, text), /-EXECABORT [^\n]*\r\n:0\r\n$/, "its transaction is aborted");
 });
 
 await t.test("keys to 512 bytes and values to 32 KiB are kept, longer ones refused", async (t) => {
@@ -306,26 +303,23 @@ function expected(model: Model, [name, first, ...rest]: readonly string[]): stri
   return `:${next}\r\n`;
 }
 
-await t.test(
-  "random commands are answered as a model answers them, also after a boot",
-  async (t) => {
-    const batches = fc.array(fc.array(words, { minLength: 1, maxLength: 20 }), { maxLength: 20 });
-    const property = fc.property(batches, (plan) => {
-      const model: Model = new Map();
-      let rig = startWithClient();
-      let volume = volumeAfter([], []);
-      plan.forEach((batch, turn) => {
-        const answer = batch.map((it) => expected(model, it)).join("");
-        if (rig.ask(1, batch.map((it) => command(...it)).join("")) !== answer) {
-          throw new Error(`batch ${turn} is answered otherwise`);
-        }
-        if (turn % 5 !== 4) return;
-        volume = volumeAfter(volume, rig.writes);
-        rig = startRig({ seed: turn }, volume);
-        rig.open(1);
-      });
+await t.test("random commands match a model, also after a boot", async (t) => {
+  const batches = fc.array(fc.array(words, { minLength: 1, maxLength: 20 }), { maxLength: 20 });
+  const property = fc.property(batches, (plan) => {
+    const model: Model = new Map();
+    let rig = startWithClient();
+    let volume = volumeAfter([], []);
+    plan.forEach((batch, turn) => {
+      const answer = batch.map((it) => expected(model, it)).join("");
+      if (rig.ask(1, batch.map((it) => command(...it)).join("")) !== answer) {
+        throw new Error(`batch ${turn} is answered otherwise`);
+      }
+      if (turn % 5 !== 4) return;
+      volume = volumeAfter(volume, rig.writes);
+      rig = startRig({ seed: turn }, volume);
+      rig.open(1);
     });
-    fc.assert(property, { numRuns: 150 });
-    t.pass("150 plans");
-  },
-);
+  });
+  fc.assert(property, { numRuns: 150 });
+  t.pass("150 plans");
+});

@@ -1,4 +1,7 @@
-/** Lives of a key-value machine: random commands beside a model, and what a power failure leaves of the volume. */
+/**
+ * Runs a kv machine through random commands against a model, and computes what a power failure
+ * leaves of its volume.
+ */
 import type { BootBlock, GuestWrite } from "../../../node/core/machine/entry.ts";
 import { BLOCK_SIZE, SECTOR_SIZE } from "../../../node/core/units.ts";
 import { command, type Rig } from "./rig.ts";
@@ -7,7 +10,7 @@ export type Chance = (below: number) => number;
 
 interface Held {
   readonly value: string | readonly string[];
-  /** It has a time to live; all are too long to end here. */
+  /** It has a TTL. All TTLs are too long to expire here. */
   readonly isMortal: boolean;
 }
 export type Store = ReadonlyMap<string, Held>;
@@ -32,12 +35,15 @@ export function chanceFrom(seed: number): Chance {
 }
 
 export interface Played {
-  /** The model, as `shown`, after each command; before the first one at index 0. Those of a transaction are one. */
+  /**
+   * The model, as `shown` renders it, after each command or transaction. Index 0 is the initial
+   * state.
+   */
   readonly states: readonly string[];
   readonly stores: readonly Store[];
-  /** For each entry: barrier of its replies, and commands up to its end. */
+  /** For each entry: the flush that its replies wait for, and the number of commands so far. */
   readonly replies: readonly { readonly barrier: number; readonly commands: number }[];
-  /** Error replies; a life has none. */
+  /** Error replies, of which there must be none. */
   readonly errors: readonly string[];
 }
 
@@ -167,7 +173,7 @@ function after(store: Store, [name, key = "", ...rest]: readonly string[]): Stor
   return next;
 }
 
-/** All that a client can see, as one text. */
+/** Everything that a client can read, as one string. */
 export function seen(rig: Rig): string {
   const all = [...TEXTS, ...COUNTERS, ...LISTS];
   const text = rig.ask(
@@ -184,7 +190,7 @@ export function seen(rig: Rig): string {
   return values + ttls.replace(/^:\d{6,}/gm, ":long");
 }
 
-/** The same of a model. */
+/** The same for a model. */
 export function shown(store: Store): string {
   const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
   const texts = [...TEXTS, ...COUNTERS].map((key) => {
@@ -204,7 +210,7 @@ export function shown(store: Store): string {
 }
 
 export interface Cut {
-  /** Epochs through this one are whole. */
+  /** The epochs up to this one are fully on disk. */
   readonly through: number;
   /** Writes after this number never began; undefined: all of the next epoch may have. */
   readonly last?: number;

@@ -1,6 +1,6 @@
 /**
- * Goal: a machine gives its guest nothing but entries, and whatever the guest does comes back as a result.
- * Method: guests of a few bytes that misbehave or echo; the key-value guest for what needs a disk.
+ * A guest sees only log entries, and everything that it does comes back as a result. The tests use
+ * tiny guests that echo or misbehave, and the kv guest where a disk is needed.
  */
 import t from "tap";
 import type { EntryPayload, MachineSpec } from "../../../node/core/machine/entry.ts";
@@ -37,7 +37,7 @@ const session = (what: "open" | "fin" | "reset"): EntryPayload => ({
   what,
 });
 
-await t.test("what cannot be a guest is refused before any of it runs", async (t) => {
+await t.test("an invalid guest is refused before any of it runs", async (t) => {
   const refusals = [
     { code: "GUEST_NOT_WASM", wasm: Uint8Array.of(1, 2, 3) },
     {
@@ -89,10 +89,10 @@ await t.test("a guest that traps leaves a result, and its machine is dead", asyn
     const result = rig.enter(segment(1, "x"), session("fin"));
     t.equal(result.trap?.at, 3, `${name} traps in its entry`);
     t.equal(result.exec, 2, "the entry before is the last one executed");
-    t.same(result.outputs, [], "nothing leaves the entry that trapped");
-    t.same(result.receives, [], "its input was not taken");
+    t.same(result.outputs, [], "the entry that trapped has no output");
+    t.same(result.receives, [], "its input is not acknowledged");
     t.same(rig.enter(session("reset")), { ...result }, "nothing is executed any more");
-    t.not(rig.machine.digest(), digest, "the trap is part of the evidence");
+    t.not(rig.machine.digest(), digest, "the trap is part of the digest");
   }
 });
 
@@ -140,7 +140,11 @@ await t.test("bytes received before are trimmed, bytes beyond a gap are ignored"
   for (const [position, text, fresh] of turns) {
     t.equal(rig.sent(rig.enter(segment(position, text)), 7), fresh, `${text} at ${position}`);
   }
-  t.same(rig.enter(session("fin")).receives, [{ session: 7, position: 8 }], "fin takes one");
+  t.same(
+    rig.enter(session("fin")).receives,
+    [{ session: 7, position: 8 }],
+    "fin occupies one position",
+  );
   t.same(rig.enter(session("fin")).receives, [], "a second fin changes nothing");
   t.equal(rig.sent(rig.enter(segment(8, "late")), 7), "", "nothing comes after fin");
 });
@@ -153,21 +157,24 @@ await t.test("a session that is unknown or reset receives nothing", async (t) =>
   t.same(rig.enter(segment(1, "x")).outputs, []);
 });
 
-await t.test("what the client's side took is forgotten, what is kept is evidence", async (t) => {
-  const through = (position: number): EntryPayload => ({
-    kind: "sent-through",
-    session: 7,
-    position,
-  });
-  const [whole, half] = [start(ECHO), start(ECHO)];
-  for (const rig of [whole, half]) rig.enter(session("open"), segment(1, "hello"));
-  t.equal(whole.machine.digest(), half.machine.digest());
-  whole.enter(through(3));
-  half.enter(through(4));
-  t.not(whole.machine.digest(), half.machine.digest(), "the machine keeps what was not taken");
-});
+await t.test(
+  "output that the client has read is freed, and the rest is in the digest",
+  async (t) => {
+    const through = (position: number): EntryPayload => ({
+      kind: "sent-through",
+      session: 7,
+      position,
+    });
+    const [whole, half] = [start(ECHO), start(ECHO)];
+    for (const rig of [whole, half]) rig.enter(session("open"), segment(1, "hello"));
+    t.equal(whole.machine.digest(), half.machine.digest());
+    whole.enter(through(3));
+    half.enter(through(4));
+    t.not(whole.machine.digest(), half.machine.digest(), "the machine keeps unread output");
+  },
+);
 
-await t.test("a session is over when both sides closed and all was taken", async (t) => {
+await t.test("a session ends when both sides have closed and all output is read", async (t) => {
   const rig = start({ imports: [CLOSE], bodies: { session_fin: [0x20, 0, ...FIRST_IMPORT] } });
   rig.open(7);
   const closed = rig.enter(session("fin"));
@@ -176,7 +183,7 @@ await t.test("a session is over when both sides closed and all was taken", async
   t.match(rig.enter(session("open")).outputs, [{ what: "accept" }], "its number is free again");
 });
 
-await t.test("a timer wants one tick, and a tick before it is ignored", async (t) => {
+await t.test("a timer fires once, and an early tick is ignored", async (t) => {
   const rig = start({
     imports: [{ module: "faultline", name: "set_timer", signature: "(i64)" }, CLOSE],
     bodies: {
@@ -187,7 +194,7 @@ await t.test("a timer wants one tick, and a tick before it is ignored", async (t
   t.equal(rig.last().timerAt, 25);
   rig.open(7);
   t.equal(rig.enter({ kind: "tick" }).outputs.length, 1, "due: entry 3 is at 30");
-  t.equal(rig.last().timerAt, null, "a tick takes the timer away");
+  t.equal(rig.last().timerAt, null, "a tick clears the timer");
   t.same(rig.enter({ kind: "tick" }).outputs, []);
 
   const early = start({
@@ -197,29 +204,32 @@ await t.test("a timer wants one tick, and a tick before it is ignored", async (t
   t.equal(early.enter({ kind: "tick" }).timerAt, 25, "not due: entry 2 is at 20");
 });
 
-await t.test("wall time goes on by 500 ppm of a right pace, whatever it is told", async (t) => {
-  const clock = createWallClock(null);
-  t.equal(clock.read(5), 0, "nobody told it any");
-  clock.tell(1e15, 10);
-  t.equal(clock.read(10), 1e15 + 10, "the first word counts at once");
-  const chance = chanceFrom(1);
-  let [at, wall] = [10, 1e15 + 10];
-  const paces: number[] = [];
-  for (let turn = 0; turn < 20_000; turn += 1) {
-    if (chance(10) === 0) clock.tell(1e15 + chance(4e6) - 2e6, at);
-    const span = chance(chance(4) === 0 ? 1e6 : 100);
-    at += span;
-    const next = clock.read(at);
-    // A whole microsecond may be due at either end of the span.
-    const wrong = Math.max(0, Math.abs(next - wall - span) - 1);
-    if (next < wall || wrong > span / 2_000) paces.push(next - wall, span);
-    wall = next;
-  }
-  t.same(paces, [], "it never steps, back or forward");
-  const late = createWallClock([1e15, 1e15 - 1e6, 0]);
-  const corrected = [1e9, 2e9, 3e9].map((time) => late.read(time) - time - 1e15);
-  t.same(corrected, [-5e5, -1e6, -1e6], "a second takes 2,000 s, then it is right");
-});
+await t.test(
+  "the guest's wall clock slews by at most 500 ppm, whatever it is set to",
+  async (t) => {
+    const clock = createWallClock(null);
+    t.equal(clock.read(5), 0, "no wall clock was set");
+    clock.tell(1e15, 10);
+    t.equal(clock.read(10), 1e15 + 10, "the first setting applies at once");
+    const chance = chanceFrom(1);
+    let [at, wall] = [10, 1e15 + 10];
+    const paces: number[] = [];
+    for (let turn = 0; turn < 20_000; turn += 1) {
+      if (chance(10) === 0) clock.tell(1e15 + chance(4e6) - 2e6, at);
+      const span = chance(chance(4) === 0 ? 1e6 : 100);
+      at += span;
+      const next = clock.read(at);
+      // A whole microsecond may be due at either end of the span.
+      const wrong = Math.max(0, Math.abs(next - wall - span) - 1);
+      if (next < wall || wrong > span / 2_000) paces.push(next - wall, span);
+      wall = next;
+    }
+    t.same(paces, [], "it never steps, back or forward");
+    const late = createWallClock([1e15, 1e15 - 1e6, 0]);
+    const corrected = [1e9, 2e9, 3e9].map((time) => late.read(time) - time - 1e15);
+    t.same(corrected, [-5e5, -1e6, -1e6], "correcting one second takes 2,000 s");
+  },
+);
 
 await t.test("an output's barrier is the flush that makes its writes durable", async (t) => {
   const rig = startRig();
@@ -263,8 +273,9 @@ await t.test("equal entries give equal results and equal digests", async (t) => 
   t.not(run(2).digest, first.digest, "another seed gives other random bytes");
 });
 
-await t.test("a session that the guest closed first is over with the client's end", async (t) => {
-  // As after QUIT: the guest closes, the client takes all of it, and closes then. Nothing is reported taken any more.
+await t.test("a session that the guest closed first ends with the client's close", async (t) => {
+  // As after QUIT: the guest closes, and the client reads everything and closes too. No further
+  // receipt follows.
   const outbox = createOutbox();
   const nic = createNic(outbox, { sessions: [], dropped: [] });
   const stamp = { cause: 1, barrier: 0 };

@@ -1,4 +1,4 @@
-/** Drives a machine as a host would, without one: gives it entries, keeps its volume, and cuts its power. */
+/** Drives a machine without a host: feeds it entries, keeps its volume, and cuts its power. */
 import { readFileSync } from "node:fs";
 import { invariant } from "../../../node/core/invariant.ts";
 import type {
@@ -55,7 +55,7 @@ export interface Rig {
   sent(result: MachineResult, session: SessionId): string;
 }
 
-/** Boots a machine; a result with a trap is the test's business. */
+/** Boots a machine. The test must check the result for a trap. */
 export function startRig(
   options: Partial<RigOptions> = {},
   blocks: readonly BootBlock[] = [],

@@ -1,4 +1,7 @@
-/** Assembles guests of a few bytes, for what a real guest never does. Each part is the binary format of WebAssembly, written out. */
+/**
+ * Assembles tiny guests that do what a real one never would, directly in WebAssembly's binary
+ * format.
+ */
 
 /** Signatures that a guest can import or export, by their place in the type section. */
 const SIGNATURES = {

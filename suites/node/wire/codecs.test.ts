@@ -1,7 +1,7 @@
 /**
- * Goal: what a codec writes it reads back, and nothing else is read as a frame, whatever bytes arrive.
- * Method: fast-check generates frames of every channel; they come back equal, are refused by every other channel, and with bits
- * turned, bytes cut or added they are refused. Frames with a right checksum around wrong content are listed.
+ * Each codec reads back what it writes, and accepts no other bytes. fast-check generates frames for
+ * every channel. They must round-trip, and be refused by other channels and after bits are flipped
+ * or bytes cut or added. Frames with a valid checksum but invalid contents are listed by hand.
  */
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
@@ -48,7 +48,7 @@ import {
 
 const RUNS = 10_000;
 
-/** A channel with its types sealed in: a sample is a frame, its bytes, and how the channel reads bytes. */
+/** A channel with its types erased: each sample is a frame, its bytes and the channel's parser. */
 interface Channel {
   readonly name: string;
   readonly samples: fc.Arbitrary<{ readonly frame: unknown; readonly bytes: Uint8Array }>;
@@ -153,7 +153,7 @@ await t.test("no channel throws at bytes that were never a frame", async (t) => 
   t.equal(looked, RUNS / 5);
 });
 
-/** A frame whose envelope is right, whatever is in it. */
+/** A frame with a valid envelope around any contents. */
 function sealed(type: number, body: Uint8Array): Uint8Array {
   const frame = Buffer.concat([Buffer.from([0, 0, 0, 0, type]), body]);
   frame.writeUInt32LE(crc32(frame.subarray(4)), 0);
@@ -216,7 +216,7 @@ const wrongJson: readonly (readonly [why: string, bytes: Uint8Array])[] = [
   ["data in JSON", json(FRAME_TYPE.toSwitch, { ...RACK, kind: "data" })],
 ];
 
-await t.test("a right checksum around wrong content does not help", async (t) => {
+await t.test("invalid contents are refused despite a valid checksum", async (t) => {
   for (const [why, bytes] of goodJson)
     t.ok(
       channels.some(({ parse }) => parse(bytes).ok),
@@ -229,7 +229,7 @@ await t.test("a right checksum around wrong content does not help", async (t) =>
     );
 });
 
-await t.test("a block that is not the one its host summed is refused", async (t) => {
+await t.test("a block that fails its own checksum is refused", async (t) => {
   const data = new Uint8Array(4_096).fill(7);
   const write = { number: 1, epoch: 1, cause: 1, volume: 0, lba: 9, data };
   const frame = (sum: number): Uint8Array =>
@@ -308,7 +308,8 @@ await t.test("the largest frames of lockstep fit, larger ones are refused", asyn
     kind: "log",
     entries: Array.from({ length: count }, (_, index) => ({ i: index + 1, t: 0, kind: "tick" })),
   });
-  // As many bytes as a frame may hold before its last entry, which takes one payload more than fits; each byte came alone.
+  // The most bytes that a frame may hold before its last entry, which adds one more payload. Each
+  // byte is its own segment.
   const segment = { session: most, position: most, bytes: new Uint8Array(1) };
   const alone = Array.from({ length: 2 * 256 * 1024 }, () => segment);
   const whole = { ...segment, bytes: new Uint8Array(PAYLOAD_BYTES_MAX) };

@@ -1,6 +1,6 @@
 /**
- * Goal: a hello says who speaks or is refused, and a refusal never repeats what it read.
- * Method: hellos as text, listed; the harness's own client is one of the speakers.
+ * A hello identifies its sender or is refused, and a refusal never echoes its input. The cases
+ * include the harness's own client.
  */
 import t from "tap";
 import {
@@ -37,7 +37,7 @@ const wrong: Readonly<Record<string, unknown>> = {
   null: null,
 };
 
-await t.test("what is no hello is refused without being repeated", async (t) => {
+await t.test("an invalid hello is refused without being echoed", async (t) => {
   const texts = Object.entries(wrong).map(([why, value]) => [why, JSON.stringify(value)] as const);
   const long = JSON.stringify({ ...FRAME, filler: "x".repeat(HELLO_BYTES_MAX) });
   for (const [why, text] of [...texts, ["no JSON", `{${SECRET}`], ["too long", long]] as const) {
@@ -47,7 +47,7 @@ await t.test("what is no hello is refused without being repeated", async (t) => 
   }
 });
 
-await t.test("secrets are the same in every digit or not at all", async (t) => {
+await t.test("secrets match only if every digit does", async (t) => {
   t.equal(isSameSecret(SECRET, SECRET), true);
   t.equal(isSameSecret(SECRET, SECRET.replace("f", "e")), false);
   t.equal(isSameSecret(SECRET, ""), false);

@@ -1,6 +1,6 @@
 /**
- * Goal: the checkers and invariants see a real mistake; the whole list is the business of `npm run mutants`.
- * Method: some of the mutations, each in a copy of the built program, which runs random plans until one fails.
+ * The checkers and invariants catch real bugs. A few mutants each run random plans until one fails;
+ * `npm run mutants` runs them all.
  */
 import t from "tap";
 import { LOCKSTEP_MUTATIONS } from "./mutations/lockstep.ts";

@@ -17,7 +17,7 @@ import { hunt, type Sought } from "./plant.ts";
 import { finderOf, type HuntRow, inOrder, isSettled, renderTable, rowOf, rowsOf } from "./table.ts";
 
 const PLANS_MAX = 500;
-/** Between the first seeds of two tries: they share no plan. */
+/** The distance between the first seeds of two tries, so that they share no plan. */
 const TRY_SEEDS = 10_000;
 const ROOT = resolve(import.meta.dirname, "../../../..");
 const TABLE = resolve(ROOT, ".faultline/mutants.md");
@@ -35,7 +35,7 @@ function levelOf(mutation: Mutation): Level {
   return LOCKSTEP_MUTATIONS.includes(mutation) ? 3 : 2;
 }
 
-/** What fails in the program as it is, too, and was not the mistake; null: nothing does. */
+/** The failure, if the unmutated program has it too; otherwise null. */
 async function otherCause(found: readonly Sought[], level: Level): Promise<string | null> {
   for (const { runs, name, seed, isShort, isConfirmed } of found) {
     if (runs === null || isConfirmed === true) continue;

@@ -1,4 +1,7 @@
-/** Real mistakes of this field, each a small edit of the core. A campaign that passes them would prove nothing about the correct code. */
+/**
+ * Realistic bugs, each a small edit of the core. A campaign that missed them would prove nothing
+ * about the correct code.
+ */
 import { DISK_MUTATIONS } from "./mutations/disk.ts";
 import { DR_MUTATIONS } from "./mutations/dr.ts";
 import { HARNESS_MUTATIONS } from "./mutations/harness.ts";

@@ -1,4 +1,6 @@
-/** One plan of a hunt, in the program that this file belongs to: a copy with a mistake in it, or the program as it is. */
+/**
+ * Runs one plan in the program that this file belongs to, which may be a mutant or the original.
+ */
 import { prepareRuns } from "../../../chaos/experiments/batch/scenario-runs.ts";
 import type { Plan } from "../../../chaos/plan/plan.ts";
 import type { Level } from "../../../chaos/plan/system.ts";
@@ -22,7 +24,10 @@ export function planOf({ name, seed, isShort = false }: Turn, level: Level): Pla
   return prepareRuns(asked, place).planFor(seed);
 }
 
-/** What a failed run says; null: it passed, or the rig broke, or the program tripped over an assertion of its own: nobody had to look for the mistake. */
+/**
+ * Why a run failed. Null if it passed, or if the harness or an assertion of the program crashed,
+ * which is no credit to the checkers.
+ */
 export async function failureOf(plan: Plan): Promise<readonly string[] | null> {
   const verdict = await verdictOf(plan);
   const failed = verdict.checks.filter((check) => check.verdict === "fail");

@@ -1,4 +1,4 @@
-/** A copy of the built program with one mistake in it, and how many seeds it takes to find. */
+/** Builds a copy of the program with one mutant in it, and counts the seeds needed to catch it. */
 import { execFile } from "node:child_process";
 import {
   cpSync,
@@ -18,14 +18,13 @@ import * as v from "valibot";
 import { messageOf } from "../../../harness/support/errors.ts";
 import type { Edit, Mutation } from "./mutations/mutation.ts";
 
-/** File by file, what it becomes. */
+/** The mutated source of each file. */
 export type Planted = ReadonlyMap<string, string>;
 
 /**
- * Applies the edits of a mutation, in their order.
- *
- * @param read source of a file of the repository
- * @throws Error when the text to change does not stand in its file exactly once, or the changed file cannot be parsed
+ * Applies a mutation's edits in order.
+ * @param read returns the source of a file in the repository
+ * @throws Error if the text to change does not occur exactly once, or the result does not parse
  */
 export function mutate({ name, edits }: Mutation, read: (file: string) => string): Planted {
   const planted = new Map<string, string>();
@@ -67,7 +66,7 @@ function builtWith(root: string, mutation: Mutation): ReadonlyMap<string, string
   );
 }
 
-/** The bundles hold the correct code, so a planted copy must load these modules instead. */
+/** The bundles hold the correct code, so a mutated copy must load these modules instead. */
 const BUNDLES = {
   "host.js": "../node/main.js",
   "harness/cli.js": "../../chaos/cli/main.js",
@@ -106,9 +105,9 @@ export function copyProgram(root: string): string {
 export interface HuntOptions {
   /** One for each try. */
   readonly firstSeeds: readonly number[];
-  /** Plans in a try, at most. */
+  /** The most plans in one try. */
   readonly runsMax: number;
-  /** Protection of the plans. */
+  /** The protection level of the plans. */
   readonly level: 1 | 2 | 3;
 }
 
@@ -182,11 +181,11 @@ function facadeOf(path: string, code: string, dist: string): string {
 const SOUGHT = v.object({
   /** Plans run until the first failure, that one included; null: none failed. */
   runs: v.nullable(v.number()),
-  /** Of that plan. */
+  /** The name of that plan. */
   name: v.string(),
   seed: v.number(),
   isShort: v.optional(v.boolean()),
-  /** What the checkers said. */
+  /** The checkers' finding. */
   why: v.array(v.string()),
   /** The same plan did not fail with the mutant swapped out. */
   isConfirmed: v.optional(v.boolean()),

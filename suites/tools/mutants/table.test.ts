@@ -1,4 +1,6 @@
-/** Goal: what one hunt has found is kept by the next. Method: the table is written, read and written again. */
+/**
+ * The results table survives from one search to the next: it is written, read and written again.
+ */
 import t from "tap";
 import type { Mutation } from "./mutations/mutation.ts";
 import { inOrder, isSettled, renderTable, rowOf, rowsOf } from "./table.ts";
@@ -27,29 +29,26 @@ await t.test("a table is read back as it was written", (t) => {
   t.end();
 });
 
-await t.test(
-  "a hunt begins with what is found soonest, and leaves out what it cannot add to",
-  (t) => {
-    const by = { runsMax: 40, date: "2026-01-02", commit: "0123abc" };
-    const mistakes = ["unknown", "missed", "late", "soon"].map(mutation);
-    const [, missed, late, soon] = mistakes;
-    if (missed === undefined || late === undefined || soon === undefined) throw new Error("three");
-    const rows = [
-      rowOf(missed, [sought(1), sought(null)], by),
-      rowOf(late, [sought(9), sought(30)], by),
-      rowOf(soon, [sought(2), sought(3)], by),
-    ];
-    t.same(
-      inOrder(mistakes, rows).map(({ name }) => name),
-      ["soon", "late", "unknown", "missed"],
-    );
-    const isDone = (name: string, tries: number, runsMax: number): boolean =>
-      isSettled(rows, { name, tries, runsMax });
-    t.ok(isDone("soon", 2, 500), "found in each try");
-    t.notOk(isDone("soon", 20, 40), "more tries");
-    t.ok(isDone("missed", 2, 40));
-    t.notOk(isDone("missed", 2, 500), "more plans may find it");
-    t.notOk(isDone("unknown", 1, 1));
-    t.end();
-  },
-);
+await t.test("a search starts with the quickest mutants, and skips the settled ones", (t) => {
+  const by = { runsMax: 40, date: "2026-01-02", commit: "0123abc" };
+  const mistakes = ["unknown", "missed", "late", "soon"].map(mutation);
+  const [, missed, late, soon] = mistakes;
+  if (missed === undefined || late === undefined || soon === undefined) throw new Error("three");
+  const rows = [
+    rowOf(missed, [sought(1), sought(null)], by),
+    rowOf(late, [sought(9), sought(30)], by),
+    rowOf(soon, [sought(2), sought(3)], by),
+  ];
+  t.same(
+    inOrder(mistakes, rows).map(({ name }) => name),
+    ["soon", "late", "unknown", "missed"],
+  );
+  const isDone = (name: string, tries: number, runsMax: number): boolean =>
+    isSettled(rows, { name, tries, runsMax });
+  t.ok(isDone("soon", 2, 500), "found in each try");
+  t.notOk(isDone("soon", 20, 40), "more tries");
+  t.ok(isDone("missed", 2, 40));
+  t.notOk(isDone("missed", 2, 500), "more plans may find it");
+  t.notOk(isDone("unknown", 1, 1));
+  t.end();
+});

@@ -15,14 +15,14 @@ export interface HuntRow {
   readonly commit: string;
 }
 
-/** The checker that found it; of the rules of the core, the rule. */
+/** The check that caught it or, for `invariants`, the invariant. */
 export function finderOf({ why }: Sought): string {
   const rule = why.map((line) => /^invariants: (\S+) at /.exec(line)?.[1]);
   const [first] = rule.filter((name) => name !== undefined);
   return first ?? why[0]?.split(":")[0] ?? "nobody";
 }
 
-/** Nearest rank; what is null counts as longer than all others. */
+/** Nearest rank, with null counting as the largest. */
 export function rank(runs: readonly (number | null)[], share: number): number | null {
   const sorted = runs.map((one) => one ?? Number.POSITIVE_INFINITY).sort((a, b) => a - b);
   const found = sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)];
@@ -58,7 +58,10 @@ export function rowsOf(text: string): readonly HuntRow[] {
   });
 }
 
-/** Those found soonest before go first, so that a hunt that is ended early has settled most. What was never hunted, or not found, goes last. */
+/**
+ * Mutants that were caught soonest go first, so that an interrupted search settles the most. New
+ * and uncaught ones go last.
+ */
 export function inOrder(
   mistakes: readonly Mutation[],
   rows: readonly HuntRow[],
@@ -68,7 +71,7 @@ export function inOrder(
   return mistakes.toSorted((one, other) => cost(one) - cost(other));
 }
 
-/** Whether another hunt of so many tries, with so many plans at most, would tell nothing new. */
+/** Whether another search with these limits would add nothing. */
 export function isSettled(
   rows: readonly HuntRow[],
   hunt: Pick<HuntRow, "name" | "tries" | "runsMax">,

@@ -1,7 +1,7 @@
 /**
- * Goal: a rotten block, or a rotten entry of the checksum table, costs neither service nor any other block, wherever one of the hosts holds what it was; and an
- * operator can boot a copy that nobody can mend.
- * Method: host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * A corrupt block or checksum entry costs neither the service nor any other block, as long as one
+ * host has the good data. An operator can boot a copy that cannot be repaired. Scripted on two host
+ * cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { BLOCK_SIZE, type Lba } from "../../../../node/core/units.ts";
@@ -18,20 +18,23 @@ import {
 } from "../support/world.ts";
 import { at, HOSTS, type Host, runTo, type World } from "../support/world-state.ts";
 
-/** The block of `a` has other bytes. */
+/** Corrupts the bytes of a block on `a`. */
 function rotBlock({ hosts: { a } }: World, lba: Lba, byte = 0): void {
   a.disk.blocks.set(lba, new Uint8Array(BLOCK_SIZE).fill(byte));
   a.disk.rotten.add(lba);
 }
 
-/** The entry does not match itself any more; the bytes of the block are as they were. */
+/** Corrupts a block's checksum entry, and leaves its bytes intact. */
 function rotEntry({ hosts }: World, name: Host, lba: Lba): void {
   const { disk } = hosts[name];
   disk.table.delete(lba);
   disk.rotten.add(lba);
 }
 
-/** Both have block 131. `b` dies at 10,000, when every extent is cold; `a` serves alone, and writes to others. */
+/**
+ * Both hosts have block 131. `b` dies at 10,000, when every extent is cold. `a` serves standalone,
+ * and writes other blocks.
+ */
 function alone(lbaOf = (number: number): Lba => number % 7): World {
   const world = written();
   world.lbaOf = (number) => (number < 12 ? 128 + number : lbaOf(number));
@@ -40,7 +43,7 @@ function alone(lbaOf = (number: number): Lba => number % 7): World {
   return world;
 }
 
-/** As `alone`; `a` loses its power at 12,000, and block 131, which both had, rots there. */
+/** Like `alone`. Then `a` loses power at 12,000, and its block 131 is corrupted. */
 function rotted(): {
   readonly world: World;
   readonly owed: Map<number, readonly [number, number]>;
@@ -55,9 +58,11 @@ function rotted(): {
   return { world, owed };
 }
 
-await t.test("a host that was alone takes a rotten block from the peer that is back", (t) => {
-  // Both are back at 13,000 and meet: `a` is alone, `b` its target. `a` is to boot, finds the block, asks nobody, for they are not at par, and was silent for ever: beside a `b` that holds
-  // that very block, has stepped down, and waits.
+await t.test("a standalone host fetches a corrupt block from its returning peer", (t) => {
+  // Both return at 13,000: `a` is standalone, and `b` its resync target. `a` finds the block at
+  // boot.
+  // Bug: it fetched blocks only from an in-sync peer, so it withdrew for ever although `b` had that
+  // block.
   const { world, owed } = rotted();
   at(world, 13_000, () => {
     for (const host of HOSTS) boot(world, host);
@@ -71,8 +76,9 @@ await t.test("a host that was alone takes a rotten block from the peer that is b
   t.end();
 });
 
-await t.test("an operator can boot a lone copy with a rotten block", (t) => {
-  // `b` is gone for good. "It bars that host until an operator decides", but every command was refused: "this host is alone and boots without force".
+await t.test("an operator can boot the only copy although it has a corrupt block", (t) => {
+  // `b` is gone for good, and the block bars `a` until an operator decides.
+  // Bug: every command was refused, because a standalone host "boots without force".
   const { world } = rotted();
   at(world, 13_000, () => boot(world, "a"));
   runTo(world, 14_000);
@@ -84,9 +90,11 @@ await t.test("an operator can boot a lone copy with a rotten block", (t) => {
   t.end();
 });
 
-await t.test("a forced copy keeps what was written over a block that had rotted once", (t) => {
-  // 1. `a` is alone, restarts, finds that block 131 has rotted, and keeps its bytes for an operator. 2. `b` returns and has the block; `a` boots, the pair is whole. 3. The guest writes
-  // block 131 anew. 4. Peer and service are lost, `a` is forced: the bytes of 1. were written over the newest ones, and an undamaged copy was called a damaged one.
+await t.test("a forced copy keeps new data in a block that was once corrupt", (t) => {
+  // 1. Standalone `a` restarts, finds block 131 corrupt, and keeps its bytes for an operator.
+  // 2. `b` returns with the block. `a` boots, and the pair is in sync. 3. The guest rewrites block
+  // 131. 4. The peer and the quorum service fail, and `a` is forced.
+  // Bug: the bytes from step 1 overwrote the new data, and the intact copy was marked damaged.
   const world = alone();
   at(world, 12_000, () => {
     die(world, "a");
@@ -103,7 +111,7 @@ await t.test("a forced copy keeps what was written over a block that had rotted 
   inputEvery(world, 26_000, 26_200, 50);
   runTo(world, 26_500);
   const owed = completeOf(world, "a");
-  t.ok(owed.has(131), "the block was written anew");
+  t.ok(owed.has(131), "the block was rewritten");
   at(world, 26_500, () => {
     cutService(world);
     die(world, "b");
@@ -116,9 +124,12 @@ await t.test("a forced copy keeps what was written over a block that had rotted 
   t.end();
 });
 
-await t.test("a block that the peer holds outlives the force for one that it lacks", (t) => {
-  // 1. `a` is alone and writes block 130; 131 both have. Both rot on `a`, which restarts. 2. `b` is back; `a` asks it for both. 3. The answer for 130 is an older version: `a` gave
-  // up the boot, and ignored the answer for 131. 4. The operator, who has no other way, boots the damaged copy: the rotten 131 was sealed too, and copied over the only good one.
+await t.test("a block that the peer has is repaired, even if another needs a forced boot", (t) => {
+  // 1. Standalone `a` writes block 130. Both hosts have 131. Both blocks are corrupted on `a`,
+  // which restarts. 2. `b` returns, and `a` requests both from it. 3. `b`'s 130 is an older
+  // version, so `a` abandons the boot. 4. The operator has to boot the damaged copy.
+  // Bug: `a` had ignored the reply for 131. The corrupt 131 got a new checksum, and was copied over
+  // the only good one.
   const world = alone(() => 130);
   runTo(world, 13_000);
   const owed = new Map([...completeOf(world, "a")].filter(([lba]) => lba === 131));
@@ -139,7 +150,7 @@ await t.test("a block that the peer holds outlives the force for one that it lac
   t.end();
 });
 
-await t.test("the service is away, and a cold block of the elected host rots", (t) => {
+await t.test("without a quorum service, a cold block of the elected host is corrupted", (t) => {
   // The intact copy is on the host that ceded, so the election moves to it without a service.
   const world = written();
   at(world, 1_500, () => cutService(world));
@@ -158,9 +169,12 @@ await t.test("the service is away, and a cold block of the elected host rots", (
   t.end();
 });
 
-await t.test("a rotten entry of the elected host, while the service is away", (t) => {
-  // 1. The service is away: `a` is elected. 2. Both hosts lose their power, and an entry of `a`'s table rots. 3. They meet: by their bytes the copies are equal. `a` is to boot, and asks
-  // `b` for the block: it has the very same one, but nobody knows which sum the entry had, and none was good enough. `a` fell silent for ever, `b` has ceded. The service came back in vain.
+await t.test("without a quorum service, a checksum entry of the elected host is corrupted", (t) => {
+  // 1. The quorum service is down, and `a` is elected. 2. Both hosts lose power, and one of `a`'s
+  // checksum entries is corrupted. 3. They reconnect with equal bytes. At boot, `a` requests the
+  // block from `b`.
+  // Bug: with the expected checksum unknown, no reply was accepted. `a` withdrew for ever and `b`
+  // had ceded, even after the service returned.
   const world = written();
   at(world, 1_500, () => cutService(world));
   runTo(world, 9_990);
@@ -179,13 +193,14 @@ await t.test("a rotten entry of the elected host, while the service is away", (t
   runTo(world, 20_000);
   isDuplex(t, world, "a");
   for (const host of HOSTS) t.same(lackedBy(world, host, owed), [], `all of it is on ${host}`);
-  t.notOk(world.hosts.a.disk.rotten.has(3), "the entry is whole again");
+  t.notOk(world.hosts.a.disk.rotten.has(3), "the entry is repaired");
   t.end();
 });
 
-await t.test("a rotten entry of a host that was alone, and whose peer is back", (t) => {
-  // As with a rotten block, but the entry rots, not the block. The bar is of a verdict, and falls with the next session; this one goes on: `b` is made equal, and both stand at
-  // par beside a host that boots and arms nothing.
+await t.test("a standalone host has a corrupt checksum entry, and its peer returns", (t) => {
+  // As above, but the entry is corrupt, not the block.
+  // Bug: the bar from the handshake lasted until the next session, which never came. `b` was
+  // resynced, but the barred host neither booted nor armed.
   const world = alone();
   at(world, 12_000, () => {
     die(world, "a");
@@ -200,9 +215,12 @@ await t.test("a rotten entry of a host that was alone, and whose peer is back", 
   t.end();
 });
 
-await t.test("the standby boots with a table whose entry had rotted when it returned", (t) => {
-  // 1. `b` dies, and an entry of its table rots. 2. It returns and finds that; by their bytes the copies are equal, so nothing is copied, and the entry stays as it is. 3. Duplex. 4. `a` dies: `b` is
-  // granted, finds the entry, has nobody to ask, and bars itself, although its copy is whole and `a` could have said so for ten seconds.
+await t.test("the standby can boot although a checksum entry was corrupt when it rejoined", (t) => {
+  // 1. `b` dies, and one of its checksum entries is corrupted. 2. It returns and notices. The bytes
+  // are equal, so nothing is copied. 3. The pair is duplex for ten seconds. 4. `a` dies, and `b` is
+  // granted.
+  // Bug: the entry was never repaired. `b` had no peer to ask and barred itself, although its data
+  // was intact.
   const world = written();
   at(world, 10_000, () => {
     die(world, "b");
@@ -217,6 +235,6 @@ await t.test("the standby boots with a table whose entry had rotted when it retu
   at(world, 20_000, () => die(world, "a"));
   runTo(world, 25_000);
   t.match(stand(world, "b"), { barred: null, running: true, intake: true }, "b serves");
-  t.same(lackedBy(world, "b", owed), [], "with all that was acknowledged");
+  t.same(lackedBy(world, "b", owed), [], "with every acknowledged write");
   t.end();
 });

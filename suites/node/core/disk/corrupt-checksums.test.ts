@@ -1,6 +1,6 @@
 /**
- * Goal: an entry of the checksum table that rots over a block that is whole costs neither service nor redundancy.
- * Method: host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * A corrupt checksum entry for an intact block costs neither the service nor redundancy. Scripted
+ * on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
@@ -25,7 +25,8 @@ function rotEntry(world: World, host: Host, lba: number): void {
 }
 
 await t.test("one entry on each host, after a power failure of both", (t) => {
-  // Each block is made to look different: `silent-divergence`, nobody can say whose are right, and both stand still. Either host could have had the other one's word for its block.
+  // Bug: each block was reported as different, so both hosts stopped with `silent-divergence`. Each
+  // could have confirmed its block with the other's checksum.
   const world = written();
   at(world, 10_000, () => {
     for (const host of HOSTS) die(world, host);
@@ -41,9 +42,11 @@ await t.test("one entry on each host, after a power failure of both", (t) => {
   t.end();
 });
 
-await t.test("one entry of the elected host, whose VM was moved to the other one", (t) => {
-  // 1. The service is away: `a` is elected. 2. The VM is moved to `b`, which had ceded, and could not go alone. 3. `a` restarts, an entry has rotted: the copies "differ", and `a` confirms no beat.
-  // The VM stood still for as long as the service was away, beside an equal copy.
+await t.test("one entry on the elected host, after the VM moved to its peer", (t) => {
+  // 1. The quorum service is down, and `a` is elected. 2. The VM moves to `b`, which has ceded and
+  // cannot go standalone. 3. `a` restarts with a corrupt entry.
+  // Bug: the equal copies seemed to differ, so `a` acknowledged no heartbeat. The VM hung until the
+  // service returned.
   const world = written();
   at(world, 1_500, () => cutService(world));
   at(world, 4_000, () => ask(world, "a", { op: "switch-over" }));
@@ -57,13 +60,16 @@ await t.test("one entry of the elected host, whose VM was moved to the other one
   at(world, 10_050, () => boot(world, "a"));
   at(world, 10_055, () => openAll(world));
   runTo(world, 15_000);
-  t.match(stand(world, "b"), { running: true, intake: true }, "b serves on");
+  t.match(stand(world, "b"), { running: true, intake: true }, "b keeps serving");
   t.end();
 });
 
-await t.test("a forced block is written with the sum of its bytes", (t) => {
-  // 1. `a` is alone and writes block 130 anew. 2. Its entry rots, `a` restarts: the book is made to say the complement of the sum. 3. `b` is back with an older version, so `a` bars itself.
-  // 4. The operator forces the copy: the block is sealed with the complement. On a real disk it is bad again at once; here it is copied to `b` for ever.
+await t.test("a forced boot rewrites a corrupt entry with the block's real checksum", (t) => {
+  // 1. Standalone `a` rewrites block 130. 2. Its entry is corrupted. `a` restarts, and marks the
+  // block in memory with the complement of its checksum. 3. `b` returns with an older version, so
+  // `a` bars itself. 4. The operator forces the copy.
+  // Bug: the complement was written to disk. A real disk would fail that block again at once; here
+  // it was copied to `b` for ever.
   const world = written();
   world.lbaOf = (number) => (number < 12 ? 128 + number : 130);
   at(world, 10_000, () => die(world, "b"));
@@ -84,15 +90,17 @@ await t.test("a forced block is written with the sum of its bytes", (t) => {
   const block = disk.blocks.get(130);
   t.ok(
     block !== undefined && disk.table.get(130) === sumOfBlock(block),
-    "the entry is that of the bytes",
+    "the entry matches the bytes",
   );
   isDuplex(t, world, "a");
   t.end();
 });
 
-await t.test("the runner wrote to the same extent while the standby was away", (t) => {
-  // 1. `b` dies; its entry of block 3 rots, not the block. 2. `a`, alone, writes block 5 of the same extent. 3. `b` returns: the extents differ, so nothing is proven; of the blocks 5 alone
-  // differs and is copied. 4. Duplex. 5. `a` dies: `b` is granted, finds the entry, has nobody to ask, and bars itself.
+await t.test("the active host wrote to the same extent while the standby was down", (t) => {
+  // 1. `b` dies, and its entry for block 3 is corrupted. 2. Standalone `a` writes block 5 of the
+  // same extent. 3. `b` returns. The extent's digests differ, so they confirm nothing, and only
+  // block 5 is copied. 4. The pair is duplex. 5. `a` dies, and `b` is granted.
+  // Bug: `b` found the entry, had no peer to ask, and barred itself.
   const world = written();
   world.lbaOf = (number) => (number < 12 ? number % 7 : 5);
   at(world, 10_000, () => {
@@ -106,20 +114,17 @@ await t.test("the runner wrote to the same extent while the standby was away", (
   at(world, 11_005, () => openAll(world));
   runTo(world, 20_000);
   isDuplex(t, world, "a");
-  t.notOk(world.hosts.b.disk.rotten.has(3), "the entry was written anew");
+  t.notOk(world.hosts.b.disk.rotten.has(3), "the entry was rewritten");
   const owed = completeOf(world, "a");
   t.ok(owed.has(3), "the block was complete");
   at(world, 20_000, () => die(world, "a"));
   runTo(world, 25_000);
   t.match(stand(world, "b"), { barred: null, running: true, intake: true }, "b serves");
-  t.same(lackedBy(world, "b", owed), [], "with all that was acknowledged");
+  t.same(lackedBy(world, "b", owed), [], "with every acknowledged write");
   t.end();
 });
 
-/**
- * Each applied record goes to the slot that is not in force, as
- * docs/internals/protocol/disk-format.md says.
- */
+/** Each applied record overwrites the older slot (docs/internals/protocol/disk-format.md). */
 function appliedOf(disk: Disk): { readonly corruptNewest: () => void } {
   let [older, newest]: Disk["applied"][] = [null, disk.applied];
   Object.defineProperty(disk, "applied", {
@@ -137,10 +142,13 @@ function appliedOf(disk: Disk): { readonly corruptNewest: () => void } {
 }
 
 await t.test(
-  "a former runner is back, one sector of it rots, and it restarts amid a write",
+  "a former active host rejoins, has a sector corrupted, and restarts during a write",
   (t) => {
-    // 1. The links are cut; `a` makes writes up to 18 that `b` never hears of, and dies. `b` goes on from memory with the same boot, at write 11. 2. `a` is back, steps down and is made equal: one slot of its
-    // record says 0, the other one 18. 3. The one with 0 rots, `a` restarts amid write 12, and says that it has it.
+    // 1. The links are cut. `a` makes writes up to 18 that `b` never gets, and dies. `b` takes over
+    // the same boot from memory, at write 11. 2. `a` returns and is resynced. One slot of its
+    // applied record says 0, the other 18. 3. The slot with 0 is corrupted, and `a` restarts during
+    // write 12.
+    // Bug: it reported that write as applied.
     const world = locked();
     const slots = appliedOf(world.hosts.a.disk);
     world.lbaOf = (number) => (world.now >= 9_000 ? 300 : number % 7);
@@ -167,7 +175,7 @@ await t.test(
     });
     at(world, 9_005, () => openAll(world));
     runTo(world, 12_000);
-    t.notOk(isUnproven, "the write is not answered to the client while only `b` has it");
+    t.notOk(isUnproven, "the write is not acknowledged to the client while only `b` has it");
     t.end();
   },
 );

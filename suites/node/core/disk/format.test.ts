@@ -1,6 +1,7 @@
 /**
- * Goal: a blank disk is formatted once, for every VM that a process file may name, wherever its power fails meanwhile; a disk that is somebody else's stays as it is.
- * Method: a disk in memory (memory-disk.ts), its writes cut short sector by sector.
+ * A blank disk is formatted once, for any VM that a process file can describe, wherever the power
+ * fails. A disk that belongs to another host or cluster is left unchanged. The in-memory disk
+ * (memory-disk.ts) has its writes interrupted sector by sector.
  */
 import { crc32 } from "node:zlib";
 import t from "tap";
@@ -61,7 +62,7 @@ await t.test("a blank disk is formatted once, with the blank page as sequence 1"
   t.end();
 });
 
-await t.test("what an earlier life of a disk left does not come back when it is formatted", (t) => {
+await t.test("formatting leaves nothing of a disk's earlier contents", (t) => {
   const disk = memoryDisk();
   const { store } = opened(disk);
   for (const starts of [1, 2, 3]) store.apply([{ op: "page", page: page(starts) }]);
@@ -104,7 +105,7 @@ for (const { title, identity, flip, code } of SUPERBLOCKS) {
   });
 }
 
-/** Leaves of the writes what `keeps` says, sector by sector. */
+/** Keeps only the sectors of the writes that `keeps` selects. */
 function cutShort(
   before: MemoryDisk,
   writes: readonly Written[],
@@ -120,39 +121,47 @@ function cutShort(
   return disk;
 }
 
-await t.test("a first format cut short anywhere ends as a fresh disk at the next start", (t) => {
-  const small = (): MemoryDisk => memoryDisk(new Uint8Array(2 * 1024 * 1024));
-  const used = small();
-  opened(used, MANY_VOLUMES).store.apply([{ op: "page", page: FULL_PAGE }, block(1, 5, 1)]);
-  used.bytes.fill(0, 0, 4_096);
-  for (const before of [small(), used]) {
-    const whole = copyOf(before);
-    const result = createStore(whole, crc32, MANY_VOLUMES).open();
-    if (!result.ok || result.seal === null) throw new Error("a blank disk is formatted");
-    const format = [...whole.written];
-    const unsealed = copyOf(whole);
-    whole.written.length = 0;
-    result.seal();
-    const seal = [...whole.written];
-    t.ok((seal[0]?.bytes.length ?? 0) > 512, "the superblock has several sectors");
-    for (let round = 0; round < 64; round += 1) {
-      const torn = [
-        cutShort(before, format, (write, sector) => ((round >> ((write + sector) % 6)) & 1) === 1),
-        cutShort(unsealed, seal, (_write, sector) => ((round >> sector) & 1) === 1),
-      ];
-      for (const disk of torn) {
-        const { contents } = opened(disk, MANY_VOLUMES);
-        t.equal(contents.page?.copy, "blank");
-        t.equal(contents.torn.length, 0);
-        t.ok(Buffer.from(disk.bytes).equals(whole.bytes), "as if nothing had happened");
+await t.test(
+  "a first format that is interrupted anywhere gives a fresh disk at the next start",
+  (t) => {
+    const small = (): MemoryDisk => memoryDisk(new Uint8Array(2 * 1024 * 1024));
+    const used = small();
+    opened(used, MANY_VOLUMES).store.apply([{ op: "page", page: FULL_PAGE }, block(1, 5, 1)]);
+    used.bytes.fill(0, 0, 4_096);
+    for (const before of [small(), used]) {
+      const whole = copyOf(before);
+      const result = createStore(whole, crc32, MANY_VOLUMES).open();
+      if (!result.ok || result.seal === null) throw new Error("a blank disk is formatted");
+      const format = [...whole.written];
+      const unsealed = copyOf(whole);
+      whole.written.length = 0;
+      result.seal();
+      const seal = [...whole.written];
+      t.ok((seal[0]?.bytes.length ?? 0) > 512, "the superblock has several sectors");
+      for (let round = 0; round < 64; round += 1) {
+        const torn = [
+          cutShort(
+            before,
+            format,
+            (write, sector) => ((round >> ((write + sector) % 6)) & 1) === 1,
+          ),
+          cutShort(unsealed, seal, (_write, sector) => ((round >> sector) & 1) === 1),
+        ];
+        for (const disk of torn) {
+          const { contents } = opened(disk, MANY_VOLUMES);
+          t.equal(contents.page?.copy, "blank");
+          t.equal(contents.torn.length, 0);
+          t.ok(Buffer.from(disk.bytes).equals(whole.bytes), "as if nothing had happened");
+        }
       }
     }
-  }
-  t.end();
-});
+    t.end();
+  },
+);
 
-await t.test("a disk for the most volumes is formatted, and found again", (t) => {
-  // A superblock has 4,064 bytes for its JSON, and a volume takes more than 80: from some 46 volumes on the seal broke "a record fits its slot", at each start of the process anew.
+await t.test("a disk with the maximum number of volumes is formatted and reopened", (t) => {
+  // A superblock has 4,064 bytes for its JSON, and a volume takes more than 80.
+  // Bug: from about 46 volumes, the assertion "a record fits its slot" failed at every start.
   const volumes = Array.from({ length: VOLUMES_MAX }, (_, id) => ({ id, blocks: 70 }));
   const identity = { cluster: "c-1", host: "a", vm: "vm1", volumes };
   const last = layoutOf(identity).volumes.at(-1);
@@ -161,6 +170,6 @@ await t.test("a disk for the most volumes is formatted, and found again", (t) =>
   t.ok(first.ok);
   if (first.ok) first.seal?.();
   const again = createStore(disk, crc32, identity).open();
-  t.ok(again.ok && again.seal === null, "it is no blank disk any more");
+  t.ok(again.ok && again.seal === null, "it is no longer blank");
   t.end();
 });

@@ -1,7 +1,7 @@
 /**
- * Goal: what was applied and flushed is found again, whatever a power failure tore or a disk made up since, and readers of the format find
- * the same as the store.
- * Method: a disk in memory (memory-disk.ts), its sectors damaged by hand; the audit's own reader as the second opinion.
+ * Flushed data is read back, whatever a power failure tore or the disk corrupted. The tests damage
+ * sectors of an in-memory disk (memory-disk.ts), and cross-check the store with the audit's own
+ * reader.
  */
 import t from "tap";
 import { readDisk } from "../../../../harness/check/disk/disk-image.ts";
@@ -24,7 +24,7 @@ import {
   SECOND,
 } from "../support/memory-disk.ts";
 
-await t.test("a page of every field is read back equal, sequence after sequence", (t) => {
+await t.test("a page with every field set is read back, at each sequence number", (t) => {
   const disk = memoryDisk();
   const { store } = opened(disk);
   for (const written of [page(1), FULL_PAGE, page(3), FULL_PAGE]) {
@@ -34,7 +34,7 @@ await t.test("a page of every field is read back equal, sequence after sequence"
   t.end();
 });
 
-await t.test("a page write torn at any sector border leaves the older page or is whole", (t) => {
+await t.test("a page write torn at any sector leaves the older page or the new one", (t) => {
   for (const sequenceBefore of [2, 3]) {
     const disk = memoryDisk();
     const { store } = opened(disk);
@@ -57,7 +57,7 @@ await t.test("a page write torn at any sector border leaves the older page or is
         const found = opened(torn);
         t.equal(found.contents.page?.starts, isWhole ? 9 : sequenceBefore, `${part} ${cut}`);
         found.store.apply([{ op: "page", page: page(10) }]);
-        t.equal(contentsOf(torn).page?.starts, 10, "and the next page takes its turn");
+        t.equal(contentsOf(torn).page?.starts, 10, "and the next page goes to the right slot");
       }
     }
   }
@@ -73,40 +73,34 @@ await t.test("with both page slots bad there is no page", (t) => {
   t.end();
 });
 
+await t.test("an intact but invalid page does not fall back to the older one", (t) => {
+  for (const wrong of [{ right: "all" }, { vm: "vm2" }, { starts: -1 }, { gen: 4 }, { peer: {} }]) {
+    const disk = memoryDisk();
+    const { store } = opened(disk);
+    const forged: Page = Object.assign({}, page(1), wrong);
+    store.apply([{ op: "page", page: forged }]);
+    t.equal(contentsOf(disk).page, null, JSON.stringify(wrong));
+  }
+  t.end();
+});
+
 await t.test(
-  "a page that is whole and makes no sense here is not replaced by the older one",
+  "the applied record also alternates slots, and counts only for the page's boot",
   (t) => {
-    for (const wrong of [
-      { right: "all" },
-      { vm: "vm2" },
-      { starts: -1 },
-      { gen: 4 },
-      { peer: {} },
-    ]) {
-      const disk = memoryDisk();
-      const { store } = opened(disk);
-      const forged: Page = Object.assign({}, page(1), wrong);
-      store.apply([{ op: "page", page: forged }]);
-      t.equal(contentsOf(disk).page, null, JSON.stringify(wrong));
-    }
+    const disk = memoryDisk();
+    const { store } = opened(disk);
+    const applied = (number: number, boot = BOOT.id): DiskOp => ({ op: "applied", boot, number });
+    store.apply([{ op: "page", page: FULL_PAGE }, applied(4)]);
+    store.apply([applied(2 ** 40)]);
+    t.same(contentsOf(disk).applied, { boot: BOOT.id, number: 2 ** 40 });
+    const torn = copyOf(disk);
+    torn.bytes.fill(0xee, LAYOUT.applied[0], LAYOUT.applied[0] + 512);
+    t.same(contentsOf(torn).applied, { boot: BOOT.id, number: 4 }, "the newer one is lost");
+    store.apply([applied(1, "0".repeat(32))]);
+    t.equal(contentsOf(disk).applied, null);
     t.end();
   },
 );
-
-await t.test("the applied record takes turns too, and counts for the page's boot alone", (t) => {
-  const disk = memoryDisk();
-  const { store } = opened(disk);
-  const applied = (number: number, boot = BOOT.id): DiskOp => ({ op: "applied", boot, number });
-  store.apply([{ op: "page", page: FULL_PAGE }, applied(4)]);
-  store.apply([applied(2 ** 40)]);
-  t.same(contentsOf(disk).applied, { boot: BOOT.id, number: 2 ** 40 });
-  const torn = copyOf(disk);
-  torn.bytes.fill(0xee, LAYOUT.applied[0], LAYOUT.applied[0] + 512);
-  t.same(contentsOf(torn).applied, { boot: BOOT.id, number: 4 }, "the newer one is lost");
-  store.apply([applied(1, "0".repeat(32))]);
-  t.equal(contentsOf(disk).applied, null);
-  t.end();
-});
 
 await t.test("bits are found as they were set and cleared, in touched sectors only", (t) => {
   const disk = memoryDisk();
@@ -217,7 +211,7 @@ for (const { title, damage } of DAMAGES) {
   });
 }
 
-await t.test("data whose first entry never arrived was never written", (t) => {
+await t.test("data whose first checksum entry was lost counts as unwritten", (t) => {
   const disk = memoryDisk();
   const { store } = opened(disk);
   disk.bytes.fill(9, FIRST.data, FIRST.data + 4_096);
@@ -259,6 +253,6 @@ await t.test("the audit's reader finds what the store wrote", (t) => {
   opened(other).store.apply([block(0, 130, 5), block(3, 9, 6)]);
   const changed = auditDisks(disk, other);
   t.same(changed.divergence, { knownBlocks: 1, silentBlocks: 1, way: "two" });
-  t.same(changed.bad, [], "its sums are right in the audit's eyes");
+  t.same(changed.bad, [], "the audit finds its checksums correct");
   t.end();
 });

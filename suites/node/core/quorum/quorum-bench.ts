@@ -1,4 +1,7 @@
-/** A quorum service with a store that is the last list of records made durable; what it does is read as lines. */
+/**
+ * A quorum service whose store is its last durable list of records. Its effects are returned as
+ * lines of text.
+ */
 import type { Generation, HostId } from "../../../../node/core/identity.ts";
 import type {
   QuorumFrame,
@@ -35,14 +38,14 @@ interface Bench {
   /** Host a has connections 1 and 3, host b has 2. */
   ask(conn: number, body: QuorumRequest, request?: number): readonly string[];
   step(event: QuorumEvent): readonly string[];
-  /** Ends the persist under way. */
+  /** Completes the persist in progress. */
   persisted(): readonly string[];
   readonly store: () => readonly QuorumRecord[];
   readonly pending: () => readonly QuorumRecord[] | null;
 }
 
 interface BenchOptions {
-  /** Of the frames that hosts send. */
+  /** The cluster id in the hosts' frames. */
   readonly cluster?: string;
   readonly confirmAfterRestart?: boolean;
 }

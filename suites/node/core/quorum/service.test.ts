@@ -1,7 +1,6 @@
 /**
- * Goal: of one generation the service grants at most one host, whatever is asked, repeated, lost or forgotten, and it says nothing that a
- * crash could take back.
- * Method: the pure service, driven step by step; a store is the last list of records that was made durable.
+ * The quorum service grants each generation to at most one host, whatever is repeated, lost or
+ * rolled back, and sends no reply that a crash could undo. The pure service is driven step by step.
  */
 import t from "tap";
 import type { QuorumRecord, QuorumRequest } from "../../../../node/core/quorum/messages.ts";
@@ -115,7 +114,7 @@ for (const { title, record, body, effects } of UNCHANGED) {
 }
 
 await t.test(
-  "the first registration is durable, then answered, then told to the other host",
+  "the first registration is persisted, then answered, then pushed to the other host",
   (t) => {
     const it = bench([]);
     t.same(it.ask(1, register("g1", 0)), ["persist g1/-/1"]);
@@ -159,7 +158,7 @@ await t.test("a claim repeated while its grant is written is answered once", (t)
   t.end();
 });
 
-await t.test("nothing at all is answered while a change is on its way, and then in order", (t) => {
+await t.test("all replies wait while a change is being persisted, and keep their order", (t) => {
   const it = bench([REGISTERED]);
   it.ask(1, claim("g1", "g2"));
   t.same(it.ask(2, watch(), 1), []);
@@ -171,9 +170,9 @@ await t.test("nothing at all is answered while a change is on its way, and then 
   t.end();
 });
 
-await t.test("a crash before the grant is durable takes back nothing that was said", (t) => {
+await t.test("a crash before the grant is durable contradicts no earlier reply", (t) => {
   const first = bench([REGISTERED]);
-  t.same(first.ask(1, claim("g1", "g2")), ["persist g2/a/2"], "nobody was answered or told");
+  t.same(first.ask(1, claim("g1", "g2")), ["persist g2/a/2"], "nothing was sent");
   t.same(first.ask(2, watch()), []);
   const second = bench(first.store());
   second.ask(2, claim("g1", "g2b", seen(1)));
@@ -192,7 +191,7 @@ await t.test("a crash after the grant is durable and before its answer repeats t
   t.end();
 });
 
-await t.test("a claim that waits dies with its connection", (t) => {
+await t.test("a queued claim is dropped with its connection", (t) => {
   const it = bench([REGISTERED]);
   it.ask(2, register("g1", 1));
   it.ask(1, claim("g1", "g2"));
@@ -202,7 +201,7 @@ await t.test("a claim that waits dies with its connection", (t) => {
   t.end();
 });
 
-await t.test("a grant to a connection that died is told to the next one of that host", (t) => {
+await t.test("a grant for a dead connection is sent on that host's next one", (t) => {
   const it = bench([REGISTERED]);
   it.ask(1, claim("g1", "g2"));
   it.step({ kind: "closed", conn: 1 });
@@ -211,30 +210,39 @@ await t.test("a grant to a connection that died is told to the next one of that 
   t.end();
 });
 
-await t.test("a host that connected without a name of a VM is told after its first frame", (t) => {
-  const it = bench([REGISTERED]);
-  it.step({ kind: "connected", conn: 3, host: "a" });
-  it.ask(2, claim("g1", "g2"));
-  t.notMatch(it.persisted().join(), "3 a#0");
-  it.ask(3, watch());
-  it.ask(2, register("g3", 2), 2);
-  t.match(it.persisted().join(), "3 a#0 record g3/-/3");
-  t.end();
-});
+await t.test(
+  "a host that connects without naming a VM gets the record after its first frame",
+  (t) => {
+    const it = bench([REGISTERED]);
+    it.step({ kind: "connected", conn: 3, host: "a" });
+    it.ask(2, claim("g1", "g2"));
+    t.notMatch(it.persisted().join(), "3 a#0");
+    it.ask(3, watch());
+    it.ask(2, register("g3", 2), 2);
+    t.match(it.persisted().join(), "3 a#0 record g3/-/3");
+    t.end();
+  },
+);
 
-await t.test("a service that forgot grants to nobody until the pair registers anew", (t) => {
-  const it = bench([REGISTERED]);
-  t.same(it.ask(1, watch(seen(5)), 1), ["note behind", "1 a#1 record g1/-/1"]);
-  t.same(it.ask(2, claim("g1", "g2b", seen(1)), 1), ["2 b#1 behind g1/-/1 forgot", "note behind"]);
-  t.same(it.ask(1, register("g1", 0), 2), ["1 a#2 stale g1/-/1", "note stale"]);
-  t.same(it.ask(1, register("g3", 1), 3), ["persist g3/-/6"], "above what the host remembers");
-  it.persisted();
-  t.same(it.ask(1, watch(seen(5)), 4), ["1 a#4 record g3/-/6"]);
-  t.same(it.ask(2, claim("g3", "g4", seen(6)), 2), ["persist g4/b/7"]);
-  t.end();
-});
+await t.test(
+  "a service that lost its record grants nothing until the pair registers again",
+  (t) => {
+    const it = bench([REGISTERED]);
+    t.same(it.ask(1, watch(seen(5)), 1), ["note behind", "1 a#1 record g1/-/1"]);
+    t.same(it.ask(2, claim("g1", "g2b", seen(1)), 1), [
+      "2 b#1 behind g1/-/1 forgot",
+      "note behind",
+    ]);
+    t.same(it.ask(1, register("g1", 0), 2), ["1 a#2 stale g1/-/1", "note stale"]);
+    t.same(it.ask(1, register("g3", 1), 3), ["persist g3/-/6"], "above what the host remembers");
+    it.persisted();
+    t.same(it.ask(1, watch(seen(5)), 4), ["1 a#4 record g3/-/6"]);
+    t.same(it.ask(2, claim("g3", "g4", seen(6)), 2), ["persist g4/b/7"]);
+    t.end();
+  },
+);
 
-await t.test("a registration that is not durable yet leaves the VM behind", (t) => {
+await t.test("a registration that is not durable yet does not clear `behind`", (t) => {
   const first = bench([REGISTERED]);
   first.ask(1, watch(seen(5)), 1);
   first.ask(1, register("g3", 1), 2);
@@ -287,7 +295,7 @@ await t.test(
 );
 
 await t.test(
-  "a service that forgot counts on from what a host remembers when it is forced",
+  "after a force, a service that lost its record continues from the host's counter",
   (t) => {
     const it = bench([REGISTERED]);
     it.ask(1, watch(seen(7)));
@@ -298,7 +306,7 @@ await t.test(
   },
 );
 
-/** Of host a or b after a restart: what it says, and whether that confirms. */
+/** What host a or b reports after a restart, and whether that confirms the record. */
 const said = (right: "open" | "sole" | "none", at: QuorumSeen, id = "g1"): QuorumRequest => ({
   kind: "watch",
   gen: gen(id),
@@ -306,14 +314,14 @@ const said = (right: "open" | "sole" | "none", at: QuorumSeen, id = "g1"): Quoru
   seen: at,
 });
 
-await t.test("a service that started anew grants nothing until both hosts confirmed", (t) => {
+await t.test("a restarted service grants nothing until both hosts have confirmed", (t) => {
   const it = bench([REGISTERED], { confirmAfterRestart: true });
   const held = ["1 a#2 behind g1/-/1 unconfirmed", "note behind"];
   t.same(it.ask(1, claim("g1", "g2", seen(1)), 2), held);
   it.ask(1, said("open", seen(1)), 3);
-  t.same(it.ask(1, claim("g1", "g2", seen(1)), 2), held, "one host's word is not enough");
+  t.same(it.ask(1, claim("g1", "g2", seen(1)), 2), held, "one host's confirmation is not enough");
   it.ask(1, said("open", seen(1)), 4);
-  t.same(it.ask(1, claim("g1", "g2", seen(1)), 2), held, "nor is it when it is said twice");
+  t.same(it.ask(1, claim("g1", "g2", seen(1)), 2), held, "not even twice");
   it.ask(2, said("open", null), 1);
   t.same(it.ask(1, claim("g1", "g2", seen(1)), 5), ["persist g2/a/2"]);
   t.end();
@@ -334,7 +342,7 @@ const NO_CONFIRMATION: readonly (readonly [string, QuorumRequest])[] = [
 ];
 
 for (const [title, body] of NO_CONFIRMATION) {
-  await t.test(`the word of a host that ${title} is no confirmation`, (t) => {
+  await t.test(`a host that ${title} does not confirm`, (t) => {
     const it = bench([REGISTERED], { confirmAfterRestart: true });
     it.ask(1, body, 1);
     it.ask(2, said("open", seen(1)), 1);
@@ -359,21 +367,21 @@ await t.test("the holder on record confirms, and keeps what it holds", (t) => {
   t.end();
 });
 
-/** The store as it was before the grant: an image of long ago, put back. */
+/** The store as it was before the grant, as if restored from a backup. */
 await t.test(
-  "a store set back that no host in reach contradicts grants twice, unless it must be confirmed",
+  "a restored store that no reachable host contradicts grants twice, unless it needs confirmation",
   (t) => {
     const before = bench([REGISTERED]);
     before.ask(1, claim("g1", "g2", seen(1)));
     before.persisted();
-    t.same(before.store(), [GRANTED], "host a goes on alone, then dies");
+    t.same(before.store(), [GRANTED], "host a goes standalone, then dies");
     const trusting = bench([REGISTERED]);
     trusting.ask(2, said("open", seen(1)), 1);
     trusting.ask(2, claim("g1", "g2b", seen(1)), 2);
     t.match(
       trusting.persisted(),
       ["2 b#2 grant g2b/b/2"],
-      "outside the fault budget: this is what it costs",
+      "outside the fault budget, both hosts are granted",
     );
     const careful = bench([REGISTERED], { confirmAfterRestart: true });
     careful.ask(2, said("open", seen(1)), 1);
@@ -383,7 +391,7 @@ await t.test(
     t.same(
       careful.ask(2, claim("g1", "g2b", seen(1)), 2),
       held,
-      "host a is back, and says otherwise",
+      "host a returns, and contradicts the store",
     );
     t.end();
   },

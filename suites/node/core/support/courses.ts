@@ -1,4 +1,4 @@
-/** Courses that many schedules of the small world of world.ts begin with, and what they are asked in the end. */
+/** Common openings and assertions for schedules in the scripted world (world.ts). */
 import type { Test } from "tap";
 import type { OperatorCommand } from "../../../../node/core/pair/contract/contract.ts";
 import { HINTS } from "../../../../node/core/pair/contract/health.ts";
@@ -26,38 +26,46 @@ import {
   type World,
 } from "./world-state.ts";
 
-/** No quorum service: of a pair one host is elected, the other one has ceded. Policies come last in the small world's configuration, so this takes the place of its services. */
+/**
+ * No quorum service, so one host is elected and the other has ceded. Policies are spread last into
+ * the world's configuration, so this replaces its services.
+ */
 export const NO_SERVICE = {
   release: "received",
   mismatch: "keep-active",
   services: [],
 } as const satisfies Policies;
 
-/** As above, and both hosts may go on alone by themselves. */
+/** As above, and either host may go standalone by itself. */
 export const CONTINUE = { ...NO_SERVICE, peerLoss: "continue" } as const satisfies Policies;
 
-/** Both hosts start on blank disks and meet at 5: protected and armed at 11, `a` runs from 194 on. */
+/**
+ * Both hosts start on blank disks and connect at 5. The pair is armed at 11, and `a` runs from 194.
+ */
 export function started(world = createWorld()): World {
   for (const host of HOSTS) boot(world, host);
   at(world, 5, () => openAll(world));
   return world;
 }
 
-/** The same, and the guest took eleven inputs from 400 to 900. */
+/** Like `started`, with eleven inputs from 400 to 900. */
 export function written(world = createWorld()): World {
   started(world);
   inputEvery(world, 400, 900, 50);
   return world;
 }
 
-/** As `written`; from 1,500 on at the latest the hosts run the VM in lockstep. */
+/** Like `written`, and in lockstep by 1,500. */
 export function locked(): World {
   const world = written();
   at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
   return world;
 }
 
-/** The guest rests until every extent is cold; `b` dies at 10,000, and returns at 11,000: the resync begins at 12,000. */
+/**
+ * The guest is idle until every extent is cold. `b` dies at 10,000 and returns at 11,000, and the
+ * resync begins at 12,000.
+ */
 export function resyncing(): World {
   const world = written();
   at(world, 10_000, () => die(world, "b"));
@@ -68,7 +76,10 @@ export function resyncing(): World {
 
 export const FORCE = { op: "force-boot", damaged: false, wallMs: 1 } as const;
 
-/** Ways and service are cut at 10,000, `b` is forced, `a` is granted: both are alone, take writes, and meet at 13,000. */
+/**
+ * A split brain. The links and the quorum service are cut at 10,000, `b` is forced, and `a` is
+ * granted. Both accept writes, and reconnect at 13,000.
+ */
 export function split(world: World): World {
   inputEvery(world, 1_000, 15_000, 50);
   at(world, 10_000, () => {
@@ -81,12 +92,12 @@ export function split(world: World): World {
   return world;
 }
 
-/** All links between the hosts. */
+/** Closes all links between the hosts. */
 export function cut(world: World): void {
   for (const way of WAYS) close(world, way);
 }
 
-/** An operator says on `told` that the copy of `whose` stays. */
+/** Sends `resolve --keep whose` to the host `told`. */
 export function keep(world: World, told: Host, whose: Host): void {
   ask(world, told, { op: "resolve", keep: whose, damaged: false });
 }
@@ -115,13 +126,13 @@ export const RUNS_STANDALONE = {
   ...{ running: true, intake: true },
 } as const;
 
-/** `a` serves and `b` backs it; writes may be under way. */
+/** Asserts that `a` serves with `b` as its standby. Writes may be in flight. */
 export function isInSync(t: Test, world: World): void {
   t.match(stand(world, "a"), { ...IN_SYNC, running: true, intake: true, barred: null }, "a serves");
-  t.match(stand(world, "b"), { ...IN_SYNC, running: false, barred: null }, "b backs it");
+  t.match(stand(world, "b"), { ...IN_SYNC, running: false, barred: null }, "b is the standby");
 }
 
-/** `name` serves, backed by the other, and both hold the same. */
+/** Asserts that `name` serves with the other as its standby, and that their disks are equal. */
 export function isDuplex(t: Test, world: World, name: Host): void {
   for (const host of HOSTS) {
     const duplex = { right: "open", durableRight: "open", derived: "duplex", barred: null };
@@ -141,7 +152,7 @@ export function watchPeerCurrent(world: World): ReadonlySet<string> {
   return lacked;
 }
 
-/** Moments at which both hosts took in input, from now on. */
+/** Counts the moments at which both hosts accept input, from now on. */
 export function watchTwice(world: World): { readonly count: number } {
   const twice = { count: 0 };
   world.afterEach = () => {
@@ -150,7 +161,7 @@ export function watchTwice(world: World): { readonly count: number } {
   return twice;
 }
 
-/** Answers that left each host for clients from now on. */
+/** Counts the replies that each host sends to clients from now on. */
 export function watchAnswers(world: World): Readonly<Record<Host, number>> {
   const answers = { a: 0, b: 0 };
   world.onSwitchFrame = ({ kind }, from) => {

@@ -1,4 +1,7 @@
-/** A real switch beside the small world (world.ts), and the network device of a real machine on each host. Times are milliseconds of virtual time. */
+/**
+ * Adds a real switch to the scripted world (world.ts), and a real machine's virtual NIC to each
+ * host. Times are virtual milliseconds.
+ */
 
 import type { Entry, SessionId } from "../../../../node/core/machine/entry.ts";
 import type { HostCore } from "../../../../node/core/pair/host/host.ts";
@@ -30,29 +33,29 @@ type Event = SwitchEvent extends infer It
   : never;
 
 export interface Lan {
-  /** What the VM has carried out on each host. */
+  /** The requests that the VM has executed on each host. */
   readonly done: Readonly<Record<Host, string[]>>;
-  /** What the hosts have said to the switch. */
+  /** The frames that the hosts have sent to the switch. */
   readonly said: ToSwitch[];
   /** Clients that the switch has reset. */
   readonly reset: SessionId[];
-  /** Known to a host's machine. */
+  /** The sessions that a host's machine knows. */
   sessionsOn(name: Host): readonly SessionId[];
   happen(event: Event): void;
-  /** A client says this. */
+  /** Sends bytes from a client. */
   say(session: SessionId, text: string): void;
-  /** A host is told this, as if its switch had said it. */
+  /** Delivers a frame to a host, as if from its switch. */
   tellHost(name: Host, frame: FromSwitch): void;
-  /** What is on its way is lost. */
+  /** Breaks the link, and loses the frames in flight. */
   breakLink(name: Host): void;
   dial(name: Host): void;
-  /** The same, and the switch sees the older connection end only later. */
+  /** The same, but the switch sees the old connection close only later. */
   redial(name: Host): void;
-  /** What the switch says to it waits in its link, until what is returned is called. */
+  /** Holds the switch's frames to the host until the returned function is called. */
   jam(name: Host): () => void;
-  /** A new process of the switch. */
+  /** Restarts the switch. */
   restart(firstRoute: number): void;
-  /** From this frame of a host on nothing that it says arrives, until its link is dialled anew. */
+  /** From the matching frame on, the host's frames are lost until its link is redialled. */
   brokenFrom: ((frame: ToSwitch) => boolean) | null;
   /** Clients that read nothing. */
   readonly stuck: Set<SessionId>;
@@ -60,7 +63,7 @@ export interface Lan {
   tickEvery(span: number): void;
   /** Sessions that the switch keeps. */
   kept(): readonly SessionId[];
-  /** What the client's socket was given. */
+  /** The bytes written to the client's socket. */
   readonly got: Map<SessionId, string>;
 }
 
@@ -79,9 +82,9 @@ export function served(
 }
 
 /**
- * So many clients of the other site's switch open and reset at `a`, which remembers the last 1,024 that ended.
- *
- * @param every after so many the world goes on for 5 ms; 0: all come at once
+ * Opens and resets many clients of the other site at `a`, which remembers the last 1,024 closed
+ * sessions.
+ * @param every the world advances by 5 ms after this many; with 0, all arrive at once
  */
 export function comeAndGo(world: World, others: number, every = 0): void {
   const host = world.hosts.a;
@@ -99,7 +102,7 @@ export function comeAndGo(world: World, others: number, every = 0): void {
 }
 
 type Clients = Pick<Lan, "reset" | "got" | "stuck"> & {
-  /** What the client's end of the connection says to it; null: nothing. */
+  /** Returns the event that the client's socket reports back, or null. */
   take(effect: SwitchEffect): Event | null;
 };
 
@@ -123,7 +126,7 @@ function createClients(): Clients {
 }
 
 type Links = Pick<Lan, "breakLink" | "dial" | "redial"> & {
-  /** Of each host's link, the connection that is, or was, the last one. */
+  /** The latest connection of each host's link, open or closed. */
   readonly conns: Record<Host, number>;
   readonly up: Set<number>;
 };
@@ -239,7 +242,9 @@ interface Guest {
   take(entry: Entry): void;
 }
 
-/** Carries out what it reads, answers, and closes when its client has ended: as node/guests/kv does. */
+/**
+ * A guest that executes each request, replies, and closes after its client, like node/guests/kv.
+ */
 function guestOf(done: string[]): Guest {
   const outbox = createOutbox();
   const nothing = { sessions: [], dropped: [] };

@@ -1,4 +1,4 @@
-/** A disk in memory, whose sectors a test may damage, and what is written to it. */
+/** An in-memory disk whose sectors a test may damage, and sample contents for it. */
 import { crc32 } from "node:zlib";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import { type DiskIdentity, layoutOf } from "../../../../node/core/disk/layout.ts";
@@ -67,11 +67,11 @@ export function opened(
 export const contentsOf = (disk: DiskBytes): DiskContents => opened(disk).contents;
 
 const { host: _, ...ofPair } = IDENTITY;
-/** What the pages of both hosts say. */
+/** The fields that both hosts' pages share. */
 export const PAGE_IDENTITY = ofPair;
 export const page = (starts: number): Page => ({ ...blankPage(PAGE_IDENTITY), starts });
 
-/** Every field set, and a history as long as it may become: the longest page there is. */
+/** The largest possible page: every field set, and a full history. */
 export const FULL_PAGE: Page = {
   ...page(7),
   gen: GEN,

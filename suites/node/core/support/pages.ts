@@ -1,8 +1,8 @@
-/** The metadata pages that a host of the small world gives to its disk, which keeps one of them. */
+/** The metadata pages that a host of the scripted world writes. Its disk keeps only the last. */
 import type { Page } from "../../../../node/core/disk/page.ts";
 import type { Host, World } from "./world-state.ts";
 
-/** Every page that this process of a host gives to its disk, in order. They go to the two slots in turn. */
+/** Records every page that the host's current process writes. Pages alternate between two slots. */
 export function pagesOf(world: World, name: Host): readonly Page[] {
   const pages: Page[] = [];
   const host = world.hosts[name];
@@ -21,7 +21,7 @@ export function pagesOf(world: World, name: Host): readonly Page[] {
   return pages;
 }
 
-/** The slot that was written last cannot be read any more. */
+/** Makes the most recently written slot unreadable. */
 export function corruptNewest(world: World, name: Host, pages: readonly Page[]): void {
   const older = pages.at(-2);
   if (older === undefined) throw new Error("both slots were written");

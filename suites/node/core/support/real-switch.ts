@@ -1,4 +1,7 @@
-/** A switch of the real kind beside the small world of world.ts: both hosts announce to it, and it has no clients but those that a schedule tells it of. */
+/**
+ * Adds a real switch to the scripted world (world.ts). Both hosts announce to it, and its only
+ * clients are those that a schedule adds.
+ */
 import type { SessionId } from "../../../../node/core/machine/entry.ts";
 import type { SwitchState } from "../../../../node/core/switch/state.ts";
 import { createSwitch, stepSwitch } from "../../../../node/core/switch/switch.ts";
@@ -11,15 +14,15 @@ export interface RealSwitch {
   readonly state: SwitchState;
   /** Clients that it has reset. */
   readonly resets: readonly SessionId[];
-  /** Whom it reaches the VM at. */
+  /** The host that it routes the VM's clients to. */
   followed(): string | undefined;
-  /** A host is gone with its link. */
+  /** Closes a host's link. */
   lose(name: Host): void;
-  /** Its link is there again. */
+  /** Reconnects a host's link. */
   dial(name: Host): void;
 }
 
-/** @param isHeard whether hosts learn that it ignores what they announced */
+/** @param isHeard whether the hosts are notified when it ignores an announcement */
 export function addSwitch(world: World, isHeard = true): RealSwitch {
   const state = createSwitch({ site: 1, vms: ["vm1"], startedAtUs: 1 });
   const resets: SessionId[] = [];

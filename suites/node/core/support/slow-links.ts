@@ -1,10 +1,10 @@
-/** Links of the small world of world.ts that carry only so much. */
+/** Rate-limited links for the scripted world (world.ts). */
 import type { PeerFrame } from "../../../../node/core/pair/contract/frames.ts";
 import { BLOCK_SIZE, type Instant } from "../../../../node/core/units.ts";
 import { close, open } from "./world.ts";
 import { at, WAYS, type World } from "./world-state.ts";
 
-/** Of a frame beside what it carries. Unit: bytes. */
+/** The overhead of a frame, in bytes. */
 const FRAME_BYTES = 300;
 
 function sizeOf({ body }: PeerFrame, partBytes: number): number {
@@ -18,9 +18,9 @@ function sizeOf({ body }: PeerFrame, partBytes: number): number {
 }
 
 /**
- * Each way carries so much in each direction, and one that a host gave up is dialled anew.
- * @param rate unit: bytes a millisecond
- * @param partBytes of a part of a machine's copy
+ * Limits each link in each direction, and redials any link that a host closes.
+ * @param rate in bytes per millisecond
+ * @param partBytes the size of one part of a machine's copy
  */
 export function limitRate(world: World, rate: number, partBytes = FRAME_BYTES): void {
   let size = 0;

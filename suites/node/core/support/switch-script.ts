@@ -1,6 +1,6 @@
 /**
- * Plays lines of text as events to a switch, or to two with a trunk: two hosts `a` and `b` of one VM, clients as numbers, ids as one letter. What
- * a switch says over the trunk waits until a line lets it pass.
+ * Plays lines of text as events to one switch, or to two with a trunk. The hosts are `a` and `b`,
+ * clients are numbers, and ids are one letter. Frames on the trunk wait until a line delivers them.
  */
 import type { Generation, VmBoot } from "../../../../node/core/identity.ts";
 import { unreachable } from "../../../../node/core/invariant.ts";
@@ -24,7 +24,7 @@ const HOSTS: Readonly<Record<string, number>> = { a: 1, b: 2 };
 const text = (bytes: Uint8Array): string =>
   bytes.length > 40 ? `${bytes.length} bytes` : Buffer.from(bytes).toString().replace("\0", "\\0");
 
-/** Ids are digits repeated, so that scenarios say them with one letter: gen `2x`, boot `1y`. */
+/** An id is one repeated character, so that scripts can abbreviate it: gen `2x`, boot `1y`. */
 const gen = (word: string): Generation => ({
   n: Number(word[0]),
   id: String(word[1]).repeat(32),
@@ -38,7 +38,7 @@ interface Side {
   readonly name: string;
   readonly site: number;
   readonly state: SwitchState;
-  /** Said over the trunk and not passed yet, with the connection. */
+  /** Undelivered trunk frames, with their connection. */
   readonly said: { readonly conn: number; readonly frame: TrunkFrame }[];
 }
 
@@ -54,7 +54,9 @@ type Content = SwitchEvent extends infer Event
     : never
   : never;
 
-/** Of every copy: no scene has a split brain but by two generations of one number. */
+/**
+ * The history of every copy. A script shows a split brain only by two generations of one number.
+ */
 const PAST = ["a", "b", "c", "g", "x", "y"].map((word) => word.repeat(32));
 
 const TICK_MS = 20;
@@ -81,7 +83,7 @@ function happen(scene: Scene, line: string): readonly string[] {
   return step(scene, side, contentOf(side, rest[0] ?? "", rest[1] ?? "", rest.slice(2)));
 }
 
-/** Hosts that are `up` answer nothing by themselves: a tick without a line that a host says is silence. */
+/** Hosts never reply by themselves, so a tick without a line from a host counts as silence. */
 function tickFor(scene: Scene, ms: number): readonly string[] {
   const lines: string[] = [];
   for (let left = ms; left > 0; left -= TICK_MS) {
@@ -101,7 +103,7 @@ function step(scene: Scene, side: Side, content: Content): readonly string[] {
   });
 }
 
-/** The other switch takes what was said until now. */
+/** Delivers the pending trunk frames to the other switch. */
 function pass(scene: Scene, from: Side): readonly string[] {
   const to = scene.sides.find((side) => side !== from);
   if (to === undefined) throw new Error("a trunk has two ends");
@@ -191,7 +193,7 @@ function hostFrame({ site }: Side, host: string, verb: string, words: readonly s
 
 const client = (session: number): number => Math.floor(session / 16);
 
-/** @param isFull with the ways of announcements and the routes of positions */
+/** @param isFull also prints the paths of announcements and the routes of positions */
 function forkOf(effect: SwitchEffect, isFull: boolean): string {
   switch (effect.kind) {
     case "send-host":
@@ -288,12 +290,18 @@ interface Played {
   readonly wanted: readonly string[];
 }
 
-/** Each line is an event, the lines with `-` behind it all its effects. Events before `---` are not looked at. */
+/**
+ * Each line is an event, and the `-` lines after it are all its effects. Events before `---` are
+ * not checked.
+ */
 export function play(script: string): Played {
   return playOn(["s1"], script);
 }
 
-/** Events name their switch first: `s1 a up`; `trunk up`, `trunk down` and `ticks 400` concern both. `s1 passes`: s2 takes what s1 said. */
+/**
+ * Events name their switch first, as in `s1 a up`. `trunk up`, `trunk down` and `ticks 400` apply
+ * to both. `s1 passes` delivers s1's trunk frames to s2.
+ */
 export function playTwo(script: string): Played {
   return playOn(["s1", "s2"], script);
 }

@@ -1,6 +1,7 @@
 /**
- * Two real switches with a trunk of a given rate beside the small world (world.ts). The link of site 1 to the hosts is gone: its clients ride s1, trunk, s2, `a`. Times are milliseconds of virtual
- * time.
+ * Adds two real switches and a rate-limited trunk to the scripted world (world.ts). Site 1 has no
+ * link to the hosts, so its clients go through s1, the trunk and s2 to `a`. Times are virtual
+ * milliseconds.
  */
 
 import type { Entry, SessionId } from "../../../../node/core/machine/entry.ts";
@@ -22,29 +23,29 @@ type Event = SwitchEvent extends infer It
 const SITES = ["s2", "s1"] as const;
 type Site = (typeof SITES)[number];
 
-/** As a host cuts what it says. Unit: bytes. */
+/** The size in bytes at which a host splits its output into frames. */
 const PIECE = 65_536;
 const LATENCY = 2;
 const LAN = 911;
-/** Of a frame beside its bytes, and of each position. */
+/** The overhead of a frame, and of each position in it. */
 const HEAD_BYTES = 100;
 const POSITION_BYTES = 80;
 
 export interface TwoSites {
   readonly world: World;
-  /** Bytes that each client has got. */
+  /** Bytes that each client has received. */
   readonly got: ReadonlyMap<SessionId, number>;
   readonly reset: readonly SessionId[];
   /** Bytes that the trunk has carried, both ways. */
   readonly sent: { readonly trunk: number };
   accept(session: SessionId): void;
-  /** The VM answers with so many bytes. */
+  /** Requests a reply of the given size. */
   ask(session: SessionId, bytes: number): void;
   cutTrunk(): void;
   healTrunk(): void;
 }
 
-/** @param trunkRate bytes that the trunk carries in a millisecond; `lanRate`: the link of `a` */
+/** @param trunkRate the trunk's bytes per millisecond; `lanRate` is that of `a`'s link */
 export function twoSites(trunkRate: number, lanRate = trunkRate): TwoSites {
   const world = createWorld();
   for (const host of HOSTS) boot(world, host);
@@ -82,9 +83,9 @@ export function twoSites(trunkRate: number, lanRate = trunkRate): TwoSites {
 
 interface Wires {
   readonly world: World;
-  /** One frame after the other, each way for itself. */
+  /** Sends frames one at a time, separately for each direction. */
   carry(link: "trunk" | "lan", way: string, frame: AnyFrame, arrive: () => void): void;
-  /** What waits there is lost. */
+  /** Drops the queued frames. */
   clear(way: string): void;
 }
 
@@ -175,7 +176,7 @@ function piecesOf(frame: ToSwitch): readonly ToSwitch[] {
   });
 }
 
-/** Answers a number with so many bytes. */
+/** A guest that replies to a number with that many bytes. */
 function withGuest(core: HostCore, toSwitch: (frame: ToSwitch) => void): HostCore {
   const outbox = createOutbox();
   const nic = createNic(outbox, { sessions: [], dropped: [] });

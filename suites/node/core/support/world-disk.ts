@@ -1,4 +1,4 @@
-/** What a disk of the small world of world.ts holds. */
+/** The contents of a disk in the scripted world (world.ts). */
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
 import { unreachable } from "../../../../node/core/invariant.ts";
@@ -31,14 +31,14 @@ export function apply(disk: Disk, op: DiskOp): void {
   }
 }
 
-/** What each block of the disk holds. */
+/** The checksum of each block on the disk. */
 export function sumsOf({ blocks }: Disk): Uint32Array {
   const sums = new Uint32Array(BLOCKS).fill(ZERO_BLOCK_SUM);
   for (const [lba, data] of blocks) sums[lba] = sumOfBlock(data);
   return sums;
 }
 
-/** What a guest writes. */
+/** The contents of a guest's write. */
 export function blockOf(bootN: number, number: number): Uint8Array {
   const data = new Uint8Array(BLOCK_SIZE);
   const view = new DataView(data.buffer);

@@ -1,4 +1,4 @@
-/** What the small world of world.ts does with the cores' effects. */
+/** Performs the cores' effects in the scripted world (world.ts). */
 
 import type { HostInput } from "../../../../harness/systems/pair/sim/core.ts";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
@@ -38,7 +38,7 @@ export const READ = 1;
 /** The guest writes here at its boot. */
 const BOOT_LBA = 1_000;
 
-/** One step of a host's core; whatever it throws ends the test. */
+/** Runs one step of a host's core. An exception fails the test. */
 export function tell(world: World, host: WorldHost, event: HostInput): void {
   if (!host.isAlive) return;
   const { now } = world;
@@ -122,7 +122,7 @@ function perform(world: World, host: WorldHost, effect: HostEffect): void {
   }
 }
 
-/** The switch follows every announcement, and tells its route anew. */
+/** The switch follows every announcement, and sends its route again. */
 function toSwitch(world: World, host: WorldHost, frame: ToSwitch): void {
   if (frame.kind === "announce") {
     host.term = frame.announcement.term;
@@ -131,7 +131,7 @@ function toSwitch(world: World, host: WorldHost, frame: ToSwitch): void {
   world.onSwitchFrame(frame, host.name);
 }
 
-/** Unless the process ended meanwhile. */
+/** Schedules an action, which is dropped if the process dies first. */
 function later(world: World, host: WorldHost, span: Milliseconds, act: () => void): void {
   const { process } = host;
   after(world, span, () => {
@@ -222,7 +222,7 @@ function readBlocks(
   host: WorldHost,
   { token, lbas }: HostEffect & { kind: "read-blocks" },
 ): void {
-  // Commits given before have landed by then.
+  // Earlier commits are durable by then.
   later(world, host, Math.max(host.diskFreeAt - world.now, READ_MS), () => {
     const blocks = lbas.map((lba) => {
       const data = host.disk.blocks.get(lba) ?? new Uint8Array(BLOCK_SIZE);
@@ -354,7 +354,10 @@ function receivesOf(entries: readonly Entry[]): MachineResult["receives"] {
   return [{ session: last.session, position: last.position + last.bytes.length }];
 }
 
-/** Each boot and each input: one write, one flush behind it; after an input one byte for the client, behind the flush. A `READ` is answered only. */
+/**
+ * Each boot and each input causes one write and a flush. An input also sends the client one byte
+ * after that flush. A `READ` only replies.
+ */
 function execute(world: World, guest: Guest, entry: Entry): readonly MachineOutput[] {
   if (entry.kind !== "boot" && entry.kind !== "input") return [];
   if (entry.kind === "input" && entry.segments[0]?.bytes[0] === READ) {

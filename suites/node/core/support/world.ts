@@ -1,18 +1,19 @@
 /**
- * A small world for schedules told by hand: two host cores, `a` and `b`, and two quorum services on one virtual clock. Nothing is drawn: equal
- * calls give equal runs.
+ * The scripted world: two host cores, `a` and `b`, and two quorum services on one virtual clock. A
+ * test schedules every event itself. Nothing is random, so equal calls give equal runs. It models:
  *
- * It models
- * - ways between the hosts whose two ends open and close apart: what was sent before the sender's end closed still arrives, as long as the
- *   receiver's end of that connection is open. Frames of one connection keep their order; `delay` and `onSend` slow, change and lose them;
- * - disks whose commits end in order and are durable only then. A killed host loses the commits under way; a disk may die or be replaced;
- * - a guest that writes one block, flushes once and sends one byte for each input, and one block at its boot;
- * - services that store each change before they answer, and can be cut off from both hosts; the second one is out of reach until a schedule mends it.
+ * - Links between the hosts, whose two ends open and close separately. A frame that was sent before
+ *   the sender's end closed still arrives while the receiver's end is open. A connection keeps its
+ *   frames in order; `delay` and `onSend` delay, change or drop them.
+ * - Disks whose commits complete in order, and are durable only then. A killed host loses its
+ *   commits in flight. A disk may die or be replaced.
+ * - A guest that writes one block at boot, and for each input writes one block, flushes and sends
+ *   one byte.
+ * - Quorum services that persist each change before they reply, and can be cut off from both hosts.
+ *   The second is unreachable until a test heals it.
  *
- * The simulator's invariants run on every step (world-invariants.ts).
- *
- * It leaves out codecs, sectors and torn writes, clocks that differ, late ticks, redials (a way comes back when the schedule says so), switches
- * and clients beyond a byte now and then. harness/bed/sim has those, with chance.
+ * The simulator's invariants run on every step (world-invariants.ts). Unlike harness/bed/sim, it
+ * has no codecs, torn writes, clock skew, late ticks or redials, and only a stub of a switch.
  */
 
 import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
@@ -42,10 +43,13 @@ import {
   type WorldHost,
 } from "./world-state.ts";
 
-/** The switch asks every host that it reaches whether it is there. */
+/** The period at which the switch sends heartbeats to every host that it reaches. */
 const SWITCH_ASKS: Milliseconds = 50;
 
-/** Starts a host's process on its disk; its ways stay closed, the service and the switch are there at once. */
+/**
+ * Starts a host's process on its disk. It connects to the quorum service and the switch at once,
+ * but its links to the peer stay closed.
+ */
 export function boot(world: World, name: Host): void {
   const host = world.hosts[name];
   invariantsOf(world).noticeEdits();
@@ -89,7 +93,7 @@ export function boot(world: World, name: Host): void {
   tell(world, world.hosts[name], { kind: "switch-up", switch: "s1", conn: host.switchConn });
 }
 
-/** Ends a host's process. Its peer sees no way close before `close` says so. */
+/** Kills a host's process. Its peer sees no link close until `close` is called. */
 export function kill(world: World, name: Host): void {
   const host = world.hosts[name];
   host.isAlive = false;
@@ -103,14 +107,14 @@ export function kill(world: World, name: Host): void {
   }
 }
 
-/** Kills a host, lets its peer see that, and starts it again. Its ways stay closed. */
+/** Kills a host, lets its peer notice, and starts it again. Its links stay closed. */
 export function restart(world: World, name: Host): void {
   kill(world, name);
   for (const way of WAYS) close(world, way, otherOf(name));
   boot(world, name);
 }
 
-/** A new connection of a way, at both ends. */
+/** Opens a new connection on a link, at both ends. */
 export function open(world: World, way: Way): void {
   world.drawn += 1;
   const conn = world.drawn;
@@ -126,7 +130,7 @@ export function openAll(world: World): void {
   for (const way of WAYS) open(world, way);
 }
 
-/** A host sees a way close; without `host` both do. */
+/** Closes a link at one host, or without `host` at both. */
 export function close(world: World, way: Way, host?: Host): void {
   for (const end of host === undefined ? HOSTS : [host]) {
     closeEnd(world, way, world.hosts[end]);
@@ -159,8 +163,8 @@ function connectService(world: World, host: WorldHost, service: Service): void {
   tell(world, host, { kind: "service-up", service, conn });
 }
 
-/** A client's byte for the VM, wherever it runs; lost when it runs nowhere. */
-/** @param size of the client's bytes, of which the first is `byte` */
+/** A client's byte goes to whichever host runs the VM, and is lost if none does. */
+/** @param size the number of client bytes, of which the first is `byte` */
 export function input(world: World, byte = 0, size = 1): void {
   for (const name of HOSTS) {
     const host = world.hosts[name];
@@ -211,7 +215,7 @@ export function inputEvery(world: World, from: Instant, to: Instant, every: Mill
   for (let time = from; time < to; time += every) at(world, time, () => input(world));
 }
 
-/** What a host is, for assertions. */
+/** A summary of a host's state, for assertions. */
 export function stand(world: World, name: Host): Stand {
   const { core, isAlive, disk } = world.hosts[name];
   const peek = core.peek();
@@ -245,7 +249,7 @@ export interface Stand {
   readonly intents: readonly number[];
 }
 
-/** What is durable: block → `boot.write`. */
+/** The durable contents: block → `boot.write`. */
 export function blocksOf(world: World, name: Host): Readonly<Record<Lba, string>> {
   return Object.fromEntries(
     [...world.hosts[name].disk.blocks].map(([lba, data]) => {
@@ -255,7 +259,7 @@ export function blocksOf(world: World, name: Host): Readonly<Record<Lba, string>
   );
 }
 
-/** The newest complete write of each block, by the runner's word: block → `boot.write`. */
+/** Each block's newest completed write, according to the active host: block → `boot.write`. */
 export function completeOf(world: World, name: Host): ReadonlyMap<Lba, readonly [number, number]> {
   const { core, guest } = world.hosts[name];
   const { completed } = core.peek();
@@ -267,7 +271,7 @@ export function completeOf(world: World, name: Host): ReadonlyMap<Lba, readonly 
   return newest;
 }
 
-/** Which of these a disk holds neither itself nor in a newer version. */
+/** The writes that a disk lacks, and has no newer version of. */
 export function lackedBy(
   world: World,
   name: Host,
@@ -283,8 +287,8 @@ export function lackedBy(
 }
 
 /**
- * The writes that a runner with a peer counts as complete although the peer's disk holds neither them nor a newer one of the same block. A runner
- * that is alone owes its peer nothing.
+ * The writes that a paired active host counts as complete, although the peer's disk has neither
+ * them nor a newer version. Empty for a standalone host.
  */
 export function lackedByPeer(world: World): readonly string[] {
   return HOSTS.flatMap((name) => {

@@ -1,6 +1,8 @@
 /**
- * Goal: the switch leads clients to the only host that runs the VM, whatever it followed before; no session goes on with the other side of a split brain.
- * Method: host cores in the small world of world.ts, and a switch of the real kind (real-switch.ts). Times are milliseconds of virtual time.
+ * The switch routes clients to the only host that runs the VM, whichever it followed before. No
+ * session continues on the other side of a split brain. The switch is real
+ * (support/real-switch.ts). Scripted on two host cores (support/world.ts); times are virtual
+ * milliseconds.
  */
 
 import t, { type Test } from "tap";
@@ -25,7 +27,10 @@ import { at, blankDisk, createWorld, HOSTS, type Host, runTo } from "../support/
 
 const SEVEN = sessionOf(1, 7);
 
-/** At 4,000: the hosts run the VM in lockstep, and both may go on alone by themselves; client 7 is connected. */
+/**
+ * At 4,000 the pair is in lockstep, either host may go standalone by itself, and client 7 is
+ * connected.
+ */
 function withClient(t: Test, inputUntil: number) {
   const world = written(createWorld(undefined, CONTINUE));
   const lan = addSwitch(world, false);
@@ -38,59 +43,66 @@ function withClient(t: Test, inputUntil: number) {
   return { world, lan };
 }
 
-await t.test(
-  "the copy that an operator kept is followed, also when the other side is gone",
-  (t) => {
-    // 1. The hosts are cut off from each other; `a` is granted (generation n+1), `b` refused, which names that grant. 2. `b` is forced: its number is above it, n+2, and the switch follows.
-    // 3. They meet, and the operator keeps `a`. `b` stops its VM, and dies. 4. `a` runs with n+1; the switch follows no lower number than n+2, and `a` cannot get a higher one alone: its
-    // clients never reached it again. (With `b` alive it takes as long as the whole resync.)
-    const world = written();
-    const lan = addSwitch(world);
-    inputEvery(world, 1_000, 20_000, 50);
-    at(world, 10_000, () => cut(world));
-    at(world, 11_000, () => ask(world, "b", FORCE));
-    at(world, 13_000, () => openAll(world));
-    runTo(world, 13_900);
-    t.equal(lan.followed(), "b", "the forced copy is followed");
-    at(world, 14_000, () => keep(world, "a", "a"));
-    at(world, 14_010, () => die(world, "b"));
-    runTo(world, 20_000);
-    t.match(stand(world, "a"), { right: "sole", running: true, intake: true });
-    t.equal(lan.followed(), "a", "and its clients reach it");
-    t.end();
-  },
-);
-
-await t.test("an operator keeps a, which dies before b gave up its copy, and then b", (t) => {
-  // 1. A split brain; `a` is kept, and numbers its generation above `b`'s: the switch follows. 2. `a` dies before `b`'s blocks are saved. 3. The operator keeps `b` after all. `b` had heard the new
-  // number in a hello, and not remembered it, for the generation is the same: it stayed below, and no client ever reached the only host that serves.
+await t.test("the copy that an operator kept is followed, even if the other side is gone", (t) => {
+  // 1. The hosts are partitioned. `a` is granted generation n+1, and the refusal to `b` names
+  // that grant. 2. `b` is forced with the higher number n+2, and the switch follows it. 3. They
+  // reconnect, and the operator keeps `a`. `b` stops its VM, and dies.
+  // Bug: the switch follows no number below n+2, and a standalone `a` could not get a higher one.
+  // Its clients never reached it again, or with `b` alive only after the whole resync.
   const world = written();
   const lan = addSwitch(world);
   inputEvery(world, 1_000, 20_000, 50);
   at(world, 10_000, () => cut(world));
   at(world, 11_000, () => ask(world, "b", FORCE));
   at(world, 13_000, () => openAll(world));
+  runTo(world, 13_900);
+  t.equal(lan.followed(), "b", "the forced copy is followed");
   at(world, 14_000, () => keep(world, "a", "a"));
-  let isLost = false;
-  world.onSend = (frame) => {
-    if (isLost || frame.body.kind !== "mapped") return frame;
-    isLost = true;
-    at(world, world.now, () => die(world, "a"));
-    return null;
-  };
-  runTo(world, 15_000);
-  t.ok(isLost, "a died before b gave up its copy");
-  t.equal(lan.followed(), "a", "a was followed");
-  keep(world, "b", "b");
+  at(world, 14_010, () => die(world, "b"));
   runTo(world, 20_000);
-  t.match(stand(world, "b"), { right: "sole", running: true, intake: true });
-  t.equal(lan.followed(), "b", "and its clients reach it");
+  t.match(stand(world, "a"), { right: "sole", running: true, intake: true });
+  t.equal(lan.followed(), "a", "and its clients reach it");
   t.end();
 });
 
-await t.test("the last copy is followed when an operator says that it stays", (t) => {
-  // 1. The hosts are cut off from each other; `a` is granted (n+1), and dies. 2. `b` is forced (n+2), and serves. 3. `b` is destroyed. 4. `a` is repaired: it is alone, boots, and the
-  // switch, which has followed n+2, leads nobody there. `keep a` was refused (b is not known to be alone, although the service's record says so), and force as well (a is alone already).
+await t.test(
+  "an operator keeps a, which dies before b has discarded its copy, and then keeps b",
+  (t) => {
+    // 1. In a split brain `a` is kept, and numbers its generation above `b`'s, so the switch follows
+    // it. 2. `a` dies before `b`'s blocks are saved. 3. The operator keeps `b` after all.
+    // Bug: `b` had not stored the new number from `a`'s hello, because the generation was the same.
+    // It stayed below, and no client reached the only serving host.
+    const world = written();
+    const lan = addSwitch(world);
+    inputEvery(world, 1_000, 20_000, 50);
+    at(world, 10_000, () => cut(world));
+    at(world, 11_000, () => ask(world, "b", FORCE));
+    at(world, 13_000, () => openAll(world));
+    at(world, 14_000, () => keep(world, "a", "a"));
+    let isLost = false;
+    world.onSend = (frame) => {
+      if (isLost || frame.body.kind !== "mapped") return frame;
+      isLost = true;
+      at(world, world.now, () => die(world, "a"));
+      return null;
+    };
+    runTo(world, 15_000);
+    t.ok(isLost, "a died before b discarded its copy");
+    t.equal(lan.followed(), "a", "a was followed");
+    keep(world, "b", "b");
+    runTo(world, 20_000);
+    t.match(stand(world, "b"), { right: "sole", running: true, intake: true });
+    t.equal(lan.followed(), "b", "and its clients reach it");
+    t.end();
+  },
+);
+
+await t.test("the last copy is followed when an operator keeps it", (t) => {
+  // 1. The hosts are partitioned. `a` is granted (n+1), and dies. 2. `b` is forced (n+2), and
+  // serves. 3. `b` is destroyed. 4. `a` is repaired and boots standalone, but the switch has
+  // followed n+2.
+  // Bug: `--keep a` was refused although the quorum record showed `b` standalone. So was force,
+  // because `a` was standalone already.
   const world = written();
   const lan = addSwitch(world);
   inputEvery(world, 1_000, 9_000, 50);
@@ -116,8 +128,9 @@ await t.test("the last copy is followed when an operator says that it stays", (t
 
 for (const isStoreNew of [false, true]) {
   const also = isStoreNew ? ", with a new quorum store" : "";
-  await t.test(`a VM that is protected anew on blank disks is followed${also}`, (t) => {
-    // Its generations began with 1, and the switch, which lived on, followed no lower number than that of the disks that were replaced.
+  await t.test(`a VM that is protected again on blank disks is followed${also}`, (t) => {
+    // Bug: its generations restarted at 1, and the surviving switch followed no number below that
+    // of the old disks.
     const world = written();
     // Both disks are replaced.
     allowViolations(world, "no-lost-ack");
@@ -129,7 +142,7 @@ for (const isStoreNew of [false, true]) {
     runTo(world, 15_000);
     isDuplex(t, world, "a");
     const before = lan.state.vms.get("vm1")?.followed?.announcement;
-    t.equal((before?.gen.n ?? 0) > 5, true, "many generations on");
+    t.equal((before?.gen.n ?? 0) > 5, true, "many generations later");
     for (const name of HOSTS) {
       die(world, name);
       world.hosts[name].disk = blankDisk();
@@ -152,9 +165,10 @@ for (const isStoreNew of [false, true]) {
 }
 
 await t.test(
-  "a VM that is protected anew on blank disks is followed without a quorum service",
+  "a VM that is protected again on blank disks is followed without a quorum service",
   (t) => {
-    // As above, but no service is configured: the pair stays pre-elected, and only an `open` host armed anew until its number was high enough.
+    // As above, but with no service configured, so the pair stays pre-elected.
+    // Bug: only an `open` host rearmed until its number was high enough.
     const world = written(createWorld(undefined, NO_SERVICE));
     // Both disks are replaced.
     allowViolations(world, "no-lost-ack");
@@ -178,10 +192,13 @@ await t.test(
   },
 );
 
-await t.test("the side that an operator keeps takes over no session of the other one", (t) => {
-  // 1. Level 3, no service, policy `continue`: the hosts lose each other, and both go on from one memory, in generations of one number. The switch follows one of them. 2. They have met, and
-  // lost each other again. 3. An operator keeps the other side: its generation gets a higher number, by which the switch does not know it for the other side any more. Client 7, of which that
-  // machine lacks all since 1., went on with it unreset: what it says lies behind a gap that nobody fills, and it waits for ever.
+await t.test("the side that an operator keeps inherits no session from the other", (t) => {
+  // 1. At Level 3 with no quorum service and policy `continue`, the hosts are partitioned. Both
+  // continue from the same memory, in generations of one number, and the switch follows one.
+  // 2. They reconnect, and are partitioned again. 3. An operator keeps the other side, whose
+  // generation gets a higher number.
+  // Bug: the switch no longer recognized it as the other side, and moved client 7 there without a
+  // reset. That machine lacked 7's bytes since step 1, so the client waited for ever.
   const { world, lan } = withClient(t, 9_000);
   at(world, 5_000, () => cut(world));
   at(world, 6_000, () => openAll(world));
@@ -198,11 +215,14 @@ await t.test("the side that an operator keeps takes over no session of the other
 });
 
 await t.test(
-  "a session of the side that was given up does not go on, however late the switch hears of that",
+  "a session of the discarded side does not continue, however late the switch learns",
   (t) => {
-    // 1. As above, both go on from one memory, and client 7 is served by the side that is followed. 2. The switch loses both hosts. 3. They meet, the operator keeps the other side, and it is paired anew:
-    // nobody is alone any more, and its announcement named no other side. 4. The switch hears it again, under a higher number and the same boot: client 7 went on with a machine that knows
-    // nothing of what it was told, and waited for ever.
+    // 1. As above, both continue from the same memory, and the followed side serves client 7.
+    // 2. The switch loses both hosts. 3. They reconnect, the operator keeps the other side, and
+    // they pair again. 4. The switch reaches that host again, with a higher number and the same
+    // boot.
+    // Bug: the announcement named no other side, so client 7 was moved to a machine that lacked its
+    // bytes, and waited for ever.
     const { world, lan } = withClient(t, 6_000);
     at(world, 5_000, () => cut(world));
     runTo(world, 7_000);
@@ -216,7 +236,7 @@ await t.test(
     keep(world, other, other);
     runTo(world, 14_000);
     isDuplex(t, world, other);
-    t.same(lan.resets, [], "the switch has heard nothing of it");
+    t.same(lan.resets, [], "the switch does not know yet");
     lan.dial(other);
     runTo(world, 14_100);
     t.equal(lan.followed(), other);
@@ -225,9 +245,12 @@ await t.test(
   },
 );
 
-await t.test("an old image is all that is left, and is forced", (t) => {
-  // No service. 1. An image of `b` is kept. 2. The links fail four times, and the switch follows each new generation. 3. Both hosts are lost; the image is put back, and forced. Nobody is left who could
-  // name the newer generations: its number was below theirs, and no client ever reached it. It is alone, so a second force is refused, and so is `--keep b`.
+await t.test("a stale snapshot is all that is left, and is forced", (t) => {
+  // There is no quorum service. 1. A snapshot of `b` is taken. 2. The links fail four times, and
+  // the switch follows each new generation. 3. Both hosts are lost. The snapshot is restored, and
+  // forced.
+  // Bug: nothing recorded the newer generations, so its number was below theirs and no client
+  // reached it. As it was standalone, a second force was refused, and so was `--keep b`.
   const world = written(createWorld(undefined, NO_SERVICE));
   const lan = addSwitch(world);
   runTo(world, 1_500);

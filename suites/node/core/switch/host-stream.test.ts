@@ -1,7 +1,7 @@
 /**
- * Goal: a host takes each client byte once, whichever way the switches send it, and says again what did not arrive (LAN5, LAN6, LAN7).
- * Method: a core that runs the VM in the small world (world.ts) is told frames of two switches; what it gives the machine and says to them is
- * read as lines. Client 7 of site 1 has session 113.
+ * A host accepts each client byte once, over whichever path it arrives, and retransmits what was
+ * lost (LAN5, LAN6, LAN7). An active host in the scripted world gets frames from two switches. Its
+ * log entries and its frames are compared as lines of text. Client 7 of site 1 has session 113.
  */
 import t from "tap";
 import type { VmBoot } from "../../../../node/core/identity.ts";
@@ -19,7 +19,7 @@ const SEVEN = sessionOf(1, 7);
 
 interface Lan {
   readonly vmBoot: VmBoot;
-  /** Tells the host, lets it finish, and returns what it did since the last call. */
+  /** Delivers frames to the host, lets it finish, and returns what it did since the last call. */
   say(from: Switch, frame: Told): readonly string[];
   reconnect(to: Switch): readonly string[];
 }
@@ -65,7 +65,7 @@ function running(): Lan {
   };
 }
 
-/** The small world's guest acknowledges nothing: its machine is given the marks of a real one. */
+/** The scripted guest acknowledges nothing, so this adds a real machine's receive marks. */
 function watched(core: HostCore, lines: string[]): HostCore {
   let run: readonly Entry[] = [];
   return {
@@ -137,15 +137,18 @@ const data = (route: number, position: number, text: string): Told => ({
   bytes: Buffer.from(text),
 });
 
-await t.test("a session's number tells its home, and no two sites share one", async (t) => {
-  for (const site of [1, 2, 15]) {
-    for (const index of [0, 7, 2 ** 28 - 1]) t.equal(homeOf(sessionOf(site, index)), site);
-  }
-  t.equal(sessionOf(15, 2 ** 28 - 1), 2 ** 32 - 1, "32 bits are enough");
-  t.equal(SEVEN, 113);
-});
+await t.test(
+  "a session's number encodes its home switch, and is unique across sites",
+  async (t) => {
+    for (const site of [1, 2, 15]) {
+      for (const index of [0, 7, 2 ** 28 - 1]) t.equal(homeOf(sessionOf(site, index)), site);
+    }
+    t.equal(sessionOf(15, 2 ** 28 - 1), 2 ** 32 - 1, "32 bits are enough");
+    t.equal(SEVEN, 113);
+  },
+);
 
-await t.test("it announces to every switch, and answers a beat at once", async (t) => {
+await t.test("a host announces to every switch, and replies to a heartbeat at once", async (t) => {
   const lan = running();
   t.strictSame(lan.reconnect("s2"), ["s2 < announce"]);
   t.strictSame(lan.say("s1", { kind: "beat", isHeard: true }), ["s1 < beat-ok"]);
@@ -153,7 +156,7 @@ await t.test("it announces to every switch, and answers a beat at once", async (
 });
 
 await t.test(
-  "client bytes before any positions, or under a route that was left, are late",
+  "client bytes before any positions, or on an old route, are dropped as late",
   async (t) => {
     const lan = running();
     t.strictSame(lan.say("s1", open(5)), []);
@@ -161,7 +164,7 @@ await t.test(
     t.strictSame(lan.say("s1", open(5)), ["machine: open 113", "s1 < rack 113 1"]);
     t.strictSame(lan.say("s2", positions(6, [SEVEN, 1])), []);
     t.strictSame(lan.say("s1", data(5, 1, "late")), []);
-    // Their sender may be a switch whose clock was set back: it is told of the higher route.
+    // Their sender may be a switch whose clock was set back, so it is told the higher route.
     const told = ["s1 < announce", "s2 < announce"];
     t.strictSame(lan.say("s1", positions(5, [SEVEN, 1])), told, "late positions as well");
     t.strictSame(lan.say("s1", data(5, 1, "late")), []);
@@ -169,19 +172,19 @@ await t.test(
   },
 );
 
-await t.test("a session that ended does not come back with a jam", async (t) => {
+await t.test("a jammed link cannot revive a closed session", async (t) => {
   const lan = running();
   lan.say("s1", positions(1));
   lan.say("s2", positions(2));
   lan.say("s2", open(2));
   lan.say("s2", data(2, 1, "SET"));
-  // The client left; its site's switch has forgotten it and turns back to its own link.
+  // The client has left. Its switch has forgotten it, and returns to its direct link.
   t.strictSame(lan.say("s1", positions(3)), ["machine: reset 113"]);
   t.strictSame(lan.say("s2", open(2)), []);
   t.strictSame(lan.say("s2", data(2, 1, "SET")), []);
 });
 
-await t.test("the routes of two homes are counted apart", async (t) => {
+await t.test("each home switch has its own route numbers", async (t) => {
   const lan = running();
   lan.say("s1", positions(9));
   t.strictSame(lan.say("s2", { kind: "positions", term: 1, home: 2, route: 1, sessions: [] }), []);
@@ -189,7 +192,7 @@ await t.test("the routes of two homes are counted apart", async (t) => {
   t.match(lan.say("s1", open(9)), ["machine: open 113", "s1 < rack 113 1"]);
 });
 
-await t.test("acknowledgements that were lost are said again, by the new way", async (t) => {
+await t.test("lost acknowledgements are resent over the new path", async (t) => {
   const lan = running();
   lan.say("s1", positions(1));
   lan.say("s1", open(1));
@@ -198,7 +201,7 @@ await t.test("acknowledgements that were lost are said again, by the new way", a
   t.strictSame(lan.say("s2", positions(3, [SEVEN, 6])), []);
 });
 
-await t.test("positions for another runner of the boot are not this one's", async (t) => {
+await t.test("positions for another active host of the same boot are ignored", async (t) => {
   const lan = running();
   const other = { kind: "positions", term: 2, home: 1, route: 4, sessions: [] } as const;
   lan.say("s1", other);

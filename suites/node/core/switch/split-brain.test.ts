@@ -1,6 +1,7 @@
 /**
- * Goal: after a split brain what a switch frees and writes of a client rests on the machine that serves the client, and no other host's word counts for it.
- * Method: lines told to a switch (switch-script.ts), and host cores with a real switch and real network devices (lan-bed.ts). Times are milliseconds of virtual time.
+ * After a split brain, a switch frees and delivers a client's bytes only on frames from the host
+ * that serves that client. The tests use scripts (support/switch-script.ts), and host cores with a
+ * real switch (support/lan-bed.ts). Times are virtual milliseconds.
  */
 import t from "tap";
 import { ask, CONTINUE, cut, locked } from "../support/courses.ts";
@@ -9,7 +10,7 @@ import { play } from "../support/switch-script.ts";
 import { input, stand } from "../support/world.ts";
 import { createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
-await t.test("receive marks of the other side of a split brain free nothing", (t) => {
+await t.test("acknowledgements from the other side of a split brain free nothing", (t) => {
   const { found, wanted } = play(`
     a up
     b up
@@ -29,9 +30,11 @@ await t.test("receive marks of the other side of a split brain free nothing", (t
   t.end();
 });
 
-await t.test("a request is carried out although the other side has acknowledged it", (t) => {
-  // 1. By policy `continue` both hosts go on alone. `a` had the requests, and `b`, which is followed, gets them from the switch. 2. `a` acknowledges them, and the switch let them go. 3. The link of
-  // `b` is dialled anew while client 7's request waits for its machine: it was said again by nobody, and client 7 heard nothing more, for ever.
+await t.test("a request is executed although the other side has acknowledged it", (t) => {
+  // 1. Under policy `continue`, both hosts go standalone. `a` had the requests, and the switch
+  // resends them to `b`, which it follows. 2. `a` acknowledges them. 3. `b`'s link is redialled
+  // while client 7's request is queued for its machine.
+  // Bug: the switch had freed the request, so it was never resent and client 7 waited for ever.
   const { world, lan } = served(HOSTS, createWorld(undefined, CONTINUE));
   ask(world, "a", { op: "level", level: 3 });
   runTo(world, 2_000);
@@ -58,8 +61,10 @@ await t.test("a request is carried out although the other side has acknowledged 
   t.end();
 });
 
-await t.test("what the copy that was given up said late reaches no client", (t) => {
-  // 1. Both go on alone, and the link of `b` is jammed. 2. An operator keeps `a`, whose generation gets a higher number. 3. The jam is released: the number of `b`'s was taken for one that both had left.
+await t.test("late output from the discarded copy reaches no client", (t) => {
+  // 1. Both hosts go standalone, and `b`'s link is jammed. 2. An operator keeps `a`, whose
+  // generation gets a higher number. 3. The jam is released.
+  // Bug: `b`'s generation was taken for a common ancestor.
   const { found, wanted } = play(`
     a up
     b up
@@ -74,8 +79,9 @@ await t.test("what the copy that was given up said late reaches no client", (t) 
   t.end();
 });
 
-await t.test("a host that goes on alone announces that before it says anything else", (t) => {
-  // Else a switch that hears of the other side in between moves a client there, which has an answer of this one already.
+await t.test("a host that goes standalone announces that before any other frame", (t) => {
+  // Otherwise a switch that learns of the other side in between could move a client that already
+  // has a reply from this one.
   const world = locked();
   runTo(world, 2_000);
   const said: string[] = [];
@@ -87,6 +93,6 @@ await t.test("a host that goes on alone announces that before it says anything e
   runTo(world, 3_000);
   t.match(stand(world, "a"), { right: "sole", intake: true });
   t.equal(said[0], "announce");
-  t.ok(said.includes("data"), "the answer was held");
+  t.ok(said.includes("data"), "the reply was held");
   t.end();
 });

@@ -1,7 +1,8 @@
 /**
- * Goal: a client's bytes reach the VM, and all of them, whatever becomes of the links and the switches between.
- * Method: schedules found by an attack on the finished core. Two switches with a trunk, a host core that runs the VM in the small world (world.ts), and the
- * network device of a real machine; frames wait until the schedule lets them pass. The host is connected with s2 alone, the client with s1.
+ * All of a client's bytes reach the VM, whatever happens to the links and switches in between. The
+ * tests use two switches with a trunk, an active host in the scripted world, and a real virtual
+ * NIC. Frames wait until the schedule delivers them. The host is connected only to s2, and the
+ * client to s1.
  */
 import t from "tap";
 import type { Entry } from "../../../../node/core/machine/entry.ts";
@@ -27,15 +28,15 @@ type Event = SwitchEvent extends infer It
   : never;
 
 interface Sites {
-  /** What the VM has read of the client, and `|` where the client ended. */
+  /** The bytes that the VM has read from the client, with `|` for its close. */
   readonly read: string[];
   happen(name: Name, event: Event): void;
-  /** The other switch takes what this one said over the trunk. */
+  /** Delivers this switch's trunk frames to the other. */
   pass(from: Name): void;
-  /** Host a's link to s2 breaks, and it dials anew; what is on its way is lost. */
+  /** Breaks and redials host a's link to s2. The frames in flight are lost. */
   breakLink(): void;
   dial(): void;
-  /** @param startedAtUs on a clock that begins anew with the switch's machine */
+  /** @param startedAtUs on a clock that restarts when the switch's machine reboots */
   restart(name: Name, startedAtUs: number, firstRoute: number): void;
   rest(): void;
 }
@@ -98,7 +99,7 @@ function sites(): Sites {
   };
 }
 
-/** The machine's own network device takes in what the host gives the machine. */
+/** Feeds the host's log entries to a real virtual NIC. */
 function withNic(core: HostCore, read: string[], say: (frame: ToSwitch) => void): HostCore {
   const outbox = createOutbox();
   const nic = createNic(outbox, { sessions: [], dropped: [] });
@@ -134,49 +135,47 @@ function exchange(world: Sites): void {
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 
-await t.test(
-  "what was lost with a link of the other site is not skipped by the client's end",
-  async (t) => {
-    // 1. A client of s1 is served over the trunk and s2. 2. Its request is lost with a's link to s2, which a dials anew at once. 3. Its fin, sent before s1 hears of
-    // that, goes over the new link: the machine took it for the end of the stream, and the request, said again, for nothing.
-    const world = sites();
-    world.dial();
-    exchange(world);
-    world.happen("s1", { kind: "client-accepted", vm: "vm1", session: SEVEN });
-    world.happen("s1", { kind: "client-data", session: SEVEN, bytes: bytes("one ") });
-    exchange(world);
-    t.equal(world.read.join(""), "one ");
-    world.breakLink();
-    world.happen("s1", { kind: "client-data", session: SEVEN, bytes: bytes("two ") });
-    world.pass("s1");
-    world.dial();
-    world.happen("s1", { kind: "client-fin", session: SEVEN });
-    world.pass("s1");
-    world.rest();
-    exchange(world);
-    t.equal(world.read.join(""), "one two |");
-  },
-);
+await t.test("a client's close does not skip bytes that the other site's link lost", async (t) => {
+  // 1. A client of s1 is served over the trunk and s2. 2. Its request is lost with a's link to
+  // s2, which a redials at once. 3. Its fin, sent before s1 knows of that, goes over the new
+  // link.
+  // Bug: the machine ended the stream there, and ignored the retransmitted request.
+  const world = sites();
+  world.dial();
+  exchange(world);
+  world.happen("s1", { kind: "client-accepted", vm: "vm1", session: SEVEN });
+  world.happen("s1", { kind: "client-data", session: SEVEN, bytes: bytes("one ") });
+  exchange(world);
+  t.equal(world.read.join(""), "one ");
+  world.breakLink();
+  world.happen("s1", { kind: "client-data", session: SEVEN, bytes: bytes("two ") });
+  world.pass("s1");
+  world.dial();
+  world.happen("s1", { kind: "client-fin", session: SEVEN });
+  world.pass("s1");
+  world.rest();
+  exchange(world);
+  t.equal(world.read.join(""), "one two |");
+});
 
-await t.test(
-  "the clients of a site whose switch machine was started anew are served",
-  async (t) => {
-    // The routes of a switch began with its machine's uptime: after a reboot they were lower ones than the host remembers, for which all was late, for ever.
-    const world = sites();
-    world.dial();
-    exchange(world);
-    world.restart("s1", 5_000, 2_000_000);
-    for (const name of ["s1", "s2"] as const) world.happen(name, { kind: "trunk-up", conn: 1 });
-    exchange(world);
-    world.happen("s1", { kind: "client-accepted", vm: "vm1", session: SEVEN });
-    world.happen("s1", { kind: "client-data", session: SEVEN, bytes: bytes("one") });
-    exchange(world);
-    t.equal(world.read.join(""), "one");
-  },
-);
+await t.test("a site's clients are served after its switch's machine reboots", async (t) => {
+  // Bug: route numbers started from the machine's uptime. After a reboot they were lower than
+  // those that the host had seen, so it dropped every frame as late.
+  const world = sites();
+  world.dial();
+  exchange(world);
+  world.restart("s1", 5_000, 2_000_000);
+  for (const name of ["s1", "s2"] as const) world.happen(name, { kind: "trunk-up", conn: 1 });
+  exchange(world);
+  world.happen("s1", { kind: "client-accepted", vm: "vm1", session: SEVEN });
+  world.happen("s1", { kind: "client-data", session: SEVEN, bytes: bytes("one") });
+  exchange(world);
+  t.equal(world.read.join(""), "one");
+});
 
 await t.test("a client is not moved to the other side of a split brain", (t) => {
-  // At Level 3 both sides go on with one boot. The followed side's link breaks: its clients went on with the other machine, which never heard what they had said.
+  // At Level 3 both sides continue the same boot. The followed side's link breaks.
+  // Bug: its clients were moved to the other machine, which had never received their bytes.
   const { found, wanted } = play(`
     a up
     b up
@@ -196,8 +195,9 @@ await t.test("a client is not moved to the other side of a split brain", (t) => 
   t.end();
 });
 
-await t.test("a host that is heard over a trunk that does not answer is not followed", (t) => {
-  // The trunk swallows what s1 says and brings what s2 does. s1 followed a, which it could not reach, and ignored b on its own link.
+await t.test("a host behind a one-way trunk is not followed", (t) => {
+  // The trunk drops s1's frames but delivers s2's.
+  // Bug: s1 followed a, which it could not reach, and ignored b on its direct link.
   const { found, wanted } = playTwo(`
     trunk up
     s1 b up

@@ -1,12 +1,12 @@
 /**
- * Goal: a switch follows the right host by the right way, gives each client every byte once and in order, and lets go of nothing that a machine
- * has not taken.
- * Method: scenarios of events with the effects that each must have, as lines of text; two hosts of one VM and clients as numbers.
+ * A switch follows the right host over the right path, delivers every byte once and in order, and
+ * frees nothing that a machine has not received. Each script lists events and their expected
+ * effects (support/switch-script.ts).
  */
 import t from "tap";
 import { play } from "../support/switch-script.ts";
 
-/** Host a runs boot `1x`; what it says was made under a generation before the announced one. */
+/** Host a runs boot `1x`. Its output was produced in a generation before the announced one. */
 const RUNNING = `
   a up
   b up
@@ -42,7 +42,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     - a < taken 7 7
     turn
   `,
-  "both ends end and the session is forgotten": `${RUNNING}
+  "both sides close, and the session is forgotten": `${RUNNING}
     ---
     7 ends
     - a < fin 7 1
@@ -57,7 +57,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     - note a accepted
     - a < positions
   `,
-  "clients of a side that was given up are reset before the other side of the same boot is followed": `${RUNNING}
+  "a discarded side's clients are reset before the other side of the same boot is followed": `${RUNNING}
     b announces 2b 1c
     ---
     a withdraws 1c lost
@@ -198,11 +198,11 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     ticks 20
     - note a silent
   `,
-  "nobody announces in the name of another host": `${RUNNING}
+  "no host can announce in the name of another": `${RUNNING}
     ---
     b announces 3b 2d 1 a
   `,
-  "while nobody announces, clients wait and new ones are refused": `${RUNNING}
+  "while no host announces, clients wait and new ones are refused": `${RUNNING}
     ---
     b withdraws 1c
     a withdraws 1d
@@ -265,7 +265,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     - a < open 7 0
     - a < data 7 1 hello
   `,
-  "what the other side of a split brain says reaches no client": `${RUNNING}
+  "output from the other side of a split brain reaches no client": `${RUNNING}
     a accept 1c 7 0
     ---
     b data 1c 7 1 other 2b

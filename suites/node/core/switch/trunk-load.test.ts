@@ -1,6 +1,7 @@
 /**
- * Goal: clients whose site rides over a trunk are served while that carries much, and hear it once, also when the trunk blinks.
- * Method: two real switches and a host core (trunk-bed.ts), links of 100 Mbit/s. Times are milliseconds of virtual time.
+ * Clients that are routed over a trunk are served while it is busy, and get each byte once even if
+ * it flaps. The tests use two real switches, a host core and links of 100 Mbit/s
+ * (support/trunk-bed.ts). Times are virtual milliseconds.
  */
 import t from "tap";
 import { sessionOf } from "../../../../node/core/switch/home.ts";
@@ -10,13 +11,15 @@ import { runTo } from "../support/world-state.ts";
 const MIB = 1024 * 1024;
 const SEVEN = sessionOf(1, 7);
 const EIGHT = sessionOf(1, 8);
-/** Bytes a millisecond. */
+/** Bytes per millisecond. */
 const SLOW = 12_500;
 const FAST = 125_000;
 
-await t.test("a large reply is said twice at most when the trunk blinks", (t) => {
-  // 1. A client reads 4 MiB over the trunk, which is cut for 20 ms. 2. Each frame that was on its way lies behind the gap. 3. The switch asked for the rest once for each of them, and the host said all
-  // of it as often: 180 MiB, and 14 s for another client.
+await t.test("a large reply is sent at most twice when the trunk flaps", (t) => {
+  // 1. A client reads 4 MiB over the trunk, which is cut for 20 ms. 2. Every frame still in flight
+  // arrives after the gap.
+  // Bug: the switch requested a retransmission for each, and the host resent everything each time:
+  // 180 MiB, and a wait of 14 s for another client.
   const bed = twoSites(SLOW);
   const { world, sent, got } = bed;
   for (const session of [SEVEN, EIGHT]) bed.accept(session);
@@ -29,15 +32,17 @@ await t.test("a large reply is said twice at most when the trunk blinks", (t) =>
   runTo(world, 1_500);
   bed.ask(EIGHT, 3);
   runTo(world, 1_600);
-  t.equal(got.get(EIGHT), 3, "another client has its answer at once");
+  t.equal(got.get(EIGHT), 3, "another client gets its reply at once");
   runTo(world, 3_000);
   t.equal(got.get(SEVEN), 4 * MIB);
   t.ok(sent.trunk < 3 * 4 * MIB, `${(sent.trunk / MIB).toFixed(1)} MiB`);
   t.end();
 });
 
-await t.test("a trunk that carries much and answers late is no silent one", (t) => {
-  // Ten clients read 1 MiB again and again. The answer to a beat waits behind that for longer than a silence: the way was left, and each new client reset.
+await t.test("a busy trunk with late heartbeat replies is not considered dead", (t) => {
+  // Ten clients keep reading 1 MiB, and a heartbeat's reply queues behind that for longer than the
+  // failure timeout.
+  // Bug: the switch dropped the path, and reset each new client.
   const bed = twoSites(SLOW, FAST);
   const { world, got } = bed;
   const readers = Array.from({ length: 10 }, (_, index) => ({

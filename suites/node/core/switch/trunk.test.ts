@@ -1,11 +1,11 @@
 /**
- * Goal: two switches with a trunk serve the clients of both sites as one switch serves its own, whichever links and sites are lost.
- * Method: scenarios of events with the effects that each must have, as lines of text; two hosts of one VM and clients as numbers.
+ * Two switches with a trunk serve both sites' clients like one switch, whichever links and sites
+ * are lost. Each script lists events and their expected effects (support/switch-script.ts).
  */
 import t from "tap";
 import { playTwo } from "../support/switch-script.ts";
 
-/** Host a runs boot `1c` under generation `2a`, and both switches hear it. */
+/** Host a runs boot `1c` in generation `2a`, and both switches have its announcement. */
 const BOTH = `
   trunk up
   s1 a up
@@ -65,7 +65,7 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     s1 passes
     - s2 a < taken 7 6
   `,
-  "the own link is used while it is there, else the trunk, with everything that is not freed": `${BOTH}
+  "the direct link is preferred; without it, all unfreed bytes go over the trunk": `${BOTH}
     s1 7 connects
     s1 a accept 1c 7 0
     s1 7 took 1
@@ -89,7 +89,7 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     - s1 a < positions r3 7:1/3/6
     - s1 a < data 7 3 llo
   `,
-  "what comes by the old way and the new is written once": `${BOTH}
+  "bytes that arrive over both the old and the new path are written once": `${BOTH}
     s1 7 connects
     s1 a accept 1c 7 0
     s1 7 took 1
@@ -159,7 +159,7 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     - s2 > unheard a
     - s2 note a withdrawn
   `,
-  "the trunk's word ends with the trunk": `
+  "announcements from the trunk expire with it": `
     trunk up
     s2 a up
     s2 a announces 2a 1c
@@ -177,7 +177,7 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     - s1 note 1 sessions reset
     - s1 b < positions r2
   `,
-  "frames of an older trunk are not taken": `
+  "frames of an older trunk are ignored": `
     trunk up
     s2 a up
     s2 a announces 2a 1c
@@ -225,7 +225,7 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     - s1 a < positions r3 7:0/0/1
     - s1 a < open 7 0
   `,
-  "the word that a host has no VM any more comes when it has it again": `${BOTH}
+  "a host's withdrawal arrives after it has the VM again": `${BOTH}
     s1 b up
     s1 b announces 2a 1c 2
     s1 passes
@@ -282,7 +282,7 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     - s1 note a accepted 2a by trunk
     - s1 > to a positions r3
   `,
-  "in a split brain each site keeps its own host, also when the trunk is back, and turns when that host stops": `${BOTH}
+  "in a split brain each site keeps its own host, even over a healed trunk, until that host stops": `${BOTH}
     s1 b up
     s2 b up
     s1 7 connects

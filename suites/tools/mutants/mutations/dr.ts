@@ -1,4 +1,4 @@
-/** Mistakes in asynchronous replication and promotion. */
+/** Mutants of asynchronous replication and promotion. */
 import type { Mutation } from "./mutation.ts";
 
 const only = "swarm/dr";

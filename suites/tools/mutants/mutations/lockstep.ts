@@ -1,4 +1,7 @@
-/** Two machines with one log: what may leave before the standby has its cause, what the standby keeps, and when each host writes its own copy. */
+/**
+ * Mutants of lockstep: when output is released, what the standby keeps, and when each host writes
+ * its own copy.
+ */
 import type { Mutation } from "./mutation.ts";
 
 const END = "node/core/pair/session/end-lockstep.ts";

@@ -1,4 +1,4 @@
-/** Writes on their way to both copies: what is durable before what is told. */
+/** Mutants of mirroring: what must be durable before a write is acknowledged. */
 import type { Mutation } from "./mutation.ts";
 
 const COMPLETE = "node/core/pair/storage/complete.ts";

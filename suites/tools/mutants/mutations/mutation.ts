@@ -1,20 +1,23 @@
 export interface Edit {
   readonly file: string;
-  /** Stands in the file exactly once. */
+  /** Must occur in the file exactly once. */
   readonly find: string;
   readonly replace: string;
 }
 
-/** A real mistake of this field. The program still builds with it, and a calm pair still becomes duplex and serves. */
+/**
+ * A realistic bug. The program still builds with it, and without faults a pair still becomes duplex
+ * and serves.
+ */
 export interface Mutation {
-  /** What the program does, as a reviewer of it would say. */
+  /** The bug, as a code review would describe it. */
   readonly name: string;
   /** The rules it breaks; see docs/internals/protocol/README.md. */
   readonly rule: string;
   /** The profile or scenario to search with. Default: all of its level, in turns. */
   readonly only?: string;
-  /** No two of the same place. */
+  /** The edits must not overlap. */
   readonly edits: readonly Edit[];
-  /** No random plan can tell it from the correct program: this suite does. */
+  /** For a mutant that no random plan can catch: the reason, and the suite that does. */
   readonly beyondPlans?: { readonly why: string; readonly suite: string };
 }

@@ -1,4 +1,4 @@
-/** The quorum service, and what its word counts for. */
+/** Mutants of the quorum service, and of how hosts use its grants. */
 import type { Mutation } from "./mutation.ts";
 
 const PRE_VOTE = "node/core/pair/authority/pre-vote.ts";

@@ -1,4 +1,7 @@
-/** Copies that meet again: what is compared, what is copied, which way, and when the target counts as current. */
+/**
+ * Mutants of resync: what is compared and copied, in which direction, and when the target is in
+ * sync.
+ */
 import type { Mutation } from "./mutation.ts";
 
 const PAIRING = "node/core/pair/resync/pairing.ts";

@@ -1,4 +1,4 @@
-/** Who may run and who may go on alone: leases, promises, the steps of the right, boots. */
+/** Mutants of authority: leases, promises, transitions of the right, and boots. */
 import type { Mutation } from "./mutation.ts";
 
 const BOOT = "node/core/pair/guest/boot.ts";

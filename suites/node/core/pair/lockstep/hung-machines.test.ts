@@ -1,6 +1,6 @@
 /**
- * Goal: a machine that hangs, or went wrong before it did, costs neither the service nor an acknowledged write.
- * Method: as lockstep/progress.test.ts. Times are milliseconds of virtual time.
+ * A machine that hangs, or diverges before it hangs, costs neither the service nor an acknowledged
+ * write. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 
 import t from "tap";
@@ -10,7 +10,10 @@ import { READ, tell } from "../../support/world-effects.ts";
 import { allowViolations } from "../../support/world-invariants.ts";
 import { after, at, type Host, runTo, type World } from "../../support/world-state.ts";
 
-/** The standby's machine writes w to block 500, not 400, in the first of two entries that are one run at the runner, and hangs in the second. */
+/**
+ * Two entries form one batch on the active host. In the first, the standby's machine writes w to
+ * block 500 instead of 400. In the second, it hangs.
+ */
 function writeElsewhereAndHang(world: World): void {
   // A machine that writes to another block breaks the assumption of determinism.
   allowViolations(world, "peer-current", "epoch-order");
@@ -33,8 +36,9 @@ function writeElsewhereAndHang(world: World): void {
   input(world);
 }
 
-await t.test("a machine that hangs in the first run after its boot is replaced", (t) => {
-  // 1. `a` dies, and `b` boots the VM. 2. The thread of its machine hangs in the first run. 3. Nobody else has the VM, and nobody counted how long that run took.
+await t.test("a machine that hangs in the first batch after its boot is replaced", (t) => {
+  // 1. `a` dies, and `b` boots the VM. 2. The machine's thread hangs in the first batch.
+  // Bug: no other host had the VM, and that batch had no timeout.
   const world = written();
   at(world, 1_000, () => {
     die(world, "a");
@@ -47,14 +51,18 @@ await t.test("a machine that hangs in the first run after its boot is replaced",
   const answers = watchAnswers(world);
   at(world, 9_000, () => input(world));
   runTo(world, 9_100);
-  t.equal(answers.b, 1, "a client has its answer");
+  t.equal(answers.b, 1, "a client gets its reply");
   t.same(codesOf(world, 1_000), ["machine-hangs"]);
   t.end();
 });
 
-await t.test("what a machine wrote elsewhere before it hung is made good", (t) => {
-  // 1. The runner gives its machine two entries in one run; they go to the standby in two frames. 2. The standby's machine executes the first one, and writes w to another block: same sum, w is
-  // complete. 3. It hangs in the second one, and is dropped a second later. 4. The runner has summed the end of its run alone: no sum was ever compared, and `b`'s copy lacks w.
+await t.test("a misplaced write of a machine that then hangs is repaired", (t) => {
+  // 1. The active host executes two entries in one batch, and sends them to the standby in two
+  // frames. 2. In the first, the standby's machine writes w to the wrong block. The write's
+  // checksum matches, so w completes. 3. The machine hangs in the second, and is dropped a second
+  // later.
+  // Bug: the active host had a checksum only for the end of its batch. None was compared, and `b`'s
+  // copy lacked w.
   const world = locked();
   runTo(world, 1_500);
   writeElsewhereAndHang(world);
@@ -69,9 +77,11 @@ await t.test("what a machine wrote elsewhere before it hung is made good", (t) =
   t.end();
 });
 
-await t.test("what a machine wrote elsewhere is made good although its last word was lost", (t) => {
-  // 1. The standby's machine writes w to another block: same sum, w is complete and answered. 2. It hangs before a sum was compared, and is dropped. 3. `left-lockstep` is lost with the links, for
-  // 20 ms. 4. The hosts meet: `b` keeps no machine, so `a` ends lockstep, and nobody compares the copies. 5. `a` dies: w is lost.
+await t.test("a misplaced write is repaired although `left-lockstep` was lost", (t) => {
+  // 1. The standby's machine writes w to the wrong block. The write's checksum matches, so w is
+  // acknowledged. 2. The machine hangs before any comparison, and is dropped. 3. `left-lockstep` is
+  // lost in a link cut of 20 ms. 4. The hosts reconnect. `b` has no machine, so `a` ends lockstep.
+  // Bug: the copies were not compared, and w was lost when `a` died.
   const world = locked();
   runTo(world, 1_500);
   world.delay = () => 5;
@@ -98,7 +108,7 @@ await t.test("what a machine wrote elsewhere is made good although its last word
   t.end();
 });
 
-/** A second client, whose word parts what the first one said into two entries. */
+/** Opens a second client, whose input splits that of the first into two entries. */
 function openAnother(world: World): void {
   const { core, switchConn: conn } = world.hosts.a;
   const { vmBoot } = core.peek();
@@ -108,9 +118,12 @@ function openAnother(world: World): void {
   tell(world, world.hosts.a, { kind: "switch-frame", switch: "s1", conn, frame });
 }
 
-await t.test("the last word of a dropped machine is not taken for one of the next", (t) => {
-  // Links of 8 ms one way. 1. The VM is to move, and `b` has its machine; it stands still for a second in an entry. 2. `a` leaves it, and sends another copy at once. 3. The former machine has ended
-  // that entry after all, and its word comes behind that. 4. Nothing else is under way: `a` took the new machine, which was not made yet, for one that follows, and passed the VM to nobody.
+await t.test("a dropped machine's last result is not attributed to its replacement", (t) => {
+  // The links take 8 ms each way. 1. The VM is about to migrate. `b`'s machine stalls in an entry
+  // for a second. 2. `a` drops it, and sends a new copy at once. 3. The old machine finishes the
+  // entry after all, and its result arrives late.
+  // Bug: `a` concluded that the new machine had caught up, although it did not exist yet, and
+  // handed the VM over.
   const world = written();
   world.delay = () => 8;
   at(world, 1_000, () => ask(world, "a", { op: "migrate" }));
@@ -119,11 +132,11 @@ await t.test("the last word of a dropped machine is not taken for one of the nex
   makeLate(world, 20);
   runTo(world, 4_000);
   t.match(stand(world, "b"), { right: "open", running: true, intake: true, derived: "duplex" });
-  t.notOk(world.marks.has("lockstep-ignored"), "nobody was told to go on without a machine");
+  t.notOk(world.marks.has("lockstep-ignored"), "no host was handed the VM without a machine");
   t.end();
 });
 
-/** From 2,000 on `b` takes so much longer to make a machine of a copy. */
+/** From 2,000, `b` takes this much longer to restore a machine from a copy. */
 function makeLate(world: World, span: number): void {
   const { core } = world.hosts.b;
   const late = new Set<string>();

@@ -1,6 +1,7 @@
 /**
- * Goal: a machine is copied only to a host that makes the same of it; everything that needs no second machine goes on between unlike hosts.
- * Method: as lockstep/progress.test.ts; each host's hello names an engine of its own. Times are milliseconds of virtual time.
+ * A machine is copied only to a host that would execute it identically. Everything that needs no
+ * second machine works between different builds. Here each host's hello names a different engine.
+ * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { describeIncompatibility } from "../../../../../node/core/pair/lockstep/compatibility.ts";
@@ -8,7 +9,7 @@ import { answersOf, ask, codesOf, die, isDuplex, written } from "../../support/c
 import { blocksOf, inputEvery, openAll, restart, stand } from "../../support/world.ts";
 import { at, createWorld, MACHINE, runTo, type World } from "../../support/world-state.ts";
 
-/** As after the package of one host was replaced by a newer one. */
+/** As after upgrading the package on one host. */
 function unlike(): World {
   const world = createWorld();
   makeIncompatible(world);
@@ -24,7 +25,7 @@ function makeIncompatible(world: World): void {
   };
 }
 
-/** What the runner said last of the standby's machine. */
+/** Whether the active host last reported lockstep as on. */
 function isLocked(world: World): boolean {
   const said = world.notes.flatMap(({ host, note }) =>
     host === "a" && note.what === "lockstep" ? [note.state] : [],
@@ -32,7 +33,7 @@ function isLocked(world: World): boolean {
   return said.at(-1) === "on";
 }
 
-await t.test("what differs is named with both values, a hash by its beginning", (t) => {
+await t.test("a difference is reported with both values, and a hash by its prefix", (t) => {
   t.equal(describeIncompatibility(MACHINE, { ...MACHINE }), null);
   const [here, peer] = ["0123456789abcdef".repeat(4), "f".repeat(64)];
   t.equal(
@@ -45,7 +46,7 @@ await t.test("what differs is named with both values, a hash by its beginning", 
   t.end();
 });
 
-await t.test("Level 3 and a live move are refused; the VM is served on", (t) => {
+await t.test("Level 3 and live migration are refused, and the VM keeps serving", (t) => {
   const world = unlike();
   runTo(world, 1_000);
   ask(world, "a", { op: "level", level: 3 });
@@ -67,19 +68,19 @@ await t.test("a standby that comes back with another engine leaves the VM at Lev
   at(world, 3_005, () => openAll(world));
   inputEvery(world, 3_100, 7_900, 100);
   runTo(world, 8_000);
-  // At par, but not as redundant as wanted.
+  // In sync, but below the requested level.
   t.match(stand(world, "a"), { right: "open", derived: "joining", intake: true });
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
   t.notOk(isLocked(world), "no copy of the machine was made");
   t.same(
     codesOf(world, 3_000).filter((code) => code === "hosts-unlike"),
     ["hosts-unlike"],
-    "an operator is told once",
+    "one alert is raised",
   );
   t.end();
 });
 
-await t.test("a drain and a switch-over end the guest here and boot it there", (t) => {
+await t.test("a drain and a switch-over reboot the guest on the peer", (t) => {
   const world = unlike();
   inputEvery(world, 1_000, 6_000, 50);
   runTo(world, 2_000);
@@ -90,6 +91,6 @@ await t.test("a drain and a switch-over end the guest here and boot it there", (
   ask(world, "b", { op: "drain" });
   runTo(world, 7_000);
   t.same(answersOf(world, "b"), ["drain accepted", "drain done"]);
-  t.match(stand(world, "a"), { right: "sole", running: true, intake: true }, "a serves alone");
+  t.match(stand(world, "a"), { right: "sole", running: true, intake: true }, "a serves standalone");
   t.end();
 });

@@ -1,6 +1,7 @@
 /**
- * Goal: a VM comes to lockstep, and is moved, although a machine is behind the log. Method: as lockstep/progress.test.ts; a run takes longer the more inputs it has. Times are milliseconds of
- * virtual time.
+ * A VM reaches lockstep and migrates although a machine lags behind the log. Here a batch takes
+ * longer the more inputs it has. Scripted on two host cores (support/world.ts); times are virtual
+ * milliseconds.
  */
 import t from "tap";
 import { ask, codesOf, NO_SERVICE, written } from "../../support/courses.ts";
@@ -16,9 +17,12 @@ import {
   type World,
 } from "../../support/world-state.ts";
 
-await t.test("a VM comes to lockstep although each input takes it a millisecond", (t) => {
-  // 1. The copy of the machine takes 4 s, in which 2,000 inputs come; each takes a machine 1.1 ms, so it is half idle. 2. The standby's machine catches up in runs of 1,024 entries, and says after
-  // each how far it is: after 1.1 s. 3. After 1 s the runner takes it for one that stands still, and leaves it. The next copy is sent later, and fares no better, for as long as the load lasts.
+await t.test("a VM reaches lockstep although each input takes a millisecond", (t) => {
+  // 1. Copying the machine takes 4 s, during which 2,000 inputs arrive. Each takes 1.1 ms, so a
+  // machine is half idle. 2. The standby catches up in batches of 1,024 entries, and reports
+  // progress after each: every 1.1 s.
+  // Bug: after 1 s the active host dropped it as hung. Every later copy failed the same way while
+  // the load lasted.
   const world = written();
   runTo(world, 2_000);
   const inputs = { a: 0, b: 0 };
@@ -35,9 +39,11 @@ await t.test("a VM comes to lockstep although each input takes it a millisecond"
   t.end();
 });
 
-await t.test("a VM comes to lockstep although each batch of inputs takes it 18 ms", (t) => {
-  // 1. Many clients send much at once: each entry is a batch that takes a machine 18 ms, 33 of them come in a second, so it is busy for 60 % of the time. 2. The copy of the machine takes 4 s: 130
-  // entries wait. 3. The standby's machine takes 64 of them in one run, and ends it after 1.15 s. 4. After 1 s the runner leaves it, each time anew.
+await t.test("a VM reaches lockstep although each entry takes 18 ms", (t) => {
+  // 1. Many clients send at once. Each entry takes a machine 18 ms and 33 arrive per second, so it
+  // is 60 % busy. 2. Copying the machine takes 4 s, so 130 entries wait. 3. The standby executes 64
+  // of them in one batch, which takes 1.15 s.
+  // Bug: the active host dropped it after 1 s, every time.
   const world = written();
   runTo(world, 2_000);
   const inputs = { a: 0, b: 0 };
@@ -54,9 +60,12 @@ await t.test("a VM comes to lockstep although each batch of inputs takes it 18 m
   t.end();
 });
 
-await t.test("a VM that is moved to a machine that is behind keeps its clients", (t) => {
-  // 1. No service: `a` is elected; the VM was moved to `b`. 2. The machine of `a` is slower, and 2 s behind after 2.5 s of reads. 3. The VM is moved back. `a` had the log, but had not executed it, and
-  // does so in one run. 4. After 1 s it finds that the other machine is ahead of its own, and gives the VM up. 5. `b` has it in memory, but has ceded: it is booted anew.
+await t.test("a VM that migrates to a lagging machine keeps its clients", (t) => {
+  // 1. There is no quorum service. `a` is elected, and the VM has moved to `b`. 2. `a`'s machine is
+  // slower, and is 2 s behind after 2.5 s of reads. 3. The VM moves back. `a` has the log, and
+  // executes its backlog in one batch.
+  // Bug: after 1 s, `a` saw that the other machine was ahead and gave up the VM. `b` had it in
+  // memory but had ceded, so it rebooted.
   const world = written(createWorld(undefined, NO_SERVICE));
   at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
   at(world, 1_500, () => ask(world, "a", { op: "migrate" }));
@@ -78,7 +87,7 @@ await t.test("a VM that is moved to a machine that is behind keeps its clients",
   t.end();
 });
 
-/** Notes how many inputs the last run had. The parts of a copy take 4 s. */
+/** Records how many inputs the last batch had, and makes a machine copy take 4 s. */
 function countInputs(world: World, name: Host, inputs: Record<Host, number>): void {
   const host = world.hosts[name];
   const { core } = host;

@@ -1,6 +1,7 @@
 /**
- * Goal: a VM that takes itself back after a pass that did not arrive keeps nothing of clients that have ended.
- * Method: as host/exactly-once.test.ts, at Level 3. Times are milliseconds of virtual time.
+ * A host that resumes the VM after a lost handover keeps no state for closed clients. Scripted on
+ * two host cores with a real switch and virtual NICs (support/lan-bed.ts); times are virtual
+ * milliseconds.
  */
 import t from "tap";
 import { ask, cut } from "../../support/courses.ts";
@@ -9,41 +10,38 @@ import { openAll, stand } from "../../support/world.ts";
 import { HOSTS, runTo } from "../../support/world-state.ts";
 
 for (const isLost of [false, true])
-  await t.test(
-    `a client closes; the VM is passed, and the pass ${isLost ? "is lost" : "arrives"}`,
-    (t) => {
-      const { world, lan } = served(HOSTS);
-      ask(world, "a", { op: "level", level: 3 });
-      runTo(world, 2_000);
-      t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
-      lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
-      lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-      runTo(world, 2_200);
-      lan.say(SEVEN, "QUIT");
-      runTo(world, 2_205);
-      t.equal(lan.got.get(SEVEN), "+OK");
-      let passes = 0;
-      world.onSend = (frame) => {
-        if (frame.body.kind !== "pass") return frame;
-        passes += 1;
-        return isLost && passes === 1 ? null : frame;
-      };
-      ask(world, "a", { op: "migrate" });
-      runTo(world, 2_215);
-      t.equal(passes, 1, "passed");
-      if (isLost) cut(world);
-      runTo(world, 2_225);
-      if (isLost) openAll(world);
-      runTo(world, 3_000);
-      const runner = isLost ? "a" : "b";
-      t.match(stand(world, runner), { running: true, intake: true });
-      lan.happen({ kind: "client-fin", session: SEVEN });
-      runTo(world, 3_500);
-      lan.say(SIX, "GET k");
-      runTo(world, 20_000);
-      t.same(lan.reset, []);
-      t.same(lan.kept(), [SIX], "the switch knows of client 6 alone");
-      t.same(lan.sessionsOn(runner), [SIX], "and so does the machine");
-      t.end();
-    },
-  );
+  await t.test(`a client closes, and the VM's handover ${isLost ? "is lost" : "arrives"}`, (t) => {
+    const { world, lan } = served(HOSTS);
+    ask(world, "a", { op: "level", level: 3 });
+    runTo(world, 2_000);
+    t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
+    lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
+    lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
+    runTo(world, 2_200);
+    lan.say(SEVEN, "QUIT");
+    runTo(world, 2_205);
+    t.equal(lan.got.get(SEVEN), "+OK");
+    let passes = 0;
+    world.onSend = (frame) => {
+      if (frame.body.kind !== "pass") return frame;
+      passes += 1;
+      return isLost && passes === 1 ? null : frame;
+    };
+    ask(world, "a", { op: "migrate" });
+    runTo(world, 2_215);
+    t.equal(passes, 1, "passed");
+    if (isLost) cut(world);
+    runTo(world, 2_225);
+    if (isLost) openAll(world);
+    runTo(world, 3_000);
+    const runner = isLost ? "a" : "b";
+    t.match(stand(world, runner), { running: true, intake: true });
+    lan.happen({ kind: "client-fin", session: SEVEN });
+    runTo(world, 3_500);
+    lan.say(SIX, "GET k");
+    runTo(world, 20_000);
+    t.same(lan.reset, []);
+    t.same(lan.kept(), [SIX], "the switch knows only client 6");
+    t.same(lan.sessionsOn(runner), [SIX], "and so does the machine");
+    t.end();
+  });

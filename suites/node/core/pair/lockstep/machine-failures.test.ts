@@ -1,6 +1,6 @@
 /**
- * Goal: a VM in lockstep loses neither a write, nor time, nor its service, when one of its machines makes something else, hangs, or is gone.
- * Method: as lockstep/progress.test.ts. Times are milliseconds of virtual time.
+ * A VM in lockstep loses no write, guest time or service when one of its machines diverges, hangs
+ * or dies. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 
 import t from "tap";
@@ -32,7 +32,10 @@ import { tell } from "../../support/world-effects.ts";
 import { allowViolations } from "../../support/world-invariants.ts";
 import { at, createWorld, HOSTS, type Host, runTo, type World } from "../../support/world-state.ts";
 
-/** The standby's machine writes w to block 500, not 400, and its sums differ from then on until 1,700. Returns whether it has. */
+/**
+ * The standby's machine writes w to block 500 instead of 400, and its checksums differ from then
+ * until 1,700. The result says whether that has happened.
+ */
 function writeElsewhere(world: World): () => boolean {
   let asked: Host = "a";
   let isWrong = false;
@@ -49,35 +52,36 @@ function writeElsewhere(world: World): () => boolean {
   return () => isWrong;
 }
 
-await t.test(
-  "what a wrong machine wrote elsewhere is made good before anybody rests on it",
-  (t) => {
-    // 1. The standby's machine writes a block to another place: the sum of the write is the same, so it completes and is answered. 2. The chains differ, the
-    // standby drops its machine and joins anew. 3. `a` dies: the only copy lacked the write, and the next resync gave that to `a` too.
-    const world = locked();
-    runTo(world, 1_500);
-    const isWrong = writeElsewhere(world);
-    inputEvery(world, 1_500, 1_800, 50);
-    runTo(world, 6_000);
-    t.equal(isWrong(), true);
-    t.equal(codesOf(world, 1_500).filter((code) => code === "machines-differ").length, 1);
-    t.match(stand(world, "a"), { derived: "duplex", intake: true });
-    const owed = completeOf(world, "a");
-    t.ok(owed.has(400), "the write is complete");
-    t.same(lackedBy(world, "b", owed), [], "and the peer has it");
-    die(world, "a");
-    runTo(world, 7_000);
-    t.match(stand(world, "b"), { right: "sole", intake: true });
-    t.equal(blocksOf(world, "b")[400], "1.14");
-    t.end();
-  },
-);
+await t.test("a diverged machine's misplaced write is repaired before the copy is needed", (t) => {
+  // 1. The standby's machine writes a block to the wrong address. The write's checksum matches,
+  // so it is acknowledged. 2. The execution checksums differ, so the standby drops its machine
+  // and rejoins. 3. `a` dies.
+  // Bug: the only copy lacked the write, and the next resync removed it from `a` too.
+  const world = locked();
+  runTo(world, 1_500);
+  const isWrong = writeElsewhere(world);
+  inputEvery(world, 1_500, 1_800, 50);
+  runTo(world, 6_000);
+  t.equal(isWrong(), true);
+  t.equal(codesOf(world, 1_500).filter((code) => code === "machines-differ").length, 1);
+  t.match(stand(world, "a"), { derived: "duplex", intake: true });
+  const owed = completeOf(world, "a");
+  t.ok(owed.has(400), "the write is complete");
+  t.same(lackedBy(world, "b", owed), [], "and the peer has it");
+  die(world, "a");
+  runTo(world, 7_000);
+  t.match(stand(world, "b"), { right: "sole", intake: true });
+  t.equal(blocksOf(world, "b")[400], "1.14");
+  t.end();
+});
 
 for (const span of [0.4, 0.6, 0.8, 1, 1.2, 1.4]) {
-  await t.test(`the copies differ, and ${span} ms later the link closes amid a write`, (t) => {
-    // 1. The standby's machine writes w to another block; w is complete and answered. 2. The machines differ; the copies are compared, and `b`'s is found wrong: `a` is to go alone.
-    // 3. Its lease still stands: it takes in an input, whose write is under way when alink0 closes. 4. The next hello says that `a` owes writes, and so no word of its doubts: at par, duplex,
-    // and nobody compares again. 5. Whenever `a` dies from now on, `b` serves without w.
+  await t.test(`the copies differ, and ${span} ms later the link closes during a write`, (t) => {
+    // 1. The standby's machine writes w to the wrong block, and w is acknowledged. 2. The machines
+    // differ. A comparison finds `b`'s copy wrong, so `a` should go standalone. 3. Its lease is
+    // still valid, so it accepts an input. That write is in flight when alink0 closes.
+    // Bug: with writes pending, the next hello omitted the mismatch. The pair became duplex without
+    // another comparison, so `b` would serve without w whenever `a` died.
     const world = locked();
     runTo(world, 1_500);
     writeElsewhere(world);
@@ -98,10 +102,12 @@ for (const span of [0.4, 0.6, 0.8, 1, 1.2, 1.4]) {
   });
 }
 
-await t.test("an elected standby whose machine wrote elsewhere gets the runner's copy", (t) => {
-  // 1. No service: `a` is elected. The VM was moved to `b`. 2. A bit flips in the memory of `a`, whose machine writes w to another block: same sum, w is complete and answered.
-  // 3. The chains differ; the copies are compared, and `b` finds the copy of `a` wrong. 4. `b` has ceded and cannot go alone; `a` does not know, and arms nothing.
-  // 5. Whenever `b` dies from now on, `a` boots without w.
+await t.test("an elected standby with a misplaced write gets the active host's copy", (t) => {
+  // 1. There is no quorum service. `a` is elected, and the VM has moved to `b`. 2. A bit flips in
+  // `a`'s memory, and its machine writes w to the wrong block. w is acknowledged. 3. The execution
+  // checksums differ, and `b` finds `a`'s copy wrong.
+  // Bug: `b` had ceded and could not go standalone, and `a` did not know. It would boot without w
+  // whenever `b` died.
   const world = written(createWorld(undefined, NO_SERVICE));
   // A machine that writes to another block breaks the assumption of determinism.
   allowViolations(world, "peer-current");
@@ -125,14 +131,16 @@ await t.test("an elected standby whose machine wrote elsewhere gets the runner's
   world.runTime = () => 0.1;
   const owed = completeOf(world, "b");
   runTo(world, 12_000);
-  t.same(lackedBy(world, "a", owed), [], "a has what was acknowledged");
+  t.same(lackedBy(world, "a", owed), [], "a has the acknowledged write");
   t.same(sumsOf(world.hosts.a.disk), sumsOf(world.hosts.b.disk), "equal disks");
   t.end();
 });
 
-await t.test("a machine that hung is replaced beside a runner that came back", (t) => {
-  // 1. The guest hangs, on both hosts alike. 2. An operator restarts `a`. 3. `b` goes on from a memory that does nothing; before its 5 s are over `a` is its standby again, and
-  // `b` asks its machine for a copy. 4. That never comes, and while it is waited for (60 s, four times) nobody counts how long the machine has stood still.
+await t.test("a hung machine is replaced although the former active host has rejoined", (t) => {
+  // 1. The guest hangs on both hosts. 2. An operator restarts `a`. 3. `b` takes over with the hung
+  // machine. Before its 5 s timeout, `a` rejoins as standby and `b` asks the machine for a copy.
+  // Bug: the copy never came, and the hang timeout did not run while it was awaited (60 s, four
+  // times).
   const world = locked();
   inputEvery(world, 1_500, 16_000, 50);
   at(world, 4_990, () => {
@@ -140,7 +148,7 @@ await t.test("a machine that hung is replaced beside a runner that came back", (
   });
   at(world, 5_040, () => {
     world.runTime = () => 0.1;
-    // A thread that hangs gives no copy either: the small world would make one.
+    // A hung thread cannot be copied, but the scripted world would copy it.
     const { core } = world.hosts.b;
     world.hosts.b.core = {
       peek: () => core.peek(),
@@ -153,14 +161,15 @@ await t.test("a machine that hung is replaced beside a runner that came back", (
   runTo(world, 14_000);
   const answers = watchAnswers(world);
   runTo(world, 15_000);
-  t.ok(answers.a + answers.b > 0, "clients have answers");
+  t.ok(answers.a + answers.b > 0, "clients get replies");
   t.same(codesOf(world, 5_000), ["machine-hangs"]);
   t.end();
 });
 
 for (const how of ["is moved", "loses its runner"] as const) {
-  await t.test(`guest time does not stand still in an idle VM that ${how}`, (t) => {
-    // The last entry is of 850. The machine is copied at 10,000, and `b` took that entry for one of that moment.
+  await t.test(`guest time keeps running in an idle VM that ${how}`, (t) => {
+    // The last entry is from 850, and the machine is copied at 10,000.
+    // Bug: `b` took that entry's time for the time of the copy.
     const world = written();
     if (how === "is moved") at(world, 10_000, () => ask(world, "a", { op: "migrate" }));
     else {
@@ -176,32 +185,42 @@ for (const how of ["is moved", "loses its runner"] as const) {
   });
 }
 
-await t.test("a join asked for as the machines part waits until the copies are compared", (t) => {
-  // 1. As above: `b`'s copy lacks an answered write, and `b` is told to leave lockstep. 2. An operator asks for Level 3 at once. 3. `a` still owes `b` writes, so it could not compare the copies
-  // yet; it joined anew, and forgot that it had to. Whatever booted from `b`'s copy later had lost the write.
-  for (const span of [0.1, 1, 3]) {
-    const world = locked();
-    runTo(world, 1_500);
-    const hasDiffered = writeElsewhere(world);
-    world.runTime = (host) => (host === "b" ? 2 : 0.1);
-    inputEvery(world, 1_500, 1_800, 1);
-    let isDue = true;
-    world.afterEach = () => {
-      if (!isDue || !world.marks.has("machines-differ")) return;
-      isDue = false;
-      at(world, world.now + span, () => ask(world, "a", { op: "level", level: 3 }));
-    };
-    runTo(world, 6_000);
-    t.ok(hasDiffered());
-    t.match(stand(world, "a"), { derived: "duplex", intake: true });
-    t.same(lackedBy(world, "b", completeOf(world, "a")), []);
-  }
-  t.end();
-});
+await t.test(
+  "a join requested as the machines diverge waits until the copies are compared",
+  (t) => {
+    // 1. As above, `b`'s copy lacks an acknowledged write, and `b` is told to leave lockstep. 2. An
+    // operator requests Level 3 at once. 3. `a` has writes pending, so it cannot compare the copies
+    // yet.
+    // Bug: it started the join and forgot the comparison, so any later boot from `b`'s copy lost the
+    // write.
+    for (const span of [0.1, 1, 3]) {
+      const world = locked();
+      runTo(world, 1_500);
+      const hasDiffered = writeElsewhere(world);
+      world.runTime = (host) => (host === "b" ? 2 : 0.1);
+      inputEvery(world, 1_500, 1_800, 1);
+      let isDue = true;
+      world.afterEach = () => {
+        if (!isDue || !world.marks.has("machines-differ")) return;
+        isDue = false;
+        at(world, world.now + span, () => ask(world, "a", { op: "level", level: 3 }));
+      };
+      runTo(world, 6_000);
+      t.ok(hasDiffered());
+      t.match(stand(world, "a"), { derived: "duplex", intake: true });
+      t.same(lackedBy(world, "b", completeOf(world, "a")), []);
+    }
+    t.end();
+  },
+);
 
-await t.test("what both disks hold is not sent again when lockstep has ended", (t) => {
-  // The guest has a record in block 1. Write 23 puts it into block 0 too, write 24 takes it out of block 1; each is flushed. 1. The hosts are 10 ms apart, and the service is cut off. 2. `b` has stored 20 to 27;
-  // that word is lost, for `b` restarts. 3. The disks are equal, but `a` believed `b` nothing above 19, and sent the rest again: 21 went over 23, and 24 was there. 4. `a` dies. 5. `b` is granted, and boots that.
+await t.test("writes that both disks hold are not resent after lockstep ends", (t) => {
+  // The guest has a record in block 1. Write 23 copies it to block 0 and write 24 removes it from
+  // block 1, each with a flush. 1. The hosts are 10 ms apart, and the quorum service is cut off.
+  // 2. `b` stores writes 20 to 27, but restarts before its acknowledgement arrives. 3. They
+  // reconnect with equal disks, and `a` dies. 4. `b` is granted, and boots.
+  // Bug: `a` had begun to resend everything above 19. Write 21 overwrote 23 while 24 remained, so
+  // the record was lost.
   const world = locked();
   runTo(world, 1_500);
   world.lbaOf = (number) => (number % 2 === 1 ? 0 : 1 + ((number / 2) % 6));
@@ -228,13 +247,15 @@ await t.test("what both disks hold is not sent again when lockstep has ended", (
   runTo(world, 4_000);
   t.match(stand(world, "b"), { right: "sole", running: true, intake: true });
   const { 0: to, 1: from } = blocksOf(world, "b");
-  t.notOk(to === "1.21" && from === "1.24", "the record is in one of both blocks");
+  t.notOk(to === "1.21" && from === "1.24", "the record is in one of the two blocks");
   t.end();
 });
 
-await t.test("copies are not compared while the runner's disk writes a page", (t) => {
-  // 1. The disk of `a` takes 800 ms for a commit. `b` dies, an input comes, and `b` is back within the silence, without its machine. 2. The hosts meet at par: `a` writes a page, and closes the
-  // session in the same step, to compare the copies. 3. It says no hello before that page is durable: `b` takes it for lost, is granted, and boots the VM.
+await t.test("copies are not compared while the active host is writing a page", (t) => {
+  // 1. `a`'s disk takes 800 ms per commit. `b` dies, an input arrives, and `b` returns within the
+  // failure timeout, without its machine. 2. The hosts reconnect in sync, and `a` writes a page.
+  // Bug: `a` closed the session in the same step to compare the copies, and could send no hello
+  // until the page was durable. `b` timed out, was granted, and booted the VM.
   const world = locked();
   runTo(world, 3_000);
   world.commitTime = (host) => (host === "a" ? 800 : 0.5);
@@ -245,6 +266,6 @@ await t.test("copies are not compared while the runner's disk writes a page", (t
   runTo(world, 9_000);
   t.ok(world.marks.has("compared-again"), "the copies were compared");
   const boots = HOSTS.map((name) => world.hosts[name].core.peek().vmBoot?.n ?? null);
-  t.same(boots, [1, null], "`a` runs the VM of before");
+  t.same(boots, [1, null], "`a` still runs the same VM");
   t.end();
 });

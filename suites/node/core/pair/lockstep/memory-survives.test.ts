@@ -1,6 +1,7 @@
 /**
- * Goal: a VM goes on, with its clients' sessions, as long as one host has its memory, although that host may not go alone by itself; and at the level that was asked for last. Method: as
- * lockstep/progress.test.ts. Times are milliseconds of virtual time.
+ * A VM keeps running, with its client sessions, while one host has its memory, even if that host
+ * may not go standalone by itself. It keeps the level that was requested last. Scripted on two host
+ * cores (support/world.ts); times are virtual milliseconds.
  */
 import t, { type Test } from "tap";
 import { ask, cut, die, isDuplex, NO_SERVICE, written } from "../../support/courses.ts";
@@ -24,15 +25,16 @@ function preElected(): World {
   return world;
 }
 
-/** `b` runs what `a` ran. */
+/** Asserts that `b` runs the boot that `a` ran. */
 function isSameVm(t: Test, world: World): void {
   const { running, vmBoot, lockstep } = world.hosts.b.core.peek();
   t.match({ running, vmBoot }, { running: true, vmBoot: { n: 1 } }, "b runs the same boot");
-  t.equal(lockstep?.isOn, true, "and a follows");
+  t.equal(lockstep?.isOn, true, "and a is its standby");
 }
 
-// Each time: 1. No service: `a` is elected, and `b`, which has the VM in memory too, has ceded. 2. `a` has the VM no more. 3. The hosts meet, `b` gave its memory up, and the VM was booted anew:
-// every client was reset.
+// In each case: 1. There is no quorum service. `a` is elected, and `b`, which also has the VM in
+// memory, has ceded. 2. `a` loses the VM. 3. The hosts reconnect.
+// Bug: `b` dropped its machine and the VM rebooted, which reset every client.
 const LOSSES: Readonly<Record<string, (world: World) => void>> = {
   "restarts within the silence": (world) => {
     restart(world, "a");
@@ -50,7 +52,7 @@ const LOSSES: Readonly<Record<string, (world: World) => void>> = {
   },
 };
 for (const [what, lose] of Object.entries(LOSSES))
-  await t.test(`clients keep their sessions when an elected runner ${what}`, (t) => {
+  await t.test(`clients keep their sessions when an elected active host ${what}`, (t) => {
     const world = preElected();
     lose(world);
     runTo(world, 14_000);
@@ -58,26 +60,32 @@ for (const [what, lose] of Object.entries(LOSSES))
     t.end();
   });
 
-await t.test("clients keep their sessions when an elected runner returns with the service", (t) => {
-  // 1. The service is away, and `a` elected. 2. `a` dies; `b` has ceded, and waits. 3. Service and `a` are back: the pair is armed, and `b` gets its turn.
-  const world = written();
-  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
-  inputEvery(world, 1_000, 12_000, 50);
-  at(world, 2_000, () => cutService(world));
-  at(world, 5_000, () => die(world, "a"));
-  at(world, 7_000, () => healService(world));
-  at(world, 7_500, () => boot(world, "a"));
-  at(world, 7_505, () => openAll(world));
-  runTo(world, 14_000);
-  isSameVm(t, world);
-  isDuplex(t, world, "b");
-  t.end();
-});
+await t.test(
+  "clients keep their sessions when an elected active host and the service return",
+  (t) => {
+    // 1. The quorum service is down, and `a` is elected. 2. `a` dies. `b` has ceded, and waits.
+    // 3. The service and `a` return. The pair arms, and `b` gets its turn.
+    const world = written();
+    at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+    inputEvery(world, 1_000, 12_000, 50);
+    at(world, 2_000, () => cutService(world));
+    at(world, 5_000, () => die(world, "a"));
+    at(world, 7_000, () => healService(world));
+    at(world, 7_500, () => boot(world, "a"));
+    at(world, 7_505, () => openAll(world));
+    runTo(world, 14_000);
+    isSameVm(t, world);
+    isDuplex(t, world, "b");
+    t.end();
+  },
+);
 
 for (const step of ["armed", "cede", "ceded"] as const)
-  await t.test(`clients keep their sessions when all links blink behind \`${step}\``, (t) => {
-    // 1. No service: elected `a` restarts, and `b`, which has the VM in memory, is to be elected. 2. The links break between two steps of that. 3. The hosts meet again, both `open` now: `b` tried to go
-    // alone, which nobody grants it, for 2 s, and gave its memory up.
+  await t.test(`clients keep their sessions when all links drop after \`${step}\``, (t) => {
+    // 1. There is no quorum service. Elected `a` restarts, so `b`, which has the VM in memory,
+    // should be elected. 2. The links break between two steps of that election. 3. The hosts
+    // reconnect, both `open`.
+    // Bug: `b` tried for 2 s to go standalone, got no grant, and dropped its machine.
     const world = preElected();
     restart(world, "a");
     at(world, 2_005, () => openAll(world));
@@ -85,20 +93,22 @@ for (const step of ["armed", "cede", "ceded"] as const)
     world.onSend = (frame) => {
       if (isCut || frame.body.kind !== step) return frame;
       isCut = true;
-      // It has arrived; nothing that follows from it has.
+      // The frame has arrived, but no reaction to it has.
       at(world, world.now + 0.4, () => cut(world));
       at(world, world.now + 20, () => openAll(world));
       return frame;
     };
     runTo(world, 14_000);
-    t.ok(isCut, "amid the election");
+    t.ok(isCut, "during the election");
     isSameVm(t, world);
     t.end();
   });
 
-await t.test("no VM waits for a service that is gone again", (t) => {
-  // 1. The service is away, `a` elected, and dies. 2. Both are back, and the service is lost again just before the hosts meet: each had seen it within 300 ms. 3. `b`, which has ceded, was to be
-  // elected first, for which it takes a service: both hosts were there, and no VM ran until that was mended.
+await t.test("the VM does not wait for a quorum service that has failed again", (t) => {
+  // 1. The quorum service is down. `a` is elected, and dies. 2. Both return, but the service fails
+  // again just before the hosts reconnect. Each host saw it within the last 300 ms.
+  // Bug: electing `b`, which had ceded, waited for that service, so no VM ran although both hosts
+  // were up.
   const world = written();
   at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
   inputEvery(world, 1_000, 12_000, 50);
@@ -113,9 +123,10 @@ await t.test("no VM waits for a service that is gone again", (t) => {
   t.end();
 });
 
-await t.test("the level that was asked for outlives a runner that restarts amid the join", (t) => {
-  // 1. Both hosts are configured for Level 2, and an operator asks for Level 3. 2. While the copy of the machine is on its way `a` restarts, within the silence. 3. It boots the VM, and tells `b`
-  // the level of its configuration: no copy was ever made again.
+await t.test("the requested level survives a restart of the active host during the join", (t) => {
+  // 1. Both hosts are configured for Level 2, and an operator requests Level 3. 2. While the
+  // machine is being copied, `a` restarts within the failure timeout.
+  // Bug: it booted the VM and sent `b` its configured level, so no copy was made again.
   const world = written();
   inputEvery(world, 1_000, 5_000, 50);
   at(world, 1_500, () => ask(world, "a", { op: "level", level: 3 }));
@@ -128,7 +139,7 @@ await t.test("the level that was asked for outlives a runner that restarts amid 
     return frame;
   };
   runTo(world, 5_100);
-  t.ok(isLost, "a restarted amid the join");
+  t.ok(isLost, "a restarted during the join");
   t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
   isDuplex(t, world, "a");
   t.end();

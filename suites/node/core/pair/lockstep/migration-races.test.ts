@@ -1,6 +1,7 @@
 /**
- * Goal: a VM that is moved while links are slow, or a right moves, costs no client its session and no host its healthy peer.
- * Method: as lockstep/progress.test.ts, clients behind a real switch (lan-bed.ts) where they matter. Times are milliseconds of virtual time.
+ * Migrating a VM over slow links, or while the rights change, resets no client and excludes no
+ * healthy peer. Scripted on two host cores with a real switch and virtual NICs
+ * (support/lan-bed.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";
@@ -9,13 +10,15 @@ import { SEVEN, served } from "../../support/lan-bed.ts";
 import { inputEvery, openAll, stand } from "../../support/world.ts";
 import { after, createWorld, HOSTS, runTo, type World } from "../../support/world-state.ts";
 
-/** One way; the pair takes its peer for too far at twice that. */
+/** One-way delay. At twice this, the pair considers its peer too far away. */
 const SLOW = 85;
 
 for (const end of ["the links end", "its new host dies"] as const) {
   await t.test(`a VM is moved while its peer cedes, and ${end}`, (t) => {
-    // 1. The links become slow; a second later `a` asks `b` to cede. 2. `a` was told to move the VM, and passed it on. 3. `b` ran it under a generation of which `a` had not heard. 4. `a` went on
-    // from memory, and the switch refused it, or took it for the other side of a split brain.
+    // 1. The links become slow, and a second later `a` asks `b` to cede. 2. `a` is told to migrate
+    // the VM, and hands it over. 3. `b` runs it in a generation that `a` does not know. 4. `a`
+    // takes over from memory.
+    // Bug: the switch refused it, or took it for the other side of a split brain.
     const { world, lan } = served(HOSTS);
     lan.tickEvery(10);
     ask(world, "a", { op: "level", level: 3 });
@@ -51,9 +54,10 @@ for (const end of ["the links end", "its new host dies"] as const) {
   });
 }
 
-await t.test("a VM that was moved while it stood still comes back to a healthy pair", (t) => {
-  // 1. The links are slow, and `a` has no lease at the moment when the VM is moved. 2. They are quick again. 3. The VM comes back: `a` took itself for a host that had stood still beside a
-  // useless peer ever since, and went on alone.
+await t.test("a VM that migrated while suspended comes back to a healthy pair", (t) => {
+  // 1. The links are slow, and `a` has no lease when the VM migrates. 2. The links recover. 3. The
+  // VM migrates back.
+  // Bug: `a` believed that it had been suspended all along, blamed its peer, and went standalone.
   const world = locked();
   runTo(world, 2_000);
   world.delay = () => SLOW;
@@ -73,7 +77,10 @@ await t.test("a VM that was moved while it stood still comes back to a healthy p
   t.end();
 });
 
-/** `b` runs the VM, and hands it over as all links end; both hosts claim, at a service that is slow for 600; the links are back after 270. The disk of `b` takes `commitTime`. */
+/**
+ * `b` runs the VM, and hands it over just as all links fail. Both hosts claim from a quorum service
+ * that is slow for 600 ms, and the links return after 270. `b`'s disk takes `commitTime`.
+ */
 function claimed(world: World, commitTime: number): void {
   world.commitTime = (host) => (host === "a" ? 0.3 : commitTime);
   world.serviceDelay = 200;
@@ -90,9 +97,11 @@ function preferringB(): World {
   return written(createWorld(timingFor({ peer: 0, quorum: 0 }), policies));
 }
 
-await t.test("both hosts ask to part from what a service may have granted", (t) => {
-  // 1. The links are back: both claims count no more, and the pair is to be armed anew. 2. Nobody runs the VM, so `a` asks; `b` boots it meanwhile, refuses, and asks too, in vain: whoever had asked
-  // first waited for its answer. 3. The service grants the old claim of `a`, which dies: `b` was refused for ever.
+await t.test("both hosts ask to leave a generation that the service may have granted", (t) => {
+  // 1. The links return. Both claims are cancelled, and the pair must rearm. 2. No host runs the
+  // VM, so `a` asks `b` to cede. `b` boots it meanwhile, refuses, and asks `a` in turn.
+  // Bug: `a` kept waiting for its own reply, so neither ceded. The service then granted `a`'s old
+  // claim, `a` died, and `b` was refused for ever.
   for (const slower of [0.3, 3]) {
     const world = preferringB();
     runTo(world, 2_000);
@@ -107,8 +116,9 @@ await t.test("both hosts ask to part from what a service may have granted", (t) 
   t.end();
 });
 
-await t.test("a host that refuses to cede gives the VM away before it can ask itself", (t) => {
-  // As above, but the VM that `b` has taken back is moved to `a` while a page of `b` is on its way to a slow disk: `b` no longer had a reason to ask, nor `a` an answer.
+await t.test("a host that refused to cede hands the VM over before it can ask in turn", (t) => {
+  // As above, but the VM that `b` resumed moves to `a` while `b`'s slow disk is writing a page.
+  // Bug: `b` no longer had a reason to ask, and `a` never got a reply.
   for (const slow of [5, 80]) {
     const world = preferringB();
     runTo(world, 1_000);

@@ -15,7 +15,7 @@ import {
 
 export const STOP: Policies = { release: "received", mismatch: "stop" };
 
-/** In lockstep from 1,500 on at the latest; `a` runs the VM. */
+/** In lockstep by 1,500, with `a` active. */
 export function locked(policies: Policies): World {
   const world = written(createWorld(undefined, policies));
   at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
@@ -23,13 +23,13 @@ export function locked(policies: Policies): World {
   return world;
 }
 
-/** From the next entry on the standby's machine makes something else. */
+/** Makes the standby's machine diverge from the next entry on. */
 export function differ(world: World): void {
   const last = world.hosts.a.core.peek().lastEntry;
   world.sumOf = (host, entry) => (host === "b" && entry > last ? -entry : entry);
 }
 
-/** The machines differ at 1,500: both hosts stand still from 1,510 on, with an input under way. */
+/** The machines diverge at 1,500. Both hosts are halted from 1,510, with an input in flight. */
 export function stopped(t: Test): World {
   const world = locked(STOP);
   differ(world);
@@ -42,15 +42,19 @@ export function stopped(t: Test): World {
 
 export function standsStill(t: Test, world: World, hosts: readonly Host[]): void {
   for (const host of hosts) {
-    t.match(stand(world, host), { derived: "stopped", intake: false }, `${host} stands still`);
+    t.match(stand(world, host), { derived: "stopped", intake: false }, `${host} is halted`);
   }
 }
 
 export function serves(t: Test, world: World, name: Host): void {
   t.match(stand(world, name), { derived: "duplex", running: true, intake: true }, `${name} serves`);
-  t.match(stand(world, otherOf(name)), { derived: "duplex", running: false }, "the other follows");
+  t.match(
+    stand(world, otherOf(name)),
+    { derived: "duplex", running: false },
+    "the other is its standby",
+  );
   const answers = watchAnswers(world);
   at(world, world.now, () => input(world));
   runTo(world, world.now + 10);
-  t.equal(answers[name], 1, "a client has its answer");
+  t.equal(answers[name], 1, "a client gets its reply");
 }

@@ -1,6 +1,7 @@
 /**
- * Goal: with the policies of Level 3 nothing leaves that only one machine made, and of two machines that differ an operator's word alone says which one goes on.
- * Method: as lockstep/progress.test.ts; the machines' sums differ where a schedule says so. Times are milliseconds of virtual time.
+ * Level 3's stricter policies: no output is released that only one machine produced, and when the
+ * machines differ, only an operator chooses which one continues. Scripted on two host cores
+ * (support/world.ts); times are virtual milliseconds.
  */
 
 import t from "tap";
@@ -22,7 +23,7 @@ import { differ, locked, STOP, serves, standsStill, stopped } from "./mismatch-s
 const COMPARED: Policies = { release: "compared", mismatch: "keep-active" };
 const RESOLVE_REFUSED = ["resolve accepted", "resolve refused"];
 
-await t.test("an answer waits until the standby's machine has made the same", (t) => {
+await t.test("a reply waits until the standby's machine has produced the same", (t) => {
   const world = locked(COMPARED);
   const answers = watchAnswers(world);
   world.runTime = (host) => (host === "b" ? 20 : 0.1);
@@ -34,24 +35,27 @@ await t.test("an answer waits until the standby's machine has made the same", (t
   t.end();
 });
 
-await t.test("an answer whose comparison was lost with the session leaves in the next one", (t) => {
-  // What `b` says of the entry is lost, and no other one follows: every client waits.
-  const world = locked(COMPARED);
-  const answers = watchAnswers(world);
-  world.onSend = (frame, from) => (from === "b" && frame.body.kind === "logged" ? null : frame);
-  at(world, 1_500, () => input(world));
-  at(world, 1_510, () => {
-    t.equal(answers.a, 0, "nobody knows that they are equal");
-    world.onSend = (frame) => frame;
-    close(world, "alink0");
-  });
-  runTo(world, 1_600);
-  t.equal(answers.a, 1, "the client has its answer");
-  t.match(stand(world, "a"), { derived: "duplex" }, "in lockstep as before");
-  t.end();
-});
+await t.test(
+  "a reply whose comparison was lost with the session is released in the next one",
+  (t) => {
+    // `b`'s checksum for the entry is lost, and no later entry follows, because every client waits.
+    const world = locked(COMPARED);
+    const answers = watchAnswers(world);
+    world.onSend = (frame, from) => (from === "b" && frame.body.kind === "logged" ? null : frame);
+    at(world, 1_500, () => input(world));
+    at(world, 1_510, () => {
+      t.equal(answers.a, 0, "the results are not compared yet");
+      world.onSend = (frame) => frame;
+      close(world, "alink0");
+    });
+    runTo(world, 1_600);
+    t.equal(answers.a, 1, "the client gets its reply");
+    t.match(stand(world, "a"), { derived: "duplex" }, "in lockstep as before");
+    t.end();
+  },
+);
 
-await t.test("a VM is passed to and fro while its answers are compared", (t) => {
+await t.test("a VM migrates back and forth while its replies are compared", (t) => {
   const world = locked(COMPARED);
   at(world, 1_500, () => ask(world, "a", { op: "migrate" }));
   runTo(world, 1_600);
@@ -62,7 +66,7 @@ await t.test("a VM is passed to and fro while its answers are compared", (t) => 
   t.end();
 });
 
-await t.test("what only the runner's machine made waits until the other one is gone", (t) => {
+await t.test("output of only the active machine waits until the other is dropped", (t) => {
   const world = locked(COMPARED);
   const answers = watchAnswers(world);
   differ(world);
@@ -70,32 +74,35 @@ await t.test("what only the runner's machine made waits until the other one is g
   world.onSend = (frame) => {
     if (frame.body.kind === "left-lockstep") {
       isLeft = true;
-      t.equal(answers.a, 0, "nothing has left");
+      t.equal(answers.a, 0, "nothing is released");
     }
     return frame;
   };
   for (const when of [1_500, 1_501, 1_502]) at(world, when, () => input(world));
   runTo(world, 1_600);
   t.equal(isLeft, true, "the standby dropped its machine");
-  t.equal(answers.a, 3, "the runner's word counts then");
+  t.equal(answers.a, 3, "then the active host's output is released");
   t.same(codesOf(world, 1_500), ["machines-differ"], "said once");
   t.end();
 });
 
-await t.test("a standby that knows of a mismatch boots from its copy when its runner dies", (t) => {
-  const world = locked({ release: "received", mismatch: "keep-active" });
-  differ(world);
-  // Its runner dies before it has said that the machine is to go.
-  world.onSend = (frame) => (frame.body.kind === "leave-lockstep" ? null : frame);
-  at(world, 1_500, () => input(world));
-  at(world, 1_502, () => die(world, "a"));
-  runTo(world, 2_500);
-  t.match(world.hosts.b.core.peek(), { running: true, vmBoot: { n: 2 } }, "b booted");
-  t.same(codesOf(world, 1_500), ["machines-differ", "boot-after-mismatch"]);
-  t.end();
-});
+await t.test(
+  "a standby that knows of a mismatch boots from disk when the active host dies",
+  (t) => {
+    const world = locked({ release: "received", mismatch: "keep-active" });
+    differ(world);
+    // The active host dies before it tells the standby to drop its machine.
+    world.onSend = (frame) => (frame.body.kind === "leave-lockstep" ? null : frame);
+    at(world, 1_500, () => input(world));
+    at(world, 1_502, () => die(world, "a"));
+    runTo(world, 2_500);
+    t.match(world.hosts.b.core.peek(), { running: true, vmBoot: { n: 2 } }, "b booted");
+    t.same(codesOf(world, 1_500), ["machines-differ", "boot-after-mismatch"]);
+    t.end();
+  },
+);
 
-await t.test("both hosts stand still until an operator keeps one, whichever is told", (t) => {
+await t.test("both hosts halt until an operator keeps one, whichever gets the command", (t) => {
   for (const keep of HOSTS) {
     for (const told of HOSTS) {
       const world = stopped(t);
@@ -106,21 +113,21 @@ await t.test("both hosts stand still until an operator keeps one, whichever is t
       at(world, 3_100, () => ask(world, "a", { op: "migrate" }));
       runTo(world, 4_000);
       standsStill(t, world, HOSTS);
-      t.same(left, [], "nothing has left");
+      t.same(left, [], "nothing is released");
       t.same(answersOf(world, "a").slice(-1), ["migrate refused"]);
       ask(world, told, { op: "resolve", keep, damaged: false });
       runTo(world, 7_000);
       t.same(answersOf(world, told).slice(-2), ["resolve accepted", "resolve done"]);
       t.match(world.hosts[keep].core.peek(), { vmBoot: { n: 1 } }, "from memory");
       const others = left.filter((frame) => !frame.endsWith(keep));
-      t.same(others, [], "the one that was given up says nothing more");
+      t.same(others, [], "the discarded host sends nothing more");
       serves(t, world, keep);
     }
   }
   t.end();
 });
 
-await t.test("whoever is left of two that stand still goes on when it is told to", (t) => {
+await t.test("the survivor of two halted hosts continues on an operator's command", (t) => {
   for (const victim of HOSTS) {
     const left = otherOf(victim);
     const world = stopped(t);
@@ -128,7 +135,11 @@ await t.test("whoever is left of two that stand still goes on when it is told to
     runTo(world, 4_000);
     standsStill(t, world, [left]);
     ask(world, left, { op: "resolve", keep: victim, damaged: false });
-    t.same(answersOf(world, left).slice(-1), ["resolve refused"], "nobody can tell the dead");
+    t.same(
+      answersOf(world, left).slice(-1),
+      ["resolve refused"],
+      "the command cannot reach a dead host",
+    );
     ask(world, left, { op: "resolve", keep: left, damaged: false });
     runTo(world, 5_000);
     t.match(stand(world, left), { running: true, intake: true, right: "sole" }, `${left} serves`);
@@ -137,7 +148,7 @@ await t.test("whoever is left of two that stand still goes on when it is told to
   t.end();
 });
 
-await t.test("a VM that stands still does not move to where a switch is heard", (t) => {
+await t.test("a halted VM does not move to the host that reaches a switch", (t) => {
   const world = stopped(t);
   world.reached.delete("a");
   runTo(world, 4_000);
@@ -146,7 +157,7 @@ await t.test("a VM that stands still does not move to where a switch is heard", 
   t.end();
 });
 
-await t.test("hosts that stand still boot nothing after a restart, of one or of both", (t) => {
+await t.test("halted hosts boot nothing after one or both restart", (t) => {
   for (const victims of [["a"], ["b"], ["a", "b"]] as const) {
     const world = stopped(t);
     at(world, 2_000, () => {
@@ -165,44 +176,39 @@ await t.test("hosts that stand still boot nothing after a restart, of one or of 
   t.end();
 });
 
-await t.test(
-  "the copy of a host that restarted while both stood still is kept only if a damaged one will do",
-  (t) => {
-    const turns = [[], ["a"], ["a", "b"]] as const;
-    for (const [told, again] of HOSTS.flatMap((host) =>
-      turns.map((turn) => [host, turn] as const),
-    )) {
-      const world = stopped(t);
-      // The operator may keep the damaged copy.
-      allowViolations(world, "no-lost-ack", "peer-current");
-      at(world, 2_000, () => {
-        // As its start leaves a block that rotted: sealed, like one that the power failure tore.
-        for (const lba of world.hosts.b.disk.blocks.keys())
-          world.hosts.b.disk.blocks.set(lba, new Uint8Array(BLOCK_SIZE));
-        restart(world, "b");
-      });
-      at(world, 2_010, () => openAll(world));
-      // Where the other one has restarted since, too, neither could say whose copy it was.
-      at(world, 3_000, () => {
-        for (const host of again) restart(world, host);
-      });
-      at(world, 3_010, () => openAll(world));
-      runTo(world, 5_000);
-      ask(world, told, { op: "resolve", keep: "b", damaged: false });
-      t.same(answersOf(world, told).slice(-1), ["resolve refused"], `${told} says no`);
-      runTo(world, 6_000);
-      standsStill(t, world, HOSTS);
-      const keep = told === "a" ? "a" : "b";
-      ask(world, told, { op: "resolve", keep, damaged: keep === "b" });
-      runTo(world, 10_000);
-      serves(t, world, keep);
-      isDuplex(t, world, keep);
-    }
-    t.end();
-  },
-);
+await t.test("keeping a halted host that restarted with a damaged copy needs --damaged", (t) => {
+  const turns = [[], ["a"], ["a", "b"]] as const;
+  for (const [told, again] of HOSTS.flatMap((host) => turns.map((turn) => [host, turn] as const))) {
+    const world = stopped(t);
+    // The operator may keep the damaged copy.
+    allowViolations(world, "no-lost-ack", "peer-current");
+    at(world, 2_000, () => {
+      // As startup leaves a corrupt block: with a new checksum, like a torn one.
+      for (const lba of world.hosts.b.disk.blocks.keys())
+        world.hosts.b.disk.blocks.set(lba, new Uint8Array(BLOCK_SIZE));
+      restart(world, "b");
+    });
+    at(world, 2_010, () => openAll(world));
+    // If the other has restarted too, neither could tell whose copy is damaged.
+    at(world, 3_000, () => {
+      for (const host of again) restart(world, host);
+    });
+    at(world, 3_010, () => openAll(world));
+    runTo(world, 5_000);
+    ask(world, told, { op: "resolve", keep: "b", damaged: false });
+    t.same(answersOf(world, told).slice(-1), ["resolve refused"], `${told} refuses`);
+    runTo(world, 6_000);
+    standsStill(t, world, HOSTS);
+    const keep = told === "a" ? "a" : "b";
+    ask(world, told, { op: "resolve", keep, damaged: keep === "b" });
+    runTo(world, 10_000);
+    serves(t, world, keep);
+    isDuplex(t, world, keep);
+  }
+  t.end();
+});
 
-await t.test("that a copy may have rotted is forgotten when it was made equal", (t) => {
+await t.test("a resync clears the suspicion that a copy is corrupt", (t) => {
   const world = stopped(t);
   at(world, 2_000, () => {
     for (const lba of world.hosts.b.disk.blocks.keys())
@@ -224,27 +230,24 @@ await t.test("that a copy may have rotted is forgotten when it was made equal", 
   t.end();
 });
 
-await t.test(
-  "a host that restarted while both stood still waits for the other one to be compared with",
-  (t) => {
-    const world = stopped(t);
-    at(world, 2_000, () => {
-      die(world, "a");
-      restart(world, "b");
-    });
-    runTo(world, 4_000);
-    for (const damaged of [false, true]) {
-      ask(world, "b", { op: "resolve", keep: "b", damaged });
-      const answer = damaged ? "resolve accepted" : "resolve refused";
-      t.same(answersOf(world, "b").slice(-1), [answer]);
-    }
-    runTo(world, 6_000);
-    t.match(stand(world, "b"), { running: true, intake: true, right: "sole" }, "b serves");
-    t.end();
-  },
-);
+await t.test("a halted host that restarted waits for its peer, to compare copies", (t) => {
+  const world = stopped(t);
+  at(world, 2_000, () => {
+    die(world, "a");
+    restart(world, "b");
+  });
+  runTo(world, 4_000);
+  for (const damaged of [false, true]) {
+    ask(world, "b", { op: "resolve", keep: "b", damaged });
+    const answer = damaged ? "resolve accepted" : "resolve refused";
+    t.same(answersOf(world, "b").slice(-1), [answer]);
+  }
+  runTo(world, 6_000);
+  t.match(stand(world, "b"), { running: true, intake: true, right: "sole" }, "b serves");
+  t.end();
+});
 
-await t.test("a guest that traps on the standby alone is a machine that differs", (t) => {
+await t.test("a guest that traps only on the standby is a mismatch", (t) => {
   for (const mismatch of ["keep-active", "stop"] as const) {
     const world = locked({ release: "received", mismatch });
     const last = world.hosts.a.core.peek().lastEntry;
@@ -258,7 +261,7 @@ await t.test("a guest that traps on the standby alone is a machine that differs"
       ask(world, "b", { op: "resolve", keep: "b", damaged: false });
     }
     runTo(world, 6_000);
-    // Its memory is worth nothing, so whoever keeps that host keeps its copy.
+    // Its memory is useless, so keeping that host keeps only its disk.
     const isBooted = mismatch === "stop";
     const alerts = ["machines-differ", ...(isBooted ? ["boot-after-mismatch"] : [])];
     t.same(codesOf(world, 1_500), alerts);
@@ -267,14 +270,14 @@ await t.test("a guest that traps on the standby alone is a machine that differs"
   t.end();
 });
 
-await t.test("a trap of the standby's guest is told again when the session was lost", (t) => {
+await t.test("a trap on the standby is reported again after the session is lost", (t) => {
   const world = locked(STOP);
   const last = world.hosts.a.core.peek().lastEntry;
   world.trapsIn = (host, entry) => host === "b" && entry > last;
   world.onSend = (frame) => (frame.body.kind === "trapped" ? null : frame);
   at(world, 1_500, () => input(world));
   at(world, 1_510, () => {
-    t.same(codesOf(world, 1_500), [], "the runner does not know");
+    t.same(codesOf(world, 1_500), [], "the active host does not know");
     world.onSend = (frame) => frame;
     close(world, "alink0");
   });
@@ -284,7 +287,7 @@ await t.test("a trap of the standby's guest is told again when the session was l
   t.end();
 });
 
-await t.test("a guest that traps on both hosts is no machine that differs", (t) => {
+await t.test("a guest that traps on both hosts is not a mismatch", (t) => {
   for (const slow of HOSTS) {
     const world = locked(STOP);
     const last = world.hosts.a.core.peek().lastEntry;
@@ -297,7 +300,7 @@ await t.test("a guest that traps on both hosts is no machine that differs", (t) 
   t.end();
 });
 
-await t.test("a write that the standby's machine made otherwise stops both", (t) => {
+await t.test("a write that differs on the standby's machine halts both", (t) => {
   const world = locked(STOP);
   const answers = watchAnswers(world);
   world.onSend = (frame, from) => {
@@ -309,7 +312,7 @@ await t.test("a write that the standby's machine made otherwise stops both", (t)
   for (const when of [1_500, 1_505]) at(world, when, () => input(world));
   runTo(world, 1_700);
   standsStill(t, world, HOSTS);
-  t.equal(answers.a, 0, "nothing has left");
+  t.equal(answers.a, 0, "nothing is released");
   world.onSend = (frame) => frame;
   ask(world, "a", { op: "resolve", keep: "a", damaged: false });
   runTo(world, 5_000);
@@ -318,7 +321,7 @@ await t.test("a write that the standby's machine made otherwise stops both", (t)
   t.end();
 });
 
-await t.test("an operator whose word nobody grants is told to ask again", (t) => {
+await t.test("a command that gets no grant tells the operator to retry", (t) => {
   const world = stopped(t);
   cutService(world);
   ask(world, "a", { op: "resolve", keep: "b", damaged: false });
@@ -333,7 +336,7 @@ await t.test("an operator whose word nobody grants is told to ask again", (t) =>
   t.end();
 });
 
-await t.test("without a quorum service the elected host alone can be kept", (t) => {
+await t.test("without a quorum service only the elected host can be kept", (t) => {
   const world = locked(STOP);
   cutService(world);
   runTo(world, 5_000);
@@ -344,7 +347,7 @@ await t.test("without a quorum service the elected host alone can be kept", (t) 
   standsStill(t, world, HOSTS);
   for (const told of HOSTS) {
     ask(world, told, { op: "resolve", keep: "b", damaged: false });
-    t.same(answersOf(world, told).slice(-1), ["resolve refused"], `${told} says no`);
+    t.same(answersOf(world, told).slice(-1), ["resolve refused"], `${told} refuses`);
   }
   ask(world, "b", { op: "resolve", keep: "a", damaged: false });
   runTo(world, 9_000);

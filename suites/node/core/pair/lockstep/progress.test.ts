@@ -1,7 +1,6 @@
 /**
- * Goal: in lockstep no schedule makes the VM stand still, or its client wait for an answer that never comes.
- * Method: each schedule is told step by step to two host cores in a small world (world.ts), which then are looked at from outside. Times are
- * milliseconds of virtual time.
+ * In lockstep, no schedule hangs the VM or leaves a client without a reply. Scripted on two host
+ * cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import type { Entry } from "../../../../../node/core/machine/entry.ts";
@@ -20,7 +19,7 @@ import { at, blankDisk, type Host, runTo, type World } from "../../support/world
 
 const MIB = 1024 * 1024;
 
-/** What a host gives to its machine from now on. */
+/** Records the entries that a host passes to its machine from now on. */
 function watchEntries(world: World, name: Host): readonly Entry[] {
   const host = world.hosts[name];
   const { core } = host;
@@ -38,9 +37,11 @@ function watchEntries(world: World, name: Host): readonly Entry[] {
 }
 
 await t.test(
-  "a write that the standby has made first completes when the runner has made it",
+  "a write that the standby makes first completes once the active host makes it",
   (t) => {
-    // 1. `a`'s machine is held up by its host for 10 ms. 2. `b` executes the entry, writes, and says so. 3. `a` makes the write: nobody would say of it again.
+    // 1. `a`'s machine is delayed by 10 ms. 2. `b` executes the entry, and acknowledges its write.
+    // 3. `a` makes the write.
+    // Bug: it waited for another acknowledgement, which never came.
     const world = locked();
     runTo(world, 1_500);
     t.equal(world.hosts.b.core.peek().lockstep?.isOn, true, "in lockstep");
@@ -48,12 +49,12 @@ await t.test(
     world.runTime = (host) => (host === "a" ? 10 : 0.1);
     at(world, 1_500, () => input(world));
     runTo(world, 2_000);
-    t.equal(answers.a, 1, "the client has its answer");
+    t.equal(answers.a, 1, "the client gets its reply");
     t.end();
   },
 );
 
-await t.test("a VM that only reads answers after it went on from memory", (t) => {
+await t.test("a read-only VM replies after a takeover from memory", (t) => {
   const world = locked();
   runTo(world, 1_500);
   const answers = watchAnswers(world);
@@ -61,11 +62,11 @@ await t.test("a VM that only reads answers after it went on from memory", (t) =>
   at(world, 2_000, () => input(world, READ));
   runTo(world, 2_500);
   t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
-  t.equal(answers.b > 0, true, "the client has its answer");
+  t.equal(answers.b > 0, true, "the client gets its reply");
   t.end();
 });
 
-await t.test("a VM that only reads answers after it was passed on, and may be passed back", (t) => {
+await t.test("a read-only VM replies after a migration, and can migrate back", (t) => {
   const world = locked();
   runTo(world, 1_500);
   at(world, 1_500, () => ask(world, "a", { op: "migrate" }));
@@ -74,14 +75,14 @@ await t.test("a VM that only reads answers after it was passed on, and may be pa
   at(world, 2_000, () => input(world, READ));
   runTo(world, 2_100);
   t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
-  t.equal(answers.b > 0, true, "the client has its answer");
+  t.equal(answers.b > 0, true, "the client gets its reply");
   at(world, 2_100, () => ask(world, "b", { op: "migrate" }));
   runTo(world, 2_500);
   t.match(stand(world, "a"), { running: true, intake: true }, "a serves");
   t.end();
 });
 
-await t.test("a VM under load is dialled down, and handed over right behind it", (t) => {
+await t.test("a VM under load is lowered to Level 2, and handed over right afterwards", (t) => {
   for (const op of ["level", "switch-over"] as const) {
     const world = locked();
     inputEvery(world, 1_500, 1_900, 0.4);
@@ -89,7 +90,7 @@ await t.test("a VM under load is dialled down, and handed over right behind it",
     if (op === "switch-over") at(world, 1_600, () => ask(world, "a", { op }));
     runTo(world, 1_900);
     const done = answersOf(world, "a").filter((answer) => answer === `${op} done`);
-    // The first one answered the way up.
+    // The first reply was for raising the level.
     t.equal(done.length, op === "level" ? 2 : 1, `${op} is done under load`);
     const name = op === "level" ? "a" : "b";
     t.match(stand(world, name), { running: true, intake: true }, `${name} serves`);
@@ -98,21 +99,22 @@ await t.test("a VM under load is dialled down, and handed over right behind it",
   t.end();
 });
 
-await t.test("a standby whose machine hangs is left before its runner stands still", (t) => {
-  // All clients wait for what the standby would have to write first: no input comes, and no entry that could tell.
+await t.test("a standby whose machine hangs is dropped before it stalls the active host", (t) => {
+  // All clients wait for the standby's write, so no new entry arrives that could reveal the hang.
   const world = locked();
   runTo(world, 1_500);
   const answers = watchAnswers(world);
   world.runTime = (host) => (host === "b" ? 1e9 : 0.1);
   at(world, 1_500, () => input(world));
   runTo(world, 2_600);
-  t.equal(answers.a, 1, "the client has its answer");
-  t.match(stand(world, "a"), { running: true, intake: true, right: "open" }, "a serves at par");
+  t.equal(answers.a, 1, "the client gets its reply");
+  t.match(stand(world, "a"), { running: true, intake: true, right: "open" }, "a serves, in sync");
   t.end();
 });
 
-await t.test("a standby whose machine cannot keep up with the writes is left", (t) => {
-  // Its machine moves, so it does not hang, and few entries come, since every client waits: for as long as it takes, for each write anew.
+await t.test("a standby whose machine cannot keep up with the writes is dropped", (t) => {
+  // Its machine makes progress, so it is not hung, and its backlog is small because every client
+  // waits. Each write is delayed all the same.
   for (const runTime of [400, 900]) {
     const world = locked();
     runTo(world, 1_500);
@@ -128,30 +130,30 @@ await t.test("a standby whose machine cannot keep up with the writes is left", (
     runTo(world, 3_900);
     t.equal(world.hosts.a.core.peek().lockstep?.isOn, false, "a serves at Level 2");
     runTo(world, 8_000);
-    t.ok(longest < 600, `at most ${longest.toFixed(0)} ms between two answers`);
+    t.ok(longest < 600, `at most ${longest.toFixed(0)} ms between two replies`);
   }
   t.end();
 });
 
-await t.test("a runner whose machine hangs alone leaves the VM to its standby's", (t) => {
-  // The process of `a` lives, and so do all links: nobody is suspected, and no client has an answer.
+await t.test("if only the active machine hangs, the standby's takes over", (t) => {
+  // `a`'s process and all links are up, so no host is suspected, but no client gets a reply.
   const world = locked();
   runTo(world, 1_500);
   const answers = watchAnswers(world);
   world.runTime = (host) => (host === "a" ? 1e9 : 0.1);
   at(world, 1_500, () => input(world));
   runTo(world, 2_400);
-  t.match(stand(world, "a"), { running: true }, "the guest may be long at it on both");
+  t.match(stand(world, "a"), { running: true }, "the guest may just be slow on both");
   runTo(world, 3_000);
   t.match(stand(world, "a"), { running: false, barred: "machine-hangs" });
   t.match(stand(world, "b"), { running: true, intake: true, right: "sole" }, "b serves");
   at(world, 3_000, () => input(world, READ));
   runTo(world, 3_100);
-  t.equal(answers.b > 0, true, "the client has its answer");
+  t.equal(answers.b > 0, true, "the client gets its reply");
   t.end();
 });
 
-await t.test("a VM moves, running, to the host that a switch still reaches", (t) => {
+await t.test("a VM migrates live to the host that a switch still reaches", (t) => {
   for (const level of [2, 3] as const) {
     const world = level === 3 ? locked() : written();
     runTo(world, 1_500);
@@ -172,17 +174,18 @@ await t.test("a VM stays where it is when no switch reaches the peer either", (t
   runTo(world, 1_500);
   world.reached.clear();
   runTo(world, 3_000);
-  t.match(stand(world, "a"), { running: true, intake: true }, "a serves whoever comes back");
+  t.match(stand(world, "a"), { running: true, intake: true }, "a serves once a switch returns");
   world.reached.add("a");
   runTo(world, 4_200);
   at(world, 4_200, () => ask(world, "a", { op: "migrate" }));
   runTo(world, 4_300);
-  t.same(answersOf(world, "a").at(-1), "migrate refused", "the peer would serve nobody");
+  t.same(answersOf(world, "a").at(-1), "migrate refused", "the peer could serve no client");
   t.end();
 });
 
-await t.test("a machine that went on from memory hears of clients that left with its host", (t) => {
-  // 1. The client's reset, or its last receipt, is on its way to `a`, and the switch has forgotten the session. 2. `a` dies. 3. `b` has the session in memory.
+await t.test("after a takeover, the machine learns of clients that closed meanwhile", (t) => {
+  // 1. The client's reset, or its last receipt, is in flight to `a`, and the switch has forgotten
+  // the session. 2. `a` dies. 3. `b` still has the session in memory.
   const world = locked();
   runTo(world, 1_500);
   const given = watchEntries(world, "b");
@@ -194,13 +197,14 @@ await t.test("a machine that went on from memory hears of clients that left with
   t.match(
     given.filter(({ kind }) => kind === "session"),
     [reset],
-    "the guest is told",
+    "the guest is notified",
   );
   t.end();
 });
 
-await t.test("a standby goes on from memory beside a runner without it, service or not", (t) => {
-  // 1. The quorum service is cut off. 2. Before the pair has given it up `a` is restarted, within the silence. 3. `b` would go on from memory, and no service grants it: `a` cedes to it.
+await t.test("a standby takes over from a restarted active host without a quorum service", (t) => {
+  // 1. The quorum service is cut off. 2. Before the pair disarms, `a` restarts within the failure
+  // timeout. 3. `b` could take over from memory but gets no grant, so `a` cedes to it.
   const world = locked();
   at(world, 1_500, () => cutService(world));
   at(world, 1_510, () => restart(world, "a"));
@@ -211,23 +215,21 @@ await t.test("a standby goes on from memory beside a runner without it, service 
   t.end();
 });
 
-await t.test(
-  "a standby goes on from memory beside a runner that lost its own, though it has ceded",
-  (t) => {
-    // The same when `b` has ceded: `a` is elected, and no service is there to arm the pair.
-    const world = locked();
-    at(world, 1_500, () => cutService(world));
-    at(world, 4_000, () => restart(world, "a"));
-    at(world, 4_005, () => openAll(world));
-    runTo(world, 8_000);
-    t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
-    t.match(world.hosts.b.core.peek().vmBoot, { n: 1 }, "the same boot");
-    t.end();
-  },
-);
+await t.test("a standby that has ceded still takes over from a restarted active host", (t) => {
+  // The same when `b` has ceded: `a` is elected, and there is no service to arm the pair.
+  const world = locked();
+  at(world, 1_500, () => cutService(world));
+  at(world, 4_000, () => restart(world, "a"));
+  at(world, 4_005, () => openAll(world));
+  runTo(world, 8_000);
+  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
+  t.match(world.hosts.b.core.peek().vmBoot, { n: 1 }, "the same boot");
+  t.end();
+});
 
-await t.test("a standby goes on from memory beside a runner that came back worthless", (t) => {
-  // `a` returns within the silence, on a blank disk: the hosts meet, and the verdict is that `b` goes on.
+await t.test("a standby takes over from an active host that returns with a blank disk", (t) => {
+  // `a` returns within the failure timeout, on a blank disk. The handshake decides that `b`
+  // continues.
   const world = locked();
   at(world, 1_510, () => {
     world.hosts.a.disk = blankDisk();
@@ -240,8 +242,8 @@ await t.test("a standby goes on from memory beside a runner that came back worth
   t.end();
 });
 
-await t.test("guest time does not stand still in a VM that its host takes back", (t) => {
-  // Nothing came in for a second, then a pass is lost.
+await t.test("guest time keeps running when a host resumes the VM after a lost handover", (t) => {
+  // No input arrives for a second, and then a handover is lost.
   const world = locked();
   world.onSend = (frame) => (frame.body.kind === "pass" ? null : frame);
   at(world, 2_000, () => ask(world, "a", { op: "migrate" }));
@@ -254,7 +256,7 @@ await t.test("guest time does not stand still in a VM that its host takes back",
   t.end();
 });
 
-await t.test("the machine is told the wall clock of whoever runs it, again and again", (t) => {
+await t.test("the machine regularly gets the active host's wall clock", (t) => {
   const world = locked();
   let ahead = 5_000_000;
   world.wallAhead = (host) => (host === "a" ? ahead : 4_000_000);
@@ -271,12 +273,16 @@ await t.test("the machine is told the wall clock of whoever runs it, again and a
   at(world, 42_000, () => input(world));
   runTo(world, 43_000);
   t.same(saidTo("a"), [boot, 5_021_000, 5_041_000], "with the input that comes 16 s later");
-  t.same(saidTo("b"), [5_021_000, 5_041_000, 4_042_000], "and at once by the one that goes on");
+  t.same(
+    saidTo("b"),
+    [5_021_000, 5_041_000, 4_042_000],
+    "and at once from the host that takes over",
+  );
   t.end();
 });
 
-await t.test("a standby whose machine never begins keeps no more than it may", (t) => {
-  // The last part of each copy is on its way for ever, and clients send a mebibyte at a time.
+await t.test("a standby whose machine never starts buffers a bounded log", (t) => {
+  // The last part of each copy never arrives, and clients send a mebibyte at a time.
   const world = locked();
   world.onSend = (frame) =>
     frame.body.kind === "machine-part"
@@ -284,10 +290,10 @@ await t.test("a standby whose machine never begins keeps no more than it may", (
       : frame;
   runTo(world, 1_100);
   const isJoining = (): boolean => world.hosts.b.core.peek().lockstep !== null;
-  t.equal(isJoining(), true, "the copy is on its way");
+  t.equal(isJoining(), true, "the copy is in flight");
   for (let sent = 0; sent < 63; sent += 1) at(world, 1_100 + sent, () => input(world, 0, MIB));
   runTo(world, 1_200);
-  t.equal(isJoining(), true, "63 MiB may wait");
+  t.equal(isJoining(), true, "63 MiB may be buffered");
   for (const when of [1_200, 1_201]) at(world, when, () => input(world, 0, MIB));
   runTo(world, 1_300);
   t.equal(isJoining(), false, "more may not");
@@ -297,22 +303,20 @@ await t.test("a standby whose machine never begins keeps no more than it may", (
   t.end();
 });
 
-await t.test(
-  "a VM that is dialled while its peer's copy is being made equal is whole at the new level",
-  (t) => {
-    // `b` returns to the survivor, and is a target of the resync when the operator speaks: no lockstep ends that could tell it.
-    const world = locked();
-    runTo(world, 1_500);
-    die(world, "b");
-    runTo(world, 2_000);
-    restart(world, "b");
-    openAll(world);
-    runTo(world, 2_300);
-    t.match(world.hosts.b.core.peek().derived, "resync-target");
-    at(world, 2_300, () => ask(world, "a", { op: "level", level: 2 }));
-    runTo(world, 6_000);
-    const states = [world.hosts.a, world.hosts.b].map(({ core }) => core.peek().derived);
-    t.same(states, ["duplex", "duplex"]);
-    t.end();
-  },
-);
+await t.test("a level that is set during a resync applies once the pair is in sync", (t) => {
+  // `b` has returned and is the resync target when the command arrives, so there is no end of
+  // lockstep that could carry the new level.
+  const world = locked();
+  runTo(world, 1_500);
+  die(world, "b");
+  runTo(world, 2_000);
+  restart(world, "b");
+  openAll(world);
+  runTo(world, 2_300);
+  t.match(world.hosts.b.core.peek().derived, "resync-target");
+  at(world, 2_300, () => ask(world, "a", { op: "level", level: 2 }));
+  runTo(world, 6_000);
+  const states = [world.hosts.a, world.hosts.b].map(({ core }) => core.peek().derived);
+  t.same(states, ["duplex", "duplex"]);
+  t.end();
+});

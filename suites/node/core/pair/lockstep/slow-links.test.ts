@@ -1,7 +1,7 @@
 /**
- * Goal: a VM comes to Level 3 at every distance that the table of times is made for; links that carry little, and a standby that is slow, cost it its lockstep at
- * most, and its clients no answer.
- * Method: as lockstep/progress.test.ts, over links that are slow, or carry little (slow-links.ts). Times are milliseconds of virtual time.
+ * A VM reaches Level 3 at every distance that the timeouts allow for. Thin links or a slow standby
+ * cost at most lockstep, and no client's reply. Scripted on two host cores (support/world.ts);
+ * times are virtual milliseconds.
  */
 import t from "tap";
 import type { Page } from "../../../../../node/core/disk/page.ts";
@@ -21,7 +21,7 @@ import { boot, input, inputEvery, openAll, stand } from "../../support/world.ts"
 import { READ, tell } from "../../support/world-effects.ts";
 import { after, at, createWorld, runTo, type World } from "../../support/world-state.ts";
 
-/** As node/machine/copy-parts.ts cuts a machine's copy. Unit: bytes. */
+/** The size of a part of a machine's copy in bytes, as in node/machine/copy-parts.ts. */
 const PART_BYTES = 256 * 1024;
 
 function readEvery(world: World, every: number, until: number): void {
@@ -32,7 +32,7 @@ function readEvery(world: World, every: number, until: number): void {
   read();
 }
 
-/** The first part of the machine's copy comes so much later: a large volume on its way. */
+/** Delays the first part of the machine's copy, as a large volume would. */
 function slowCopy(world: World, span: number): void {
   const host = world.hosts.a;
   const { core } = host;
@@ -50,9 +50,11 @@ function slowCopy(world: World, span: number): void {
   };
 }
 
-await t.test("clients do not wait until a standby has caught up with a long copy", (t) => {
-  // 1. The copy of the machine takes 10 s, in which 20,000 entries come. 2. The standby begins, and is 20,000 behind: from its first word on `a` takes in nothing until it is less than 4,096.
-  // 3. Its machine makes 2,000 a second: 8 s without an answer. Once lockstep is on, 500 ms of that are too much; before, nobody counts.
+await t.test("clients do not wait for a standby to catch up after a long copy", (t) => {
+  // 1. Copying the machine takes 10 s, during which 20,000 entries arrive. 2. The standby starts
+  // 20,000 entries behind, and executes 2,000 a second.
+  // Bug: `a` paused input until the backlog was under 4,096, which took 8 s. The limit of 500 ms on
+  // such a pause applied only once lockstep was on.
   const world = written();
   runTo(world, 2_000);
   slowCopy(world, 10_000);
@@ -66,16 +68,18 @@ await t.test("clients do not wait until a standby has caught up with a long copy
   at(world, 2_000, () => readEvery(world, 0.5, 24_000));
   at(world, 2_001, () => ask(world, "a", { op: "level", level: 3 }));
   runTo(world, 24_000);
-  t.ok(longest < 600, `at most ${longest.toFixed(0)} ms between two answers`);
+  t.ok(longest < 600, `at most ${longest.toFixed(0)} ms between two replies`);
   t.end();
 });
 
-await t.test("a busy VM comes to lockstep 120 ms of round trip apart", (t) => {
-  // The table of times is made for it. Input waits for 100 ms until the standby has executed all, and has said so: that takes 120. So once a second, for ever, in vain.
+await t.test("a busy VM reaches lockstep at a round trip of 120 ms", (t) => {
+  // The timeouts allow for this distance.
+  // Bug: input paused for 100 ms for the standby to confirm that it had caught up, which takes 120.
+  // The attempt failed once a second, for ever.
   const world = written(createWorld(timingFor({ peer: 120, quorum: 0 })));
   world.delay = () => 60;
   runTo(world, 6_000);
-  t.match(stand(world, "a"), { running: true, intake: true, right: "open" }, "a serves at par");
+  t.match(stand(world, "a"), { running: true, intake: true, right: "open" }, "a serves, in sync");
   at(world, 6_000, () => readEvery(world, 5, 16_000));
   at(world, 6_100, () => ask(world, "a", { op: "level", level: 3 }));
   runTo(world, 16_000);
@@ -84,11 +88,14 @@ await t.test("a busy VM comes to lockstep 120 ms of round trip apart", (t) => {
 });
 
 await t.test(
-  "a batch that takes longer than a silence on its way stops no client for good",
+  "a batch whose transfer outlasts the failure timeout blocks no client for good",
   (t) => {
-    // 1. Lockstep is on; the A-links carry 8 Mbit/s. 2. What clients sent while the machine was busy becomes one entry of 300 kB: 300 ms on its way, in one frame. 3. After a silence the link
-    // is given up; the next session sends the log from there on again, over the next link. 4. After 500 ms `a` leaves lockstep, and takes in nothing until `b` has dropped its machine. That
-    // word stands behind the log in every session, and never arrives. All ways prove that `b` lives, so nobody goes alone.
+    // 1. In lockstep, the A-links carry 8 Mbit/s. 2. Input that queued while the machine was busy
+    // becomes one entry of 300 kB, a single frame that takes 300 ms. 3. The link times out, and the
+    // next session resends the log over the next link. 4. After 500 ms `a` leaves lockstep, and
+    // pauses input until `b` has dropped its machine.
+    // Bug: that request queued behind the log in every session, and never arrived. The other links
+    // proved `b` alive, so no host went standalone.
     const world = locked();
     runTo(world, 1_900);
     t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
@@ -102,14 +109,16 @@ await t.test(
     const answers = watchAnswers(world);
     runTo(world, 9_000);
     const count = answers.a + answers.b;
-    t.ok(count > 20, `${count} answers in 4 s, of 40`);
+    t.ok(count > 20, `${count} of 40 replies in 4 s`);
     t.end();
   },
 );
 
-await t.test("a copy of the machine that ends its session is not begun anew at once", (t) => {
-  // 1. The A-links carry 8 Mbit/s. 2. The first part of the copy, 256 KiB in one frame, takes 262 ms: after a silence the link is given up, and the session ends. 3. The next session
-  // begins with the next copy: a join that is cut waits for nothing, while one that is left waits twice as long each time. So for ever, five sessions and five standing machines a second.
+await t.test("a machine copy that breaks its session is retried with back-off", (t) => {
+  // 1. The A-links carry 8 Mbit/s. 2. The first part of the copy, 256 KiB in one frame, takes 262
+  // ms. The link times out, which ends the session.
+  // Bug: only an abandoned join backed off, not an interrupted one. Each session started a new
+  // copy: five sessions and five machine pauses a second, for ever.
   const world = written();
   limitRate(world, 1_000, PART_BYTES);
   at(world, 2_000, () => ask(world, "a", { op: "level", level: 3 }));
@@ -123,9 +132,11 @@ await t.test("a copy of the machine that ends its session is not begun anew at o
   t.end();
 });
 
-await t.test("the runner loses its switch after five short cuts amid joins", (t) => {
-  // 1. Each cut lasts 20 ms and ends a join: the next one waits 1, 2, 4, 8, 16 s. 2. The links are well since; no switch reaches `a`. 3. The VM is to move, running, which takes a join: that one
-  // waits too, up to a minute, and nobody reaches the VM. The same holds for `migrate` and `drain`, which are refused after 60 s.
+await t.test("the active host loses its switch after five short cuts during joins", (t) => {
+  // 1. Each cut lasts 20 ms and ends a join, so the next waits 1, 2, 4, 8 and 16 s. 2. The links
+  // recover, but no switch reaches `a`. 3. The VM must migrate, which needs a join.
+  // Bug: that join also backed off, for up to a minute, while the VM was unreachable. `migrate` and
+  // `drain` waited too, and were refused after 60 s.
   const world = written();
   let cuts = 0;
   let seen = 0;
@@ -143,66 +154,69 @@ await t.test("the runner loses its switch after five short cuts amid joins", (t)
   at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
   runTo(world, 18_000);
   t.equal(cuts, 5);
-  t.match(stand(world, "a"), { running: true, intake: true, right: "open" }, "a serves at par");
+  t.match(stand(world, "a"), { running: true, intake: true, right: "open" }, "a serves, in sync");
   world.reached.delete("a");
   runTo(world, 22_000);
   t.match(stand(world, "b"), { running: true, intake: true }, "the VM is where clients reach it");
   t.end();
 });
 
-await t.test("what only a had is acknowledged, and b goes on from memory without it", (t) => {
-  // 1. No service; lockstep is on, and all links are cut. 2. `a` has a read and a write that `b`'s log lacks. One slot says `sole`: the receipts left, and the answer to the read. 3. `a` loses its power, that
-  // slot rots, and `b` goes on from memory: the switch has freed what it would have to say again.
-  const world = started(createWorld(undefined, NO_SERVICE));
-  inputEvery(world, 400, 4_900, 50);
-  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
-  runTo(world, 5_000);
-  t.match(stand(world, "a"), { right: "elected", running: true });
-  let racked = 0;
-  let reads = 0;
-  world.onSwitchFrame = (frame, from) => {
-    if (from !== "a") return;
-    if (frame.kind === "rack") racked = Math.max(racked, frame.position);
-    if (frame.kind === "data") reads += 1;
-  };
-  const had = world.inputAt;
-  world.commitTime = () => 20;
-  cut(world);
-  at(world, 5_010, () => input(world, READ));
-  at(world, 5_020, () => input(world));
-  let isDead = false;
-  let before: Page | null = world.hosts.a.disk.page;
-  world.afterEach = () => {
-    const { page } = world.hosts.a.disk;
-    if (isDead) return;
-    if (page?.right !== "sole") {
-      before = page;
-      return;
-    }
-    isDead = true;
-    at(world, world.now + 5, () => {
-      die(world, "a");
-      // The slot that says `sole` rots; the other one was not written yet.
-      world.hosts.a.disk.page = before;
-    });
-  };
-  runTo(world, 5_400);
-  t.ok(isDead, "a died behind the first slot");
-  const boots = world.notes.filter(
-    ({ note }) => note.what === "vm" && note.why === "booted",
-  ).length;
-  world.commitTime = () => 0.5;
-  boot(world, "a");
-  openAll(world);
-  runTo(world, 9_000);
-  const again = world.notes.filter(
-    ({ note }) => note.what === "vm" && note.why === "booted",
-  ).length;
-  const isSameMemory = stand(world, "b").running && again === boots;
-  t.notOk(
-    isSameMemory && racked > had,
-    "the switch freed bytes that the VM which goes on never had",
-  );
-  t.notOk(isSameMemory && reads > 0, "nor has a client an answer that it never gave");
-  t.end();
-});
+await t.test(
+  "input that only a had is not acknowledged if b can still take over without it",
+  (t) => {
+    // 1. There is no quorum service. In lockstep, all links are cut. 2. `a` has a read and a write
+    // that `b`'s log lacks, and has written `sole` to one page slot. 3. `a` loses power, that slot is
+    // corrupted, and `b` takes over from memory.
+    // Bug: after the first slot, `a` had acknowledged the input and replied to the read. The switch
+    // had freed the bytes that `b` needed.
+    const world = started(createWorld(undefined, NO_SERVICE));
+    inputEvery(world, 400, 4_900, 50);
+    at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+    runTo(world, 5_000);
+    t.match(stand(world, "a"), { right: "elected", running: true });
+    let racked = 0;
+    let reads = 0;
+    world.onSwitchFrame = (frame, from) => {
+      if (from !== "a") return;
+      if (frame.kind === "rack") racked = Math.max(racked, frame.position);
+      if (frame.kind === "data") reads += 1;
+    };
+    const had = world.inputAt;
+    world.commitTime = () => 20;
+    cut(world);
+    at(world, 5_010, () => input(world, READ));
+    at(world, 5_020, () => input(world));
+    let isDead = false;
+    let before: Page | null = world.hosts.a.disk.page;
+    world.afterEach = () => {
+      const { page } = world.hosts.a.disk;
+      if (isDead) return;
+      if (page?.right !== "sole") {
+        before = page;
+        return;
+      }
+      isDead = true;
+      at(world, world.now + 5, () => {
+        die(world, "a");
+        // The slot that says `sole` is corrupted, and the other was not written yet.
+        world.hosts.a.disk.page = before;
+      });
+    };
+    runTo(world, 5_400);
+    t.ok(isDead, "a died after the first slot");
+    const boots = world.notes.filter(
+      ({ note }) => note.what === "vm" && note.why === "booted",
+    ).length;
+    world.commitTime = () => 0.5;
+    boot(world, "a");
+    openAll(world);
+    runTo(world, 9_000);
+    const again = world.notes.filter(
+      ({ note }) => note.what === "vm" && note.why === "booted",
+    ).length;
+    const isSameMemory = stand(world, "b").running && again === boots;
+    t.notOk(isSameMemory && racked > had, "the switch freed no bytes that the surviving VM lacks");
+    t.notOk(isSameMemory && reads > 0, "and no client has a reply that this VM never gave");
+    t.end();
+  },
+);

@@ -1,7 +1,7 @@
 /**
- * Goal: schedules found by attacking the finished core with an operator's commands, which each broke a rule or left the pair stuck, stay harmless.
- * Method: each schedule is told step by step to two host cores in the small world of world.ts, which then are looked at from outside. Times are
- * milliseconds of virtual time.
+ * Regression tests for operator commands that race with faults. Each schedule once violated an
+ * invariant or left the pair stuck. Scripted on two host cores (support/world.ts); times are
+ * virtual milliseconds.
  */
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";
@@ -38,9 +38,10 @@ import {
   type World,
 } from "../../support/world-state.ts";
 
-await t.test("a VM does not stand still when the peer dies amid a switch-over", (t) => {
-  // 1. `b` dies; nobody knows yet. 2. An operator asks `a` for a switch-over: the VM takes in nothing more until all is complete. 3. `a` goes on alone. The move
-  // was still wanted, and waited for a peer at par.
+await t.test("the VM does not hang when the peer dies during a switch-over", (t) => {
+  // 1. `b` dies, undetected so far. 2. An operator asks `a` for a switch-over, which pauses input
+  // until all writes complete. 3. `a` goes standalone.
+  // Bug: the move stayed pending, waiting for an in-sync peer.
   const world = written();
   inputEvery(world, 1_000, 5_000, 50);
   at(world, 2_000, () => kill(world, "b"));
@@ -59,8 +60,9 @@ for (const [how, cut] of [
   ["the peer dies", (world: World) => die(world, "b")],
 ] as const) {
   await t.test(`a drained VM runs again when, after its handover, ${how}`, (t) => {
-    // 1. `a` is drained: it hands the VM over. 2. The word is lost. 3. A new session gives the turn to boot to `a` again, or `a` goes alone. It went on draining
-    // and booted nothing, beside a peer that waited for its turn, or was gone.
+    // 1. `a` is drained, and hands the VM over. 2. That frame is lost. 3. A new session gives `a`
+    // the turn to boot again, or `a` goes standalone.
+    // Bug: it kept draining and booted nothing, while its peer waited for its turn or was gone.
     const world = written();
     at(world, 2_000, () => ask(world, "a", { op: "drain" }));
     let isLost = false;
@@ -79,8 +81,9 @@ for (const [how, cut] of [
 }
 
 await t.test("a host that is drained while its VM boots hands it over", (t) => {
-  // 1. The VM boots on `a`. 2. An operator drains `a`. Since the VM did not run yet nothing was handed over, and since it ran then nothing was left: the drain
-  // never ended, and forbade another.
+  // 1. The VM is booting on `a`. 2. An operator drains `a`.
+  // Bug: it was too early to hand the VM over, and once the VM ran the host could not leave. The
+  // drain never ended, and blocked any other.
   const world = createWorld();
   for (const host of HOSTS) boot(world, host);
   at(world, 5, () => openAll(world));
@@ -91,9 +94,11 @@ await t.test("a host that is drained while its VM boots hands it over", (t) => {
   t.end();
 });
 
-await t.test("a drained host is silent only after its peer can do without it", (t) => {
-  // 1. The service is gone. 2. `a` is drained: `b` asks it to cede. 3. `ceded` is lost with every way. `a` had said it was done, and was silent for ever,
-  // beside a `b` that was neither elected nor could claim.
+await t.test("a drained host withdraws only once its peer can continue without it", (t) => {
+  // 1. The quorum service is down. 2. `a` is drained, and `b` asks it to cede. 3. `ceded` is lost
+  // with all links.
+  // Bug: `a` had reported success and withdrew for ever, but `b` was not elected and could not
+  // claim.
   const world = written();
   inputEvery(world, 1_000, 6_000, 50);
   at(world, 2_000, () => {
@@ -109,7 +114,7 @@ await t.test("a drained host is silent only after its peer can do without it", (
   };
   at(world, 3_000, () => openAll(world));
   runTo(world, 5_000);
-  t.ok(isLost, "the word is lost");
+  t.ok(isLost, "the frame is lost");
   t.match(stand(world, "a"), { right: "ceded", session: true, barred: null });
   t.match(stand(world, "b"), { right: "elected", running: true, intake: true });
   t.same(answersOf(world, "a"), ["drain accepted", "drain refused"]);
@@ -118,15 +123,17 @@ await t.test("a drained host is silent only after its peer can do without it", (
   t.match(
     stand(world, "b"),
     { right: "sole", running: true, intake: true },
-    "asked again it leaves",
+    "a second drain succeeds",
   );
   t.match(stand(world, "a"), { barred: "drained" });
   t.end();
 });
 
 await t.test("a VM is handed over to a standby that restarted while its extents were warm", (t) => {
-  // 1. `b` restarts within 2 ms of the last write: it knows of itself only what the last commit but one made durable. 2. No write follows. 3. The VM is handed
-  // over. `b` cleared its intents only up to what it knew, never had none, and never booted, in a healthy session.
+  // 1. `b` restarts within 2 ms of the last write, so its applied record is one commit old. 2. No
+  // write follows. 3. The VM is handed over.
+  // Bug: `b` cleared its intents only up to that record, so some remained and it never booted,
+  // although the session was healthy.
   const world = written();
   inputEvery(world, 1_000, 2_000, 1);
   at(world, 2_010, () => restart(world, "b"));
@@ -137,22 +144,22 @@ await t.test("a VM is handed over to a standby that restarted while its extents 
   t.end();
 });
 
-await t.test(
-  "a beat of the boot that ended, late over a slow path, does not stop a handover",
-  (t) => {
-    // 1. 5 ms one way, and 9 over mgmt. 2. `a` beats, and hands over behind it. 3. The beat arrives over mgmt after the handover: `b` took the ended boot for
-    // running and neither beat nor booted; both fell silent.
-    const world = written(createWorld(timingFor({ peer: 10, quorum: 0 })));
-    world.delay = (way) => (way === "mgmt" ? 9 : 5);
-    at(world, 3_001, () => ask(world, "a", { op: "switch-over" }));
-    runTo(world, 3_100);
-    isDuplex(t, world, "b");
-    t.end();
-  },
-);
+await t.test("a late heartbeat from the stopped boot does not block a handover", (t) => {
+  // 1. The links take 5 ms each way, and mgmt 9. 2. `a` sends a heartbeat, and then hands over.
+  // 3. The heartbeat arrives over mgmt after the handover.
+  // Bug: `b` believed that the old boot still ran, and neither sent heartbeats nor booted. Both
+  // hosts went quiet.
+  const world = written(createWorld(timingFor({ peer: 10, quorum: 0 })));
+  world.delay = (way) => (way === "mgmt" ? 9 : 5);
+  at(world, 3_001, () => ask(world, "a", { op: "switch-over" }));
+  runTo(world, 3_100);
+  isDuplex(t, world, "b");
+  t.end();
+});
 
-await t.test("a host that alone is elected is drained while no service is seen", (t) => {
-  // The peer, ceded, could not go on alone: T6 begins from `open`. The drain was accepted, moved the VM to the peer, and never ended; or was refused.
+await t.test("the elected host is drained while no quorum service is reachable", (t) => {
+  // The peer has ceded, and can be elected (T6) only from `open`.
+  // Bug: the drain was refused, or moved the VM and never ended.
   const world = written();
   at(world, 2_000, () => cutService(world));
   at(world, 4_000, () => ask(world, "a", { op: "drain" }));
@@ -162,9 +169,10 @@ await t.test("a host that alone is elected is drained while no service is seen",
   t.end();
 });
 
-await t.test("a host that is forced while its claim is out takes no grant", (t) => {
-  // 1. `a` dies; `b` claims, and the service is slow. 2. An operator forces `b`. 3. The grant arrives: the core ended by an InvariantViolation, for only a copy in
-  // sync is granted anything.
+await t.test("a host that is forced while its claim is pending ignores the grant", (t) => {
+  // 1. `a` dies. `b` claims, and the quorum service is slow. 2. An operator forces `b`. 3. The
+  // grant arrives.
+  // Bug: the core threw an InvariantViolation, because only an in-sync copy can be granted.
   const world = written();
   at(world, 2_000, () => die(world, "a"));
   at(world, 2_100, () => {
@@ -177,9 +185,10 @@ await t.test("a host that is forced while its claim is out takes no grant", (t) 
   t.end();
 });
 
-await t.test("no session opens on what a host was before it was forced", (t) => {
-  // 1. Service and link are gone. 2. The link is back, and loses the answers of `b`, so that nobody can wait for a session. 3. It is well; `b` has answered the hello as `open`. 4. An operator forces
-  // `b`. 5. `a`'s first frame opened the session at par beside a host that was alone (P8).
+await t.test("no session opens on a host's state from before it was forced", (t) => {
+  // 1. The quorum service and the link are down. 2. The link returns but loses `b`'s replies, so no
+  // session opens. 3. It recovers, and `b` replies to a hello as `open`. 4. An operator forces `b`.
+  // Bug: `a`'s first frame opened an in-sync session with a standalone host (P8).
   const world = written();
   const forced: number[] = [];
   world.onSend = (frame, from) => {
@@ -204,9 +213,11 @@ await t.test("no session opens on what a host was before it was forced", (t) => 
   t.end();
 });
 
-await t.test("an elected host follows the peer that was booted by force in its absence", (t) => {
-  // 1. The service is lost: `a` is elected. 2. It dies, and an operator forces `b`, the only way out. 3. `a` returns, elected beside sole: the table knew no such
-  // pair, and `a` was unrelated for ever.
+await t.test("an elected host resyncs from a peer that was forced in its absence", (t) => {
+  // 1. The quorum service is lost, and `a` is elected. 2. It dies, and an operator forces `b`, the
+  // only option. 3. `a` returns.
+  // Bug: the reconnect table had no row for `elected` with `sole`, so `a` counted as unrelated for
+  // ever.
   const world = written();
   at(world, 2_000, () => cutService(world));
   at(world, 4_000, () => die(world, "a"));
@@ -223,8 +234,10 @@ await t.test("an elected host follows the peer that was booted by force in its a
 });
 
 await t.test("a host barred by a verdict boots when it is forced", (t) => {
-  // 1. The service is lost: `a` is elected. 2. Its disk is replaced; `b`, ceded, meets a blank peer and is barred until a later session. 3. `a` is taken away, and
-  // an operator forces `b`: it was alone, and still barred.
+  // 1. The quorum service is lost, and `a` is elected. 2. Its disk is replaced. `b` has ceded,
+  // finds a blank peer, and is barred until a later session. 3. `a` is removed, and an operator
+  // forces `b`.
+  // Bug: `b` became standalone, but stayed barred.
   const world = written();
   at(world, 2_000, () => cutService(world));
   at(world, 4_000, () => {
@@ -242,9 +255,11 @@ await t.test("a host barred by a verdict boots when it is forced", (t) => {
   t.end();
 });
 
-await t.test("an operator's word for one copy is not kept for a later split brain", (t) => {
-  // 1. `b` is away; an operator says on `a` that its copy stays, though nobody contradicts. 2. `b` returns as a target, and the pair is whole. 3. Much later both go
-  // alone. `a` still had the word, and made `b` give up what it had acknowledged, unasked.
+await t.test("a `resolve` command does not carry over to a later split brain", (t) => {
+  // 1. `b` is down. An operator tells `a` to keep its copy, although there is no conflict. 2. `b`
+  // returns and is resynced. 3. Much later both go standalone.
+  // Bug: `a` still held the command, and made `b` discard acknowledged writes without a new
+  // decision.
   const world = written();
   at(world, 2_000, () => die(world, "b"));
   at(world, 3_000, () => keep(world, "a", "a"));
@@ -256,27 +271,31 @@ await t.test("an operator's word for one copy is not kept for a later split brai
   runTo(world, 16_000);
   for (const host of HOSTS)
     t.match(stand(world, host), { right: "sole", derived: "split-brain" }, `${host} waits`);
-  t.same(world.saved, [], "nothing was given up");
+  t.same(world.saved, [], "nothing was discarded");
   t.end();
 });
 
-await t.test("a word given while the hosts greet each other is not lost", (t) => {
-  // 1. Both are alone, and greet. 2. An operator chooses the peer's copy on `a`; the word is on its way to the disk. 3. The session opens on views from before it:
-  // `a` wrote that there is a split brain, over the word, and ran no VM, beside a `b` that waited for an operator. A word that comes while nobody knows whether the peer is alone is refused.
+await t.test("a `resolve` command during a handshake is not lost", (t) => {
+  // 1. Both hosts are standalone, and start a handshake. 2. An operator chooses the peer's copy on
+  // `a`, which begins to persist that. 3. The session opens with the earlier views.
+  // Bug: `a` overwrote the command with the hold `split-brain` and ran no VM, while `b` waited for
+  // an operator. A command is refused while the peer's state is unknown.
   for (let after = -1; after <= 3; after += 0.2) {
     const world = written();
     split(world);
     for (const time of [13_000 + after, 13_500]) at(world, time, () => keep(world, "a", "b"));
     runTo(world, 16_000);
     isDuplex(t, world, "b");
-    t.match(world.saved, [{ host: "a" }], `told after ${after.toFixed(1)} ms`);
+    t.match(world.saved, [{ host: "a" }], `command after ${after.toFixed(1)} ms`);
   }
   t.end();
 });
 
-await t.test("a copy that was given up cannot be chosen any more", (t) => {
-  // 1. An operator chooses `a`'s copy; `b` gives its own up and is copied to. 2. He thinks better of it. `a` stopped its VM, was to give up the only good copy, and
-  // waited for ever for a peer that was not alone.
+await t.test("a discarded copy can no longer be chosen", (t) => {
+  // 1. An operator chooses `a`'s copy. `b` discards its own, and the resync begins. 2. The operator
+  // chooses `b` instead.
+  // Bug: `a` stopped its VM to discard the only good copy, and waited for ever for a peer that was
+  // not standalone.
   const world = written();
   split(world);
   at(world, 13_500, () => keep(world, "a", "a"));
@@ -289,8 +308,8 @@ await t.test("a copy that was given up cannot be chosen any more", (t) => {
   t.end();
 });
 
-await t.test("nor while the hosts do not see each other", (t) => {
-  // As before, but nobody on `a` could know: its VM waits until they meet.
+await t.test("nor while the hosts are disconnected", (t) => {
+  // As above, but `a` cannot know that, so its VM waits until they reconnect.
   const world = written();
   split(world);
   at(world, 13_500, () => keep(world, "a", "a"));
@@ -298,7 +317,7 @@ await t.test("nor while the hosts do not see each other", (t) => {
   for (const way of WAYS) close(world, way);
   at(world, 14_000, () => keep(world, "a", "b"));
   runTo(world, 14_500);
-  t.match(stand(world, "a"), { right: "sole", running: false }, "the word is obeyed");
+  t.match(stand(world, "a"), { right: "sole", running: false }, "the command is accepted");
   at(world, 14_500, () => openAll(world));
   runTo(world, 18_000);
   isDuplex(t, world, "a");
@@ -306,8 +325,10 @@ await t.test("nor while the hosts do not see each other", (t) => {
   t.end();
 });
 
-await t.test("of two words that contradict none wins because the other is lost", (t) => {
-  // 1. They have met, and lost each other. Both are told that their copy stays. 2. They meet again; `b`'s word is lost with the link. `a`'s was obeyed.
+await t.test("of two conflicting commands, neither wins because the other is lost", (t) => {
+  // 1. The hosts have connected, and lost each other again. Each is told to keep its own copy.
+  // 2. They reconnect, and `b`'s command is lost with the link.
+  // Bug: `a`'s was obeyed.
   const world = written();
   split(world);
   at(world, 13_500, () => {
@@ -333,8 +354,10 @@ await t.test("of two words that contradict none wins because the other is lost",
 });
 
 await t.test("a VM is not moved to a host that is being drained", (t) => {
-  // 1. `b`, the standby in lockstep, is drained: it says that it leaves, and the disks take 20 ms. 2. `a` is asked for its VM, and passed it on. 3. `a` is
-  // elected, and goes on alone beside the leaver, from memory. `b` was silent, as it should be, and ran the VM too: it took in input until its lease ended.
+  // 1. `b`, the standby in lockstep, is drained and sends `leave`. The disks take 20 ms. 2. `a` is
+  // told to migrate the VM. 3. `a` is elected, and continues standalone from memory.
+  // Bug: `a` had handed the VM over. `b` withdrew but also ran the VM, and accepted input until its
+  // lease expired.
   for (const op of ["migrate", "switch-over", "drain"] as const) {
     const world = written();
     at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
@@ -349,7 +372,7 @@ await t.test("a VM is not moved to a host that is being drained", (t) => {
       if (HOSTS.every((host) => stand(world, host).intake)) isTwice = true;
     };
     runTo(world, 3_000);
-    t.notOk(isTwice, "one of them takes in input");
+    t.notOk(isTwice, "only one of them accepts input");
     t.same(answersOf(world, "a").slice(2), [`${op} accepted`, `${op} refused`]);
     t.match(stand(world, "a"), { right: "sole", running: true, intake: true });
     t.match(stand(world, "b"), { running: false, barred: "drained" });
@@ -357,9 +380,10 @@ await t.test("a VM is not moved to a host that is being drained", (t) => {
   t.end();
 });
 
-await t.test("a drained host keeps no VM that was passed to it as it left", (t) => {
-  // 1. The service is gone: `a` is elected. 2. `b` is drained, and says that it leaves. 3. Before `a` hears it, it passes the VM on. 4. It hears it, and goes on
-  // alone. `b` had said that it was drained, and kept a VM that nobody could end.
+await t.test("a drained host keeps no VM that was handed to it as it left", (t) => {
+  // 1. The quorum service is down, and `a` is elected. 2. `b` is drained, and sends `leave`.
+  // 3. Before that arrives, `a` hands the VM over. 4. `a` receives it, and goes standalone.
+  // Bug: `b` reported that it was drained, but kept a VM that nothing could stop.
   const world = written();
   at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
   at(world, 1_500, () => cutService(world));
@@ -373,9 +397,11 @@ await t.test("a drained host keeps no VM that was passed to it as it left", (t) 
   t.end();
 });
 
-await t.test("a VM that was passed on and back at once outlives its session", (t) => {
-  // 1. `a` passes the VM on; `b` takes it, and passes it back. 2. The link fails before `a` hears of either. Both had passed it on, so neither took it back: it was booted
-  // anew in a healthy pair, and its clients were lost.
+await t.test("a VM that migrates away and straight back survives the loss of the session", (t) => {
+  // 1. `a` hands the VM over. `b` takes it, and hands it back. 2. The link fails before `a` learns
+  // of either.
+  // Bug: both had handed it over, so neither resumed it. It rebooted in a healthy pair, and its
+  // clients were reset.
   for (const first of HOSTS) {
     const world = written();
     at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));

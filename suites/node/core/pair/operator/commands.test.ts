@@ -1,6 +1,6 @@
 /**
- * Goal: what an operator asks is done, safely, or refused with a reason; and what follows when the hosts meet again.
- * Method: each course is told step by step to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * An operator's command is carried out safely or refused with a reason, and the hosts recover when
+ * they reconnect. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t, { type Test } from "tap";
 import type { OperatorCommand } from "../../../../../node/core/pair/contract/contract.ts";
@@ -29,7 +29,7 @@ import {
   type World,
 } from "../../support/world-state.ts";
 
-/** Protected, armed, and `a` runs from 194 on; eleven inputs from 400 to 900. */
+/** The pair is armed, and `a` runs the VM from 194. Eleven inputs arrive from 400 to 900. */
 function written(): World {
   const world = createWorld();
   for (const host of HOSTS) boot(world, host);
@@ -42,7 +42,7 @@ function ask(world: World, host: Host, command: OperatorCommand): void {
   tell(world, world.hosts[host], { kind: "operator", command });
 }
 
-/** What the host answered since a time. */
+/** The host's replies to commands since the given time. */
 function answersOf(world: World, host: Host, since: number): readonly string[] {
   return world.notes.flatMap(({ time, host: of, note }) =>
     time >= since && of === host && note.what === "operator" ? [`${note.op} ${note.state}`] : [],
@@ -53,7 +53,7 @@ function codesOf(world: World): readonly string[] {
   return world.notes.flatMap(({ note }) => (note.what === "alert" ? [note.code] : []));
 }
 
-/** `name` serves, backed by the other. */
+/** Asserts that `name` serves, with the other as its standby. */
 function isDuplex(t: Test, world: World, name: Host): void {
   for (const host of HOSTS) {
     t.match(
@@ -70,7 +70,7 @@ function die(world: World, victim: Host): void {
   for (const way of WAYS) close(world, way, victim === "a" ? "b" : "a");
 }
 
-await t.test("a switch-over moves the VM with everything that was complete", (t) => {
+await t.test("a switch-over moves the VM with every completed write", (t) => {
   const world = written();
   inputEvery(world, 1_000, 4_000, 100);
   let owed = new Map() as ReturnType<typeof completeOf>;
@@ -96,7 +96,7 @@ await t.test("a host that dies right after its handover costs a boot and nothing
   t.end();
 });
 
-await t.test("a host that is asked for its VM and has none, or no peer, refuses", (t) => {
+await t.test("a host without the VM, or without a peer, refuses a switch-over", (t) => {
   const world = written();
   at(world, 2_000, () => ask(world, "b", { op: "switch-over" }));
   at(world, 2_100, () => die(world, "b"));
@@ -109,12 +109,16 @@ await t.test("a host that is asked for its VM and has none, or no peer, refuses"
   t.end();
 });
 
-await t.test("a drained host leaves at once, and returns as a target", (t) => {
+await t.test("a drained host leaves at once, and returns as a resync target", (t) => {
   const world = written();
   inputEvery(world, 1_000, 8_000, 100);
   at(world, 2_000, () => ask(world, "a", { op: "drain" }));
   runTo(world, 2_060);
-  t.match(stand(world, "b"), { right: "sole", running: true, intake: true }, "b needs no silence");
+  t.match(
+    stand(world, "b"),
+    { right: "sole", running: true, intake: true },
+    "b needs no failure timeout",
+  );
   t.match(stand(world, "a"), { right: "ceded", running: false, barred: "drained" });
   t.same(answersOf(world, "a", 0), ["drain accepted", "drain done"]);
   at(world, 5_000, () => restart(world, "a"));
@@ -124,7 +128,7 @@ await t.test("a drained host leaves at once, and returns as a target", (t) => {
   t.end();
 });
 
-await t.test("a drained host that is to take part again needs no restart", (t) => {
+await t.test("undraining a host needs no restart", (t) => {
   const world = written();
   inputEvery(world, 1_000, 8_000, 100);
   at(world, 1_500, () => ask(world, "a", { op: "undrain" }));
@@ -133,20 +137,21 @@ await t.test("a drained host that is to take part again needs no restart", (t) =
   runTo(world, 9_000);
   isDuplex(t, world, "b");
   const [first, ...rest] = answersOf(world, "a", 0);
-  t.equal(first, "undrain refused", "of a host that was not drained");
+  t.equal(first, "undrain refused", "for a host that was not drained");
   t.same(rest, ["drain accepted", "drain done", "undrain accepted", "undrain done"]);
   t.end();
 });
 
-await t.test("a host that is undrained before it was drained takes part", (t) => {
-  // It refused, for nothing was drained yet, and was drained a moment later, for good: two seeds of swarm/site found that.
+await t.test("an undrain during a drain cancels it", (t) => {
+  // Bug: the undrain was refused because the drain had not finished, and the host then stayed
+  // drained.
   for (const told of ["a", "b"] as const) {
     for (let after = 0; after <= 40; after += 0.25) {
       const world = written();
       inputEvery(world, 1_000, 5_000, 100);
       at(world, 2_000, () => ask(world, told, { op: "drain" }));
       at(world, 2_000 + after, () => ask(world, told, { op: "undrain" }));
-      // While the right is on its way to the disk he is told to ask again.
+      // While the new right is being persisted, the operator is told to retry.
       at(world, 2_100, () => ask(world, told, { op: "undrain" }));
       runTo(world, 8_000);
       const isWhole = HOSTS.every((host) => stand(world, host).derived === "duplex");
@@ -156,7 +161,7 @@ await t.test("a host that is undrained before it was drained takes part", (t) =>
   t.end();
 });
 
-await t.test("a copy is booted by force, and the peer that comes back follows it", (t) => {
+await t.test("a copy is booted by force, and the returning peer resyncs from it", (t) => {
   const world = written();
   at(world, 2_000, () => {
     die(world, "a");
@@ -166,7 +171,7 @@ await t.test("a copy is booted by force, and the peer that comes back follows it
   inputEvery(world, 3_200, 4_000, 100);
   runTo(world, 4_100);
   t.match(stand(world, "b"), { right: "sole", running: true, intake: true, completed: 9 });
-  t.equal(world.hosts.b.disk.page?.gen?.kind, "forced", "its generation says so");
+  t.equal(world.hosts.b.disk.page?.gen?.kind, "forced", "its generation records that");
   t.match(world.hosts.b.disk.page?.hold, { kind: "force", wallMs: 1 });
   t.ok(codesOf(world).includes("forced"), "and an alert");
   at(world, 4_200, () => {
@@ -180,10 +185,10 @@ await t.test("a copy is booted by force, and the peer that comes back follows it
   t.end();
 });
 
-await t.test("force is refused while the peer is there, and for a copy that is not whole", (t) => {
+await t.test("force is refused while the peer is up, and for an incomplete copy", (t) => {
   const world = written();
   at(world, 2_000, () => ask(world, "b", { op: "force-boot", damaged: false, wallMs: 1 }));
-  // b becomes a target, and its source dies amid the resync.
+  // b becomes a resync target, and its source dies during the resync.
   at(world, 2_100, () => die(world, "b"));
   at(world, 3_000, () => boot(world, "b"));
   at(world, 3_005, () => openAll(world));
@@ -206,7 +211,7 @@ await t.test("force is refused while the peer is there, and for a copy that is n
   t.end();
 });
 
-/** Both were forced while they did not see each other, and wrote; they meet at 4,100. */
+/** Both hosts were forced during a partition, and wrote. They reconnect at 4,100. */
 function splitBrain(): World {
   const world = written();
   at(world, 2_000, () => {
@@ -224,7 +229,7 @@ function splitBrain(): World {
   return world;
 }
 
-await t.test("a split brain is found by both, nothing is copied, and both go on", (t) => {
+await t.test("both hosts detect a split brain, copy nothing, and keep serving", (t) => {
   const world = splitBrain();
   inputEvery(world, 4_200, 5_000, 100);
   runTo(world, 6_000);
@@ -254,25 +259,25 @@ for (const [told, keep] of [
       if (isGivenUp && world.saved.length === 0) wasUnsaved = true;
     };
     runTo(world, 9_000);
-    t.notOk(wasUnsaved, "no page gave the copy up before its blocks were saved");
+    t.notOk(wasUnsaved, "no page discarded the copy before its blocks were saved");
     isDuplex(t, world, keep);
     t.match(world.saved, [{ host: loser }], "once");
     t.end();
   });
 }
 
-await t.test("contradicting words resolve nothing", (t) => {
+await t.test("conflicting commands resolve nothing", (t) => {
   const world = splitBrain();
   at(world, 5_000, () => {
     for (const host of HOSTS) ask(world, host, { op: "resolve", keep: host, damaged: false });
   });
   runTo(world, 9_000);
   for (const host of HOSTS) t.match(stand(world, host), { right: "sole", derived: "split-brain" });
-  t.same(world.saved, [], "nothing was given up");
+  t.same(world.saved, [], "nothing was discarded");
   t.end();
 });
 
-await t.test("a word given without a session waits for one", (t) => {
+await t.test("a command given without a session waits for one", (t) => {
   const world = splitBrain();
   at(world, 4_500, () => {
     for (const way of WAYS) close(world, way);

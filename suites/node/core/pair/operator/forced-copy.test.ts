@@ -1,6 +1,6 @@
 /**
- * Goal: a copy that an operator forces serves clients, and takes nothing from a host that served on.
- * Method: schedules told to two host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * A forced copy serves clients, and destroys nothing on a host that kept serving. Scripted on two
+ * host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";
@@ -21,9 +21,11 @@ import {
 import { boot, close, inputEvery, kill, open, openAll, stand } from "../../support/world.ts";
 import { at, createWorld, type Disk, runTo } from "../../support/world-state.ts";
 
-await t.test("a source whose pairing was half done is no old image beside a forced copy", (t) => {
-  // 1. `b` has written the generation of T4 down; `paired` is lost with all links. 2. `a`, still alone, serves on. 3. `b` is forced. 4. They meet: `a` was found to be an old
-  // image, its VM was stopped, and what it had answered could neither be kept nor was it saved.
+await t.test("a half-paired resync source is not a stale snapshot of a forced copy", (t) => {
+  // 1. `b` has persisted the pairing generation (T4), but `paired` is lost with all links. 2. `a`
+  // is still standalone, and keeps serving. 3. `b` is forced. 4. They reconnect.
+  // Bug: `a` was taken for a stale snapshot. Its VM was stopped, and its acknowledged writes could
+  // be neither kept nor saved.
   const world = resyncing();
   inputEvery(world, 10_500, 40_000, 50);
   let isCut = false;
@@ -36,12 +38,12 @@ await t.test("a source whose pairing was half done is no old image beside a forc
   at(world, 20_000, () => ask(world, "b", FORCE));
   at(world, 25_000, () => openAll(world));
   runTo(world, 27_000);
-  t.match(stand(world, "a"), { right: "sole", running: true }, "who runs goes on");
+  t.match(stand(world, "a"), { right: "sole", running: true }, "the running VM continues");
   t.same(codesOf(world, 20_500), ["split-brain", "split-brain"]);
   keep(world, "a", "a");
   runTo(world, 32_000);
   t.same(answersOf(world, "a"), ["resolve accepted", "resolve done"], "its copy may be kept");
-  t.equal(world.saved[0]?.host, "b", "and what the other one holds is saved");
+  t.equal(world.saved[0]?.host, "b", "and the other host's blocks are saved");
   t.match(stand(world, "a"), { derived: "duplex", running: true });
   t.end();
 });
@@ -50,8 +52,9 @@ for (const [what, meetFor, damaged] of [
   ["behind", 300, false],
   ["inconsistent", null, true],
 ] as const) {
-  await t.test(`so it is when the target is ${what} again before it is forced`, (t) => {
-    // 1. As above. 2. The links are back for a moment, and `b` steps down, or has its first block copied. 3. They are cut again, `b` is forced, and `a` serves on.
+  await t.test(`the same when the target is ${what} again before it is forced`, (t) => {
+    // 1. As above. 2. The links return briefly, and `b` steps down or receives its first block.
+    // 3. They are cut again, `b` is forced, and `a` keeps serving.
     const world = resyncing();
     inputEvery(world, 10_500, 40_000, 50);
     let cuts = 0;
@@ -78,7 +81,7 @@ for (const [what, meetFor, damaged] of [
     t.match([stand(world, "a"), stand(world, "b")], [{ running: true }, { running: true }]);
     openAll(world);
     runTo(world, 27_000);
-    t.match(stand(world, "a"), { right: "sole", running: true }, "who runs goes on");
+    t.match(stand(world, "a"), { right: "sole", running: true }, "the running VM continues");
     t.same(codesOf(world, 20_500), ["split-brain", "split-brain"]);
     keep(world, "a", "a");
     runTo(world, 35_000);
@@ -87,8 +90,10 @@ for (const [what, meetFor, damaged] of [
   });
 }
 
-await t.test("a forced copy is numbered after every generation that is known of", (t) => {
-  // 1. `a` goes alone, restarts and dies for good; the switch has followed its generation. 2. `b`, which was left before that, is forced: the switch ignored it, and nobody served.
+await t.test("a forced copy is numbered above every known generation", (t) => {
+  // 1. `a` goes standalone, restarts, and dies for good. The switch has followed its generation.
+  // 2. `b`, which left earlier, is forced.
+  // Bug: the switch ignored it, so no client was served.
   const world = written();
   at(world, 1_000, () => cut(world));
   runTo(world, 3_000);
@@ -107,7 +112,7 @@ for (const [what, delay, moments] of [
   ["is greeted, links of 10 ms", 10, [32, 36, 40, 44, 48]],
   ["has no link yet", 0.3, [1, 5, 19]],
 ] as const) {
-  await t.test(`b starts beside a, which serves, and is forced while it ${what}`, (t) => {
+  await t.test(`b starts while a serves, and is forced while it ${what}`, (t) => {
     for (const moment of moments) {
       const world = written(createWorld(timingFor({ peer: delay < 1 ? 0 : 20, quorum: 0 })));
       world.delay = () => delay;
@@ -127,29 +132,27 @@ for (const [what, delay, moments] of [
   });
 }
 
-await t.test(
-  "the stream's link closes amid a resync, and the word comes as the hosts greet each other",
-  (t) => {
-    const world = resyncing();
-    inputEvery(world, 10_100, 15_000, 20);
-    runTo(world, 11_499);
-    const boot = world.hosts.a.core.peek().vmBoot?.n;
-    at(world, 11_500, () => close(world, "alink0"));
-    at(world, 11_500.3, () => keep(world, "a", "b"));
-    runTo(world, 15_000);
-    isDuplex(t, world, "a");
-    t.equal(world.hosts.a.core.peek().vmBoot?.n, boot, "the VM was not stopped");
-    t.end();
-  },
-);
+await t.test("the link closes during a resync, and the force arrives during the handshake", (t) => {
+  const world = resyncing();
+  inputEvery(world, 10_100, 15_000, 20);
+  runTo(world, 11_499);
+  const boot = world.hosts.a.core.peek().vmBoot?.n;
+  at(world, 11_500, () => close(world, "alink0"));
+  at(world, 11_500.3, () => keep(world, "a", "b"));
+  runTo(world, 15_000);
+  isDuplex(t, world, "a");
+  t.equal(world.hosts.a.core.peek().vmBoot?.n, boot, "the VM was not stopped");
+  t.end();
+});
 
 for (const [kind, title, damaged] of [
   ["paired", "its peer holds every write (T4)", false],
   ["ready", "its peer is behind", false],
   ["copied", "its peer is inconsistent", true],
 ] as const)
-  await t.test(`the disk of a host that is alone dies; ${title}`, (t) => {
-    // 1. `a` is alone, `b` is back and is made equal. 2. `a`'s disk fails. `b` has ceded and waits for an operator (13), `a` stops its VM. 3. The operator forces `b`.
+  await t.test(`the disk of a standalone host dies; ${title}`, (t) => {
+    // 1. `a` is standalone. `b` returns, and its resync begins. 2. `a`'s disk fails, and it stops
+    // its VM. `b` has ceded, and waits for an operator. 3. The operator forces `b`.
     const world = resyncing();
     inputEvery(world, 10_500, 11_500, 50);
     world.onSend = (frame, from) => {
@@ -161,14 +164,14 @@ for (const [kind, title, damaged] of [
     at(world, 20_000, () => ask(world, "b", { ...FORCE, damaged }));
     at(world, 25_000, () => ask(world, "b", { ...FORCE, damaged }));
     runTo(world, 19_990);
-    t.notOk(stand(world, "a").running || stand(world, "b").running, "nobody runs the VM");
+    t.notOk(stand(world, "a").running || stand(world, "b").running, "no host runs the VM");
     runTo(world, 30_000);
     t.match(stand(world, "b"), { running: true, intake: true }, answersOf(world, "b").join(", "));
     t.end();
   });
 
 for (const delay of [0.3, 10])
-  await t.test(`a quarantined host is forced as a link blinks, ${delay} ms one way`, (t) => {
+  await t.test(`a quarantined host is forced as a link flaps, ${delay} ms one way`, (t) => {
     const both: string[] = [];
     for (const after of [-5, 0.2, 0.5, 1, 5, 10, 20, 30, 40]) {
       const world = written(createWorld(timingFor({ peer: delay < 1 ? 0 : 20, quorum: 0 })));
@@ -224,7 +227,7 @@ for (const hasFailed of [false, true])
           boot(world, "a");
         });
         runTo(world, 9_900);
-        t.match(stand(world, "a"), { right: "sole", intake: true }, "a serves alone");
+        t.match(stand(world, "a"), { right: "sole", intake: true }, "a serves standalone");
         world.delay = () => 10;
         const twice = watchTwice(world);
         at(world, 10_000, () => openAll(world));

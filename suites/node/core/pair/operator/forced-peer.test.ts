@@ -1,6 +1,6 @@
 /**
- * Goal: a host whose peer was forced while it was dead serves nothing beside it, where a quorum service knows of that.
- * Method: host cores in the small world of world.ts. Times are milliseconds of virtual time.
+ * A host whose peer was forced while it was dead does not serve, if a quorum service knows of the
+ * force. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { ask, die, FORCE, isDuplex, keep, watchTwice, written } from "../../support/courses.ts";
@@ -9,7 +9,8 @@ import { at, runTo } from "../../support/world-state.ts";
 
 for (const fate of ["is cut off from its peer", "has died since"] as const) {
   await t.test(`an elected host dies, its peer is forced, and ${fate} when it returns`, (t) => {
-    // 1. The service is away: `a` is elected. 2. `a` dies, `b` is forced. 3. The service is back, and is told. 4. `a` returns, hears nobody but the service.
+    // 1. The quorum service is down, and `a` is elected. 2. `a` dies, and `b` is forced. 3. The
+    // service returns, and learns of the force. 4. `a` returns, and reaches only the service.
     const world = written();
     at(world, 1_500, () => cutService(world));
     runTo(world, 4_900);
@@ -25,7 +26,11 @@ for (const fate of ["is cut off from its peer", "has died since"] as const) {
     at(world, 10_000, () => boot(world, "a"));
     runTo(world, 14_000);
     t.equal(twice.count, 0, "never both");
-    t.match(stand(world, "a"), { running: false, intake: false }, "a serves no old copy");
+    t.match(
+      stand(world, "a"),
+      { running: false, intake: false },
+      "a does not serve its stale copy",
+    );
     if (fate === "has died since") {
       ask(world, "a", FORCE);
       runTo(world, 16_000);
@@ -39,7 +44,7 @@ for (const fate of ["is cut off from its peer", "has died since"] as const) {
   });
 }
 
-await t.test("a host that was alone dies, its peer is forced, and cut off when it returns", (t) => {
+await t.test("a standalone host dies; its peer is forced, and unreachable when it returns", (t) => {
   const world = written();
   at(world, 2_000, () => die(world, "b"));
   inputEvery(world, 2_500, 3_000, 50);

@@ -1,6 +1,7 @@
 /**
- * Goal: an operator's word in a split brain is obeyed or refused, whenever it comes: it costs no copy that he did not name, and leaves nobody waiting.
- * Method: as operator/command-races.test.ts. Times are milliseconds of virtual time.
+ * A `resolve` command is obeyed or refused, whenever it arrives. It discards only the copy that the
+ * operator rejected, and leaves no host waiting. Scripted on two host cores (support/world.ts);
+ * times are virtual milliseconds.
  */
 import t from "tap";
 import {
@@ -31,15 +32,17 @@ import { at, createWorld, HOSTS, runTo, type World } from "../../support/world-s
 const servesOne = (world: World): boolean => HOSTS.some((host) => stand(world, host).intake);
 
 await t.test(
-  "a word for a peer that is away, and was never alone, stops the VM only until it is back",
+  "choosing an absent peer that was never standalone stops the VM only until it returns",
   (t) => {
-    // 1. `b` dies, `a` goes on alone. 2. An operator says `--keep b` on `a`: accepted, the VM stops. 3. `b` returns, `open`. D5 `held`, for ever.
+    // 1. `b` dies, and `a` goes standalone. 2. `a` accepts `--keep b`, and stops the VM. 3. `b`
+    // returns, `open`.
+    // Bug: the verdict was D5 `held`, for ever.
     const world = written();
     at(world, 2_000, () => die(world, "b"));
     at(world, 3_000, () => keep(world, "a", "b"));
     at(world, 4_000, () => boot(world, "b"));
     at(world, 4_005, () => openAll(world));
-    // Whatever he says for `b` now is refused.
+    // Any further command for `b` is refused.
     for (const told of HOSTS) at(world, 10_000, () => keep(world, told, "b"));
     at(world, 11_000, () => ask(world, "b", FORCE));
     runTo(world, 60_000);
@@ -48,7 +51,7 @@ await t.test(
   },
 );
 
-await t.test("the same of a peer that was drained", (t) => {
+await t.test("the same for a peer that was drained", (t) => {
   const world = written();
   at(world, 2_000, () => ask(world, "a", { op: "drain" }));
   at(world, 3_000, () => keep(world, "b", "a"));
@@ -58,8 +61,9 @@ await t.test("the same of a peer that was drained", (t) => {
   t.end();
 });
 
-await t.test("of two words on one host the later one counts, however slow its disk", (t) => {
-  // `b`'s disk takes 50 ms. `--keep a`, and 20 ms later `--keep b`, both on `b`, both accepted: `b`'s copy is given up.
+await t.test("of two commands on one host the later wins, however slow its disk", (t) => {
+  // `b`'s disk takes 50 ms. It accepts `--keep a`, and 20 ms later `--keep b`.
+  // Bug: `b`'s copy was discarded.
   const world = split(written());
   at(world, 12_000, () => {
     world.commitTime = (host) => (host === "b" ? 50 : 0.5);
@@ -70,12 +74,13 @@ await t.test("of two words on one host the later one counts, however slow its di
     world.commitTime = () => 0.5;
   });
   runTo(world, 20_000);
-  t.notMatch(world.saved, [{ host: "b" }], "b's copy is not given up");
+  t.notMatch(world.saved, [{ host: "b" }], "b's copy is not discarded");
   t.end();
 });
 
-await t.test("a word that was done outlives its process: contradiction", (t) => {
-  // 1. Each host is told to keep its own copy, and says `done`. 2. `a` restarts: its word was in memory alone. `b`'s wins, `a` gives up what it acknowledged.
+await t.test("a completed command survives a restart, with a conflicting one", (t) => {
+  // 1. Each host is told to keep its own copy, and replies `done`. 2. `a` restarts.
+  // Bug: its command was only in memory, so `b`'s won and `a` discarded acknowledged writes.
   const world = split(written());
   at(world, 13_500, () => {
     for (const host of HOSTS) keep(world, host, host);
@@ -83,12 +88,14 @@ await t.test("a word that was done outlives its process: contradiction", (t) => 
   at(world, 14_000, () => restart(world, "a"));
   at(world, 14_005, () => openAll(world));
   runTo(world, 20_000);
-  t.same(world.saved, [], "nothing was given up");
+  t.same(world.saved, [], "nothing was discarded");
   t.end();
 });
 
-await t.test("a word that was done outlives its process: nobody contradicts", (t) => {
-  // Nobody runs: both restarted in the split brain. `--keep a` on `a` is done while the link is down; `a` restarts, they meet: both are held again.
+await t.test("a completed command survives a restart, without a conflict", (t) => {
+  // Both hosts restarted during the split brain, so neither runs the VM. `--keep a` completes on
+  // `a` while the link is down. `a` restarts, and they reconnect.
+  // Bug: both were held again.
   const world = split(written());
   at(world, 14_000, () => {
     for (const host of HOSTS) restart(world, host);
@@ -104,9 +111,10 @@ await t.test("a word that was done outlives its process: nobody contradicts", (t
   t.end();
 });
 
-await t.test("a word from before the split brain does not decide it", (t) => {
-  // 1. `b` is away; `--keep a` on `a`. 2. `b` is back behind a cut link, and is forced: it acknowledges for five seconds. 3. They meet for the first time: `b`
-  // gives its copy up at once, unasked.
+await t.test("a command from before the split brain does not decide it", (t) => {
+  // 1. `b` is down, and `a` gets `--keep a`. 2. `b` returns, partitioned from `a`, and is forced.
+  // It acknowledges writes for five seconds. 3. They reconnect for the first time.
+  // Bug: `b` discarded its copy at once, without a new decision.
   const world = written();
   at(world, 2_000, () => die(world, "b"));
   at(world, 3_000, () => keep(world, "a", "a"));
@@ -115,12 +123,14 @@ await t.test("a word from before the split brain does not decide it", (t) => {
   inputEvery(world, 8_500, 12_000, 50);
   at(world, 13_000, () => openAll(world));
   runTo(world, 20_000);
-  t.same(world.saved, [], "nothing was given up unasked");
+  t.same(world.saved, [], "nothing was discarded without a decision");
   t.end();
 });
 
-await t.test("two hosts that both were to give up: a clear word on either counts", (t) => {
-  // The link is down. `--keep a` on `b`, then `--keep b` on `a`. It heals; `--keep b` on `a` again, and again: accepted, and nothing follows.
+await t.test("if both hosts were told to discard, a new command on either decides", (t) => {
+  // The link is down. `b` gets `--keep a`, then `a` gets `--keep b`. The link heals, and `--keep b`
+  // is repeated on `a`.
+  // Bug: it was accepted each time, with no effect.
   const world = split(written());
   at(world, 12_000, () => keep(world, "b", "a"));
   at(world, 12_500, () => keep(world, "a", "b"));
@@ -140,8 +150,9 @@ await t.test("the same on one host, within a millisecond or while blocks are sav
   t.end();
 });
 
-await t.test("a later word is not wiped out by the maps", (t) => {
-  // `--keep a` on `b`; 1.7 ms later `--keep b` on `a`, accepted, never refused: `b`'s maps arrive and the word is overwritten.
+await t.test("the peer's maps do not erase a later command", (t) => {
+  // `b` gets `--keep a`, and 1.7 ms later `a` accepts `--keep b`.
+  // Bug: `b`'s maps arrived and overwrote that command, which was never refused.
   const world = split(written());
   at(world, 13_500, () => keep(world, "b", "a"));
   at(world, 13_501.7, () => keep(world, "a", "b"));
@@ -151,8 +162,9 @@ await t.test("a later word is not wiped out by the maps", (t) => {
   t.end();
 });
 
-await t.test("a host that is to give up its copy acknowledges nothing more", (t) => {
-  // `--keep a` on `a`; `b` has the word on its disk, and the link fails before the next hello. `b`'s VM runs on, and what it acknowledges is given up later.
+await t.test("a host that must discard its copy acknowledges no more writes", (t) => {
+  // `a` gets `--keep a`. `b` persists the decision, and the link fails before the next hello.
+  // Bug: `b`'s VM kept running, and its acknowledged writes were discarded later.
   const world = split(written());
   let isCut = false;
   world.onSend = (frame) => {
@@ -171,34 +183,35 @@ await t.test("a host that is to give up its copy acknowledges nothing more", (t)
   t.equal(stand(world, "b").completed - before, 0, "writes acknowledged since");
   at(world, 20_000, () => openAll(world));
   runTo(world, 25_000);
-  t.match(world.saved, [{ host: "b" }], "and given up");
+  t.match(world.saved, [{ host: "b" }], "and b's copy is discarded");
   t.end();
 });
 
-await t.test(
-  "nobody is granted what an operator forced at the peer, once the service is back",
-  (t) => {
-    // 1. The service is cut off, `a` dies, `b` is forced. 2. The service is back for 26 s; `b` told it nothing. 3. `a` returns, the link is down: granted.
-    const world = written();
-    at(world, 2_000, () => {
-      cutService(world);
-      die(world, "a");
-    });
-    at(world, 3_000, () => ask(world, "b", FORCE));
-    at(world, 4_000, () => healService(world));
-    inputEvery(world, 4_500, 40_000, 50);
-    at(world, 30_000, () => boot(world, "a"));
-    runTo(world, 40_000);
-    t.notOk(
-      HOSTS.every((host) => stand(world, host).intake),
-      "one VM takes in input",
-    );
-    t.end();
-  },
-);
+await t.test("once the quorum service is back, it grants no host whose peer was forced", (t) => {
+  // 1. The service is cut off, `a` dies, and `b` is forced. 2. The service is back for 26 s.
+  // 3. `a` returns, with the link down.
+  // Bug: `b` had not reported the force, so `a` was granted.
+  const world = written();
+  at(world, 2_000, () => {
+    cutService(world);
+    die(world, "a");
+  });
+  at(world, 3_000, () => ask(world, "b", FORCE));
+  at(world, 4_000, () => healService(world));
+  inputEvery(world, 4_500, 40_000, 50);
+  at(world, 30_000, () => boot(world, "a"));
+  runTo(world, 40_000);
+  t.notOk(
+    HOSTS.every((host) => stand(world, host).intake),
+    "only one VM accepts input",
+  );
+  t.end();
+});
 
-await t.test("a copy that was chosen boots beside a peer whose disk stalled", (t) => {
-  // 1. Split brain; `a` restarted, so `b` alone runs. 2. One write of `b` takes 1.5 s: its disk counts as dead, its VM is suspended. 3. `--keep a`: done, and nothing runs.
+await t.test("the chosen copy boots although the peer's disk stalled", (t) => {
+  // 1. In a split brain `a` has restarted, so only `b` runs. 2. One write of `b` takes 1.5 s, so
+  // its disk counts as dead and its VM is suspended.
+  // Bug: `--keep a` completed, but no VM ran.
   const world = split(written());
   at(world, 14_000, () => restart(world, "a"));
   at(world, 14_005, () => openAll(world));
@@ -215,9 +228,11 @@ await t.test("a copy that was chosen boots beside a peer whose disk stalled", (t
   t.end();
 });
 
-await t.test("mismatch: stop. A host that is alone does not stand still for ever", (t) => {
-  // 1. `b`'s machine is ahead, and told another sum. 2. `b` dies; `a` is granted, its page is on the way. 3. `a`'s machine comes to that entry: `sole` and `mismatch`.
-  // Every word is refused, also after a restart.
+await t.test("with `mismatch: stop`, a standalone host does not halt for ever", (t) => {
+  // 1. `b`'s machine is ahead, and has reported a different checksum. 2. `b` dies. `a` is granted,
+  // and is writing its page. 3. `a`'s machine reaches that entry.
+  // Bug: the page held both `sole` and `mismatch`, and every command was refused, even after a
+  // restart.
   const world = written(createWorld(undefined, { release: "received", mismatch: "stop" }));
   at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
   runTo(world, 1_500);
@@ -256,7 +271,8 @@ await t.test("a suspended VM whose elected peer is gone can be forced", (t) => {
 });
 
 await t.test("a copy in quarantine keeps no hold", (t) => {
-  // An image of `b`, taken in the split brain, is put back: `b` is found out, and waits for a word that nobody can say any more.
+  // `b` is restored to a snapshot from the split brain, and is quarantined.
+  // Bug: it kept waiting for a `resolve` command that could no longer be given.
   const world = split(written());
   let image = structuredClone(world.hosts.b.disk);
   at(world, 14_000, () => {
