@@ -24,6 +24,7 @@ export type { CustomFault, CustomInjection, FaultScope } from "../harness/rig/cu
 export type { HostView } from "../harness/rig/rig.ts";
 export { HarnessError, type HarnessErrorCode } from "../harness/support/errors.ts";
 export { etcd } from "../harness/systems/etcd.ts";
+export type { ProtocolClient } from "../harness/systems/external/protocols/contract.ts";
 export { postgres } from "../harness/systems/postgres/postgres.ts";
 export { redisSentinel } from "../harness/systems/redis-sentinel.ts";
 export type { GuestNode, NativeGuest } from "../harness/systems/vm/guests/native/contract.ts";

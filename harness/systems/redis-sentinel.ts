@@ -1,12 +1,8 @@
 /** A Redis primary and an asynchronous replica, watched by three Sentinels at the third site. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Redis } from "ioredis";
-import type { Address } from "../rig/connection.ts";
-import { REDIS_CAS } from "../workload/clients/dialects.ts";
-import type { Client } from "../workload/contract.ts";
-import type { Adapter, AdapterCluster, AdapterNode, Role } from "./adapter/adapter.ts";
-import { missingLibrary } from "./adapter/programs.ts";
+import type { Adapter, AdapterCluster, AdapterNode } from "./adapter/adapter.ts";
+import { dialRedis, redis, sentinel } from "./external/protocols/redis.ts";
 
 const PORT = 7_481;
 const SERVERS = ["a", "b"];
@@ -26,7 +22,7 @@ export const redisSentinel: Adapter = {
   ),
   ping: "PING\r\n",
   clientProxies: true,
-  operations: ["cas", "append", "list"],
+  operations: redis.operations,
   timeoutOption: "downAfterMs",
   options: { downAfterMs: 1_000, failoverMs: 2_000, appendfsync: ["always", "everysec", "no"] },
   requires: {
@@ -40,7 +36,7 @@ export const redisSentinel: Adapter = {
   // Sentinels ping once a second, and wait up to another second before they ask for votes.
   failoverMs: ({ downAfterMs }) => Number(downAfterMs) + 2_000,
   async open(cluster) {
-    const open = await redisDialler();
+    await redis.load();
     // Written once: Redis keeps its role in this file, and a restart must find it there.
     for (const node of cluster.nodes) {
       const own = isSentinel(node) ? sentinelConfig(node, cluster) : serverConfig(node, cluster);
@@ -50,7 +46,6 @@ export const redisSentinel: Adapter = {
       const lines = [...source, `bind ${node.address}`, `port ${PORT}`, ...own, ""];
       writeFileSync(join(node.dir, "redis.conf"), lines.join("\n"));
     }
-    const dial = (address: string): Promise<Redis> => open({ address, port: PORT });
     return {
       command: (node) => [
         "redis-server",
@@ -58,61 +53,27 @@ export const redisSentinel: Adapter = {
         ...(isSentinel(node) ? ["--sentinel"] : []),
       ],
       async connect(node, address = node.address) {
-        const redis = await dial(address);
-        return {
-          role: () => (isSentinel(node) ? sentinelRole(redis) : serverRole(redis)),
-          ...(isSentinel(node) ? { primary: () => namedPrimary(redis, cluster) } : {}),
-          ...clientOf(redis),
+        if (!isSentinel(node)) return redis.connect({ address, port: PORT });
+        const monitor = await sentinel.monitor({ address, port: PORT });
+        const primary = async (): Promise<string | null> => {
+          const [named] = await monitor.servers();
+          return cluster.nodes.find((it) => it.advertised === named?.address)?.name ?? null;
         };
+        return { ...monitor, primary };
       },
       async setUp() {
         const setting = ["down-after-milliseconds", `${cluster.options["downAfterMs"]}`];
         for (const node of cluster.nodes.filter(isSentinel)) {
-          const redis = await dial(node.address);
-          await redis.call("SENTINEL", "SET", GROUP, ...setting).finally(() => redis.disconnect());
+          const client = await dialRedis({ address: node.address, port: PORT });
+          await client
+            .call("SENTINEL", "SET", GROUP, ...setting)
+            .finally(() => client.disconnect());
         }
       },
-      isRefusal,
+      isRefusal: redis.isRefusal,
     };
   },
 };
-
-export async function redisDialler(): Promise<(at: Address) => Promise<Redis>> {
-  const library = await import("ioredis").catch(missingLibrary("ioredis"));
-  return async ({ address, port }) => {
-    const redis = new library.Redis(port, address, {
-      protocol: 2,
-      lazyConnect: true,
-      retryStrategy: () => null,
-      maxRetriesPerRequest: 0,
-      enableOfflineQueue: false,
-      enableReadyCheck: false,
-      autoResendUnfulfilledCommands: false,
-      disconnectTimeout: 0,
-    });
-    // Each pending command rejects too.
-    await redis.on("error", () => undefined).connect();
-    return redis;
-  };
-}
-
-export function clientOf(redis: Redis): Client {
-  return {
-    read: (key) => redis.get(key),
-    write: (key, value) => redis.set(key, value),
-    cas: async (key, expected, value) =>
-      (await (expected === null
-        ? redis.set(key, value, "NX")
-        : redis.eval(REDIS_CAS, 1, key, expected, value))) !== null,
-    append: (key, value) => redis.rpush(key, value),
-    list: (key) => redis.lrange(key, 0, -1),
-    close: () => redis.disconnect(),
-  };
-}
-
-export function isRefusal({ message }: Error): boolean {
-  return /^(READONLY|LOADING|MASTERDOWN)\b/.test(message);
-}
 
 function isSentinel({ name }: AdapterNode): boolean {
   return SENTINELS.includes(name);
@@ -144,27 +105,4 @@ function sentinelConfig(node: AdapterNode, cluster: AdapterCluster): readonly st
       (name) => `known-sentinel ${at(name)} ${idOf(name)}`,
     ),
   ].map((line) => `sentinel ${line}`);
-}
-
-export async function serverRole(redis: Pick<Redis, "info">): Promise<Role> {
-  const info = await redis.info("replication");
-  if (info.includes("role:master")) return "primary";
-  return info.includes("master_link_status:up") ? "standby" : "waiting";
-}
-
-/**
- * A Sentinel is ready when it reaches a replica. Whether that replica is in sync, its own role says:
- * the Sentinel learns it up to ten seconds later, or at once when the primary fails.
- */
-async function sentinelRole(redis: Pick<Redis, "call">): Promise<Role> {
-  const fields = ((await redis.call("SENTINEL", "REPLICAS", GROUP)) as string[][]).flat().join(" ");
-  return fields.includes(" flags slave ") ? "standby" : "waiting";
-}
-
-async function namedPrimary(
-  redis: Pick<Redis, "call">,
-  { nodes }: AdapterCluster,
-): Promise<string | null> {
-  const [host] = (await redis.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", GROUP)) as string[];
-  return nodes.find(({ advertised }) => advertised === host)?.name ?? null;
 }

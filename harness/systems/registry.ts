@@ -15,6 +15,7 @@ import { UsageError } from "../support/usage-error.ts";
 import { defineSystem, recordedSystem } from "./adapter/definition.ts";
 import { importAdapter } from "./adapter/load.ts";
 import { etcd } from "./etcd.ts";
+import { loadProtocol } from "./external/protocols/registry.ts";
 import { pair } from "./pair/definition.ts";
 import { pool } from "./pool/definition.ts";
 import { postgres } from "./postgres/postgres.ts";
@@ -51,9 +52,12 @@ export async function loadSystem(
 ): Promise<string> {
   if (!isAdapterFile(system)) return systemOf({ system }).name;
   if (isComposeFile(system)) {
-    const paths = composePaths(system, cwd).join(",");
-    loaded.set(paths, defineStack(await readStack(paths, cwd, env)));
-    return paths;
+    const paths = composePaths(system, cwd);
+    const clients = paths.filter((path) => !isComposeFile(path));
+    for (const path of clients) await loadProtocol(path);
+    const stack = await readStack(paths.filter(isComposeFile).join(","), cwd, env);
+    loaded.set(paths.join(","), defineStack(stack, clients));
+    return paths.join(",");
   }
   const path = resolve(cwd, system);
   if (!loaded.has(path)) loaded.set(path, defineSystem(await importAdapter(path)));

@@ -7,8 +7,7 @@ import { invariant } from "../../../node/core/invariant.ts";
 import { topologyOf } from "../../bed/local/address-plan.ts";
 import type { Launcher, RealBed } from "../../bed/local/real-bed.ts";
 import { pause } from "../../bed/process/deadline.ts";
-import type { Micros } from "../../record/types.ts";
-import type { DialOptions } from "../../rig/connection.ts";
+import type { Address } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import {
   type ClientAddress,
@@ -19,39 +18,32 @@ import {
   type SiteName,
   type SystemSpec,
   type Topology,
-  type WorkloadSpec,
 } from "../../rig/rig.ts";
 import { resolveTarget } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { inTime } from "../../workload/clients/driver-session.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
-import type { Adapter, AdapterNode, AdapterOptions, Driver } from "./adapter.ts";
-import { AdapterClients } from "./clients.ts";
+import { ExternalClients, type Servers } from "../external/clients.ts";
+import { POLL_MS, RoleWatch } from "../external/watch.ts";
+import type { Adapter, AdapterNode, AdapterOptions, Driver, NodeClient } from "./adapter.ts";
 import type { Devices } from "./devices/devices.ts";
 import { causeIn, LogTail } from "./logs.ts";
-import { membersOfAdapter } from "./members.ts";
+import { clientsAt, membersOfAdapter, operationsOfAdapter } from "./members.ts";
 import { NodeNetwork } from "./network.ts";
 import { adapterError, createNodes, inFolder } from "./nodes.ts";
 import { pathOf } from "./programs.ts";
-import { Roles } from "./roles.ts";
 import { roundTripsOf } from "./round-trips.ts";
-import { clientPortOf, startMsOf } from "./settings.ts";
-import { RoleWatch } from "./watch.ts";
+import { clientPortOf, failoverMsOfAdapter, servedByOf, startMsOf } from "./settings.ts";
 
-/** Between two role checks of a node. Clients find a new primary up to this much later. */
-const POLL_MS = 25;
 /** Sampling connections delays the clients, so it repeats only during their warm-up. */
 const SAMPLE_EVERY_MS = 100;
-/** A primary that acknowledges no probe for this long is not serving, whatever it reports. */
-const STALLED_US = 750_000;
 
-interface Settings extends Pick<StartContext, "scenario" | "env" | "isKept"> {
+interface Settings extends Pick<StartContext, "scenario" | "env" | "isKept" | "probePeriodMs"> {
   readonly spec: SystemSpec;
   readonly adapter: Adapter;
   readonly version: string | undefined;
   readonly dataDir: string;
   readonly devices: Devices;
-  readonly probePeriodMs: number;
 }
 
 export class AdapterSystem implements Launcher {
@@ -59,10 +51,9 @@ export class AdapterSystem implements Launcher {
   readonly #settings: Settings;
   readonly #nodes: readonly AdapterNode[];
   readonly #network: NodeNetwork;
-  readonly #roles = new Roles();
   readonly #watch: RoleWatch;
-  readonly #users: AdapterClients;
-  /** The last error of each node's role check and of each hook, for a start that times out. */
+  readonly #users: ExternalClients;
+  /** The last error of each hook, for a start that times out. */
   readonly #errors = new Map<string, string>();
   #opened: Driver | null = null;
   /** The node at site a, if that is not the first. */
@@ -78,23 +69,14 @@ export class AdapterSystem implements Launcher {
       const { links, clientLinks = [] } = this.#topologyAt(geography);
       return [...links, ...clientLinks];
     };
-    this.#users = new AdapterClients(bed, {
-      ...settings,
-      options: this.#options,
-      roles: this.#roles,
-      driver: () => this.#driver,
-      node: (name) => this.#node(name),
-      isCaughtUp: () => this.#watch.isCaughtUp(),
-      onBaseline: () => this.#network.checkClients(),
-    });
+    const onMisuse = (message: string): void =>
+      bed.breakBy(adapterError(settings.adapter, message));
     this.#watch = new RoleWatch(bed, {
-      adapter: settings.adapter,
-      nodes: this.#nodes,
-      roles: this.#roles,
-      connect: (node) => this.#users.connect(node),
-      onPromoted: () => this.#users.followPrimary(),
+      hosts: () => this.#hosts(),
       onRedundant: () => void this.#attempt("sampling", () => this.#network.sample()),
+      onMisuse,
     });
+    this.#users = new ExternalClients(bed, this.#watch, { ...this.#servers(), onMisuse });
     mkdirSync(bed.real.privateDir, { recursive: true, mode: 0o700 });
   }
 
@@ -110,16 +92,9 @@ export class AdapterSystem implements Launcher {
       resolve: (target: string) =>
         resolveTarget(target, { topology, active: this.#active(), random }),
       node: (name: string) => this.#node(name),
-      isRedundant: () => this.#watch.isRedundant(),
-      hasRepliedSince: (at: Micros) => this.#hasRepliedSince(at),
-      // Nothing reads a server's files, so it need not be paused.
-      quiesce: async () => this.#bed.throwIfBroken(),
-      release: async () => this.#bed.throwIfBroken(),
+      ...this.#users.rigMembers(),
       audit: () => this.#network.report(),
       clients: () => this.#clients(),
-      clientClock: this.#users.clock,
-      connect: (site: SiteName, options?: DialOptions) => this.#users.dial(site, options),
-      startWorkload: (load: WorkloadSpec) => this.#users.start(load),
       roundTrips: (link: string, count: number) => this.#roundTrips(link, count),
       teardown: () => this.teardown(),
       ...this.#settings.devices.membersOf(this.#bed),
@@ -149,7 +124,7 @@ export class AdapterSystem implements Launcher {
   }
 
   async restart(name: string): Promise<void> {
-    this.#roles.take(name, null);
+    this.#watch.roles.take(name, null);
     await this.start(name).catch((error: unknown) => {
       throw adapterError(this.#settings.adapter, error);
     });
@@ -159,10 +134,12 @@ export class AdapterSystem implements Launcher {
   async untilRedundant(signal: AbortSignal | undefined): Promise<void> {
     const driver = this.#driver;
     for (const node of this.#nodes) {
-      void this.#repeat(node.name, POLL_MS, () => this.#watch.check(node));
+      const isWitness = !this.#settings.adapter.nodes.includes(node.name);
+      this.#watch.add(node.name, { isWitness, open: () => this.#connect(node) });
       // A cluster that stays up writes no report, and its events would grow without limit.
       if (this.#settings.isKept !== true) this.#followLog(node);
     }
+    this.#watch.startRecording();
     void this.#repeat("sampling", SAMPLE_EVERY_MS, async () => {
       if (this.#users.load?.isWarmingUp === true) await this.#network.sample();
     });
@@ -185,7 +162,7 @@ export class AdapterSystem implements Launcher {
   /** Site faults and sweeps expect the primary at site a, whichever node won the first election. */
   async placeLeader(): Promise<void> {
     const { adapter, spec } = this.#settings;
-    const [leader, first = ""] = [this.#roles.primary, adapter.nodes[0]];
+    const [leader, first = ""] = [this.#watch.roles.primary, adapter.nodes[0]];
     if (leader === null || leader === first || !adapter.nodes.includes(leader)) return;
     this.#firstLeader = leader;
     await this.#bed.links.move(spec);
@@ -213,22 +190,49 @@ export class AdapterSystem implements Launcher {
   }
 
   #hosts(): readonly HostView[] {
-    const isStalled = !this.#hasRepliedSince(this.#bed.now() - STALLED_US);
+    const isStalled = this.#users.isStalled();
     return this.#bed.plan.topology.hosts.map((host) => {
       const alive = this.#bed.alive(host);
-      const derived = alive ? this.#roles.of(host) : null;
-      const runs = host === this.#roles.primary && derived === "primary";
+      const derived = alive ? this.#watch.roles.of(host) : null;
+      const runs = host === this.#watch.roles.primary && derived === "primary";
       return { host, alive, derived, right: null, runs, suspended: runs && isStalled };
     });
   }
 
   #active(): string | null {
-    const { primary } = this.#roles;
+    const { primary } = this.#watch.roles;
     return primary !== null && this.#bed.alive(primary) ? primary : null;
   }
 
-  #hasRepliedSince(at: Micros): boolean {
-    return this.#users.load === null || this.#users.load.lastAckAt > at;
+  #servers(): Omit<Servers, "onMisuse"> {
+    const { adapter, scenario, probePeriodMs } = this.#settings;
+    const { links, topology } = this.#bed.plan;
+    const reach = (site: SiteName | null, name: string): Address => {
+      const from = site === null ? null : clientsAt(site);
+      const link = links.find((it) => it.dialler === from && it.listener === name);
+      return { address: (link?.listen ?? this.#node(name)).address, port: clientPortOf(adapter) };
+    };
+    const delays = topology.clientLinks?.map(({ delayMs = 0 }) => delayMs) ?? [];
+    return {
+      scenario,
+      probePeriodMs,
+      operations: operationsOfAdapter(adapter),
+      servedBy: servedByOf(adapter, this.#options),
+      nodes: adapter.nodes,
+      failoverMs: failoverMsOfAdapter(adapter, this.#options),
+      roundTripMs: () => 2 * Math.max(0, ...delays),
+      reach,
+      connect: (name, { address }) => this.#connect(this.#node(name), address),
+      isRefusal: (error) => this.#driver.isRefusal?.(error),
+      endpoint: (site) => ({ address: () => reach(site, this.#users.entry) }),
+      onBaseline: () => this.#network.checkClients(),
+    };
+  }
+
+  /** A released adapter's `connect` may have a second parameter of its own. */
+  #connect(node: AdapterNode, address = node.address): NodeClient | Promise<NodeClient> {
+    const hasProxies = this.#settings.adapter.clientProxies === true;
+    return hasProxies ? this.#driver.connect(node, address) : this.#driver.connect(node);
   }
 
   #clients(): readonly ClientAddress[] {
@@ -306,7 +310,7 @@ export class AdapterSystem implements Launcher {
     const startMs = startMsOf(this.#settings.adapter, this.#options);
     if (this.#bed.now() < startMs * 1_000) return;
     const states = [
-      ...this.#nodes.map(({ name }) => `${name} ${this.#roles.of(name) ?? "silent"}`),
+      this.#watch.describe(),
       ...[...this.#errors].map(([source, error]) => `${source}: ${error}`),
     ];
     const message = `not redundant within ${startMs} ms: ${states.join("; ")}`;

@@ -1,11 +1,11 @@
 /** The public adapter API: how to run a system that is not ours. See docs/guides/adapters.md. */
 
 import type { Extensions } from "../../rig/custom-fault.ts";
-import type { Client } from "../../workload/contract.ts";
+import type { NodeClient, Role, ServedBy } from "../external/protocols/contract.ts";
+
+export type { NodeClient, Role, ServedBy };
 
 export type AdapterOptions = Readonly<Record<string, string | number>>;
-
-export type ServedBy = "primary" | "any";
 
 export interface Adapter extends Extensions {
   /** Lower-case letters, digits and `-`. */
@@ -130,19 +130,4 @@ export interface Driver {
   supervise?(): Promise<void>;
   /** Called after the nodes have stopped, before their folders are removed. */
   close?(): void | Promise<void>;
-}
-
-/** `standby`: ready to take over, or to vote. `waiting`: running, but neither of the other two. */
-export type Role = "primary" | "standby" | "waiting";
-
-/** Calls overlap. None may be retried: a repeated write would corrupt the history. */
-export interface NodeClient extends Client {
-  role(): Promise<Role>;
-  /**
-   * For a node that clients ask where to connect: the name of the primary, or null. Clients then
-   * use the node that most of these nodes name, whatever `role` reports.
-   */
-  primary?(): Promise<string | null>;
-  /** The strongest read, for the final read-back. Default: `read`. */
-  readBack?(key: string): Promise<string | null>;
 }

@@ -13,14 +13,12 @@ import type {
 } from "../../rig/definition.ts";
 import type { SystemSpec } from "../../rig/rig.ts";
 import { duration, quantity } from "../../support/input/quantities.ts";
+import { PROBE_PERIOD_MS } from "../external/protocols/contract.ts";
 import type { Adapter, AdapterOptions } from "./adapter.ts";
 import { chooseStorage, DEVICE_OPTIONS, storageNotes } from "./devices/choice.ts";
 import { membersOfAdapter, operationsOfAdapter } from "./members.ts";
 import { installedVersion } from "./programs.ts";
 import { failoverMsOfAdapter } from "./settings.ts";
-
-/** Slower than the pair's probe: many clients need one connection for each write in flight. */
-const PROBE_PERIOD_MS = 10;
 
 export function defineSystem(adapter: Adapter): SystemDefinition {
   const { name, summary = name, options = {}, variants = {} } = adapter;
@@ -40,10 +38,7 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
     topology: (spec) => topologyOf(membersOfAdapter(sized(adapter, spec), spec)),
     start: {
       local: async (spec, context) =>
-        (await import("./start.ts")).startAdapter(sized(adapter, spec), spec, {
-          probePeriodMs: PROBE_PERIOD_MS,
-          ...context,
-        }),
+        (await import("./start.ts")).startAdapter(sized(adapter, spec), spec, context),
     },
     hasDirectClients: adapter.clientProxies !== true,
     tolerates: adapter.tolerates,

@@ -1,4 +1,4 @@
-/** Finds the programs and client libraries that an adapter needs. */
+/** Finds the programs that an adapter needs. */
 import { accessSync, constants, realpathSync, statSync } from "node:fs";
 import { delimiter, dirname, resolve } from "node:path";
 import type { StartContext } from "../../rig/definition.ts";
@@ -95,14 +95,4 @@ function isExecutable(path: string): boolean {
   } catch {
     return false;
   }
-}
-
-/** For `import(name).catch(…)` of an optional dependency. */
-export function missingLibrary(name: string): (cause: unknown) => never {
-  return (cause) => {
-    throw new HarnessError("SERVER_NOT_FOUND", `the client library ${name} cannot be loaded`, {
-      hint: "Run npm install --include=optional.",
-      cause,
-    });
-  };
 }

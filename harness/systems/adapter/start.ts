@@ -22,7 +22,7 @@ const TMPFS_MAGIC = 0x0102_1994;
 export async function startAdapter(
   adapter: Adapter,
   spec: SystemSpec,
-  context: StartContext & { readonly probePeriodMs: number },
+  context: StartContext,
 ): Promise<Rig> {
   const { name, ping } = adapter;
   requireLinux();

@@ -6,7 +6,7 @@
 import type { Pool } from "pg";
 import { within } from "../../bed/process/deadline.ts";
 import type { AdapterCluster, AdapterNode } from "../adapter/adapter.ts";
-import { CREATE_TABLES, KV } from "./client.ts";
+import { CREATE_TABLES, KV } from "../external/protocols/postgres.ts";
 
 const QUERY_MAX_MS = 3_000;
 

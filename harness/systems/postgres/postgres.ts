@@ -4,10 +4,9 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Pool } from "pg";
-import type { Adapter, AdapterCluster, AdapterNode, NodeClient } from "../adapter/adapter.ts";
-import { missingLibrary } from "../adapter/programs.ts";
+import type { Adapter, AdapterCluster, AdapterNode, Role } from "../adapter/adapter.ts";
+import { clientOf, postgresDialler, postgres as protocol } from "../external/protocols/postgres.ts";
 import { Backlog, NotSent } from "./backlog.ts";
-import { clientOf, isRolledBack, OPERATIONS, POOL_SIZE } from "./client.ts";
 import { Failover } from "./failover.ts";
 
 const PORT = 7_482;
@@ -23,7 +22,7 @@ export const postgres: Adapter = {
   ports: [PORT],
   ping: SSL_REQUEST,
   clientProxies: true,
-  operations: OPERATIONS,
+  operations: protocol.operations,
   timeoutOption: "promoteAfterMs",
   options: {
     replication: ["sync", "async"],
@@ -43,24 +42,16 @@ export const postgres: Adapter = {
   },
   timeouts: ({ promoteAfterMs }) => ({ "promote after": Number(promoteAfterMs) }),
   async open(cluster) {
-    const library = await import("pg").catch(missingLibrary("pg"));
+    const open = await postgresDialler();
     // A superuser can run programs, so other users of this machine must not be able to log in.
     const password = randomBytes(16).toString("hex");
     for (const { dir } of cluster.nodes) writeFileSync(join(dir, "password"), password);
-    const dial = (host: string, timeoutMs = 0, commit = "on"): Pool =>
-      new library.Pool({
-        host,
-        port: PORT,
-        user: USER,
-        password,
-        database: "postgres",
-        ssl: false,
-        // Takes the place of the user's PGOPTIONS.
-        options: `-c synchronous_commit=${commit}`,
-        max: POOL_SIZE,
-        connectionTimeoutMillis: timeoutMs,
-        query_timeout: timeoutMs,
-      }).on("error", () => undefined);
+    const login = { user: USER, password, database: "postgres" };
+    const dial = (address: string, timeoutMs = 0, commit = "on"): Pool => {
+      const timeouts = { connectionTimeoutMillis: timeoutMs, query_timeout: timeoutMs };
+      const options = `-c synchronous_commit=${commit}`;
+      return open({ address, port: PORT }, { ...login, ...timeouts, options });
+    };
     const failover = new Failover(cluster, dial);
     const backlog = new Backlog();
     return {
@@ -73,9 +64,14 @@ export const postgres: Adapter = {
       },
       connect: (node, address = node.address) => {
         const pool = dial(address, 0, String(cluster.options["synchronousCommit"]));
-        return backlog.limit(nodeClientOf(pool, failover), node.name, pool);
+        const client = clientOf(pool);
+        const role = async (): Promise<Role> => {
+          const own = await client.role();
+          return own === "standby" && !failover.isArmed ? "waiting" : own;
+        };
+        return backlog.limit({ ...client, role }, node.name, pool);
       },
-      isRefusal: (error) => error instanceof NotSent || isRolledBack(error),
+      isRefusal: (error) => error instanceof NotSent || protocol.isRefusal(error),
       supervise: () => failover.step(),
       close() {
         failover.close();
@@ -117,17 +113,4 @@ function releaseLocks({ dir }: AdapterNode, { hasDevices }: AdapterCluster): voi
   // A node on a device has an IPC namespace of its own, in which the same id means another segment.
   if (segment !== undefined && !hasDevices) spawnSync("ipcrm", ["-m", segment]);
   rmSync(file);
-}
-
-function nodeClientOf(pool: Pool, failover: Failover): NodeClient {
-  return {
-    ...clientOf(pool),
-    async role() {
-      const { rows } = await pool.query<{ recovering: boolean; status: string | null }>(
-        "SELECT pg_is_in_recovery() AS recovering, (SELECT status FROM pg_stat_wal_receiver)",
-      );
-      if (rows[0]?.recovering === false) return "primary";
-      return rows[0]?.status === "streaming" && failover.isArmed ? "standby" : "waiting";
-    },
-  };
 }

@@ -2,13 +2,13 @@
 
 import { parse } from "node:path";
 import type { SystemDefinition } from "../../rig/definition.ts";
+import { PROBE_PERIOD_MS } from "../external/protocols/contract.ts";
 import { composePaths } from "./file/config.ts";
 import type { Stack } from "./file/stack.ts";
 import { findingsOf } from "./findings.ts";
-import { operationsOfUrl } from "./setup/client-url.ts";
 import { refuseDiskFaults } from "./setup/devices.ts";
 import { withStackFlags } from "./setup/flags.ts";
-import { OPTIONS, optionsOf } from "./setup/options.ts";
+import { OPTIONS, operationsOfStack, optionsOf } from "./setup/options.ts";
 import { topologyOf, validate, validateRun } from "./setup/topology.ts";
 
 /** Enough to check the record of a run without the compose file. */
@@ -23,11 +23,11 @@ export function recordedStack(path: string): SystemDefinition {
     hasContainers: true,
     files: composePaths(path, "/"),
     expandFlags: withStackFlags,
-    operationsFor: (spec) => operationsOfUrl(optionsOf(spec).client),
+    operationsFor: operationsOfStack,
     // Nothing says which service could take over from which.
     hasTakeover: false,
     tolerates: { "cut-power": false },
-    probePeriodMs: 10,
+    probePeriodMs: PROBE_PERIOD_MS,
     failoverMs: (spec) => optionsOf(spec).failoverMs,
     unnoticedMs: (spec) => optionsOf(spec).failoverMs,
     topology: () => ({ hosts: [], services: [], switches: [], links: [] }),
@@ -36,9 +36,9 @@ export function recordedStack(path: string): SystemDefinition {
   };
 }
 
-export function defineStack(stack: Stack): SystemDefinition {
+export function defineStack(stack: Stack, clients: readonly string[] = []): SystemDefinition {
   return {
-    ...recordedStack(stack.files.join(",")),
+    ...recordedStack([...stack.files, ...clients].join(",")),
     name: stack.name,
     requireDevices: (_spec, needs) => refuseDiskFaults(needs),
     validate: (spec) => validate(stack, spec),

@@ -6,8 +6,7 @@ import type { CheckResult, RunEvent } from "../../record/types.ts";
 import type { SystemFindings, SystemRecord } from "../../rig/definition.ts";
 import type { StackBed } from "./bed/bed.ts";
 import { JOB_HINT, type Stack } from "./file/stack.ts";
-import { operationsOfUrl } from "./setup/client-url.ts";
-import { optionsOf } from "./setup/options.ts";
+import { operationsOfStack } from "./setup/options.ts";
 
 const SIGKILL_NOTE =
   "A kill is not a power loss: data that a service wrote but did not sync survives.";
@@ -76,7 +75,7 @@ export function findingsOf({ spec, events, lines }: SystemRecord): SystemFinding
   const { name, warnings = [], notes = [] } = eventsNamed(events, "stack").at(-1) ?? {};
   const { changes, warning } = leadersIn(events, lines);
   const has = (test: (line: (typeof lines)[number]) => boolean): boolean => lines.some(test);
-  const hasData = operationsOfUrl(optionsOf(spec).client).includes("write");
+  const hasData = operationsOfStack(spec).includes("write");
   const isOwn = has((line) => line.type === "invoke" && "workload" in line);
   const scope = isOwn
     ? "downtime shows only whether the port accepted connections"

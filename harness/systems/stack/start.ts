@@ -6,9 +6,9 @@ import type { Address } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import type { Rig, SystemSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
+import { PROTOCOLS } from "../external/protocols/registry.ts";
 import { StackBed } from "./bed/bed.ts";
 import { bringUp } from "./bed/bring-up.ts";
-import { openProtocol } from "./clients/protocols.ts";
 import { StackProject } from "./engine/project.ts";
 import type { Stack } from "./file/stack.ts";
 import { refuseDiskFaults } from "./setup/devices.ts";
@@ -29,13 +29,12 @@ export async function startStack(
   }
   refuseDiskFaults(context);
   validateRun(stack, spec, { targets: [] });
-  const { client: url } = optionsOf(spec);
-  const protocol = url === null ? null : await openProtocol({ stack, url, env });
+  await PROTOCOLS.get(optionsOf(spec).client?.scheme ?? "")?.load?.();
   const control = await freeAddress();
   makeFolder(runDir);
   signal?.throwIfAborted();
   const bed = new StackBed(new StackProject(stack, env), spec, runDir, control);
-  const system = new StackSystem(bed, protocol, context.scenario);
+  const system = new StackSystem(bed, spec, context);
   // The teardown ends the Docker commands, and the broken bed ends the waits.
   const interrupt = (): void => {
     bed.breakBy(signal?.reason);

@@ -1,61 +1,63 @@
 /** A running stack: which node is the primary, whether it is healthy, and its clients. */
 import type { Micros } from "../../record/types.ts";
-import type { Address, DialOptions } from "../../rig/connection.ts";
+import type { Address } from "../../rig/connection.ts";
+import type { StartContext } from "../../rig/definition.ts";
 import {
   type ClientAddress,
   createRig,
   type HostView,
   type Rig,
   type SiteName,
-  type WorkloadSpec,
+  type SystemSpec,
 } from "../../rig/rig.ts";
 import { resolveTarget } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { inTime } from "../../workload/clients/driver-session.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
+import { ExternalClients } from "../external/clients.ts";
+import { RoleWatch } from "../external/watch.ts";
 import type { StackBed } from "./bed/bed.ts";
 import { notReady } from "./bed/bring-up.ts";
-import { StackClients } from "./clients/clients.ts";
-import type { Protocol } from "./clients/protocols.ts";
-import { StackWatch } from "./clients/watch.ts";
 import { CLIENT_NODES, JOB_HINT, networkOwner } from "./file/stack.ts";
 import { reportFindings } from "./findings.ts";
+import { StackServers } from "./servers.ts";
 import { NO_DEVICES } from "./setup/devices.ts";
 import { NO_PRIMARY, NO_PRIMARY_HINT, requireNodes } from "./setup/topology.ts";
 
-/** A stack that answers no probe for this long is not serving. */
-const STALLED_MS = 750;
 const TICK_MS = 50;
 /** A primary that changes later than this after the start has been disturbed. */
 const STEADY_US = 500_000;
 
 export class StackSystem {
   readonly #bed: StackBed;
-  readonly #protocol: Protocol | null;
-  readonly #watch: StackWatch;
-  readonly #clients: StackClients;
+  readonly #watch: RoleWatch;
+  readonly #servers: StackServers;
+  readonly #clients: ExternalClients;
   /** The node that the option `primary` names, unless its role can be followed. */
   #named: string | null;
-  readonly #reported = new Map<string, unknown>();
   #addresses: readonly ClientAddress[] = [];
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(bed: StackBed, protocol: Protocol | null, scenario: string) {
-    const { primary } = bed.options;
+  constructor(bed: StackBed, spec: SystemSpec, context: StartContext) {
+    const { containers, options } = bed;
+    const { primary } = options;
     this.#bed = bed;
-    this.#protocol = protocol;
     this.#named =
       primary === undefined ? null : (requireNodes(bed.stack, primary)[0]?.name ?? null);
-    this.#watch = new StackWatch(bed, protocol);
-    const isRedundant = (): boolean => this.#isRedundant();
-    this.#clients = new StackClients(bed, { scenario, protocol, watch: this.#watch, isRedundant });
+    this.#watch = new RoleWatch(bed, {
+      hosts: () => this.#hosts(),
+      isHealthy: () => containers.all.every((it) => containers.isReady(it)) && !bed.links.hasCuts,
+      onMisuse: (message) => this.#servers.onMisuse(message),
+    });
+    this.#servers = new StackServers(bed, this.#watch, spec, context);
+    this.#clients = new ExternalClients(bed, this.#watch, this.#servers);
   }
 
   /** Waits for the client's ports and the roles, once the services are healthy. */
   async untilReady(deadline: Micros): Promise<void> {
     const [bed, watch] = [this.#bed, this.#watch];
     const limit = `within ${bed.options.startMs / 1_000} s`;
-    for (const { node, port } of this.#clients.targets) {
+    for (const { node, port } of this.#servers.targets) {
       while ((await bed.network.tryPort(CLIENT_NODES.a, node.name, port)) !== null) {
         const container = bed.containers.of(node.name);
         if (container.isFinished)
@@ -68,36 +70,29 @@ export class StackSystem {
         await bed.until(bed.now() + 1_000 * TICK_MS);
       }
     }
-    watch.start(bed.options.client);
+    this.#servers.watchKnown();
+    this.#timer = setInterval(() => this.#servers.watchKnown(), TICK_MS).unref();
     await this.#untilSteady(deadline, limit);
     await this.#promoteNamed(deadline, limit);
     bed.dropFinished();
     this.#addresses = await this.#forwardPorts();
-    watch.onChange = () => this.#report();
-    this.#timer = setInterval(watch.onChange, TICK_MS).unref();
-    this.#report();
+    watch.startRecording();
   }
 
   toRig(seed: number): Rig {
-    const [bed, clients] = [this.#bed, this.#clients];
+    const bed = this.#bed;
     const random = forkRandom(seed, "targets");
     return createRig(bed, {
       topology: bed.topology,
       serviceName: bed.stack.name,
       hosts: () => this.#hosts(),
       resolve: (target: string) => this.#resolve(target, random),
-      isRedundant: () => this.#isRedundant(),
+      ...this.#clients.rigMembers(),
       isServed: () => this.#isServed(),
-      hasRepliedSince: (at: Micros) => clients.load === null || clients.load.lastAckAt > at,
-      quiesce: async () => bed.throwIfBroken(),
-      release: async () => bed.throwIfBroken(),
       audit: () => reportFindings(bed, this.#doubts()),
       withoutDevices: NO_DEVICES,
       clients: () => this.#addresses,
-      clientClock: clients.clock,
-      connect: (site: SiteName, options?: DialOptions) => clients.dial(site, options),
-      tunnel: (site: SiteName, to: Address) => clients.tunnel(site, to),
-      startWorkload: (load: WorkloadSpec) => clients.start(load),
+      tunnel: (site: SiteName, to: Address) => this.#servers.tunnel(site, to),
       teardown: () => this.teardown(),
     });
   }
@@ -112,31 +107,32 @@ export class StackSystem {
   async #untilSteady(deadline: Micros, limit: string): Promise<void> {
     const { containers } = this.#bed;
     const hasCrashed = (): boolean => this.#bed.exits().some(({ expected }) => !expected);
-    while (await this.#bed.waitFor(() => this.#isRedundant() || hasCrashed(), deadline)) {
+    while (await this.#bed.waitFor(() => this.#watch.isRedundant() || hasCrashed(), deadline)) {
       if (hasCrashed()) break;
       const { primary } = this.#watch.roles;
       const isDisturbed = (): boolean =>
-        !this.#isRedundant() || this.#watch.roles.primary !== primary;
+        !this.#watch.isRedundant() || this.#watch.roles.primary !== primary;
       if (!(await this.#bed.waitFor(isDisturbed, this.#bed.now() + STEADY_US))) return;
     }
     const culprit = containers.all.find((it) => !containers.isReady(it));
     if (culprit !== undefined) throw await notReady(this.#bed, culprit, "did not stay healthy");
-    const message = `the services did not settle ${limit} on one primary with ready standbys (${this.#watch.describe()})`;
+    const message = `the services did not settle ${limit} on one primary with ready standbys (${this.#servers.redact(this.#watch.describe())})`;
     const hint = "Check the client's URL, and the services' logs in the run folder.";
     throw new HarnessError("PROCESS_NOT_READY", message, { hint });
   }
 
   /** Where the protocol can, the named node becomes the primary. Its successors are then followed. */
   async #promoteNamed(deadline: Micros, limit: string): Promise<void> {
-    const { members, roles } = this.#watch;
+    const { members, protocol } = this.#servers;
+    const { roles } = this.#watch;
     const named = members.get(this.#named ?? "");
-    const promote = this.#protocol?.promote;
-    if (named !== undefined && promote !== undefined && roles.primary !== this.#named) {
+    if (named !== undefined && protocol?.promote !== undefined && roles.primary !== this.#named) {
       const ordered = [named, ...[...members.values()].filter((it) => it !== named)];
-      const { network } = this.#bed;
-      const all = ordered.map(({ node: { name }, port }) => network.forward(name, name, port));
+      const all = ordered.map(({ node }) => this.#servers.reach(null, node.name));
       // If it fails, the verdict says that the named node was not the primary.
-      await inTime(async () => promote(await Promise.all(all)), 10_000).catch(() => undefined);
+      await inTime(async () => protocol.promote?.(await Promise.all(all)), 10_000).catch(
+        () => undefined,
+      );
       await this.#bed.waitFor(() => roles.primary === this.#named, this.#bed.now() + 2_000_000);
       await this.#untilSteady(Math.max(deadline, this.#bed.now() + 10_000_000), limit);
     }
@@ -151,7 +147,7 @@ export class StackSystem {
         ? []
         : node.ports.map((port) => ({ node, port })),
     );
-    const all = [...this.#clients.targets, ...declared];
+    const all = [...this.#servers.targets, ...declared];
     const unique = new Map(all.map((it) => [`${it.node.name}:${it.port}`, it]));
     return Promise.all(
       [...unique.values()].map(async ({ node: { name }, port }) => ({
@@ -166,7 +162,7 @@ export class StackSystem {
   }
 
   #doubts(): readonly string[] {
-    if (this.#named === null || !this.#watch.members.has(this.#named)) return [];
+    if (this.#named === null || !this.#servers.members.has(this.#named)) return [];
     return [`the option primary names ${this.#named}, which was not the primary at the start`];
   }
 
@@ -184,9 +180,9 @@ export class StackSystem {
       throw new HarnessError("BAD_SCENARIO", NO_PRIMARY, {
         hint: NO_PRIMARY_HINT,
       });
-    const { members, roles } = this.#watch;
+    const { nodes, roles } = this.#watch;
     const meant = {
-      standby: (it: string) => roles.of(it) === "standby" && !members.get(it)?.isMonitor,
+      standby: (it: string) => roles.of(it) === "standby" && !nodes.get(it)?.isWitness,
       "site-a": (it: string) => sites?.[it] === "a",
       "site-b": (it: string) => sites?.[it] === "b",
     }[target];
@@ -198,21 +194,14 @@ export class StackSystem {
     throw new HarnessError("BAD_SCENARIO", `there is no "${target}" now`, { hint });
   }
 
-  #isRedundant(): boolean {
-    const { containers, links } = this.#bed;
-    const areReady = containers.all.every((it) => containers.isReady(it));
-    return areReady && !links.hasCuts && this.#watch.isWhole();
-  }
-
   #isServed(): boolean {
-    const { load, probePeriodMs } = this.#clients;
-    if (load === null) return this.#bed.topology.hosts.some((host) => this.#bed.alive(host));
-    return load.lastAckAt > this.#bed.now() - 1_000 * (STALLED_MS + 2 * probePeriodMs);
+    if (this.#clients.load !== null) return !this.#clients.isStalled();
+    return this.#bed.topology.hosts.some((host) => this.#bed.alive(host));
   }
 
   #hosts(): readonly HostView[] {
     const { containers, topology } = this.#bed;
-    const { roles, members } = this.#watch;
+    const [{ roles }, { members }] = [this.#watch, this.#servers];
     return topology.hosts.map((host) => {
       const container = containers.of(host);
       const alive = container.isRunning;
@@ -224,30 +213,5 @@ export class StackSystem {
       const derived = alive ? state : null;
       return { host, alive, derived, right: null, runs, suspended: runs && !this.#isServed() };
     });
-  }
-
-  /** Turns changes of state into events. */
-  #report(): void {
-    const bed = this.#bed;
-    const isNew = (key: string, value: unknown): boolean => {
-      const before = this.#reported.get(key) ?? null;
-      this.#reported.set(key, value);
-      return value !== before && value !== null;
-    };
-    for (const { host, derived } of this.#hosts())
-      if (isNew(`host ${host}`, derived))
-        bed.log.add({
-          at: bed.now(),
-          source: `host ${host}`,
-          what: "state",
-          derived: derived ?? "",
-        });
-    const { primary } = this.#watch.roles;
-    if (isNew("primary", primary)) {
-      bed.report("promoted", { host: primary ?? "" });
-      this.#clients.followPrimary();
-    }
-    const isRedundant = this.#isRedundant();
-    if (isNew("redundancy", isRedundant)) bed.report("redundancy", { isRedundant });
   }
 }

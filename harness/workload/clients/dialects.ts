@@ -51,22 +51,6 @@ const kv = {
   delete: { command: (key: string) => ["DEL", key], result: nullIf("integer") },
 } satisfies Dialect;
 
-/** Redis has `SET ... IFEQ` only from version 8.4. */
-export const REDIS_CAS = `if redis.call("GET", KEYS[1]) == ARGV[1] then
-  return redis.call("SET", KEYS[1], ARGV[2])
-end`;
-
-const redis: Dialect = {
-  ...kv,
-  cas: {
-    command: (key: string, expected: string | null, value: string) =>
-      expected === null
-        ? ["SET", key, value, "NX"]
-        : ["EVAL", REDIS_CAS, "1", key, expected, value],
-    result: wasSet,
-  },
-};
-
 const KV_TABLE = "CREATE TABLE IF NOT EXISTS faultline_kv (k TEXT PRIMARY KEY, v TEXT)";
 const quote = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 const onTable = (statement: string): readonly string[] => ["SQL", `${KV_TABLE}; ${statement}`];
@@ -121,4 +105,4 @@ const sqlite: Dialect = {
   },
 };
 
-export const DIALECTS = { kv, redis, sqlite } as const;
+export const DIALECTS = { kv, sqlite } as const;

@@ -159,11 +159,11 @@ const RESULTS: Readonly<Record<string, readonly [string, (value: unknown) => boo
   list: ["an array of strings", (value) => Array.isArray(value) && isKeyValueResult(value)],
   sql: ["an array of rows", (value) => Array.isArray(value) && value.every(Array.isArray)],
 };
-const WITHOUT_RESULT = ["write", "append", "delete"];
+const WITHOUT_RESULT = ["write", "touch", "append", "delete"];
 
 async function perform(client: object, name: string, args: readonly unknown[]): Promise<Json> {
   if (name === "ping") return perform(client, "read", ["ping"]).then(() => null);
-  if (name === "touch") return perform(client, "write", [args[0], "probe"]);
+  if (name === "touch" && !(name in client)) return perform(client, "write", [args[0], "probe"]);
   const method: unknown = Reflect.get(client, name);
   if (typeof method !== "function") throw new Misuse(`the client has no method ${name}()`);
   const value: unknown = await Reflect.apply(method, client, args);

@@ -89,7 +89,7 @@ await Promise.all([
   t.test("without a baseline the run is unknown, and no fault is injected", async (t) => {
     const cwd = mockProject(t, { ...CUT_FOLLOWER, workload: "short" }, QUICK);
     const run = await runIn(cwd, `${RUN} --option writes=off --option reads=local`);
-    const why = /^no probe succeeded before the first fault: .*\d+ × no such bucket/;
+    const why = /^too few probes succeeded before the first fault: .*\d+ × no such bucket/;
     t.match(run, {
       verdict: "unknown",
       checks: [{ name: "baseline", why }],

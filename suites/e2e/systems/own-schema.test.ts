@@ -1,11 +1,16 @@
 /** The PostgreSQL client and the SQL workloads, on a database that holds an application's tables. */
 import pg from "pg";
 import t from "tap";
-import { driver } from "../../../harness/systems/postgres/client.ts";
+import { postgres } from "../../../harness/systems/external/protocols/postgres.ts";
 import { bank } from "../../../harness/workload/builtin/bank.ts";
 import { listAppend } from "../../../harness/workload/builtin/list-append.ts";
 import { set } from "../../../harness/workload/builtin/set.ts";
-import type { Call, SystemClient, WorkloadDefinition } from "../../../harness/workload/contract.ts";
+import type {
+  Call,
+  Client,
+  SystemClient,
+  WorkloadDefinition,
+} from "../../../harness/workload/contract.ts";
 import { withPlainPostgres } from "../../support/plain-postgres.ts";
 import { needs } from "../../support/servers.ts";
 
@@ -22,13 +27,13 @@ await t.test("built-in SQL stays in a schema of its own", needs("postgres"), (t)
       await app.query(`CREATE TABLE ${table} AS SELECT 'k' AS k, 'theirs' AS v`);
 
     await app.query("REVOKE CREATE ON DATABASE postgres FROM postgres");
-    await t.rejects(async () => driver.connect(at, LOGIN), {
+    await t.rejects(async () => postgres.connect(at, LOGIN), {
       message: /role postgres may not create .*CREATE SCHEMA faultline_data AUTHORIZATION postgres/,
     });
     await app.query(`GRANT CREATE ON DATABASE postgres TO postgres; CREATE SCHEMA faultline_data;
       REVOKE CREATE ON DATABASE postgres FROM postgres`);
-    const opened = await driver.connect(at, LOGIN);
-    const client = opened as SystemClient;
+    const opened = await postgres.connect(at, LOGIN);
+    const client = opened as Client as SystemClient;
 
     t.equal(await client.read("k"), null, "the application's row is not read");
     await client.write("k", "ours");

@@ -3,8 +3,8 @@
  * read of the written value would be blamed on a correct server.
  */
 import t from "tap";
-import { driver } from "../../../harness/systems/postgres/client.ts";
-import { isRefusal } from "../../../harness/systems/redis-sentinel.ts";
+import { postgres } from "../../../harness/systems/external/protocols/postgres.ts";
+import { redis } from "../../../harness/systems/external/protocols/redis.ts";
 import { DIALECTS } from "../../../harness/workload/clients/dialects.ts";
 import { respSession } from "../../../harness/workload/clients/resp-session.ts";
 import type { Answer, Connection } from "../../../harness/workload/connection.ts";
@@ -36,10 +36,10 @@ await t.test("PostgreSQL: only a certain rollback is a failure", async (t) => {
     EPIPE: "broken pipe",
   };
   for (const [code, name] of Object.entries(rolledBack))
-    t.equal(driver.isRefusal?.(coded(code)), true, name);
+    t.equal(postgres.isRefusal(coded(code)), true, name);
   for (const [code, name] of Object.entries(indeterminate))
-    t.equal(driver.isRefusal?.(coded(code)), false, name);
-  t.equal(driver.isRefusal?.(new Error("Connection terminated unexpectedly")), false);
+    t.equal(postgres.isRefusal(coded(code)), false, name);
+  t.equal(postgres.isRefusal(new Error("Connection terminated unexpectedly")), false);
 });
 
 await t.test("Redis: only a command that was not executed is a failure", async (t) => {
@@ -47,15 +47,19 @@ await t.test("Redis: only a command that was not executed is a failure", async (
     "READONLY You can't write against a read only replica.",
     "LOADING Redis is loading the dataset in memory",
     "MASTERDOWN Link with MASTER is down",
+    "MISCONF Errors writing to the AOF file: No space left on device",
+    "OOM command not allowed when used memory > 'maxmemory'.",
+    "NOREPLICAS Not enough good replicas to write.",
+    "WRONGTYPE Operation against a key holding the wrong kind of value",
   ])
-    t.equal(isRefusal(new Error(message)), true, message);
+    t.equal(redis.isRefusal(new Error(message)), true, message);
   for (const message of [
     "Connection is closed.",
     "read ECONNRESET",
     "UNBLOCKED force unblock from blocking operation, instance state changed",
     "ERR Error running script: READONLY You can't write against a read only replica.",
   ])
-    t.equal(isRefusal(new Error(message)), false, message);
+    t.equal(redis.isRefusal(new Error(message)), false, message);
 });
 
 await t.test("a guest's error reply is a failure, unless its disk failed", async (t) => {

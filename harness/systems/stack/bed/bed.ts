@@ -82,12 +82,6 @@ export class StackBed extends RealTime implements Bed {
     this.topology = topologyOf(this.stack, this.#spec, this.containers.finished);
   }
 
-  /** An error whose text may come from a service. */
-  redacted(error: unknown): unknown {
-    if (error instanceof Error) error.message = this.stack.redact(error.message);
-    return error;
-  }
-
   kill(...nodes: readonly string[]): Promise<Micros> {
     return this.#inject(() => this.containers.kill(nodes));
   }

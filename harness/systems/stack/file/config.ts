@@ -63,12 +63,12 @@ const GUIDE = "See docs/guides/stacks.md.";
 const WITHIN_MS = 60_000;
 
 export function isComposeFile(system: string): boolean {
-  return /\.ya?ml$/i.test(system);
+  return /\.ya?ml(,|$)/i.test(system);
 }
 
-/** A system names one file, or several with commas between them. */
+/** A system names compose files and clients' modules, with commas between them. */
 export function composePaths(system: string, cwd: string): readonly string[] {
-  return system.split(/(?<=\.ya?ml),/i).map((path) => resolve(cwd, path));
+  return system.split(/(?<=\.ya?ml|\.[cm]?[jt]s),/i).map((path) => resolve(cwd, path));
 }
 
 /**

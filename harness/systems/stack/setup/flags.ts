@@ -22,7 +22,7 @@ export function withStackFlags<Given extends SystemFlags>(given: Given): Given {
     option[name] = [option[name], services].filter(Boolean).join(",");
   }
   const isHttp = /^https?:\/\//i.test(workload);
-  const isProtocol = !isHttp && /^[a-z-]+:\/\//i.test(workload);
+  const isProtocol = !isHttp && /^[a-z0-9-]+:\/\//i.test(workload);
   if (isProtocol && option["client"] !== undefined) {
     const hint = "Example: --workload register --option client=etcd://etcd1";
     throw new UsageError("give a client's URL only once", hint);

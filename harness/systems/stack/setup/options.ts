@@ -2,6 +2,7 @@
 import * as v from "valibot";
 import type { SystemSpec } from "../../../rig/rig.ts";
 import { duration, wholeNumber } from "../../../support/input/quantities.ts";
+import { PLAIN_SCHEMES, PROTOCOLS } from "../../external/protocols/registry.ts";
 import { type ClientUrl, parseClientUrl } from "./client-url.ts";
 
 const names = v.optional(v.pipe(v.string(), v.nonEmpty("must name a service")));
@@ -45,4 +46,12 @@ export function optionsOf({ options }: Pick<SystemSpec, "options">): StackOption
     startMs: given.startMs ?? 120_000,
     copyMB: given.copyMB ?? 1_024,
   };
+}
+
+/** The methods of the client. A stored run may name a user's client that is not loaded. */
+export function operationsOfStack(spec: Pick<SystemSpec, "options">): readonly string[] {
+  if (spec.options?.["client"] === undefined) return [];
+  const scheme = optionsOf(spec).client?.scheme ?? "";
+  if (Object.hasOwn(PLAIN_SCHEMES, scheme)) return ["ping"];
+  return ["ping", "read", "write", ...(PROTOCOLS.get(scheme)?.operations ?? [])];
 }

@@ -10,8 +10,7 @@ import {
   type StackNode,
   unknownService,
 } from "../file/stack.ts";
-import { operationsOfUrl } from "./client-url.ts";
-import { optionsOf, type StackOptions } from "./options.ts";
+import { operationsOfStack, optionsOf, type StackOptions } from "./options.ts";
 
 type Nodes = Pick<Stack, "nodes">;
 type Site = SiteName | "third";
@@ -107,7 +106,7 @@ export const NO_PRIMARY_HINT = "Give --option primary=<service>, or name a servi
 
 /** @throws HarnessError BAD_SCENARIO */
 export function validateRun(stack: Nodes, spec: SystemSpec, { targets, host }: PlannedRun): void {
-  const { primary, client, siteB, siteThird } = optionsOf(spec);
+  const { primary, siteB, siteThird } = optionsOf(spec);
   const { hosts, links, clientLinks = [], sites = {} } = topologyOf(stack, spec);
   if (host !== undefined) requireNodes(stack, host);
   const isApart = ({ dialler, listener }: LinkName): boolean =>
@@ -118,7 +117,7 @@ export function validateRun(stack: Nodes, spec: SystemSpec, { targets, host }: P
   if (spec.quorumRtt !== undefined && siteThird === undefined)
     refuse("no service is at the third site", "Example: --site third=witness");
   const hasRoles =
-    operationsOfUrl(client).includes("write") ||
+    operationsOfStack(spec).includes("write") ||
     stack.nodes.some(({ primaryCommand }) => primaryCommand !== undefined);
   if (targets.includes("active") && primary === undefined && !hasRoles)
     refuse(NO_PRIMARY, NO_PRIMARY_HINT);

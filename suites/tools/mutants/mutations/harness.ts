@@ -36,7 +36,13 @@ export const HARNESS_MUTATIONS: readonly Mutation[] = [
   {
     name: "a PostgreSQL shutdown is taken for a rollback",
     rule: "history",
-    edits: [{ file: "harness/systems/postgres/client.ts", find: "|57P03|", replace: "|57P0.|" }],
+    edits: [
+      {
+        file: "harness/systems/external/protocols/postgres.ts",
+        find: "|57P03|",
+        replace: "|57P0.|",
+      },
+    ],
     beyondPlans: {
       why: "The simulator runs no PostgreSQL",
       suite: "suites/harness/workload/definite-failures.test.ts",

@@ -1,6 +1,6 @@
 /** One PostgreSQL server with its default durability settings. */
-import { fileURLToPath } from "node:url";
-import { OPERATIONS } from "../../../postgres/client.ts";
+import { postgres as protocol } from "../../../external/protocols/postgres.ts";
+import { guestClientOf } from "../../../external/protocols/registry.ts";
 import { postgres as replicated } from "../../../postgres/postgres.ts";
 import type { GuestDefinition } from "../guest.ts";
 import { defineNative } from "./definition.ts";
@@ -47,11 +47,6 @@ export const postgres: GuestDefinition = {
     ping: startupMessage(),
     ready: /^R/,
   }),
-  client: {
-    module: fileURLToPath(new URL("../../../postgres/client.js", import.meta.url)),
-    export: "driver",
-    operations: OPERATIONS,
-    settings: { user: USER, database: "postgres" },
-  },
+  client: guestClientOf(protocol, { user: USER, database: "postgres" }),
   clientCommand: ({ address, port }) => `psql -h ${address} -p ${port} -U ${USER}`,
 };

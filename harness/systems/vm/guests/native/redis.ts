@@ -1,4 +1,6 @@
 /** One Redis server with an append-only file. */
+import { redis as protocol } from "../../../external/protocols/redis.ts";
+import { guestClientOf } from "../../../external/protocols/registry.ts";
 import type { GuestDefinition } from "../guest.ts";
 import { defineNative } from "./definition.ts";
 
@@ -21,5 +23,6 @@ export const redis: GuestDefinition = {
     ping: "EXISTS ready\r\n",
     ready: /^:/,
   }),
-  client: { dialect: "redis" },
+  // With `delete`, workloads keep the number of keys within what the volume holds.
+  client: guestClientOf({ ...protocol, operations: [...protocol.operations, "delete"] }),
 };

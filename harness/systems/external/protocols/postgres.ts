@@ -1,16 +1,7 @@
-/** The client of PostgreSQL, as a system and as a guest. */
-import type { Pool, QueryArrayResult } from "pg";
-import {
-  type ClientDriver,
-  type Isolation,
-  OWN_SCHEMA,
-  type Row,
-  type SystemClient,
-} from "../../workload/contract.ts";
-import { missingLibrary } from "../adapter/programs.ts";
-
-/** Besides `read` and `write`. */
-export const OPERATIONS = ["cas", "append", "list", "sql"] as const;
+/** The client of PostgreSQL. Its settings are `user`, `password` and `database`. */
+import type { Pool, PoolConfig, QueryArrayResult } from "pg";
+import { type Address, type Isolation, OWN_SCHEMA, type Row } from "../../../workload/contract.ts";
+import { missingLibrary, type NodeClient, type Protocol, type Role } from "./contract.ts";
 
 export const KV = `${OWN_SCHEMA}.kv`;
 const LISTS = `${OWN_SCHEMA}.lists`;
@@ -33,7 +24,7 @@ EXCEPTION WHEN insufficient_privilege THEN
 END $$`;
 
 /** Enough for the probe's writes in flight at the longest round trip. */
-export const POOL_SIZE = 56;
+const POOL_SIZE = 56;
 
 /**
  * SQLSTATEs after which the transaction is certainly rolled back: read-only, serialization failure,
@@ -41,16 +32,54 @@ export const POOL_SIZE = 56;
  */
 const ROLLED_BACK = /^(25006|40001|40P01|53300|57P03|(22|23|42)...)$/;
 
-export function isRolledBack(error: Error): boolean {
+function isRolledBack(error: Error): boolean {
   return "code" in error && ROLLED_BACK.test(String(error.code));
 }
 
-export type PostgresClient = Omit<SystemClient, "delete" | "execute"> & { close(): Promise<void> };
+/** A role without the right to read statistics sees a receiver, but not its status. */
+const ROLE = `SELECT CASE WHEN NOT pg_is_in_recovery() THEN 'primary'
+  WHEN EXISTS (SELECT FROM pg_stat_wal_receiver WHERE coalesce(status, 'streaming') = 'streaming')
+  THEN 'standby' ELSE 'waiting' END AS role`;
 
-export function clientOf(pool: Pool): PostgresClient {
+export const postgres = {
+  name: "postgres",
+  port: 5_432,
+  operations: ["cas", "append", "list", "sql"],
+  load: postgresDialler,
+  async connect(at, settings) {
+    const pool = (await postgresDialler())(at, settings);
+    await pool.query(CREATE_TABLES).catch(async (error: unknown) => {
+      await pool.end();
+      throw error;
+    });
+    return clientOf(pool);
+  },
+  observe: async (at, settings) => clientOf((await postgresDialler())(at, settings)),
+  isRefusal: isRolledBack,
+  // A standby copies its users from the primary, so any service may hold their names.
+  settingsOf({ url, env, shared }) {
+    const user = url.user ?? shared("POSTGRES_USER", "POSTGRESQL_USERNAME") ?? "postgres";
+    const own = shared("POSTGRES_PASSWORD", "POSTGRESQL_PASSWORD");
+    const password =
+      (url.user === undefined ? own || env["PGPASSWORD"] : env["PGPASSWORD"] || own) ?? "";
+    const database = url.path ?? shared("POSTGRES_DB", "POSTGRESQL_DATABASE") ?? user;
+    return { user, password, database };
+  },
+} satisfies Protocol;
+
+export async function postgresDialler(): Promise<(at: Address, config?: PoolConfig) => Pool> {
+  const library = await import("pg").catch(missingLibrary("pg"));
+  // `options` takes the place of the user's PGOPTIONS.
+  const defaults = { ssl: false, options: "-c application_name=faultline", max: POOL_SIZE };
+  return ({ address: host, port }, config) =>
+    new library.Pool({ ...defaults, ...config, host, port }).on("error", () => undefined);
+}
+
+export function clientOf(pool: Pool): NodeClient {
   const value = async <Value>(table: string, key: string): Promise<Value | undefined> =>
     (await pool.query<{ v: Value }>(`SELECT v FROM ${table} WHERE k = $1`, [key])).rows[0]?.v;
   return {
+    role: async () => (await pool.query<{ role: Role }>(ROLE)).rows[0]?.role ?? "waiting",
     read: async (key) => (await value<string>(KV, key)) ?? null,
     write: (...row) =>
       pool.query(`INSERT INTO ${KV} VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = $2`, row),
@@ -100,20 +129,3 @@ async function transaction(
     connection.off("error", ignore).release(isBroken);
   }
 }
-
-/** For a guest. Its settings are `user`, `password` and `database`. */
-export const driver: ClientDriver = {
-  async connect({ address: host, port }, settings) {
-    const library = await import("pg").catch(missingLibrary("pg"));
-    // `options` takes the place of the user's PGOPTIONS.
-    const fixed = { host, port, ssl: false, options: "-c application_name=faultline" };
-    const pool = new library.Pool({ ...(settings as object), ...fixed, max: POOL_SIZE });
-    pool.on("error", () => undefined);
-    await pool.query(CREATE_TABLES).catch(async (error: unknown) => {
-      await pool.end();
-      throw error;
-    });
-    return clientOf(pool);
-  },
-  isRefusal: isRolledBack,
-};

@@ -1,6 +1,5 @@
-/** The history file of an adapter's run, and what the clients need to know of it while they run. */
+/** The history file of a run on external servers, and what its clients need to know of it. */
 import { join } from "node:path";
-import type { RealBed } from "../../bed/local/real-bed.ts";
 import { judgeWrites } from "../../check/durability/read-back.ts";
 import { operationsOf } from "../../check/operations.ts";
 import { readHistory } from "../../record/reader.ts";
@@ -11,12 +10,17 @@ import { type LineWriter, openHistory } from "../../record/writer.ts";
 const ERRORS_MAX = 3;
 const ERROR_LENGTH_MAX = 160;
 
+export interface HistoryBed {
+  readonly real: { readonly runDir: string };
+  breakBy(error: unknown): void;
+}
+
 export class RunHistory {
-  readonly #bed: Pick<RealBed, "breakBy">;
+  readonly #bed: HistoryBed;
   readonly #path: string;
   readonly #file: LineWriter<HistoryLine>;
 
-  constructor(bed: Pick<RealBed, "real" | "breakBy">) {
+  constructor(bed: HistoryBed) {
     this.#bed = bed;
     this.#path = join(bed.real.runDir, RUN_FILES.history);
     this.#file = openHistory(this.#path);

@@ -1,5 +1,5 @@
 /** Decides which node clients should use, from the roles that the nodes report. */
-import type { Role } from "./adapter.ts";
+import type { Role } from "./protocols/contract.ts";
 
 export class Roles {
   /** The node that clients use. It stays while it is down, until another one is promoted. */

@@ -1,0 +1,166 @@
+/** Asks external servers for their roles, and records changes of state, primary and redundancy. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { inspect } from "node:util";
+import type { RealTime } from "../../bed/local/real-time.ts";
+import type { Bed } from "../../rig/bed.ts";
+import type { HostView } from "../../rig/rig.ts";
+import { messageOf } from "../../support/errors.ts";
+import { discard, inTime } from "../../workload/clients/driver-session.ts";
+import type { Observer, Role } from "./protocols/contract.ts";
+import { Roles } from "./roles.ts";
+
+/** Between two role checks of a node. Clients find a new primary up to this much later. */
+export const POLL_MS = 25;
+
+const ROLES: readonly unknown[] = ["primary", "standby", "waiting"] satisfies Role[];
+
+export type WatchedBed = RealTime & Pick<Bed, "alive" | "isPaused">;
+
+export interface WatchedNode {
+  /** Connects past every link fault, so that none hides a role. Called again after an error. */
+  readonly open: () => Observer | Promise<Observer>;
+  /** It only votes or monitors. */
+  readonly isWitness?: boolean;
+  readonly everyMs?: number;
+  readonly timeoutMs?: number;
+}
+
+interface WatchedSystem {
+  readonly hosts: () => readonly HostView[];
+  /** What redundancy needs besides the roles. */
+  readonly isHealthy?: () => boolean;
+  readonly onRedundant?: () => void;
+  /** A client broke its contract. */
+  readonly onMisuse: (message: string) => void;
+}
+
+export class RoleWatch {
+  readonly roles = new Roles();
+  /** The nodes whose roles are checked. */
+  readonly nodes = new Map<string, WatchedNode>();
+  /** Called after each check, once recording has begun. */
+  onChecked: () => void = () => undefined;
+  readonly #bed: WatchedBed;
+  readonly #system: WatchedSystem;
+  /** When each node's last completed check began, and its error. */
+  readonly #checks = new Map<string, { readonly at: number; readonly error: string | null }>();
+  readonly #recorded = new Map<string, unknown>([["redundancy", false]]);
+  readonly #observers = new Map<string, Observer | Promise<Observer>>();
+  #timer: NodeJS.Timeout | undefined;
+  #isClosed = false;
+
+  constructor(bed: WatchedBed, system: WatchedSystem) {
+    this.#bed = bed;
+    this.#system = system;
+  }
+
+  /** Does nothing for a node that is watched already. */
+  add(name: string, node: WatchedNode): void {
+    if (this.nodes.has(name)) return;
+    this.nodes.set(name, node);
+    void this.#watch(name, node);
+  }
+
+  startRecording(): void {
+    this.#timer = setInterval(() => this.#record(), POLL_MS).unref();
+    this.#record();
+  }
+
+  /** One node is the primary, and every other could take over or vote. */
+  isRedundant(): boolean {
+    const hasPrimary = this.roles.primary !== null || this.nodes.size === 0;
+    const areReady = [...this.nodes.keys()].every((name) => this.#isReady(name));
+    return hasPrimary && areReady && (this.#system.isHealthy?.() ?? true);
+  }
+
+  /** The system is as redundant as it can be without the data nodes that stay down. */
+  isCaughtUp(): boolean {
+    const isLost = (name: string): boolean => name !== this.roles.primary && !this.#bed.alive(name);
+    return [...this.nodes].every(
+      ([name, it]) => it.isWitness || this.#isReady(name) || isLost(name),
+    );
+  }
+
+  /** Every node has been asked since `at`. */
+  isCurrent(at: number): boolean {
+    return [...this.nodes.keys()].every((name) => (this.#checks.get(name)?.at ?? -1) > at);
+  }
+
+  /** Each node's role, or why it is unknown. */
+  describe(): string {
+    const stateOf = (name: string): string =>
+      this.roles.of(name) ?? this.#checks.get(name)?.error ?? "silent";
+    return [...this.nodes.keys()].map((name) => `${name}: ${stateOf(name)}`).join("; ");
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    this.#isClosed = true;
+    for (const observer of this.#observers.values()) discard(observer);
+  }
+
+  #isReady(name: string): boolean {
+    const isRunning = this.#bed.alive(name) && !this.#bed.isPaused(name);
+    return (
+      isRunning && this.roles.of(name) === (name === this.roles.primary ? "primary" : "standby")
+    );
+  }
+
+  async #watch(name: string, { open, everyMs = POLL_MS, timeoutMs }: WatchedNode): Promise<void> {
+    const ask = (): Promise<Role> => this.#ask(name, open);
+    for (; !this.#isClosed; await sleep(everyMs, null, { ref: false })) {
+      const check = { at: this.#bed.now(), error: null as string | null };
+      const failed = (error: unknown): null => {
+        check.error = messageOf(error);
+        return null;
+      };
+      const role = this.#bed.alive(name) ? await inTime(ask, timeoutMs).catch(failed) : null;
+      if (this.#isClosed) return;
+      const observer = this.#observers.get(name);
+      if (role === null && observer !== undefined && this.#observers.delete(name))
+        discard(observer);
+      this.roles.take(name, role);
+      this.#checks.set(name, check);
+      if (this.#timer !== undefined) this.#record();
+    }
+  }
+
+  async #ask(name: string, open: WatchedNode["open"]): Promise<Role> {
+    const { onMisuse } = this.#system;
+    const opening = this.#observers.get(name) ?? open();
+    this.#observers.set(name, opening);
+    const observer = await opening;
+    const role = await observer.role();
+    if (!ROLES.includes(role)) onMisuse(`role() returned ${role}, not one of ${ROLES.join(", ")}`);
+    if (typeof observer.primary !== "function") return role;
+    const named = await observer.primary();
+    if (named === null || (this.nodes.has(named) && !this.nodes.get(named)?.isWitness))
+      this.roles.vote(name, named);
+    else onMisuse(`primary() returned ${inspect(named)}, not null or the name of a data node`);
+    return role;
+  }
+
+  #record(): void {
+    const bed = this.#bed;
+    const isNew = (key: string, value: unknown): boolean => {
+      const before = this.#recorded.get(key);
+      this.#recorded.set(key, value);
+      return value !== before;
+    };
+    for (const { host, alive, derived: state } of this.#system.hosts()) {
+      const [source, derived] = [`host ${host}`, state ?? "waiting"];
+      if (isNew(source, alive && derived) && alive)
+        bed.log.add({ at: bed.now(), source, what: "state", derived });
+    }
+    const { primary: host, isByVote } = this.roles;
+    const role = host === null || isByVote ? null : this.roles.of(host);
+    const hasRoleAgain = role !== null && isNew("leads", role === "primary") && role === "primary";
+    if (host !== null && isNew("primary", host)) bed.report("promoted", { host });
+    else if (host !== null && hasRoleAgain) bed.report("re-elected", { host });
+    this.onChecked();
+    const isRedundant = this.isRedundant();
+    if (!isNew("redundancy", isRedundant)) return;
+    bed.report("redundancy", { isRedundant });
+    if (isRedundant) this.#system.onRedundant?.();
+  }
+}

@@ -1,0 +1,196 @@
+/**
+ * Where a stack's servers are, and how to log in. Connections start at a holder on the stack's
+ * networks, so clients have a site and links like any node.
+ */
+import type { Socket } from "node:net";
+import type { Address, Endpoint } from "../../rig/connection.ts";
+import type { StartContext } from "../../rig/definition.ts";
+import type { SiteName, SystemSpec } from "../../rig/rig.ts";
+import { HarnessError } from "../../support/errors.ts";
+import type { Servers } from "../external/clients.ts";
+import type { NodeClient, Observer, Protocol, Settings } from "../external/protocols/contract.ts";
+import { PROTOCOLS } from "../external/protocols/registry.ts";
+import type { RoleWatch } from "../external/watch.ts";
+import type { StackBed } from "./bed/bed.ts";
+import { contentOf } from "./file/sources.ts";
+import { CLIENT_NODES, type StackNode } from "./file/stack.ts";
+import { operationsOfStack } from "./setup/options.ts";
+import { requireNodes } from "./setup/topology.ts";
+
+/** A service without a health check may accept connections before it can serve. */
+const READY_MS = 30_000;
+/** `docker exec` is slow, and disturbs the machine. */
+const COMMAND_PACE = { everyMs: 1_000, timeoutMs: 60_000 };
+const NO_CONNECTION = "NO_CONNECTION";
+
+interface Target {
+  readonly node: StackNode;
+  readonly port: number;
+}
+
+export class StackServers implements Servers {
+  readonly scenario: string;
+  /** Undefined for a URL that only gives an address. */
+  readonly protocol: Protocol | undefined;
+  /** What the client's URL names. */
+  readonly targets: readonly Target[];
+  /** The nodes that the protocol's client observes. */
+  readonly members = new Map<string, Target>();
+  readonly operations: readonly string[];
+  readonly servedBy: Servers["servedBy"];
+  readonly nodes: readonly string[];
+  readonly failoverMs: number;
+  readonly readyMs: number;
+  readonly #bed: StackBed;
+  readonly #watch: RoleWatch;
+  readonly #env: StartContext["env"];
+  #turn = 0;
+
+  constructor(bed: StackBed, watch: RoleWatch, spec: SystemSpec, { scenario, env }: StartContext) {
+    const { client: url, failoverMs, startMs } = bed.options;
+    [this.#bed, this.#watch, this.#env, this.scenario] = [bed, watch, env, scenario];
+    this.protocol = PROTOCOLS.get(url?.scheme ?? "");
+    this.targets = (url?.hosts ?? []).flatMap(({ host, port }) =>
+      requireNodes(bed.stack, host).map((node) => ({ node, port })),
+    );
+    this.operations = operationsOfStack(spec);
+    this.servedBy = this.protocol === undefined ? "any" : (this.protocol.servedBy ?? "primary");
+    this.nodes = this.protocol === undefined ? [] : this.targets.map(({ node }) => node.name);
+    this.failoverMs = failoverMs;
+    this.readyMs = Math.min(READY_MS, startMs);
+  }
+
+  readonly redact = (text: string): string => this.#bed.stack.redact(text);
+  readonly onMisuse = (message: string): void =>
+    this.#bed.breakBy(
+      new HarnessError("WORKLOAD_FAILED", `${this.protocol?.name}: ${message}`, {
+        hint: "Compare the client with docs/guides/extending.md.",
+      }),
+    );
+
+  /** Watches the nodes that are known now, through the protocol or else a label's command. */
+  watchKnown(): void {
+    const { protocol } = this;
+    const { stack, network } = this.#bed;
+    if (protocol === undefined) {
+      for (const node of stack.nodes.filter((it) => it.primaryCommand !== undefined))
+        this.#watch.add(node.name, { ...COMMAND_PACE, open: () => this.#commandObserver(node) });
+      return;
+    }
+    const isMonitor = protocol.monitor !== undefined;
+    // Two databases on one port may have nothing in common. Members and Sentinels usually do.
+    const held = stack.nodes.filter((it) => !it.isJob && it.networks.length > 0);
+    const peers = (isMonitor || this.servedBy === "any" ? this.targets : []).flatMap(({ port }) =>
+      held
+        .filter((it) => network.holderOf(it.name).ports.has(port))
+        .map((node) => ({ node, port })),
+    );
+    for (const target of [...this.targets, ...peers]) this.#add(protocol, target, isMonitor);
+  }
+
+  roundTripMs(): number {
+    const { linkDelayMs, quorumRtt = 0 } = this.#bed.real.geography();
+    return Math.max(2 * linkDelayMs, quorumRtt);
+  }
+
+  /** Without a protocol, each connection goes to the next of the URL's nodes. */
+  reach(from: SiteName | null, name: string): Promise<Address> {
+    const target = this.protocol === undefined ? this.#next(this.targets) : this.members.get(name);
+    if (target === undefined) throw new Error("there is no primary");
+    const to = target.node.name;
+    return this.#bed.network.forward(from === null ? to : CLIENT_NODES[from], to, target.port);
+  }
+
+  connect(name: string, at: Address, from: SiteName): NodeClient | Promise<NodeClient> {
+    return this.protocol?.connect(at, this.#settingsOf(name)) ?? this.#portProbe(from);
+  }
+
+  isRefusal(error: Error): boolean | undefined {
+    return this.protocol?.isRefusal?.(error) ?? error.message === NO_CONNECTION;
+  }
+
+  endpoint(site: SiteName): Pick<Endpoint, "tunnel"> {
+    if (this.#bed.topology.sites?.[CLIENT_NODES[site]] !== undefined)
+      return { tunnel: (to) => this.tunnel(site, to) };
+    const hint = "Example: --site b=db";
+    throw new HarnessError("BAD_SCENARIO", "clients at site b need a service there", { hint });
+  }
+
+  /** Connections to a service with replicas take turns. */
+  tunnel(site: SiteName, { address, port }: Address): Socket {
+    const { name = "" } = this.#next(requireNodes(this.#bed.stack, address)) ?? {};
+    return this.#bed.network.dial(CLIENT_NODES[site], name, port);
+  }
+
+  #next<Item>(items: readonly Item[]): Item | undefined {
+    return items[this.#turn++ % items.length];
+  }
+
+  #add(protocol: Protocol, target: Target, isWitness: boolean): void {
+    const { name } = target.node;
+    if (this.members.has(name)) return;
+    this.members.set(name, target);
+    const open = async (): Promise<Observer> => {
+      const [at, settings] = [await this.reach(null, name), this.#settingsOf(name)];
+      const monitor = isWitness ? await protocol.monitor?.(at, settings) : undefined;
+      if (monitor === undefined)
+        return protocol.observe?.(at, settings) ?? protocol.connect(at, settings);
+      const nameOf = ({ address, port }: Address): string => {
+        const node = this.#bed.network.nodeAt(address);
+        if (node === undefined) throw new Error(`it names ${address}, which is not a service`);
+        this.#add(protocol, { node, port }, false);
+        return node.name;
+      };
+      return { ...monitor, primary: async () => (await monitor.servers()).map(nameOf)[0] ?? null };
+    };
+    this.#watch.add(name, { open, isWitness });
+  }
+
+  #settingsOf(name: string): Settings | undefined {
+    const { stack, options } = this.#bed;
+    const node = this.members.get(name)?.node;
+    if (node === undefined || options.client === null) return undefined;
+    /** A variable is set directly, or with `_FILE` and a secret. */
+    const variableOf = ({ config: { environment } }: StackNode, variable: string): string => {
+      const secret = environment[`${variable}_FILE`]?.split("/").at(-1) ?? "";
+      return environment[variable] || contentOf(stack.config.secrets[secret]?.file).trim();
+    };
+    const firstIn = (nodes: readonly StackNode[], names: readonly string[]): string | undefined =>
+      nodes.flatMap((it) => names.map((variable) => variableOf(it, variable))).find(Boolean);
+    return this.protocol?.settingsOf?.({
+      url: options.client,
+      env: this.#env,
+      command: [node.config.command ?? []].flat().join(" "),
+      own: (...names) => firstIn([node], names),
+      shared: (...names) => firstIn([node, ...stack.nodes], names),
+    });
+  }
+
+  #commandObserver({ name, primaryCommand = "" }: StackNode): Observer {
+    const { containers } = this.#bed;
+    const container = containers.of(name);
+    const isUp = (): boolean => container.isRunning && !container.isPaused;
+    const succeeds = () => containers.succeeds(container, ["/bin/sh", "-c", primaryCommand]);
+    return {
+      async role() {
+        if (isUp() && (await succeeds().catch(() => false))) return "primary";
+        if (isUp()) return "standby";
+        throw new Error("not running");
+      },
+      close: () => undefined,
+    };
+  }
+
+  /** Without a protocol, the probe only opens a connection to one of the URL's nodes. */
+  #portProbe(site: SiteName): NodeClient {
+    const tryPort = async ({ node, port }: Target): Promise<null> => {
+      const code = await this.#bed.network.tryPort(CLIENT_NODES[site], node.name, port);
+      if (code !== null) throw new Error(code);
+      return null;
+    };
+    const read = (): Promise<null> =>
+      Promise.any(this.targets.map(tryPort)).catch(() => Promise.reject(new Error(NO_CONNECTION)));
+    const write = (): Promise<never> => Promise.reject(new Error("the URL names no protocol"));
+    return { role: async () => "waiting", read, write, close: () => undefined };
+  }
+}
