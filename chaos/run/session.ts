@@ -19,7 +19,7 @@ import { describeHosts, waitForConvergence } from "./timeline/converge.ts";
 import { afterReplies } from "./timeline/enough.ts";
 import { Injections } from "./timeline/injections.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
-import { isSplitExpected } from "./verdict/judge.ts";
+import { isSplitExpected } from "./verdict/evidence.ts";
 
 const ANSWERING_WITHIN_US = 2_000_000;
 /** A span of consecutive replies. A client that sends again has read the previous reply. */

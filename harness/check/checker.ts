@@ -25,6 +25,15 @@ export interface CheckerInput {
 
 export type Finding = Pick<CheckResult, "verdict" | "why" | "cycle">;
 
+/** A built-in checker: an entry of a registry that `judge` runs for each VM. */
+export interface RunChecker<Facts> {
+  readonly name: string;
+  /** No continuation of the run can undo its failure, so it also runs on an unfinished one. */
+  readonly isSafety?: boolean;
+  /** No result means that it does not apply. If it throws, the result is `unknown`. */
+  check(facts: Facts): CheckResult | readonly CheckResult[];
+}
+
 /** Validates a checker in a user's module. */
 export const checkerSchema = v.strictObject({
   name: wordSchema,

@@ -1,26 +1,28 @@
-/** The built-in checkers that a scenario or suite can select with `checks`. */
+/**
+ * The built-in checkers that a scenario or suite can select with `checks`. The registry of all
+ * checks, chaos/run/verdict/registry.ts, includes them.
+ */
 import type { CheckResult, RunEvent } from "../record/types.ts";
-import type { Checker } from "./checker.ts";
+import type { RunChecker } from "./checker.ts";
 import { checkInvariants } from "./invariants.ts";
-import { judgeLinearizability } from "./linearizability/linearizability.ts";
+import {
+  judgeLinearizability,
+  type LinearizabilityOptions,
+} from "./linearizability/linearizability.ts";
 import type { Operation } from "./operations.ts";
-import { checkOneRunner } from "./pair/one-runner.ts";
-import { linearizabilityBySide } from "./pair/split-judge.ts";
-import type { splitSides } from "./pair/split-sides.ts";
 
 /** One VM's record, with the results that a run computes anyway for its figures. */
 export interface RunFacts {
-  /** Without the writes that a forced DR promotion gave up. */
-  readonly operations: readonly Operation[];
+  /** Without the writes that the system is allowed to give up. */
+  readonly surviving: readonly Operation[];
   readonly events: readonly RunEvent[];
   readonly isSimulated: boolean;
-  readonly isSplitExpected: boolean;
-  /** Null unless an expected split brain occurred. */
-  readonly sides: ReturnType<typeof splitSides> | null;
-  readonly measured: Readonly<Record<"durability" | "recovery" | "split" | "audit", CheckResult>>;
+  readonly measured: Readonly<Record<"durability" | "recovery" | "audit", CheckResult>>;
 }
 
-export interface BuiltInChecker extends Checker<RunFacts> {
+/** Without `check`, the system that has the capability supplies it; see `VmFindings`. */
+export interface SelectableChecker extends Partial<RunChecker<RunFacts>> {
+  readonly name: string;
   readonly summary: string;
   /** The capability that the system must have. */
   readonly needs?: "vm" | "pair" | "disks";
@@ -28,20 +30,17 @@ export interface BuiltInChecker extends Checker<RunFacts> {
   readonly isOptIn?: boolean;
 }
 
-export const CHECKERS: readonly BuiltInChecker[] = [
+export const CHECKERS: readonly SelectableChecker[] = [
   {
     name: "linearizability",
     summary: "some order of the operations explains every reply",
-    check({ operations, sides, isSimulated }) {
-      // A seed's verdict must not depend on the speed of this machine.
-      const budget = isSimulated ? { budgetMs: Number.POSITIVE_INFINITY } : {};
-      if (sides !== null) return linearizabilityBySide(sides, budget).check;
-      return judgeLinearizability(operations, budget).check;
-    },
+    isSafety: true,
+    check: (facts) => judgeLinearizability(facts.surviving, searchBudgetOf(facts)).check,
   },
   {
     name: "durability",
     summary: "every acknowledged write is read back",
+    isSafety: true,
     check: ({ measured }) => measured.durability,
   },
   {
@@ -54,7 +53,7 @@ export const CHECKERS: readonly BuiltInChecker[] = [
     name: "one-runner",
     summary: "two hosts never serve the VM at once",
     needs: "pair",
-    check: ({ events, isSplitExpected }) => checkOneRunner(events, { isSplitExpected }).check,
+    isSafety: true,
   },
   {
     name: "invariants",
@@ -72,11 +71,15 @@ export const CHECKERS: readonly BuiltInChecker[] = [
     summary: "a split brain occurs and is detected; the other checks run on each side",
     needs: "pair",
     isOptIn: true,
-    check: ({ measured }) => measured.split,
   },
 ];
 
 /** Undefined for any other name, such as that of a user's checker. */
-export function checkerOf(name: string): BuiltInChecker | undefined {
+export function checkerOf(name: string): SelectableChecker | undefined {
   return CHECKERS.find((checker) => checker.name === name);
+}
+
+/** A seed's verdict must not depend on the speed of this machine. */
+export function searchBudgetOf(run: { readonly isSimulated?: boolean }): LinearizabilityOptions {
+  return run.isSimulated === true ? { budgetMs: Number.POSITIVE_INFINITY } : {};
 }

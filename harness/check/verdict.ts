@@ -60,9 +60,22 @@ export function guardChecker<Figures extends { readonly check: CheckResult }>(
     const figures = run();
     return { figures, check: figures.check };
   } catch (error: unknown) {
-    return {
-      figures: null,
-      check: { name, verdict: "unknown", why: `the checker threw: ${messageOf(error)}` },
-    };
+    return { figures: null, check: thrownBy(name, error) };
   }
+}
+
+/** The results of a checker without figures, or `unknown` if it threw. */
+export function runGuarded(
+  name: string,
+  run: () => CheckResult | readonly CheckResult[],
+): readonly CheckResult[] {
+  try {
+    return [run()].flat();
+  } catch (error: unknown) {
+    return [thrownBy(name, error)];
+  }
+}
+
+function thrownBy(name: string, error: unknown): CheckResult {
+  return { name, verdict: "unknown", why: `the checker threw: ${messageOf(error)}` };
 }

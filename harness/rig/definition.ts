@@ -1,11 +1,23 @@
 /** What the harness knows about a kind of system before it starts one. */
+
 import type * as v from "valibot";
+import type { RunChecker } from "../check/checker.ts";
+import type { AuditFigures } from "../check/disk/audit-event.ts";
+import type { DurabilityFigures } from "../check/durability/durability.ts";
+import type { AcknowledgedWrite } from "../check/durability/read-back.ts";
 import type { Disruption } from "../check/events.ts";
 import type { Operation } from "../check/operations.ts";
 import type { BedName } from "../record/beds.ts";
-import type { CheckResult, HistoryLine, Outage, RunEvent } from "../record/types.ts";
+import type {
+  CheckResult,
+  HistoryLine,
+  Micros,
+  Outage,
+  RunEvent,
+  VerdictDocument,
+} from "../record/types.ts";
 import type { Extensions } from "./custom-fault.ts";
-import type { Capability, ClusterSpec, Rig, SystemSpec, Topology } from "./rig.ts";
+import type { Capability, ClusterSpec, Rig, SiteName, SystemSpec, Topology } from "./rig.ts";
 
 export interface SystemDefinition extends Extensions {
   readonly name: string;
@@ -55,6 +67,10 @@ export interface SystemDefinition extends Extensions {
   readonly start: { readonly [Bed in BedName]?: StartSystem };
   /** The system's own checkers. They run on every record. */
   check?(record: SystemRecord): SystemFindings | undefined;
+  /** The results of `check` that also count in an unfinished run; see `RunChecker.isSafety`. */
+  readonly safetyChecks?: readonly string[];
+  /** As `check`, for each VM's part of the record and before the shared checks read it. */
+  checkVm?(record: VmRecord): VmFindings;
   /** Scenario fields for one seed of the random profile that has the system's name. */
   randomScenario?(seed: number): Fields;
   /** What random plans may do to a system without `randomScenario`; see `Adapter.tolerates`. */
@@ -131,7 +147,6 @@ export interface SystemRecord {
 }
 
 export interface SystemFindings {
-  /** A result replaces the built-in check of the same name. */
   readonly checks: readonly CheckResult[];
   /** Outages from which the system does not claim to protect. */
   readonly unavailableByDesign?: readonly Outage[];
@@ -143,4 +158,45 @@ export interface SystemFindings {
   readonly notes?: readonly string[];
   /** Sentences that say what the run does not show. Every report format repeats them. */
   readonly warnings?: readonly string[];
+}
+
+export interface VmRecord extends Omit<SystemRecord, "disruptionOf"> {
+  /** The checks that the plan selects. */
+  readonly selected: readonly string[];
+  readonly clientSites: readonly SiteName[];
+  readonly isSplitExpected: boolean;
+  readonly hasFaults: boolean;
+  /** End of the fault phase. Null: the run did not get there. */
+  readonly watchedTo: Micros | null;
+  /** The disk audit at that time. */
+  readonly audit: AuditFigures | null;
+  impairments(): readonly Impairment[];
+}
+
+/** The processes and links that a step impaired, and for how long. */
+export interface Impairment {
+  readonly fault: string;
+  /** Process names and link ids. Empty for an operator command or a harmless fault. */
+  readonly parts: readonly string[];
+  readonly from: Micros;
+  readonly to: Micros;
+  readonly isPowerLoss: boolean;
+  readonly unnoticedMs: number;
+}
+
+export interface VmFindings {
+  /** Results that replace those of the selectable checkers, by name. Called only if selected. */
+  readonly selectable: Readonly<Record<string, (() => CheckResult) | undefined>>;
+  /** Its other checkers. In a verdict, each precedes the shared checker that `before` names. */
+  readonly checkers: readonly (RunChecker<void> & { readonly before: string })[];
+  /** The history without the writes that the system is allowed to give up. */
+  readonly surviving: readonly Operation[];
+  /** The writes that count as service. Default: the acknowledged ones in `surviving`. */
+  readonly served?: readonly AcknowledgedWrite[] | undefined;
+  /** Present after a split brain that the plan allows, when each side had its own data. */
+  readonly durabilityBySide?: (() => DurabilityFigures) | undefined;
+  /** Its fields of the verdict, given what the durability checker found. */
+  figures(
+    lost: VerdictDocument["lost"],
+  ): Pick<VerdictDocument, "lost" | "dr" | "splitBrain" | "unavailableByDesign">;
 }

@@ -81,8 +81,8 @@ export function createCondition(when: When, context: WaitContext): () => boolean
   }
 }
 
-/** The system owes it, so waiting for it in vain is its failure and not the plan's. */
-export function isOwed({ after }: When): boolean {
+/** The system must reach this state, so a timeout is its failure and not the plan's. */
+export function isRequired({ after }: When): boolean {
   return ["service", "redundant", "recovered", "duplex", "pre-elected"].includes(after);
 }
 

@@ -1,26 +1,23 @@
 /** Checks each VM of a run on its own part of the record, and combines the results. */
+
 import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { composeVerdict } from "../../../harness/check/verdict.ts";
 import { concerns, linesOfVm, vmName } from "../../../harness/record/by-vm.ts";
-import type { CheckResult, VerdictDocument, VmVerdict } from "../../../harness/record/types.ts";
+import type { CheckResult, VmVerdict } from "../../../harness/record/types.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { vmsOf } from "../../../harness/systems/vm/vms.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
-import { withSystemChecks } from "./system.ts";
-
-export type Judged = Omit<
-  VerdictDocument,
-  "schema" | "scenario" | "seed" | "bed" | "level" | "proxy" | "commit" | "replay" | "broken"
->;
+import type { Judged } from "./facts.ts";
+import { checkSystem } from "./system.ts";
 
 interface Part extends Judged {
   readonly vm: string;
 }
 
 export function judgeByVm(evidence: Evidence, judgeOne: (evidence: Evidence) => Judged): Judged {
-  const { plan, lines, events } = evidence;
+  const { plan, lines, events, isUnfinished } = evidence;
   // The plan names the VMs: one that is missing from the record must not pass unnoticed.
   const { vms } = systemOf(plan.topology).topology(plan.topology);
   if (vms === undefined) return judgeOne({ ...evidence, plan: planOfVm(plan, vmName(0)) });
@@ -28,17 +25,21 @@ export function judgeByVm(evidence: Evidence, judgeOne: (evidence: Evidence) => 
     const own = events.filter((event) => concerns(event, vm));
     return {
       vm,
-      ...judgeOne({ ...evidenceOf(planOfVm(plan, vm), [...linesOfVm(lines, vm)], own), vm }),
+      ...judgeOne({
+        ...evidenceOf(planOfVm(plan, vm), [...linesOfVm(lines, vm)], own, isUnfinished),
+        vm,
+      }),
     };
   });
   const checks = mergeChecks(parts);
   const isReadable = checks.every(({ name }) => name !== "history");
-  const own = withSystemChecks(checks, evidence, isReadable ? operationsOf(lines) : []);
+  const own = checkSystem(evidence, isReadable ? operationsOf(lines) : []);
   return {
     ...worstOf(parts),
     ...totalsOf(parts),
     ...own,
-    verdict: composeVerdict(own.checks),
+    checks: [...checks, ...own.checks],
+    verdict: composeVerdict([...checks, ...own.checks]),
     vms: parts.map((part) => summaryOf(part, plan)),
   };
 }

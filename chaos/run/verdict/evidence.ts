@@ -19,6 +19,8 @@ export interface Evidence {
   readonly plan: Plan;
   /** Set if this is one VM's part of a run with several. */
   readonly vm?: string;
+  /** The run was interrupted or broken, so only safety checks apply. */
+  readonly isUnfinished: boolean;
   readonly lines: readonly HistoryLine[];
   readonly events: readonly RunEvent[];
   readonly exits: readonly ProcessExit[];
@@ -40,6 +42,7 @@ export function evidenceOf(
   plan: Plan,
   lines: readonly HistoryLine[],
   reported: readonly RunEvent[],
+  isUnfinished = false,
 ): Evidence {
   const end = reported.findIndex(
     ({ source, what }) => source === "harness" && what === HANDED_OVER,
@@ -50,6 +53,7 @@ export function evidenceOf(
   const converged = own.find(({ what }) => what === "converged");
   return {
     plan,
+    isUnfinished,
     lines,
     events,
     exits: exitsOf(events),
@@ -60,6 +64,11 @@ export function evidenceOf(
     audit: audit === undefined ? null : auditOf(audit),
     auditAtEnd: auditAtEnd === undefined ? null : auditOf(auditAtEnd),
   };
+}
+
+/** Selecting the check declares a split brain. The other checks then run on each side. */
+export function isSplitExpected({ checks, swarm, topology }: Plan): boolean {
+  return checks.includes("split-brain") || (swarm && topology.peerLoss === "continue");
 }
 
 /** Processes that ended, in the order of their ends. */

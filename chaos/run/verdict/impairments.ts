@@ -3,21 +3,14 @@
 import { healedAt } from "../../../harness/check/events.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
+import type { Impairment } from "../../../harness/rig/definition.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { impairedByCustom } from "../../faults/custom.ts";
-import { type AnyFault, faultOf } from "../../faults/registry.ts";
+import { faultOf } from "../../faults/registry.ts";
 import type { Places } from "../../faults/target.ts";
 import { scopeOfCommand } from "../../faults/vm-target.ts";
 import { nameOfStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
-
-export interface Impairment extends Pick<AnyFault, "isPowerLoss" | "unnoticedMs"> {
-  readonly fault: string;
-  /** Process names and link ids. Empty for an operator command or a harmless fault. */
-  readonly parts: readonly string[];
-  readonly from: Micros;
-  readonly to: Micros;
-}
 
 export function impairmentsOf({ plan, injected, events, vm }: Evidence): readonly Impairment[] {
   const topology = systemOf(plan.topology).topology(plan.topology);

@@ -1,10 +1,9 @@
 /** The part of a verdict that depends on the system under test. */
 
 import type { Operation } from "../../../harness/check/operations.ts";
-import { guardChecker } from "../../../harness/check/verdict.ts";
+import { guardChecker, runGuarded } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
-import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
-import type { SystemRecord } from "../../../harness/rig/definition.ts";
+import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { disruptionOf } from "../../faults/registry.ts";
@@ -20,35 +19,24 @@ export function identityOf(plan: Plan): Identity {
   return { schema, scenario, seed, bed, level, ...system };
 }
 
-function guestChecks(record: SystemRecord): readonly CheckResult[] {
-  const guest = guestOf(record.spec);
-  const { check, figures } = guardChecker(guest.name, () => ({
-    check: { name: guest.name, verdict: "pass", why: "" } as const,
-    checks: guest.check?.(record) ?? [],
-  }));
-  return figures?.checks ?? [check];
-}
-
-/** Adds the system's own checks to the built-in ones, and replaces those of the same name. */
-export function withSystemChecks(
-  common: readonly CheckResult[],
-  { plan: { topology: spec, bed }, lines, events, vm }: Evidence,
+/** Runs the guest's and the system's `check`. Of several VMs, they read the whole record once. */
+export function checkSystem(
+  { plan: { topology: spec, bed }, lines, events, vm, isUnfinished }: Evidence,
   operations: readonly Operation[],
 ): Pick<VerdictDocument, "checks" | "system" | "unavailableByDesign"> {
-  // They run once, on the whole record.
-  if (vm !== undefined) return { checks: common };
-  const system = systemOf(spec);
-  const { name } = system;
+  if (vm !== undefined) return { checks: [] };
+  const [system, guest] = [systemOf(spec), guestOf(spec)];
+  const { name, safetyChecks = [] } = system;
   const record = { spec, lines, operations, events, isSimulated: isSimulated(bed), disruptionOf };
-  const builtIn = [...common, ...guestChecks(record)];
+  const ofGuest = isUnfinished ? [] : runGuarded(guest.name, () => guest.check?.(record) ?? []);
   const { check, figures } = guardChecker(name, () => ({
     check: { name, verdict: "pass", why: "" } as const,
     findings: system.check?.(record),
   }));
-  if (figures === null) return { checks: [...builtIn, check] };
-  if (figures.findings === undefined) return { checks: builtIn };
+  if (figures === null) return { checks: [...ofGuest, check] };
+  if (figures.findings === undefined) return { checks: ofGuest };
   const { checks, unavailableByDesign = [], ...facts } = figures.findings;
-  const kept = builtIn.filter((one) => !checks.some((own) => own.name === one.name));
+  const own = checks.filter((it) => !isUnfinished || safetyChecks.includes(it.name));
   const outages = unavailableByDesign.length === 0 ? {} : { unavailableByDesign };
-  return { checks: [...kept, ...checks], system: { name, ...facts }, ...outages };
+  return { checks: [...ofGuest, ...own], system: { name, ...facts }, ...outages };
 }

@@ -1,22 +1,17 @@
 /** The verdict of a run that was interrupted, or that the harness could not finish. */
+
 import { checkBaseline } from "../../../harness/check/baseline.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
-import { composeVerdict, guardChecker } from "../../../harness/check/verdict.ts";
+import { composeVerdict, runGuarded } from "../../../harness/check/verdict.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, HistoryLine, RunEvent } from "../../../harness/record/types.ts";
 import { WORKLOAD_PROCESS } from "../../../harness/rig/rig.ts";
-import { findWorkload } from "../../../harness/workload/registry.ts";
+import { messageOf } from "../../../harness/support/errors.ts";
 import type { Plan } from "../../plan/plan.ts";
-import type { Judged } from "./by-vm.ts";
 import { evidenceOf, exitsOf } from "./evidence.ts";
-import { judge, NOTHING_JUDGED } from "./judge.ts";
+import { type Judged, NOTHING_JUDGED } from "./facts.ts";
+import { judge } from "./judge.ts";
 import { checkProcesses } from "./processes.ts";
-
-/** No continuation of a run can undo a failure of these checks. */
-const SAFETY = [
-  ...["linearizability", "durability", "one-runner", "replies", "consistent-prefix"],
-  ...["one-instance", "fencing"],
-];
 
 const INTERRUPTED = { name: "run", verdict: "unknown", why: "the run was interrupted" } as const;
 
@@ -47,7 +42,7 @@ function causesIn(events: readonly RunEvent[]): readonly CheckResult[] {
     ...eventsNamed(events, "never-served").map(
       ({ why }) => ({ name: "start", verdict: "fail", why: String(why) }) as const,
     ),
-    guardChecker("invariants", () => ({ check: checkInvariants(events) })).check,
+    ...runGuarded("invariants", () => checkInvariants(events)),
     // The clients belong to the harness.
     checkProcesses(
       exitsOf(events).filter(({ process }) => process !== WORKLOAD_PROCESS),
@@ -63,13 +58,16 @@ function judgeSoFar(
   events: readonly RunEvent[],
 ): Omit<Judged, "verdict"> {
   if (!lines.some(({ type }) => type === "invoke")) return NOTHING_JUDGED;
-  const { violations = [] } = plan.expect;
-  const ofWorkload = findWorkload(plan.workload.spec.workload ?? "")?.checkers ?? [];
-  const names = [...SAFETY, ...ofWorkload.map(({ name }) => name)];
-  const { checks, operations, lost } = judge(evidenceOf(plan, lines, events));
-  // A violation that the scenario expects may still have been to come.
-  const isDecided = ({ name, verdict }: CheckResult): boolean =>
-    names.includes(name) &&
-    (verdict === "pass" || (verdict === "fail" && !violations.includes(name)));
-  return { ...NOTHING_JUDGED, checks: checks.filter(isDecided), operations, lost };
+  try {
+    const { checks, operations, lost } = judge(evidenceOf(plan, lines, events, true));
+    // The early end is the reason why a check could not decide.
+    const decided = checks.filter(({ verdict }) => verdict !== "unknown");
+    return { ...NOTHING_JUDGED, checks: decided, operations, lost };
+  } catch (error: unknown) {
+    // A damaged record must not hide why the run ended.
+    return {
+      ...NOTHING_JUDGED,
+      checks: [{ name: "history", verdict: "unknown", why: messageOf(error) }],
+    };
+  }
 }

@@ -4,6 +4,7 @@ import { topologyOf } from "../../bed/local/address-plan.ts";
 import type { SystemDefinition } from "../../rig/definition.ts";
 import { timingOf } from "../../rig/sites.ts";
 import { nativeFindings } from "../vm/guests/native/findings.ts";
+import { checkPair } from "./checks/registry.ts";
 import { pairMembersOf } from "./members.ts";
 import { listedMarks } from "./sim/marks.ts";
 
@@ -22,6 +23,7 @@ export const pair: SystemDefinition = {
   },
   coveragePoints: listedMarks,
   check: nativeFindings,
+  checkVm: checkPair,
   contenders: {
     level2: (step) => ({ level: 2, steps: [step] }),
     level3: (step) => ({ level: 3, steps: [step] }),

@@ -29,6 +29,7 @@ export const pool: SystemDefinition = {
       (await import("./real-pool.ts")).startRealPool("compose", spec, context),
   },
   check,
+  safetyChecks: ["one-instance", "fencing"],
   randomScenario,
   contenders: { level1: (step) => ({ steps: [step] }) },
   timeouts(spec) {

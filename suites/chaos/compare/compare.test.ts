@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { allScenarios } from "../../../chaos/experiments/batch/select.ts";
-import { expectingViolation } from "../../../chaos/run/verdict/violations.ts";
+import { expectingViolation } from "../../../chaos/run/verdict/registry.ts";
 import { readVerdict } from "../../../harness/record/verdict-file.ts";
 import { type SystemComparison, sampleOf, tableOf } from "../../../reports/compare/comparison.ts";
 import { renderCompareChart, renderComparePage } from "../../../reports/compare/page.ts";

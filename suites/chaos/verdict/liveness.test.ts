@@ -2,15 +2,16 @@
  * Goal: an outage fails `liveness` exactly when a host was able to serve.
  * Method: written records of a duplex pair whose faults begin at 1 s and are healed at 7 s.
  */
+
 import t from "tap";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../chaos/plan/scenario.ts";
-import { periodsOf } from "../../../chaos/run/verdict/able-hosts.ts";
 import { evidenceOf } from "../../../chaos/run/verdict/evidence.ts";
-import { checkLiveness } from "../../../chaos/run/verdict/liveness.ts";
-import { outagesByDesign } from "../../../chaos/run/verdict/outages.ts";
+import { vmRecordOf } from "../../../chaos/run/verdict/facts.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
+import { periodsOf } from "../../../harness/systems/pair/checks/able-hosts.ts";
+import { checkLiveness, outagesByDesign } from "../../../harness/systems/pair/checks/liveness.ts";
 
 const SECOND = 1_000_000;
 const DEAF = { fault: "blackhole-link", on: "a", way: "in" };
@@ -50,8 +51,9 @@ function check(
       end: isServed ? { kind: "ok", at: invokedAt + 1_000, value: null } : { kind: "info" },
     };
   });
-  const periods = periodsOf(evidenceOf(plan, [], events), operations);
-  const [result = { verdict: "absent", why: "" }] = checkLiveness(plan, periods, operations);
+  const record = vmRecordOf(evidenceOf(plan, [], events), operations);
+  const periods = periodsOf(record);
+  const [result = { verdict: "absent", why: "" }] = checkLiveness(record, periods);
   return { ...result, byDesign: outagesByDesign(periods, operations).map(({ why }) => why) };
 }
 

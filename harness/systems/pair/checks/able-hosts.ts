@@ -4,15 +4,13 @@
  * This follows from the injected faults and from what was persisted, not from whether a host
  * considers itself blocked: a pair that is merely stuck must not excuse itself.
  */
-import { nameOf } from "../../../harness/check/events.ts";
-import type { Operation } from "../../../harness/check/operations.ts";
-import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
-import type { Micros, RunEvent } from "../../../harness/record/types.ts";
-import { timingOf } from "../../../harness/rig/sites.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
-import type { Plan } from "../../plan/plan.ts";
-import type { Evidence } from "./evidence.ts";
-import { type Impairment, impairmentsOf } from "./impairments.ts";
+
+import { nameOf } from "../../../check/events.ts";
+import type { Operation } from "../../../check/operations.ts";
+import { RECOVERY_HOST } from "../../../record/dr.ts";
+import type { Micros, RunEvent } from "../../../record/types.ts";
+import type { Impairment, VmRecord } from "../../../rig/definition.ts";
+import { timingOf } from "../../../rig/sites.ts";
 
 export interface Period {
   readonly from: Micros;
@@ -36,14 +34,13 @@ const SWITCH_AT = { a: "s1", b: "s2" } as const;
 const RECORD_CHANGES = ["registered", "granted", "overridden"];
 const CHANGES = ["state", "page", "vm", "exit", "started", "fault", "dr-role", ...RECORD_CHANGES];
 
-interface Cluster {
-  readonly plan: Plan;
+interface Cluster extends Pick<VmRecord, "spec" | "clientSites"> {
   readonly states: Map<string, unknown>;
   readonly pages: Map<string, RunEvent>;
   /** The last change of each quorum service's record. */
   readonly records: Map<string, RunEvent>;
   /** The service that registered each generation. */
-  readonly arbiters: Map<unknown, string>;
+  readonly registrars: Map<unknown, string>;
   readonly down: Set<unknown>;
   /** Hosts that back off after their guest failed. */
   readonly crashed: Set<string>;
@@ -57,19 +54,20 @@ interface Cluster {
   promoted?: RunEvent;
 }
 
-export function periodsOf(evidence: Evidence, operations: readonly Operation[]): readonly Period[] {
-  const { plan, events, watchedTo } = evidence;
-  if (watchedTo === null || !systemOf(plan.topology).capabilities.includes("pair")) return [];
+export function periodsOf(record: VmRecord): readonly Period[] {
+  const { spec, clientSites, operations, events, watchedTo } = record;
+  if (watchedTo === null) return [];
   const changes = events
     .filter((event) => (CHANGES.includes(event.what) || isTorn(event)) && event.at <= watchedTo)
     .sort((left, right) => left.at - right.at);
-  const impairments = impairmentsOf(evidence);
+  const impairments = record.impairments();
   const cluster: Cluster = {
-    plan,
+    spec,
+    clientSites,
     states: new Map(),
     pages: new Map(),
     records: new Map(),
-    arbiters: new Map(),
+    registrars: new Map(),
     down: new Set(),
     crashed: new Set(),
     faults: [],
@@ -78,7 +76,7 @@ export function periodsOf(evidence: Evidence, operations: readonly Operation[]):
     torn: new Set(),
   };
   // A host cannot know of a fault that came just before its claim.
-  const noticeUs = 1_000 * (timingOf(plan.topology).silence * 0.75);
+  const noticeUs = 1_000 * (timingOf(spec).silence * 0.75);
   return changes.map((event, index) => {
     const { at } = event;
     apply(event, cluster);
@@ -115,10 +113,10 @@ function apply(event: RunEvent, cluster: Cluster): void {
   if (what === "exit") {
     cluster.down.add(event["process"]);
     cluster.torn.delete(event["process"]);
-    if (cluster.plan.topology.confirmAfterRestart) cluster.records.delete(String(event["process"]));
+    if (cluster.spec.confirmAfterRestart) cluster.records.delete(String(event["process"]));
   }
   if (service !== null && RECORD_CHANGES.includes(what)) cluster.records.set(service, event);
-  if (service !== null && what === "registered") cluster.arbiters.set(event["gen"], service);
+  if (service !== null && what === "registered") cluster.registrars.set(event["gen"], service);
   if (host !== null) applyToHost(host, event, cluster);
 }
 
@@ -138,12 +136,12 @@ function applyToHost(host: string, event: RunEvent, cluster: Cluster): void {
 
 /** Only the promoted site has to serve. The other one waits for an operator. */
 function applySiteRoles(obstacles: Map<string, string | null>, cluster: Cluster): void {
-  const { promoted, plan } = cluster;
+  const { promoted, clientSites } = cluster;
   const isReleased = promoted?.["role"] === "released";
   if (!isReleased && promoted?.["site"] !== "recovery") return;
   for (const [host] of PEERS) obstacles.set(host, "was not at an active site");
   if (isReleased) return;
-  const lans = plan.workload.spec.sites.map((site) => `${RECOVERY_HOST}>${SWITCH_AT[site]}/lan`);
+  const lans = clientSites.map((site) => `${RECOVERY_HOST}>${SWITCH_AT[site]}/lan`);
   const isAble = works(RECOVERY_HOST, cluster) && lans.some((lan) => works(lan, cluster));
   obstacles.set(RECOVERY_HOST, isAble ? null : "was down or unreachable");
 }
@@ -157,8 +155,9 @@ function works(part: string, cluster: Cluster): boolean {
 }
 
 function obstacleOf(host: string, peer: string, cluster: Cluster): string | null {
-  const { sites } = cluster.plan.workload.spec;
-  const hasClients = sites.some((site) => works(`${host}>${SWITCH_AT[site]}/lan`, cluster));
+  const hasClients = cluster.clientSites.some((site) =>
+    works(`${host}>${SWITCH_AT[site]}/lan`, cluster),
+  );
   return (
     defectOf(host, cluster) ??
     missingRightOf(host, peer, cluster) ??
@@ -179,7 +178,7 @@ function defectOf(host: string, cluster: Cluster): string | null {
 }
 
 function missingRightOf(host: string, peer: string, cluster: Cluster): string | null {
-  const { pages, blocker, plan } = cluster;
+  const { pages, blocker, spec } = cluster;
   const right = pages.get(host)?.["right"];
   if (pages.get(peer)?.["right"] === "sole" && blocker !== peer) {
     return right === "sole" ? "was in a split brain" : STALE;
@@ -190,14 +189,14 @@ function missingRightOf(host: string, peer: string, cluster: Cluster): string | 
   if (isLinked && defectOf(peer, cluster) === null) return null;
   if (cluster.torn.has(host)) return "needed its peer to verify a damaged block";
   if (right === "elected") return null;
-  if (right === "open" && plan.topology.quorum !== "none") return missingGrantOf(host, cluster);
-  const mayContinue = right === "open" && plan.topology.peerLoss === "continue";
+  if (right === "open" && spec.quorum !== "none") return missingGrantOf(host, cluster);
+  const mayContinue = right === "open" && spec.peerLoss === "continue";
   return mayContinue ? null : "was not the pre-elected survivor";
 }
 
 function missingGrantOf(host: string, cluster: Cluster): string | null {
   const gen = cluster.pages.get(host)?.["gen"];
-  const service = cluster.arbiters.get(gen);
+  const service = cluster.registrars.get(gen);
   if (service === undefined) return "was not the pre-elected survivor";
   if (!works(service, cluster) || !works(`${host}>${service}/quorum`, cluster)) {
     return "could not reach a quorum service";

@@ -3,13 +3,13 @@
  * faults still active. An outage that ends only because the harness heals a fault fails it.
  */
 
-import type { Operation } from "../../../harness/check/operations.ts";
-import { notJudged } from "../../../harness/check/verdict.ts";
-import type { CheckResult, Micros } from "../../../harness/record/types.ts";
-import { timingOf } from "../../../harness/rig/sites.ts";
-import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
-import type { Plan } from "../../plan/plan.ts";
-import type { Period } from "./able-hosts.ts";
+import type { Operation } from "../../../check/operations.ts";
+import { notJudged, OUTAGE_MIN_US } from "../../../check/verdict.ts";
+import type { CheckResult, Micros, Outage } from "../../../record/types.ts";
+import type { VmRecord } from "../../../rig/definition.ts";
+import { timingOf } from "../../../rig/sites.ts";
+import { bootMsOf } from "../../vm/guests/registry.ts";
+import { DOWN, HALTED, type Period, wasServed } from "./able-hosts.ts";
 
 type Span = Pick<Period, "from" | "to">;
 
@@ -18,16 +18,15 @@ interface Duty extends Pick<Period, "from" | "to" | "faults"> {
   readonly host: string;
 }
 
-/** Empty for a run without a pair or without clients. */
+/** Empty for a run without a fault phase or without clients. */
 export function checkLiveness(
-  { topology }: Pick<Plan, "topology">,
+  { spec, operations }: VmRecord,
   periods: readonly Period[],
-  operations: readonly Operation[],
 ): readonly CheckResult[] {
   if (periods.length === 0 || operations.length === 0) return [];
   const name = "liveness";
-  const { stepTimeout } = timingOf(topology);
-  const boundMs = 2 * stepTimeout + bootMsOf(topology);
+  const { stepTimeout } = timingOf(spec);
+  const boundMs = 2 * stepTimeout + bootMsOf(spec);
   const writes = timelyWrites(operations, 1_000 * stepTimeout);
   const duties = dutiesOf(periods);
   if (duties.length === 0) return [notJudged(name, "no host was able to serve after a fault")];
@@ -86,4 +85,38 @@ function longestGap(duty: Duty, writes: readonly Span[]): Span {
     from = Math.max(from, next.from);
   }
   return longest;
+}
+
+/** The times in which the service was unavailable by design: no host was able to serve. */
+export function outagesByDesign(
+  periods: readonly Period[],
+  operations: readonly Operation[],
+): readonly Outage[] {
+  const causes = periods
+    .map((period) => ({ from: period.from, why: causeOf(period) }))
+    .filter(({ why }, index, all) => why !== all[index - 1]?.why);
+  return causes.flatMap(({ from, why }, index) => {
+    const to = causes[index + 1]?.from ?? periods.at(-1)?.to ?? from;
+    if (why === null) return [];
+    // The active host serves on until its lease ends.
+    const stoppedAt = operations.reduce(
+      (last, { end }) =>
+        end.kind === "ok" && end.at < (from + to) / 2 ? Math.max(last, end.at) : last,
+      from,
+    );
+    if (to - stoppedAt < OUTAGE_MIN_US || wasServed(operations, stoppedAt, to)) return [];
+    return { fromMs: stoppedAt / 1_000, durationMs: (to - stoppedAt) / 1_000, why };
+  });
+}
+
+/** Null unless every host has a reason not to serve. */
+function causeOf({ obstacles, faults }: Period): string | null {
+  const reasons = [...obstacles.values()];
+  if (reasons.every((reason) => reason === DOWN)) return "both hosts were down";
+  if (reasons.every((reason) => reason === DOWN || reason === HALTED)) {
+    return "the lockstep machines differed, and the pair waited for an operator to choose one";
+  }
+  if (reasons.includes(null) || faults.length === 0) return null;
+  const each = [...obstacles].map(([host, reason]) => `host ${host} ${reason}`);
+  return `${each.join(" and ")}; serving would risk split brain or data loss`;
 }

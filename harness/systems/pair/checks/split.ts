@@ -1,22 +1,23 @@
 /** Names a split brain that the scenario did not ask for. */
-import type { Operation } from "../../../harness/check/operations.ts";
-import { findSplit, overlapOf, solePeriods } from "../../../harness/check/pair/sole-periods.ts";
-import { splitSides } from "../../../harness/check/pair/split-sides.ts";
-import type { CheckResult } from "../../../harness/record/types.ts";
-import type { Evidence } from "./evidence.ts";
+import { checkOneRunner } from "../../../check/pair/one-runner.ts";
+import { findSplit, overlapOf, solePeriods } from "../../../check/pair/sole-periods.ts";
+import { splitSides } from "../../../check/pair/split-sides.ts";
+import type { CheckResult } from "../../../record/types.ts";
+import type { VmRecord } from "../../../rig/definition.ts";
 
 /**
  * Empty unless `one-runner` failed: two standalone pages alone do no harm, for example while one
  * of the hosts is down.
  */
-export function checkUnexpectedSplit(
-  { events }: Evidence,
-  operations: readonly Operation[],
-  checks: readonly CheckResult[],
-): readonly CheckResult[] {
-  const hasFailed = checks.some(({ name, verdict }) => name === "one-runner" && verdict === "fail");
-  const split = hasFailed ? findSplit(solePeriods(events)) : null;
-  if (split === null) return [];
+export function checkUnexpectedSplit({
+  events,
+  operations,
+  selected,
+  isSplitExpected,
+}: VmRecord): readonly CheckResult[] {
+  if (isSplitExpected || !selected.includes("one-runner")) return [];
+  const split = findSplit(solePeriods(events));
+  if (split === null || checkOneRunner(events).check.verdict !== "fail") return [];
   const sides = splitSides(operations, events, split);
   const { from, to } = overlapOf(split);
   const span = Number.isFinite(to) ? `for ${Math.round((to - from) / 1_000)} ms` : "until the end";

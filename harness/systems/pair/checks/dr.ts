@@ -1,19 +1,16 @@
 /** What disaster recovery changes in a verdict. */
 
-import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
-import { isUpdate } from "../../../harness/check/dr/cut.ts";
-import { lagsBetween } from "../../../harness/check/dr/epochs.ts";
-import {
-  type AcknowledgedWrite,
-  judgeWrites,
-} from "../../../harness/check/durability/read-back.ts";
-import { type Operation, phaseStart } from "../../../harness/check/operations.ts";
-import { summarize } from "../../../harness/check/stats.ts";
-import { guardChecker, notJudged } from "../../../harness/check/verdict.ts";
-import { isSimulated } from "../../../harness/record/beds.ts";
-import { eventsNamed } from "../../../harness/record/events.ts";
-import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
-import type { Evidence } from "./evidence.ts";
+import { checkConsistentPrefix } from "../../../check/dr/consistent-prefix.ts";
+import { isUpdate } from "../../../check/dr/cut.ts";
+import { lagsBetween } from "../../../check/dr/epochs.ts";
+import { type AcknowledgedWrite, judgeWrites } from "../../../check/durability/read-back.ts";
+import { type Operation, phaseStart } from "../../../check/operations.ts";
+import { searchBudgetOf } from "../../../check/registry.ts";
+import { summarize } from "../../../check/stats.ts";
+import { guardChecker, notJudged } from "../../../check/verdict.ts";
+import { eventsNamed } from "../../../record/events.ts";
+import type { CheckResult, VerdictDocument } from "../../../record/types.ts";
+import type { VmRecord } from "../../../rig/definition.ts";
 
 export interface DrFindings {
   readonly checks: readonly CheckResult[];
@@ -25,11 +22,11 @@ export interface DrFindings {
   figures(lost: VerdictDocument["lost"]): Pick<VerdictDocument, "lost" | "dr">;
 }
 
-export function judgeDr(evidence: Evidence, operations: readonly Operation[]): DrFindings {
-  const { plan, lines, events, watchedTo } = evidence;
+export function checkDr(record: VmRecord): DrFindings {
+  const { spec, lines, operations, events, watchedTo } = record;
   const none: DrFindings = { checks: [], surviving: operations, figures: (lost) => ({ lost }) };
-  if (plan.topology.dr === undefined) return none;
-  const budget = isSimulated(plan.bed) ? { budgetMs: Number.POSITIVE_INFINITY } : {};
+  if (spec.dr === undefined) return none;
+  const budget = searchBudgetOf(record);
   const { check, figures } = guardChecker("consistent-prefix", () => {
     const from = phaseStart(lines, "calm") ?? 0;
     const { n, p50, p95 } = summarize(lagsBetween(events, from, phaseStart(lines, "fault") ?? 0));

@@ -1,0 +1,122 @@
+/** Reads one VM's record once, into what its checks and figures share. */
+import { durabilityOf } from "../../../harness/check/durability/durability.ts";
+import { judgeWrites } from "../../../harness/check/durability/read-back.ts";
+import {
+  type AnyOperation,
+  countOperations,
+  isKeyValue,
+  type Operation,
+} from "../../../harness/check/operations.ts";
+import { overloadIn } from "../../../harness/check/recovery/overload.ts";
+import { checkRecovery } from "../../../harness/check/recovery/recovery.ts";
+import type { RunFacts } from "../../../harness/check/registry.ts";
+import { guardChecker } from "../../../harness/check/verdict.ts";
+import { isSimulated } from "../../../harness/record/beds.ts";
+import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
+import type { VmFindings, VmRecord } from "../../../harness/rig/definition.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
+import { type Evidence, isSplitExpected } from "./evidence.ts";
+import { impairmentsOf } from "./impairments.ts";
+import { accountedWrites, readOperations, servedRequests } from "./workload.ts";
+
+/** The part of a verdict that comes from the record. */
+export type Judged = Omit<
+  VerdictDocument,
+  "schema" | "scenario" | "seed" | "bed" | "level" | "proxy" | "commit" | "replay" | "broken"
+>;
+
+export interface Facts extends Evidence, RunFacts {
+  readonly all: readonly AnyOperation[];
+  /** The key-value operations. */
+  readonly operations: readonly Operation[];
+  /** Why the history cannot be read. */
+  readonly problems: readonly CheckResult[];
+  readonly own: VmFindings | undefined;
+  readonly figures: Omit<Judged, "verdict" | "checks">;
+  /** The longest gap before the first fault, which measures machine noise. */
+  readonly calmGapMs: number;
+}
+
+/** Empty figures for an unchecked run. */
+export const NOTHING_JUDGED: Omit<Judged, "verdict"> = {
+  checks: [],
+  recovery: [],
+  operations: { ok: 0, fail: 0, info: 0 },
+  lost: { acknowledged: 0, oldestMs: null },
+  divergence: { knownBlocks: 0, silentBlocks: 0, way: "none" },
+  availability: null,
+};
+
+const NOT_AUDITED = {
+  name: "divergence",
+  verdict: "unknown",
+  why: "the disks were not audited",
+} as const;
+
+export function factsOf(evidence: Evidence): Facts {
+  const { plan, lines, events, audit, watchedTo } = evidence;
+  const { all, problems } = readOperations(lines);
+  const operations = all.filter(isKeyValue);
+  const own = systemOf(plan.topology).checkVm?.(vmRecordOf(evidence, operations));
+  const surviving = own?.surviving ?? operations;
+  const writes = judgeWrites(surviving);
+  const durability = guardChecker(
+    "durability",
+    own?.durabilityBySide ?? (() => durabilityOf(accountedWrites(plan, writes), events)),
+  );
+  const served = servedRequests(plan, operations) ?? own?.served ?? writes;
+  const { check, figures: timed } = guardChecker("recovery", () =>
+    checkRecovery(
+      { lines, operations, events, writes: served },
+      {
+        convergedAt: watchedTo,
+        probePeriodUs: plan.workload.probePeriodMs * 1_000,
+        timeoutMs: plan.workload.spec.timeoutMs,
+        isServiceOwed: plan.budget === "inside",
+      },
+    ),
+  );
+  const lost = durability.figures?.lost ?? NOTHING_JUDGED.lost;
+  const recovery = timed?.recovery ?? [];
+  const overload = overloadIn(lines, recovery, watchedTo);
+  const { intendedOutage } = plan.expect;
+  return {
+    ...evidence,
+    all,
+    operations,
+    surviving,
+    problems,
+    own,
+    isSimulated: isSimulated(plan.bed),
+    measured: { durability: durability.check, recovery: check, audit: audit?.check ?? NOT_AUDITED },
+    calmGapMs: isSimulated(plan.bed) ? 0 : (timed?.calmGapMs ?? 0),
+    figures: {
+      ...(own?.figures(lost) ?? { lost }),
+      recovery,
+      availability: timed?.availability ?? null,
+      operations: countOperations(all),
+      divergence: audit?.found?.divergence ?? NOTHING_JUDGED.divergence,
+      ...(intendedOutage === undefined ? {} : { intendedOutage }),
+      ...(overload === null ? {} : { overload }),
+      ...(timed && {
+        availabilityOverMs: timed.availabilityOverMs,
+        calmWriteMs: timed.calmWriteMs,
+      }),
+    },
+  };
+}
+
+export function vmRecordOf(evidence: Evidence, operations: readonly Operation[]): VmRecord {
+  const { plan, injected } = evidence;
+  return {
+    ...evidence,
+    spec: plan.topology,
+    operations,
+    isSimulated: isSimulated(plan.bed),
+    selected: plan.checks,
+    clientSites: plan.workload.spec.sites,
+    isSplitExpected: isSplitExpected(plan),
+    hasFaults: injected.length > 0,
+    impairments: () => impairmentsOf(evidence),
+  };
+}

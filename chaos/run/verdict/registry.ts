@@ -1,0 +1,125 @@
+/** Every check of a run, in the order of a verdict. The system adds its own to this list. */
+import type { RunChecker } from "../../../harness/check/checker.ts";
+import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
+import { countOperations } from "../../../harness/check/operations.ts";
+import { checkerOf } from "../../../harness/check/registry.ts";
+import { checkReplies } from "../../../harness/check/replies.ts";
+import { EXPECTED_VIOLATION, runGuarded } from "../../../harness/check/verdict.ts";
+import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
+import { customChecksIn } from "./custom-checks.ts";
+import { checkExpectations } from "./expectations.ts";
+import type { Facts } from "./facts.ts";
+import { checkGates, gatesOfRun } from "./gates.ts";
+import { checkProcesses, isDueToFault } from "./processes.ts";
+import { checkConvergence, checkFaults, checkUnfinishedWrites } from "./steps.ts";
+import { checkWorkload, isUndeclined, unlessWithoutData } from "./workload.ts";
+
+export interface CheckInput extends Facts {
+  /** The results of the checkers before this one. */
+  readonly earlier: readonly CheckResult[];
+  /** The results of the guest's and the system's `check`. */
+  readonly ofSystem: readonly CheckResult[];
+}
+
+const REGISTRY: readonly RunChecker<CheckInput>[] = [
+  { name: "selected", isSafety: true, check: checkSelected },
+  { name: "system", isSafety: true, check: ({ ofSystem }) => ofSystem },
+  {
+    name: "workload",
+    isSafety: true,
+    check: ({ plan, all, events, own }) =>
+      checkWorkload(plan, { operations: all, events }, own?.durabilityBySide !== undefined),
+  },
+  {
+    name: "custom",
+    check: ({ plan, events }) =>
+      customChecksIn(plan, events).map((it) => expectingViolation(it, plan.expect.violations)),
+  },
+  {
+    name: "divergence-at-end",
+    check: ({ plan, auditAtEnd }) =>
+      auditAtEnd !== null && plan.checks.includes("divergence") ? auditAtEnd.check : [],
+  },
+  {
+    name: "expectations",
+    check: ({ plan: { bed, expect }, events, injected, figures: { recovery }, calmGapMs, all }) => {
+      const operations = countOperations(all.filter(isUndeclined));
+      return checkExpectations({
+        bed,
+        expect,
+        events,
+        faults: injected,
+        recovery,
+        calmGapMs,
+        operations,
+      });
+    },
+  },
+  { name: "gates", check: (facts) => checkGates(gatesOf(facts, facts.earlier)) },
+  { name: "history", check: ({ problems }) => problems },
+  { name: "replies", isSafety: true, check: ({ lines }) => checkReplies(lines) },
+  { name: "idle-clients", check: ({ operations, events }) => checkIdleClients(operations, events) },
+  { name: "faults", check: checkFaults },
+  { name: "unfinished-write", check: (facts) => checkUnfinishedWrites(facts, facts.operations) },
+  { name: "convergence", check: checkConvergence },
+  {
+    name: "processes",
+    check: (facts) =>
+      checkProcesses(
+        facts.exits.filter((exit) => !isDueToFault(exit, facts)),
+        { areRulesChecked: facts.plan.checks.includes("invariants") },
+      ),
+  },
+];
+
+/** The registry with the system's checkers in their places, and only safety ones if unfinished. */
+export function checkersFor({ own, isUnfinished }: Facts): readonly RunChecker<CheckInput>[] {
+  const added = (own?.checkers ?? []).map((it) => ({ ...it, check: () => it.check() }));
+  const placeOf = ({ before }: { readonly before: string }): number =>
+    REGISTRY.findIndex(({ name }) => name === before);
+  return [
+    ...REGISTRY.flatMap((shared, index) => [
+      ...added.filter((it) => placeOf(it) === index),
+      shared,
+    ]),
+    ...added.filter((it) => placeOf(it) === -1),
+  ].filter(({ isSafety }) => !isUnfinished || isSafety === true);
+}
+
+export function gatesOf(
+  { plan, figures }: Facts,
+  checks: readonly CheckResult[],
+): readonly GateResult[] {
+  return gatesOfRun(plan, { ...figures, checks });
+}
+
+/** Runs the selectable checkers that the plan names. */
+function checkSelected(facts: Facts): readonly CheckResult[] {
+  const { plan, own, isUnfinished } = facts;
+  return plan.checks
+    .flatMap((name) => checkerOf(name) ?? [])
+    .filter(({ isSafety }) => !isUnfinished || isSafety === true)
+    .flatMap(({ name, check: shared }) => {
+      const missing = { name, verdict: "unknown", why: "the system has no such checker" } as const;
+      const check = own?.selectable[name] ?? (() => shared?.(facts) ?? missing);
+      return runGuarded(name, check).map((it) => unlessWithoutData(plan, { ...it, name }));
+    })
+    .flatMap((found) => {
+      const { violations = [] } = plan.expect;
+      // An expected violation may have been still to come.
+      const isEarly = isUnfinished && found.verdict === "pass" && violations.includes(found.name);
+      return isEarly ? found : expectingViolation(found, violations);
+    });
+}
+
+/** Inverts a check that `expect.violations` names. An `unknown` one stays so: it showed nothing. */
+export function expectingViolation(
+  check: CheckResult,
+  expected: readonly string[] = [],
+): CheckResult {
+  const { name, verdict, why } = check;
+  if (!expected.includes(name) || verdict === "unknown") return check;
+  return verdict === "fail"
+    ? { name, verdict: "pass", why: EXPECTED_VIOLATION + why }
+    : { name, verdict: "fail", why: `a violation was expected, but the check held: ${why}` };
+}

@@ -1,0 +1,102 @@
+/** Checks that a plan's steps ran and took effect, and that the system converged after them. */
+import type { Operation } from "../../../harness/check/operations.ts";
+import { notJudged } from "../../../harness/check/verdict.ts";
+import { isSimulated } from "../../../harness/record/beds.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
+import type { CheckResult, Micros, RunEvent } from "../../../harness/record/types.ts";
+import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
+import type { InjectedFault } from "../timeline/injections.ts";
+import type { MissedStep } from "../timeline/timeline.ts";
+import { isRequired } from "../timeline/waits.ts";
+import type { Evidence } from "./evidence.ts";
+
+/** A fault that was not injected, or had no effect, tests nothing. */
+export function checkFaults({ plan, injected, missed, events, vm }: Evidence): CheckResult {
+  const name = "faults";
+  const early = eventsNamed(events, "not-redundant").at(0);
+  if (early !== undefined) {
+    const why = `none injected: the pair lost redundancy before the first fault (${early.hosts})`;
+    return { name, verdict: "unknown", why };
+  }
+  if (plan.swarm) {
+    const effective = injected.filter(({ proof }) => proof?.hasBitten === true).length;
+    const why = `${injected.length} of ${plan.steps.length} random steps ran, ${effective} took effect`;
+    return effective === 0 ? notJudged(name, why) : { name, verdict: "pass", why };
+  }
+  const isUnmoved = (one: InjectedFault): boolean =>
+    (vm === undefined || vm === one.step.vm) && !hasMoved(one, events);
+  const ineffective = injected.filter((one) => one.proof?.hasBitten !== true || isUnmoved(one));
+  const proofs = injected.map((one) => {
+    const { step, target, proof } = one;
+    const doubt = isUnmoved(one) ? ", but no other host took over the VM" : "";
+    return `${nameOfStep(step)} of ${target}: ${proof?.why ?? "its effect was not checked"}${doubt}`;
+  });
+  const waited = missed === null ? "" : `, step ${describeMissed(missed)}`;
+  const why = `${injected.length} of ${plan.steps.length} steps ran${waited}; ${proofs.join("; ")}`;
+  const hasAll = injected.length === plan.steps.length && ineffective.length === 0;
+  return { name, verdict: hasAll ? "pass" : "unknown", why };
+}
+
+/** A move counts only if another host resumed the VM, or a host exited before it could. */
+function hasMoved({ step, target, at }: InjectedFault, events: readonly RunEvent[]): boolean {
+  if (isFaultStep(step) || (step.operator !== "migrate" && step.operator !== "switch-over"))
+    return true;
+  const end = events.find(({ source, what }) => source === "harness" && what === "teardown");
+  const until = end?.at ?? Number.POSITIVE_INFINITY;
+  return events.some((event) => {
+    if (event.at < at || event.at >= until) return false;
+    if (event.what === "exit") return true;
+    const isRun = event.what === "vm" && event.state === "announced";
+    return isRun && event.source !== `host ${target}`;
+  });
+}
+
+/**
+ * Counts from the client history, which is exact in every bed. A real-time fault cannot be aimed
+ * within a round trip, so there a miss is only reported.
+ */
+export function checkUnfinishedWrites(
+  { plan, injected }: Evidence,
+  operations: readonly Operation[],
+): readonly CheckResult[] {
+  if (plan.swarm) return [];
+  const aimed = injected.filter(({ step }) => isFaultStep(step) && step.intoWriteUs !== null);
+  return aimed.map(({ step, target, at }) => {
+    const count = operations.filter((operation) => isWriteUnderWay(operation, at)).length;
+    const why = `${count} writes were in flight at ${nameOfStep(step)} of ${target}`;
+    if (count === 0 && !isSimulated(plan.bed)) return notJudged("unfinished-write", why);
+    return { name: "unfinished-write", verdict: count === 0 ? "unknown" : "pass", why };
+  });
+}
+
+function isWriteUnderWay({ f, invokedAt, end }: Operation, at: Micros): boolean {
+  if (f !== "write" && f !== "append" && f !== "delete") return false;
+  return invokedAt <= at && (end.kind === "info" || end.at > at);
+}
+
+export function checkConvergence({ plan, injected, missed, convergedAt }: Evidence): CheckResult {
+  const name = "convergence";
+  const { converge, deadlineMs, budget } = plan;
+  const when = missed?.step.when ?? null;
+  if (missed !== null && when !== null && isRequired(when) && budget === "inside") {
+    return { name, verdict: "fail", why: `step ${describeMissed(missed)}` };
+  }
+  if (injected.length === 0 && !plan.swarm) {
+    return { name, verdict: "unknown", why: "no fault was injected" };
+  }
+  if (converge === "safety-only") {
+    return notJudged(name, "the faults are outside the fault budget");
+  }
+  const last = Math.max(0, ...injected.map(({ at }) => at));
+  if (convergedAt === null) {
+    const why = `no ${converge} within ${deadlineMs} ms of the last fault`;
+    return { name, verdict: "fail", why };
+  }
+  const span = ((convergedAt - last) / 1_000).toFixed(0);
+  return { name, verdict: "pass", why: `${converge} ${span} ms after the last fault` };
+}
+
+function describeMissed({ number, step }: MissedStep): string {
+  const { when } = step;
+  return `${number} (${nameOfStep(step)}) timed out waiting for "${when?.after ?? "its start time"}"`;
+}

@@ -1,0 +1,66 @@
+/** The pair's checkers, and how a split brain or a DR promotion changes the shared ones. */
+import { checkChoices } from "../../../check/pair/choices.ts";
+import { checkOneRunner } from "../../../check/pair/one-runner.ts";
+import { findSplit, solePeriods } from "../../../check/pair/sole-periods.ts";
+import { checkSplitBrain } from "../../../check/pair/split-brain.ts";
+import {
+  durabilityBySide,
+  linearizabilityBySide,
+  writesBySide,
+} from "../../../check/pair/split-judge.ts";
+import { splitSides } from "../../../check/pair/split-sides.ts";
+import { searchBudgetOf } from "../../../check/registry.ts";
+import { guardChecker } from "../../../check/verdict.ts";
+import type { VmFindings, VmRecord } from "../../../rig/definition.ts";
+import { periodsOf } from "./able-hosts.ts";
+import { checkDr } from "./dr.ts";
+import { checkLiveness, outagesByDesign } from "./liveness.ts";
+import { checkUnexpectedSplit } from "./split.ts";
+
+export function checkPair(record: VmRecord): VmFindings {
+  const { operations, events, audit, isSplitExpected } = record;
+  const dr = checkDr(record);
+  const periods = periodsOf(record);
+  const outages = outagesByDesign(periods, operations);
+  const split = guardChecker("split-brain", () => {
+    const found = isSplitExpected ? findSplit(solePeriods(events)) : null;
+    const sides = found === null ? null : splitSides(operations, events, found);
+    const seen = { split: found, sides: sides ?? [], events, audit: audit?.found ?? null };
+    return { ...checkSplitBrain(seen), sides };
+  });
+  const sides = split.figures?.sides ?? undefined;
+  return {
+    selectable: {
+      linearizability: sides && (() => linearizabilityBySide(sides, searchBudgetOf(record)).check),
+      "one-runner": () => checkOneRunner(events, { isSplitExpected }).check,
+      "split-brain": () =>
+        !record.hasFaults && split.figures?.splitBrain === null
+          ? { name: "split-brain", verdict: "unknown", why: "no fault was injected" }
+          : split.check,
+    },
+    checkers: [
+      {
+        name: "split-brain",
+        before: "selected",
+        isSafety: true,
+        check: () => checkUnexpectedSplit(record),
+      },
+      {
+        name: "consistent-prefix",
+        before: "divergence-at-end",
+        isSafety: true,
+        check: () => dr.checks,
+      },
+      { name: "choices", before: "faults", check: () => checkChoices(events) },
+      { name: "liveness", before: "convergence", check: () => checkLiveness(record, periods) },
+    ],
+    surviving: dr.surviving,
+    served: dr.served ?? (sides && writesBySide(sides)),
+    durabilityBySide: sides && (() => durabilityBySide(sides, events)),
+    figures: (lost) => ({
+      ...dr.figures(lost),
+      ...(isSplitExpected ? { splitBrain: split.figures?.splitBrain ?? null } : {}),
+      ...(outages.length === 0 ? {} : { unavailableByDesign: outages }),
+    }),
+  };
+}
