@@ -3,7 +3,6 @@
 import * as v from "valibot";
 import { RECOVERY_HOST } from "../../harness/record/dr.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { hasRecoverySite } from "../../harness/systems/pair/dr/dr-site.ts";
 import { defineFault } from "./fault.ts";
 import { cutLinks } from "./link-cuts.ts";
 import { resolveLinks } from "./link-target.ts";
@@ -12,7 +11,7 @@ import { type Places, resolveHost } from "./target.ts";
 
 /** @throws HarnessError BAD_SCENARIO */
 export function requireRecoverySite({ topology }: Places): void {
-  if (hasRecoverySite(topology)) return;
+  if (topology.others?.includes(RECOVERY_HOST) === true) return;
   throw new HarnessError("BAD_SCENARIO", "this cluster has no recovery site: set `dr`", {
     hint: "Write `dr: 80ms` in the topology, or start `up` with --dr 80ms.",
   });

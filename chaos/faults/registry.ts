@@ -131,3 +131,8 @@ export async function inject(
   const message = `this system does not support ${spec.fault}, which needs ${CAPABILITIES[missing]}`;
   throw new HarnessError("BAD_SCENARIO", message, { hint: "Use a process or link fault." });
 }
+
+/** The fault damages a copy, leaving the peer's as the only good one until it is repaired. */
+export function damagesData(fault: string): boolean {
+  return ["blank-disk", "old-disk", "damage-disk"].includes(fault) || isSilentOnDisk(fault);
+}

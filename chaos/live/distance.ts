@@ -1,7 +1,7 @@
 /** Moves the sites of a running cluster. Link delays follow; the hosts keep their timeouts. */
 import * as v from "valibot";
 import { rttOfMiles } from "../../harness/record/fibre.ts";
-import type { Topology } from "../../harness/rig/rig.ts";
+import { has, type Topology } from "../../harness/rig/rig.ts";
 import { assumedDistance, siteOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import type { Distance } from "../../reports/console/view.ts";
@@ -15,10 +15,10 @@ export function hasTwoSites(topology: Topology): boolean {
 }
 
 /** Null unless the cluster has two sites. */
-export function distanceNow({ rig, routeFactor, level }: LiveContext): Distance | null {
+export function distanceNow({ rig, routeFactor }: LiveContext): Distance | null {
   if (!hasTwoSites(rig.topology)) return null;
   const geography = rig.real.geography();
-  const assumedRttMs = level === 0 ? null : assumedDistance(geography).peer;
+  const assumedRttMs = has(rig, "vm") ? assumedDistance(geography).peer : null;
   return { rttMs: 2 * geography.linkDelayMs, routeFactor, assumedRttMs };
 }
 

@@ -6,7 +6,7 @@ import type { FaultView } from "../../harness/cluster/control.ts";
 import { eventFold } from "../../harness/record/event-fold.ts";
 import { isEvent } from "../../harness/record/events.ts";
 import type { Micros } from "../../harness/record/types.ts";
-import type { RealRig } from "../../harness/rig/rig.ts";
+import { has, type RealRig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import type { LiveContext } from "./context.ts";
 
@@ -55,9 +55,9 @@ export function unplannedExits(rig: RealRig): readonly Exit[] {
 
 /** Starts the processes whose disk failed, once they have been down for a while. */
 export async function retryExited(context: LiveContext): Promise<void> {
-  const { rig, level } = context;
+  const { rig } = context;
   // Another program's exit status means something else.
-  if (level === 0) return;
+  if (!has(rig, "vm")) return;
   const isDue = ({ isRetried, at }: Exit): boolean =>
     isRetried && rig.now() - at > RETRY_EVERY_S * 1e6;
   for (const exit of unplannedExits(rig).filter(isDue))

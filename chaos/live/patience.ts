@@ -4,8 +4,7 @@
  */
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { timingOf } from "../../harness/rig/sites.ts";
-import { poolConfigOf } from "../../harness/systems/pool/options.ts";
-import { levelOf } from "../../harness/systems/registry.ts";
+import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
 import type { SiteOptions } from "../plan/sites.ts";
 
 const FAILURE_TIMEOUT_MS = 1_000;
@@ -19,17 +18,18 @@ type Settings = Pick<SiteOptions, "failureTimeout" | "lease"> & { readonly polic
  * @param spec from the user's settings alone
  */
 export function patienceFor(spec: ClusterSpec, given: Settings): Settings {
-  const level = levelOf(spec);
-  if (level === 0) return {};
+  if (!hasCapability(spec, "vm")) return {};
   const isChosen = (given.failureTimeout ?? given.lease) !== undefined;
   const isShort = failureTimeoutOf(spec) < FAILURE_TIMEOUT_MS;
   return {
     ...(isShort && !isChosen ? { failureTimeout: FAILURE_TIMEOUT_MS } : {}),
-    ...(level === 1 ? {} : { policy: { slowDiskMs: SLOW_DISK_MS, ...given.policy } }),
+    ...(hasCapability(spec, "pair")
+      ? { policy: { slowDiskMs: SLOW_DISK_MS, ...given.policy } }
+      : {}),
   };
 }
 
 /** Of a pair or a pool. */
 export function failureTimeoutOf(spec: ClusterSpec): number {
-  return levelOf(spec) === 1 ? poolConfigOf(spec).timeout : timingOf(spec).silence;
+  return systemOf(spec).timeouts?.(spec)["failure timeout"] ?? timingOf(spec).silence;
 }

@@ -1,8 +1,6 @@
 import type { ClusterStatus } from "../../harness/cluster/control.ts";
 import { vmName } from "../../harness/record/by-vm.ts";
 import { has } from "../../harness/rig/rig.ts";
-import { hasRecoverySite } from "../../harness/systems/pair/dr/dr-site.ts";
-import { drStatusOf } from "../../harness/systems/pair/dr/dr-status.ts";
 import { onVm, vmsInTopology } from "../../harness/systems/vm/vm-view.ts";
 import { alertsOf } from "./alerts/alerts.ts";
 import type { LiveContext } from "./context.ts";
@@ -15,8 +13,8 @@ export function statusOf(context: LiveContext): ClusterStatus {
 }
 
 function withRecoverySite(status: ClusterStatus, context: LiveContext): ClusterStatus {
-  if (!hasRecoverySite(context.rig.topology)) return status;
-  const dr = drStatusOf(context.rig);
+  const dr = context.rig.drStatus?.();
+  if (dr === undefined) return status;
   if (dr.active?.site === "primary") return { ...status, dr };
   // The pair's machine still runs, but with its guest powered off.
   const hosts = status.hosts.map((host) => ({ ...host, runs: false }));
@@ -38,7 +36,7 @@ function clusterStatusOf(context: LiveContext): ClusterStatus {
     name,
     level: levelOf(vmName(0)),
     vm: rig.serviceName ?? vmName(0),
-    vms: (context.level === 0 ? [] : vmsInTopology(topology)).map((vm) =>
+    vms: (has(rig, "vm") ? vmsInTopology(topology) : []).map((vm) =>
       vmStatusOf(onVm(rig, vm), vm, levelOf(vm), pool),
     ),
     proxy: rig.proxy,

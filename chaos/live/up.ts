@@ -9,10 +9,7 @@ import { checkName, clusterFolder, refuseTaken } from "../../harness/cluster/clu
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { createRunFolder } from "../../harness/record/run-folder.ts";
 import { type ClusterSpec, isReal, type Rig } from "../../harness/rig/rig.ts";
-import { HarnessError } from "../../harness/support/errors.ts";
-import { moveDisk } from "../../harness/systems/pool/move-disk.ts";
-import { poolConfigOf } from "../../harness/systems/pool/options.ts";
-import { levelOf, startSystem } from "../../harness/systems/registry.ts";
+import { hasCapability, levelOf, startSystem, systemOf } from "../../harness/systems/registry.ts";
 import { lockDataFolder, storedVmCount } from "../../harness/systems/vm/real/stored-data.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import { faultsOf } from "../faults/custom.ts";
@@ -100,7 +97,8 @@ async function runAtEachLevel(options: UpOptions, host: UpEnvironment, use: Use)
     const next = await runCluster(start, host, use);
     if (next === null || host.signal.aborted) return;
     try {
-      const backup = moveDisk(next.data, next.level, specOf(next, 0));
+      const { migration } = systemOf(specOf(next.level === 1 ? next : start, 0));
+      const backup = migration?.moveData(next.data, next.level, specOf(next, 0));
       host.onProgress(`restarting at Level ${next.level}; the old disks are in ${backup}`);
       start = next;
     } catch (error: unknown) {
@@ -122,11 +120,8 @@ function specOf(options: UpOptions, seed: number): ClusterSpec {
 
 /** The guest's data must fit in its memory, so a level change keeps the memory size. */
 function requireSameVm(options: UpOptions, level: Level): void {
-  const { memoryPages } = specOf({ ...options, level }, 0);
-  const { vms } = poolConfigOf(specOf({ ...options, level: 1 }, 0));
-  if (vms.length === 1 && vms[0]?.memoryPages === memoryPages) return;
-  const hint = "Start the cluster without memory sizes or further VMs in --pool-vms.";
-  throw new HarnessError("BAD_SCENARIO", "the pool's VM differs from a pair's", { hint });
+  const pool = specOf({ ...options, level: 1 }, 0);
+  systemOf(pool).migration?.requireSameVm(pool, specOf({ ...options, level }, 0));
 }
 
 /** @returns the next start, if a level change stopped the cluster */
@@ -175,7 +170,7 @@ async function runCluster(
       name,
       folder,
       level: levelOf(spec),
-      planRestart: controller || levelOf(spec) === 0 ? undefined : planRestart,
+      planRestart: controller || !hasCapability(spec, "vm") ? undefined : planRestart,
       known: faultsOf(spec),
       routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),
       onError,

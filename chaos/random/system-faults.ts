@@ -1,8 +1,9 @@
 /** The random faults for a system that Faultline only sees from outside, such as etcd. */
+
+import type { Family } from "../../harness/rig/profiles.ts";
 import type { Topology } from "../../harness/rig/rig.ts";
+import type { PlanDraws } from "../../harness/workload/plan-draws.ts";
 import { SHAPES } from "../faults/partition-groups.ts";
-import type { PlanDraws } from "./draws.ts";
-import type { Family } from "./profiles.ts";
 
 export interface RandomFault {
   readonly fault: string;

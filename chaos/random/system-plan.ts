@@ -2,17 +2,18 @@
  * Random scenarios for any system. A scenario is a few rounds of faults. Each round starts once the
  * system has recovered from the last, and has one fault unless the system tolerates overlap.
  */
+
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
+import { FAMILIES, PROFILE_TABLE, type ProfileName } from "../../harness/rig/profiles.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { failoverMsOf, systemOf } from "../../harness/systems/registry.ts";
+import { planDraws } from "../../harness/workload/plan-draws.ts";
 import { faultsOf } from "../faults/custom.ts";
+import { damagesData } from "../faults/registry.ts";
 import { type Scenario, scenarioFrom } from "../plan/scenario.ts";
 import { defaultChecks, parseSystem, type SystemChoice } from "../plan/system.ts";
 import { mistakeOf } from "../plan/targets.ts";
 import { parseClusterSpec } from "../plan/topology.ts";
-import { damagesData } from "./atlas.ts";
-import { planDraws } from "./draws.ts";
-import { FAMILIES, PROFILE_TABLE, type ProfileName } from "./profiles.ts";
 import {
   type DrawFault,
   FAULTS_BY_FAMILY,

@@ -7,8 +7,8 @@ import { type Guarded, guardChecker } from "../../harness/check/verdict.ts";
 import type { CheckResult } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { has } from "../../harness/rig/rig.ts";
+import type { MirrorStates } from "../../harness/rig/states.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { isUnprotected } from "../../harness/systems/pair/pair-state.ts";
 import { eachVm, vmOfView } from "../../harness/systems/vm/vm-view.ts";
 
 /** Whatever it finds or cannot read becomes its verdict. */
@@ -37,7 +37,10 @@ export function compareDisks(
  * Pauses the hosts, compares their disks and records the result. If the hosts still have writes
  * queued, blocks that they know to differ prove neither divergence nor equality.
  */
-export async function recordAudit(rig: Rig, by: Parameters<typeof compareDisks>[1]): Promise<void> {
+export async function recordAudit(
+  rig: Rig,
+  by: Parameters<typeof compareDisks>[1] & { readonly mirror: MirrorStates | undefined },
+): Promise<void> {
   const seen = rig.events().length;
   await rig.quiesce();
   await rig.audit?.(by.name);
@@ -48,7 +51,7 @@ export async function recordAudit(rig: Rig, by: Parameters<typeof compareDisks>[
     .some(({ what }) => what === "not-quiet");
   for (const vm of eachVm(rig)) {
     // The second host may keep an old copy of an unprotected VM. Its differences must be known.
-    const mustBeEqual = by.mustBeEqual && !isUnprotected(vm.hosts());
+    const mustBeEqual = by.mustBeEqual && by.mirror?.isUnprotected(vm) !== true;
     const found = compareDisks(vm, { ...by, mustBeEqual: mustBeEqual && !isQueued });
     const differing = found.figures?.divergence.knownBlocks ?? 0;
     const isOpen = isQueued && mustBeEqual && differing > 0 && found.check.verdict === "pass";

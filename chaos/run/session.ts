@@ -6,7 +6,7 @@
 import type { Micros } from "../../harness/record/types.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { hasCapability } from "../../harness/systems/registry.ts";
+import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
 import { isUrl } from "../../harness/workload/registry.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { type AnyFault, isSilentOnDisk } from "../faults/registry.ts";
@@ -16,7 +16,6 @@ import { recordAudit } from "./compare-disks.ts";
 import { interruptibleRig } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { describeHosts, waitForConvergence } from "./timeline/converge.ts";
-import { afterReplies } from "./timeline/enough.ts";
 import { Injections } from "./timeline/injections.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
 import { isSplitExpected } from "./verdict/evidence.ts";
@@ -109,10 +108,11 @@ export class RunSession {
       hasFaultPhase &&
       rig.isRedundant() &&
       !injections.open().some(({ step }) => isSilentOnDisk(nameOfStep(step)));
-    const split = { isSplitExpected: isSplitExpected(plan) };
+    const mirror = systemOf(plan.topology).states?.mirror;
+    const audit = { isSplitExpected: isSplitExpected(plan), mirror };
     // The clients wait meanwhile; nothing is measured any more.
     await recordAudit(rig, {
-      ...split,
+      ...audit,
       name: "divergence",
       mustBeEqual: mustBeEqual || claimsEqual,
     });
@@ -121,7 +121,7 @@ export class RunSession {
     await injections.healAll();
     await this.#workload?.finish(rig.now() + finalReadsUs(plan.topology));
     if (has(rig, "disks")) onProgress("comparing the disks");
-    await recordAudit(rig, { ...split, name: "divergence-at-end", mustBeEqual });
+    await recordAudit(rig, { ...audit, name: "divergence-at-end", mustBeEqual });
   }
 
   /**
@@ -188,4 +188,11 @@ function describeLoad({ name, spec, probePeriodMs }: Plan["workload"]): string {
   return kind === "reference"
     ? `the probe and ${clients} client${clients === 1 ? "" : "s"}`
     : "the probe only";
+}
+
+/** Becomes true after `replies` more replies. It never does without a number or a count. */
+export function afterReplies(workload: Workload, replies?: number): () => boolean {
+  const from = workload.probeReplies?.();
+  if (from === undefined || replies === undefined) return () => false;
+  return () => (workload.probeReplies?.() ?? from) >= from + replies;
 }

@@ -3,11 +3,11 @@
  * cluster's own address.
  */
 
+import type { DrStatus } from "../record/dr.ts";
 import type { Micros } from "../record/types.ts";
 import type { HostView } from "../rig/rig.ts";
 import type { Capacity } from "../rig/system.ts";
 import type { SentError } from "../support/errors.ts";
-import type { DrStatus } from "../systems/pair/dr/dr-status.ts";
 
 /** A request's name and its arguments. `chaos/live/requests.ts` defines them. */
 export interface ControlRequest {

@@ -1,4 +1,4 @@
-/** The disaster recovery figures of a verdict. */
+/** Disaster recovery in a verdict and in the status of a cluster. */
 
 /** The process name of the recovery site's host. */
 export const RECOVERY_HOST = "dr";
@@ -29,4 +29,26 @@ export interface DrFigures {
     readonly p95: number | null;
     readonly max: number | null;
   };
+}
+
+export type DrSiteName = "primary" | "recovery";
+
+export interface DrStatus {
+  /** The latest promotion. It starts at 1. */
+  readonly epoch: number;
+  /** The site and host that run the guest. Null: none does. */
+  readonly active: { readonly site: DrSiteName; readonly host: string } | null;
+  /** `active`, `released`, `replica`, `down`, or `stale` for a replaced site that still runs. */
+  readonly sites: Readonly<Record<DrSiteName, string>>;
+  /** `streaming`, `catching-up` or `disconnected`. */
+  readonly link: string;
+  /** Age of the oldest write that the replica has not confirmed. Null: no report in this epoch. */
+  readonly lagMs: number | null;
+  /** Files with the unshipped writes of a replaced site. */
+  readonly saved: readonly string[];
+}
+
+/** One site runs the guest, and the other is following its writes. */
+export function isReplicating({ active, sites, link }: DrStatus): boolean {
+  return active !== null && link === "streaming" && Object.values(sites).includes("replica");
 }

@@ -17,7 +17,17 @@ import type {
   VerdictDocument,
 } from "../record/types.ts";
 import type { Extensions } from "./custom-fault.ts";
-import type { Capability, ClusterSpec, Rig, SiteName, SystemSpec, Topology } from "./rig.ts";
+import type { ProfileName } from "./profiles.ts";
+import type {
+  Capability,
+  ClusterSpec,
+  Rig,
+  SiteName,
+  SystemSpec,
+  Topology,
+  WorkloadSpec,
+} from "./rig.ts";
+import type { SystemStates } from "./states.ts";
 
 export interface SystemDefinition extends Extensions {
   readonly name: string;
@@ -47,6 +57,8 @@ export interface SystemDefinition extends Extensions {
   readonly files?: readonly string[];
   /** Turns the system's shorthand flags into `option`. Throws UsageError. */
   expandFlags?<Given extends SystemFlags>(given: Given): Given;
+  /** What `faultline init` writes a scenario for. */
+  starters?(): readonly StarterTarget[];
   /** The coverage points that a campaign of random plans at this level must reach. */
   coveragePoints?(level: number): readonly string[];
   /** Operator steps that the rig's `command` handles. */
@@ -71,8 +83,11 @@ export interface SystemDefinition extends Extensions {
   readonly safetyChecks?: readonly string[];
   /** As `check`, for each VM's part of the record and before the shared checks read it. */
   checkVm?(record: VmRecord): VmFindings;
+  readonly states?: SystemStates;
   /** Scenario fields for one seed of the random profile that has the system's name. */
   randomScenario?(seed: number): Fields;
+  /** The fields of a random plan for any profile, from a system that also draws its cluster. */
+  randomPlan?(request: RandomRequest): object;
   /** What random plans may do to a system without `randomScenario`; see `Adapter.tolerates`. */
   readonly tolerates?: Readonly<Record<string, boolean>> | undefined;
   /** Configurations that `faultline compare` offers, by name. */
@@ -83,8 +98,36 @@ export interface SystemDefinition extends Extensions {
   readonly installed?: (env: StartContext["env"]) => Promise<string | undefined>;
   /** Throws if a run needs block devices that it cannot have on this machine. */
   requireDevices?(spec: SystemSpec, needs: DeviceNeeds): void;
+  /** How a live cluster restarts as this system, or leaves it, and keeps its VM. */
+  readonly migration?: {
+    /** Throws BAD_SCENARIO unless both clusters run the same one VM. */
+    requireSameVm(own: ClusterSpec, other: ClusterSpec): void;
+    /** Rewrites a stopped cluster's data folder. Returns the folder that has the old files. */
+    moveData(folder: string, level: number, spec: ClusterSpec): string;
+  };
   /** The timeouts that decide how long a failover takes, in milliseconds by name. */
   timeouts?(spec: ClusterSpec): Readonly<Record<string, number>>;
+}
+
+export interface RandomRequest {
+  readonly profile: ProfileName;
+  readonly seed: number;
+  readonly level: ClusterSpec["level"];
+  /** The default size of the volume. */
+  readonly volumeBlocks: number;
+  /** The plan's fields for a named workload. */
+  readonly loadFor: (
+    name: string,
+    clients: Required<Pick<WorkloadSpec, "sites" | "keys">>,
+  ) => { readonly spec: WorkloadSpec & { readonly valueBytes: number } };
+}
+
+export interface StarterTarget {
+  /** The node to restart. */
+  readonly name: string;
+  readonly service: string;
+  /** The `--workload` that shows its loss. */
+  readonly workload: string;
 }
 
 export interface SystemFlags {

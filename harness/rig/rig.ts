@@ -88,6 +88,7 @@ export const CAPABILITIES = {
 export type Capability = keyof typeof CAPABILITIES;
 
 export type RigWith<Needs extends Capability> = Rig &
+  ("vm" extends Needs ? { readonly runsVms: true } : unknown) &
   ("disks" extends Needs ? Disks : unknown) &
   ("drives" extends Needs ? Drives : unknown) &
   ("hardware" extends Needs ? { readonly hardware: Hardware } : unknown) &
@@ -96,9 +97,9 @@ export type RigWith<Needs extends Capability> = Rig &
 
 export type PairRig = RigWith<Capability>;
 
-/** The member by which a rig provides each capability. `vm` only promises events. */
+/** The member by which a rig provides each capability. */
 const MEMBERS = {
-  vm: "events",
+  vm: "runsVms",
   pair: "operator",
   disks: "saveDisk",
   drives: "brokenDisks",

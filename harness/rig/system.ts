@@ -1,5 +1,7 @@
 /** A running system under test: its nodes and links, which node is primary, and its health. */
+
 import type { OperatorCommand as HostCommand } from "../../node/core/pair/contract/contract.ts";
+import type { DrStatus } from "../record/dr.ts";
 import type { Micros } from "../record/types.ts";
 import type { Geography, SiteName } from "./spec.ts";
 
@@ -7,6 +9,8 @@ export interface System {
   readonly topology: Topology;
   /** What a live cluster's status calls the service. Default: the name of the first VM. */
   readonly serviceName?: string;
+  /** Present in a system of Faultline VMs. */
+  readonly runsVms?: true;
   /** The protection level that each VM started with. */
   readonly vmLevels?: Readonly<Record<string, number>>;
   /** `vm` defaults to the first VM, here and in `resolve`. `onVm` fills it in. */
@@ -23,6 +27,8 @@ export interface System {
   inspect?(host: string): HostDetails;
   /** Present in a system that places VMs on hosts with spare memory. */
   capacity?(): Capacity;
+  /** Present with a recovery site. */
+  readonly drStatus?: (() => DrStatus) | undefined;
   /** Whether clients got a reply after `at`. Absent where a serving system always replies. */
   hasRepliedSince?(at: Micros): boolean;
   /** Stops accepting work and writes out what is queued, so that stored data can be inspected. */

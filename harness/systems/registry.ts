@@ -56,7 +56,7 @@ export async function loadSystem(
     const clients = paths.filter((path) => !isComposeFile(path));
     for (const path of clients) await loadProtocol(path);
     const stack = await readStack(paths.filter(isComposeFile).join(","), cwd, env);
-    loaded.set(paths.join(","), defineStack(stack, clients));
+    loaded.set(paths.join(","), { ...defineStack(stack, clients), files: paths });
     return paths.join(",");
   }
   const path = resolve(cwd, system);

@@ -1,4 +1,5 @@
 /** What a reader must know before trusting the answer of a sweep. */
+import { isExternal } from "../../harness/record/level.ts";
 import { describeDistance } from "./answer.ts";
 import { samplesToBound } from "./confidence.ts";
 import { type Curve, crossesLink, DOUBTS, type Findings, type Point } from "./curves.ts";
@@ -33,7 +34,7 @@ function ofPoint(point: Point, { level }: Curve, { sweep }: Findings): readonly 
   if (incomplete !== null) warnings.push(`${where}: ${incomplete}.`);
   if (falseFailovers > 0) {
     warnings.push(
-      `${where} lost protection without a failure, so its latencies may include unmirrored requests. Try a longer ${level === 0 ? "timeout in --option" : "--failure-timeout"}.`,
+      `${where} lost protection without a failure, so its latencies may include unmirrored requests. Try a longer ${isExternal({ level }) ? "timeout in --option" : "--failure-timeout"}.`,
     );
   }
   if (requestMs !== undefined && requestMs.failed > 0) {

@@ -1,6 +1,7 @@
 /** A verdict in words. The terminal and the HTML report both render this, so they agree. */
 
 import { worstVerdict } from "../../harness/check/verdict.ts";
+import { isExternal } from "../../harness/record/level.ts";
 import type { CheckResult, GateName, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
 import { drFacts, drWarnings } from "./dr.ts";
@@ -37,7 +38,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
   const view = worst === null ? null : recoveryView(worst);
   const gated = (fact: Fact, ...names: GateName[]): Fact => withGateTone(fact, names, document);
   return {
-    setting: `seed ${seed}, bed ${bed}, ${level === 0 ? `${system?.name} ${system?.version ?? ""}`.trim() : [`level ${level}`, ...(level > 1 && system?.version !== undefined ? [system.version] : [])].join(", ")}`,
+    setting: `seed ${seed}, bed ${bed}, ${isExternal({ level }) ? `${system?.name} ${system?.version ?? ""}`.trim() : [`level ${level}`, ...(level > 1 && system?.version !== undefined ? [system.version] : [])].join(", ")}`,
     replay: storedCommand(document.replay),
     problems: problems(document, troubles),
     recoveries: slowestRecoveries(document).map(recoveryView),

@@ -1,6 +1,8 @@
 /** Many seeds of one scenario on a terminal. */
+
 import type { Summary } from "../../harness/check/stats.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
+import { isExternal } from "../../harness/record/level.ts";
 import type { BatchSummary, Timings } from "../model/batch.ts";
 import { clipped } from "../model/format.ts";
 import { stageKeys, stageLabel } from "../model/stages.ts";
@@ -31,7 +33,7 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
     ...remark(summary.unavailableByDesign, "unavailable by design for some time"),
     ...remark(summary.violatedAsExpected, "with a check that was violated as expected"),
     `  lost acknowledged writes: ${total(summary.lost, judged.lost)}`,
-    ...(summary.level === 0
+    ...(isExternal(summary)
       ? []
       : [`  undetected block mismatches: ${total(summary.silentBlocks, judged.silentBlocks)}`]),
     `  proxy ${summary.proxy}, commit ${summary.commit}`,

@@ -95,6 +95,8 @@ class Bed implements Partial<FakeRig> {
     });
   }
 
+  readonly runsVms = true;
+
   isRedundant(): boolean {
     return isRedundant(this.hosts(), { quorum: "one", peerLoss: "preferred" });
   }

@@ -1,6 +1,7 @@
 /** Renders a live cluster's status and usage hints. */
 
 import type { ClusterStatus, FaultView } from "../../../harness/cluster/control.ts";
+import { isExternal } from "../../../harness/record/level.ts";
 import type { ClientAddress } from "../../../harness/rig/rig.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
@@ -59,10 +60,11 @@ export function renderCluster(
   ] as const;
   const command = (words: string): string => commandAt(words, place);
   // The services of a compose file may have no primary.
-  const victim = level === 0 && !hosts.some(({ runs }) => runs) ? hosts[0]?.host : "active";
+  const victim =
+    isExternal({ level }) && !hosts.some(({ runs }) => runs) ? hosts[0]?.host : "active";
   const rows: readonly (readonly [string, string])[] = [
     ...(consoleUrl === null ? [] : [["console", consoleUrl] as const]),
-    ...(level === 0
+    ...(isExternal({ level })
       ? clients.map((it) => [`node ${it.site}`, `${it.address}:${it.port}`] as const)
       : vmRows),
     ...(failureTimeoutMs === undefined
@@ -82,7 +84,7 @@ export function renderCluster(
     ["files", runDir],
   ];
   const paint = painter(screen);
-  const head = `cluster ${name} is up: ${members}, ${level === 0 ? status.vm : `level ${level}`}, through ${proxy}`;
+  const head = `cluster ${name} is up: ${members}, ${isExternal({ level }) ? status.vm : `level ${level}`}, through ${proxy}`;
   const width = Math.max(LABEL_WIDTH, ...rows.map(([label]) => label.length + 2));
   const lines = rows.map(([label, text]) => `  ${paint("dim", label.padEnd(width))}${text}`);
   return `${wrap(head, screen.width).join("\n")}\n\n${lines.join("\n")}\n\n`;
@@ -164,7 +166,7 @@ export function statusLines(
       : alive
         ? "yellow"
         : "red";
-    if (status.pool !== undefined || status.level === 0)
+    if (status.pool !== undefined || isExternal(status))
       return `  host ${host}      ${paint(style, state)}`;
     const text = `${paint(style, state.padEnd(15))}${(right ?? "").padEnd(9)}${runs ? "runs the VM" : ""}`;
     return `  host ${host}      ${text}`.trimEnd();
@@ -177,7 +179,7 @@ export function statusLines(
   });
   const time = `${(status.now / 1_000_000).toFixed(0)} s`;
   const head = clip(
-    `cluster ${status.name}, ${status.level === 0 ? status.vm : whatRuns(status)}, up for ${time}, ${status.proxy}`,
+    `cluster ${status.name}, ${isExternal(status) ? status.vm : whatRuns(status)}, up for ${time}, ${status.proxy}`,
   );
   const hasTable = vms.length > 1 || vms.some(({ resyncPercent }) => resyncPercent !== null);
   const table = hasTable ? vmTable(vms, paint) : [];

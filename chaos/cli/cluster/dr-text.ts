@@ -1,4 +1,4 @@
-import type { DrStatus } from "../../../harness/systems/pair/dr/dr-status.ts";
+import type { DrStatus } from "../../../harness/record/dr.ts";
 
 /** The rows that a recovery site adds to `faultline status`. */
 export function drLines(dr: DrStatus | undefined): readonly string[] {

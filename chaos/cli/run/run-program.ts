@@ -1,6 +1,6 @@
 /** Options and help of the commands that run tests: `run`, `sim`, `suite` and `merge`. */
 import { type Command, Option } from "@commander-js/extra-typings";
-import { PROFILES } from "../../random/profiles.ts";
+import { PROFILES } from "../../../harness/rig/profiles.ts";
 import { type End, EXIT_HELP } from "../shared/exit-status.ts";
 import { BASELINE, REPORTER, SHARD } from "../shared/report-options.ts";
 import { GUEST, SITE, settingOptions } from "../shared/setting-options.ts";

@@ -1,4 +1,5 @@
 import { CHECKERS } from "../../../harness/check/registry.ts";
+import { isExternal } from "../../../harness/record/level.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { loadSystem, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
@@ -42,7 +43,7 @@ export async function listCommand(
   const rows = (items: readonly Row[]): string => tableOf(items, shell.outScreen.width);
   const listed = scenarios.map(({ name, title, level, beds }) => {
     const notes = [
-      ...(level === 0 || name.includes(`level${level}`) || name.startsWith("any/")
+      ...(isExternal({ level }) || name.includes(`level${level}`) || name.startsWith("any/")
         ? []
         : [`Level ${level}`]),
       ...(beds.length === 1 ? [`${beds[0]} only`] : []),

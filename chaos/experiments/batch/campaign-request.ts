@@ -3,12 +3,12 @@
 import { join, resolve } from "node:path";
 import type { CampaignState } from "../../../harness/record/campaign-file.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
+import type { ProfileName } from "../../../harness/rig/profiles.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { workloadOf } from "../../../harness/workload/registry.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import type { Level } from "../../plan/system.ts";
-import type { ProfileName } from "../../random/profiles.ts";
 import { Campaign } from "./campaign.ts";
 import { coverageProblems } from "./coverage.ts";
 import type { ReportOptions } from "./reporters.ts";

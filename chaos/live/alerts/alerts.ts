@@ -2,7 +2,7 @@
 import { serviceOf } from "../../../harness/bed/compose/layout.ts";
 import type { ClusterAlert, ClusterStatus } from "../../../harness/cluster/control.ts";
 import { usesContainers } from "../../../harness/record/beds.ts";
-import type { RealRig } from "../../../harness/rig/rig.ts";
+import { has, type RealRig } from "../../../harness/rig/rig.ts";
 import { STALE_LAG_MS } from "../../../node/core/dr/site.ts";
 import { type Exit, RETRY_EVERY_S, unplannedExits } from "../exits.ts";
 import { healthAlerts } from "./components.ts";
@@ -23,7 +23,7 @@ export function alertsOf(status: ClusterStatus, rig: RealRig): readonly ClusterA
   ];
   const cure = cures.length === 0 ? null : `Run ${[...new Set(cures)].join(" and ")}.`;
   return [
-    ...exits.map((exit) => exitAlert(exit, status, rig)),
+    ...exits.map((exit) => exitAlert(exit, rig)),
     ...drAlerts(status, cure),
     ...healthAlerts(status, cure),
     ...poolAlerts(status, cure),
@@ -37,11 +37,11 @@ function startCommand({ process, wasKilled }: Exit, rig: RealRig): string {
     : "`faultline heal`";
 }
 
-function exitAlert(exit: Exit, { level }: ClusterStatus, rig: RealRig): ClusterAlert {
+function exitAlert(exit: Exit, rig: RealRig): ClusterAlert {
   const { process, why, isRetried } = exit;
   const repair = why.includes("ENOSPC") ? "Its disk is full: free some space" : "Repair its disk";
   const hint =
-    isRetried && level !== 0
+    isRetried && has(rig, "vm")
       ? `${repair}. It is started again every ${RETRY_EVERY_S} s.`
       : `Read \`faultline logs ${process}\`, and start it with ${startCommand(exit, rig)}.`;
   return { code: "process-down", details: [`${process} ended with ${why}`], hint };

@@ -2,6 +2,7 @@
 
 import { percentile } from "../../../harness/check/stats.ts";
 import type { ClusterStatus, FaultView } from "../../../harness/cluster/control.ts";
+import { has } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
 import type { ClusterView, LinkItem, State } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
@@ -33,7 +34,7 @@ export function clusterView(
   const past = status.alerts?.filter(({ isPast }) => isPast) ?? [];
   const request = faults.some(isActive) ? { op: "heal", id: null } : null;
   const { rig } = context;
-  const hasVms = context.level !== 0;
+  const hasVms = has(rig, "vm");
   const hasProblem = alerts.length > past.length || links.some(({ isDown }) => isDown);
   return {
     name,

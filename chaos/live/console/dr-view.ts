@@ -1,7 +1,6 @@
 /** What a recovery site adds to the console. */
 import type { ClusterStatus } from "../../../harness/cluster/control.ts";
-import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
-import { type DrStatus, isReplicating } from "../../../harness/systems/pair/dr/dr-status.ts";
+import { type DrStatus, isReplicating, RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import type { Action, Alert, Site } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
 import { whole } from "../../../reports/model/format.ts";

@@ -5,6 +5,7 @@
  */
 import type { ClusterStatus } from "../../../harness/cluster/control.ts";
 import type { Session } from "../../../harness/rig/connection.ts";
+import { has } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import { startTimetable } from "../../../harness/workload/loops.ts";
 import {
@@ -27,11 +28,11 @@ type Timing = Pick<Rig, "now" | "clientClock">;
 
 /** One stopped probe for each VM, or for a system without VMs, at each site. */
 export function probesFor(
-  { vms = [], vm: system, level }: ClusterStatus,
+  { vms = [], vm: system }: ClusterStatus,
   rig: Rig,
   client: ProbeClient | undefined,
 ): LatencyProbe[] {
-  if (level === 0) {
+  if (!has(rig, "vm")) {
     if (client === undefined) return [];
     const hasSites = hasTwoSites(rig.topology) && rig.topology.clientLinks !== undefined;
     return (hasSites ? (["a", "b"] as const) : (["a"] as const)).map((site) => {

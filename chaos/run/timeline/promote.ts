@@ -3,7 +3,6 @@
 import type { RunEvent } from "../../../harness/record/types.ts";
 import type { RigWith } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { drStatusOf } from "../../../harness/systems/pair/dr/dr-status.ts";
 import type { DrCommand } from "../../../node/core/dr/contract/messages.ts";
 import type { ActiveFault } from "../../faults/fault.ts";
 import { resolvePromoted } from "../../faults/lose-site.ts";
@@ -15,9 +14,9 @@ export async function promote(
   rig: RigWith<"pair">,
 ): Promise<ActiveFault> {
   const { op } = command;
-  const { sites, epoch } = drStatusOf(rig);
+  const status = rig.drStatus?.();
   const site = op === "dr-failover" ? "recovery" : "primary";
-  if (epoch > 0 && sites[site] === "down") {
+  if (status !== undefined && status.epoch > 0 && status.sites[site] === "down") {
     const hint = "Run `faultline heal`, and wait until `faultline status` shows the site again.";
     throw new HarnessError("BAD_SCENARIO", `the ${site} site is down`, { hint });
   }

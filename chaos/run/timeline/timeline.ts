@@ -3,19 +3,13 @@
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig, SavedDisk, Workload } from "../../../harness/rig/rig.ts";
 import { has, saveStores } from "../../../harness/rig/rig.ts";
+import type { MirrorStates } from "../../../harness/rig/states.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import { onVm } from "../../../harness/systems/vm/vm-view.ts";
-import { faultOf } from "../../faults/registry.ts";
+import { damagesData, faultOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
-import {
-  costsCopy,
-  EXCHANGE_WAIT_US,
-  hasMet,
-  isDuplex,
-  isPageSole,
-  SETTLED_US,
-} from "../../random/atlas.ts";
 import type { Injection, Injections } from "./injections.ts";
 import { patienceUs } from "./spans.ts";
 import { createCondition } from "./waits.ts";
@@ -23,6 +17,9 @@ import { createCondition } from "./waits.ts";
 const WRITE_DEADLINE_US = 2_000_000;
 /** A random plan skips a step whose trigger does not occur within this time. */
 const SWARM_WAIT_US = 2_000_000;
+/** It skips a step that destroys a copy if the healed mirror is not in sync within this time. */
+const IN_SYNC_WITHIN_US = 10_000_000;
+const IN_SYNC_FOR_US = 1_000_000;
 
 /** A step whose trigger did not occur. Neither it nor any later step was taken. */
 export interface MissedStep {
@@ -48,6 +45,8 @@ class Timeline {
   readonly #plan: TimelineRun["plan"];
   readonly #injections: Injections;
   readonly #onProgress: (line: string) => void;
+  /** Guards the last good copy in a random plan. No guarantee would hold after its loss. */
+  readonly #mirror: MirrorStates | undefined;
   /** Disk snapshots by the number of the step they precede; 0 is the baseline. */
   readonly #images = new Map<number, readonly SavedDisk[]>();
 
@@ -56,6 +55,7 @@ class Timeline {
     this.#plan = plan;
     this.#injections = injections;
     this.#onProgress = onProgress;
+    this.#mirror = plan.swarm ? systemOf(plan.topology).states?.mirror : undefined;
   }
 
   async run(workload: Workload): Promise<void> {
@@ -67,7 +67,7 @@ class Timeline {
         const after = step.when?.after ?? null;
         // A system that does not recover fails a random plan too.
         const why = "its trigger did not occur";
-        if (after !== "recovered" && this.#passOver(step, number, why)) continue;
+        if (after !== "recovered" && this.#skip(step, number, why)) continue;
         this.#rig.report("not-reached", { step: number, name: nameOfStep(step), after });
         break;
       }
@@ -76,8 +76,8 @@ class Timeline {
       }
       if (index === 0 && !this.#rig.isRedundant()) return;
       await this.#saveImages(number);
-      const isGuarded = this.#plan.swarm && has(this.#rig, "disks") && costsCopy(step);
-      if (isGuarded) await this.#exchangeAlone(step, number);
+      if (this.#mirror !== undefined && damagesData(nameOfStep(step)))
+        await this.#destroyCopy(step, number, this.#mirror);
       else await this.#take(step, number);
     }
   }
@@ -88,7 +88,7 @@ class Timeline {
   }
 
   /** Skips a step of a random plan. False for any other plan, which needs all its steps. */
-  #passOver(step: PlanStep, number: number, why: string): boolean {
+  #skip(step: PlanStep, number: number, why: string): boolean {
     if (!this.#plan.swarm) return false;
     this.#rig.report("passed-over", { step: number, name: nameOfStep(step), why });
     return true;
@@ -107,18 +107,27 @@ class Timeline {
    * Destroys a copy only while the other is good, and lets the hosts reconnect before the next
    * fault.
    */
-  async #exchangeAlone(step: PlanStep, number: number): Promise<void> {
+  async #destroyCopy(step: PlanStep, number: number, mirror: MirrorStates): Promise<void> {
     const rig = this.#rig;
     await this.#injections.healAll();
     // Duplex must be stable: during a change of rights, a host may have given up its own.
-    if (!(await this.#holds(() => isDuplex(rig), SETTLED_US, rig.now() + EXCHANGE_WAIT_US))) {
-      this.#passOver(step, number, "it would destroy the last good copy");
+    if (
+      !(await this.#holds(
+        () => mirror.isInSync(rig),
+        IN_SYNC_FOR_US,
+        rig.now() + IN_SYNC_WITHIN_US,
+      ))
+    ) {
+      this.#skip(step, number, "it would destroy the last good copy");
       return;
     }
     await this.#take(step, number);
     await this.#injections.untilHealed();
     const host = this.#injections.all.at(-1)?.target ?? "";
-    await this.#injections.waitFor(() => hasMet(rig, host), rig.now() + EXCHANGE_WAIT_US);
+    await this.#injections.waitFor(
+      () => mirror.hasRejoined(rig, host),
+      rig.now() + IN_SYNC_WITHIN_US,
+    );
   }
 
   async #take(step: PlanStep, number: number): Promise<void> {
@@ -129,7 +138,7 @@ class Timeline {
       taken = await this.#injections.inject(this.#withTargets(step), { number, images });
     } catch (error: unknown) {
       const hasNoTarget = error instanceof HarnessError && error.code === "BAD_SCENARIO";
-      if (hasNoTarget && this.#passOver(step, number, error.message)) return;
+      if (hasNoTarget && this.#skip(step, number, error.message)) return;
       throw error;
     }
     const vm = step.vm === undefined ? "" : `${step.vm} on `;
@@ -162,7 +171,7 @@ class Timeline {
     const images = [...(await saveStores(this.#rig))];
     for (const host of wanted.includes("disk") ? this.#rig.topology.hosts : []) {
       // Restoring a standalone host's snapshot would need an operator's decision.
-      if (this.#plan.swarm && isPageSole(this.#rig, host)) continue;
+      if (this.#mirror?.isStandalone(this.#rig, host) === true) continue;
       images.push(await this.#rig.saveDisk(host));
     }
     this.#images.set(number, images);

@@ -6,7 +6,9 @@ import { timingOf } from "../../rig/sites.ts";
 import { nativeFindings } from "../vm/guests/native/findings.ts";
 import { checkPair } from "./checks/registry.ts";
 import { pairMembersOf } from "./members.ts";
+import { randomPlan } from "./random/plan.ts";
 import { listedMarks } from "./sim/marks.ts";
+import { pairStates } from "./states.ts";
 
 export const pair: SystemDefinition = {
   name: "pair",
@@ -24,6 +26,8 @@ export const pair: SystemDefinition = {
   coveragePoints: listedMarks,
   check: nativeFindings,
   checkVm: checkPair,
+  randomPlan,
+  states: pairStates,
   contenders: {
     level2: (step) => ({ level: 2, steps: [step] }),
     level3: (step) => ({ level: 3, steps: [step] }),

@@ -1,9 +1,9 @@
 /** Whether a pair is redundant, according to its hosts. */
 
+import { isReplicating } from "../../record/dr.ts";
 import type { ClusterSpec, HostView, Rig } from "../../rig/rig.ts";
-import { drStatusOf, isReplicating } from "./dr/dr-status.ts";
 
-type Topology = Pick<ClusterSpec, "quorum" | "peerLoss" | "dr">;
+type Topology = Pick<ClusterSpec, "quorum" | "peerLoss">;
 
 /** The VM is served and the pair is duplex, or pre-elected if it has no quorum service. */
 export function isRedundant(views: readonly HostView[], topology: Topology): boolean {
@@ -40,7 +40,7 @@ export function hasWantedRedundancy(rig: Rig, topology: Topology, vm?: string): 
   if (vm === undefined && vms !== undefined) {
     return vms.every((each) => hasWantedRedundancy(rig, topology, each));
   }
-  if (topology.dr !== undefined && !isReplicating(drStatusOf(rig))) return false;
+  if (rig.drStatus !== undefined && !isReplicating(rig.drStatus())) return false;
   const views = rig.hosts(vm);
   return isRedundant(views, topology) || isUnprotected(views);
 }

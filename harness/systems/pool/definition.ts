@@ -1,4 +1,5 @@
 /** The pool: Level 1. */
+
 import { POOL_TICK, poolTiming } from "../../../node/core/pool/timing.ts";
 import { topologyOf } from "../../bed/local/address-plan.ts";
 import { checkFencing, checkOneInstance } from "../../check/pool/exclusion.ts";
@@ -7,6 +8,7 @@ import { bootsIn, poolPeriods } from "../../check/pool/periods.ts";
 import { checkRestartBound } from "../../check/pool/restart-bound.ts";
 import type { SystemDefinition, SystemFindings, SystemRecord } from "../../rig/definition.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
+import { moveDisk, requireSameVm } from "./move-disk.ts";
 import { poolConfigOf, poolMembersOf, poolOptions, validatePool } from "./options.ts";
 import { randomScenario } from "./random-scenario.ts";
 
@@ -31,6 +33,7 @@ export const pool: SystemDefinition = {
   check,
   safetyChecks: ["one-instance", "fencing"],
   randomScenario,
+  migration: { moveData: moveDisk, requireSameVm },
   contenders: { level1: (step) => ({ steps: [step] }) },
   timeouts(spec) {
     const { heartbeat, timeout, restartDelay } = poolTiming(poolConfigOf(spec).timeout);

@@ -1,4 +1,5 @@
 /** Moves a stopped VM's data between a pair's two disks and a pool's shared storage. */
+
 import { randomBytes } from "node:crypto";
 import {
   closeSync,
@@ -26,6 +27,7 @@ import { vmName } from "../../record/by-vm.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { storedClusterId, storedFilesIn } from "../vm/real/stored-data.ts";
+import { poolConfigOf } from "./options.ts";
 
 interface Copy {
   readonly generation: number;
@@ -138,4 +140,11 @@ function syncFolder(folder: string): void {
   } finally {
     closeSync(handle);
   }
+}
+
+export function requireSameVm(pool: ClusterSpec, { memoryPages }: ClusterSpec): void {
+  const { vms } = poolConfigOf(pool);
+  if (vms.length === 1 && vms[0]?.memoryPages === memoryPages) return;
+  const hint = "Start the cluster without memory sizes or further VMs in --pool-vms.";
+  throw new HarnessError("BAD_SCENARIO", "the pool's VM differs from a pair's", { hint });
 }

@@ -3,12 +3,12 @@
 import { parse } from "node:path";
 import type { SystemDefinition } from "../../rig/definition.ts";
 import { PROBE_PERIOD_MS } from "../external/protocols/contract.ts";
-import { composePaths } from "./file/config.ts";
 import type { Stack } from "./file/stack.ts";
 import { findingsOf } from "./findings.ts";
 import { refuseDiskFaults } from "./setup/devices.ts";
 import { withStackFlags } from "./setup/flags.ts";
 import { OPTIONS, operationsOfStack, optionsOf } from "./setup/options.ts";
+import { startersOf } from "./setup/starters.ts";
 import { topologyOf, validate, validateRun } from "./setup/topology.ts";
 
 /** Enough to check the record of a run without the compose file. */
@@ -21,7 +21,6 @@ export function recordedStack(path: string): SystemDefinition {
     settings: ["switches", "linkDelayMs", "quorumRtt"],
     options: OPTIONS,
     hasContainers: true,
-    files: composePaths(path, "/"),
     expandFlags: withStackFlags,
     operationsFor: operationsOfStack,
     // Nothing says which service could take over from which.
@@ -40,6 +39,7 @@ export function defineStack(stack: Stack, clients: readonly string[] = []): Syst
   return {
     ...recordedStack([...stack.files, ...clients].join(",")),
     name: stack.name,
+    starters: () => startersOf(stack.nodes),
     requireDevices: (_spec, needs) => refuseDiskFaults(needs),
     validate: (spec) => validate(stack, spec),
     validateRun: (spec, run) => validateRun(stack, spec, run),

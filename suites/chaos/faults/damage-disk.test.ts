@@ -6,7 +6,7 @@ import t from "tap";
 import { DAMAGES } from "../../../chaos/faults/damage-disk.ts";
 import { DISK_PARTS } from "../../../chaos/faults/disk-parts.ts";
 import { type Cluster, startCluster } from "../../../chaos/index.ts";
-import { planDraws } from "../../../chaos/random/draws.ts";
+import { planDraws } from "../../../harness/workload/plan-draws.ts";
 
 const out = t.testdir();
 const ROUNDS = Number(process.env["FAULTLINE_DAMAGE_ROUNDS"] ?? 1);

@@ -2,12 +2,13 @@
  * Goal: a seed of a profile is a plan that can be written down, read and run, always the same one; what it draws for one step moves no other; and it
  * passes. Method: plans of many seeds compared as data; the first ones run in simulated time, in this process.
  */
+
 import t from "tap";
+import { damagesData } from "../../../chaos/faults/registry.ts";
 import { parsePlan } from "../../../chaos/plan/plan.ts";
-import { isFaultStep } from "../../../chaos/plan/steps.ts";
-import { costsCopy } from "../../../chaos/random/atlas.ts";
+import { isFaultStep, nameOfStep } from "../../../chaos/plan/steps.ts";
 import { planSwarm, profileNamed } from "../../../chaos/random/draw-plan.ts";
-import { PROFILES, type ProfileName } from "../../../chaos/random/profiles.ts";
+import { PROFILES, type ProfileName } from "../../../harness/rig/profiles.ts";
 import { passes } from "../passes.ts";
 
 const SEEDS = Array.from({ length: 300 }, (_, index) => index + 1);
@@ -85,8 +86,12 @@ await t.test("a pair without a quorum service keeps its disks", (t) => {
   const plans = SEEDS.map((seed) => plan("disk", seed));
   const bare = plans.filter(({ topology }) => topology.quorum === "none");
   t.ok(bare.length > 30, `${bare.length} plans have none`);
-  for (const { seed, steps } of bare) t.notOk(steps.some(costsCopy), `seed ${seed}`);
-  t.ok(plans.some(({ steps }) => steps.some(costsCopy)));
+  for (const { seed, steps } of bare)
+    t.notOk(
+      steps.some((step) => damagesData(nameOfStep(step))),
+      `seed ${seed}`,
+    );
+  t.ok(plans.some(({ steps }) => steps.some((step) => damagesData(nameOfStep(step)))));
   t.end();
 });
 

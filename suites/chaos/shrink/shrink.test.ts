@@ -19,7 +19,7 @@ import { completePlan, type Plan, parsePlan, planRun } from "../../../chaos/plan
 import { parseScenario } from "../../../chaos/plan/scenario.ts";
 import { nameOfStep } from "../../../chaos/plan/steps.ts";
 import { planSwarm } from "../../../chaos/random/draw-plan.ts";
-import { PROFILES } from "../../../chaos/random/profiles.ts";
+import { PROFILES } from "../../../harness/rig/profiles.ts";
 
 /** Drawn once and kept, with two quorum services, two sites and a long way between them. */
 const FORTY = parsePlan(readDataFile("suites/chaos/stored/forty-faults.json"), "forty-faults.json");

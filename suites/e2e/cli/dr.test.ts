@@ -1,7 +1,8 @@
 /** The tour of docs/guides/disaster-recovery.md, on real processes. */
+
 import { readFileSync } from "node:fs";
 import t from "tap";
-import type { DrStatus } from "../../../harness/systems/pair/dr/dr-status.ts";
+import type { DrStatus } from "../../../harness/record/dr.ts";
 import { eventually, openClient } from "../local/echo.ts";
 import { json, start, until, up } from "./by-hand.ts";
 

@@ -1,8 +1,9 @@
 /** Random plans on two VMs, one of which is protected and unprotected between the faults. */
+
 import t from "tap";
+import { damagesData } from "../../../chaos/faults/registry.ts";
 import { completePlan, type Plan } from "../../../chaos/plan/plan.ts";
 import { nameOfStep } from "../../../chaos/plan/steps.ts";
-import { costsCopy } from "../../../chaos/random/atlas.ts";
 import { planSwarm } from "../../../chaos/random/draw-plan.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { passes } from "../../chaos/passes.ts";
@@ -15,7 +16,7 @@ function randomPlan(seed: number): Plan {
   const random = forkRandom(seed, "vms");
   const steps = plan.steps
     // The only copy of an unprotected VM cannot survive these.
-    .filter((step) => !costsCopy(step) && nameOfStep(step) !== "memory-bitflip")
+    .filter((step) => !damagesData(nameOfStep(step)) && nameOfStep(step) !== "memory-bitflip")
     .flatMap((step, index) => {
       const change =
         index % 2 === 0

@@ -1,13 +1,13 @@
 /** `faultline init --system ./docker-compose.yml`: one starter scenario for each service. */
-import { relative, resolve } from "node:path";
+
+import { relative } from "node:path";
+import type { StarterTarget } from "../../../../harness/rig/definition.ts";
 import { FAULTLINE, quoted } from "../../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
-import { composePaths, isComposeFile } from "../../../../harness/systems/stack/file/config.ts";
-import { readStack, type StackNode } from "../../../../harness/systems/stack/file/stack.ts";
+import { isAdapterFile, loadSystem, systemOf } from "../../../../harness/systems/registry.ts";
 import { scenarioJsonSchema } from "../../../plan/json-schema.ts";
 import type { Shell } from "../../shared/shell.ts";
-import { isTask, workloadFor } from "./stack-client.ts";
 import { createAll, SCHEMA_FILE, type Starter } from "./starter.ts";
 
 /** @throws UsageError; HarnessError BAD_SCENARIO or NO_DOCKER, before anything is written */
@@ -16,19 +16,16 @@ export async function writeStackStarter(
   system: string,
   { cwd, env }: Pick<Shell, "cwd" | "env">,
 ): Promise<Starter> {
-  if (!isComposeFile(system)) {
+  if (!isAdapterFile(system) || systemOf({ system }).hasContainers !== true) {
     const hint = "Example: --system ./docker-compose.yml. The scenarios any/* suit other systems.";
     throw new UsageError(`init --system takes a compose file, got ${system}`, hint);
   }
-  const { nodes } = await readStack(system, cwd, env);
-  const paths = composePaths(system, cwd).map((path) => relative(project, resolve(path)));
+  const loaded = systemOf({ system: await loadSystem(system, cwd, env) });
+  const paths = (loaded.files ?? []).map((path) => relative(project, path));
   const files = paths.map((path) => (path.startsWith("../") ? path : `./${path}`)).join(",");
-  const firsts = nodes.filter(
-    (node) => !isTask(node) && nodes.find(({ service }) => service === node.service) === node,
-  );
-  const scenarios = firsts.map((node) => {
+  const scenarios = (loaded.starters?.() ?? []).map((node) => {
     const path = `scenarios/restart-${node.service}.yaml`;
-    const workload = workloadFor(node, nodes) ?? `http://${node.service}:8080/`;
+    const { workload } = node;
     const words = ["run", path, "--system", files, "--workload", workload].map(quoted);
     const command = escapeControls(`${FAULTLINE} ${words.join(" ")}`);
     return { path, workload, command, text: scenarioOf(node, command) };
@@ -42,7 +39,7 @@ export async function writeStackStarter(
   };
 }
 
-function scenarioOf({ name }: StackNode, command: string): string {
+function scenarioOf({ name }: StarterTarget, command: string): string {
   return `# yaml-language-server: $schema=.schema.json
 # ${command}
 # Also try pause-host or isolate-host. \`faultline list\` shows the faults.

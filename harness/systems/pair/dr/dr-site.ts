@@ -12,10 +12,6 @@ export function drConfigOf({ dr }: Spec, host: string): { readonly dr?: DrConfig
   return { dr: { site: host === RECOVERY_HOST ? "recovery" : "primary", rttMs: dr } };
 }
 
-export function hasRecoverySite(topology: Pick<Topology, "others">): boolean {
-  return recoveryHostsOf(topology).length > 0;
-}
-
 /** The recovery host, if there is one. It is not among `topology.hosts`, which are the pair. */
 export function recoveryHostsOf({ others = [] }: Pick<Topology, "others">): readonly string[] {
   return others.filter((name) => name === RECOVERY_HOST);

@@ -1,26 +1,9 @@
 /** The state of disaster recovery, folded from the events of both sites. */
 
-import { RECOVERY_HOST } from "../../../record/dr.ts";
+import { type DrSiteName, type DrStatus, RECOVERY_HOST } from "../../../record/dr.ts";
 import { eventFold } from "../../../record/event-fold.ts";
 import { isEvent } from "../../../record/events.ts";
 import type { Micros, RunEvent } from "../../../record/types.ts";
-
-export type DrSiteName = "primary" | "recovery";
-
-export interface DrStatus {
-  /** The latest promotion. It starts at 1. */
-  readonly epoch: number;
-  /** The site and host that run the guest. Null: none does. */
-  readonly active: { readonly site: DrSiteName; readonly host: string } | null;
-  /** `active`, `released`, `replica`, `down`, or `stale` for a replaced site that still runs. */
-  readonly sites: Readonly<Record<DrSiteName, string>>;
-  /** `streaming`, `catching-up` or `disconnected`. */
-  readonly link: string;
-  /** Age of the oldest write that the replica has not confirmed. Null: no report in this epoch. */
-  readonly lagMs: number | null;
-  /** Files with the unshipped writes of a replaced site. */
-  readonly saved: readonly string[];
-}
 
 interface Holder {
   readonly host: string;
@@ -75,13 +58,12 @@ function takeFrom(host: string, state: Folded, event: RunEvent): Folded {
   return { ...state, link: event.link, lagMs, confirmedAt };
 }
 
-export function drStatusOf(rig: {
-  events(): readonly RunEvent[];
-  /** A live cluster keeps the latest lag report out of its log. */
-  unloggedLag?(): RunEvent | null;
-}): DrStatus {
-  const unloggedLag = rig.unloggedLag?.() ?? null;
-  const state = unloggedLag === null ? fold(rig) : take(fold(rig), unloggedLag);
+/** @param unloggedLag the latest lag report, which a live cluster keeps out of its log */
+export function drStatusOf(
+  bed: { events(): readonly RunEvent[] },
+  unloggedLag: RunEvent | null = null,
+): DrStatus {
+  const state = unloggedLag === null ? fold(bed) : take(fold(bed), unloggedLag);
   const { epoch, link, lagMs, saved } = state;
   const roleOf = (holder: Holder | null): string =>
     holder?.role === "active" && holder.epoch < epoch ? "stale" : (holder?.role ?? "down");
@@ -89,9 +71,4 @@ export function drStatusOf(rig: {
   const site = SITES.find((name) => sites[name] === "active");
   const active = site === undefined ? null : { site, host: state[site]?.host ?? "" };
   return { epoch, active, sites, link, lagMs, saved };
-}
-
-/** One site runs the guest, and the other is following its writes. */
-export function isReplicating({ active, sites, link }: DrStatus): boolean {
-  return active !== null && link === "streaming" && SITES.some((name) => sites[name] === "replica");
 }

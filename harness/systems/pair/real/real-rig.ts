@@ -1,6 +1,6 @@
 /** The pair as real processes. */
+
 import { vmName } from "../../../record/by-vm.ts";
-import type { RunEvent } from "../../../record/types.ts";
 import { type ClusterSpec, createRig, type PairRig, type RealRig } from "../../../rig/rig.ts";
 import { requireAlive } from "../../../rig/targets.ts";
 import type { Asked } from "../../vm/real/control-client.ts";
@@ -8,11 +8,12 @@ import type { Nodes } from "../../vm/real/nodes.ts";
 import { realSystemOf } from "../../vm/real/real-system.ts";
 import type { RealOptions } from "../../vm/real/start-nodes.ts";
 import { vmsOf } from "../../vm/vms.ts";
+import { drStatusOf } from "../dr/dr-status.ts";
 import { hasWantedRedundancy } from "../pair-state.ts";
 import { LocalMachines } from "./local-machines.ts";
 import { REQUEST_DEADLINE_MS, realDisksOf, realHardwareOf } from "./real-hardware.ts";
 
-export type RealPairRig = PairRig & RealRig & { unloggedLag(): RunEvent | null };
+export type RealPairRig = PairRig & RealRig;
 
 export function realRigOf(nodes: Nodes, spec: ClusterSpec, options: RealOptions): RealPairRig {
   const { bed } = nodes;
@@ -41,7 +42,7 @@ export function realRigOf(nodes: Nodes, spec: ClusterSpec, options: RealOptions)
     machines: machinesOf(vmName(0)),
     machinesOf,
     vmLevels: Object.fromEntries(vmsOf(spec).map(({ vm, level }) => [vm, level])),
-    unloggedLag: () => nodes.unlogged,
+    drStatus: spec.dr === undefined ? undefined : () => drStatusOf(bed, nodes.unlogged),
     isRedundant: (vm) => hasWantedRedundancy(rig, spec, vm),
     async operator(host, given, vm) {
       const at = bed.now();

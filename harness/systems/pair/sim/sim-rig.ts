@@ -9,6 +9,7 @@ import { type ClusterSpec, createRig, type PairRig, type Rig } from "../../../ri
 import type { HostDetails, HostView } from "../../../rig/system.ts";
 import { requireAlive } from "../../../rig/targets.ts";
 import { simSystemOf } from "../../vm/sim/sim-system.ts";
+import { drStatusOf } from "../dr/dr-status.ts";
 import { hasWantedRedundancy } from "../pair-state.ts";
 import { type Cluster, hostOf } from "./cluster.ts";
 import { simDisksOf, simHardwareOf } from "./sim-hardware.ts";
@@ -71,6 +72,7 @@ export function simRigOf(bed: SimBed, cluster: Cluster, options: SimRigOptions):
     peek,
     inspect: (host) => describeCore(peek(host), system.hosts(), host),
     kill: midStepKill(bed, cluster, options.killAtEffectPerMille, inFlightWrites),
+    drStatus: options.spec.dr === undefined ? undefined : () => drStatusOf(bed),
     isRedundant: (vm) => hasWantedRedundancy(rig, options.spec, vm),
     async operator(name, command, vm) {
       const at = bed.now();

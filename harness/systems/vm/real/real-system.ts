@@ -19,7 +19,9 @@ import { startWorkloadProcess } from "./workload-process.ts";
 
 const QUIESCE_DEADLINE_MS = 5_000;
 
-type RealSystem = Omit<System, "isRedundant"> & Client & Required<Pick<Client, "clients">>;
+type RealSystem = { readonly runsVms: true } & Omit<System, "isRedundant"> &
+  Client &
+  Required<Pick<Client, "clients">>;
 type Run = Pick<RealOptions, "scenario" | "env"> & { readonly spec: ClusterSpec };
 
 export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
@@ -34,6 +36,7 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
   let hasWorkload = false;
   return {
     ...placementOf(bed, topology, nodes.views, forkRandom(run.spec.seed, "targets")),
+    runsVms: true,
     clients,
     hasRepliedSince: (at) =>
       vms.every((vm) => {

@@ -27,6 +27,7 @@ export interface SimSystemOptions {
 }
 
 export interface SimSystem extends Omit<System, "isRedundant">, Client, Pick<Bed, "start"> {
+  readonly runsVms: true;
   readonly history: readonly HistoryLine[];
   /** Of the workload; 0 before it starts. */
   readonly inFlightWrites: () => number;
@@ -40,6 +41,7 @@ export function simSystemOf(bed: SimBed, options: SimSystemOptions): SimSystem {
   let workload: Workload | null = null;
   return {
     ...placementOf(bed, topology, views, drawsOf(bed.world, "targets")),
+    runsVms: true,
     history: bed.history,
     async start(name) {
       if (!bed.alive(name)) views.begin(name);

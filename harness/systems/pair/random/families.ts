@@ -1,10 +1,10 @@
 /** Steps of a random plan, by family. Each step uses its own random streams. */
-import { aimed } from "./aimed-blows.ts";
-import type { Blow, DrawnStep } from "./blow.ts";
-import { damageWhileStopped } from "./damage-steps.ts";
-import { lossyLink, whileSlow } from "./degraded-steps.ts";
-import type { PlanDraws } from "./draws.ts";
-import type { Family } from "./profiles.ts";
+
+import type { Family } from "../../../rig/profiles.ts";
+import type { PlanDraws } from "../../../workload/plan-draws.ts";
+import { damageWhileStopped, lossyLink, whileSlow } from "./degraded-steps.ts";
+import type { DrawnStep, Episode } from "./episode.ts";
+import { aimed } from "./race-steps.ts";
 
 type Channels = readonly string[];
 
@@ -19,7 +19,7 @@ const CHANNELS: readonly [Channels, ...Channels[]] = [
 /** Maximum offset of a fault into a write, in microseconds. */
 const INTO_WRITE_MAX = 3_000;
 
-const one = (step: DrawnStep): Blow => ({ steps: [{ afterMs: 0, step }] });
+const one = (step: DrawnStep): Episode => ({ steps: [{ afterMs: 0, step }] });
 
 const intoWrite = (draws: PlanDraws): number | null =>
   draws.chance(300) ? draws.between(0, INTO_WRITE_MAX) : null;
@@ -90,7 +90,7 @@ const lateStep = (draws: PlanDraws): DrawnStep =>
   draws.chance(FAR_APART) ? farApart(draws) : lateFrames(draws);
 
 /** Breaks and heals the same links repeatedly, faster than the pair can settle. */
-function flap(draws: PlanDraws): Blow {
+function flap(draws: PlanDraws): Episode {
   const times = draws.between(3, 8);
   const step = linkStep(draws, 400);
   return {
@@ -102,7 +102,7 @@ function flap(draws: PlanDraws): Blow {
 }
 
 /** Delays or drops traffic to and from the quorum services. */
-function quorumDoubt(draws: PlanDraws): DrawnStep {
+function slowQuorum(draws: PlanDraws): DrawnStep {
   const latencyMs = draws.between(50, 800);
   const kind = draws.pick(["delay-link", "delay-link", "jam-link", "blackhole-link"]);
   return {
@@ -115,17 +115,17 @@ function quorumDoubt(draws: PlanDraws): DrawnStep {
   };
 }
 
-/** Per mille of `doubt` faults that use `lateInDoubt`. */
-const LATE_IN_DOUBT = 250;
+/** Per mille of `doubt` faults that use `lateFramesDuringClaim`. */
+const LATE_FRAMES = 250;
 
 /**
  * The hosts lose contact while no quorum service replies in time. When they reconnect, a claim or
  * its reply is still in flight.
  */
-function doubt(draws: PlanDraws): Blow {
-  if (draws.chance(LATE_IN_DOUBT)) return lateInDoubt(draws);
+function doubt(draws: PlanDraws): Episode {
+  if (draws.chance(LATE_FRAMES)) return lateFramesDuringClaim(draws);
   const forMs = span(draws, 2_500);
-  const parting = draws.chance(700)
+  const separation = draws.chance(700)
     ? {
         fault: draws.pick(["jam-link", "refuse-link", "blackhole-link"]),
         on: "a",
@@ -135,8 +135,8 @@ function doubt(draws: PlanDraws): Blow {
     : { fault: "restart-host", on: draws.pick(HOSTS), forMs: draws.between(10, 400) };
   return {
     steps: [
-      { afterMs: 0, step: quorumDoubt(draws) },
-      { afterMs: draws.between(0, 150), step: parting },
+      { afterMs: 0, step: slowQuorum(draws) },
+      { afterMs: draws.between(0, 150), step: separation },
     ],
   };
 }
@@ -146,7 +146,7 @@ function doubt(draws: PlanDraws): Blow {
  * and no connection closes. Frames of the old session then arrive over the slower A-link after the
  * next session has opened.
  */
-function lateInDoubt(draws: PlanDraws): Blow {
+function lateFramesDuringClaim(draws: PlanDraws): Episode {
   const [late, other] = draws.pick([
     ["alink0", "alink1"],
     ["alink1", "alink0"],
@@ -170,13 +170,16 @@ function lateInDoubt(draws: PlanDraws): Blow {
  * The host with the silently faulty disk restarts before any claim is granted, and may be ahead of
  * its peer.
  */
-function lieInDoubt(draws: PlanDraws): Blow {
-  const parting = { fault: "jam-link", on: "a", channels: ["alink", "mgmt"], way: "both" };
+function silentFaultDuringClaim(draws: PlanDraws): Episode {
+  const separation = { fault: "jam-link", on: "a", channels: ["alink", "mgmt"], way: "both" };
   return {
     steps: [
-      { afterMs: 0, step: quorumDoubt(draws) },
-      { afterMs: draws.between(0, 100), step: { ...parting, forMs: draws.between(50, 500) } },
-      { afterMs: draws.between(0, 50), step: { ...lie(draws), forMs: draws.between(10, 200) } },
+      { afterMs: 0, step: slowQuorum(draws) },
+      { afterMs: draws.between(0, 100), step: { ...separation, forMs: draws.between(50, 500) } },
+      {
+        afterMs: draws.between(0, 50),
+        step: { ...silentDiskFault(draws), forMs: draws.between(10, 200) },
+      },
     ],
   };
 }
@@ -185,9 +188,9 @@ function lieInDoubt(draws: PlanDraws): Blow {
  * A host rejoins over a slow link, and the hosts lose contact again before the resync completes.
  * The gap can outlast the tracking of the writes that were in flight.
  */
-function halfCopied(draws: PlanDraws): Blow {
+function interruptedResync(draws: PlanDraws): Episode {
   const forMs = draws.between(50, 3_000);
-  const parting = draws.chance(700)
+  const separation = draws.chance(700)
     ? {
         fault: draws.pick(["jam-link", "refuse-link", "blackhole-link"]),
         on: "a",
@@ -196,7 +199,7 @@ function halfCopied(draws: PlanDraws): Blow {
       }
     : { fault: "restart-host", on: draws.pick(["active", "standby"]), forMs };
   const when = { after: "resync", atPercent: draws.between(0, 90), plusMs: draws.between(0, 20) };
-  const death = { fault: "restart-host", on: "standby", forMs: draws.between(200, 1_500) };
+  const crash = { fault: "restart-host", on: "standby", forMs: draws.between(200, 1_500) };
   const distance = {
     fault: "delay-link",
     on: "a",
@@ -208,8 +211,8 @@ function halfCopied(draws: PlanDraws): Blow {
   return {
     steps: [
       { afterMs: 0, step: distance },
-      { afterMs: 0, step: death },
-      { afterMs: 0, step: parting, when },
+      { afterMs: 0, step: crash },
+      { afterMs: 0, step: separation, when },
     ],
   };
 }
@@ -218,28 +221,28 @@ function halfCopied(draws: PlanDraws): Blow {
  * Per mille of disk replacements that restore a generation which the pair left while that disk's
  * host stayed up.
  */
-const LEFT_BEHIND = 250;
-/** The snapshot is taken just before the preceding step; see `imageOf` in draw-plan.ts. */
+const STALE_GENERATION = 250;
+/** The snapshot is taken just before the preceding step; see `imageOf` in plan.ts. */
 export const IMAGE_BEFORE = "before";
 
 /**
  * The pair re-forms while one host stays up, so only the generation shows that this host's snapshot
  * is stale. Its peer has no time to become standalone.
  */
-function leftBehind(draws: PlanDraws): Blow {
+function staleGeneration(draws: PlanDraws): Episode {
   const on = draws.pick(["a", "b"]);
-  const death = { fault: "restart-host", on, forMs: draws.between(200, 800) };
+  const crash = { fault: "restart-host", on, forMs: draws.between(200, 800) };
   const old = { fault: "old-disk", on: on === "a" ? "b" : "a", image: IMAGE_BEFORE };
   const when = { after: "duplex", plusMs: draws.between(0, 300) };
   return {
     steps: [
-      { afterMs: 0, step: death },
+      { afterMs: 0, step: crash },
       { afterMs: 0, step: { ...old, forMs: draws.between(5, 250) }, when },
     ],
   };
 }
 
-const BLOWS: Readonly<Record<Family, (draws: PlanDraws) => Blow>> = {
+const EPISODES: Readonly<Record<Family, (draws: PlanDraws) => Episode>> = {
   kill: (draws) =>
     one({
       fault: "restart-host",
@@ -304,13 +307,14 @@ const BLOWS: Readonly<Record<Family, (draws: PlanDraws) => Blow>> = {
       forMs: span(draws, 3_000),
       intoWriteUs: intoWrite(draws),
     }),
-  "disk-lies": (draws) => (draws.chance(700) ? one(lie(draws)) : lieInDoubt(draws)),
+  "disk-lies": (draws) =>
+    draws.chance(700) ? one(silentDiskFault(draws)) : silentFaultDuringClaim(draws),
   doubt,
-  "half-copied": halfCopied,
+  "half-copied": interruptedResync,
   aimed,
   disks: (draws) =>
-    draws.chance(LEFT_BEHIND)
-      ? leftBehind(draws)
+    draws.chance(STALE_GENERATION)
+      ? staleGeneration(draws)
       : one({
           fault: draws.pick(["blank-disk", "old-disk"]),
           on: draws.pick(["active", "standby", "random"]),
@@ -322,7 +326,7 @@ const BLOWS: Readonly<Record<Family, (draws: PlanDraws) => Blow>> = {
 const DRAINED = 300;
 
 /** Drains a host and returns it. Any fault in between hits a pair that is deliberately simplex. */
-function maintenance(draws: PlanDraws): Blow {
+function maintenance(draws: PlanDraws): Episode {
   // Target by name: a role would refer to the other host by the time of the undrain.
   const on = draws.pick(["a", "b"]);
   return {
@@ -340,22 +344,22 @@ function maintenance(draws: PlanDraws): Blow {
  * lose contact for a while with every connection still open. A host that then waits for a service's
  * reply would wait forever.
  */
-export function desert(draws: PlanDraws): Blow {
+export function loseQuorum(draws: PlanDraws): Episode {
   const silence = { fault: draws.pick(["blackhole-link", "jam-link"]), on: "all", way: "both" };
   const forMs = draws.between(250, 3_000);
-  const parting = draws.chance(500)
+  const separation = draws.chance(500)
     ? { fault: "pause-host", on: draws.pick(["active", "standby"]), forMs }
     : { fault: "jam-link", on: "a", channels: ["alink", "mgmt"], way: "both", forMs };
   return {
     steps: [
       { afterMs: 0, step: { ...silence, channels: ["quorum"] } },
-      { afterMs: draws.between(0, 600), step: parting },
+      { afterMs: draws.between(0, 600), step: separation },
     ],
   };
 }
 
 /** A silent disk fault. After the heal, the host restarts with the disk's actual contents. */
-function lie(draws: PlanDraws): DrawnStep {
+function silentDiskFault(draws: PlanDraws): DrawnStep {
   const fault = draws.pick(["rot-disk", "lose-flushes", "misdirect-write"]);
   const common = {
     fault,
@@ -374,6 +378,6 @@ function lie(draws: PlanDraws): DrawnStep {
   }
 }
 
-export function drawBlow(family: Family, draws: PlanDraws): Blow {
-  return BLOWS[family](draws);
+export function drawEpisode(family: Family, draws: PlanDraws): Episode {
+  return EPISODES[family](draws);
 }

@@ -1,9 +1,9 @@
 /**
- * Varies the clients of a random plan. Simulation time grows with the number of operations, so many
- * clients usually think for longer, and only a few short plans get a burst.
+ * Varies the clients and the timeout of a random plan. Simulation time grows with the number of
+ * operations, so many clients usually think for longer, and only a few short plans get a burst.
  */
-import type { WorkloadSpec } from "../../harness/rig/rig.ts";
-import { planDraws } from "./draws.ts";
+import type { WorkloadSpec } from "../../../rig/rig.ts";
+import { planDraws } from "../../../workload/plan-draws.ts";
 
 /** Per mille of plans whose clients barely pause. The guest's log wraps and reuses its blocks. */
 const BURST = 30;
@@ -47,4 +47,15 @@ export function drawLoad(
     ? values.between(VALUE_MIN, largest)
     : preset.valueBytes;
   return { ...idleClients, clients, thinkMs, valueBytes };
+}
+
+/** Per mille of plans with a failure timeout as it is chosen for distant sites. */
+const LONG_TIMEOUT = 150;
+
+/** Milliseconds; absent for the default. Most faults are then too short to cause a failover. */
+export function drawFailureTimeout(seed: number): { readonly failureTimeout?: number } {
+  const draws = planDraws(seed, "failure-timeout");
+  return draws.chance(LONG_TIMEOUT)
+    ? { failureTimeout: draws.pick([500, 500, 1_000, 1_000, 2_000]) }
+    : {};
 }

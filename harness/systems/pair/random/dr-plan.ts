@@ -1,32 +1,22 @@
 /** The random profile `dr`: up to three promotions, each among faults of the WAN and the hosts. */
-import type { BedName } from "../plan/choices.ts";
-import { completePlan, type Plan } from "../plan/plan.ts";
-import type { Protection } from "../plan/steps.ts";
-import { workloadFor } from "../plan/workloads.ts";
-import { drawLoad } from "./draw-load.ts";
-import { drawFailureTimeout } from "./draw-timeout.ts";
-import { type PlanDraws, planDraws } from "./draws.ts";
-import { PROFILE_TABLE } from "./profiles.ts";
+import type { RandomRequest } from "../../../rig/definition.ts";
+import { PROFILE_TABLE } from "../../../rig/profiles.ts";
+import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
+import { drawFailureTimeout, drawLoad } from "./settings.ts";
 
 type Step = Readonly<Record<string, unknown>>;
 
 const WAN = { on: "dr", channels: ["wan"] } as const;
 
-export function planDr(seed: number, bed: BedName, level: Protection): Plan {
+export function planDr({ seed, level, loadFor }: RandomRequest): object {
   const draws = planDraws(seed, "dr/topology");
   const name = draws.chance(300) ? "bulky" : "short";
   const sites = draws.chance(PROFILE_TABLE.dr.twoSites) ? (["a", "b"] as const) : (["a"] as const);
-  const load = workloadFor(name, { bed, seed, clients: { sites, keys: "shared" }, swarm: true });
+  const load = loadFor(name, { sites, keys: "shared" });
   const rounds = Array.from({ length: draws.between(1, 3) }, (_, round) =>
     drawRound(planDraws(seed, `dr/round ${round}`), round % 2 === 0),
   );
-  return completePlan({
-    schema: 1,
-    scenario: "swarm/dr",
-    level,
-    seed,
-    bed,
-    swarm: true,
+  return {
     topology: {
       seed,
       level,
@@ -47,7 +37,7 @@ export function planDr(seed: number, bed: BedName, level: Protection): Plan {
     budget: "inside",
     deadlineMs: 90_000,
     checks: ["linearizability", "durability", "divergence", "one-runner", "invariants"],
-  });
+  };
 }
 
 /** Faults, then a promotion, and sometimes a fault in the middle of it. */

@@ -2,25 +2,26 @@
  * Targeted faults for races that last only milliseconds and need a healthy pair. Randomly timed
  * faults miss these windows in hundreds of plans.
  */
-import type { Blow, DrawnStep } from "./blow.ts";
-import type { PlanDraws } from "./draws.ts";
 
-export const aimed = (draws: PlanDraws): Blow =>
-  undisturbed(draws, draws.chance(500) ? lateGrant(draws) : killedIdle(draws));
+import type { PlanDraws } from "../../../workload/plan-draws.ts";
+import type { DrawnStep, Episode } from "./episode.ts";
+
+export const aimed = (draws: PlanDraws): Episode =>
+  undisturbed(draws, draws.chance(500) ? lateGrant(draws) : crashWhileIdle(draws));
 
 /** Wraps the steps in two host restarts. The steps and the last restart each wait for duplex. */
-function undisturbed(draws: PlanDraws, steps: Blow["steps"]): Blow {
-  const death = (): DrawnStep => ({
+function undisturbed(draws: PlanDraws, steps: Episode["steps"]): Episode {
+  const crash = (): DrawnStep => ({
     fault: "restart-host",
     on: draws.pick(["active", "standby"]),
     forMs: draws.between(10, 400),
   });
-  const whole = (): DrawnStep => ({ after: "duplex", plusMs: draws.between(0, 200) });
+  const duplex = (): DrawnStep => ({ after: "duplex", plusMs: draws.between(0, 200) });
   return {
     steps: [
-      { afterMs: 0, step: death() },
-      ...steps.map((part, index) => (index === 0 ? { ...part, when: whole() } : part)),
-      { afterMs: 0, step: death(), when: whole() },
+      { afterMs: 0, step: crash() },
+      ...steps.map((part, index) => (index === 0 ? { ...part, when: duplex() } : part)),
+      { afterMs: 0, step: crash(), when: duplex() },
     ],
   };
 }
@@ -30,7 +31,7 @@ function undisturbed(draws: PlanDraws, steps: Blow["steps"]): Blow {
  * Until the handshake completes, only the cancellation of the claim stops the peer from accepting
  * that grant. Only the lower host cancels its claim that early.
  */
-function lateGrant(draws: PlanDraws): Blow["steps"] {
+function lateGrant(draws: PlanDraws): Episode["steps"] {
   const latencyMs = draws.between(20, 60);
   const forMs = draws.between(10, 200);
   const far = { fault: "delay-link", on: "a", forMs: 2_000 };
@@ -48,12 +49,12 @@ function lateGrant(draws: PlanDraws): Blow["steps"] {
  * Writes stay blocked until the peer has learnt of them; otherwise it would mark the same extents
  * itself.
  */
-function killedIdle(draws: PlanDraws): Blow["steps"] {
+function crashWhileIdle(draws: PlanDraws): Episode["steps"] {
   const idle = { fault: "jam-link", on: "all", channels: ["lan"], forMs: 3_500 };
-  const death = { fault: "restart-host", on: draws.pick(["active", "standby"]) };
+  const crash = { fault: "restart-host", on: draws.pick(["active", "standby"]) };
   const when = { after: "injected", plusMs: draws.between(1_000, 1_150) };
   return [
     { afterMs: 0, step: idle },
-    { afterMs: 0, step: { ...death, forMs: draws.between(50, 400) }, when },
+    { afterMs: 0, step: { ...crash, forMs: draws.between(50, 400) }, when },
   ];
 }

@@ -1,6 +1,6 @@
-import { forkRandom } from "../../harness/workload/forked-random.ts";
+import { forkRandom } from "./forked-random.ts";
 
-/** Random draws for one purpose. Adding a draw to another purpose does not shift these. */
+/** Random draws for one purpose. Renaming the purpose changes every seed's plan; other draws do not. */
 export interface PlanDraws {
   /** Uniform whole number; both bounds are possible. */
   between(min: number, max: number): number;

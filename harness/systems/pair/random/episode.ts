@@ -1,8 +1,8 @@
 /** A step without its time. The plan's schema completes and validates it. */
 export type DrawnStep = Readonly<Record<string, unknown>>;
 
-/** A burst of steps, each `afterMs` after the previous one. */
-export interface Blow {
+/** Steps that belong together, each `afterMs` after the previous one. */
+export interface Episode {
   readonly steps: readonly {
     readonly afterMs: number;
     readonly step: DrawnStep;

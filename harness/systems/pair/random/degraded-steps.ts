@@ -1,6 +1,7 @@
-/** Steps for a pair that works but is degraded: lossy links, and commands while a part is slow. */
-import type { Blow, DrawnStep } from "./blow.ts";
-import type { PlanDraws } from "./draws.ts";
+/** Steps that degrade a pair: lossy links, commands while a part is slow, and damaged disks. */
+
+import type { PlanDraws } from "../../../workload/plan-draws.ts";
+import type { DrawnStep, Episode } from "./episode.ts";
 
 /** A long-distance line: loss and jitter together, for long enough to overlap later faults. */
 export function lossyLink(draws: PlanDraws): DrawnStep {
@@ -18,7 +19,7 @@ export function lossyLink(draws: PlanDraws): DrawnStep {
 }
 
 /** Writes are still in flight when the command arrives, so a move has to wait for them. */
-export function whileSlow(command: Blow, draws: PlanDraws): Blow {
+export function whileSlow(command: Episode, draws: PlanDraws): Episode {
   const on = draws.pick(["active", "standby"]);
   const forMs = draws.between(800, 3_000);
   const slow = draws.chance(600)
@@ -34,4 +35,20 @@ function slowLine(draws: PlanDraws): DrawnStep {
   return draws.chance(500)
     ? { latencyMs: draws.between(10, 60) }
     : { rateKBps: draws.between(200, 2_000) };
+}
+
+/** Damages one disk while both hosts are stopped. */
+export function damageWhileStopped(draws: PlanDraws): Episode {
+  const step = {
+    fault: "damage-disk",
+    on: draws.pick(["active", "standby"]),
+    how: draws.pick(["flip", "zero", "truncate"]),
+    part: draws.pick(["data", "data", "data", "checksums", "checksums", "headers", "bitmaps"]),
+    // The newest blocks are those with an intent bit.
+    place: draws.between(draws.chance(400) ? 900 : 0, 999),
+    first: draws.pick(["active", "standby"]),
+    forMs: draws.between(20, 400),
+    secondAfterMs: draws.chance(500) ? 0 : draws.between(1, 1_500),
+  };
+  return { steps: [{ afterMs: 0, step }] };
 }

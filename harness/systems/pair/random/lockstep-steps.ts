@@ -1,6 +1,7 @@
 /** Adapts the steps of a random plan to Level 3. */
-import type { Blow, DrawnStep } from "./blow.ts";
-import type { PlanDraws } from "./draws.ts";
+
+import type { PlanDraws } from "../../../workload/plan-draws.ts";
+import type { DrawnStep, Episode } from "./episode.ts";
 
 /** How often a bit flips in a page that the guest does not use; `never` if it has no such page. */
 export type Flips = "never" | "rarely" | "often";
@@ -19,9 +20,13 @@ const BEHIND = 250;
  * host, and bit flips in memory that affects no output. All other faults are the same as at Level
  * 2.
  */
-export function inLockstep(steps: Blow["steps"], draws: PlanDraws, flips: Flips): Blow["steps"] {
-  const isDeath = steps.some(({ step }) => step["fault"] === "restart-host");
-  if (isDeath && draws.chance(BEHIND)) return takeoverFromBehind(draws);
+export function inLockstep(
+  steps: Episode["steps"],
+  draws: PlanDraws,
+  flips: Flips,
+): Episode["steps"] {
+  const isCrash = steps.some(({ step }) => step["fault"] === "restart-host");
+  if (isCrash && draws.chance(BEHIND)) return takeoverFromBehind(draws);
   const all = steps.map((part) => ({ ...part, step: lockedStep(part.step, draws) }));
   if (!draws.chance(FLIPPED[flips])) return all;
   const on = draws.pick(["active", "standby"]);
@@ -29,12 +34,12 @@ export function inLockstep(steps: Blow["steps"], draws: PlanDraws, flips: Flips)
   return [...all, { afterMs: draws.between(0, 300), step: flip }];
 }
 
-function takeoverFromBehind(draws: PlanDraws): Blow["steps"] {
+function takeoverFromBehind(draws: PlanDraws): Episode["steps"] {
   const behind = { fault: "pause-machine", on: "standby", forMs: draws.between(50, 400) };
-  const death = { fault: "restart-host", on: "active", forMs: draws.between(200, 1_500) };
+  const crash = { fault: "restart-host", on: "active", forMs: draws.between(200, 1_500) };
   return [
     { afterMs: 0, step: behind },
-    { afterMs: draws.between(10, 200), step: death },
+    { afterMs: draws.between(10, 200), step: crash },
   ];
 }
 

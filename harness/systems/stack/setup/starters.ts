@@ -1,5 +1,6 @@
 /** Guesses the `--workload` that shows best what the loss of a service does. */
-import type { StackNode } from "../../../../harness/systems/stack/file/stack.ts";
+import type { StarterTarget } from "../../../rig/definition.ts";
+import type { StackNode } from "../file/stack.ts";
 
 const PROTOCOLS = [
   ["etcd", /^etcd/],
@@ -10,15 +11,27 @@ const HTTP_PORTS = [80, 3_000, 4_000, 5_000, 8_000, 8_080, 8_081, 8_888];
 const CLIENT = /\b(psql|pg_dump(all)?|pg_restore|pgbench|(redis|valkey)-cli|etcdctl)\b/;
 const SERVER = /(redis|valkey)-(server|sentinel)|docker-entrypoint|pg_ctl|exec (postgres|etcd)\b/;
 
+/** The first node of each service that keeps running. */
+export function startersOf(nodes: readonly StackNode[]): readonly StarterTarget[] {
+  return nodes
+    .filter(
+      (node) => !isTask(node) && nodes.find(({ service }) => service === node.service) === node,
+    )
+    .map((node) => {
+      const { name, service } = node;
+      return { name, service, workload: workloadFor(node, nodes) ?? `http://${service}:8080/` };
+    });
+}
+
 /** A job, or a database's image that only runs its client, for example to load data. */
-export function isTask(node: StackNode): boolean {
+function isTask(node: StackNode): boolean {
   const command = String([node.config["entrypoint"], node.config.command]);
   const isClient = CLIENT.test(command) && !SERVER.test(command);
   return node.isJob || (isClient && protocolOf(node) !== undefined);
 }
 
 /** Null if no service has a known protocol or an HTTP port. */
-export function workloadFor(node: StackNode, all: readonly StackNode[]): string | null {
+function workloadFor(node: StackNode, all: readonly StackNode[]): string | null {
   const reachable = all.filter((it) => !isTask(it) && it.networks.length > 0);
   const users = reachable.filter(({ dependsOn }) => dependsOn.includes(node.service));
   const candidates = [...(reachable.includes(node) ? [node] : []), ...users, ...reachable];

@@ -2,8 +2,9 @@
  * Steps of the profile `grey`: one to three partial failures that all stay for longer than the
  * liveness bound, so the pair has to work around them instead of waiting for the repair.
  */
-import type { DrawnStep } from "./blow.ts";
-import { type PlanDraws, planDraws } from "./draws.ts";
+
+import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
+import type { DrawnStep } from "./episode.ts";
 
 /** From the last injection to the heal, without the guest's boot time. */
 const STAY_MS = { min: 5_000, max: 6_000 } as const;
