@@ -12,6 +12,8 @@ export const PROBE_OVERDUE_MS = 100;
 const ATTRIBUTION = 1;
 /** Without a fault or a failed write, a gap shorter than this many seconds is only latency. */
 const STALL = 0.25;
+/** For this many seconds after a fault's outage, shorter gaps are part of its recovery. */
+const SETTLING = 10;
 
 /** The time between two consecutive acknowledgements. */
 interface Gap extends Span {
@@ -84,10 +86,11 @@ export class LatencySeries {
     const near = faults.filter(({ from }) => from < gap.to && gap.from < from + ATTRIBUTION);
     // A fault that was injected when the outage had already begun did not cause it.
     const cause = near.findLast(({ from }) => from < gap.from + STALL) ?? near[0];
-    if (cause === undefined) {
-      if (gap === last?.gap || (!gap.hasFailure && lengthOf(gap) < STALL)) return;
-    } else if (last !== null && cause.from < last.gap.to && lengthOf(gap) < lengthOf(last.gap)) {
-      return;
+    const isLatency = !gap.hasFailure && lengthOf(gap) < STALL;
+    if (cause === undefined && (gap === last?.gap || isLatency)) return;
+    if (last?.cause !== undefined && lengthOf(gap) < lengthOf(last.gap)) {
+      const isSameIncident = cause ? cause.from < last.gap.to : gap.from < last.gap.to + SETTLING;
+      if (isSameIncident) return;
     }
     this.#downtime = { gap, cause };
   }

@@ -39,6 +39,16 @@ await t.test("a fault during an outage neither takes the blame nor hides it", as
   t.match(facts[0], { value: "4,000 ms", detail: "kill-host of a" });
 });
 
+await t.test("a stall during the recovery does not hide the outage", async (t) => {
+  const series = new LatencySeries();
+  serve(series, 0, 1_000);
+  serve(series, 5_000, 7_000);
+  serve(series, 7_300, 20_000);
+  t.match(series.advance(20, [KILL]).facts[0], { value: "4,000 ms" });
+  serve(series, 20_300, 20_400);
+  t.match(series.advance(20.4, [KILL]).facts[0], { value: /^300 ms/ }, "a later one is news");
+});
+
 await t.test("a fault while no page was open gets no downtime", async (t) => {
   const series = new LatencySeries();
   serve(series, 0, 500);
