@@ -39,7 +39,7 @@ function lateTimers(
 
 /** The probe keeps its rate, so a system that serves fewer requests than that builds up a queue. */
 function queuedProbes(lines: readonly HistoryLine[]): string | null {
-  const [calmAt, faultAt] = [phaseStart(lines, "calm") ?? 0, phaseStart(lines, "fault") ?? 0];
+  const [baselineAt, faultAt] = [phaseStart(lines, "calm") ?? 0, phaseStart(lines, "fault") ?? 0];
   const sites = new Map<string | undefined, { fastestMs: number; readonly waitsMs: number[] }>();
   const sent = new Map<number, { readonly at: Micros; readonly site?: string | undefined }>();
   for (const line of lines) {
@@ -52,7 +52,7 @@ function queuedProbes(lines: readonly HistoryLine[]): string | null {
     sites.set(invoke.site, site);
     const waitMs = (line.at - invoke.at) / 1_000;
     if (line.type === "ok") site.fastestMs = Math.min(site.fastestMs, waitMs);
-    if (line.at >= calmAt) site.waitsMs.push(waitMs);
+    if (line.at >= baselineAt) site.waitsMs.push(waitMs);
   }
   for (const { fastestMs, waitsMs } of sites.values()) {
     const medianMs = percentile(waitsMs, 0.5) ?? 0;

@@ -14,7 +14,7 @@ export interface Waits {
   /** The waits of writes that were acknowledged within a second. */
   readonly timely: readonly Gap[];
   /** The longest wait of the baseline, in microseconds. */
-  readonly calmLongest: number;
+  readonly baselineLongest: number;
 }
 
 /** When each indeterminate operation ended, by operation number. */
@@ -34,13 +34,13 @@ const DISTANT_MAX: Micros = 1_000_000;
  */
 export function waitsOf(
   sent: readonly Operation[],
-  { calm, givenUp }: { readonly calm: Gap; readonly givenUp: ReadonlyMap<number, Micros> },
+  { baseline, givenUp }: { readonly baseline: Gap; readonly givenUp: ReadonlyMap<number, Micros> },
 ): Waits {
-  const isCalm = (at: Micros): boolean => at >= calm.from && at < calm.to;
+  const isInBaseline = (at: Micros): boolean => at >= baseline.from && at < baseline.to;
   const acked = sent.flatMap(({ invokedAt, end }) =>
     end.kind === "ok" ? { at: invokedAt, took: end.at - invokedAt } : [],
   );
-  const latencies = acked.flatMap(({ at, took }) => (isCalm(at) ? took : []));
+  const latencies = acked.flatMap(({ at, took }) => (isInBaseline(at) ? took : []));
   const usual = percentile(latencies, 0.5) ?? 0;
   const least = leastAround(acked, AROUND);
   const dueAt = (invokedAt: Micros): Micros =>
@@ -51,13 +51,13 @@ export function waitsOf(
     return to === undefined ? [] : [{ from: dueAt(invokedAt), to }];
   });
   const spans = [...answered, ...joined(unanswered)].filter(({ from, to }) => to > from);
-  const calmLongest = spans.reduce(
+  const baselineLongest = spans.reduce(
     (longest, { from, to }) =>
-      isCalm(from) && to < calm.to ? Math.max(longest, to - from) : longest,
+      isInBaseline(from) && to < baseline.to ? Math.max(longest, to - from) : longest,
     0,
   );
   const timely = answered.filter(({ tookUs }) => tookUs <= DISTANT_MAX);
-  return { spans, timely, calmLongest };
+  return { spans, timely, baselineLongest };
 }
 
 /**

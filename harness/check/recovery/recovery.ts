@@ -12,7 +12,7 @@ import { type Summary, summarize as summaryOf } from "../stats.ts";
 import { type FaultWindow, type Gap, gapsIn, lengthOf, longestOf, windowOf } from "./gaps.ts";
 import { type LatencyRecord, latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
 import { givenUpAt, openWait, type Waits, waitsOf } from "./probe-waits.ts";
-import { redundantAfter, stagesOf, toldOfRecovery, UNSEEN_STAGES } from "./stages.ts";
+import { NO_STAGES, recoveryEvents, redundantAfter, stagesOf } from "./stages.ts";
 
 export interface RecoveryOptions {
   /** End of the measurement. If null, it ends with the last probe. */
@@ -67,13 +67,15 @@ export function checkRecovery(
   const faultPhaseEnd =
     options.convergedAt ?? phaseStart(lines, "final-reads") ?? lastInstant(lines);
   const periods = {
-    baselineAt: calmPhase(lines).from,
+    baselineAt: baselineOf(lines).from,
     faultsAt: faults.map(({ at }) => at),
     until: faultPhaseEnd,
     ...(options.timeoutMs === undefined ? {} : { timeoutUs: options.timeoutMs * 1_000 }),
   };
-  const told = toldOfRecovery(events);
-  const calmLongest = probes.map(({ acks }) => Math.max(longestCalmGap(acks, lines), period));
+  const relevant = recoveryEvents(events);
+  const baselineLongest = probes.map(({ acks }) =>
+    Math.max(longestBaselineGap(acks, lines), period),
+  );
   const lags = lines.filter((line) => line.type === "lag");
   const injections = eventsNamed(events, "fault");
 
@@ -87,7 +89,7 @@ export function checkRecovery(
     const span = { at: fault.at, healedAt: healedAt(fault, injections) };
     return meters.map(({ probe, gaps, latencyAround }, place): Recovery => {
       const { site, waits } = probe;
-      const noise = GAP_FACTOR * Math.max(calmLongest[place] ?? period, waits.calmLongest);
+      const noise = GAP_FACTOR * Math.max(baselineLongest[place] ?? period, waits.baselineLongest);
       const window = windowOf(fault.at, next, noise, gaps.open.to);
       const entry = recoverFrom(fault, {
         gaps: gapsIn(gaps.closed, window),
@@ -95,11 +97,11 @@ export function checkRecovery(
         waits: gapsIn(waits.spans, window),
         openWaitUs: openWait(waits, window, noise),
         window,
-        calmLongest: calmLongest[place] ?? period,
-        calmWait: waits.calmLongest,
+        baselineLongest: baselineLongest[place] ?? period,
+        baselineWait: waits.baselineLongest,
         period,
         lags,
-        events: told,
+        events: relevant,
       });
       const writeLatencyMs = latencyAround(span);
       return Object.assign(entry, { writeLatencyMs }, site === null ? {} : { site });
@@ -112,12 +114,12 @@ export function checkRecovery(
     recovery,
     availability: availabilityOf(probing, firstAt ?? null, faultPhaseEnd),
     availabilityOverMs: firstAt === undefined ? null : (faultPhaseEnd - firstAt) / 1_000,
-    calmGapMs: Math.max(period, ...calmLongest) / 1_000,
-    calmWriteMs: calmWrites(probing, calmPhase(lines)),
+    calmGapMs: Math.max(period, ...baselineLongest) / 1_000,
+    calmWriteMs: baselineLatency(probing, baselineOf(lines)),
   };
 }
 
-function calmWrites(probing: readonly Operation[], { from, to }: Gap): Summary {
+function baselineLatency(probing: readonly Operation[], { from, to }: Gap): Summary {
   return summaryOf(
     probing.flatMap(({ invokedAt, end }) =>
       end.kind === "ok" && invokedAt >= from && invokedAt < to ? (end.at - invokedAt) / 1_000 : [],
@@ -142,7 +144,7 @@ function probesOf(
   const sites = [...new Set(probing.map(({ site }) => site))].sort((left, right) =>
     (left ?? "") < (right ?? "") ? -1 : 1,
   );
-  const record = { calm: calmPhase(lines), givenUp: givenUpAt(lines) };
+  const record = { baseline: baselineOf(lines), givenUp: givenUpAt(lines) };
   return (sites.length === 0 ? [null] : sites).map((site) => {
     const sent = probing.filter((operation) => operation.site === site);
     const acks = sent
@@ -164,33 +166,36 @@ function gapsOf(
   const start = Math.min(firstFault, sent[0]?.invokedAt ?? firstFault);
   const lastSent = sent.reduce((last, { invokedAt }) => Math.max(last, invokedAt), 0);
   const until = Math.min(convergedAt ?? lastSent, lastSent);
-  const seen = acks.filter((ack) => ack <= until);
+  const inside = acks.filter((ack) => ack <= until);
   return {
-    closed: seen.map((to, index) => ({ from: seen[index - 1] ?? start, to })),
-    open: { from: seen.at(-1) ?? start, to: until },
+    closed: inside.map((to, index) => ({ from: inside[index - 1] ?? start, to })),
+    open: { from: inside.at(-1) ?? start, to: until },
   };
 }
 
-function calmPhase(lines: readonly HistoryLine[]): Gap {
+function baselineOf(lines: readonly HistoryLine[]): Gap {
   const from = phaseStart(lines, "calm") ?? 0;
   return { from, to: phaseStart(lines, "fault") ?? from };
 }
 
-function longestCalmGap(acks: readonly Micros[], lines: readonly HistoryLine[]): number {
-  const { from, to } = calmPhase(lines);
-  const calm = acks.filter((ack) => ack >= from && ack < to);
-  return calm.reduce((longest, ack, index) => Math.max(longest, ack - (calm[index - 1] ?? ack)), 0);
+function longestBaselineGap(acks: readonly Micros[], lines: readonly HistoryLine[]): number {
+  const { from, to } = baselineOf(lines);
+  const baseline = acks.filter((ack) => ack >= from && ack < to);
+  return baseline.reduce(
+    (longest, ack, index) => Math.max(longest, ack - (baseline[index - 1] ?? ack)),
+    0,
+  );
 }
 
-interface Seen {
+interface Observed {
   readonly gaps: readonly Gap[];
   /** This fault's part of the gap that no acknowledgement ended. */
   readonly open: Gap | null;
   readonly window: FaultWindow;
   readonly waits: readonly Gap[];
   readonly openWaitUs: number;
-  readonly calmLongest: number;
-  readonly calmWait: number;
+  readonly baselineLongest: number;
+  readonly baselineWait: number;
   readonly period: number;
   readonly lags: readonly Lag[];
   readonly events: readonly RunEvent[];
@@ -198,27 +203,28 @@ interface Seen {
 
 type Lag = Extract<HistoryLine, { readonly type: "lag" }>;
 
-function recoverFrom(fault: FaultInstant, seen: Seen): Recovery {
+function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
   const named = { fault: fault.fault, target: fault.target };
-  const redundantMs = redundantAfter(fault, seen.events);
-  const { open, window } = seen;
+  const redundantMs = redundantAfter(fault, observed.events);
+  const { open, window } = observed;
   const openUs = open?.to === window.until ? lengthOf(open) : 0;
-  const isDown = openUs > GAP_FACTOR * seen.calmLongest;
-  const isStalled = seen.openWaitUs > GAP_FACTOR * Math.max(seen.calmLongest, seen.calmWait);
-  const silentUs = Math.max(isDown ? openUs : 0, isStalled ? seen.openWaitUs : 0);
+  const isDown = openUs > GAP_FACTOR * observed.baselineLongest;
+  const isStalled =
+    observed.openWaitUs > GAP_FACTOR * Math.max(observed.baselineLongest, observed.baselineWait);
+  const silentUs = Math.max(isDown ? openUs : 0, isStalled ? observed.openWaitUs : 0);
   const silence = silentUs === 0 ? {} : { silentMs: silentUs / 1_000 };
-  const served = longestOf(open === null ? seen.gaps : [...seen.gaps, open]);
-  if (served === null || (served === open && (isDown || seen.gaps.length === 0))) {
+  const served = longestOf(open === null ? observed.gaps : [...observed.gaps, open]);
+  if (served === null || (served === open && (isDown || observed.gaps.length === 0))) {
     const unknown = { interruptionMs: null, measuredMs: null, resolutionMs: null, ...silence };
-    return { ...named, ...unknown, stages: UNSEEN_STAGES, redundantMs, otherGaps: [] };
+    return { ...named, ...unknown, stages: NO_STAGES, redundantMs, otherGaps: [] };
   }
-  const wait = longestOf(seen.waits);
+  const wait = longestOf(observed.waits);
   // A wait caused by the same gap differs from it by at most a probe period or a baseline wait.
-  const usual = Math.max(seen.period, seen.calmWait);
+  const usual = Math.max(observed.period, observed.baselineWait);
   const isWaitLonger = wait !== null && lengthOf(wait) > lengthOf(served) + usual;
   const longest = isWaitLonger ? wait : served;
   const measuredMs = lengthOf(longest) / 1_000;
-  const resolutionMs = Math.max(seen.period, worstLag(longest, seen.lags)) / 1_000;
+  const resolutionMs = Math.max(observed.period, worstLag(longest, observed.lags)) / 1_000;
   const isCoarse = resolutionMs > Math.max(RESOLUTION_MAX_MS, RESOLUTION_MAX_SHARE * measuredMs);
   return {
     ...named,
@@ -226,11 +232,11 @@ function recoverFrom(fault: FaultInstant, seen: Seen): Recovery {
     measuredMs,
     resolutionMs,
     ...silence,
-    stages: stagesOf(longest, fault, seen.events),
+    stages: stagesOf(longest, fault, observed.events),
     redundantMs,
-    otherGaps: seen.gaps
+    otherGaps: observed.gaps
       .filter((gap) => gap.to <= longest.from || gap.from >= longest.to)
-      .filter((gap) => lengthOf(gap) > GAP_FACTOR * seen.calmLongest)
+      .filter((gap) => lengthOf(gap) > GAP_FACTOR * observed.baselineLongest)
       .map((gap) => ({ atMs: gap.from / 1_000, gapMs: lengthOf(gap) / 1_000 })),
   };
 }

@@ -4,7 +4,7 @@ import type { Micros, RunEvent, Stages } from "../../record/types.ts";
 import { type FaultInstant, nameOf } from "../events.ts";
 import type { Gap } from "./gaps.ts";
 
-export const UNSEEN_STAGES: Stages = {
+export const NO_STAGES: Stages = {
   detectMs: null,
   arbitrateMs: null,
   startMs: null,
@@ -12,7 +12,7 @@ export const UNSEEN_STAGES: Stages = {
 };
 
 /** The events that this module reads. */
-const TELLING: ReadonlySet<string> = new Set([
+const RELEVANT: ReadonlySet<string> = new Set([
   ...["state", "exit", "page", "suspect", "claim", "vm", "token", "teardown", "redundancy"],
   "guest-mounted",
 ]);
@@ -21,13 +21,13 @@ const TELLING: ReadonlySet<string> = new Set([
  * Selects and sorts the relevant events once, for use with every fault. If the harness heals a fault
  * after the fault phase, they end with that phase: later redundancy is not the system's doing.
  */
-export function toldOfRecovery(events: readonly RunEvent[]): readonly RunEvent[] {
+export function recoveryEvents(events: readonly RunEvent[]): readonly RunEvent[] {
   const end = events.find(({ what }) => what === "converged" || what === "not-converged")?.at;
   const isCleanup = (event: RunEvent): boolean =>
     event.what === "fault" && event.state === "healed" && event.at >= (end ?? Infinity);
   const until = events.some(isCleanup) ? end : undefined;
   return events
-    .filter(({ what, at }) => TELLING.has(what) && at <= (until ?? Infinity))
+    .filter(({ what, at }) => RELEVANT.has(what) && at <= (until ?? Infinity))
     .sort((left, right) => left.at - right.at);
 }
 
@@ -41,7 +41,7 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
     .filter((event) => event.at >= Math.min(gap.from, fault.at) && event.at <= gap.to)
     .sort((left, right) => left.at - right.at);
   const survivor = survivorOf(gap, window);
-  if (survivor === null) return UNSEEN_STAGES;
+  if (survivor === null) return NO_STAGES;
   const own = window.filter((event) => nameOf(event.source, "host") === survivor);
   const grant =
     own.find((event) => event.what === "page" && event.right === "sole") ??
@@ -53,8 +53,8 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
   const announced = own.find(
     (event) => isAnnouncement(event) && (right === null || event.at >= right),
   );
-  const marks = clampMarks([suspected?.at ?? null, right, announced?.at ?? null], gap);
-  const [detected, decided, started] = marks;
+  const boundaries = clampBoundaries([suspected?.at ?? null, right, announced?.at ?? null], gap);
+  const [detected, decided, started] = boundaries;
   return {
     detectMs: span(gap.from, detected),
     arbitrateMs: span(detected, decided),
@@ -89,7 +89,7 @@ function bootStagesOf(
  */
 export function redundantAfter(fault: FaultInstant, events: readonly RunEvent[]): number | null {
   const sorted = [...events].sort((left, right) => left.at - right.at);
-  if (sorted.some(({ what }) => what === "token")) return poolWholeAfter(fault, sorted);
+  if (sorted.some(({ what }) => what === "token")) return poolRedundantAfter(fault, sorted);
   const changes = sorted.filter(({ what }) => what === "redundancy");
   if (changes.length > 0) return restoredAfter(fault, changes);
   const states = new Map<string, string | null>();
@@ -111,21 +111,21 @@ export function redundantAfter(fault: FaultInstant, events: readonly RunEvent[])
 }
 
 /** As `redundantAfter`, for a pool: until every host is a member and the VM runs. */
-function poolWholeAfter(fault: FaultInstant, sorted: readonly RunEvent[]): number | null {
+function poolRedundantAfter(fault: FaultInstant, sorted: readonly RunEvent[]): number | null {
   const states = new Map<string, string | null>();
   let active: string | null = null;
-  let isWhole = false;
+  let isRedundant = false;
   for (const event of sorted) {
     if (event.what === "teardown") break;
     const changed = stateChange(event, states);
     if (changed !== null) states.set(changed.host, changed.state);
     if (changed?.host === active) active = null;
     if (isAnnouncement(event)) active = nameOf(event.source, "host");
-    const wasWhole = isWhole;
-    isWhole = active !== null && [...states.values()].every((state) => state === "member");
-    if (isWhole && !wasWhole && event.at >= fault.at) return (event.at - fault.at) / 1_000;
+    const wasRedundant = isRedundant;
+    isRedundant = active !== null && [...states.values()].every((state) => state === "member");
+    if (isRedundant && !wasRedundant && event.at >= fault.at) return (event.at - fault.at) / 1_000;
   }
-  return isWhole ? 0 : null;
+  return isRedundant ? 0 : null;
 }
 
 /** The same for a system whose redundancy the harness records directly. */
@@ -151,12 +151,12 @@ function stateChange(
 
 /** The first host to go standalone in the window, else the one that announced during the gap. */
 function survivorOf(gap: Gap, window: readonly RunEvent[]): string | null {
-  const sole = window.find(
+  const standalone = window.find(
     (event) =>
       nameOf(event.source, "host") !== null && event.what === "page" && event.right === "sole",
   );
   const announced = window.find((event) => isAnnouncement(event) && event.at >= gap.from);
-  const chosen = sole ?? announced;
+  const chosen = standalone ?? announced;
   return chosen === undefined ? null : nameOf(chosen.source, "host");
 }
 
@@ -170,20 +170,20 @@ function isAnnouncement(event: RunEvent): boolean {
   );
 }
 
-type Marks = readonly [Micros | null, Micros | null, Micros | null];
+type Boundaries = readonly [Micros | null, Micros | null, Micros | null];
 
 /**
  * Acknowledgements in flight can arrive after the first suspicion, so a boundary before the gap
  * moves to its start if the next one is inside. Otherwise it belongs to another incident.
  */
-function clampMarks([first, second, third]: Marks, gap: Gap): Marks {
+function clampBoundaries([first, second, third]: Boundaries, gap: Gap): Boundaries {
   const last = third !== null && third >= gap.from ? third : null;
-  const middle = clampMark(second, last, gap);
-  return [clampMark(first, middle, gap), middle, last];
+  const middle = clampBoundary(second, last, gap);
+  return [clampBoundary(first, middle, gap), middle, last];
 }
 
-function clampMark(mark: Micros | null, next: Micros | null, gap: Gap): Micros | null {
-  if (mark === null || mark >= gap.from) return mark;
+function clampBoundary(boundary: Micros | null, next: Micros | null, gap: Gap): Micros | null {
+  if (boundary === null || boundary >= gap.from) return boundary;
   return next === null ? null : gap.from;
 }
 

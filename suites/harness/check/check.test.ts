@@ -9,7 +9,7 @@ import { checkInvariants } from "../../../harness/check/invariants.ts";
 import { countOperations, operationsOf } from "../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import { checkRecovery, type RecoveryFigures } from "../../../harness/check/recovery/recovery.ts";
-import { redundantAfter, toldOfRecovery } from "../../../harness/check/recovery/stages.ts";
+import { recoveryEvents, redundantAfter } from "../../../harness/check/recovery/stages.ts";
 import { percentile, summarize } from "../../../harness/check/stats.ts";
 import { composeVerdict, EXIT_STATUS, guardChecker } from "../../../harness/check/verdict.ts";
 import { readEvents, readHistory } from "../../../harness/record/reader.ts";
@@ -172,7 +172,7 @@ await t.test("a pair that lasted until the teardown was always redundant", (t) =
     { at: 51, source: "harness", what: "exit", process: "a" },
   ];
   const fault = { fault: "hang", target: "a", at: 10 };
-  const after = (said: typeof events): number | null => redundantAfter(fault, toldOfRecovery(said));
+  const after = (said: typeof events): number | null => redundantAfter(fault, recoveryEvents(said));
   t.equal(after(events), 0);
   t.equal(
     after(events.toSpliced(2, 1)),
