@@ -68,7 +68,7 @@ function copyIfNewer(path) {
 const PROGRAMS = {
   "machine-worker": "node/io/machine-worker.js",
   workload: "harness/workload/main.js",
-  holder: "harness/systems/stack/holder/main.js",
+  holder: "harness/bed/containers/holder/main.js",
 };
 
 /** The harness's entry points. They share chunks, so that a process has one copy of each class. */

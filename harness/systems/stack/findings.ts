@@ -1,10 +1,11 @@
 /** What a stack adds to a verdict: whether its traffic passed the proxies, and what is unchecked. */
+
+import type { StackBed } from "../../bed/containers/bed.ts";
 import { leadersIn } from "../../check/leaders.ts";
 import { counted } from "../../check/wording.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 import type { SystemFindings, SystemRecord } from "../../rig/definition.ts";
-import type { StackBed } from "./bed/bed.ts";
 import { JOB_HINT, type Stack } from "./file/stack.ts";
 import { operationsOfStack } from "./setup/options.ts";
 

@@ -3,6 +3,7 @@
  * networks, so clients have a site and links like any node.
  */
 import type { Socket } from "node:net";
+import type { StackBed } from "../../bed/containers/bed.ts";
 import type { Address, Endpoint } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import type { SiteName, SystemSpec } from "../../rig/rig.ts";
@@ -11,7 +12,6 @@ import type { Servers } from "../external/clients.ts";
 import type { NodeClient, Observer, Protocol, Settings } from "../external/protocols/contract.ts";
 import { PROTOCOLS } from "../external/protocols/registry.ts";
 import type { RoleWatch } from "../external/watch.ts";
-import type { StackBed } from "./bed/bed.ts";
 import { contentOf } from "./file/sources.ts";
 import { CLIENT_NODES, type StackNode } from "./file/stack.ts";
 import { operationsOfStack } from "./setup/options.ts";

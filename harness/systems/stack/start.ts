@@ -1,15 +1,15 @@
 /** Starts a throwaway copy of a stack. */
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
+import { StackBed } from "../../bed/containers/bed.ts";
+import { bringUp } from "../../bed/containers/bring-up.ts";
+import { StackProject } from "../../bed/containers/engine/project.ts";
 import { makeFolder } from "../../record/make-folder.ts";
 import type { Address } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import type { Rig, SystemSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { PROTOCOLS } from "../external/protocols/registry.ts";
-import { StackBed } from "./bed/bed.ts";
-import { bringUp } from "./bed/bring-up.ts";
-import { StackProject } from "./engine/project.ts";
 import type { Stack } from "./file/stack.ts";
 import { refuseDiskFaults } from "./setup/devices.ts";
 import { optionsOf } from "./setup/options.ts";

@@ -1,4 +1,7 @@
 /** A running stack: which node is the primary, whether it is healthy, and its clients. */
+
+import type { StackBed } from "../../bed/containers/bed.ts";
+import { notReady } from "../../bed/containers/bring-up.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Address } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
@@ -16,8 +19,6 @@ import { inTime } from "../../workload/clients/driver-session.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
 import { ExternalClients } from "../external/clients.ts";
 import { RoleWatch } from "../external/watch.ts";
-import type { StackBed } from "./bed/bed.ts";
-import { notReady } from "./bed/bring-up.ts";
 import { CLIENT_NODES, JOB_HINT, networkOwner } from "./file/stack.ts";
 import { reportFindings } from "./findings.ts";
 import { StackServers } from "./servers.ts";

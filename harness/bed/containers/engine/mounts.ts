@@ -5,7 +5,7 @@
 import { chownSync, copyFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
-import type { Stack } from "../file/stack.ts";
+import type { Stack } from "../../../systems/stack/file/stack.ts";
 import { PROJECT_LABEL } from "./leftovers.ts";
 import type { StackProject } from "./project.ts";
 

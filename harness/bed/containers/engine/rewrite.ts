@@ -3,8 +3,8 @@
  * port or image tag of the user's project, and each node's network belongs to a holder.
  */
 import { join } from "node:path";
-import type { Config, ServiceConfig } from "../file/config.ts";
-import { networkOwner, type StackNode } from "../file/stack.ts";
+import type { Config, ServiceConfig } from "../../../systems/stack/file/config.ts";
+import { networkOwner, type StackNode } from "../../../systems/stack/file/stack.ts";
 import { PORTS, SOCKETS } from "../holder/protocol.ts";
 import type { Copy } from "./mounts.ts";
 import type { StackProject } from "./project.ts";

@@ -2,9 +2,9 @@
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROXY_VERSION } from "../../../bed/proxy/install-proxy.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { builtFile } from "../../../support/package-paths.ts";
+import { PROXY_VERSION } from "../../proxy/install-proxy.ts";
 import type { StackProject } from "./project.ts";
 
 const PROXY_IMAGE = `ghcr.io/shopify/toxiproxy:${PROXY_VERSION}`;

@@ -7,8 +7,8 @@ import { stripVTControlCharacters } from "node:util";
 import { HarnessError } from "../../../support/errors.ts";
 import { escapeLines } from "../../../support/input/escape.ts";
 import { builtFile } from "../../../support/package-paths.ts";
-import type { CommandLine, Env } from "../file/config.ts";
-import type { Stack } from "../file/stack.ts";
+import type { CommandLine, Env } from "../../../systems/stack/file/config.ts";
+import type { Stack } from "../../../systems/stack/file/stack.ts";
 import { folderOf, newProjectName } from "./leftovers.ts";
 
 export interface Outcome {
@@ -30,7 +30,7 @@ export class StackProject {
   constructor(stack: Stack, env: Env) {
     this.stack = stack;
     this.env = { ...env, NODE_OPTIONS: undefined, COMPOSE_PROFILES: "" };
-    const guard = [builtFile("harness/systems/stack/guard/main.js"), this.name];
+    const guard = [builtFile("harness/bed/containers/guard/main.js"), this.name];
     mkdirSync(this.folder, { mode: 0o700 });
     this.#guard = spawn(process.execPath, guard, { env: this.env, detached: true });
     this.#guard.stdin.on("error", () => undefined);

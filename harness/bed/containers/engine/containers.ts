@@ -2,11 +2,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { pause } from "../../../bed/process/deadline.ts";
 import type { ProcessExit } from "../../../rig/rig.ts";
 import { noProcess } from "../../../rig/targets.ts";
 import { HarnessError } from "../../../support/errors.ts";
-import type { StackNode } from "../file/stack.ts";
+import type { StackNode } from "../../../systems/stack/file/stack.ts";
+import { pause } from "../../process/deadline.ts";
 import { PROJECT_LABEL } from "./leftovers.ts";
 import type { StackProject } from "./project.ts";
 

@@ -1,10 +1,15 @@
 /** The holders of a stack, and what their counters show. */
 import type { Socket } from "node:net";
-import { pause } from "../../../bed/process/deadline.ts";
 import type { Address } from "../../../rig/connection.ts";
 import type { LinkName } from "../../../rig/rig.ts";
 import { noProcess } from "../../../rig/targets.ts";
-import { networkOwner, nodesNamed, type Stack, type StackNode } from "../file/stack.ts";
+import {
+  networkOwner,
+  nodesNamed,
+  type Stack,
+  type StackNode,
+} from "../../../systems/stack/file/stack.ts";
+import { pause } from "../../process/deadline.ts";
 import type { Gateway } from "./gateway.ts";
 import { Holder } from "./holder.ts";
 import { OUTSIDE } from "./rules.ts";

@@ -1,10 +1,9 @@
 /** The containers and networks of a stack, as a test bed. */
 import { join } from "node:path";
-import { invariant } from "../../../../node/core/invariant.ts";
-import { RealTime } from "../../../bed/local/real-time.ts";
-import type { Micros } from "../../../record/types.ts";
-import type { Bed, RealFacilities } from "../../../rig/bed.ts";
-import type { Address } from "../../../rig/connection.ts";
+import { invariant } from "../../../node/core/invariant.ts";
+import type { Micros } from "../../record/types.ts";
+import type { Bed, RealFacilities } from "../../rig/bed.ts";
+import type { Address } from "../../rig/connection.ts";
 import type {
   CutKind,
   Direction,
@@ -12,15 +11,16 @@ import type {
   ProcessExit,
   SystemSpec,
   Topology,
-} from "../../../rig/rig.ts";
-import { requireAlive } from "../../../rig/targets.ts";
-import { Containers } from "../engine/containers.ts";
-import type { StackProject } from "../engine/project.ts";
-import type { Stack } from "../file/stack.ts";
-import { HolderLinks } from "../network/links.ts";
-import type { StackNetwork } from "../network/network.ts";
-import { optionsOf, type StackOptions } from "../setup/options.ts";
-import { topologyOf } from "../setup/topology.ts";
+} from "../../rig/rig.ts";
+import { requireAlive } from "../../rig/targets.ts";
+import type { Stack } from "../../systems/stack/file/stack.ts";
+import { optionsOf, type StackOptions } from "../../systems/stack/setup/options.ts";
+import { topologyOf } from "../../systems/stack/setup/topology.ts";
+import { RealTime } from "../local/real-time.ts";
+import { Containers } from "./engine/containers.ts";
+import type { StackProject } from "./engine/project.ts";
+import { HolderLinks } from "./network/links.ts";
+import type { StackNetwork } from "./network/network.ts";
 
 export class StackBed extends RealTime implements Bed {
   /** The harness runs on this machine, not in a controller container. */

@@ -7,7 +7,7 @@ import { get } from "node:http";
 import { connect, createServer, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connectRpc } from "../../../bed/compose/rpc.ts";
+import { connectRpc } from "../../compose/rpc.ts";
 import {
   activity,
   addresses,

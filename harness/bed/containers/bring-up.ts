@@ -1,17 +1,17 @@
 /** Creates a stack's containers, and starts the holders and then the services. */
 import { randomBytes } from "node:crypto";
-import { HarnessError } from "../../../support/errors.ts";
-import type { Container } from "../engine/containers.ts";
-import { holderImage } from "../engine/image.ts";
-import { removeAbandoned } from "../engine/leftovers.ts";
-import { copiesOf, copyFiles, copyFolders } from "../engine/mounts.ts";
-import type { StackProject } from "../engine/project.ts";
-import { hasFixedAddress, rewrite } from "../engine/rewrite.ts";
-import { CLIENT_NODES } from "../file/stack.ts";
-import { PORTS } from "../holder/protocol.ts";
-import { Gateway } from "../network/gateway.ts";
-import { StackNetwork } from "../network/network.ts";
+import { HarnessError } from "../../support/errors.ts";
+import { CLIENT_NODES } from "../../systems/stack/file/stack.ts";
 import type { StackBed } from "./bed.ts";
+import type { Container } from "./engine/containers.ts";
+import { holderImage } from "./engine/image.ts";
+import { removeAbandoned } from "./engine/leftovers.ts";
+import { copiesOf, copyFiles, copyFolders } from "./engine/mounts.ts";
+import type { StackProject } from "./engine/project.ts";
+import { hasFixedAddress, rewrite } from "./engine/rewrite.ts";
+import { PORTS } from "./holder/protocol.ts";
+import { Gateway } from "./network/gateway.ts";
+import { StackNetwork } from "./network/network.ts";
 
 const ENGINE_WITHIN_MS = 20_000;
 const LOG_LINES = 12;

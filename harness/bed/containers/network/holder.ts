@@ -2,10 +2,10 @@
 import { once } from "node:events";
 import { BlockList, isIPv4 } from "node:net";
 import type { BirpcReturn } from "birpc";
-import { connectRpc } from "../../../bed/compose/rpc.ts";
-import { createProxyLinks, type ProxyLinks } from "../../../bed/proxy/proxy-links.ts";
 import type { CutKind, LinkDelay } from "../../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
+import { connectRpc } from "../../compose/rpc.ts";
+import { createProxyLinks, type ProxyLinks } from "../../proxy/proxy-links.ts";
 import { type HarnessCalls, type HolderCalls, PORTS } from "../holder/protocol.ts";
 import type { Gateway } from "./gateway.ts";
 import {

@@ -2,11 +2,12 @@
  * Cuts and delays the links between holders, and proves the effect. Two nodes have one link,
  * whichever of them connects: `forward` is whatever the link's dialler sends.
  */
-import { pause } from "../../../bed/process/deadline.ts";
-import { type Delays, type Link, type LinkHost, LinkTable } from "../../../bed/proxy/link-table.ts";
+
 import type { Geography, LinkDelay, LinkName, Topology } from "../../../rig/rig.ts";
 import { distanceOf } from "../../../rig/sites.ts";
 import { HarnessError } from "../../../support/errors.ts";
+import { pause } from "../../process/deadline.ts";
+import { type Delays, type Link, type LinkHost, LinkTable } from "../../proxy/link-table.ts";
 import type { Holder } from "./holder.ts";
 
 /** A ping that is held back for this long proves a longer delay too. */
