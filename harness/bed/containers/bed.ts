@@ -1,54 +1,63 @@
-/** The containers and networks of a stack, as a test bed. */
+/** The bed `containers`: each node is a container, whose network belongs to a holder. */
 import { join } from "node:path";
-import { invariant } from "../../../node/core/invariant.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Bed, RealFacilities } from "../../rig/bed.ts";
 import type { Address } from "../../rig/connection.ts";
 import type {
   CutKind,
   Direction,
+  Geography,
   LinkDelay,
   ProcessExit,
-  SystemSpec,
   Topology,
 } from "../../rig/rig.ts";
 import { requireAlive } from "../../rig/targets.ts";
-import type { Stack } from "../../systems/stack/file/stack.ts";
-import { optionsOf, type StackOptions } from "../../systems/stack/setup/options.ts";
-import { topologyOf } from "../../systems/stack/setup/topology.ts";
 import { RealTime } from "../local/real-time.ts";
+import type { Deployment, Env } from "./deployment.ts";
 import { Containers } from "./engine/containers.ts";
-import type { StackProject } from "./engine/project.ts";
+import { RunProject } from "./engine/project.ts";
 import { HolderLinks } from "./network/links.ts";
-import type { StackNetwork } from "./network/network.ts";
+import { HolderNetwork } from "./network/network.ts";
 
-export class StackBed extends RealTime implements Bed {
-  /** The harness runs on this machine, not in a controller container. */
+export interface ContainerSetup {
+  readonly deployment: Deployment;
+  readonly topology: Topology;
+  readonly geography: Geography;
+  /** The nodes from which clients connect. They have a holder, but no container. */
+  readonly clients: readonly string[];
+  /** Time for all nodes to become healthy. */
+  readonly startMs: number;
+  /** The largest bind mount to copy. */
+  readonly copyMB: number;
+  readonly runDir: string;
+  readonly env: Env;
+  readonly control: Address;
+}
+
+export class ContainerBed extends RealTime implements Bed {
   readonly bed = "local";
-  readonly project: StackProject;
-  readonly stack: Stack;
-  readonly options: StackOptions;
-  topology: Topology;
+  readonly setup: ContainerSetup;
+  readonly project: RunProject;
   readonly containers: Containers;
+  readonly network: HolderNetwork;
   readonly links: HolderLinks;
   readonly real: RealFacilities;
   proxy = "";
-  readonly #spec: SystemSpec;
-  #wired: { readonly network: StackNetwork } | null = null;
 
-  constructor(project: StackProject, spec: SystemSpec, runDir: string, control: Address) {
+  /** The caller must `bringUp` the bed, and tear it down even if that fails. */
+  constructor(setup: ContainerSetup) {
     super();
+    const { deployment, topology, geography, runDir, env, control } = setup;
+    const project = new RunProject(deployment, env);
+    this.setup = setup;
     this.project = project;
-    this.stack = project.stack;
-    this.#spec = spec;
-    this.options = optionsOf(spec);
-    this.topology = topologyOf(this.stack, spec);
+    this.network = new HolderNetwork(deployment);
     this.containers = new Containers(project, {
       onExit: (exit) => this.report("exit", { ...exit }),
       onStart: (process, life) => this.report("started", { process, life }),
       onBroken: (error) => this.breakBy(error),
     });
-    this.links = new HolderLinks(this.topology, spec, {
+    this.links = new HolderLinks(topology, geography, {
       holderOf: (node) => this.network.holderOf(node),
       now: () => this.now(),
       wake: () => this.log.wake(),
@@ -62,24 +71,6 @@ export class StackBed extends RealTime implements Bed {
       move: (to) => this.links.move(to),
       calibrate: () => this.links.calibrate(),
     };
-  }
-
-  get network(): StackNetwork {
-    invariant(this.#wired !== null, "the holders run before the nodes");
-    return this.#wired.network;
-  }
-
-  /** Takes over the running holders, and gives the links their distances. */
-  async wire(network: StackNetwork, clients: readonly string[]): Promise<void> {
-    this.#wired = { network };
-    if (this.ending !== null) network.close();
-    this.proxy = `toxiproxy ${await network.wire(clients, (error) => this.breakBy(error))}`;
-    await this.links.applyDistances();
-  }
-
-  /** Takes the services that have completed during the start-up out of the topology. */
-  dropFinished(): void {
-    this.topology = topologyOf(this.stack, this.#spec, this.containers.finished);
   }
 
   kill(...nodes: readonly string[]): Promise<Micros> {
@@ -130,7 +121,7 @@ export class StackBed extends RealTime implements Bed {
   teardown(): Promise<readonly string[]> {
     this.ending ??= (async () => {
       await this.containers.close(this.real.runDir);
-      this.#wired?.network.close();
+      this.network.close();
       return this.project.remove();
     })();
     return this.ending;

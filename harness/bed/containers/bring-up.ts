@@ -1,37 +1,48 @@
-/** Creates a stack's containers, and starts the holders and then the services. */
-import { randomBytes } from "node:crypto";
+/** Creates the containers, and starts the holders and then the services. */
+import { createHash } from "node:crypto";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { HarnessError } from "../../support/errors.ts";
-import { CLIENT_NODES } from "../../systems/stack/file/stack.ts";
-import type { StackBed } from "./bed.ts";
+import { builtFile } from "../../support/package-paths.ts";
+import { PROXY_VERSION } from "../proxy/install-proxy.ts";
+import type { ContainerBed } from "./bed.ts";
 import type { Container } from "./engine/containers.ts";
-import { holderImage } from "./engine/image.ts";
 import { removeAbandoned } from "./engine/leftovers.ts";
 import { copiesOf, copyFiles, copyFolders } from "./engine/mounts.ts";
-import type { StackProject } from "./engine/project.ts";
+import type { RunProject } from "./engine/project.ts";
 import { hasFixedAddress, rewrite } from "./engine/rewrite.ts";
 import { PORTS } from "./holder/protocol.ts";
-import { Gateway } from "./network/gateway.ts";
-import { StackNetwork } from "./network/network.ts";
 
 const ENGINE_WITHIN_MS = 20_000;
 const LOG_LINES = 12;
+const PROXY_IMAGE = `ghcr.io/shopify/toxiproxy:${PROXY_VERSION}`;
+const BASE_IMAGE = "node:24-slim";
+const DOCKERFILE = `FROM ${PROXY_IMAGE} AS proxy
+FROM ${BASE_IMAGE}
+RUN test -x /usr/sbin/iptables-nft-restore || { apt-get update \\
+ && apt-get install -y --no-install-recommends iptables && rm -rf /var/lib/apt/lists; }
+COPY --from=proxy /toxiproxy /toxiproxy
+COPY holder.mjs /holder.mjs
+ENTRYPOINT ["node", "--max-semi-space-size=1", "--v8-pool-size=1", "/holder.mjs"]
+`;
 
 /**
  * Returns once every service is healthy, with the run clock at which the time for that ends.
  * @throws HarnessError NO_DOCKER, COMPOSE_FAILED, PROCESS_EXITED, PROCESS_NOT_READY
  */
-export async function bringUp(bed: StackBed, onProgress: (line: string) => void): Promise<number> {
-  const { project, stack, topology, containers } = bed;
+export async function bringUp(
+  bed: ContainerBed,
+  onProgress: (line: string) => void,
+): Promise<number> {
+  const { project, containers, network, setup } = bed;
+  const { deployment, topology, clients, copyMB: limitMB } = setup;
   await requireEngine(project);
   for (const name of await removeAbandoned(project.env))
     onProgress(`removed ${name}, which an earlier run had left`);
   const image = await holderImage(project, onProgress);
-  const clients = Object.values(CLIENT_NODES).filter((name) => topology.sites?.[name]);
-  const token = randomBytes(16).toString("hex");
-  const copies = copiesOf(stack);
-  const file = rewrite({ project, image, token, clients, copies });
-  onProgress(`creating a copy of ${stack.name} as the project ${project.name}`);
-  const limitMB = bed.options.copyMB;
+  const copies = copiesOf(deployment);
+  const file = rewrite({ project, image, token: network.token, clients, copies });
+  onProgress(`creating a copy of ${deployment.name} as the project ${project.name}`);
   copyFiles(project, copies, limitMB);
   await project.compose(file, "up", "--no-start");
   await Promise.all([
@@ -41,13 +52,14 @@ export async function bringUp(bed: StackBed, onProgress: (line: string) => void)
   ]);
   const published = await project.docker(
     "port",
-    project.holderOf(CLIENT_NODES.a),
+    project.holderOf(clients[0] ?? ""),
     `${PORTS.gateway}`,
   );
-  const gateway = new Gateway(Number(/\d+$/.exec(published)?.[0]), token);
-  await bed.wire(new StackNetwork(stack, gateway), clients);
+  const port = Number(/\d+$/.exec(published)?.[0]);
+  bed.proxy = `toxiproxy ${await network.wire(port, clients, (error) => bed.breakBy(error))}`;
+  await bed.links.applyDistances();
   onProgress(`starting ${topology.hosts.join(", ")}`);
-  const deadline = bed.now() + 1_000 * bed.options.startMs;
+  const deadline = bed.now() + 1_000 * setup.startMs;
   await untilHealthy(
     bed,
     project.compose(file, "up", "-d", "--no-recreate", "--no-build"),
@@ -57,7 +69,7 @@ export async function bringUp(bed: StackBed, onProgress: (line: string) => void)
   return deadline;
 }
 
-async function requireEngine(project: StackProject): Promise<void> {
+async function requireEngine(project: RunProject): Promise<void> {
   const within = { withinMs: ENGINE_WITHIN_MS };
   const format = "{{.Endpoints.docker.Host}}";
   const [version, context] = await Promise.all([
@@ -76,9 +88,34 @@ async function requireEngine(project: StackProject): Promise<void> {
   });
 }
 
+/** The holders' image is built once for each version of their program, and kept. */
+async function holderImage(
+  project: RunProject,
+  onProgress: (line: string) => void,
+): Promise<string> {
+  const program = readFileSync(builtFile("bin/holder.js"));
+  const hash = createHash("sha256").update(DOCKERFILE).update(program).digest("hex");
+  const tag = `localhost/faultline-holder:${hash.slice(0, 12)}`;
+  if ((await project.attempt(["docker", "image", "inspect", tag])).isOk) return tag;
+  onProgress("building the holder image (once)");
+  const context = join(project.folder, "image");
+  mkdirSync(context);
+  writeFileSync(join(context, "Dockerfile"), DOCKERFILE);
+  writeFileSync(join(context, "holder.mjs"), program);
+  const { isOk, all } = await project.attempt(["docker", "build", "-t", tag, context]);
+  if (isOk) return tag;
+  throw new HarnessError(
+    "COMPOSE_FAILED",
+    `cannot build the holder image:${project.excerpt(all)}`,
+    {
+      hint: `Docker must be able to pull ${BASE_IMAGE} and ${PROXY_IMAGE}, and to reach Debian's packages.`,
+    },
+  );
+}
+
 /** Fixed addresses are claimed first, or Docker could give them to another holder. */
-async function startHolders(project: StackProject, clients: readonly string[]): Promise<void> {
-  const held = project.stack.nodes.filter(({ networks }) => networks.length > 0);
+async function startHolders(project: RunProject, clients: readonly string[]): Promise<void> {
+  const held = project.deployment.nodes.filter(({ networks }) => networks.length > 0);
   const start = (names: readonly string[]): Promise<unknown> =>
     Promise.all(names.map((name) => project.docker("start", project.holderOf(name))));
   const namesOf = (isFixed: boolean): readonly string[] =>
@@ -89,7 +126,7 @@ async function startHolders(project: StackProject, clients: readonly string[]): 
 
 /** @param starting Compose, which starts each service once its dependencies allow */
 async function untilHealthy(
-  bed: StackBed,
+  bed: ContainerBed,
   starting: Promise<void>,
   deadline: number,
 ): Promise<void> {
@@ -124,15 +161,15 @@ async function untilHealthy(
   );
 }
 
-function whyOf({ health, status, isRunning, node }: Container, { options }: StackBed): string {
+function whyOf({ health, status, isRunning, node }: Container, { setup }: ContainerBed): string {
   if (health === "unhealthy") return "failed its health check";
   if (status !== null && status !== 0 && !isRunning) return `exited with status ${status}`;
-  return `did not ${node.isJob ? "complete" : "become healthy"} within ${options.startMs / 1_000} s`;
+  return `did not ${node.isJob ? "complete" : "become healthy"} within ${setup.startMs / 1_000} s`;
 }
 
 /** The error for a service that did not start, with the end of its log. */
 export async function notReady(
-  bed: StackBed,
+  bed: ContainerBed,
   container: Container,
   why: string,
 ): Promise<HarnessError> {

@@ -1,6 +1,6 @@
 /** What a stack adds to a verdict: whether its traffic passed the proxies, and what is unchecked. */
 
-import type { StackBed } from "../../bed/containers/bed.ts";
+import type { ContainerBed } from "../../bed/containers/bed.ts";
 import { leadersIn } from "../../check/leaders.ts";
 import { counted } from "../../check/wording.ts";
 import { eventsNamed } from "../../record/events.ts";
@@ -26,8 +26,12 @@ function sharersOf({ nodes }: Stack): readonly string[] {
 }
 
 /** Records the holders' counters, and what only the running stack knows. */
-export async function reportFindings(bed: StackBed, doubts: readonly string[]): Promise<void> {
-  const { network, links, containers, stack } = bed;
+export async function reportFindings(
+  bed: ContainerBed,
+  stack: Stack,
+  doubts: readonly string[],
+): Promise<void> {
+  const { network, links, containers } = bed;
   const { proxied, direct, blocked } = await network.traffic([...links.everDelayed]);
   const unchecked = containers.all.flatMap(({ node, check, isFinished }) =>
     check === null && !isFinished ? node.name : [],

@@ -3,7 +3,7 @@
  * networks, so clients have a site and links like any node.
  */
 import type { Socket } from "node:net";
-import type { StackBed } from "../../bed/containers/bed.ts";
+import type { ContainerBed } from "../../bed/containers/bed.ts";
 import type { Address, Endpoint } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import type { SiteName, SystemSpec } from "../../rig/rig.ts";
@@ -13,8 +13,8 @@ import type { NodeClient, Observer, Protocol, Settings } from "../external/proto
 import { PROTOCOLS } from "../external/protocols/registry.ts";
 import type { RoleWatch } from "../external/watch.ts";
 import { contentOf } from "./file/sources.ts";
-import { CLIENT_NODES, type StackNode } from "./file/stack.ts";
-import { operationsOfStack } from "./setup/options.ts";
+import { CLIENT_NODES, nodesNamed, type Stack, type StackNode } from "./file/stack.ts";
+import { operationsOfStack, optionsOf, type StackOptions } from "./setup/options.ts";
 import { requireNodes } from "./setup/topology.ts";
 
 /** A service without a health check may accept connections before it can serve. */
@@ -26,6 +26,11 @@ const NO_CONNECTION = "NO_CONNECTION";
 interface Target {
   readonly node: StackNode;
   readonly port: number;
+}
+
+interface StackRun extends StartContext {
+  readonly stack: Stack;
+  readonly spec: SystemSpec;
 }
 
 export class StackServers implements Servers {
@@ -41,17 +46,21 @@ export class StackServers implements Servers {
   readonly nodes: readonly string[];
   readonly failoverMs: number;
   readonly readyMs: number;
-  readonly #bed: StackBed;
+  readonly #bed: ContainerBed;
+  readonly #stack: Stack;
+  readonly #options: StackOptions;
   readonly #watch: RoleWatch;
   readonly #env: StartContext["env"];
   #turn = 0;
 
-  constructor(bed: StackBed, watch: RoleWatch, spec: SystemSpec, { scenario, env }: StartContext) {
-    const { client: url, failoverMs, startMs } = bed.options;
+  constructor(bed: ContainerBed, watch: RoleWatch, { stack, spec, scenario, env }: StackRun) {
+    const options = optionsOf(spec);
+    [this.#stack, this.#options] = [stack, options];
+    const { client: url, failoverMs, startMs } = options;
     [this.#bed, this.#watch, this.#env, this.scenario] = [bed, watch, env, scenario];
     this.protocol = PROTOCOLS.get(url?.scheme ?? "");
     this.targets = (url?.hosts ?? []).flatMap(({ host, port }) =>
-      requireNodes(bed.stack, host).map((node) => ({ node, port })),
+      requireNodes(stack, host).map((node) => ({ node, port })),
     );
     this.operations = operationsOfStack(spec);
     this.servedBy = this.protocol === undefined ? "any" : (this.protocol.servedBy ?? "primary");
@@ -60,7 +69,7 @@ export class StackServers implements Servers {
     this.readyMs = Math.min(READY_MS, startMs);
   }
 
-  readonly redact = (text: string): string => this.#bed.stack.redact(text);
+  readonly redact = (text: string): string => this.#stack.redact(text);
   readonly onMisuse = (message: string): void =>
     this.#bed.breakBy(
       new HarnessError("WORKLOAD_FAILED", `${this.protocol?.name}: ${message}`, {
@@ -71,7 +80,7 @@ export class StackServers implements Servers {
   /** Watches the nodes that are known now, through the protocol or else a label's command. */
   watchKnown(): void {
     const { protocol } = this;
-    const { stack, network } = this.#bed;
+    const [stack, { network }] = [this.#stack, this.#bed];
     if (protocol === undefined) {
       for (const node of stack.nodes.filter((it) => it.primaryCommand !== undefined))
         this.#watch.add(node.name, { ...COMMAND_PACE, open: () => this.#commandObserver(node) });
@@ -110,7 +119,7 @@ export class StackServers implements Servers {
   }
 
   endpoint(site: SiteName): Pick<Endpoint, "tunnel"> {
-    if (this.#bed.topology.sites?.[CLIENT_NODES[site]] !== undefined)
+    if (this.#bed.setup.topology.sites?.[CLIENT_NODES[site]] !== undefined)
       return { tunnel: (to) => this.tunnel(site, to) };
     const hint = "Example: --site b=db";
     throw new HarnessError("BAD_SCENARIO", "clients at site b need a service there", { hint });
@@ -118,7 +127,7 @@ export class StackServers implements Servers {
 
   /** Connections to a service with replicas take turns. */
   tunnel(site: SiteName, { address, port }: Address): Socket {
-    const { name = "" } = this.#next(requireNodes(this.#bed.stack, address)) ?? {};
+    const { name = "" } = this.#next(requireNodes(this.#stack, address)) ?? {};
     return this.#bed.network.dial(CLIENT_NODES[site], name, port);
   }
 
@@ -136,7 +145,7 @@ export class StackServers implements Servers {
       if (monitor === undefined)
         return protocol.observe?.(at, settings) ?? protocol.connect(at, settings);
       const nameOf = ({ address, port }: Address): string => {
-        const node = this.#bed.network.nodeAt(address);
+        const [node] = nodesNamed(this.#stack, this.#bed.network.nameAt(address) ?? address);
         if (node === undefined) throw new Error(`it names ${address}, which is not a service`);
         this.#add(protocol, { node, port }, false);
         return node.name;
@@ -147,7 +156,7 @@ export class StackServers implements Servers {
   }
 
   #settingsOf(name: string): Settings | undefined {
-    const { stack, options } = this.#bed;
+    const [stack, options] = [this.#stack, this.#options];
     const node = this.members.get(name)?.node;
     if (node === undefined || options.client === null) return undefined;
     /** A variable is set directly, or with `_FILE` and a secret. */

@@ -1,19 +1,18 @@
 /** Starts a throwaway copy of a stack. */
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { StackBed } from "../../bed/containers/bed.ts";
+import { ContainerBed } from "../../bed/containers/bed.ts";
 import { bringUp } from "../../bed/containers/bring-up.ts";
-import { StackProject } from "../../bed/containers/engine/project.ts";
 import { makeFolder } from "../../record/make-folder.ts";
 import type { Address } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import type { Rig, SystemSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { PROTOCOLS } from "../external/protocols/registry.ts";
-import type { Stack } from "./file/stack.ts";
+import { CLIENT_NODES, type Stack } from "./file/stack.ts";
 import { refuseDiskFaults } from "./setup/devices.ts";
 import { optionsOf } from "./setup/options.ts";
-import { validateRun } from "./setup/topology.ts";
+import { topologyOf, validateRun } from "./setup/topology.ts";
 import { StackSystem } from "./system.ts";
 
 /** Returns once the stack is healthy. If it throws, it leaves nothing behind. */
@@ -33,8 +32,12 @@ export async function startStack(
   const control = await freeAddress();
   makeFolder(runDir);
   signal?.throwIfAborted();
-  const bed = new StackBed(new StackProject(stack, env), spec, runDir, control);
-  const system = new StackSystem(bed, spec, context);
+  const topology = topologyOf(stack, spec);
+  const clients = Object.values(CLIENT_NODES).filter((name) => topology.sites?.[name]);
+  const { startMs, copyMB } = optionsOf(spec);
+  const nodes = { deployment: stack, topology, geography: spec, clients };
+  const bed = new ContainerBed({ ...nodes, startMs, copyMB, runDir, env, control });
+  const system = new StackSystem(bed, stack, spec, context);
   // The teardown ends the Docker commands, and the broken bed ends the waits.
   const interrupt = (): void => {
     bed.breakBy(signal?.reason);

@@ -1,7 +1,8 @@
 /** A running stack: which node is the primary, whether it is healthy, and its clients. */
 
-import type { StackBed } from "../../bed/containers/bed.ts";
+import type { ContainerBed } from "../../bed/containers/bed.ts";
 import { notReady } from "../../bed/containers/bring-up.ts";
+import { networkOwner } from "../../bed/containers/deployment.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Address } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
@@ -12,6 +13,7 @@ import {
   type Rig,
   type SiteName,
   type SystemSpec,
+  type Topology,
 } from "../../rig/rig.ts";
 import { resolveTarget } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
@@ -19,18 +21,23 @@ import { inTime } from "../../workload/clients/driver-session.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
 import { ExternalClients } from "../external/clients.ts";
 import { RoleWatch } from "../external/watch.ts";
-import { CLIENT_NODES, JOB_HINT, networkOwner } from "./file/stack.ts";
+import { CLIENT_NODES, JOB_HINT, type Stack } from "./file/stack.ts";
 import { reportFindings } from "./findings.ts";
 import { StackServers } from "./servers.ts";
 import { NO_DEVICES } from "./setup/devices.ts";
-import { NO_PRIMARY, NO_PRIMARY_HINT, requireNodes } from "./setup/topology.ts";
+import { optionsOf } from "./setup/options.ts";
+import { NO_PRIMARY, NO_PRIMARY_HINT, requireNodes, topologyOf } from "./setup/topology.ts";
 
 const TICK_MS = 50;
 /** A primary that changes later than this after the start has been disturbed. */
 const STEADY_US = 500_000;
 
 export class StackSystem {
-  readonly #bed: StackBed;
+  readonly #bed: ContainerBed;
+  readonly #stack: Stack;
+  readonly #spec: SystemSpec;
+  /** Once the stack is ready, without the services that completed during the start-up. */
+  #topology: Topology;
   readonly #watch: RoleWatch;
   readonly #servers: StackServers;
   readonly #clients: ExternalClients;
@@ -39,25 +46,25 @@ export class StackSystem {
   #addresses: readonly ClientAddress[] = [];
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(bed: StackBed, spec: SystemSpec, context: StartContext) {
-    const { containers, options } = bed;
+  constructor(bed: ContainerBed, stack: Stack, spec: SystemSpec, context: StartContext) {
+    const { containers, setup } = bed;
+    const options = optionsOf(spec);
     const { primary } = options;
-    this.#bed = bed;
-    this.#named =
-      primary === undefined ? null : (requireNodes(bed.stack, primary)[0]?.name ?? null);
+    [this.#bed, this.#stack, this.#spec, this.#topology] = [bed, stack, spec, setup.topology];
+    this.#named = primary === undefined ? null : (requireNodes(stack, primary)[0]?.name ?? null);
     this.#watch = new RoleWatch(bed, {
       hosts: () => this.#hosts(),
       isHealthy: () => containers.all.every((it) => containers.isReady(it)) && !bed.links.hasCuts,
       onMisuse: (message) => this.#servers.onMisuse(message),
     });
-    this.#servers = new StackServers(bed, this.#watch, spec, context);
+    this.#servers = new StackServers(bed, this.#watch, { ...context, stack, spec });
     this.#clients = new ExternalClients(bed, this.#watch, this.#servers);
   }
 
   /** Waits for the client's ports and the roles, once the services are healthy. */
   async untilReady(deadline: Micros): Promise<void> {
     const [bed, watch] = [this.#bed, this.#watch];
-    const limit = `within ${bed.options.startMs / 1_000} s`;
+    const limit = `within ${bed.setup.startMs / 1_000} s`;
     for (const { node, port } of this.#servers.targets) {
       while ((await bed.network.tryPort(CLIENT_NODES.a, node.name, port)) !== null) {
         const container = bed.containers.of(node.name);
@@ -75,7 +82,7 @@ export class StackSystem {
     this.#timer = setInterval(() => this.#servers.watchKnown(), TICK_MS).unref();
     await this.#untilSteady(deadline, limit);
     await this.#promoteNamed(deadline, limit);
-    bed.dropFinished();
+    this.#topology = topologyOf(this.#stack, this.#spec, bed.containers.finished);
     this.#addresses = await this.#forwardPorts();
     watch.startRecording();
   }
@@ -84,13 +91,13 @@ export class StackSystem {
     const bed = this.#bed;
     const random = forkRandom(seed, "targets");
     return createRig(bed, {
-      topology: bed.topology,
-      serviceName: bed.stack.name,
+      topology: this.#topology,
+      serviceName: this.#stack.name,
       hosts: () => this.#hosts(),
       resolve: (target: string) => this.#resolve(target, random),
       ...this.#clients.rigMembers(),
       isServed: () => this.#isServed(),
-      audit: () => reportFindings(bed, this.#doubts()),
+      audit: () => reportFindings(bed, this.#stack, this.#doubts()),
       withoutDevices: NO_DEVICES,
       clients: () => this.#addresses,
       tunnel: (site: SiteName, to: Address) => this.#servers.tunnel(site, to),
@@ -142,7 +149,7 @@ export class StackSystem {
 
   /** In place of the user's published ports. These connections are those of a client at site a. */
   async #forwardPorts(): Promise<readonly ClientAddress[]> {
-    const { stack, network, topology } = this.#bed;
+    const [stack, topology, { network }] = [this.#stack, this.#topology, this.#bed];
     const declared = stack.nodes.flatMap((node) =>
       !topology.hosts.includes(node.name) || networkOwner(stack, node).networks.length === 0
         ? []
@@ -168,7 +175,7 @@ export class StackSystem {
   }
 
   #resolve(target: string, random: { below(limit: number): number }): string {
-    const { topology, containers } = this.#bed;
+    const [topology, { containers }] = [this.#topology, this.#bed];
     const { hosts, sites } = topology;
     const finished = containers.finished.find((it) => target.split(/[>/]/, 2).includes(it));
     if (finished !== undefined) {
@@ -197,11 +204,11 @@ export class StackSystem {
 
   #isServed(): boolean {
     if (this.#clients.load !== null) return !this.#clients.isStalled();
-    return this.#bed.topology.hosts.some((host) => this.#bed.alive(host));
+    return this.#topology.hosts.some((host) => this.#bed.alive(host));
   }
 
   #hosts(): readonly HostView[] {
-    const { containers, topology } = this.#bed;
+    const [topology, { containers }] = [this.#topology, this.#bed];
     const [{ roles }, { members }] = [this.#watch, this.#servers];
     return topology.hosts.map((host) => {
       const container = containers.of(host);

@@ -1,14 +1,14 @@
-/** The containers of a stack's nodes: their state as Docker reports it, and faults on them. */
+/** The containers of the nodes: their state as Docker reports it, and faults on them. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { ProcessExit } from "../../../rig/rig.ts";
 import { noProcess } from "../../../rig/targets.ts";
 import { HarnessError } from "../../../support/errors.ts";
-import type { StackNode } from "../../../systems/stack/file/stack.ts";
 import { pause } from "../../process/deadline.ts";
+import type { ContainerNode } from "../deployment.ts";
 import { PROJECT_LABEL } from "./leftovers.ts";
-import type { StackProject } from "./project.ts";
+import type { RunProject } from "./project.ts";
 
 const SETTLE_MS = 30_000;
 const CHECK_EVERY_MS = 500;
@@ -22,7 +22,7 @@ const LOG_LINES = "20000";
 const KILLED = 137;
 
 export interface Container {
-  readonly node: StackNode;
+  readonly node: ContainerNode;
   readonly name: string;
   isRunning: boolean;
   isPaused: boolean;
@@ -64,14 +64,14 @@ export class Containers {
   /** The nodes that stayed paused for seconds longer than planned. */
   readonly resumedLate: string[] = [];
   hasFault = false;
-  readonly #project: StackProject;
+  readonly #project: RunProject;
   readonly #observer: Observer;
   #phase: "starting" | "running" | "closed" = "starting";
 
-  constructor(project: StackProject, observer: Observer) {
+  constructor(project: RunProject, observer: Observer) {
     this.#project = project;
     this.#observer = observer;
-    this.all = project.stack.nodes.map((node) => ({
+    this.all = project.deployment.nodes.map((node) => ({
       node,
       name: project.containerOf(node.name),
       isRunning: false,
@@ -199,7 +199,7 @@ export class Containers {
   async close(runDir: string): Promise<void> {
     this.#phase = "closed";
     const save = async ({ node, name }: Container): Promise<void> => {
-      const log = this.#project.stack.redact(await this.logOf(name));
+      const log = this.#project.deployment.redact(await this.logOf(name));
       writeFileSync(join(runDir, `${node.name}.log`), log);
     };
     await Promise.allSettled(this.all.filter(({ lives }) => lives > 0).map(save));

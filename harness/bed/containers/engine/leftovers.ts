@@ -8,7 +8,7 @@ import { readdirSync, readlinkSync, rmSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Env } from "../../../systems/stack/file/config.ts";
+import type { Env } from "../deployment.ts";
 
 export const PROJECT_LABEL = "com.docker.compose.project";
 const CALL_MS = 60_000;

@@ -5,9 +5,9 @@
 import { chownSync, copyFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
-import type { Stack } from "../../../systems/stack/file/stack.ts";
+import type { Deployment } from "../deployment.ts";
 import { PROJECT_LABEL } from "./leftovers.ts";
-import type { StackProject } from "./project.ts";
+import type { RunProject } from "./project.ts";
 
 export interface Copy {
   readonly source: string;
@@ -21,7 +21,7 @@ const TOO_LARGE = "too large";
 const SCRIPT = `set -- $(du -sm /from) "$1"; [ "$1" -le "$3" ] || { echo ${TOO_LARGE}; exit 1; }; cp -a /from/. /to`;
 
 /** Services that mount the same source share its copy. */
-export function copiesOf({ nodes }: Pick<Stack, "nodes">): readonly Copy[] {
+export function copiesOf({ nodes }: Pick<Deployment, "nodes">): readonly Copy[] {
   const sources = nodes.flatMap(({ config }) =>
     config.volumes.flatMap(({ type, source = "" }) => (type === "bind" ? source : [])),
   );
@@ -33,7 +33,7 @@ export function copiesOf({ nodes }: Pick<Stack, "nodes">): readonly Copy[] {
 }
 
 /** Call it before the containers are created. @throws HarnessError COMPOSE_FAILED */
-export function copyFiles(project: StackProject, copies: readonly Copy[], limitMB: number): void {
+export function copyFiles(project: RunProject, copies: readonly Copy[], limitMB: number): void {
   for (const { source, name } of copies.filter(({ kind }) => kind === "file")) {
     const { uid, gid, size } = statSync(source);
     if (size > limitMB * 2 ** 20) throw tooLarge(source, limitMB);
@@ -49,7 +49,7 @@ export function copyFiles(project: StackProject, copies: readonly Copy[], limitM
 
 /** Call it once the volumes exist. @throws HarnessError COMPOSE_FAILED */
 export async function copyFolders(
-  project: StackProject,
+  project: RunProject,
   copies: readonly Copy[],
   { image, limitMB }: { readonly image: string; readonly limitMB: number },
 ): Promise<void> {

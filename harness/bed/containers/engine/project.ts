@@ -7,8 +7,7 @@ import { stripVTControlCharacters } from "node:util";
 import { HarnessError } from "../../../support/errors.ts";
 import { escapeLines } from "../../../support/input/escape.ts";
 import { builtFile } from "../../../support/package-paths.ts";
-import type { CommandLine, Env } from "../../../systems/stack/file/config.ts";
-import type { Stack } from "../../../systems/stack/file/stack.ts";
+import type { CommandLine, Deployment, Env } from "../deployment.ts";
 import { folderOf, newProjectName } from "./leftovers.ts";
 
 export interface Outcome {
@@ -18,17 +17,17 @@ export interface Outcome {
   readonly all: string;
 }
 
-export class StackProject {
+export class RunProject {
   readonly name = newProjectName();
   readonly folder = folderOf(this.name);
-  readonly stack: Stack;
+  readonly deployment: Deployment;
   readonly env: Env;
   readonly #guard: ChildProcessWithoutNullStreams;
   readonly #left: Promise<string>;
 
   /** The caller must `remove` it. */
-  constructor(stack: Stack, env: Env) {
-    this.stack = stack;
+  constructor(deployment: Deployment, env: Env) {
+    this.deployment = deployment;
     this.env = { ...env, NODE_OPTIONS: undefined, COMPOSE_PROFILES: "" };
     const guard = [builtFile("harness/bed/containers/guard/main.js"), this.name];
     mkdirSync(this.folder, { mode: 0o700 });
@@ -86,7 +85,7 @@ export class StackProject {
    * @throws HarnessError COMPOSE_FAILED
    */
   async compose(file: object, ...args: readonly string[]): Promise<void> {
-    const { compose, files } = this.stack;
+    const { compose, files } = this.deployment;
     const place = ["-p", this.name, "--project-directory", dirname(files[0] ?? ""), "-f", "-"];
     const input = JSON.stringify(file).replaceAll("$", () => "$$");
     const { isOk, all } = await this.attempt([...compose, ...place, ...args], { input });
@@ -101,7 +100,7 @@ export class StackProject {
 
   /** The last lines of an output for a message: indented, and without secrets. */
   excerpt(output: string, count = 4): string {
-    const safe = this.stack.redact(stripVTControlCharacters(output).replaceAll("\r", ""));
+    const safe = this.deployment.redact(stripVTControlCharacters(output).replaceAll("\r", ""));
     const lines = safe.split("\n").filter((line) => line.trim() !== "");
     const shown = lines.slice(-count).map((line) => `\n  ${line.trim().slice(0, 400)}`);
     return escapeLines(shown.join(""));

@@ -3,16 +3,20 @@
  * port or image tag of the user's project, and each node's network belongs to a holder.
  */
 import { join } from "node:path";
-import type { Config, ServiceConfig } from "../../../systems/stack/file/config.ts";
-import { networkOwner, type StackNode } from "../../../systems/stack/file/stack.ts";
+import {
+  type Config,
+  type ContainerNode,
+  networkOwner,
+  type ServiceConfig,
+} from "../deployment.ts";
 import { PORTS, SOCKETS } from "../holder/protocol.ts";
 import type { Copy } from "./mounts.ts";
-import type { StackProject } from "./project.ts";
+import type { RunProject } from "./project.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
 export interface Rewriting {
-  readonly project: Pick<StackProject, "name" | "folder" | "stack" | "containerOf" | "holderOf">;
+  readonly project: Pick<RunProject, "name" | "folder" | "deployment" | "containerOf" | "holderOf">;
   readonly image: string;
   readonly token: string;
   /** The nodes of the clients. The first is the gateway. */
@@ -52,13 +56,13 @@ function sysctlsOf({ sysctls }: ServiceConfig, ofNetwork: boolean): Fields {
   return Object.fromEntries(Object.entries(sysctls).filter(isWanted));
 }
 
-export function hasFixedAddress({ config }: StackNode): boolean {
+export function hasFixedAddress({ config }: ContainerNode): boolean {
   return Object.values(config.networks).some((it) => it?.ipv4_address !== undefined);
 }
 
 export function rewrite(rewriting: Rewriting): Fields {
   const { project, clients, copies } = rewriting;
-  const { nodes, config } = project.stack;
+  const { nodes, config } = project.deployment;
   const held = nodes.filter(({ networks }) => networks.length > 0);
   const used = [...new Set(held.flatMap(({ networks }) => networks))];
   const volumes = [
@@ -82,7 +86,7 @@ export function rewrite(rewriting: Rewriting): Fields {
   };
 }
 
-function networkOf(name: string, config: Config, nodes: readonly StackNode[]): Fields {
+function networkOf(name: string, config: Config, nodes: readonly ContainerNode[]): Fields {
   const { internal = false, driver = "bridge", ipam } = config.networks[name] ?? {};
   const members = nodes.filter(({ networks }) => networks.includes(name));
   // A fixed subnet clashes with the running project, and that of a macvlan is the user's LAN.
@@ -96,14 +100,15 @@ function networkOf(name: string, config: Config, nodes: readonly StackNode[]): F
   };
 }
 
-function serviceOf(node: StackNode, { project, copies }: Rewriting): Fields {
-  const { stack } = project;
+function serviceOf(node: ContainerNode, { project, copies }: Rewriting): Fields {
+  const { deployment } = project;
   const { config } = node;
-  const owner = networkOwner(stack, node);
-  const builder = [node, ...stack.nodes.filter(({ image }) => image && image === node.image)].find(
-    (it) => it.config.build !== undefined,
-  );
-  const needed = stack.nodes.filter(({ service }) => service in config.depends_on);
+  const owner = networkOwner(deployment, node);
+  const builder = [
+    node,
+    ...deployment.nodes.filter(({ image }) => image && image === node.image),
+  ].find((it) => it.config.build !== undefined);
+  const needed = deployment.nodes.filter(({ service }) => service in config.depends_on);
   const mountOf = (mount: ServiceConfig["volumes"][number]): Fields => {
     const copy = copies.find(({ source }) => mount.type === "bind" && source === mount.source);
     if (copy === undefined) return mount;
@@ -114,7 +119,7 @@ function serviceOf(node: StackNode, { project, copies }: Rewriting): Fields {
   };
   const built = {
     build: without(builder?.config.build ?? {}, ["tags", "cache_to", "pull"]),
-    image: `localhost/${project.name}-${stack.nodes.indexOf(node)}`,
+    image: `localhost/${project.name}-${deployment.nodes.indexOf(node)}`,
   };
   return {
     ...without(config, DROPPED),
@@ -146,7 +151,7 @@ function holderOf(name: string, { project, image, token }: Rewriting): Fields {
   };
 }
 
-function nodeHolder(node: StackNode, rewriting: Rewriting): Fields {
+function nodeHolder(node: ContainerNode, rewriting: Rewriting): Fields {
   const { config } = node;
   return {
     ...holderOf(node.name, rewriting),

@@ -1,4 +1,5 @@
-/** Connections from the harness into the stack's network. Each starts at a holder. */
+/** Connections from the harness into the containers' networks. Each starts at a holder. */
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import type { Address } from "../../../rig/connection.ts";
@@ -8,22 +9,17 @@ const LOOPBACK = "127.0.0.1";
 
 export class Gateway {
   isClosed = false;
-  readonly #port: number;
-  readonly #token: string;
+  /** The gateway's published port. */
+  port = 0;
+  readonly token = randomBytes(16).toString("hex");
   readonly #forwards = new Map<string, Promise<Address>>();
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
 
-  /** @param port the gateway's published port */
-  constructor(port: number, token: string) {
-    this.#port = port;
-    this.#token = token;
-  }
-
   /** If the holder cannot connect onwards, the socket closes. */
   dial(holder: string, to?: Address): Socket {
-    const socket = this.#track(connect({ host: LOOPBACK, port: this.#port, noDelay: true }));
-    const preamble: Preamble = { token: this.#token, holder, to };
+    const socket = this.#track(connect({ host: LOOPBACK, port: this.port, noDelay: true }));
+    const preamble: Preamble = { token: this.token, holder, to };
     socket.write(`${JSON.stringify(preamble)}\n`);
     return socket;
   }
@@ -43,7 +39,7 @@ export class Gateway {
   }
 
   async #listen(holder: string, to: Address): Promise<Address> {
-    if (this.isClosed) throw new Error("the stack has stopped");
+    if (this.isClosed) throw new Error("the containers have stopped");
     const server = createServer({ noDelay: true }, (socket) => {
       const onward = this.dial(holder, to);
       this.#track(socket).pipe(onward).pipe(socket);

@@ -1,16 +1,11 @@
-/** The holders of a stack, and what their counters show. */
+/** The holders, and what their counters show. */
 import type { Socket } from "node:net";
 import type { Address } from "../../../rig/connection.ts";
 import type { LinkName } from "../../../rig/rig.ts";
 import { noProcess } from "../../../rig/targets.ts";
-import {
-  networkOwner,
-  nodesNamed,
-  type Stack,
-  type StackNode,
-} from "../../../systems/stack/file/stack.ts";
 import { pause } from "../../process/deadline.ts";
-import type { Gateway } from "./gateway.ts";
+import { type Deployment, networkOwner } from "../deployment.ts";
+import { Gateway } from "./gateway.ts";
 import { Holder } from "./holder.ts";
 import { OUTSIDE } from "./rules.ts";
 
@@ -26,19 +21,25 @@ export interface Traffic {
   readonly blocked: readonly string[];
 }
 
-export class StackNetwork {
-  readonly #stack: Stack;
-  readonly #gateway: Gateway;
+export class HolderNetwork {
+  readonly #deployment: Deployment;
+  readonly #gateway = new Gateway();
+  /** The holders accept only connections that start with it. */
+  readonly token = this.#gateway.token;
   readonly #holders = new Map<string, Holder>();
 
-  constructor(stack: Stack, gateway: Gateway) {
-    this.#stack = stack;
-    this.#gateway = gateway;
+  constructor(deployment: Deployment) {
+    this.#deployment = deployment;
   }
 
   /** Connects to the holders, and installs their rules and proxies. Returns Toxiproxy's version. */
-  async wire(clients: readonly string[], onError: (error: unknown) => void): Promise<string> {
-    const held = this.#stack.nodes.filter(({ networks }) => networks.length > 0);
+  async wire(
+    port: number,
+    clients: readonly string[],
+    onError: (error: unknown) => void,
+  ): Promise<string> {
+    this.#gateway.port = port;
+    const held = this.#deployment.nodes.filter(({ networks }) => networks.length > 0);
     const names = [...held.map(({ name }) => name), ...clients];
     const holders = await Promise.all(names.map((name) => this.#connect(name, onError)));
     for (const holder of holders) this.#holders.set(holder.name, holder);
@@ -54,18 +55,17 @@ export class StackNetwork {
   }
 
   holderOf(name: string): Holder {
-    const node = this.#stack.nodes.find((it) => it.name === name);
-    const holder = this.#holders.get(node ? networkOwner(this.#stack, node).name : name);
+    const node = this.#deployment.nodes.find((it) => it.name === name);
+    const holder = this.#holders.get(node ? networkOwner(this.#deployment, node).name : name);
     if (holder === undefined) throw noProcess(name, this.#holders.keys());
     return holder;
   }
 
-  /** @param host an IP address or a host name inside the stack */
-  nodeAt(host: string): StackNode | undefined {
-    const holder = [...this.#holders.values()].find(({ addresses }) =>
-      addresses.some((cidr) => cidr.startsWith(`${host}/`)),
-    );
-    return nodesNamed(this.#stack, holder?.name ?? host)[0];
+  /** The node that has this IP address. */
+  nameAt(address: string): string | undefined {
+    return [...this.#holders.values()].find(({ addresses }) =>
+      addresses.some((cidr) => cidr.startsWith(`${address}/`)),
+    )?.name;
   }
 
   dial(from: string, to: string, port: number): Socket {
@@ -83,7 +83,7 @@ export class StackNetwork {
 
   /** @param delayed UDP bypasses the proxies, which matters only on these links */
   async traffic(delayed: readonly LinkName[]): Promise<Traffic> {
-    const held = this.#stack.nodes.filter(({ name }) => this.#holders.has(name));
+    const held = this.#deployment.nodes.filter(({ name }) => this.#holders.has(name));
     const counted = await Promise.all(
       held.map(async ({ name }) =>
         [...(await this.holderOf(name).counters())].flatMap(([key, count]) => {

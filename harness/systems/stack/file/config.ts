@@ -3,61 +3,15 @@ import { existsSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import * as v from "valibot";
+import {
+  type CommandLine,
+  type Config,
+  configSchema,
+  type Env,
+} from "../../../bed/containers/deployment.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { escapeLines } from "../../../support/input/escape.ts";
 import { problemsOf } from "../../../support/user-module.ts";
-
-export type Env = Readonly<Record<string, string | undefined>>;
-export type CommandLine = readonly [string, ...string[]];
-
-const words = v.nullish(v.array(v.string()));
-const text = v.optional(v.string());
-const mapOf = <Value extends v.GenericSchema>(value: Value) =>
-  v.optional(v.record(v.string(), value), {});
-
-const serviceSchema = v.looseObject({
-  image: text,
-  build: v.optional(v.looseObject({ args: mapOf(v.nullable(v.string())) })),
-  command: v.nullish(v.union([v.string(), v.array(v.string())])),
-  environment: mapOf(v.nullable(v.string())),
-  labels: mapOf(v.string()),
-  container_name: text,
-  hostname: text,
-  network_mode: text,
-  networks: mapOf(v.nullable(v.looseObject({ aliases: words, ipv4_address: text }))),
-  links: words,
-  ports: v.optional(v.array(v.looseObject({ target: v.number(), protocol: text })), []),
-  expose: v.optional(v.array(v.union([v.string(), v.number()])), []),
-  depends_on: mapOf(v.looseObject({ condition: text })),
-  volumes: v.optional(v.array(v.looseObject({ type: v.string(), source: text })), []),
-  volumes_from: words,
-  sysctls: mapOf(v.unknown()),
-  cap_add: words,
-  security_opt: words,
-  restart: text,
-  scale: v.optional(v.number()),
-  deploy: v.optional(v.looseObject({ replicas: v.optional(v.number()) })),
-  healthcheck: v.optional(v.looseObject({ test: words, disable: v.optional(v.boolean()) })),
-});
-
-const networkSchema = v.looseObject({
-  internal: v.optional(v.boolean()),
-  driver: text,
-  ipam: v.optional(v.looseObject({ config: v.nullish(v.array(v.looseObject({ subnet: text }))) })),
-});
-
-const configSchema = v.object({
-  name: v.string(),
-  services: mapOf(serviceSchema),
-  networks: mapOf(v.nullable(networkSchema)),
-  volumes: mapOf(v.nullable(v.looseObject({}))),
-  secrets: mapOf(v.looseObject({ file: text, environment: text })),
-  configs: mapOf(v.looseObject({ file: text })),
-});
-
-export type ServiceConfig = v.InferOutput<typeof serviceSchema>;
-/** Holds the values of `env_file`. Never write it to a file or a message. */
-export type Config = v.InferOutput<typeof configSchema>;
 
 const GUIDE = "See docs/guides/stacks.md.";
 const WITHIN_MS = 60_000;

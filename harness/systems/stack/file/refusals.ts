@@ -1,6 +1,6 @@
 /** What would let a service reach the user's machine or real data, or escape the faults. */
 import { readdirSync, realpathSync, statSync } from "node:fs";
-import type { Config, ServiceConfig } from "./config.ts";
+import type { Config, ServiceConfig } from "../../../bed/containers/deployment.ts";
 
 const HOST = "gives it access to this machine";
 const NAMESPACES = ["pid", "ipc", "uts", "userns_mode", "cgroup"];

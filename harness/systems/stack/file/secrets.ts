@@ -1,9 +1,7 @@
 /** Finds the values that must not appear in a record, report or log, and removes them from text. */
 import { unescape as decoded } from "node:querystring";
-import type { Config, Env } from "./config.ts";
+import type { Config, Env } from "../../../bed/containers/deployment.ts";
 import { contentOf, sourcesOf, type Variable } from "./sources.ts";
-
-export type Redact = (text: string) => string;
 
 const anyOf = (words: string): string => `(?:${words.trim().split(/\s+/).join("|")})`;
 
@@ -45,7 +43,11 @@ const LENGTH_MIN = 3;
  *
  * @param config absent before Compose has read the files
  */
-export function redactorOf(files: readonly string[], env: Env, config?: Config): Redact {
+export function redactorOf(
+  files: readonly string[],
+  env: Env,
+  config?: Config,
+): (text: string) => string {
   const { text: source, variables: ofFiles } = sourcesOf(files, env);
   const references = [source, ...ofFiles.map(([, value]) => value)].join("\n");
   const used = new Set([...references.matchAll(/\$\{?(\w+)/g)].map(([, name]) => name));

@@ -3,7 +3,7 @@ import { readFileSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { parseEnv } from "node:util";
 import { parseDocument } from "yaml";
-import type { Env } from "./config.ts";
+import type { Env } from "../../../bed/containers/deployment.ts";
 
 export type Variable = readonly [name: string, value: string | null | undefined];
 

@@ -1,58 +1,26 @@
 /** A stack: the services of a user's compose file, and the nodes that they become. */
+
+import type { Config, ContainerNode, Deployment, Env } from "../../../bed/containers/deployment.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { escapeLines } from "../../../support/input/escape.ts";
-import {
-  type CommandLine,
-  type Config,
-  composePaths,
-  type Env,
-  findComposeProgram,
-  readConfig,
-  type ServiceConfig,
-  withOverride,
-} from "./config.ts";
+import { composePaths, findComposeProgram, readConfig, withOverride } from "./config.ts";
 import { refusalsOf } from "./refusals.ts";
-import { type Redact, redactorOf } from "./secrets.ts";
+import { redactorOf } from "./secrets.ts";
 
-export interface Stack {
-  /** The user's project. A run has another name. */
-  readonly name: string;
-  /** Absolute, in the order in which they are merged. */
-  readonly files: readonly string[];
+export interface Stack extends Deployment {
   readonly nodes: readonly StackNode[];
-  readonly config: Config;
-  readonly compose: CommandLine;
-  /** Apply it to every text that comes from Docker or from a service. */
-  readonly redact: Redact;
 }
 
-/** One container. */
-export interface StackNode {
-  /** The service's name. Replicas are `worker-1`, `worker-2` and so on. */
-  readonly name: string;
-  readonly service: string;
-  readonly image: string | undefined;
+/** One container. It is a job if another service waits for its end, or by `faultline.job`. */
+export interface StackNode extends ContainerNode {
   /** The TCP ports under `ports` and `expose`, as the container sees them. */
   readonly ports: readonly number[];
   /** Services, not nodes. */
   readonly dependsOn: readonly string[];
-  /** Empty with `network_mode`. */
-  readonly networks: readonly string[];
-  /** The host names under which others find it. */
-  readonly aliases: readonly string[];
-  /**
-   * It runs to completion before the test, as a migration does: another service waits for that, or
-   * it has the label `faultline.job`. Faults cannot target it.
-   */
-  readonly isJob: boolean;
   /** In the file. The image may have one too. */
   readonly hasHealthCheck: boolean;
   /** From the label `faultline.primary`: a shell command that succeeds only on the primary. */
   readonly primaryCommand: string | undefined;
-  /** From the label `faultline.outside: allow`. */
-  readonly mayGoOutside: boolean;
-  /** Holds secrets. */
-  readonly config: ServiceConfig;
 }
 
 /** Each pair of nodes has proxies of its own. */
@@ -144,13 +112,6 @@ export function nodesNamed({ nodes }: Pick<Stack, "nodes">, host: string): reado
       ]),
     ].some((name) => name.toLowerCase() === host.toLowerCase());
   return nodes.filter((node) => !node.isJob && isNamed(node));
-}
-
-/** The node whose network a node uses: itself, unless it has `network_mode: service:…`. */
-export function networkOwner(stack: Pick<Stack, "nodes">, node: StackNode): StackNode {
-  const mode = node.config.network_mode;
-  const owner = stack.nodes.find(({ service }) => mode === `service:${service}`);
-  return owner === undefined ? node : networkOwner(stack, owner);
 }
 
 export const JOB_HINT = "If it is a one-off task, give it the label `faultline.job: true`.";

@@ -1,10 +1,10 @@
 /** The sites and links of a stack. */
+import { networkOwner } from "../../../bed/containers/deployment.ts";
 import type { PlannedRun } from "../../../rig/definition.ts";
 import type { LinkName, SiteName, SystemSpec, Topology } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import {
   CLIENT_NODES,
-  networkOwner,
   nodesNamed,
   type Stack,
   type StackNode,

@@ -1,0 +1,92 @@
+/** What a system gives the bed `containers` to run: its nodes, in Compose's model. */
+import * as v from "valibot";
+
+export type Env = Readonly<Record<string, string | undefined>>;
+export type CommandLine = readonly [string, ...string[]];
+
+const words = v.nullish(v.array(v.string()));
+const text = v.optional(v.string());
+const mapOf = <Value extends v.GenericSchema>(value: Value) =>
+  v.optional(v.record(v.string(), value), {});
+
+const serviceSchema = v.looseObject({
+  image: text,
+  build: v.optional(v.looseObject({ args: mapOf(v.nullable(v.string())) })),
+  command: v.nullish(v.union([v.string(), v.array(v.string())])),
+  environment: mapOf(v.nullable(v.string())),
+  labels: mapOf(v.string()),
+  container_name: text,
+  hostname: text,
+  network_mode: text,
+  networks: mapOf(v.nullable(v.looseObject({ aliases: words, ipv4_address: text }))),
+  links: words,
+  ports: v.optional(v.array(v.looseObject({ target: v.number(), protocol: text })), []),
+  expose: v.optional(v.array(v.union([v.string(), v.number()])), []),
+  depends_on: mapOf(v.looseObject({ condition: text })),
+  volumes: v.optional(v.array(v.looseObject({ type: v.string(), source: text })), []),
+  volumes_from: words,
+  sysctls: mapOf(v.unknown()),
+  cap_add: words,
+  security_opt: words,
+  restart: text,
+  scale: v.optional(v.number()),
+  deploy: v.optional(v.looseObject({ replicas: v.optional(v.number()) })),
+  healthcheck: v.optional(v.looseObject({ test: words, disable: v.optional(v.boolean()) })),
+});
+
+const networkSchema = v.looseObject({
+  internal: v.optional(v.boolean()),
+  driver: text,
+  ipam: v.optional(v.looseObject({ config: v.nullish(v.array(v.looseObject({ subnet: text }))) })),
+});
+
+export const configSchema = v.object({
+  name: v.string(),
+  services: mapOf(serviceSchema),
+  networks: mapOf(v.nullable(networkSchema)),
+  volumes: mapOf(v.nullable(v.looseObject({}))),
+  secrets: mapOf(v.looseObject({ file: text, environment: text })),
+  configs: mapOf(v.looseObject({ file: text })),
+});
+
+export type ServiceConfig = v.InferOutput<typeof serviceSchema>;
+/** Holds the values of `env_file`. Never write it to a file or a message. */
+export type Config = v.InferOutput<typeof configSchema>;
+
+export interface Deployment {
+  /** The user's project. A run has another name. */
+  readonly name: string;
+  /** Absolute, in the order in which they are merged. */
+  readonly files: readonly string[];
+  readonly nodes: readonly ContainerNode[];
+  readonly config: Config;
+  readonly compose: CommandLine;
+  /** Apply it to every text that comes from Docker or from a service. */
+  readonly redact: (text: string) => string;
+}
+
+export interface ContainerNode {
+  /** The service's name. Replicas are `worker-1`, `worker-2` and so on. */
+  readonly name: string;
+  readonly service: string;
+  readonly image: string | undefined;
+  /** Empty with `network_mode`. */
+  readonly networks: readonly string[];
+  /** The host names under which others find it. */
+  readonly aliases: readonly string[];
+  /** It runs to completion before the test, as a migration does. Faults cannot target it. */
+  readonly isJob: boolean;
+  readonly mayGoOutside: boolean;
+  /** Holds secrets. */
+  readonly config: ServiceConfig;
+}
+
+/** The node whose network a node uses: itself, unless it has `network_mode: service:…`. */
+export function networkOwner(
+  { nodes }: Pick<Deployment, "nodes">,
+  node: ContainerNode,
+): ContainerNode {
+  const mode = node.config.network_mode;
+  const owner = nodes.find(({ service }) => mode === `service:${service}`);
+  return owner === undefined ? node : networkOwner({ nodes }, owner);
+}
