@@ -2,14 +2,14 @@
 
 import type { Socket } from "node:net";
 import type { HistoryLine, Micros } from "../record/types.ts";
-import type { Address, Clock, DialOptions, Session } from "./connection.ts";
+import type { Address, Clock, DialOptions, SystemSession } from "./connection.ts";
 import type { SiteName } from "./spec.ts";
 
 export interface Client {
   /** A run has one workload. */
   startWorkload(spec: WorkloadSpec): Promise<Workload>;
   /** Connects from a site, within the harness process. The history does not record its traffic. */
-  connect(site: SiteName, options?: DialOptions, vm?: string): Session;
+  connect(site: SiteName, options?: DialOptions, vm?: string): SystemSession;
   /** Present where the nodes have a network of their own, in which `to` is a host name. */
   readonly tunnel?: (site: SiteName, to: Address) => Socket;
   /** The time in which those connections run. */

@@ -29,7 +29,7 @@ export interface Clock {
 }
 
 /** A connection that reconnects by itself, times calls out, and never retries one. */
-export interface Session {
+export interface SystemSession {
   /** The node that it connects to. Absent where a switch decides that. */
   readonly node?: string | undefined;
   /** Why the last attempt to connect failed, if the client knows. */
@@ -79,7 +79,7 @@ export interface Endpoint {
   /** The methods of its client. */
   readonly operations: readonly string[];
   readonly pace: Pace;
-  readonly dial: (options?: DialOptions) => Session;
+  readonly dial: (options?: DialOptions) => SystemSession;
   /** Where a client should connect now. Absent in the simulator. */
   address?(): Address;
   /** Opens the connections of an HTTP workload, if its host is not on this machine's network. */

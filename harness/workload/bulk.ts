@@ -1,6 +1,6 @@
 /** Runs many operations as fast as the system replies, over several connections. */
 import type { Micros } from "../record/types.ts";
-import type { Clock, Pace, Session } from "../rig/connection.ts";
+import type { Clock, Pace, SystemSession } from "../rig/connection.ts";
 import type { Choice } from "./choice.ts";
 import type { Seat } from "./loops.ts";
 import { createSlotPool, type Slot } from "./recorder.ts";
@@ -17,7 +17,7 @@ export interface Batch {
 }
 
 interface Lane {
-  readonly session: Session;
+  readonly session: SystemSession;
   readonly slots: Slot;
   inFlight: number;
 }

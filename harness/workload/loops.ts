@@ -3,7 +3,7 @@
  * when the system stalls. An open loop keeps to a timetable, so queueing shows as latency.
  */
 import type { Micros } from "../record/types.ts";
-import type { Clock, DialOptions, Session } from "../rig/connection.ts";
+import type { Clock, DialOptions, SystemSession } from "../rig/connection.ts";
 import type { Choice } from "./choice.ts";
 import type { Ending } from "./contract.ts";
 import type { Recorder, Slot } from "./recorder.ts";
@@ -26,7 +26,7 @@ export interface Script {
 /** Where a client connects, and where its operations are recorded. */
 export interface Seat {
   readonly recorder: Recorder;
-  readonly dial: (events: Pick<DialOptions, "opened">) => Session;
+  readonly dial: (events: Pick<DialOptions, "opened">) => SystemSession;
 }
 
 /** One operation in flight. Waiting for a connection does not count as an operation. */
@@ -73,7 +73,8 @@ export function startOpenLoop(
     };
     return { recorder, session: dial({ opened }) };
   });
-  const idle: { readonly slot: Slot; readonly session: Session; readonly script: Script }[] = [];
+  const idle: { readonly slot: Slot; readonly session: SystemSession; readonly script: Script }[] =
+    [];
   let clients = 0;
   const add = (): void => {
     const lane = lanes[clients % lanes.length];

@@ -12,7 +12,7 @@ export interface SiteTarget<Target> {
   readonly target: Target;
 }
 
-export interface Place<Target> {
+export interface ClientPlace<Target> {
   readonly vm?: string | undefined;
   readonly target: Target;
   /** Names the site in the history where there are several. */
@@ -23,9 +23,9 @@ export interface Place<Target> {
 
 /** Places whose clients share keys. The keys can be read back at any of these places. */
 export interface KeySpace<Target> {
-  readonly places: readonly [Place<Target>, ...Place<Target>[]];
+  readonly places: readonly [ClientPlace<Target>, ...ClientPlace<Target>[]];
   /** The place of each client. */
-  readonly members: readonly Place<Target>[];
+  readonly members: readonly ClientPlace<Target>[];
   /** How many of the clients' keys should exist at once. */
   readonly keysMax: number;
 }
@@ -56,7 +56,7 @@ export function switchesOf(
 export function placesOf<Target>(
   targets: readonly SiteTarget<Target>[],
   recorder: Recorder,
-): readonly Place<Target>[] {
+): readonly ClientPlace<Target>[] {
   const firstSite = targets[0]?.site;
   const hasSites = targets.some(({ site }) => site !== firstSite);
   return targets.map(({ site, vm, target }) => ({
@@ -94,7 +94,7 @@ type Load = Pick<WorkloadSpec, "kind" | "clients" | "keys">;
  */
 export function keySpacesOf<Target>(
   spec: Load,
-  places: readonly Place<Target>[],
+  places: readonly ClientPlace<Target>[],
   keysMax: number,
 ): readonly KeySpace<Target>[] {
   const vms = [...new Set(places.map(({ vm }) => vm))];
@@ -107,7 +107,7 @@ export function keySpacesOf<Target>(
 
 function keySpacesOfVm<Target>(
   spec: Load,
-  places: readonly Place<Target>[],
+  places: readonly ClientPlace<Target>[],
   keysMax: number,
 ): readonly KeySpace<Target>[] {
   const clients = spec.kind === "reference" ? spec.clients : 0;

@@ -3,7 +3,7 @@
  * is an open loop, because a closed one would stall along with the system that it measures.
  */
 import type { Micros } from "../record/types.ts";
-import type { Clock, Session } from "../rig/connection.ts";
+import type { Clock, SystemSession } from "../rig/connection.ts";
 import { type AgedQueue, createAgedQueue } from "./aged-queue.ts";
 import type { Choice } from "./choice.ts";
 import type { Ending } from "./contract.ts";
@@ -69,7 +69,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
   };
 }
 
-function nextOpen(sessions: readonly Session[], turn: number): Session | null {
+function nextOpen(sessions: readonly SystemSession[], turn: number): SystemSession | null {
   for (let step = 0; step < sessions.length; step += 1) {
     const session = sessions[(turn + step) % sessions.length];
     if (session?.isOpen() === true) return session;

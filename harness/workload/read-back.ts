@@ -1,6 +1,6 @@
 /** The final reads of a run. Each is retried until it succeeds or the system stops replying. */
 import type { Micros } from "../record/types.ts";
-import { type Clock, notConnected, type Session } from "../rig/connection.ts";
+import { type Clock, notConnected, type SystemSession } from "../rig/connection.ts";
 import type { Bulk } from "./bulk.ts";
 import type { Choice } from "./choice.ts";
 import { createSlotPool, type Recorder } from "./recorder.ts";
@@ -76,7 +76,7 @@ export async function readBack(
     bulk.close();
     const slots = createSlotPool(recorder);
     const error = notConnected(bulk.connectError);
-    const closed: Session = {
+    const closed: SystemSession = {
       isOpen: () => false,
       invoke: (_method, _args, done) => done({ kind: "fail", error }),
       close: () => undefined,

@@ -4,7 +4,7 @@
  */
 import { invariant } from "../../node/core/invariant.ts";
 import { ABORTED, type HistoryLine, type HistoryPhase, type Micros } from "../record/types.ts";
-import type { Session } from "../rig/connection.ts";
+import type { SystemSession } from "../rig/connection.ts";
 import { argumentsOf, type Choice, OWN_OPERATION, toJson } from "./choice.ts";
 import type { Ending } from "./contract.ts";
 
@@ -14,7 +14,7 @@ export interface Slot {
    * Invokes an operation. Without a connection it fails immediately, since it cannot have happened.
    * @param ended called once, after the result is written to the history
    */
-  start(choice: Choice, session: Session | null, ended: (ending: Ending) => void): void;
+  start(choice: Choice, session: SystemSession | null, ended: (ending: Ending) => void): void;
 }
 
 interface Labels {
@@ -85,7 +85,7 @@ class RecordedSlot implements Slot {
     this.#place = labels;
   }
 
-  start(choice: Choice, session: Session | null, ended: (ending: Ending) => void): void {
+  start(choice: Choice, session: SystemSession | null, ended: (ending: Ending) => void): void {
     invariant(this.#underWay === null, "a process has one operation under way");
     const book = this.#book;
     this.#process ??= newProcess(book);

@@ -15,10 +15,10 @@ import { type IdleClient, startIdleClient } from "./idle-client.ts";
 import { type LagMeter, startLagMeter } from "./lag-meter.ts";
 import { type Loop, type Seat, startClosedLoop, startOpenLoop } from "./loops.ts";
 import {
+  type ClientPlace,
   dealt,
   type KeySpace,
   keySpacesOf,
-  type Place,
   placesOf,
   type SiteTarget,
   sharedProbePeriodMs,
@@ -52,7 +52,7 @@ const LIVE_MAX = 8_000;
 type Space = KeySpace<Endpoint> & { readonly scripts: Scripts | null };
 
 interface Probing {
-  readonly place: Place<Endpoint>;
+  readonly place: ClientPlace<Endpoint>;
   readonly probe: Probe;
   readonly cleaner: ProbeCleaner | null;
 }
@@ -63,7 +63,7 @@ export class RunningLoad implements Workload {
   isWarmingUp = true;
   readonly #options: LoadOptions;
   readonly #owner: Owner;
-  readonly #places: readonly Place<Endpoint>[];
+  readonly #places: readonly ClientPlace<Endpoint>[];
   #spaces: readonly Space[] = [];
   #probing: readonly Probing[] = [];
   #loops: readonly Loop[] = [];
@@ -172,13 +172,13 @@ export class RunningLoad implements Workload {
   }
 
   /** Connects with the system's client. */
-  #systemSeat({ recorder, target }: Place<Endpoint>, hint: DialOptions = {}): Seat {
+  #systemSeat({ recorder, target }: ClientPlace<Endpoint>, hint: DialOptions = {}): Seat {
     const { timeoutMs } = this.#options.spec;
     return { recorder, dial: (events) => target.dial({ ...events, ...hint, timeoutMs }) };
   }
 
   /** Connects for the workload's operations. */
-  #workloadSeat({ recorder, target }: Place<Endpoint>, hint: DialOptions = {}): Seat {
+  #workloadSeat({ recorder, target }: ClientPlace<Endpoint>, hint: DialOptions = {}): Seat {
     const { timeoutMs } = this.#options.spec;
     return {
       recorder,
@@ -219,7 +219,7 @@ export class RunningLoad implements Workload {
     });
   }
 
-  #startProbe(place: Place<Endpoint>): Probing {
+  #startProbe(place: ClientPlace<Endpoint>): Probing {
     const { spec, clock, liveMax = LIVE_MAX } = this.#options;
     const { operations, pace } = place.target;
     const vms = new Set(this.#places.map(({ vm }) => vm)).size;

@@ -1,7 +1,7 @@
 /** A cluster whose clients run in the harness process, so that one load serves every bed. */
 
 import { isSimulated } from "../../../harness/record/beds.ts";
-import type { DialOptions, Session } from "../../../harness/rig/connection.ts";
+import type { DialOptions, SystemSession } from "../../../harness/rig/connection.ts";
 import type { Rig, SiteName } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
 import { startSystem } from "../../../harness/systems/registry.ts";
@@ -12,7 +12,7 @@ export interface Testbed {
   readonly rig: Rig;
   /** Figures depend on this machine: code has to warm up, and other work disturbs them. */
   readonly isRealTime: boolean;
-  connect(site: SiteName, options?: DialOptions): Session;
+  connect(site: SiteName, options?: DialOptions): SystemSession;
   /** Round trips of the mirror link, in milliseconds. */
   roundTrips(count: number): Promise<readonly number[]>;
 }

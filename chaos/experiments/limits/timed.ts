@@ -1,6 +1,6 @@
 /** Times whole requests, each a chain of operations, in a closed or an open loop. */
 import { ABORTED, type Micros } from "../../../harness/record/types.ts";
-import type { Ending, Session } from "../../../harness/rig/connection.ts";
+import type { Ending, SystemSession } from "../../../harness/rig/connection.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import type { Choice } from "../../../harness/workload/choice.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
@@ -25,7 +25,7 @@ export interface TimedOptions {
 }
 
 interface Lane {
-  readonly session: Session;
+  readonly session: SystemSession;
   inFlight: number;
 }
 

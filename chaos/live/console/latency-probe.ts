@@ -4,7 +4,7 @@
  * request must not hide a recovery, and writes to one row would queue for its lock.
  */
 import type { ClusterStatus } from "../../../harness/cluster/control.ts";
-import type { Session } from "../../../harness/rig/connection.ts";
+import type { SystemSession } from "../../../harness/rig/connection.ts";
 import { has } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import { startTimetable } from "../../../harness/workload/loops.ts";
@@ -53,10 +53,10 @@ export class LatencyProbe {
   readonly name: string;
   readonly series: LatencySeries;
   readonly #rig: Timing;
-  readonly #connect: () => Session;
+  readonly #connect: () => SystemSession;
   #stop: (() => void) | undefined;
 
-  constructor(name: string, rig: Timing, connect: () => Session, noun = "write") {
+  constructor(name: string, rig: Timing, connect: () => SystemSession, noun = "write") {
     this.series = new LatencySeries(noun, noun === "write" ? PROBE_PERIOD_MS : REQUEST_PERIOD_MS);
     this.name = name;
     this.#rig = rig;

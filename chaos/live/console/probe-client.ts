@@ -1,5 +1,5 @@
 /** How the console reaches a system without VMs, to measure its latency. */
-import type { Session } from "../../../harness/rig/connection.ts";
+import type { SystemSession } from "../../../harness/rig/connection.ts";
 import type { ClusterSpec, Rig, SiteName } from "../../../harness/rig/rig.ts";
 import { operationsOfSystem } from "../../../harness/systems/registry.ts";
 import { DRIVER_PACE } from "../../../harness/workload/clients/guest-endpoint.ts";
@@ -8,7 +8,7 @@ import { httpEndpoint } from "../../../harness/workload/clients/http.ts";
 export interface ProbeClient {
   /** What one call is, in the console's words. */
   readonly noun: "write" | "request";
-  readonly dial: (site: SiteName) => Session;
+  readonly dial: (site: SiteName) => SystemSession;
 }
 
 const GET = { method: "GET", body: "", status: 200 };
@@ -26,7 +26,7 @@ export function probeClientOf(
     const isWritable = operationsOfSystem(spec)?.includes("write") ?? true;
     return isWritable ? { noun: "write", dial: (site) => rig.connect(site) } : undefined;
   }
-  const dial = (site: SiteName): Session =>
+  const dial = (site: SiteName): SystemSession =>
     httpEndpoint(new URL(url), GET, {
       operations: [],
       pace: DRIVER_PACE,

@@ -5,8 +5,8 @@ import {
   type Clock,
   type DialOptions,
   type Endpoint,
-  type Session,
   type SessionDriver,
+  type SystemSession,
   TIMEOUT_MS,
 } from "../../rig/connection.ts";
 import type { SiteName, Workload, WorkloadSpec } from "../../rig/rig.ts";
@@ -112,7 +112,7 @@ export class ExternalClients {
   }
 
   /** Where any node serves, a load client stays at one, so that it sees that node's stale reads. */
-  #dial(site: SiteName, options: DialOptions = {}): Session {
+  #dial(site: SiteName, options: DialOptions = {}): SystemSession {
     const servers = this.#servers;
     const { servedBy, nodes, onMisuse } = servers;
     const { client, driver: own, isReadBack = false } = options;

@@ -7,8 +7,8 @@ import type { Json } from "../../record/types.ts";
 import {
   type DialOptions,
   notConnected,
-  type Session,
   type SessionDriver,
+  type SystemSession,
   TIMEOUT_MS,
 } from "../../rig/connection.ts";
 import { messageOf } from "../../support/errors.ts";
@@ -53,7 +53,7 @@ export async function verified<Client extends Closable>(
   }
 }
 
-export class DriverSession<Where> implements Session {
+export class DriverSession<Where> implements SystemSession {
   connectError: string | undefined;
   readonly #driver: SessionDriver<Where>;
   readonly #options: DialOptions;

@@ -1,6 +1,6 @@
 /** Reaches a guest over TCP, through the client that its definition names. */
 
-import type { Endpoint, Pace, Session, SessionDriver } from "../../rig/connection.ts";
+import type { Endpoint, Pace, SessionDriver, SystemSession } from "../../rig/connection.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { importFile } from "../../support/user-module.ts";
 import { createConnection } from "../connection.ts";
@@ -30,7 +30,7 @@ export function guestEndpoint(
     operations: operationsOfClient(client),
     pace: "dialect" in client ? RESP_PACE : DRIVER_PACE,
     address: () => address,
-    dial(options = {}): Session {
+    dial(options = {}): SystemSession {
       if (options.driver !== undefined) return new DriverSession(options.driver, address, options);
       if ("dialect" in client)
         return respSession(createConnection(address, options), DIALECTS[client.dialect]);

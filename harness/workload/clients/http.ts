@@ -2,7 +2,12 @@
 import * as http from "node:http";
 import * as https from "node:https";
 import { connect as connectTls } from "node:tls";
-import { type DialOptions, type Endpoint, type Session, TIMEOUT_MS } from "../../rig/connection.ts";
+import {
+  type DialOptions,
+  type Endpoint,
+  type SystemSession,
+  TIMEOUT_MS,
+} from "../../rig/connection.ts";
 import type { Ending, WorkloadOptions } from "../contract.ts";
 
 /** As a URL's host, it stands for the address at which clients reach the cluster at the time. */
@@ -28,7 +33,7 @@ function httpSession(
   { method, body, status, contentType }: WorkloadOptions,
   { opened, timeoutMs = TIMEOUT_MS }: DialOptions,
   tunnel: Endpoint["tunnel"],
-): Session {
+): SystemSession {
   const library = target().protocol === "https:" ? https : http;
   const agent = new library.Agent({ keepAlive: true, noDelay: true });
   if (tunnel !== undefined) {

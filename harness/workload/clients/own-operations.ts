@@ -4,7 +4,7 @@ import {
   type Clock,
   type DialOptions,
   type Endpoint,
-  type Session,
+  type SystemSession,
   TIMEOUT_MS,
 } from "../../rig/connection.ts";
 import { messageOf } from "../../support/errors.ts";
@@ -31,7 +31,7 @@ export function hasOwnOperations(definition: WorkloadDefinition): boolean {
 }
 
 /** The returned session performs the workload's operations, whoever defines them. */
-export function dialFor(owner: Owner, endpoint: Endpoint, dial: DialOptions): Session {
+export function dialFor(owner: Owner, endpoint: Endpoint, dial: DialOptions): SystemSession {
   const { definition, options, onMisuse } = owner;
   const connect = definition.connect?.bind(definition);
   if (connect !== undefined) {
@@ -67,13 +67,13 @@ interface Progress {
 }
 
 interface Underlying {
-  readonly session: Session;
+  readonly session: SystemSession;
   readonly endpoint: Endpoint;
   readonly timeoutMs: number;
 }
 
 /** Runs the workload's `invoke`, which may make several calls of the system's client. */
-class InvokingSession implements Session {
+class InvokingSession implements SystemSession {
   readonly #owner: Owner;
   readonly #on: Underlying;
   readonly #pending = new Set<(ending: Ending) => void>();

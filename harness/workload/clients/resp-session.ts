@@ -2,13 +2,13 @@
 import { isUtf8 } from "node:buffer";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Json } from "../../record/types.ts";
-import type { Session } from "../../rig/connection.ts";
+import type { SystemSession } from "../../rig/connection.ts";
 import { BAD_REPLY } from "../choice.ts";
 import type { Answer, Connection } from "../connection.ts";
 import type { Ending } from "../contract.ts";
 import type { Dialect, Method } from "./dialects.ts";
 
-export function respSession(connection: Connection, dialect: Dialect): Session {
+export function respSession(connection: Connection, dialect: Dialect): SystemSession {
   return {
     isOpen: () => connection.isOpen(),
     invoke(name, args, done) {

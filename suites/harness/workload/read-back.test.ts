@@ -1,6 +1,6 @@
 import t from "tap";
 import { createClock } from "../../../harness/bed/sim/clock.ts";
-import type { Clock, Ending, Session } from "../../../harness/rig/connection.ts";
+import type { Clock, Ending, SystemSession } from "../../../harness/rig/connection.ts";
 import { Bulk } from "../../../harness/workload/bulk.ts";
 import { readBack } from "../../../harness/workload/read-back.ts";
 import { createRecorder } from "../../../harness/workload/recorder.ts";
@@ -21,7 +21,7 @@ async function outcomes(reply: Ending, connectError?: string, errors = new Set<s
     (line) => line.type === "fail" && errors.add(line.error),
     clock.now,
   );
-  const session: Session = {
+  const session: SystemSession = {
     connectError,
     isOpen: () => connectError === undefined,
     invoke: (_method, _args, done) => clock.after(100_000, () => done(reply)),
