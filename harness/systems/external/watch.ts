@@ -130,6 +130,7 @@ export class RoleWatch {
     const opening = this.#observers.get(name) ?? open();
     this.#observers.set(name, opening);
     const observer = await opening;
+    if (typeof observer.role !== "function") onMisuse("the client has no method role()");
     const role = await observer.role();
     if (!ROLES.includes(role)) onMisuse(`role() returned ${role}, not one of ${ROLES.join(", ")}`);
     if (typeof observer.primary !== "function") return role;
