@@ -11,6 +11,7 @@ import { addCompare } from "./measure/compare-program.ts";
 import { addLimits } from "./measure/limits-program.ts";
 import { addMerge, addRun, addSim, addSuite } from "./run/run-program.ts";
 import { addWorker } from "./run/worker-program.ts";
+import { addAliases } from "./shared/aliases.ts";
 import { type End, EXIT_HELP } from "./shared/exit-status.ts";
 import { reportFailure } from "./shared/failure.ts";
 import { groupCommands } from "./shared/help-groups.ts";
@@ -79,6 +80,7 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
   addClusterCommands(program, shell, end);
   addSuite(program, shell, end);
   addCompletion(program, shell);
+  addAliases(program);
   groupCommands(program);
   return program;
 }

@@ -1,4 +1,4 @@
-/** Turns the cluster of a run that did not pass into a live one, for `run --keep`. */
+/** Turns the cluster of a run that did not pass into a live one, for `--keep-cluster`. */
 
 import { clusterFolder } from "../../harness/cluster/cluster-file.ts";
 import { isReal, type Rig } from "../../harness/rig/rig.ts";

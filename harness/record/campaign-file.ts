@@ -16,8 +16,21 @@ const failureSchema = v.strictObject({
 
 const stateSchema = v.strictObject({
   schema: v.literal(1),
+  /** A profile's name without `swarm/`, or a scenario's name. */
   profile: v.string(),
-  level: v.optional(v.picklist([1, 2, 3]), 2),
+  level: v.optional(v.picklist([0, 1, 2, 3]), 2),
+  /** Absent for simulated random plans with no settings but the level, guest and workload. */
+  subject: v.optional(
+    v.strictObject({
+      scenario: v.string(),
+      bed: v.string(),
+      system: v.optional(v.string()),
+      /** Of the settings, the scenario and the system's files. */
+      hash: v.string(),
+    }),
+  ),
+  /** No range of seeds was asked for, so `last` is only a bound. */
+  isOpenEnded: v.optional(v.boolean()),
   guest: v.optional(v.string()),
   workload: v.optional(v.string()),
   commit: v.string(),

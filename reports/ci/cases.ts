@@ -3,6 +3,7 @@
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { CampaignState } from "../../harness/record/campaign-file.ts";
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
+import { scenarioOf } from "../model/campaign.ts";
 import { figuresOf } from "../model/figures.ts";
 import type { Results, RunEntry, RunSummary, TestCase } from "./summary.ts";
 
@@ -69,12 +70,12 @@ function runCase(run: RunEntry): TestCase {
 }
 
 function seedCases(state: CampaignState, runs: readonly RunEntry[]): readonly TestCase[] {
-  const { profile, first, next, early } = state;
+  const { first, next, early } = state;
   const failures = new Map(state.failures.map((failure) => [failure.seed, failure]));
   const recorded = new Map(runs.map((run) => [run.verdict.seed, run]));
   const seeds = Array.from({ length: next - first }, (_, offset) => first + offset);
   return [...seeds, ...early].map((seed): TestCase => {
-    const label = { group: `swarm/${profile}`, name: `seed ${seed}` };
+    const label = { group: scenarioOf(state), name: `seed ${seed}` };
     const failure = failures.get(seed);
     if (failure === undefined) return { ...label, status: "pass", why: [] };
     const { verdict: status, why, replay } = failure;

@@ -52,11 +52,11 @@ export interface Shard {
 export interface Results {
   readonly command: "run" | "sim" | "suite";
   readonly commit: string;
-  /** For `sim`, only the seeds that did not pass. */
+  /** For a campaign, only the seeds that did not pass. */
   readonly runs: readonly RunEntry[];
   /** The assertions of a `suite`, or the error that ended another command. */
   readonly tests: readonly TestCase[];
-  /** The seeds of `sim`, with one part for each shard. */
+  /** The seeds of a campaign, with one part for each shard. */
   readonly campaign: {
     readonly parts: readonly CampaignState[];
     readonly requireMarks: boolean;

@@ -10,6 +10,8 @@ export interface CampaignSummary {
   readonly verdict: Verdict;
   readonly profile: string;
   readonly level: number;
+  readonly subject?: CampaignState["subject"];
+  readonly isOpenEnded?: boolean;
   readonly commit: string;
   readonly first: number;
   readonly last: number;
@@ -49,6 +51,22 @@ export function needsFullCoverage(
   return requireMarks || (done >= SEEDS_FOR_MARKS && profile === "everything");
 }
 
+export function scenarioOf({
+  profile,
+  subject,
+}: Pick<CampaignState, "profile" | "subject">): string {
+  return subject?.scenario ?? `swarm/${profile}`;
+}
+
+/** "7 of 200 seeds", or "7 seeds" where only the time is limited. */
+export function seedsDone(
+  done: number,
+  { first, last, isOpenEnded }: Pick<CampaignState, "first" | "last" | "isOpenEnded">,
+): string {
+  if (isOpenEnded !== true) return `${done} of ${last - first + 1} seeds`;
+  return `${done} ${done === 1 ? "seed" : "seeds"}`;
+}
+
 export function summarizeCampaign(
   state: CampaignState,
   by: {
@@ -78,6 +96,8 @@ export function summarizeCampaign(
     ]),
     profile,
     level,
+    ...(state.subject && { subject: state.subject }),
+    ...(state.isOpenEnded === true && { isOpenEnded: true }),
     commit,
     first,
     last,

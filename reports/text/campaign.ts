@@ -1,12 +1,14 @@
 /** A campaign of random plans on a terminal. */
-import type { CampaignSummary } from "../model/campaign.ts";
+import { isSimulated } from "../../harness/record/beds.ts";
+import { type CampaignSummary, scenarioOf, seedsDone } from "../model/campaign.ts";
+import { plainText } from "../support/escape.ts";
 import { type Screen, wrap } from "../support/screen.ts";
 import { seedLines, verdictWord } from "./verdict.ts";
 
 const LABEL = 13;
 
 export function renderCampaign(summary: CampaignSummary, screen: Screen): string {
-  const { verdict, profile, level, seeds, first, last, speed, marks, marksMissed } = summary;
+  const { verdict, level, seeds, speed, marks, marksMissed } = summary;
   const { failures, broken, unknown } = summary;
   const bad = [...failures, ...broken, ...unknown];
   const row = (label: string, text: string): readonly string[] =>
@@ -14,15 +16,19 @@ export function renderCampaign(summary: CampaignSummary, screen: Screen): string
       (line, index) => `  ${(index === 0 ? label : "").padEnd(LABEL - 2)}${line}`,
     );
   const listed = Object.keys(marks).length;
+  const { bed = "sim", system = `level ${level}` } = summary.subject ?? {};
+  const title = plainText(`${scenarioOf(summary)}, bed ${bed}, ${system}`);
+  const pace = `${speed.seedsPerSecond} seeds/s with ${speed.jobs} threads; ${speed.timesRealTimePerThread} × real time and ${speed.stepsPerSecondPerThread} steps/s a thread`;
   const lines = [
-    `${verdictWord(verdict, screen)}  swarm/${profile}, bed sim, level ${level}: ${seeds} of ${last - first + 1} seeds`,
+    `${verdictWord(verdict, screen)}  ${title}: ${seedsDone(seeds, summary)}`,
     "",
     ...row("seeds", `${failures.length} fail, ${broken.length} broken, ${unknown.length} unknown`),
-    ...row(
-      "speed",
-      `${speed.seedsPerSecond} seeds/s with ${speed.jobs} threads; ${speed.timesRealTimePerThread} × real time and ${speed.stepsPerSecondPerThread} steps/s a thread`,
-    ),
-    ...row("simulated", `${speed.simulatedHours} h in ${speed.tookSeconds} s`),
+    ...(isSimulated(bed)
+      ? [
+          ...row("speed", pace),
+          ...row("simulated", `${speed.simulatedHours} h in ${speed.tookSeconds} s`),
+        ]
+      : row("time", `${speed.tookSeconds} s, ${speed.jobs} at a time`)),
     ...(listed === 0
       ? []
       : row("marks", `${listed - marksMissed.length} of ${listed} rare branches reached`)),

@@ -39,7 +39,7 @@ export function renderComparison(summary: RunSummary, screen: Screen): string {
 }
 
 /** One line of progress. */
-export function describeRun({ verdict: document }: RunEntry): string {
+export function describeRun({ verdict: document }: Pick<RunEntry, "verdict">): string {
   const { scenario, seed, verdict } = document;
   const { downtimeMs: downtime, reasons } = figuresOf(document);
   const [detail = downtime === null ? null : `down ${formatMs(downtime)}`] = reasons;

@@ -1,4 +1,4 @@
-/** `faultline run`: prints the results of scenarios. */
+/** `faultline run`, and `sim`, which is a preset of it. */
 import { join, resolve } from "node:path";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
@@ -8,10 +8,11 @@ import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { summarizeBatch } from "../../../reports/model/batch.ts";
 import { renderBatch } from "../../../reports/text/batch.ts";
+import { renderCampaign } from "../../../reports/text/campaign.ts";
 import { renderReason, renderVerdict } from "../../../reports/text/line.ts";
 import { renderComparison } from "../../../reports/text/results.ts";
 import { reportingFullDisk } from "../../experiments/batch/reporters.ts";
-import { type RunFlags, readRequest } from "../../experiments/batch/run-request.ts";
+import { isCampaign, type RunFlags, readRequest } from "../../experiments/batch/run-request.ts";
 import {
   type RunContext,
   type RunResults,
@@ -32,48 +33,86 @@ interface OwnOutput {
   readonly folder: string;
 }
 
+/** Milliseconds between a campaign's progress lines, on a terminal and in a log. */
+const PROGRESS_EVERY = { tty: 2_000, log: 30_000 } as const;
+
 /**
  * @returns the exit status
  * @throws UsageError, HarnessError BAD_SCENARIO before anything is started; HarnessError RUN_FOLDER
  */
 export async function runCommand(
   patterns: readonly string[],
-  options: RunFlags & { readonly json: boolean },
+  typed: RunFlags & { readonly json: boolean; readonly runs?: number | undefined },
   shell: Shell,
 ): Promise<number> {
-  const { json, out } = options;
+  const options = { ...typed, ...seedsOf(typed), queue: queueOf(typed, shell) };
+  const { json, out, command = "run" } = options;
   const request = await readRequest(patterns, options, shell);
   const progress = progressTo(shell, { isQuiet: json });
-  const about = { command: "run", commit: request.commit } as const;
-  const results = await reportingFullDisk(about, options, shell, async () =>
+  const about = { command, commit: request.commit };
+  const results = await reportingFullDisk(about, options, shell, () =>
     runScenarios(request, {
       ...shell,
+      ...onWorkers(options.queue, progress, shell),
       progress,
-      runElsewhere: await onWorkers(options.queue, progress, shell),
+      progressEveryMs: shell.errScreen.isTty ? PROGRESS_EVERY.tty : PROGRESS_EVERY.log,
       keep: (rig, left) => keepFailed(rig, left, out, shell),
     }),
   );
-  const { summary, files } = results;
-  const text = request.isSingle
-    ? singleOutput(ownOutput(results, out, shell), summary, json, shell)
-    : undefined;
+  const { summary, files, campaign } = results;
+  let text: string | undefined;
+  if (campaign === undefined) {
+    if (request.isSingle) text = singleOutput(ownOutput(results, out, shell), summary, json, shell);
+  } else if (!json) text = `${renderCampaign(campaign, shell.outScreen)}\n`;
+  // The JSON of a shard is its summary, which `merge` can read.
+  else if (options.shard === undefined) text = `${canonicalJson(campaign, 2)}\n`;
   return publish(summary, { files, json, text }, shell);
 }
 
-/** FAULTLINE_QUEUE alone does not move a run to other machines. */
-async function onWorkers(
-  given: string | true | undefined,
-  progress: (line: string) => void,
-  { env }: Shell,
-): Promise<RunContext["runElsewhere"]> {
-  if (given === undefined) return undefined;
-  const queue = given === true ? env["FAULTLINE_QUEUE"] : given;
-  if (queue === undefined)
+/** `--runs` counts seeds from `--seed`, as in `compare`. */
+function seedsOf({
+  runs,
+  seed = 1,
+}: Pick<RunFlags, "seed"> & { runs?: number | undefined }): Pick<RunFlags, "seed" | "seeds"> {
+  return runs === undefined
+    ? {}
+    : { seed: undefined, seeds: { first: seed, last: seed + runs - 1 } };
+}
+
+/** FAULTLINE_QUEUE moves every campaign. Other runs, such as a pasted replay, need `--queue`. */
+function queueOf(flags: RunFlags, { env, err }: Shell): string | undefined {
+  const url = env["FAULTLINE_QUEUE"] || undefined;
+  if (typeof flags.queue === "string") return flags.queue;
+  if (flags.queue === true && url === undefined)
     throw new UsageError("--queue needs a URL", "Give redis://host:6379, or set FAULTLINE_QUEUE.");
-  const { runOnWorkers } = await needingBullMq(import("../../experiments/queue/queued-runs.ts"));
+  if (flags.queue === true || url === undefined) return url;
+  if (!isCampaign(flags)) {
+    err("running on this machine; add --queue to use FAULTLINE_QUEUE\n");
+    return undefined;
+  }
+  if (flags.jobs === undefined) return url;
+  throw new UsageError("--jobs cannot be combined with FAULTLINE_QUEUE", "Give one of them.");
+}
+
+function onWorkers(
+  queue: string | undefined,
+  progress: (line: string) => void,
+  shell: Shell,
+): Pick<RunContext, "runElsewhere" | "runQueued"> {
+  if (queue === undefined) return {};
   const onProgress = (line: string): void => progress(escapeLines(line));
-  return (tasks, { onResult }, place) =>
-    runOnWorkers(tasks, { queue, onResult, onProgress }, place);
+  return {
+    async runElsewhere(tasks, { onResult }, place) {
+      const { runOnWorkers } = await needingBullMq(
+        import("../../experiments/queue/queued-runs.ts"),
+      );
+      return runOnWorkers(tasks, { queue, onResult, onProgress }, place);
+    },
+    async runQueued(campaign, options) {
+      const { runQueued } = await needingBullMq(import("../../experiments/queue/coordinator.ts"));
+      return runQueued(campaign, { ...options, queue, onProgress }, shell);
+    },
+  };
 }
 
 function ownOutput(

@@ -1,17 +1,18 @@
 /** Options and help of the commands that run tests: `run`, `sim`, `suite` and `merge`. */
 import { type Command, Option } from "@commander-js/extra-typings";
-import { PROFILES } from "../../../harness/rig/profiles.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import type { RunSettings } from "../../plan/settings.ts";
 import { type End, EXIT_HELP } from "../shared/exit-status.ts";
 import { BASELINE, REPORTER, SHARD } from "../shared/report-options.ts";
-import { GUEST, SITE, settingOptions } from "../shared/setting-options.ts";
+import { SITE, settingOptions } from "../shared/setting-options.ts";
 import type { Shell } from "../shared/shell.ts";
 import {
   OUT_FOLDER,
   parseJobs,
-  parseLevel,
-  parseMinutes,
   parseSeed,
   parseSeeds,
+  parseTimeLimit,
+  parseTimes,
 } from "../shared/values.ts";
 
 const RUN_HELP = `
@@ -22,6 +23,7 @@ Examples:
   faultline run level2/kill-active
   faultline run level2/kill-active --bed sim --seeds 1..200
   faultline run any/kill-primary --system etcd --option electionMs=500
+  faultline run swarm/everything --system ./adapter.mjs --time-limit 10m
   faultline run level3/kill-active --workload register --rate 200
   faultline run ./my-scenario.yaml --seed 7 --json
   faultline run 'level2/*' --max-downtime 2s --reporter junit:junit.xml
@@ -29,12 +31,14 @@ Examples:
 ${EXIT_HELP}`;
 
 const SIM_HELP = `
-The same seed and commit always give the same run. Only seeds that do not pass
-leave a run folder; each is printed with its replay command.
+A preset of \`run\`: it simulates the system where it can, and stops at the first
+seed that does not pass. A simulated seed always gives the same run on one
+commit, so only those that do not pass leave a run folder.
 
 Examples:
   faultline sim --seeds 1..500
-  faultline sim --seeds 1..20000 --keep-going --minutes 60
+  faultline sim swarm/network --time-limit 5m --max-downtime 10s
+  faultline sim --seeds 1..20000 --keep-going --time-limit 1h
   faultline sim --seeds 1..20000 --keep-going --resume
 ${EXIT_HELP}`;
 
@@ -47,31 +51,43 @@ Example:
   faultline merge shards --reporter junit:junit.xml
 ${EXIT_HELP}`;
 
-export function addRun(program: Command, shell: Shell, end: End): void {
-  const command = program.command("run");
+/** Adds the options that `run` and `sim` share. */
+function commandOfRuns(program: Command, name: string) {
+  const command = program.command(name);
   for (const option of settingOptions()) command.addOption(option);
-  command
+  return command
+    .option(...SITE)
+    .option("--seeds <first..last>", "run each of these seeds", parseSeeds)
+    .addOption(
+      new Option("--runs <n>", "run this many consecutive seeds")
+        .argParser(parseTimes)
+        .conflicts("seeds"),
+    )
+    .option("--time-limit <time>", "start no seed after this time, such as 10m", parseTimeLimit)
+    .option("--resume", "continue the same command where it stopped", false)
+    .option("--jobs <n>", "parallel runs (default: as the cores allow)", parseJobs)
+    .option(...SHARD)
+    .option(...REPORTER)
+    .option("--out <dir>", "output folder", OUT_FOLDER)
+    .option("--json", "print only JSON on stdout", false);
+}
+
+export function addRun(program: Command, shell: Shell, end: End): void {
+  commandOfRuns(program, "run")
     .description("Run scenarios and print their verdicts.")
     .argument("[scenarios...]", "names (see `list`), globs, files or folders")
     .option("--all", "run every built-in scenario")
-    .option(...SITE)
     .option("--seed <n>", "seed (default: random; 1 for many scenarios)", parseSeed)
-    .option("--seeds <first..last>", "run each of these seeds", parseSeeds)
-    .option("--jobs <n>", "parallel runs (default: as the cores allow)", parseJobs)
     .addOption(
       new Option("--queue [url]", "run on workers (default URL: FAULTLINE_QUEUE)").conflicts([
         "jobs",
-        "keep",
+        "keepCluster",
         "hostCommand",
       ]),
     )
     .option("--plan <file>", "reuse the plan.json of an earlier run")
-    .option("--keep", "leave the cluster up after a failure", false)
+    .option("--keep-cluster", "leave the cluster up after a failure", false)
     .option(...BASELINE)
-    .option(...SHARD)
-    .option(...REPORTER)
-    .option("--out <dir>", "output folder", OUT_FOLDER)
-    .option("--json", "print only JSON on stdout", false)
     .addHelpText("after", RUN_HELP)
     .action(async (scenarios, options) => {
       const { runCommand } = await import("./run-command.ts");
@@ -80,41 +96,22 @@ export function addRun(program: Command, shell: Shell, end: End): void {
 }
 
 export function addSim(program: Command, shell: Shell, end: End): void {
-  program
-    .command("sim")
+  commandOfRuns(program, "sim")
     .description("Run seeds of random plans in simulated time until one fails.")
-    .requiredOption("--seeds <first..last>", "one random plan for each seed", parseSeeds)
+    .argument("[scenario]", "name or file (default: swarm/everything)")
     .addOption(
-      new Option("--profile <profile>", "mixture of faults (default: everything)").choices([
-        ...PROFILES,
-        "pool",
-      ] as const),
+      new Option("--queue <url>", "run on workers (default: FAULTLINE_QUEUE)").conflicts("jobs"),
     )
-    .option("--level <n>", "protection: 1 (profile pool), 2 (default) or 3", parseLevel)
-    .option(...GUEST)
-    .option("--workload <name|file>", "override the workload (see `list`)")
-    .option("--jobs <n>", "parallel runs (default: all cores)", parseJobs)
-    .addOption(
-      new Option("--queue <url>", "run on workers, through redis://host:6379")
-        .env("FAULTLINE_QUEUE")
-        .conflicts("jobs"),
-    )
-    .option("--minutes <n>", "start no seed after this time (default: no limit)", parseMinutes)
     .option("--keep-going", "continue after a seed that did not pass", false)
-    .option("--resume", "continue the same command where it stopped", false)
     .option("--require-marks", "require every coverage point to be reached", false)
-    .option(...SHARD)
-    .option(...REPORTER)
-    .option("--out <dir>", "output folder", OUT_FOLDER)
-    .option("--json", "print only JSON on stdout", false)
     .addHelpText("after", SIM_HELP)
-    .action(async (options) => {
-      const { simCommand } = await import("./sim-command.ts");
-      const {
-        profile = options.level === 1 ? "pool" : "everything",
-        level = profile === "pool" ? 1 : 2,
-      } = options;
-      end(await simCommand({ ...options, profile, level }, shell));
+    .action(async (scenario, options) => {
+      const { runCommand } = await import("./run-command.ts");
+      const { profile, level } = options as RunSettings & { readonly profile?: string };
+      if (profile !== undefined && scenario !== undefined)
+        throw new UsageError("give a scenario or --profile, not both", "Leave --profile out.");
+      const name = scenario ?? `swarm/${profile ?? (level === 1 ? "pool" : "everything")}`;
+      end(await runCommand([name], { ...options, command: "sim" }, shell));
     });
 }
 

@@ -17,21 +17,29 @@ const COMMANDS: Groups = {
 const UNDER_TEST = "system option site guest level";
 const TIMEOUTS = "failure-timeout lease assumed-rtt";
 
+/** Settings bring their own heading. */
+const RUNS: Groups = {
+  "What to run:": "all system option site plan",
+  "Seeds:": "seed seeds runs time-limit keep-going resume require-marks",
+  "Load:": "",
+  "Gates:": "baseline",
+};
+
 const FLAGS: Readonly<Record<string, Groups>> = {
   up: {
-    "Cluster:": `${UNDER_TEST} console workload port data name`,
+    "Cluster:": `${UNDER_TEST} console workload port data cluster`,
     "Sites:": "sites distance rtt route-factor dr",
     "Quorum:": "quorum quorum-site quorum-distance quorum-rtt peer-loss",
     "VMs:": "vms unprotected hardware preferred",
     "Timeouts and policies:": `${TIMEOUTS} policy release mismatch`,
     "Pool (Level 1):": "hosts host-memory tolerate pool-vms",
   },
-  // Settings bring their own heading.
-  run: { "What to run:": "all site seed seeds plan", "Load:": "", "Gates:": "baseline" },
+  run: RUNS,
+  sim: RUNS,
   limits: {
-    "Link:": "miles km rtt link route-factor jitter loss bandwidth quorum-rtt",
+    "Link:": "distance rtt ping route-factor jitter loss bandwidth quorum-rtt",
     "Application:": "objective request workload workload-option rate boot-ms",
-    "System:": `${UNDER_TEST} dr ${TIMEOUTS}`,
+    "System:": `${UNDER_TEST} with-dr ${TIMEOUTS}`,
   },
 };
 

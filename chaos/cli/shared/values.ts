@@ -52,6 +52,12 @@ export function parseSeconds(text: string): number {
   return parseFlag(duration({ unit: "s", min: 1, max: 86_400 }), text);
 }
 
+/** Milliseconds. A bare number is refused, because it could mean any unit. */
+export function parseTimeLimit(text: string): number {
+  if (/^[\d.\s]+$/.test(text)) throw new InvalidArgumentError("Add a unit, as in 90s or 2m.");
+  return parseFlag(duration({ min: 1, max: 600_000_000 }), text);
+}
+
 export function parseMinutes(text: string): number {
   return parseFlag(duration({ unit: "m", min: 1 / 60, max: 10_000, fractions: true }), text);
 }

@@ -6,6 +6,7 @@ export interface CommandLike {
   readonly options: readonly {
     readonly long?: string | undefined;
     readonly short?: string | undefined;
+    readonly hidden?: boolean;
   }[];
   readonly commands: readonly CommandLike[];
 }
@@ -26,7 +27,9 @@ export function completionFor(
   words: Arguments,
 ): string {
   const cases = program.commands.map((command) => {
-    const options = command.options.flatMap(({ long, short }) => [long, short]);
+    const options = command.options.flatMap(({ long, short, hidden }) =>
+      hidden ? [] : [long, short],
+    );
     const all = [...options, "--help", ...(words[command.name()] ?? [])];
     return `    ${command.name()}) words="${all.filter((word) => word !== undefined).join(" ")}" ;;`;
   });

@@ -1,79 +1,74 @@
-/** Opens the campaign that a `sim` command names, and summarises it for the reporters. */
-
+/** Finds the campaign that a command names. Other settings name another, so results never mix. */
+import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import type { CampaignState } from "../../../harness/record/campaign-file.ts";
-import { commitOf } from "../../../harness/record/origin.ts";
-import type { ProfileName } from "../../../harness/rig/profiles.ts";
+import { isSimulated } from "../../../harness/record/beds.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { isModulePath } from "../../../harness/support/user-module.ts";
+import { isAdapterFile, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { workloadOf } from "../../../harness/workload/registry.ts";
-import { summarizeResults } from "../../../reports/ci/cases.ts";
-import type { RunSummary } from "../../../reports/ci/summary.ts";
-import type { Level } from "../../plan/system.ts";
-import { Campaign } from "./campaign.ts";
-import { coverageProblems } from "./coverage.ts";
-import type { ReportOptions } from "./reporters.ts";
-import { campaignRuns } from "./run-campaign.ts";
-import { prepareRuns, type RunsAsked } from "./scenario-runs.ts";
+import { givenIn, wordsOf } from "../../plan/settings.ts";
+import { Campaign, type CampaignScope, coveragePointsOf } from "./campaign.ts";
+import type { RunFlags } from "./run-request.ts";
+import type { ScenarioRuns } from "./scenario-runs.ts";
 import { shardOfSeeds } from "./shard.ts";
-import { storedEntry } from "./stored-entry.ts";
 import { hashOf } from "./summary-file.ts";
-import type { Place, SeedRange } from "./types.ts";
+import type { Place } from "./types.ts";
 
-export interface CampaignRequest extends ReportOptions {
-  readonly seeds: SeedRange;
-  readonly profile: ProfileName | "pool";
-  readonly level: Level;
-  /** As `loadGuest` returned it. */
-  readonly guest?: string | undefined;
-  readonly workload?: string | undefined;
-  readonly resume: boolean;
-  /** Every coverage point must be reached, however few seeds there are. */
-  readonly requireMarks: boolean;
-}
+/** The seeds of a campaign that has only a time limit. */
+const OPEN_SEEDS = { first: 1, last: 1_000_000 } as const;
+/** The settings that a campaign's file and a queue's job spell out. */
+const SPELLED_OUT = ["bed", "level", "guest", "workload"];
 
-/** @throws UsageError if the profile lacks the level, or there is nothing to resume */
-export function openCampaign(
-  request: CampaignRequest,
-  place: Place & { readonly packageRoot: string },
-): { readonly campaign: Campaign; readonly asked: RunsAsked; readonly seeds: SeedRange } {
-  const { profile, level, guest, workload, out, resume: isResumed } = request;
-  const seeds = shardOfSeeds(request.seeds, request.shard);
-  const commit = commitOf(place.packageRoot);
-  const variant = [
-    level === 2 ? undefined : `level${level}`,
+/** @throws UsageError if there is nothing to resume, or a flag cannot be honoured */
+export function openCampaign(scenario: ScenarioRuns, flags: RunFlags, { cwd }: Place): Campaign {
+  const scope = scopeOf(scenario, flags);
+  const { profile, level, subject, guest, workload, first, last } = scope;
+  const isPortable =
+    subject === undefined && ![guest, workload].some((it = "") => isModulePath(it));
+  if (flags.queue !== undefined && !isPortable) {
+    throw new UsageError(
+      "a queue's workers run only built-in guests and workloads, and simulate campaigns with no other setting than --level",
+      "Leave out --queue and FAULTLINE_QUEUE, or queue a fixed range: faultline run <scenario> --seeds 1..200 --queue",
+    );
+  }
+  if (flags.requireMarks === true && subject !== undefined && coveragePointsOf(scope).length === 0)
+    throw new UsageError("these runs count no coverage points", "Leave --require-marks out.");
+  const words = [
+    profile.replaceAll("/", "-").slice(0, 100),
+    level === 2 || subject !== undefined ? undefined : `level${level}`,
     guest === undefined ? undefined : guestOf({ guest }).name,
     workload === undefined ? undefined : workloadOf(workload).name,
+    subject?.hash,
+    first,
+    last,
   ].filter((word) => word !== undefined);
-  const words = [profile, ...variant, seeds.first, seeds.last];
-  const file = join(resolve(place.cwd, out), "sim", `${words.join("-")}.json`);
-  const asked = campaignRuns({ profile, level, guest, workload, out, commit });
-  // Refuses a level, guest or workload that does not fit, before a worker would.
-  prepareRuns(asked, place).planFor(seeds.first);
-  return {
-    campaign: Campaign.open({ file, profile, level, guest, workload, seeds, commit, isResumed }),
-    asked,
-    seeds,
-  };
+  // A short `run` must not replace the progress of a long `sim` of the same seeds.
+  const folder = join(resolve(cwd, flags.out), flags.command === "sim" ? "sim" : "campaigns");
+  return Campaign.open(join(folder, `${words.join("-")}.json`), scope, flags.resume === true);
 }
 
-export function campaignSummary(
-  state: CampaignState,
-  options: CampaignRequest,
-  isInterrupted: boolean,
-): RunSummary {
-  const { seeds, profile, level, shard, requireMarks } = options;
-  const campaign = { parts: [state], requireMarks };
-  const variant = [state.guest, state.workload].filter((word) => word !== undefined);
-  const batch = hashOf([seeds, profile, level, requireMarks, ...variant]);
-  return summarizeResults({
-    command: "sim",
-    commit: state.commit,
-    runs: state.failures.flatMap(({ record }) => storedEntry(record) ?? []),
-    campaign,
-    problems: [
-      ...(isInterrupted ? [`interrupted after ${state.done} seeds`] : []),
-      ...(shard === undefined ? coverageProblems(campaign) : []),
-    ],
-    shard: shard === undefined ? null : { ...shard, batch },
-  });
+function scopeOf({ asked, name, bed, planFor }: ScenarioRuns, flags: RunFlags): CampaignScope {
+  const { guest, workload, commit } = asked;
+  const { seeds = OPEN_SEEDS, shard } = flags;
+  const plan = planFor(seeds.first);
+  const { system } = plan.topology;
+  const definition = systemOf({ system });
+  const scope = {
+    profile: name.replace(/^swarm\//, ""),
+    level: (definition.level ?? asked.level ?? plan.level) as CampaignScope["level"],
+    commit,
+    ...shardOfSeeds(seeds, shard),
+    ...(flags.seeds === undefined ? { isOpenEnded: true } : {}),
+    ...(guest === undefined ? {} : { guest }),
+    ...(workload === undefined ? {} : { workload }),
+  };
+  const others = givenIn(asked).filter((it) => !SPELLED_OUT.includes(it.name));
+  if (asked.name === `swarm/${scope.profile}` && isSimulated(bed) && others.length === 0)
+    return scope;
+  const files = system !== undefined && isAdapterFile(system) ? (definition.files ?? [system]) : [];
+  const contents = files.map((file) => readFileSync(file, "utf8"));
+  const hash = hashOf([others.flatMap(wordsOf), plan, contents]).slice(0, 12);
+  const named = system === undefined ? {} : { system: definition.name };
+  return { ...scope, subject: { scenario: name, bed, ...named, hash } };
 }

@@ -1,6 +1,7 @@
 /** A campaign's progress, saved in a file so that it can be resumed. */
 
 import { dirname } from "node:path";
+import { isSimulated } from "../../../harness/record/beds.ts";
 import {
   type CampaignFailure,
   type CampaignState,
@@ -11,9 +12,9 @@ import type { CheckResult } from "../../../harness/record/types.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { coveragePointsAt } from "../../../harness/systems/registry.ts";
-import type { Level } from "../../plan/system.ts";
+import type { Results } from "../../../reports/ci/summary.ts";
+import { needsFullCoverage, seedsDone } from "../../../reports/model/campaign.ts";
 import type { RunOutcome } from "../../run/run.ts";
-import type { SeedRange } from "./types.ts";
 
 /** What a campaign needs of a run's outcome. */
 interface SeedOutcome extends Pick<RunOutcome, "folder" | "covered"> {
@@ -22,12 +23,30 @@ interface SeedOutcome extends Pick<RunOutcome, "folder" | "covered"> {
   };
 }
 
+/** What a campaign runs. */
+export type CampaignScope = Pick<
+  CampaignState,
+  | "profile"
+  | "level"
+  | "subject"
+  | "guest"
+  | "workload"
+  | "commit"
+  | "first"
+  | "last"
+  | "isOpenEnded"
+>;
+
+/** The most work that a killed campaign can lose, besides the runs in progress. */
+const SAVE_EVERY_MS = 5_000;
+
 export class Campaign {
   readonly file: string;
   readonly #began = performance.now();
   readonly #tookBefore: number;
   #state: CampaignState;
   #nextToTake: number;
+  #savedAt = this.#began;
 
   private constructor(file: string, state: CampaignState) {
     this.file = file;
@@ -37,31 +56,14 @@ export class Campaign {
   }
 
   /** @throws UsageError if there is no campaign of this commit and these seeds to resume */
-  static open(of: {
-    readonly file: string;
-    readonly profile: string;
-    readonly level: Level;
-    readonly guest?: string | undefined;
-    readonly workload?: string | undefined;
-    readonly seeds: SeedRange;
-    readonly commit: string;
-    readonly isResumed: boolean;
-  }): Campaign {
-    const { file, profile, level, guest, workload, seeds, commit } = of;
-    const { first, last } = seeds;
-    if (of.isResumed) return new Campaign(file, readState(file, commit));
+  static open(file: string, scope: CampaignScope, isResumed: boolean): Campaign {
+    if (isResumed) return new Campaign(file, readState(file, scope.commit));
     makeFolder(dirname(file));
     return new Campaign(file, {
       schema: 1,
-      profile,
-      level,
-      commit,
-      first,
-      last,
-      ...(guest === undefined ? {} : { guest }),
-      ...(workload === undefined ? {} : { workload }),
+      ...scope,
       done: 0,
-      next: first,
+      next: scope.first,
       early: [],
       failures: [],
       marks: {},
@@ -118,6 +120,7 @@ export class Campaign {
       steps: state.steps + covered.steps,
       busyMs: state.busyMs + busyMs,
     };
+    if (performance.now() - this.#savedAt >= SAVE_EVERY_MS) this.save();
     return failure;
   }
 
@@ -128,18 +131,39 @@ export class Campaign {
   /** @throws HarnessError RUN_FOLDER */
   save(): void {
     writeDocument(this.file, this.state(), false);
+    this.#savedAt = performance.now();
   }
 
   /** One line: seeds, speed, simulated time, coverage, failures. */
   progress(): string {
-    const { level, done, first, last, simulatedUs, marks, failures, tookMs } = this.state();
-    const listed = coveragePointsAt(level);
+    const { done, simulatedUs, marks, failures, tookMs } = this.state();
+    const listed = coveragePointsOf(this.#state);
     const reached = listed.filter((mark) => (marks[mark] ?? 0) > 0).length;
     const hours = (simulatedUs / 3_600e6).toFixed(1);
     const pace = (done / Math.max(0.001, tookMs / 1_000)).toFixed(1);
     const failed = failures.filter(({ verdict }) => verdict === "fail").length;
-    return `${done} of ${last - first + 1} seeds, ${pace}/s, ${hours} simulated h, ${reached} of ${listed.length} marks, ${failed} failed`;
+    return `${seedsDone(done, this.#state)}, ${pace}/s, ${hours} simulated h, ${reached} of ${listed.length} marks, ${failed} failed`;
   }
+}
+
+/** The coverage points that a campaign counts. Only simulated random plans have any. */
+export function coveragePointsOf({ level, subject }: CampaignScope): readonly string[] {
+  const isCounted =
+    subject === undefined || (isSimulated(subject.bed) && subject.scenario.startsWith("swarm/"));
+  return isCounted ? coveragePointsAt(level) : [];
+}
+
+/** Checks the coverage over all shards of a campaign. */
+export function coverageProblems(campaign: Results["campaign"]): readonly string[] {
+  const first = campaign?.parts[0];
+  if (campaign === null || first === undefined) return [];
+  const { parts, requireMarks } = campaign;
+  const done = parts.reduce((sum, part) => sum + part.done, 0);
+  if (!needsFullCoverage({ profile: first.profile, done }, requireMarks)) return [];
+  const missed = coveragePointsOf(first).filter((mark) =>
+    parts.every(({ marks }) => (marks[mark] ?? 0) === 0),
+  );
+  return missed.length === 0 ? [] : [`coverage points not reached: ${missed.join(", ")}`];
 }
 
 function advance(state: CampaignState, seed: number): Pick<CampaignState, "next" | "early"> {
@@ -164,7 +188,10 @@ function failureOf(
 function readState(file: string, commit: string): CampaignState {
   const state = readCampaign(file);
   const hint = "Leave --resume out to start again.";
-  if (state === null) throw new UsageError(`there is no campaign to resume in ${file}`, hint);
+  if (state === null) {
+    const same = "Its scenario, seeds, settings and files must be unchanged.";
+    throw new UsageError(`there is no campaign to resume in ${file}`, `${same} ${hint}`);
+  }
   if (state.commit === commit) return state;
   throw new UsageError(`the campaign in ${file} is of commit ${state.commit}`, hint);
 }

@@ -5,7 +5,7 @@ import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Comparison, Results, RunEntry } from "../../../reports/ci/summary.ts";
 import { groupBy } from "../../../reports/model/lists.ts";
-import { coverageProblems } from "./coverage.ts";
+import { coverageProblems } from "./campaign.ts";
 import { inRunOrder } from "./run-batch.ts";
 import { kindOf } from "./select.ts";
 import { readSummary, SHARD_FILE } from "./summary-file.ts";

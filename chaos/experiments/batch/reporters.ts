@@ -141,7 +141,9 @@ async function renderHtml(summary: RunSummary): Promise<string> {
   const { command, runs, verdict, skipped } = summary;
   const notes = [
     // The page counts run folders, which passing seeds and tap assertions do not have.
-    ...(command === "run" ? [] : [`faultline ${command}: ${headline(summary)}.`]),
+    ...(command === "run" && summary.campaign === null
+      ? []
+      : [`faultline ${command}: ${headline(summary)}.`]),
     ...baselineNotes(summary),
     ...casesOf(summary)
       .filter((test) => isTrouble(test) && test.run === undefined)

@@ -2,6 +2,7 @@
 
 import { setImmediate } from "node:timers/promises";
 import { isSimulated, usesChildProcesses } from "../../../harness/record/beds.ts";
+import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
@@ -16,7 +17,8 @@ export interface BatchOptions {
   readonly jobs?: number | undefined;
   /** The CPUs of each cluster of child processes that runs beside others. Default: one at a time. */
   readonly clusters?: readonly (readonly number[])[];
-  readonly onResult: (run: RunEntry, done: number) => void;
+  /** Gets no `outcome` for a run on another machine. */
+  readonly onResult: (run: RunEntry, done: number, outcome?: RunOutcome) => void;
 }
 
 /** After Ctrl-C no task starts, and the result holds the runs that finished or failed. */
@@ -26,29 +28,13 @@ export async function runBatch(
   place: Place,
 ): Promise<readonly RunEntry[]> {
   const runs: RunEntry[] = [];
-  const runAll = (list: readonly Task[], runners: readonly (typeof runHere)[]): Promise<void> => {
+  const runOn = (list: readonly Task[], pools: readonly Jobs[]): Promise<void> => {
     const queue = list.values();
-    return drain(runners, async (runner) => {
-      const task = queue.next().value;
-      if (task === undefined || place.signal.aborted) return false;
-      const began = performance.now();
-      const outcome = await runner(task);
-      if (outcome.isInterrupted && outcome.verdict.verdict !== "fail") return false;
-      const run = entryOf(task.scenario.title, task.scenario.planFor(task.seed), outcome, began);
-      runs.push(run);
-      onResult(run, runs.length);
-      return true;
+    const take = (): Task | undefined => queue.next().value;
+    return runTasks(take, pools, place, ({ scenario, seed }, outcome, began) => {
+      const run = entryOf(scenario.title, scenario.planFor(seed), outcome, began);
+      onResult(run, runs.push(run), outcome);
     });
-  };
-  const runOn = async (list: readonly Task[], pools: readonly Jobs[]): Promise<void> => {
-    const runners = pools
-      .flatMap((pool) => pool.runners)
-      .map((run) => (task: Task) => run(task.scenario.asked, task.seed));
-    try {
-      await runAll(list, runners.length === 0 ? [runHere] : runners);
-    } finally {
-      await Promise.all(pools.map((pool) => pool.close()));
-    }
   };
   const simulated = tasks.filter(({ scenario }) => isSimulated(scenario.bed));
   const count = Math.min(jobs, simulated.length);
@@ -63,6 +49,42 @@ export async function runBatch(
     [],
   );
   return inRunOrder(runs);
+}
+
+/** Runs what `take` gives on the threads of the pools, or on this one without any. Closes them. */
+export async function runTasks(
+  take: () => Task | undefined,
+  pools: readonly Jobs[],
+  { signal }: Place,
+  onOutcome: (task: Task, outcome: RunOutcome, began: number) => void,
+): Promise<void> {
+  const runners = pools
+    .flatMap((pool) => pool.runners)
+    .map((run) => (task: Task) => run(task.scenario.asked, task.seed));
+  await drain(runners.length === 0 ? [runHere] : runners, async (runner) => {
+    const task = signal.aborted ? undefined : take();
+    if (task === undefined) return false;
+    const began = performance.now();
+    const outcome = await runner(task);
+    if (outcome.isInterrupted && outcome.verdict.verdict !== "fail") return false;
+    onOutcome(task, outcome, began);
+    return true;
+  }).finally(() => Promise.all(pools.map((pool) => pool.close())));
+}
+
+/** Decides how many real clusters run at once, and says so unless the default is one. */
+export function clustersFor(
+  runs: number,
+  jobs: number | undefined,
+  progress: (line: string) => void,
+): ReturnType<typeof coreSets> {
+  if (runs < 2 || jobs === 1) return [];
+  const sets = coreSets(jobs).slice(0, runs);
+  const [first] = sets;
+  if (first !== undefined) progress(`${sets.length} clusters at a time, ${first.length} CPUs each`);
+  else if (jobs !== undefined)
+    progress(`one cluster at a time: each needs ${CLUSTER_CORES.min} cores of its own`);
+  return sets;
 }
 
 /** Containers are not children of the harness, so they would not inherit its CPUs. */

@@ -1,60 +1,128 @@
-/** Runs a campaign's seeds on worker threads until they are done, time is up or one fails. */
-import type { CampaignFailure } from "../../../harness/record/campaign-file.ts";
-import type { Campaign } from "./campaign.ts";
-import { drain, openJobs } from "./jobs.ts";
-import type { RunsAsked } from "./scenario-runs.ts";
+/** Runs the seeds of one scenario in order, until they are done, time is up or one fails. */
+import { isSimulated } from "../../../harness/record/beds.ts";
+import type { CampaignFailure, CampaignState } from "../../../harness/record/campaign-file.ts";
+import { defaultJobs } from "../../../harness/support/resources.ts";
+import { summarizeResults } from "../../../reports/ci/cases.ts";
+import type { RunSummary } from "../../../reports/ci/summary.ts";
+import { type CampaignSummary, summarizeCampaign } from "../../../reports/model/campaign.ts";
+import { describeRun } from "../../../reports/text/results.ts";
+import { type Campaign, coveragePointsOf, coverageProblems } from "./campaign.ts";
+import { openCampaign } from "./campaign-request.ts";
+import { openJobs } from "./jobs.ts";
+import { canBePinned, clustersFor, runTasks } from "./run-batch.ts";
+import type { RunFlags } from "./run-request.ts";
+import type { RunsAsked, ScenarioRuns } from "./scenario-runs.ts";
+import { storedEntry } from "./stored-entry.ts";
+import { hashOf } from "./summary-file.ts";
 import type { Place } from "./types.ts";
 
-/** The most work that a killed campaign can lose. */
-const SAVE_EVERY_MS = 5_000;
-
-export interface CampaignOptions {
+export interface CampaignOptions extends Pick<RunFlags, "timeLimit" | "keepGoing" | "resume"> {
   readonly asked: RunsAsked;
-  readonly jobs: number;
-  /** No seed starts after this time. */
-  readonly minutes?: number | undefined;
-  readonly keepGoing: boolean;
   readonly onFailure: (failure: CampaignFailure) => void;
 }
 
-/** How a campaign runs each seed, here or on a queue's worker. */
-export function campaignRuns({
-  profile,
-  level,
-  ...rest
-}: Pick<RunsAsked, "level" | "guest" | "workload" | "out" | "commit"> & {
-  readonly profile: string;
-}): RunsAsked {
-  return {
-    ...rest,
-    level: level === 2 ? undefined : level,
-    name: `swarm/${profile}`,
-    isLean: true,
-  };
+export interface CampaignContext extends Place {
+  readonly progress: (line: string) => void;
+  /** Milliseconds between the progress lines of simulated seeds. */
+  readonly progressEveryMs: number;
+  /** Runs the seeds on other machines. Returns the most threads that worked at once. */
+  readonly runQueued?:
+    | ((campaign: Campaign, options: CampaignOptions) => Promise<number>)
+    | undefined;
 }
 
 export async function runCampaign(
+  scenario: ScenarioRuns,
+  flags: RunFlags,
+  context: CampaignContext,
+): Promise<{ readonly summary: RunSummary; readonly campaign: CampaignSummary }> {
+  const { progress, runQueued, signal } = context;
+  const campaign = openCampaign(scenario, flags, context);
+  const onFailure = ({ seed, verdict, why, replay }: CampaignFailure): void => {
+    if (isSimulated(scenario.bed)) progress(`seed ${seed} ${verdict}: ${why[0] ?? ""}`);
+    progress(`  ${replay}`);
+  };
+  const options = { ...flags, asked: scenario.asked, onFailure };
+  if (runQueued !== undefined) announce(scenario, campaign, "on the queue's workers", context);
+  const telling = setInterval(() => {
+    if (isSimulated(scenario.bed)) progress(campaign.progress());
+  }, context.progressEveryMs);
+  const running = runQueued?.(campaign, options) ?? runHere(scenario, campaign, options, context);
+  const jobs = await running.finally(() => clearInterval(telling));
+  const state = campaign.state();
+  const { requireMarks = false, shard } = flags;
+  const listed = coveragePointsOf(state);
+  const by = {
+    listed,
+    jobs,
+    requireMarks,
+    isShard: shard !== undefined,
+    isInterrupted: signal.aborted,
+  };
+  return {
+    summary: summaryOf(state, flags, signal.aborted),
+    campaign: summarizeCampaign(state, by),
+  };
+}
+
+function announce(
+  { name }: ScenarioRuns,
   campaign: Campaign,
-  { asked, jobs, minutes = Number.POSITIVE_INFINITY, keepGoing, onFailure }: CampaignOptions,
-  place: Place,
-): Promise<void> {
-  const until = performance.now() + minutes * 60_000;
-  const threads = openJobs(jobs, place);
-  const saving = setInterval(() => campaign.save(), SAVE_EVERY_MS);
-  try {
-    await drain(threads.runners, async (run) => {
-      const began = performance.now();
-      const seed = place.signal.aborted || began >= until ? null : campaign.take();
-      if (seed === null) return false;
-      const outcome = await run(asked, seed);
-      if (outcome.isInterrupted) return false;
-      const failure = campaign.add(seed, outcome, performance.now() - began);
-      if (failure !== null) onFailure(failure);
-      return failure === null || keepGoing;
-    });
-  } finally {
-    clearInterval(saving);
-    await threads.close();
-    campaign.save();
-  }
+  where: string,
+  { progress }: CampaignContext,
+): void {
+  const { first, next, last, isOpenEnded } = campaign.state();
+  progress(
+    `${name}, seeds ${isOpenEnded === true ? `from ${next}` : `${first}..${last}`}, ${where}`,
+  );
+}
+
+/** @returns the number of runs at a time */
+async function runHere(
+  scenario: ScenarioRuns,
+  campaign: Campaign,
+  { jobs, timeLimit = Infinity, keepGoing, onFailure }: CampaignOptions & Pick<RunFlags, "jobs">,
+  context: CampaignContext,
+): Promise<number> {
+  const until = performance.now() + timeLimit;
+  const isReal = !isSimulated(scenario.bed);
+  const pools = isReal
+    ? clustersFor(canBePinned(scenario) ? campaign.left() : 0, jobs, context.progress).map((cpus) =>
+        openJobs(1, context, cpus),
+      )
+    : [openJobs(Math.min(jobs ?? defaultJobs(), campaign.left()), context)];
+  const count = Math.max(1, pools.flatMap(({ runners }) => runners).length);
+  announce(scenario, campaign, `${count} at a time`, context);
+  let isStopped = false;
+  const take = () => {
+    const seed = isStopped || performance.now() >= until ? null : campaign.take();
+    return seed === null ? undefined : { scenario, seed };
+  };
+  await runTasks(take, pools, context, ({ seed }, outcome, began) => {
+    const failure = campaign.add(seed, outcome, performance.now() - began);
+    if (isReal) context.progress(describeRun(outcome));
+    if (failure !== null) onFailure(failure);
+    isStopped ||= failure !== null && keepGoing === false;
+  }).finally(() => campaign.save());
+  return count;
+}
+
+function summaryOf(state: CampaignState, flags: RunFlags, isInterrupted: boolean): RunSummary {
+  const { command = "run", seeds = null, shard, requireMarks = false } = flags;
+  const { profile, level, guest, workload, subject, commit, done } = state;
+  const campaign = { parts: [state], requireMarks };
+  const variant = [guest, workload, subject?.hash].filter((word) => word !== undefined);
+  const batch = hashOf([seeds, profile, level, requireMarks, ...variant]);
+  const cause = isInterrupted ? "interrupted" : "out of time";
+  return summarizeResults({
+    command,
+    commit,
+    runs: state.failures.flatMap(({ record }) => storedEntry(record) ?? []),
+    campaign,
+    problems: [
+      ...(isInterrupted || done === 0 ? [`${cause} after ${done} seeds`] : []),
+      ...(shard === undefined ? coverageProblems(campaign) : []),
+    ],
+    shard: shard === undefined ? null : { ...shard, batch },
+  });
 }

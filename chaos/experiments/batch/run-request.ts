@@ -34,13 +34,22 @@ import type { Place, SeedRange } from "./types.ts";
 
 /** The settings of each run, and the flags that select, place and report the runs. */
 export interface RunFlags extends RunSettings, ReportOptions {
+  /** Default: `run`. */
+  readonly command?: "run" | "sim";
   readonly all?: boolean;
   readonly seed?: number | undefined;
   readonly seeds?: SeedRange | undefined;
   /** Runs of a batch at once; undefined: as many as the cores allow. */
   readonly jobs?: number | undefined;
   readonly plan?: string | undefined;
-  readonly keep: boolean;
+  readonly keepCluster?: boolean;
+  /** Milliseconds after which no seed starts. */
+  readonly timeLimit?: number | undefined;
+  readonly resume?: boolean;
+  /** False ends a campaign at the first seed that does not pass. Default: true. */
+  readonly keepGoing?: boolean;
+  /** Every coverage point must be reached, however few seeds there are. */
+  readonly requireMarks?: boolean;
   readonly queue?: string | true | undefined;
 }
 
@@ -50,6 +59,11 @@ export interface RunRequest extends Selection {
   readonly commit: string;
   readonly baseline: Baseline | null;
   readonly options: RunFlags;
+}
+
+/** A campaign runs one scenario's seeds in order, and keeps only counts of those that pass. */
+export function isCampaign({ command, timeLimit, resume }: RunFlags): boolean {
+  return command === "sim" || timeLimit !== undefined || resume === true;
 }
 
 /** @throws UsageError, HarnessError BAD_SCENARIO */
@@ -78,10 +92,16 @@ export async function readRequest(
         : "Example: faultline run any/kill-primary --system etcd",
     );
   }
-  const isSingle = names.length === 1 && name === patterns[0] && options.shard === undefined;
+  const isOne = names.length === 1;
+  const isSingle = isCampaign(options)
+    ? isOne
+    : isOne && name === patterns[0] && options.shard === undefined;
+  if (isCampaign(options)) refuseInCampaign(options, isSingle);
   refuseConflicts(options, isSingle);
   const commit = commitOf(place.packageRoot);
-  const settings = { ...options, commit };
+  const isSimulating = options.command === "sim" && "sim" in systemOf(options).start;
+  const bed = options.bed ?? (isSimulating ? "sim" : undefined);
+  const settings = { ...options, bed, commit, isLean: isCampaign(options) };
   const selection = isSingle
     ? { scenarios: [prepareRuns({ ...settings, name }, place)], skipped: [] }
     : loadSelection(names, settings, place);
@@ -94,10 +114,34 @@ export async function readRequest(
   return { ...selection, isSingle, commit, baseline, options };
 }
 
+function refuseInCampaign(options: RunFlags, isSingle: boolean): void {
+  const { command, seed, plan, keepCluster, baseline, seeds, timeLimit } = options;
+  const cause = command === "sim" ? "sim" : timeLimit === undefined ? "--resume" : "--time-limit";
+  if (!isSingle)
+    throw new UsageError(`${cause} needs a single scenario`, "Name one, such as swarm/everything.");
+  if (seeds === undefined && timeLimit === undefined)
+    throw new UsageError(
+      `${cause} needs --seeds, --runs or --time-limit`,
+      "Example: --seeds 1..500",
+    );
+  const others = {
+    "--seed": seed,
+    "--plan": plan,
+    "--keep-cluster": keepCluster || undefined,
+    "--baseline": baseline,
+  };
+  const [flag] = Object.entries(others).find(([, value]) => value !== undefined) ?? [];
+  if (flag !== undefined)
+    throw new UsageError(`${cause} cannot be combined with ${flag}`, "Give one of them.");
+}
+
 function refuseConflicts(options: RunFlags, isSingle: boolean): void {
   const { seed, seeds, plan, bootMs } = options;
-  if (!isSingle && (plan !== undefined || options.keep)) {
-    throw new UsageError("--plan and --keep need a single scenario", "Name one, without --shard.");
+  if (!isSingle && (plan !== undefined || options.keepCluster)) {
+    throw new UsageError(
+      "--plan and --keep-cluster need a single scenario",
+      "Name one, without --shard.",
+    );
   }
   if (seeds !== undefined && (seed !== undefined || plan !== undefined)) {
     throw new UsageError("--seeds cannot be combined with --seed or --plan", "Give one of them.");
@@ -114,21 +158,24 @@ function refuseConflicts(options: RunFlags, isSingle: boolean): void {
   }
 }
 
-function refuseOutsideLocal({ bed }: ScenarioRuns, { hostCommand, keep, seeds }: RunFlags): void {
-  if (!usesChildProcesses(bed) && (hostCommand !== undefined || keep)) {
+function refuseOutsideLocal(
+  { bed }: ScenarioRuns,
+  { hostCommand, keepCluster, seeds }: RunFlags,
+): void {
+  if (!usesChildProcesses(bed) && (hostCommand !== undefined || keepCluster)) {
     throw new UsageError(
-      "--host-command and --keep are for real processes",
+      "--host-command and --keep-cluster are for real processes",
       "Add --bed local, or leave them out.",
     );
   }
-  if (keep && seeds !== undefined) {
-    throw new UsageError("--keep cannot be combined with --seeds", "Give one of them.");
+  if (keepCluster && seeds !== undefined) {
+    throw new UsageError("--keep-cluster cannot be combined with --seeds", "Give one of them.");
   }
 }
 
-function refuseJobs(scenario: ScenarioRuns, { jobs, seeds }: RunFlags): void {
+function refuseJobs(scenario: ScenarioRuns, { jobs, seeds, timeLimit }: RunFlags): void {
   if (jobs === undefined) return;
-  if (seeds === undefined)
+  if (seeds === undefined && timeLimit === undefined)
     throw new UsageError("--jobs is for many runs", "Add --seeds, or leave it out.");
   if (isSimulated(scenario.bed) || jobs === 1) return;
   if (!canBePinned(scenario))

@@ -1,26 +1,26 @@
 /** Runs the scenarios of a request and compares them with its baseline. */
 import { randomInt } from "node:crypto";
-import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { Comparison, RunEntry, RunSummary } from "../../../reports/ci/summary.ts";
+import type { CampaignSummary } from "../../../reports/model/campaign.ts";
 import { describeRun } from "../../../reports/text/results.ts";
 import type { RunOptions } from "../../run/run.ts";
 import { compareWithBaseline } from "./baseline.ts";
+import { openCampaign } from "./campaign-request.ts";
 import { planBatch, type Task } from "./plan-batch.ts";
 import { prepareReports, type ReportFile } from "./reporters.ts";
-import { canBePinned, entryOf, runBatch } from "./run-batch.ts";
-import { type RunRequest, readPlan } from "./run-request.ts";
+import { type BatchOptions, canBePinned, clustersFor, entryOf, runBatch } from "./run-batch.ts";
+import { type CampaignContext, runCampaign } from "./run-campaign.ts";
+import { isCampaign, type RunRequest, readPlan } from "./run-request.ts";
 import type { ScenarioRuns } from "./scenario-runs.ts";
-import type { Place } from "./types.ts";
 
 /** Fixed, so that shards and baselines run the same plans. */
 const BATCH_SEED = 1;
 /** A random seed stays short enough to type. */
 const RANDOM_SEED_BELOW = 1_000_000;
 
-export interface RunContext extends Place {
-  readonly progress: (line: string) => void;
-  /** Takes over the cluster of a run that did not pass, for `--keep`. */
+export interface RunContext extends CampaignContext {
+  /** Takes over the cluster of a run that did not pass, for `--keep-cluster`. */
   readonly keep: NonNullable<RunOptions["keep"]>;
   /** Runs tasks on other machines, for `--queue`. */
   readonly runElsewhere?: typeof runBatch | undefined;
@@ -32,10 +32,15 @@ export interface RunResults {
   readonly files: readonly ReportFile[];
   /** Null for a batch or a range of seeds. */
   readonly only: RunEntry | null;
+  readonly campaign?: CampaignSummary;
 }
 
-export function runScenarios(request: RunRequest, context: RunContext): Promise<RunResults> {
+export async function runScenarios(request: RunRequest, context: RunContext): Promise<RunResults> {
   const [first] = request.scenarios;
+  if (first !== undefined && isCampaign(request.options)) {
+    const files = prepareReports(request.options, context);
+    return { ...(await runCampaign(first, request.options, context)), files, only: null };
+  }
   const isOneRun = request.isSingle && request.options.seeds === undefined && first !== undefined;
   return isOneRun ? runOne(first, request, context) : runMany(request, context);
 }
@@ -54,7 +59,11 @@ async function runOne(
   const files = prepareReports(options, context);
   context.progress(`${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}`);
   const planned = { ...scenario, planFor: () => plan };
-  const runs = await runPlanned({ scenario: planned, seed: plan.seed }, options.keep, context);
+  const runs = await runPlanned(
+    { scenario: planned, seed: plan.seed },
+    options.keepCluster === true,
+    context,
+  );
   const baseline = await compare(runs, { ...request, scenarios: [planned] }, context);
   const problems = runs.length === 0 ? ["interrupted after 0 of 1 runs"] : [];
   const summary = summarizeResults({ command: "run", commit, runs, problems, baseline });
@@ -82,33 +91,25 @@ async function runMany(request: RunRequest, context: RunContext): Promise<RunRes
   const { tasks, shard } = planBatch(request.scenarios, seeds, options.shard);
   const files = prepareReports(options, context);
   context.progress(`starting ${tasks.length} ${tasks.length === 1 ? "run" : "runs"}`);
-  const onResult = (run: RunEntry, done: number): void =>
-    context.progress(`[${done}/${tasks.length}] ${describeRun(run)}`);
   const { runElsewhere } = context;
-  const clusters = runElsewhere === undefined ? clustersFor(tasks, jobs, context) : [];
+  const [first] = request.scenarios;
+  // The seeds of one scenario are recorded as a campaign, so that `--resume` can finish them.
+  const isResumable = request.isSingle && first !== undefined && runElsewhere === undefined;
+  const campaign = isResumable ? openCampaign(first, options, context) : null;
+  const onResult: BatchOptions["onResult"] = (run, done, outcome) => {
+    context.progress(`[${done}/${tasks.length}] ${describeRun(run)}`);
+    if (outcome !== undefined) campaign?.add(run.verdict.seed, outcome, run.tookMs);
+  };
+  const { length } = tasks.filter(({ scenario }) => canBePinned(scenario));
+  const clusters = runElsewhere === undefined ? clustersFor(length, jobs, context.progress) : [];
   const runs = await (runElsewhere ?? runBatch)(tasks, { jobs, clusters, onResult }, context);
+  campaign?.save();
   const problems = tasks.length === 0 ? ["every scenario was skipped"] : [];
   if (context.signal.aborted)
     problems.push(`interrupted after ${runs.length} of ${tasks.length} runs`);
   const baseline = await compare(runs, request, context);
   const results = { commit, runs, skipped, problems, baseline, shard };
   return { summary: summarizeResults({ command: "run", ...results }), files, only: null };
-}
-
-/** Decides how many real clusters run at once, and says so unless the default is one. */
-function clustersFor(
-  tasks: readonly Task[],
-  jobs: number | undefined,
-  { progress }: RunContext,
-): ReturnType<typeof coreSets> {
-  const { length } = tasks.filter(({ scenario }) => canBePinned(scenario));
-  if (length < 2 || jobs === 1) return [];
-  const sets = coreSets(jobs).slice(0, length);
-  const [first] = sets;
-  if (first !== undefined) progress(`${sets.length} clusters at a time, ${first.length} CPUs each`);
-  else if (jobs !== undefined)
-    progress(`one cluster at a time: each needs ${CLUSTER_CORES.min} cores of its own`);
-  return sets;
 }
 
 async function compare(

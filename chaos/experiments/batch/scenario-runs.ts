@@ -36,7 +36,7 @@ export interface RunsAsked extends RunSettings {
   readonly out: string;
   /** Faultline's commit, for the record. */
   readonly commit: string;
-  /** Records only runs that do not pass, by running them again. For bed `sim` only. */
+  /** In bed `sim`, records only the runs that do not pass, by running them again. */
   readonly isLean?: boolean;
   /** Workers do the runs, so this machine need not be able to. */
   readonly queue?: string | true | undefined;
@@ -87,7 +87,7 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
           replayOf: (folder) => replayCommand(asked, plan, shortPath(folder, cwd)),
           onProgress,
         });
-      return asked.isLean === true ? runLean(run) : run(true);
+      return asked.isLean === true && isSimulated(plan.bed) ? runLean(run) : run(true);
     },
   };
 }

@@ -19,9 +19,8 @@ import { laneOfProfile } from "./lanes.ts";
 import { rangesOf, resultsSchema, type SeedResult, seedsIn } from "./messages.ts";
 import { HEARTBEAT_MS, POLL_MS, QueueServer } from "./server.ts";
 
-export interface QueuedOptions extends Omit<CampaignOptions, "jobs"> {
+export interface QueuedOptions extends CampaignOptions {
   readonly queue: string;
-  readonly resume: boolean;
   /** How long to wait without any worker. Default: five minutes. */
   readonly patienceMs?: number;
   readonly onProgress: (line: string) => void;
@@ -60,11 +59,11 @@ async function coordinate(
   options: QueuedOptions,
   { cwd, signal }: Place,
 ): Promise<void> {
-  const { asked, minutes = Infinity, patienceMs = PATIENCE_MS, keepGoing } = options;
+  const { asked, timeLimit = Infinity, patienceMs = PATIENCE_MS, keepGoing = true } = options;
   const lane = laneOfProfile(campaign.state().profile);
   const queue = new JobQueue<RangeJob>(server, lane);
-  const take = unfinishedJobs(campaign, campaignId(campaign, options.resume));
-  let stopAt = performance.now() + minutes * 60_000;
+  const take = unfinishedJobs(campaign, campaignId(campaign, options.resume === true));
+  let stopAt = performance.now() + timeLimit;
   let heartbeatAt = performance.now();
   const store = (results: readonly SeedResult[]): void => {
     for (const result of results.filter(({ seed }) => !campaign.has(seed))) {

@@ -9,7 +9,6 @@ import { messageOf } from "../../../harness/support/errors.ts";
 import type { RunOutcome } from "../../run/run.ts";
 import { type Jobs, openJobs } from "../batch/jobs.ts";
 import { planRunner } from "../batch/plan-runs.ts";
-import { campaignRuns } from "../batch/run-campaign.ts";
 import type { Place } from "../batch/types.ts";
 import { type Admitted, admit, type OwnSystems } from "./admit.ts";
 import { type PlanResult, resultsSchema, type SeedResult, seedsIn } from "./messages.ts";
@@ -71,7 +70,8 @@ export class JobRunner {
   /** Null if it was interrupted. */
   async #runRange({ job }: Of<"range">): Promise<SeedResult[] | null> {
     const { profile, level, guest, workload, commit, ...range } = job;
-    const asked = campaignRuns({ profile, level, guest, workload, commit, out: this.#out });
+    const settings = { level: level === 2 ? undefined : level, guest, workload };
+    const asked = { ...settings, name: `swarm/${profile}`, commit, out: this.#out, isLean: true };
     const results: unknown[] = [];
     for (const seed of seedsIn(range)) {
       const began = performance.now();
