@@ -39,7 +39,11 @@ export const delayLink = defineFault({
     ...LINK_FLAGS,
     latencyMs: { flag: "--latency <time>", help: "added each way (1.5ms)", parse: "delay" },
     jitterMs: { flag: "--jitter <time>", help: "variation of the latency", parse: "delay" },
-    rateKBps: { flag: "--rate <kB/s>", help: "bandwidth per connection", parse: "rate" },
+    rateKBps: {
+      flag: "--bandwidth <rate>",
+      help: "per connection (100Mbit, 50kB/s)",
+      parse: "rate",
+    },
     lossPercent: {
       flag: "--loss <percent>",
       help: "share of messages that stall",

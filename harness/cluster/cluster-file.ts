@@ -96,7 +96,7 @@ export function refuseTaken(folder: string, name: string): void {
   const taken = readClusters(folder).find((cluster) => cluster.name === name);
   if (taken === undefined || taken.pid === process.pid) return;
   throw new HarnessError("CLUSTER_EXISTS", `a cluster named ${name} runs (process ${taken.pid})`, {
-    hint: `Use another --name, or stop it with \`faultline down --cluster ${name}\`. If it is gone, delete ${join(folder, name + SUFFIX)}.`,
+    hint: `Use another --cluster name, or stop it with \`faultline down --cluster ${name}\`. If it is gone, delete ${join(folder, name + SUFFIX)}.`,
   });
 }
 

@@ -63,7 +63,7 @@ export const HARNESS_ERRORS = {
   },
   CLUSTER_EXISTS: {
     meaning: "a cluster with that name is already running",
-    todo: "choose another `--name`, or run `faultline down`",
+    todo: "choose another `--cluster` name, or run `faultline down`",
   },
   CLUSTER_LOST: {
     meaning: "the cluster's controller does not respond",

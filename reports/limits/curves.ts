@@ -87,7 +87,7 @@ export interface Findings {
   readonly sweep: Sweep;
   readonly objectives: readonly Objective[];
   readonly curves: readonly Curve[];
-  /** Empty without `--dr`. Objectives do not apply to these points. */
+  /** Empty without `--with-dr`. Objectives do not apply to these points. */
   readonly dr: readonly Point[];
 }
 

@@ -45,7 +45,7 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
     ],
     rows:
       sweep.system === undefined
-        ? [...levels, row("Asynchronous copy", dr, " (add --dr)")]
+        ? [...levels, row("Asynchronous copy", dr, " (add --with-dr)")]
         : [row(subjectOf(0, sweep), curves[0]?.points)],
   };
 }

@@ -8,7 +8,7 @@ import { askedRtt, FAILED_REQUEST_MS, type Measurement, subjectOf } from "./swee
 
 const OPTIMISTIC =
   "Distance alone is optimistic: real links can take twice the estimated round trip. " +
-  "Measure yours with ping, and pass the output to --link.";
+  "Measure yours with ping, and pass the output to --ping.";
 
 export function warningsOf(findings: Findings): readonly string[] {
   const { sweep, curves } = findings;

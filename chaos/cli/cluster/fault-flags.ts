@@ -1,16 +1,23 @@
 /** The flags of `faultline fault`, made from the faults' definitions. */
-import { Option } from "@commander-js/extra-typings";
+import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
+import { readBandwidth } from "../../experiments/limits/flags.ts";
 import type { Flag } from "../../faults/fault.ts";
 import { FAULTS, faultOf } from "../../faults/registry.ts";
-import { parseDelay, parseDuration, parsePercent, parseRate } from "../shared/values.ts";
+import { parseDelay, parseDuration, parsePercent } from "../shared/values.ts";
 
 const PARSERS: Readonly<Record<NonNullable<Flag["parse"]>, (text: string) => unknown>> = {
   duration: parseDuration,
   delay: parseDelay,
-  rate: parseRate,
+  rate: parseBandwidth,
   percent: parsePercent,
   list: (text) => text.split(","),
 };
+
+function parseBandwidth(text: string): number {
+  const kBps = text === "0" ? 0 : Math.round(readBandwidth(text) ?? -1);
+  if (kBps > 0 || text === "0") return kBps;
+  throw new InvalidArgumentError("Write at least 1kB/s, with a unit: 100Mbit or 50kB/s.");
+}
 
 interface Use extends Flag {
   readonly fault: string;

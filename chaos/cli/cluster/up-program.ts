@@ -32,7 +32,7 @@ export function addUp(program: Command, shell: Shell, end: End): void {
   program
     .command("up")
     .description("Start a cluster and run it until Ctrl-C.")
-    .option("--name <name>", "name for other commands' --cluster", "demo")
+    .option("--cluster <name>", "its name for other commands (default: demo)")
     .option("--level <n>", "protection: 1, 2 or 3", parseLevel, 2 as const)
     .option("--hosts <n>", "Level 1: 2 to 16 hosts (default: 3)")
     .option("--host-memory <MiB>", "Level 1: memory of each host (default: 64)")
@@ -80,7 +80,8 @@ export function addUp(program: Command, shell: Shell, end: End): void {
     .addOption(RELEASE)
     .addOption(MISMATCH)
     .option(...OUT)
-    .action(async (options) => {
+    .action(async ({ cluster: name = "demo", ...rest }) => {
+      const options = { ...rest, name };
       const { upCommand } = await import("./up-command.ts");
       end(await upCommand(options, shell));
     });

@@ -5,7 +5,7 @@ import { TRACE_LEGEND } from "../../../reports/trace/legend.ts";
 import type { End } from "../shared/exit-status.ts";
 import { UsageError } from "../shared/failure.ts";
 import type { Shell } from "../shared/shell.ts";
-import { OUT_FOLDER, parseLines, parseSpan } from "../shared/values.ts";
+import { OUT_FOLDER, parseLines, parseTimeLimit } from "../shared/values.ts";
 
 const CHECK_HELP = `
 Reads Faultline's JSON and Jepsen's EDN, JSON and logs, up to 256 MiB, plain or
@@ -53,7 +53,11 @@ export function addCheck(program: Command, shell: Shell, end: End): void {
     .command("check")
     .description("Check recorded histories or stored runs.")
     .argument("<paths...>", "history files, run folders, or - for standard input")
-    .option("--budget-ms <ms>", "search time for each history file", parseSpan, 30_000)
+    .option(
+      "--time-limit <time>",
+      "search time for each history file (default: 30s)",
+      parseTimeLimit,
+    )
     .addOption(
       new Option("--model <name>", "meaning of the operations (default: register)").choices([
         "register",
@@ -70,7 +74,8 @@ export function addCheck(program: Command, shell: Shell, end: End): void {
     .option("--initial <value>", "first value of each register (default: nil), or a bank's total")
     .option("--json", "print JSON; for several paths, one line each", false)
     .addHelpText("after", CHECK_HELP)
-    .action(async (paths, options) => {
+    .action(async (paths, { timeLimit: budgetMs = 30_000, ...rest }) => {
+      const options = { ...rest, budgetMs };
       shell.exitOnSignal?.();
       const { checkCommand } = await import("./check-command.ts");
       const model = options.model === "register" ? undefined : options.model;

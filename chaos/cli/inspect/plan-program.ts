@@ -1,20 +1,20 @@
 /** The commands that take the plan of a recorded run, and their options. */
 import type { Command } from "@commander-js/extra-typings";
 import type { Shell } from "../shared/shell.ts";
-import { OUT_FOLDER, parseLines, parseSeconds, parseTimes } from "../shared/values.ts";
+import { OUT_FOLDER, parseLines, parseTimeLimit, parseTimes } from "../shared/values.ts";
 
 type End = (status: number) => void;
 
 const REPLAY_HELP = `
 A simulated run is repeated and compared with its record, byte for byte. With
 --until it stops early and prints the hosts' state instead of writing a record.
-A real run is repeated --times times, comparing verdicts and failing checks.
+A real run is repeated --runs times, comparing verdicts and failing checks.
 
 Examples:
   faultline replay .faultline/runs/latest
   faultline replay .faultline/runs/latest --until 120 --lines 30
   faultline replay .faultline/runs/latest --until 1500ms
-  faultline replay ./runs/20261125T080301_743Z-level2-kill-active-7 --times 20
+  faultline replay ./runs/20261125T080301_743Z-level2-kill-active-7 --runs 20
 
 Exit status:
   0 same result   1 different   2 different, but recorded by another commit
@@ -26,12 +26,12 @@ Removes and simplifies steps, topology and load while the same checks still
 fail. Needs the build that produced the run. Writes plan.json, plan.yaml and
 scenario.yaml to <run>/shrunk/.
 
-Of a real run it only removes steps. Each candidate gets up to --times runs to
-fail. The result is then run --times times, to count how often it reproduces.
+Of a real run it only removes steps. Each candidate gets up to --runs runs to
+fail. The result is then run --runs times, to count how often it reproduces.
 
 Examples:
   faultline shrink .faultline/runs/latest
-  faultline shrink .faultline/runs/latest --seconds 300 --json
+  faultline shrink .faultline/runs/latest --time-limit 5m --json
 
 Exit status:
   0 done   3 the record is damaged   4 wrong usage, or the run no longer fails
@@ -63,7 +63,7 @@ function addReplay(program: Command, shell: Shell, end: End): void {
     .argument("<run>", "run folder or plan file")
     .option("--until <event>", "stop at this event number or time (sim)")
     .option("--lines <n>", "trace rows to show before --until", parseLines, 20)
-    .option("--times <n>", "number of runs (local; default: 5)", parseTimes)
+    .option("--runs <n>", "number of runs (local; default: 5)", parseTimes)
     .option(...SYSTEM_FILE)
     .option(...GUEST_FILE)
     .option(...WORKLOAD_FILE)
@@ -82,15 +82,20 @@ function addShrink(program: Command, shell: Shell, end: End): void {
     .command("shrink")
     .description("Reduce a failed run to the steps that cause the failure.")
     .argument("<run>", "folder of a run that failed")
-    .option("--seconds <n>", "time limit (default: 60; real runs: 600)", parseSeconds)
-    .option("--times <n>", "real runs of each candidate (default: 3)", parseTimes)
+    .option(
+      "--time-limit <time>",
+      "stop after this time (default: 1m; real runs: 10m)",
+      parseTimeLimit,
+    )
+    .option("--runs <n>", "real runs of each candidate (default: 3)", parseTimes)
     .option(...SYSTEM_FILE)
     .option(...HOST_COMMAND)
     .option(...GUEST_FILE)
     .option(...WORKLOAD_FILE)
     .option(...JSON_ONLY)
     .addHelpText("after", SHRINK_HELP)
-    .action(async (run, options) => {
+    .action(async (run, { timeLimit, runs: times, ...rest }) => {
+      const options = { ...rest, times, seconds: timeLimit && timeLimit / 1_000 };
       const { shrinkCommand } = await import("./shrink-command.ts");
       end(await shrinkCommand(run, options, shell));
     });

@@ -38,7 +38,7 @@ export interface ReplayCommandOptions {
   /** Rows of the trace before it. */
   readonly lines: number;
   /** Bed `local`: repetitions. */
-  readonly times?: number | undefined;
+  readonly runs?: number | undefined;
   readonly system?: string | undefined;
   readonly guest?: string | undefined;
   readonly workload?: string | undefined;
@@ -87,10 +87,10 @@ export async function replayCommand(
   return isSimulated(plan.bed) ? replaySim(stored, by) : replayLocal(stored, by);
 }
 
-function refuseOtherBed({ bed }: Plan, { until, times, hostCommand }: ReplayCommandOptions): void {
-  if (isSimulated(bed) && (times !== undefined || hostCommand !== undefined)) {
+function refuseOtherBed({ bed }: Plan, { until, runs, hostCommand }: ReplayCommandOptions): void {
+  if (isSimulated(bed) && (runs !== undefined || hostCommand !== undefined)) {
     throw new UsageError(
-      "--times and --host-command need real processes, but this run was simulated",
+      "--runs and --host-command need real processes, but this run was simulated",
       "Omit them: a simulated run repeats exactly.",
     );
   }
@@ -196,7 +196,7 @@ function commitRows(stored: string, now: string, { outScreen }: Shell): readonly
 async function replayLocal(stored: StoredRun, by: By): Promise<number> {
   const { options, shell } = by;
   const { plan } = stored;
-  const times = options.times ?? TIMES;
+  const times = options.runs ?? TIMES;
   const wanted = stored.verdict;
   if (wanted === null) {
     throw new UsageError(

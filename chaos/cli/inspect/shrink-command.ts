@@ -58,7 +58,7 @@ function render(shrunk: ShrunkRun, { outScreen }: Shell): string {
     ...plan.steps.flatMap((step, index) => row(`step ${index + 1}`, describeStep(step), outScreen)),
     ...(isDone
       ? []
-      : row("incomplete", "time limit reached; raise --seconds to shrink further", outScreen)),
+      : row("incomplete", "time limit reached; raise --time-limit to shrink further", outScreen)),
     ...unsaid.flatMap((field) => row("omitted", `from the scenario: ${field}`, outScreen)),
     ...(scenario === null
       ? row("scenario", "does not reproduce the failure; replay the plan instead", outScreen)

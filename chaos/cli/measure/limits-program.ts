@@ -14,11 +14,11 @@ Objectives:
   "request p99 < 200ms"   (with --request or --workload)
 
 Examples:
-  faultline limits --km 365 --loss 0.1% --failure-timeout 1s \\
+  faultline limits --distance 365km --loss 0.1% --failure-timeout 1s \\
     --request "12 writes, 3 reads, 40ms" --objective "request p99 < 200ms"
-  faultline limits --link ping.txt --request "5 writes" --rate 50
-  faultline limits --miles 0..600 --level 2,3 --objective "write p99 < 15ms"
-  faultline limits --km 0,100,250 --loss 0.1% --bed sim
+  faultline limits --ping ping.txt --request "5 writes" --rate 50
+  faultline limits --distance 0..600mi --level 2,3 --objective "write p99 < 15ms"
+  faultline limits --distance 0,100,250km --loss 0.1% --bed sim
   faultline limits --system postgres --rtt 0..20ms
   faultline limits --from .faultline/limits/latest --objective "read p50 < 2ms"
 
@@ -30,10 +30,9 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
   program
     .command("limits")
     .description("Find how far apart two sites can be and still meet your objectives.")
-    .option("--miles <range>", "a distance, list or range (default: 0..600)")
-    .option("--km <range>", "the same in kilometres")
+    .option("--distance <range>", "one, a list or a range: 365km (default: 0..600mi)")
     .option("--rtt <range>", "the same as round trips: 0..20ms")
-    .option("--link <file>", "the output of ping between your two sites")
+    .option("--ping <file>", "the output of ping between your two sites")
     .option("--points <n>", "evenly spaced distances, instead of a search")
     .option("--request <text>", 'one request: "12 writes, 3 reads, 40ms"')
     .option("--workload <name|file|url>", "time its operations as the requests")
@@ -52,7 +51,7 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
       (text, earlier: string[] | undefined) => [...(earlier ?? []), text],
     )
     .addOption(new Option("--bed <bed>", "where to run (default: local)").choices(BEDS))
-    .option("--dr", "also measure an asynchronous copy at each distance")
+    .option("--with-dr", "also measure an asynchronous copy at each distance")
     .option("--jitter <time>", "variation of each one-way delay: 1ms")
     .option("--loss <percent>", "packet loss, modelled as stalls: 0.1%")
     .option("--bandwidth <rate>", "per connection and direction: 100Mbit, 10MB/s")

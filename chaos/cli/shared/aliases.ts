@@ -1,7 +1,7 @@
 /** The released names of flags that have another name now. They work, but `--help` hides them. */
 import { type Command, Option } from "@commander-js/extra-typings";
 import { PROFILES } from "../../../harness/rig/profiles.ts";
-import { parseMinutes } from "./values.ts";
+import { parseMinutes, parseRate, parseSeconds, parseSpan, parseTimes } from "./values.ts";
 
 interface Alias {
   readonly commands: readonly string[];
@@ -20,7 +20,22 @@ export const ALIASES: readonly Alias[] = [
     sets: "--time-limit",
     parse: (text) => parseMinutes(text) * 60_000,
   },
+  {
+    commands: ["shrink"],
+    released: "--seconds <n>",
+    sets: "--time-limit",
+    parse: (text) => parseSeconds(text) * 1_000,
+  },
+  { commands: ["check"], released: "--budget-ms <ms>", sets: "--time-limit", parse: parseSpan },
+  { commands: ["replay", "shrink"], released: "--times <n>", sets: "--runs", parse: parseTimes },
   { commands: ["run"], released: "--keep", sets: "--keep-cluster" },
+  { commands: ["up"], released: "--name <name>", sets: "--cluster" },
+  { commands: ["fault"], released: "--rate <kB/s>", sets: "--bandwidth", parse: parseRate },
+  { commands: ["limits"], released: "--link <file>", sets: "--ping" },
+  { commands: ["limits"], released: "--dr", sets: "--with-dr" },
+  // `--distance`, with a unit for bare numbers.
+  { commands: ["limits"], released: "--miles <range>" },
+  { commands: ["limits"], released: "--km <range>" },
   // The argument `swarm/<profile>`.
   { commands: ["sim"], released: "--profile <profile>", choices: [...PROFILES, "pool"] },
 ];

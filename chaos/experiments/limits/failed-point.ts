@@ -12,13 +12,14 @@ export const POINT_REPLAY = `${FAULTLINE} limits `;
 
 /** The flags that select points or outputs. All others are repeated as typed. */
 const NOT_REPEATED = new Set([
+  "distance",
   "miles",
   "km",
   "rtt",
-  "link",
+  "ping",
   "points",
   "level",
-  "dr",
+  "withDr",
   "out",
   "json",
 ]);
@@ -30,7 +31,7 @@ export function pointReplay(typed: SweepFlags, spec: ClusterSpec): string {
   const { option = {}, workloadOption = {}, ...rest } = typed;
   const words = ["--rtt", `${spec.dr ?? 2 * spec.linkDelayMs}ms`];
   if (hasCapability(spec, "vm")) words.push("--level", String(spec.level));
-  if (spec.dr !== undefined) words.push("--dr");
+  if (spec.dr !== undefined) words.push("--with-dr");
   for (const entry of Object.entries(option)) words.push("--option", entry.join("="));
   for (const entry of Object.entries(workloadOption))
     words.push("--workload-option", entry.join("="));

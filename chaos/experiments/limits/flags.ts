@@ -9,7 +9,7 @@ import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import { readDuration } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 
-const AXES = ["miles", "km", "rtt"] as const;
+const AXES = ["distance", "miles", "km", "rtt"] as const;
 export const SITE_FLAGS = ["quorumRtt", "failureTimeout", "lease", "assumedRtt"] as const;
 export const LINK_FLAGS = ["jitter", "loss", "bandwidth"] as const;
 
@@ -60,6 +60,7 @@ interface Quantity {
 }
 
 const QUANTITIES = {
+  distance: { example: "0..600mi", max: 20_000, unit: "mi", units: parseMiles },
   miles: { example: "0..600", max: 20_000, units: MILES },
   km: { example: "0,100,250", max: 32_000, units: KM },
   rtt: { example: "0..20ms", max: 500, unit: "ms", units: MS },
@@ -84,16 +85,21 @@ export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]
   readonly request?: string;
   readonly workload?: string | undefined;
   readonly workloadOption?: Readonly<Record<string, string>> | undefined;
-  readonly link?: string;
-  readonly dr?: boolean;
+  readonly ping?: string;
+  readonly withDr?: boolean;
   readonly objective?: readonly string[] | undefined;
 };
 
+/** The distances or round trips as typed, under whichever flag. */
+export function rangeOf(flags: SweepFlags): string | undefined {
+  return AXES.map((name) => flags[name]).find((text) => text !== undefined);
+}
+
 export function roundTripsOf(flags: SweepFlags, routeFactor: number): readonly number[] {
-  const [axis = "miles", second] = AXES.filter((name) => flags[name] !== undefined);
+  const [axis = "distance", second] = AXES.filter((name) => flags[name] !== undefined);
   const example = `--${axis} ${QUANTITIES[axis].example}`;
-  if (second !== undefined) throw badFlag("give only one of --miles, --km and --rtt", example);
-  const text = flags[axis] ?? QUANTITIES.miles.example;
+  if (second !== undefined) throw badFlag(`give only one of --${axis} and --${second}`, example);
+  const text = flags[axis] ?? QUANTITIES.distance.example;
   if (hasThousandsComma(text, QUANTITIES[axis].max)) {
     const advice = 'write 1200 for one number, or "1, 200" for two points';
     throw badFlag(`--${axis} ${text} is ambiguous: ${advice}`, example);
@@ -114,7 +120,7 @@ export function roundTripsOf(flags: SweepFlags, routeFactor: number): readonly n
     );
   });
   const perMile = rttOfMiles(1, routeFactor);
-  const factor = { miles: perMile, km: perMile / KM_PER_MILE, rtt: 1 }[axis];
+  const factor = { distance: perMile, miles: perMile, km: perMile / KM_PER_MILE, rtt: 1 }[axis];
   const rtts = new Set(values.map((value) => Number((value * factor).toFixed(3))));
   if (rtts.size <= POINTS_MAX) return [...rtts].sort((left, right) => left - right);
   throw badFlag(`a sweep takes at most ${POINTS_MAX} distances, got ${rtts.size}`, example);
@@ -157,6 +163,11 @@ export function read(name: Flag, text: string): number {
   throw refuse(
     `must be a ${units === undefined ? "whole " : ""}number from ${min} to ${max}${unit}`,
   );
+}
+
+/** In kilobytes per second. Null without a known unit. */
+export function readBandwidth(text: string): number | null {
+  return readIn(RATES, text);
 }
 
 function readIn(units: Units, text: string): number | null {

@@ -1,8 +1,8 @@
-/** `--link`: the round trip, jitter and loss that reproduce a ping run. */
+/** `--ping`: the round trip, jitter and loss that reproduce a ping run. */
 import { resolve } from "node:path";
 import { MIB, readTextSync } from "../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { badFlag, type SweepFlags } from "./flags.ts";
+import { badFlag, rangeOf, type SweepFlags } from "./flags.ts";
 import { parsePing } from "./ping.ts";
 
 export interface Linked {
@@ -17,17 +17,17 @@ const SPIKE_MS = 5;
 
 /** @throws UsageError */
 export function withLink(flags: SweepFlags, cwd: string): Linked {
-  const { link } = flags;
+  const { ping: link } = flags;
   if (link === undefined) return { flags, cautions: [] };
-  if ((flags.miles ?? flags.km ?? flags.rtt ?? flags.points) !== undefined)
-    throw badFlag("--link sets the round trip: leave out the distance", "--link ping.txt");
+  if ((rangeOf(flags) ?? flags.points) !== undefined)
+    throw badFlag("--ping sets the round trip: leave out the distance", "--ping ping.txt");
   const { sent, received, meanMs, deviationMs, maxMs } = parsePing(read(link, cwd), link);
   // Each direction varies uniformly, and loses packets, independently of the other.
   const jitterMs = deviationMs * Math.sqrt(1.5);
   const lossPercent = 100 * (1 - Math.sqrt(received / sent));
   if (meanMs > 500 || lossPercent > 50) {
     const found = `a round trip of ${meanMs.toFixed(0)} ms and ${received} replies to ${sent} pings`;
-    throw badFlag(`${link} shows ${found}, which no pair can use`, "--link ping.txt");
+    throw badFlag(`${link} shows ${found}, which no pair can use`, "--ping ping.txt");
   }
   const text = (value: number, unit: string): string => `${Number(value.toFixed(4))}${unit}`;
   const cautions: string[] = [];
@@ -47,6 +47,6 @@ function read(path: string, cwd: string): string {
   try {
     return readTextSync(resolve(cwd, path), { maxBytes: 32 * MIB });
   } catch (error: unknown) {
-    throw error instanceof UsageError ? badFlag(error.message, "--link ping.txt") : error;
+    throw error instanceof UsageError ? badFlag(error.message, "--ping ping.txt") : error;
   }
 }

@@ -35,7 +35,7 @@ export function parsePing(text: string, name: string): PingSummary {
   const refuse = (why: string): UsageError =>
     new UsageError(
       `${name} ${why}`,
-      "Example: faultline limits --link ping.txt\nAt one site, run: ping -c 1000 <other site> > ping.txt (on Windows, -n 1000)",
+      "Example: faultline limits --ping ping.txt\nAt one site, run: ping -c 1000 <other site> > ping.txt (on Windows, -n 1000)",
     );
   const lines = text
     .split(/[\r\n]+/)

@@ -8,7 +8,7 @@ export interface RequestShape {
 }
 
 export const REQUEST_EXAMPLE =
-  '--km 365 --request "12 writes, 3 reads, 40ms" --objective "request p99 < 200ms"';
+  '--distance 365km --request "12 writes, 3 reads, 40ms" --objective "request p99 < 200ms"';
 
 const OPERATIONS_MAX = 1_000;
 const OWN_MAX_MS = 30_000;

@@ -25,6 +25,7 @@ import {
   flagOf,
   impairmentOf,
   LINK_FLAGS,
+  rangeOf,
   read,
   roundTripsOf,
   SITE_FLAGS,
@@ -77,9 +78,9 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"]): Se
   const rtts = roundTripsOf(flags, routeFactor);
   const description = descriptionOf(flags, method, routeFactor);
   const hasRequest = description.request !== undefined;
-  const isRange = (flags.miles ?? flags.km ?? flags.rtt ?? "..").includes("..");
+  const isRange = (rangeOf(flags) ?? "..").includes("..");
   // The page of a planner's question compares all three options.
-  const isQuestion = rtts.length === 1 && (hasRequest || flags.link !== undefined);
+  const isQuestion = rtts.length === 1 && (hasRequest || flags.ping !== undefined);
   const canDr = hasCapability(system, "pair") && !isNative && (rtts[0] ?? 0) <= DR_RTT_MAX_MS;
   return {
     system,
@@ -89,14 +90,14 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"]): Se
       (rtts.length === 1 ? hasRequest || description.given === "distance" : isRange),
     sitesAt(rtt) {
       try {
-        return sitesAt(rtt, { ...flags, dr: false });
+        return sitesAt(rtt, { ...flags, withDr: false });
       } catch (error: unknown) {
         if (error instanceof UsageError) return null;
         throw error;
       }
     },
     levels: ([2, 3] as const).filter((level) => levels.includes(level)),
-    hasDr: flags.dr === true || (isQuestion && canDr && flags.level === undefined),
+    hasDr: flags.withDr === true || (isQuestion && canDr && flags.level === undefined),
     method,
     description,
   };
@@ -136,13 +137,13 @@ function descriptionOf(
   const hasLoss = (impairment?.lossPercent ?? 0) > 0;
   const timeoutMs = readDuration(flags.failureTimeout ?? "0") ?? 0;
   const isHasty = hasLoss && hasCapability(flags, "vm") && timeoutMs <= LOSS_STALL_MAX_MS;
-  const shown = ["link", "rate", "bootMs", ...LINK_FLAGS, ...SITE_FLAGS] as const;
+  const shown = ["ping", "rate", "bootMs", ...LINK_FLAGS, ...SITE_FLAGS] as const;
   const url = workload !== undefined && isUrl(workload.name) ? new URL(workload.name) : null;
   const given = flags.rtt === undefined ? "distance" : "rtt";
   return {
     routeFactor,
-    unit: flags.km === undefined ? "miles" : "km",
-    given: flags.link === undefined ? given : "link",
+    unit: flags.km !== undefined || /k/i.test(flags.distance ?? "") ? "km" : "miles",
+    given: flags.ping === undefined ? given : "link",
     conditions: [
       ...(guestOf(flags) === guestOf({}) ? [] : [`--guest ${guestOf(flags).name}`]),
       ...shown.flatMap((name) =>
@@ -200,7 +201,7 @@ function requireGuestFits(
   levels: readonly number[],
   flags: SweepFlags,
 ): void {
-  const topology = flags.dr === true ? { dr: 0 } : {};
+  const topology = flags.withDr === true ? { dr: 0 } : {};
   for (const level of levels)
     parseClusterSpec(topology, { ...system, seed: 0, level: level === 3 ? 3 : 2 });
 }
@@ -245,14 +246,14 @@ function systemFrom(flags: SweepFlags): SystemChoice {
 }
 
 function sitesAt(rtt: number, flags: SweepFlags): Sites {
-  if (flags.dr === true && (rtt > DR_RTT_MAX_MS || (flags.system ?? "pair") !== "pair")) {
+  if (flags.withDr === true && (rtt > DR_RTT_MAX_MS || (flags.system ?? "pair") !== "pair")) {
     throw badFlag(
-      `--dr needs the pair and round trips of at most ${DR_RTT_MAX_MS}ms`,
-      "--rtt 0..80ms --dr",
+      `--with-dr needs the pair and round trips of at most ${DR_RTT_MAX_MS}ms`,
+      "--rtt 0..80ms --with-dr",
     );
   }
   try {
-    return parseSites({ ...flags, rtt });
+    return parseSites({ ...flags, distance: undefined, rtt });
   } catch (error: unknown) {
     if (!(error instanceof HarnessError)) throw error;
     const why = error.message.replace(/\b[a-z]+[A-Z]\w+/g, flagOf);

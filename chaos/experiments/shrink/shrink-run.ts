@@ -108,7 +108,7 @@ function trialsOf(
   if (isSimulated(plan.bed)) {
     if ((times ?? typed) === undefined) return { trials: null, flags };
     throw new UsageError(
-      "--times and --host-command need real processes, but this run was simulated",
+      "--runs and --host-command need real processes, but this run was simulated",
       "Omit them: a simulated run repeats exactly.",
     );
   }
@@ -140,7 +140,7 @@ function notReproduced(
   }
   throw new UsageError(
     `the recorded failure did not recur in ${counted(times, "run")} of its plan`,
-    `Raise --times for a rare failure. Check the build too: ${builds}`,
+    `Raise --runs for a rare failure. Check the build too: ${builds}`,
   );
 }
 

@@ -38,7 +38,7 @@ await t.test("every reader of a time or a distance takes the same spellings", as
   t.equal(parseObjective("downtime < 2"), null, "a bare number has no unit here");
   t.throws(() => read("miles", "5 furlongs"), {
     message: /unknown unit/,
-    hint: /--miles 0\.\.600/,
+    hint: /--(distance|miles) 0\.\.600/,
   });
   t.throws(() => v.parse(duration({ max: 100 }), "2 secunds"), /such as 20ms, got/);
 });

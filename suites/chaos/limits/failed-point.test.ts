@@ -53,7 +53,10 @@ await t.test("the replay command selects one point and keeps the other flags", a
   const { topology } = planOf({ seed: 1, level: 3, rtt: 4 });
   const sweep = { miles: "0..600", points: "9", level: "2,3", dr: true, loss: "1%" };
   t.equal(pointReplay(sweep, topology), `${FAULTLINE} limits --rtt 4ms --level 3 --loss 1%`);
-  t.match(pointReplay(sweep, { ...topology, dr: 80 }), "limits --rtt 80ms --level 3 --dr --loss");
+  t.match(
+    pointReplay(sweep, { ...topology, dr: 80 }),
+    "limits --rtt 80ms --level 3 --with-dr --loss",
+  );
   t.equal(
     pointReplay({ system: "etcd", option: { note: "a b" } }, { ...topology, system: "etcd" }),
     `${FAULTLINE} limits --rtt 4ms --option 'note=a b' --system etcd`,

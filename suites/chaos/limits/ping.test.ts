@@ -1,4 +1,4 @@
-/** `--link` reads the ping of every system. The samples were written for this test. */
+/** `--ping` reads the ping of every system. The samples were written for this test. */
 import t from "tap";
 import { withLink } from "../../../chaos/experiments/limits/link.ts";
 import { parsePing } from "../../../chaos/experiments/limits/ping.ts";
@@ -97,7 +97,7 @@ await t.test("a file without replies, or with several runs, is refused", async (
 await t.test("the link is split into two directions, and its blind spots are named", async (t) => {
   const calm = `${REPLY.replace("#", "11")}\n`.repeat(99) + REPLY.replace("#", "80");
   const dir = t.testdir({ utf16: Buffer.from(`\ufeff${SAMPLES.Windows}`, "utf16le"), calm });
-  t.has(withLink({ link: "utf16" }, dir).flags, { rtt: "11ms", jitter: "1ms", loss: "13.3975%" });
-  t.match(withLink({ link: "calm" }, dir).cautions, [/miss a loss of 3 %/, /spikes of up to 80/]);
-  t.equal(withLink({ link: "calm", loss: "1%" }, dir).flags.loss, "1%");
+  t.has(withLink({ ping: "utf16" }, dir).flags, { rtt: "11ms", jitter: "1ms", loss: "13.3975%" });
+  t.match(withLink({ ping: "calm" }, dir).cautions, [/miss a loss of 3 %/, /spikes of up to 80/]);
+  t.equal(withLink({ ping: "calm", loss: "1%" }, dir).flags.loss, "1%");
 });

@@ -37,7 +37,7 @@ await t.test("a ping file sets the link, and a workload shows its round trips", 
       checkers: [{ name: "any", check: () => ({ verdict: "pass", why: "" }) }],
     };`,
   });
-  const flags = "--link ping.txt --workload ./twice.mjs --samples 30 --boot-ms 2s --objective";
+  const flags = "--ping ping.txt --workload ./twice.mjs --samples 30 --boot-ms 2s --objective";
   const { answer, curve, point } = await ask(dir, flags, "request p50 < 40ms");
   t.equal(answer, "11 ms round trip: yes");
   t.equal(curve?.requestFit?.slope.toFixed(0), "2");

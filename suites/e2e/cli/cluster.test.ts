@@ -21,7 +21,7 @@ await t.test("without a cluster every command says how to start one", async (t) 
   const { stdout } = await start("fault", "list");
   t.match(
     stdout,
-    /delay-link[^$]*?\n +--on --channels --way --latency --jitter --rate --loss\n/,
+    /delay-link[^$]*?\n +--on --channels --way --latency --jitter --bandwidth --loss\n/,
     "the list needs none",
   );
   t.ok(

@@ -172,7 +172,7 @@ await t.test("what cannot be done is refused before anything runs", async (t) =>
   const refused: readonly (readonly [Promise<Ended>, RegExp])[] = [
     [replayHere("nowhere"), /nowhere does not exist\nhint: Pass a run folder/],
     [replayHere("."), /is a folder without plan\.json/],
-    [replayHere("run", { times: 3 }), /--times and --host-command need real processes/],
+    [replayHere("run", { runs: 3 }), /--runs and --host-command need real processes/],
     [
       replayHere(local, { until: "5" }),
       /--until needs a simulated run, but this one used bed local/,

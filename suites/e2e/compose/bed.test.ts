@@ -89,7 +89,7 @@ await t.test("two clusters of a suite run side by side", options, async (t) => {
 
 await t.test("limits measures a point", options, async (t) => {
   const line =
-    "limits --bed compose --miles 150 --level 2 --samples 100 --failure-timeout 1s --json";
+    "limits --bed compose --distance 150mi --level 2 --samples 100 --failure-timeout 1s --json";
   t.has(JSON.parse((await faultline(t.testdir({}), line)).out), {
     curves: [{ points: [{ incomplete: null, lostWrites: 0, writeMs: { n: 100 } }] }],
   });

@@ -6,7 +6,10 @@ import { launchBrowser, NEEDS_BROWSER, openFile } from "../../support/browser.ts
 
 await t.test("the page shows answer and chart, and fits the screen", NEEDS_BROWSER, async (t) => {
   const dir = t.testdir({});
-  await commandHere(dir, ..."limits --bed sim --level 2 --miles 0,600 --samples 100".split(" "));
+  await commandHere(
+    dir,
+    ..."limits --bed sim --level 2 --distance 0,600mi --samples 100".split(" "),
+  );
   const browser = await launchBrowser();
   t.teardown(() => browser.close());
   for (const [width, colorScheme] of [
@@ -27,7 +30,7 @@ await t.test("the page shows answer and chart, and fits the screen", NEEDS_BROWS
 
 await t.test("the answer for one distance prints on one sheet", NEEDS_BROWSER, async (t) => {
   const dir = t.testdir({});
-  const flags = "--bed sim --km 365 --points 2 --loss 1% --samples 100 --request 2writes";
+  const flags = "--bed sim --distance 365km --points 2 --loss 1% --samples 100 --request 2writes";
   await commandHere(dir, "limits", ...flags.split(" "));
   const browser = await launchBrowser();
   t.teardown(() => browser.close());

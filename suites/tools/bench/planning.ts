@@ -10,7 +10,7 @@ import { fact, type Row } from "./row.ts";
 const REQUEST = ["--request", "12 writes, 3 reads, 40ms", "--objective"];
 
 export async function planning(bench: Bench): Promise<readonly Row[]> {
-  const question = "--bed sim --km 365 --loss 0.1% --failure-timeout 1s".split(" ");
+  const question = "--bed sim --distance 365km --loss 0.1% --failure-timeout 1s".split(" ");
   const sim = await runLimits([...question, ...REQUEST, "request p99 < 200ms"]);
   bench.say("planning: local points");
   const flags = ["--level", "2", "--samples", "40", ...REQUEST, "request p50 < 200ms"];

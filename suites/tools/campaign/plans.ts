@@ -117,7 +117,7 @@ async function runSim(
 ): Promise<string> {
   const args = [
     ...["sim", "--level", String(of.level), "--seeds", `${first}..${LAST_SEED}`],
-    ...["--minutes", String(of.minutes), "--keep-going"],
+    ...["--time-limit", `${of.minutes}m`, "--keep-going"],
   ];
   const { stdout } = await runFaultline(args, of.minutes + GRACE_MINUTES);
   if (stdout !== "") return stdout;

@@ -32,7 +32,11 @@ const PICTURES: Readonly<Record<string, (cwd: string, browser: Browser) => Promi
     await page.screenshot({ path: `${IMAGES}/report.png` });
   },
   async limits(cwd) {
-    await run(cwd, ..."limits --bed sim --miles 0..600 --objective".split(" "), "write p99 < 15ms");
+    await run(
+      cwd,
+      ..."limits --bed sim --distance 0..600mi --objective".split(" "),
+      "write p99 < 15ms",
+    );
     copyFileSync(join(cwd, ".faultline/limits/latest/limits.svg"), `${IMAGES}/limits.svg`);
   },
   async console(cwd, browser) {
