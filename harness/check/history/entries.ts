@@ -84,7 +84,7 @@ export function entryOf(event: Json, file: string, line: number): Entry | null {
   const f = called === undefined && isList(value) ? "txn" : keywordOf(called);
   if (process !== null && type !== null && f !== null)
     return { line, process, type, f, key, value };
-  if (typeof process === "string") return null;
+  if (typeof process === "string" && type === "info") return null;
   throw badHistory(file, line, "expected an event with a :process, a :type and an :f");
 }
 

@@ -7,7 +7,7 @@ import { type AnyOperation, allOperationsOf } from "../operations.ts";
 import { fieldOf, idOf, isList, isNumber } from "../values.ts";
 import { badHistory } from "./bad-history.ts";
 import { ednEntries, entryOf, isEdn, isLog, logEntries } from "./entries.ts";
-import { FUNCTIONS, jepsenOperations } from "./jepsen.ts";
+import { jepsenOperations } from "./jepsen.ts";
 import { isJsonArray, jsonEvents } from "./json.ts";
 import { MODELS, type ModelName, modelHint, modelOperations, takesNoKeys } from "./models.ts";
 import { checkOperationCount } from "./size-limit.ts";
@@ -32,9 +32,12 @@ export function parseHistory(text: string, name: string, model?: ModelName): His
     format === "jepsen-json"
       ? jsonEvents(text, name, (event, line) => entryOf(event, name, line))
       : (format === "jepsen-edn" ? ednEntries : logEntries)(text, name);
-  // A process with a name is a client only if it calls the model's functions.
-  const functions = model === undefined ? [...FUNCTIONS.keys()] : MODELS[model].functions;
-  const entries = lines.filter(({ process, f }) => isNumber(process) || functions.includes(f));
+  // A named process that invokes nothing is a nemesis.
+  const clients = new Set<unknown>();
+  for (const { type, process } of lines) if (type === "invoke") clients.add(process);
+  const entries = lines.filter(
+    ({ process, type }) => isNumber(process) || type !== "info" || clients.has(process),
+  );
   if (model !== undefined)
     return { format, operations: modelOperations(entries, name, model), truncated };
   const { operations, doubt } = jepsenOperations(entries, name);

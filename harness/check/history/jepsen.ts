@@ -7,7 +7,7 @@ import { badHistory } from "./bad-history.ts";
 import { type Entry, endOf, originOf, pairsOf } from "./entries.ts";
 import { modelHint } from "./models.ts";
 
-export const FUNCTIONS: ReadonlyMap<string, OperationName> = new Map([
+const FUNCTIONS: ReadonlyMap<string, OperationName> = new Map([
   ["read", "read"],
   ["get", "read"],
   ["write", "write"],

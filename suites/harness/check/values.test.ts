@@ -234,7 +234,6 @@ await t.test("a model checks any workload's operations, and counts the others", 
 await t.test("a client may have a name, and JSON may keep a keyword's colon", async (t) => {
   const text = [
     ["add", 1],
-    ["kill", 1],
     ["read", []],
   ]
     .flatMap(([f, value]) =>
@@ -242,7 +241,9 @@ await t.test("a client may have a name, and JSON may keep a keyword's colon", as
     )
     .join("\n");
   const options = { model: "set", budgetMs: 1_000 } as const;
-  t.equal(checkHistory(parseHistory(text, "h", "set"), options).verdict, "fail");
+  const fault = '{"process":"clock","type":"info","f":"bump"}';
+  t.equal(checkHistory(parseHistory(`${text}\n${fault}`, "h", "set"), options).verdict, "fail");
+  t.throws(() => parseHistory(text.replaceAll(":add", ":pop"), "h", "set"), /not :pop/);
 });
 
 await t.test("deep nesting is refused, and a cut inside a value is truncation", async (t) => {
