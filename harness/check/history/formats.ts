@@ -90,20 +90,20 @@ function parseOwn(text: string, name: string, model?: ModelName): Omit<History, 
   }
 }
 
-/** The event as a run records it: keys are strings, and so are the values of registers and lists. */
+/** Rewrites the event as a run records it, with strings for keys and for registers' values. */
 function asRecorded(event: Json, invocation: Json | undefined, model?: ModelName): unknown {
   if (!isFields(event)) return event;
   const { type, seed = null, key, expected, value = null } = event;
   const workload = fieldOf(invocation, "workload") ?? event["workload"] ?? model;
   if (type === "header") return isNumber(seed) ? { ...event, seed: 0 } : event;
-  if (workload !== undefined) return { ...event, workload, key: idOf(key ?? "") };
-  const id = (it: Json | undefined): string | null | undefined =>
-    it === null || it === undefined ? it : idOf(it);
-  const result =
-    fieldOf(invocation, "f") === "list" && type === "ok" && isList(value)
-      ? value.map(idOf)
-      : id(value);
-  return { ...event, key: id(key), expected: id(expected), value: result };
+  if (workload !== undefined) return Object.assign(event, { workload, key: idOf(key ?? "") });
+  const isListed = type === "ok" && fieldOf(invocation, "f") === "list" && isList(value);
+  const result = isListed ? value.map(idOf) : idOrNil(value);
+  return Object.assign(event, { key: idOrNil(key), expected: idOrNil(expected), value: result });
+}
+
+function idOrNil(value: Json | undefined): string | null | undefined {
+  return value === null || value === undefined ? value : idOf(value);
 }
 
 /** Why the operations of a model do not all concern one store, or null. */

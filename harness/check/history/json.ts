@@ -1,7 +1,7 @@
 /** Reads the events of a JSON history, in one array or one to a line, without rounding numbers. */
 import { linesOf, parseJson, type RecordFile } from "../../record/reader.ts";
 import type { Json } from "../../record/types.ts";
-import { literal, parseNumber } from "../values.ts";
+import { isList, literal, parseNumber } from "../values.ts";
 import { badHistory } from "./bad-history.ts";
 import { DEPTH_MAX, TOO_DEEP } from "./edn.ts";
 
@@ -69,5 +69,6 @@ function parseArray(text: string, name: string): RecordFile<Json> {
 
 function isTooDeep(value: Json, depth: number): boolean {
   if (typeof value !== "object" || value === null) return false;
-  return depth > DEPTH_MAX || Object.values(value).some((it: Json) => isTooDeep(it, depth + 1));
+  const items: readonly Json[] = isList(value) ? value : Object.values(value);
+  return depth > DEPTH_MAX || items.some((it) => isTooDeep(it, depth + 1));
 }
