@@ -119,7 +119,7 @@ await t.test(
       '{"type":"header","schema":1,"scenario":"s","seed":0}\n{}\n',
     );
     const table: readonly (readonly [string, readonly string[], number, RegExp])[] = [
-      ["an empty file", ["check", "empty.ndjson"], 3, /\[BAD_RECORD\]: .*empty\.ndjson:1: /],
+      ["an empty file", ["check", "empty.ndjson"], 3, /\[BAD_RECORD\]: .*history is empty/],
       ["a bad line", ["check", "bad.ndjson"], 3, /\[BAD_RECORD\]: .*bad\.ndjson:2: .*\nhint: /],
       ["no file", ["check", "none.ndjson"], 4, /\[USAGE\]: none\.ndjson does not exist\nhint: /],
       ["a folder of nothing", ["check", "."], 4, /\[USAGE\]: .*without plan\.json\nhint: /],

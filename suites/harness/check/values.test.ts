@@ -233,11 +233,11 @@ await t.test("a model checks any workload's operations, and counts the others", 
 
 await t.test("a client may have a name, and JSON may keep a keyword's colon", async (t) => {
   const text = [
-    ["add", 1],
-    ["read", []],
+    [":add", 1],
+    [":read", []],
   ]
     .flatMap(([f, value]) =>
-      [":invoke", ":ok"].map((type) => JSON.stringify({ process: ":c1", type, f: `:${f}`, value })),
+      [":invoke", ":ok"].map((type) => JSON.stringify({ process: ":c1", type, f, value })),
     )
     .join("\n");
   const options = { model: "set", budgetMs: 1_000 } as const;
