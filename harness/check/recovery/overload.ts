@@ -7,8 +7,11 @@ import { RESOLUTION_MAX_MS } from "./recovery.ts";
 /** Limit for the p90 of the clients' worst event-loop lag per 100 ms. */
 const USUAL_LAG_MAX_MS = 10;
 
-/** Probes are queueing if their median wait exceeds this time, and this multiple of the fastest. */
-const QUEUED = { minMs: 250, factor: 10 } as const;
+/**
+ * Probes are queueing if their median wait exceeds `minMs` and `factor` times the fastest, or if more
+ * than `timeoutShare` of them time out.
+ */
+const QUEUED = { minMs: 250, factor: 10, timeoutShare: 0.2 } as const;
 
 /** A warning for users, or null if there is no sign of overload. */
 export function overloadIn(
@@ -42,6 +45,7 @@ function queuedProbes(lines: readonly HistoryLine[]): string | null {
   const [baselineAt, faultAt] = [phaseStart(lines, "calm") ?? 0, phaseStart(lines, "fault") ?? 0];
   const sites = new Map<string | undefined, { fastestMs: number; readonly waitsMs: number[] }>();
   const sent = new Map<number, { readonly at: Micros; readonly site?: string | undefined }>();
+  let timeouts = 0;
   for (const line of lines) {
     if (line.type === "invoke" && line.role === "probe" && line.at < faultAt)
       sent.set(line.op, line);
@@ -52,14 +56,17 @@ function queuedProbes(lines: readonly HistoryLine[]): string | null {
     sites.set(invoke.site, site);
     const waitMs = (line.at - invoke.at) / 1_000;
     if (line.type === "ok") site.fastestMs = Math.min(site.fastestMs, waitMs);
+    else if (line.error === "TIMEOUT") timeouts += 1;
     if (line.at >= baselineAt) site.waitsMs.push(waitMs);
   }
+  const warning = (evidence: string): string =>
+    `the system was overloaded before any fault: ${evidence}, so times are too high; ` +
+    "lower --rate, with --workload probe or a URL";
   for (const { fastestMs, waitsMs } of sites.values()) {
     const medianMs = percentile(waitsMs, 0.5) ?? 0;
     if (medianMs <= Math.max(QUEUED.minMs, QUEUED.factor * fastestMs)) continue;
-    const waited = `probes waited ${medianMs.toFixed(0)} ms (the fastest ${fastestMs.toFixed(0)} ms)`;
-    const remedy = "lower --rate, with --workload probe or a URL";
-    return `the system was overloaded before any fault: ${waited}, so times are too high; ${remedy}`;
+    return warning(`probes waited ${medianMs.toFixed(0)} ms (the fastest ${fastestMs.toFixed(0)} ms)`);
   }
-  return null;
+  const isTimingOut = timeouts > QUEUED.timeoutShare * sent.size;
+  return isTimingOut ? warning(`${timeouts} of ${sent.size} probes timed out`) : null;
 }

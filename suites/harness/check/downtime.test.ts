@@ -36,7 +36,7 @@ function historyOf({ end, outcomeAt }: Run, calm = CALM): readonly HistoryLine[]
     const at = (ms + took) * 1_000;
     lines.push(
       { type: "invoke", at: ms * 1_000, ...write, f: "write", key, value: "v", role: "probe" },
-      type === "ok" ? { type, at, ...write, value: null } : { type, at, ...write, error: "down" },
+      type === "ok" ? { type, at, ...write, value: null } : { type, at, ...write, error: "TIMEOUT" },
     );
     if (readBack === "unread") continue;
     const read = { at: (end + 5_000) * 1_000, process: ms + 1, op: ms + 1 };
@@ -164,4 +164,6 @@ await t.test("a probe that queues before any fault gets a warning", async (t) =>
   const [serial, distant] = [(at: number): number => 15 + at / 2, (): number => 400];
   t.match(warningFor(serial), /overloaded before any fault.*the fastest 15 ms.*--rate/);
   t.equal(warningFor(distant), null);
+  const hung: Run = { faults: [], end: 3_000, outcomeAt: () => ({ ...SERVED, type: "info" }) };
+  t.match(overloadIn(historyOf(hung, 3_000), [], null), "300 of 300 probes timed out");
 });
