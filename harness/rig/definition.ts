@@ -4,7 +4,6 @@ import type * as v from "valibot";
 import type { RunChecker } from "../check/checker.ts";
 import type { AuditFigures } from "../check/disk/audit-event.ts";
 import type { DurabilityFigures } from "../check/durability/durability.ts";
-import type { AcknowledgedWrite } from "../check/durability/read-back.ts";
 import type { Disruption } from "../check/events.ts";
 import type { Operation } from "../check/operations.ts";
 import type { BedName } from "../record/beds.ts";
@@ -234,8 +233,6 @@ export interface VmFindings {
   readonly checkers: readonly (RunChecker<void> & { readonly before: string })[];
   /** The history without the writes that the system is allowed to give up. */
   readonly surviving: readonly Operation[];
-  /** The writes that count as service. Default: the acknowledged ones in `surviving`. */
-  readonly served?: readonly AcknowledgedWrite[] | undefined;
   /** Present after a split brain that the plan allows, when each side had its own data. */
   readonly durabilityBySide?: (() => DurabilityFigures) | undefined;
   /** Its fields of the verdict, given what the durability checker found. */

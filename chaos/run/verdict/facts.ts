@@ -17,7 +17,7 @@ import type { VmFindings, VmRecord } from "../../../harness/rig/definition.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { type Evidence, isSplitExpected } from "./evidence.ts";
 import { impairmentsOf } from "./impairments.ts";
-import { accountedWrites, readOperations, servedRequests } from "./workload.ts";
+import { accountedWrites, readOperations } from "./workload.ts";
 
 /** The part of a verdict that comes from the record. */
 export type Judged = Omit<
@@ -64,15 +64,14 @@ export function factsOf(evidence: Evidence): Facts {
     "durability",
     own?.durabilityBySide ?? (() => durabilityOf(accountedWrites(plan, writes), events)),
   );
-  const served = servedRequests(plan, operations) ?? own?.served ?? writes;
   const { check, figures: timed } = guardChecker("recovery", () =>
     checkRecovery(
-      { lines, operations, events, writes: served },
+      { lines, operations, events, writes },
       {
         convergedAt: watchedTo,
         probePeriodUs: plan.workload.probePeriodMs * 1_000,
         timeoutMs: plan.workload.spec.timeoutMs,
-        isServiceOwed: plan.budget === "inside",
+        isServiceRequired: plan.budget === "inside",
       },
     ),
   );

@@ -1,11 +1,7 @@
 /** What the workload changes in a verdict. */
 import { type Checker, runChecker } from "../../../harness/check/checker.ts";
 import type { AcknowledgedWrite } from "../../../harness/check/durability/read-back.ts";
-import {
-  type AnyOperation,
-  allOperationsOf,
-  type Operation,
-} from "../../../harness/check/operations.ts";
+import { type AnyOperation, allOperationsOf } from "../../../harness/check/operations.ts";
 import { guardChecker, notJudged } from "../../../harness/check/verdict.ts";
 import { concerns, linesOfVm } from "../../../harness/record/by-vm.ts";
 import { isEvent } from "../../../harness/record/events.ts";
@@ -106,18 +102,6 @@ export function unlessWithoutData(plan: Plan, check: CheckResult): CheckResult {
   if (check.name === "linearizability" || check.name === "durability")
     return notJudged(check.name, why);
   return check;
-}
-
-/** The requests of an HTTP workload that got the expected status. Null for any other workload. */
-export function servedRequests(
-  plan: Plan,
-  operations: readonly Operation[],
-): readonly AcknowledgedWrite[] | null {
-  if (hasData(plan)) return null;
-  return operations.flatMap((operation) => {
-    const { end } = operation;
-    return end.kind === "ok" ? { operation, ackedAt: end.at, judgement: { kind: "kept" } } : [];
-  });
 }
 
 /**

@@ -22,7 +22,7 @@ export interface RecoveryOptions {
   /** How long the probe waited for a reply. Default 2,000. */
   readonly timeoutMs?: number | undefined;
   /** The plan's faults are inside the budget, so the service must come back. Default true. */
-  readonly isServiceOwed?: boolean;
+  readonly isServiceRequired?: boolean;
 }
 
 export interface RecoveryFigures {
@@ -291,7 +291,7 @@ function summarize(found: {
   if (recovery.length === 0) return { name, verdict: "unknown", why: "no fault was injected" };
   const noun = probes[0]?.sent[0]?.f === "write" ? "acknowledged probe writes" : "requests served";
   const why = `${acks} ${noun}: ${describeAll(recovery)}`;
-  if (found.options.isServiceOwed === false) return { name, verdict: "pass", why };
+  if (found.options.isServiceRequired === false) return { name, verdict: "pass", why };
   const isServed = recovery.every(({ measuredMs }) => measuredMs !== null);
   const isSilent = recovery.some(({ silentMs }) => silentMs !== undefined);
   const full = probes.reduce((sum, probe) => sum + refusedAsFull(probe), 0);

@@ -1,9 +1,7 @@
 /** What disaster recovery changes in a verdict. */
 
 import { checkConsistentPrefix } from "../../../check/dr/consistent-prefix.ts";
-import { isUpdate } from "../../../check/dr/cut.ts";
 import { lagsBetween } from "../../../check/dr/epochs.ts";
-import { type AcknowledgedWrite, judgeWrites } from "../../../check/durability/read-back.ts";
 import { type Operation, phaseStart } from "../../../check/operations.ts";
 import { searchBudgetOf } from "../../../check/registry.ts";
 import { summarize } from "../../../check/stats.ts";
@@ -16,8 +14,6 @@ export interface DrFindings {
   readonly checks: readonly CheckResult[];
   /** The history without the writes that a forced promotion gave up. Nothing else may be lost. */
   readonly surviving: readonly Operation[];
-  /** For measuring downtime. Given-up writes count as served: they belong to the RPO. */
-  readonly served?: readonly AcknowledgedWrite[];
   /** Adds the RPO to what the durability checker found. */
   figures(lost: VerdictDocument["lost"]): Pick<VerdictDocument, "lost" | "dr">;
 }
@@ -43,7 +39,6 @@ export function checkDr(record: VmRecord): DrFindings {
   return {
     checks: [isUnexamined ? notJudged(check.name, check.why) : check],
     surviving,
-    served: servedWrites(operations, surviving),
     figures: ({ acknowledged, oldestMs }) => ({
       dr: { promotions, lagMs, ...(stale === undefined ? {} : { staleAtMs: stale.at / 1_000 }) },
       lost: {
@@ -52,16 +47,4 @@ export function checkDr(record: VmRecord): DrFindings {
       },
     }),
   };
-}
-
-function servedWrites(
-  operations: readonly Operation[],
-  surviving: readonly Operation[],
-): readonly AcknowledgedWrite[] {
-  const judged = new Map(judgeWrites(surviving).map((write) => [write.operation, write]));
-  return operations.flatMap((operation): readonly AcknowledgedWrite[] => {
-    const { end, f } = operation;
-    if (end.kind !== "ok" || !isUpdate(operation) || f === "delete") return [];
-    return [judged.get(operation) ?? { operation, ackedAt: end.at, judgement: { kind: "kept" } }];
-  });
 }

@@ -6,7 +6,6 @@ import { checkSplitBrain } from "../../../check/pair/split-brain.ts";
 import {
   durabilityBySide,
   linearizabilityBySide,
-  writesBySide,
 } from "../../../check/pair/split-judge.ts";
 import { splitSides } from "../../../check/pair/split-sides.ts";
 import { searchBudgetOf } from "../../../check/registry.ts";
@@ -55,7 +54,6 @@ export function checkPair(record: VmRecord): VmFindings {
       { name: "liveness", before: "convergence", check: () => checkLiveness(record, periods) },
     ],
     surviving: dr.surviving,
-    served: dr.served ?? (sides && writesBySide(sides)),
     durabilityBySide: sides && (() => durabilityBySide(sides, events)),
     figures: (lost) => ({
       ...dr.figures(lost),
