@@ -1,6 +1,6 @@
 /** Reads one VM's record once, into what its checks and figures share. */
 import { durabilityOf } from "../../../harness/check/durability/durability.ts";
-import { judgeWrites } from "../../../harness/check/durability/read-back.ts";
+import { checkWrites } from "../../../harness/check/durability/read-back.ts";
 import {
   type AnyOperation,
   countOperations,
@@ -59,7 +59,7 @@ export function factsOf(evidence: Evidence): Facts {
   const operations = all.filter(isKeyValue);
   const own = systemOf(plan.topology).checkVm?.(vmRecordOf(evidence, operations));
   const surviving = own?.surviving ?? operations;
-  const writes = judgeWrites(surviving);
+  const writes = checkWrites(surviving);
   const durability = guardChecker(
     "durability",
     own?.durabilityBySide ?? (() => durabilityOf(accountedWrites(plan, writes), events)),

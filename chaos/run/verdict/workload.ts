@@ -115,7 +115,7 @@ export function accountedWrites(
 ): readonly AcknowledgedWrite[] {
   if ((spec.workload ?? spec.rate) === undefined) return writes;
   return writes.filter(
-    ({ operation, judgement }) => operation.role === "probe" || judgement.kind !== "unjudged",
+    ({ operation, outcome }) => operation.role === "probe" || outcome.kind !== "unchecked",
   );
 }
 

@@ -6,11 +6,11 @@ import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { faultsOf } from "../events.ts";
 import type { Operation } from "../operations.ts";
 import { counted, grouped } from "../wording.ts";
-import { type AcknowledgedWrite, judgeWrites } from "./read-back.ts";
+import { type AcknowledgedWrite, checkWrites } from "./read-back.ts";
 
 export interface DurabilityOptions {
   /** The check is `unknown` if it covers a smaller share of acknowledged writes. Default 0.5. */
-  readonly judgedShareMin?: number;
+  readonly checkedShareMin?: number;
 }
 
 export interface DurabilityFigures {
@@ -24,7 +24,7 @@ export interface DurabilityFigures {
     readonly oldestMs: number | null;
   };
   readonly acknowledged: number;
-  readonly judged: number;
+  readonly checked: number;
   /** Op numbers of the lost writes, at most `LISTED_MAX`. */
   readonly lostOperations: readonly number[];
 }
@@ -39,7 +39,7 @@ export function checkDurability(
   events: readonly RunEvent[],
   options: DurabilityOptions = {},
 ): DurabilityFigures {
-  return durabilityOf(judgeWrites(operations), events, options);
+  return durabilityOf(checkWrites(operations), events, options);
 }
 
 export function durabilityOf(
@@ -47,49 +47,49 @@ export function durabilityOf(
   events: readonly RunEvent[],
   options: DurabilityOptions = {},
 ): DurabilityFigures {
-  const judged = writes.filter(isJudged).length;
-  const lost = writes.filter((write) => write.judgement.kind === "lost");
-  const unanswered = writes.filter((write) => write.judgement.kind === "unanswered");
+  const checked = writes.filter(isChecked).length;
+  const lost = writes.filter((write) => write.outcome.kind === "lost");
+  const unanswered = writes.filter((write) => write.outcome.kind === "unanswered");
   const instants = faultsOf(events).map((fault) => fault.at);
   const newest = lost.reduce((last, { ackedAt }) => Math.max(last, ackedAt), 0);
   const ages = lost.map((write) => ageMs(write, instants, newest));
   const oldestMs = ages.length === 0 ? null : ages.reduce((a, b) => Math.max(a, b));
-  const share = options.judgedShareMin ?? 0.5;
+  const share = options.checkedShareMin ?? 0.5;
   return {
-    check: summarize({ acknowledged: writes.length, judged, lost, unanswered, oldestMs, share }),
+    check: summarize({ acknowledged: writes.length, checked, lost, unanswered, oldestMs, share }),
     lost: { acknowledged: lost.length, oldestMs },
     acknowledged: writes.length,
-    judged,
+    checked,
     lostOperations: lost.slice(0, LISTED_MAX).map((write) => write.operation.op),
   };
 }
 
-export function isJudged({ judgement }: AcknowledgedWrite): boolean {
-  return judgement.kind === "kept" || judgement.kind === "lost";
+export function isChecked({ outcome }: AcknowledgedWrite): boolean {
+  return outcome.kind === "kept" || outcome.kind === "lost";
 }
 
 function ageMs(write: AcknowledgedWrite, instants: readonly Micros[], newest: Micros): number {
-  if (write.judgement.kind !== "lost") return 0;
-  const { seenAt } = write.judgement;
+  if (write.outcome.kind !== "lost") return 0;
+  const { seenAt } = write.outcome;
   const last = instants.filter((instant) => instant <= seenAt).at(-1) ?? seenAt;
   return (Math.max(last, newest) - write.ackedAt) / 1_000;
 }
 
 function summarize(found: {
   readonly acknowledged: number;
-  readonly judged: number;
+  readonly checked: number;
   readonly lost: readonly AcknowledgedWrite[];
   readonly unanswered: readonly AcknowledgedWrite[];
   readonly oldestMs: number | null;
   readonly share: number;
 }): CheckResult {
   const name = "durability";
-  const coverage = `${grouped(found.judged)} of ${counted(found.acknowledged, "acknowledged write")} read back`;
+  const coverage = `${grouped(found.checked)} of ${counted(found.acknowledged, "acknowledged write")} read back`;
   const failures = describeFailures(found.unanswered);
   const [first] = found.lost;
-  if (first?.judgement.kind === "lost") {
+  if (first?.outcome.kind === "lost") {
     const { op, key } = first.operation;
-    const example = `operation ${op} on key ${JSON.stringify(key)}, found ${first.judgement.found}`;
+    const example = `operation ${op} on key ${JSON.stringify(key)}, found ${first.outcome.found}`;
     const count = `${found.lost.length} lost, up to ${found.oldestMs} ms old`;
     return { name, verdict: "fail", why: `${coverage}: ${count}; e.g. ${example}${failures}` };
   }
@@ -97,12 +97,12 @@ function summarize(found: {
     return { name, verdict: "unknown", why: "no write was acknowledged" };
   }
   if (failures !== "") return { name, verdict: "unknown", why: `${coverage}${failures}` };
-  if (found.judged < found.share * found.acknowledged) {
+  if (found.checked < found.share * found.acknowledged) {
     const why = `${coverage}: fewer than ${found.share * 100} % can be checked`;
     return { name, verdict: "unknown", why };
   }
-  const kept = `${counted(found.judged, "acknowledged write")} read back intact`;
-  const rest = found.acknowledged - found.judged;
+  const kept = `${counted(found.checked, "acknowledged write")} read back intact`;
+  const rest = found.acknowledged - found.checked;
   const why =
     rest === 0
       ? `${coverage}: none missing or changed`
@@ -115,8 +115,8 @@ function summarize(found: {
  * and the rest are then abandoned, so the system's errors come first however many those are.
  */
 function describeFailures(unanswered: readonly AcknowledgedWrite[]): string {
-  const errors = unanswered.flatMap(({ judgement }) =>
-    judgement.kind === "unanswered" ? judgement.errors : [],
+  const errors = unanswered.flatMap(({ outcome }) =>
+    outcome.kind === "unanswered" ? outcome.errors : [],
   );
   const ofSystem = errors.filter((error) => !ABANDONED.has(error));
   const counts = new Map<string, number>();

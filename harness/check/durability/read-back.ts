@@ -3,19 +3,19 @@ import type { Micros } from "../../record/types.ts";
 import { listValue, registerValue } from "../linearizability/models.ts";
 import type { Operation } from "../operations.ts";
 
-export type Judgement =
+export type WriteOutcome =
   | { readonly kind: "kept" }
   /** `seenAt`: end of the read that showed the loss. */
   | { readonly kind: "lost"; readonly seenAt: Micros; readonly found: string }
   /** Every read-back failed or got no reply. */
   | { readonly kind: "unanswered"; readonly errors: readonly string[] }
   /** It was not read back, or another write may have replaced it. */
-  | { readonly kind: "unjudged" };
+  | { readonly kind: "unchecked" };
 
 export interface AcknowledgedWrite {
   readonly operation: Operation;
   readonly ackedAt: Micros;
-  readonly judgement: Judgement;
+  readonly outcome: WriteOutcome;
 }
 
 /**
@@ -24,22 +24,22 @@ export interface AcknowledgedWrite {
  * `readback` that began after its acknowledgement and ended before any delete that may follow it. A
  * wrong-type error counts as an answer.
  */
-export function judgeWrites(operations: readonly Operation[]): readonly AcknowledgedWrite[] {
+export function checkWrites(operations: readonly Operation[]): readonly AcknowledgedWrite[] {
   const keys = new Map<string, KeyUse>();
   for (const operation of operations) noteUse(keys, operation);
-  const judged: AcknowledgedWrite[] = [];
+  const checked: AcknowledgedWrite[] = [];
   for (const operation of operations) {
     const { f, end, key } = operation;
     if (end.kind !== "ok" || (f !== "append" && !isWrite(operation))) continue;
     const use = keys.get(key);
-    const isJudged = use !== undefined && (f === "append" || use.writes === 1);
-    const judgement = isJudged ? judge(operation, end.at, use) : UNJUDGED;
-    judged.push({ operation, ackedAt: end.at, judgement });
+    const isChecked = use !== undefined && (f === "append" || use.writes === 1);
+    const outcome = isChecked ? outcomeOf(operation, end.at, use) : UNCHECKED;
+    checked.push({ operation, ackedAt: end.at, outcome });
   }
-  return judged;
+  return checked;
 }
 
-const UNJUDGED: Judgement = { kind: "unjudged" };
+const UNCHECKED: WriteOutcome = { kind: "unchecked" };
 
 /** The operations that may have affected a key. */
 interface KeyUse {
@@ -72,26 +72,26 @@ function isWrite({ f }: Operation): boolean {
 /** This error prefix proves that the key has a value of another type. Others prove nothing. */
 const OTHER_TYPE = "WRONGTYPE";
 
-function judge(write: Operation, ackedAt: Micros, use: KeyUse): Judgement {
+function outcomeOf(write: Operation, ackedAt: Micros, use: KeyUse): WriteOutcome {
   const wanted = write.f === "append" ? "list" : "read";
   // Where the clients used the key as both, either type is right.
   const isOfOneType = use.writes === 0 || use.appends === 0;
   const hiddenFrom = hiddenSince(write, use.deletes);
   const errors: string[] = [];
-  let last: { readonly at: Micros; readonly judgement: Judgement } | null = null;
+  let last: { readonly at: Micros; readonly outcome: WriteOutcome } | null = null;
   for (const read of use.reads) {
     const { f, invokedAt, end } = read;
     const at = end.kind === "info" ? invokedAt : end.at;
     if (f !== wanted || invokedAt < ackedAt || at > hiddenFrom) continue;
     if (end.kind !== "ok") errors.push(end.error ?? "no reply");
     if (last !== null && at < last.at) continue;
-    if (end.kind === "ok") last = { at, judgement: compare(write, read, at) };
+    if (end.kind === "ok") last = { at, outcome: compare(write, read, at) };
     else if (end.kind === "fail" && end.error.startsWith(OTHER_TYPE)) {
-      const judgement = { kind: "lost", seenAt: at, found: "another type of value" } as const;
-      last = { at, judgement: isOfOneType ? judgement : UNJUDGED };
+      const outcome = { kind: "lost", seenAt: at, found: "another type of value" } as const;
+      last = { at, outcome: isOfOneType ? outcome : UNCHECKED };
     }
   }
-  return last?.judgement ?? (errors.length > 0 ? { kind: "unanswered", errors } : UNJUDGED);
+  return last?.outcome ?? (errors.length > 0 ? { kind: "unanswered", errors } : UNCHECKED);
 }
 
 /** From the first delete on that may have come after the write. */
@@ -104,7 +104,7 @@ function hiddenSince(write: Operation, deletes: readonly Operation[]): Micros {
   return since;
 }
 
-function compare(write: Operation, read: Operation, seenAt: Micros): Judgement {
+function compare(write: Operation, read: Operation, seenAt: Micros): WriteOutcome {
   if (write.f === "append") {
     const elements = listValue(read);
     if (elements.includes(write.value ?? "")) return { kind: "kept" };

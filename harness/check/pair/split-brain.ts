@@ -5,7 +5,7 @@
  */
 import type { CheckResult, RunEvent, SplitBrain } from "../../record/types.ts";
 import type { VolumeFigures } from "../disk/block-compare.ts";
-import { judgeWrites } from "../durability/read-back.ts";
+import { checkWrites } from "../durability/read-back.ts";
 import { overlapOf, type Split } from "./sole-periods.ts";
 import type { SplitSide } from "./split-sides.ts";
 
@@ -94,8 +94,8 @@ function describe({ fromMs, sides, bothBlocks }: SplitBrain): string {
 /** Counts the writes exclusive to this side that were read back from it. */
 function countKept({ operations, acknowledged }: SplitSide): number {
   const own = new Set(acknowledged.map(({ op }) => op));
-  return judgeWrites(operations).filter(
-    ({ operation, judgement }) => judgement.kind === "kept" && own.has(operation.op),
+  return checkWrites(operations).filter(
+    ({ operation, outcome }) => outcome.kind === "kept" && own.has(operation.op),
   ).length;
 }
 

@@ -1,7 +1,7 @@
 /** Runs the other checkers on each side of an expected split brain separately. */
 import type { RunEvent } from "../../record/types.ts";
-import { type DurabilityFigures, durabilityOf, isJudged } from "../durability/durability.ts";
-import { type AcknowledgedWrite, judgeWrites } from "../durability/read-back.ts";
+import { type DurabilityFigures, durabilityOf, isChecked } from "../durability/durability.ts";
+import { type AcknowledgedWrite, checkWrites } from "../durability/read-back.ts";
 import {
   judgeLinearizability,
   type LinearizabilityFigures,
@@ -35,7 +35,7 @@ export function durabilityBySide(
   const { name, verdict } = figures.check;
   const why = `on both sides, ${figures.check.why}`;
   if (verdict !== "pass") return { ...figures, check: { name, verdict, why } };
-  const judged = new Set(writes.filter(isJudged).map(({ operation }) => operation.op));
+  const judged = new Set(writes.filter(isChecked).map(({ operation }) => operation.op));
   const unseen = sides.filter(({ acknowledged, isGivenUp }) => {
     const own = acknowledged.filter(isJudgeable);
     const count = own.filter(({ op }) => judged.has(op)).length;
@@ -52,8 +52,8 @@ function isJudgeable({ f }: Operation): boolean {
 }
 
 /** A missing answer on one side does not outweigh an answer on the other. */
-const WEIGHT = { unjudged: 0, unanswered: 1, kept: 2, lost: 3 } as const satisfies Record<
-  AcknowledgedWrite["judgement"]["kind"],
+const WEIGHT = { unchecked: 0, unanswered: 1, kept: 2, lost: 3 } as const satisfies Record<
+  AcknowledgedWrite["outcome"]["kind"],
   number
 >;
 
@@ -61,9 +61,9 @@ const WEIGHT = { unjudged: 0, unanswered: 1, kept: 2, lost: 3 } as const satisfi
 export function writesBySide(sides: readonly SplitSide[]): readonly AcknowledgedWrite[] {
   const found = new Map<number, AcknowledgedWrite>();
   for (const { operations } of sides) {
-    for (const write of judgeWrites(operations)) {
+    for (const write of checkWrites(operations)) {
       const known = found.get(write.operation.op);
-      if (known === undefined || WEIGHT[write.judgement.kind] > WEIGHT[known.judgement.kind]) {
+      if (known === undefined || WEIGHT[write.outcome.kind] > WEIGHT[known.outcome.kind]) {
         found.set(write.operation.op, write);
       }
     }

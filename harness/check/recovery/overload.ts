@@ -65,7 +65,9 @@ function queuedProbes(lines: readonly HistoryLine[]): string | null {
   for (const { fastestMs, waitsMs } of sites.values()) {
     const medianMs = percentile(waitsMs, 0.5) ?? 0;
     if (medianMs <= Math.max(QUEUED.minMs, QUEUED.factor * fastestMs)) continue;
-    return warning(`probes waited ${medianMs.toFixed(0)} ms (the fastest ${fastestMs.toFixed(0)} ms)`);
+    return warning(
+      `probes waited ${medianMs.toFixed(0)} ms (the fastest ${fastestMs.toFixed(0)} ms)`,
+    );
   }
   const isTimingOut = timeouts > QUEUED.timeoutShare * sent.size;
   return isTimingOut ? warning(`${timeouts} of ${sent.size} probes timed out`) : null;

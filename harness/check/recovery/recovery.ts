@@ -5,7 +5,7 @@
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, HistoryLine, Micros, Recovery, RunEvent } from "../../record/types.ts";
-import { type AcknowledgedWrite, judgeWrites } from "../durability/read-back.ts";
+import { type AcknowledgedWrite, checkWrites } from "../durability/read-back.ts";
 import { type FaultInstant, faultsOf, healedAt } from "../events.ts";
 import { type Operation, phaseStart } from "../operations.ts";
 import { type Summary, summarize as summaryOf } from "../stats.ts";
@@ -108,7 +108,7 @@ export function checkRecovery(
     });
   });
   const firstAt = faults[0]?.at;
-  const writes = record.writes ?? judgeWrites(operations);
+  const writes = record.writes ?? checkWrites(operations);
   return {
     check: summarize({ recovery, probes, forgotten: forgottenAfter(faults, writes), options }),
     recovery,
@@ -271,8 +271,8 @@ function forgottenAfter(
   writes: readonly AcknowledgedWrite[],
 ): number {
   const lastAt = faults.at(-1)?.at ?? Number.POSITIVE_INFINITY;
-  const outcomes = writes.flatMap(({ operation, judgement }) =>
-    operation.role === "probe" && operation.invokedAt > lastAt ? judgement.kind : [],
+  const outcomes = writes.flatMap(({ operation, outcome }) =>
+    operation.role === "probe" && operation.invokedAt > lastAt ? outcome.kind : [],
   );
   const isAllLost = outcomes.every((kind) => kind === "lost");
   return isAllLost ? outcomes.length : 0;

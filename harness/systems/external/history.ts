@@ -1,6 +1,6 @@
 /** The history file of a run on external servers, and what its clients need to know of it. */
 import { join } from "node:path";
-import { judgeWrites } from "../../check/durability/read-back.ts";
+import { checkWrites } from "../../check/durability/read-back.ts";
 import { operationsOf } from "../../check/operations.ts";
 import { readHistory } from "../../record/reader.ts";
 import { RUN_FILES } from "../../record/run-folder.ts";
@@ -37,8 +37,8 @@ export class RunHistory {
 
   /** The keys whose acknowledged writes the durability check would now call lost. */
   missingKeys(): ReadonlySet<string> {
-    const writes = judgeWrites(operationsOf(this.#lines()));
-    return new Set(writes.flatMap((it) => (it.judgement.kind === "lost" ? it.operation.key : [])));
+    const writes = checkWrites(operationsOf(this.#lines()));
+    return new Set(writes.flatMap((it) => (it.outcome.kind === "lost" ? it.operation.key : [])));
   }
 
   commonestErrors(): string {

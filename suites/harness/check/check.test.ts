@@ -88,7 +88,10 @@ await t.test("recovery gives stored runs the verdict in their name", (t) => {
     const record = { lines, operations: operationsOf(lines), events };
     const { check } = checkRecovery(record, { convergedAt: 60_000 });
     t.equal(check.verdict, expected, `${title}: ${check.why}`);
-    const isForgiven = checkRecovery(record, { convergedAt: 60_000, isServiceRequired: false }).check;
+    const isForgiven = checkRecovery(record, {
+      convergedAt: 60_000,
+      isServiceRequired: false,
+    }).check;
     t.not(isForgiven.verdict, "fail", `${title}: nothing is required outside the budget`);
   }
   t.end();

@@ -36,7 +36,9 @@ function historyOf({ end, outcomeAt }: Run, calm = CALM): readonly HistoryLine[]
     const at = (ms + took) * 1_000;
     lines.push(
       { type: "invoke", at: ms * 1_000, ...write, f: "write", key, value: "v", role: "probe" },
-      type === "ok" ? { type, at, ...write, value: null } : { type, at, ...write, error: "TIMEOUT" },
+      type === "ok"
+        ? { type, at, ...write, value: null }
+        : { type, at, ...write, error: "TIMEOUT" },
     );
     if (readBack === "unread") continue;
     const read = { at: (end + 5_000) * 1_000, process: ms + 1, op: ms + 1 };

@@ -49,8 +49,11 @@ function readBack(
 
 await t.test("a store that keeps its acknowledged writes passes, with all of them checked", (t) => {
   const property = fc.property(STORES, ({ writes, applied, acknowledged }) => {
-    const { check, judged } = checkDurability([...writes, ...readBack(writes, applied, 1_000)], []);
-    return check.verdict === "pass" && judged === acknowledged.length;
+    const { check, checked } = checkDurability(
+      [...writes, ...readBack(writes, applied, 1_000)],
+      [],
+    );
+    return check.verdict === "pass" && checked === acknowledged.length;
   });
   t.doesNotThrow(() => fc.assert(property, SEEDED));
   t.end();

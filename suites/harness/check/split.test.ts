@@ -199,7 +199,7 @@ await t.test("an acknowledged write is durable when its own side kept it", (t) =
   const kindOf = (wrongs: SplitWrongs): Record<string, string> => {
     const writes = writesBySide(judge(wrongs).sides);
     return Object.fromEntries(
-      writes.map(({ operation: { key, value }, judgement }) => [`${key} ${value}`, judgement.kind]),
+      writes.map(({ operation: { key, value }, outcome }) => [`${key} ${value}`, outcome.kind]),
     );
   };
   const [old, half, both] = [{ "old 1": "kept" }, { "half 1": "kept" }, { "both a": "kept" }];

@@ -236,8 +236,8 @@ await t.test(
         t.equal(last?.["host"], host, `${kind}: ${site} keeps its own host after the links heal`);
       }
       await end(it);
-      const { lost, judged } = checkDurability(operationsOf(rig.history), rig.events());
-      t.ok(judged > 200, "each side is read back where it was written");
+      const { lost, checked } = checkDurability(operationsOf(rig.history), rig.events());
+      t.ok(checked > 200, "each side is read back where it was written");
       t.equal(lost.acknowledged, 0);
     }
   },

@@ -309,13 +309,13 @@ await t.test(
       const once = [...guest.keys.keys()].find(isMissed) ?? "";
       if (isForgetful) guest.keys.delete(once);
       await workload.finish(now() + 10_000_000);
-      const { check, lost, acknowledged, judged } = checkDurability(
+      const { check, lost, acknowledged, checked } = checkDurability(
         operationsOf(history.lines),
         [],
       );
       t.equal(check.verdict, isForgetful ? "fail" : "pass", check.why);
       t.equal(lost.acknowledged, isForgetful ? 1 : 0);
-      t.ok(judged > 0.65 * acknowledged, `${judged} of ${acknowledged} judged`);
+      t.ok(checked > 0.65 * acknowledged, `${checked} of ${acknowledged} checked`);
       const linear = checkLinearizability(history.lines).check;
       t.equal(linear.verdict, isForgetful ? "fail" : "pass", linear.why);
     }

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { isServed } from "../../../chaos/run/timeline/converge.ts";
 import { auditDisks } from "../../../harness/check/disk/divergence.ts";
 import { durabilityOf } from "../../../harness/check/durability/durability.ts";
-import { judgeWrites } from "../../../harness/check/durability/read-back.ts";
+import { checkWrites } from "../../../harness/check/durability/read-back.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
 import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { type Operation, operationsOf } from "../../../harness/check/operations.ts";
@@ -216,7 +216,7 @@ function rowsOf(evidence: Evidence): readonly Row[] {
   const { level, count, bounds } = evidence.series;
   const { lines } = readHistory(join(runDir, RUN_FILES.history));
   const operations = operationsOf(lines);
-  const writes = judgeWrites(operations);
+  const writes = checkWrites(operations);
   const durability = durabilityOf(writes, events);
   const { recovery } = checkRecovery(
     { lines, operations, events, writes },
@@ -255,7 +255,7 @@ function rowsOf(evidence: Evidence): readonly Row[] {
     ),
     fact(
       `${count} consecutive kills of one cluster, redundancy restored after each`,
-      `${driven.whole} of ${count} (${deaths})${driven.stoppedBy === null ? "" : `; stopped by ${driven.stoppedBy}`}; ${operations.length} operations, ${durability.judged} of ${durability.acknowledged} acknowledged writes checked`,
+      `${driven.whole} of ${count} (${deaths})${driven.stoppedBy === null ? "" : `; stopped by ${driven.stoppedBy}`}; ${operations.length} operations, ${durability.checked} of ${durability.acknowledged} acknowledged writes checked`,
       {
         target: "all",
         isMet: driven.whole === count,

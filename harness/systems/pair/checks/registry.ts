@@ -3,10 +3,7 @@ import { checkChoices } from "../../../check/pair/choices.ts";
 import { checkOneRunner } from "../../../check/pair/one-runner.ts";
 import { findSplit, solePeriods } from "../../../check/pair/sole-periods.ts";
 import { checkSplitBrain } from "../../../check/pair/split-brain.ts";
-import {
-  durabilityBySide,
-  linearizabilityBySide,
-} from "../../../check/pair/split-judge.ts";
+import { durabilityBySide, linearizabilityBySide } from "../../../check/pair/split-judge.ts";
 import { splitSides } from "../../../check/pair/split-sides.ts";
 import { searchBudgetOf } from "../../../check/registry.ts";
 import { guardChecker } from "../../../check/verdict.ts";
