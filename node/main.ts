@@ -1,8 +1,8 @@
 /**
- * One process of ours: `node main.js --file <process file> [--guard none]`.
- *
- * stdout carries one line, `ready {"pid":…}`, once everything is bound; stderr what ended the process. Its stdin is a guard pipe: its end says that
- * whoever started the process is gone. How it ended is its exit status (EXIT in wire/control.ts).
+ * The entry point of every node process: `node main.js --file <process file> [--guard none]`. Once
+ * all ports are bound, it prints one line to stdout: `ready {"pid":…}`. It exits when stdin closes,
+ * because that means its parent is gone. The reason for an exit is on stderr and in the exit status
+ * (EXIT in wire/control.ts).
  */
 import { runHost } from "./io/host-process.ts";
 import { runPoolProcess } from "./io/pool-process.ts";

@@ -5,7 +5,7 @@
 import { invariant } from "../core/invariant.ts";
 
 export const SEED_BYTES = 32;
-/** Rounds after which each bit of a seed's word reached every word of the state. */
+/** Enough rounds for each bit of the seed to affect every word of the state. */
 const MIXING_ROUNDS = 16;
 
 export interface Entropy {

@@ -32,9 +32,8 @@ export interface RawDisk {
    */
   flush(done: (error: string | null) => void): void;
   /**
-   * Drops the cache and forgets a failure, as a restart would. No flush may be under way. The disk
-   * may have been replaced meanwhile, and a fault that persists fails the next call again.
-   *
+   * Drops the cache and forgets a failure, as a restart would. No flush may be in progress. The
+   * disk may have been replaced meanwhile, and a fault that persists fails the next call again.
    * @throws Error with a `code` when the disk cannot be opened
    */
   reopen(): void;

@@ -145,7 +145,7 @@ export interface SwitchFile extends ProcessFileBase {
   readonly switch: SwitchId;
   /** From 1 to 15, and unique among the cluster's switches. */
   readonly site: SiteNumber;
-  /** To the other site's switch; null: there is one site. */
+  /** The link to the other site's switch; null with only one site. */
   readonly trunk: TrunkFile | null;
   /** Where hosts connect. */
   readonly listen: Endpoint;

@@ -31,8 +31,8 @@ export const HEALTHY: HardwareFaults = { disk: { kind: "none" }, clock: { jumpMs
 
 /** The error of the last clock reading that a host's protocol was given. */
 export interface ClockError {
-  /** Of the monotonic clock. */
+  /** The drift of the monotonic clock. */
   readonly driftMs: number;
-  /** Of the time of day, beyond the drift. */
+  /** The jump of the wall clock, in addition to the drift. */
   readonly jumpMs: number;
 }

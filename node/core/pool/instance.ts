@@ -126,7 +126,7 @@ function vmHostOf(vm: VmId, token: Token, context: HostContext): VmHost {
     page: { gen: { ...token, kind: "alone", by: host }, history: [] },
     lan,
     wall,
-    // A boot draws two ids, for the guest's random seed.
+    // A boot uses two random ids, for the guest's seed.
     ids: [drawId(), drawId()],
     get now() {
       return context.now;

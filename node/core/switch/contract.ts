@@ -115,7 +115,7 @@ export type PathKind = "lan" | "trunk";
 /** Why the followed host was lost: it withdrew, its last path closed, or it timed out. */
 export type LossReason = "withdrawn" | "closed" | "silent";
 
-/** What a switch reports, in the order it happens. */
+/** The events that a switch reports. */
 export type SwitchNote =
   | {
       readonly what: "announce";

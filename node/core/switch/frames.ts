@@ -117,7 +117,7 @@ export type FromSwitch =
       readonly isHeard: boolean;
       /** On the switch's clock. The reply echoes it. */
       readonly sentAtMs?: number | undefined;
-      /** Of the followed announcement. A site with a lower one has been replaced. */
+      /** The DR epoch of the followed announcement. A site with a lower one has been replaced. */
       readonly epoch?: number;
     }
   | {

@@ -48,7 +48,7 @@ export interface Silence {
 export interface HostPath {
   readonly host: HostId;
   readonly via: PathKind;
-  /** Of the host's own connection, or of the trunk. */
+  /** The host's direct connection, or the trunk's. */
   readonly conn: number;
   /** The host's current announcement over this path, by VM (LAN3). */
   readonly heard: Map<VmId, Announcement>;

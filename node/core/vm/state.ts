@@ -27,7 +27,7 @@ export interface Vm {
   inbox: (FromSwitch & { readonly kind: "client" })[];
   /** Entries from the host itself that wait for the next batch. */
   injected: EntryPayload[];
-  /** Positions taken by clients and not yet told to the machine. */
+  /** Receipts that are not logged yet: how far each client has read the guest's output. */
   readonly taken: Map<SessionId, number>;
   takenSince: Instant | null;
   timerAt: number | null;
@@ -37,7 +37,10 @@ export interface Vm {
   /** Released and not yet taken by the client: sent again when a switch connects again. */
   readonly sent: Map<SessionId, MachineOutput[]>;
   readonly switchOf: Map<SessionId, SwitchId>;
-  /** By home: route of its last `positions`; client bytes under another one are late (LAN6). */
+  /**
+   * For each home switch, the route of its last `positions`. Client bytes on any other route are
+   * stale (LAN6).
+   */
   readonly routes: Map<SiteNumber, number>;
   /** How far each client's stream has arrived without a gap on the current route (LAN6). */
   readonly unbrokenTo: Map<SessionId, Position>;
@@ -57,10 +60,10 @@ export interface Vm {
   backlog: readonly Entry[];
   /** Last entry of the former active host; 0: it was booted here. */
   inheritedTo: number;
-  /** When it was taken over; null: it was booted here. */
+  /** When this host took the VM over; null if it booted here. */
   tookOverAt: Instant | null;
   isSeedDue: boolean;
-  /** When this host last told the machine the wall clock; null: not since it runs the VM. */
+  /** When this host last logged its wall clock; null if it has not since it became active. */
   wallAt: Instant | null;
 }
 

@@ -27,7 +27,7 @@ export interface Assignment {
 export interface Origin {
   /** The epoch that wrote it. 0: the copy is empty. */
   readonly dataEpoch: number;
-  /** Drawn when the VM first starts on blank disks. */
+  /** Chosen at random when the VM first starts on blank disks. */
   readonly lineage: string;
 }
 

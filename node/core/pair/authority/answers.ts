@@ -1,4 +1,4 @@
-/** What the quorum services answer. */
+/** Handles the quorum services' replies. */
 
 import { sameGeneration } from "../../identity.ts";
 import type { QuorumAnswer, QuorumFrame } from "../../quorum/messages.ts";

@@ -66,7 +66,7 @@ function mayGoStandalone(host: HostState): boolean {
   );
 }
 
-/** A disk that answered within this time works. Unit: milliseconds. */
+/** A disk counts as working if it responded within this many milliseconds. */
 const ANSWERED_WITHIN = 250;
 
 /**

@@ -10,7 +10,10 @@ import type { HostState } from "../state/host-state.ts";
 import { knownToStandby } from "../state/lockstep.ts";
 import { mayStayArmed } from "./claims.ts";
 
-/** Of `stepTimeout`. A request may wait one such lag to be accepted and another for its reply. */
+/**
+ * A share of `stepTimeout`. A request may wait one such lag to be accepted and another for its
+ * reply.
+ */
 const LAG_SHARE = 0.4;
 
 export function watchReplication(host: HostState, counted: Milliseconds): void {

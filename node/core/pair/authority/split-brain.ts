@@ -1,6 +1,6 @@
 /**
- * Two standalone hosts meet. Copies are never merged: an operator keeps one, and the other's blocks
- * are saved before they are overwritten (P25).
+ * Handles a split brain: two standalone hosts reconnect. Copies are never merged. An operator keeps
+ * one, and the other's blocks are saved before they are overwritten (P25).
  */
 
 import type { Lineage } from "../../disk/page.ts";

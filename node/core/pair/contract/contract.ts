@@ -92,8 +92,8 @@ export interface HostConfig {
 export type HostEvent = {
   readonly now: Instant;
   /**
-   * The host's wall clock, read together with `now`; it may jump, either way. Unit: milliseconds
-   * since 1970.
+   * The host's wall clock in milliseconds since 1970, read together with `now`. It may jump in
+   * either direction.
    */
   readonly wallMs: number;
   /** Another event follows at once, so batches of writes and input wait for it. */
@@ -248,10 +248,10 @@ export type HostEffect =
       readonly parts: readonly Uint8Array[];
     }
 
-  /** For the record: the driver stamps it with the machine's monotonic clock. */
+  /** An event for the run's record. The driver stamps it with the machine's monotonic clock. */
   | { readonly kind: "note"; readonly note: HostNote };
 
-/** What a host reports of itself, in the order it happens. */
+/** The events that a host reports. */
 export type HostNote =
   | DrNote
   | {
@@ -305,7 +305,7 @@ export type HostNote =
 /** `progress` is reported at every tenth of the extents to compare. */
 export type ResyncNote = "started" | "progress" | "done" | "interrupted";
 
-/** What an operator may ask of one host. */
+/** The commands that an operator can send to a host. */
 export type OperatorCommand =
   | DrCommand
   /** After a split brain: whose copy stays. `damaged`: even if it is inconsistent. */

@@ -46,7 +46,7 @@ export interface BlockRuns {
 /** A client session that has ended in the machine but may still be open at its switch. */
 export interface EndedSession {
   readonly session: SessionId;
-  /** Its client's bytes below this were in the machine. */
+  /** The machine had received the client's bytes below this position. */
   readonly received: Position;
   /** The machine reset it, and the client may not know yet. */
   readonly isReset: boolean;
@@ -164,7 +164,7 @@ export type PeerBody =
       /** How long the sender's flushes take. Absent unless its disk is slow or stalled (P35). */
       readonly flushMs?: number | undefined;
     }
-  /** `promised` false: the frame proves life only and grants no lease. */
+  /** With `promised` false, the frame proves only liveness and grants no lease. */
   | {
       readonly kind: "beat-ok";
       readonly seq: number;
@@ -185,8 +185,8 @@ export type PeerBody =
    */
   | { readonly kind: "write"; readonly write: GuestWrite; readonly isMoreDue: boolean }
   /**
-   * Every write up to `upTo` is durable at the sender; `sums` names what it stored, one pair a
-   * write of this round.
+   * Every write up to `upTo` is durable at the sender. `sums` has the checksum of what it stored
+   * for each write of this round.
    */
   | {
       readonly kind: "wrote";
@@ -239,7 +239,7 @@ export type PeerBody =
       readonly dirty: readonly BlockRuns[];
       readonly intents: readonly ExtentList[];
     }
-  /** What the receiver is to save before it gives up its copy. */
+  /** The blocks that the receiver must save before it discards its copy. */
   | { readonly kind: "mapped"; readonly blocks: readonly BlockRuns[] }
   /** Asks for a block that is bad at the sender. */
   | { readonly kind: "fetch"; readonly volume: VolumeId; readonly lba: Lba }
@@ -313,7 +313,10 @@ export interface PeerFrame {
   readonly vm: VmId;
   /** Null in a hello; else the session that the frame belongs to. */
   readonly session: RandomId | null;
-  /** Place in the ordered stream, from 1; 0 for frames outside it (hello, heartbeat, beat-ok). */
+  /**
+   * Its sequence number in the ordered stream, from 1. Frames outside the stream (`hello`, `beat`,
+   * `beat-ok`) have 0.
+   */
   readonly number: number;
   /** The sender's generation when it sent. */
   readonly from: RandomId | null;

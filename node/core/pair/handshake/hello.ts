@@ -208,7 +208,7 @@ export function answerHelloIfDue(host: HostState): void {
   if (host.claim.pending !== null || host.now < host.handshake.dueAt || !isReadyForHello(host))
     return;
   host.handshake.dropPending();
-  // Never go standalone beside a peer that already is.
+  // Never go standalone if the peer already is.
   if (hello.view.page.right !== "sole" && isLinkOneWay(host)) {
     host.suspicion.exclude("the peer does not receive handshake replies", host.now);
     return;

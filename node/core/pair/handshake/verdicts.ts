@@ -1,4 +1,4 @@
-/** What a host does when a session opens, by the verdict of the reconnect table. */
+/** Carries out the reconnect table's verdict when a session opens. */
 
 import { succeed, UNPROTECTED } from "../../disk/page.ts";
 import { extentOf } from "../../units.ts";

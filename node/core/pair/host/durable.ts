@@ -1,4 +1,4 @@
-/** What follows when a commit has become durable, and when blocks were read or saved. */
+/** Continues the protocol once a commit is durable, or blocks have been read or saved. */
 
 import type { ReadBlock } from "../../disk/ops.ts";
 import type { Page } from "../../disk/page.ts";

@@ -33,7 +33,7 @@ export function start(host: HostState, event: HostEvent & { kind: "start" }): vo
   const found = disk.lostEntries > 0 ? quarantine(host, stored) : stored;
   host.protection.resume(found);
   loadCopy(host, disk);
-  // Until the hosts meet, assume that the restart may have damaged this copy.
+  // Until the hosts reconnect, assume that the restart may have damaged this copy.
   if (found.hold?.kind === "mismatch")
     host.mismatch.blameRestart(found.hold.worn ?? host.config.host);
   const page: Page = {

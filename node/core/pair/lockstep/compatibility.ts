@@ -12,7 +12,7 @@ const WORDS: Readonly<Record<Property, string>> = {
   processor: "processor family",
 };
 
-/** @returns how the hosts differ, for people; null: they do not */
+/** @returns a message that says how the hosts differ, or null if they match */
 export function describeIncompatibility(here: MachineBuild, peer: MachineBuild): string | null {
   if (here.engine === NATIVE_ENGINE)
     return "a native program is not deterministic, so it cannot run in lockstep";

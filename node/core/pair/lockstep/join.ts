@@ -168,8 +168,8 @@ export function reportLevelChangeIfDue(host: HostState): void {
 }
 
 /**
- * Why the machine of the peer in session could not follow this host's; null: it could, or there is
- * none.
+ * Why the connected peer's machine could not follow this host's. Null if it could, or without a
+ * session.
  */
 export function peerIncompatibility(host: HostState): string | null {
   return host.session.kind === "open" ? host.session.unlike : null;

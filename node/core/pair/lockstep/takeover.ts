@@ -213,7 +213,7 @@ export function connectInLockstep(
     takeOverOrDropMachine(host, session, peer);
     return true;
   }
-  // Beside a standalone peer this VM stops, and its held acknowledgements must not be released.
+  // If the peer is standalone this VM stops, and its held acknowledgements must not be released.
   if (peer.lockstep === null && peer.page.right !== "sole") endKept(host, session);
   return false;
 }

@@ -227,7 +227,7 @@ function lineage(base: Lineage | null): readonly (Generation | null)[] {
   return base === null ? [] : [base.gen, base.parent];
 }
 
-/** A quarantined copy meets one that is not standalone. */
+/** One copy is quarantined, and the other is not standalone. */
 function withQuarantined(low: HelloView, high: HelloView): Verdict | null {
   const lost = [low, high].filter((view) => view.page.right === "none");
   const [first] = lost;

@@ -34,7 +34,7 @@ export interface Refusal {
    */
   readonly quarantine: readonly HostId[];
   readonly keep: "behind" | "inconsistent";
-  /** Host that continues as if its peer were lost; null: nobody may. */
+  /** The host that continues as if its peer were lost; null if neither may. */
   readonly survivor: HostId | null;
 }
 
@@ -61,7 +61,7 @@ export type Verdict =
       readonly source: HostId;
       readonly isFull: boolean;
     }
-  /** The VM of `runner` continues over the copy of `disk`. */
+  /** The VM on the host `runner` is redirected to the copy on the host `disk`. */
   | {
       readonly kind: "redirect";
       readonly row: "dead-disk";

@@ -92,8 +92,8 @@ function applyHeartbeat(
 }
 
 /**
- * Its copy takes the writes of the boot that heartbeats name: in sync, and as a target that has
- * stepped down.
+ * Whether this copy accepts the writes of the boot that the heartbeats name: it is in sync, or a
+ * resync target that has stepped down.
  */
 function isFollowing({ verdict, resync }: OpenSession): boolean {
   if (verdict.kind === "par") return true;

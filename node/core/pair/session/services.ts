@@ -15,8 +15,8 @@ export function serviceOf(host: HostState, id: ServiceId): ServiceState | undefi
 export const HEARTBEATS_MISSED = 3;
 
 /**
- * For how long a quorum service must be unseen until it counts as lost, so that unseen and lost
- * together take `quorumLost`.
+ * How long a quorum service must stay unseen to count as lost, so that the whole detection takes
+ * `quorumLost`.
  */
 export function unseenUntilLost(host: HostState): number {
   return host.config.timing.quorumLost - HEARTBEATS_MISSED * host.config.timing.quorumBeat;

@@ -8,7 +8,7 @@ import { closeSession } from "./close.ts";
 import { isUpAlink, pathOf } from "./paths.ts";
 import { sendUnordered } from "./send.ts";
 
-/** Of `stepTimeout`: how long the session's link must stay the slower one. */
+/** How long the session's link must stay the slower one, as a share of `stepTimeout`. */
 const SLOW_SHARE = 0.25;
 
 /** Runs on the active host, whose heartbeats measure every path. */

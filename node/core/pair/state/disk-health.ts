@@ -6,13 +6,13 @@ import type { Instant, Milliseconds } from "../../units.ts";
 import type { CopiedBlockSum } from "../contract/frames.ts";
 import { Probation } from "./probation.ts";
 
-/** What follows when blocks were read or saved. */
+/** The action to run once blocks have been read or saved. */
 export type ReadContinuation =
   | { readonly kind: "copy"; readonly session: RandomId; readonly volume: VolumeId }
   | { readonly kind: "fetch"; readonly session: RandomId; readonly volume: VolumeId }
   | { readonly kind: "save"; readonly session: RandomId; readonly count: number };
 
-/** What follows when a commit is durable. */
+/** The action to run once a commit is durable. */
 export type Continuation =
   | { readonly kind: "started" }
   | { readonly kind: "page"; readonly page: Page; readonly after: AfterPage }

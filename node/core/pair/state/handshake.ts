@@ -33,7 +33,7 @@ export class Handshake {
   preferredPath: PathId | null = null;
   /** Runs while the session's A-link is slower than another. */
   readonly slowPath = new Stopwatch();
-  /** Of the last completed exchange, even one that had timed out. */
+  /** The round trip of the last completed exchange, even one that had timed out. */
   roundTrip: Milliseconds = 0;
   /** Why the last session was refused. The same refusal raises one alert. */
   refusedFor: string | null = null;

@@ -34,7 +34,10 @@ export class ActiveLockstep {
   phase: "freezing" | "copying" | "following" | "meeting" | "on" | "leaving" = "freezing";
   /** When the join last made progress, or when lockstep began. */
   since: Instant;
-  /** While `following`, the earliest time to meet. While `meeting`, the deadline. */
+  /**
+   * While `following`, the earliest time for the barrier that starts lockstep. While `meeting`, its
+   * deadline.
+   */
   barrierAt: Instant;
   /** The last entry that the copy of the machine holds. */
   readonly copiedAt: number;

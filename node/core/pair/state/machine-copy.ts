@@ -22,7 +22,7 @@ export class MachineCopy {
     return this.#inFlight.length === 0;
   }
 
-  /** Of the last acknowledgement. */
+  /** The delay of the last acknowledgement. */
   get delay(): Milliseconds {
     return this.#pacer.delay;
   }

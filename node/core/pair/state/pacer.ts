@@ -14,7 +14,7 @@ const QUEUE_TARGET: Milliseconds = 75;
 const BURST: Milliseconds = 20;
 
 export class Pacer {
-  /** Of the last acknowledgement. */
+  /** The delay of the last acknowledgement. */
   delay: Milliseconds = 0;
   /** Bytes that may be in flight. */
   #window = WINDOW_FIRST;

@@ -20,7 +20,7 @@ export interface PathState {
   isUnproven: boolean;
   /** A redial failed since the path went down. */
   isRefused: boolean;
-  /** Of the last heartbeat that was answered on this connection. */
+  /** The round trip of the last heartbeat that got a reply on this connection. */
   roundTrip: Milliseconds | null;
 }
 
@@ -89,7 +89,7 @@ export interface OpenSession {
   received: number;
   peerRight: Right;
   peerGenNow: Generation | null;
-  /** Boot that runs at the peer; null: none. */
+  /** The boot that runs on the peer, or null. */
   peerBoot: VmBoot | null;
   /** Highest boot number in the peer's page; 0: none. */
   readonly peerBootN: number;
@@ -105,7 +105,7 @@ export interface OpenSession {
   peerLanSilentFor: number | null;
   /** The peer's `DiskHealth.flushMs`. */
   peerFlushMs: Milliseconds;
-  /** Why the hosts' machines cannot follow one log; null: they can. */
+  /** Why the hosts' machines are incompatible for lockstep; null if they match. */
   readonly unlike: string | null;
   /** The alert has been raised. */
   isIncompatibilityReported: boolean;
@@ -126,7 +126,7 @@ export interface OpenSession {
   isLeaveSent: boolean;
   /** The discarding host has sent its maps. */
   areMapsSent: boolean;
-  /** What the peer was told of the VM's protection; null: nothing. */
+  /** The protection level last sent to the peer, or null. */
   levelSent: Level | null;
 }
 

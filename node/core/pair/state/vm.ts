@@ -18,9 +18,9 @@ export type VmState =
       blocks: BootBlock[] | null;
       /** Blocks asked of the peer, since they do not match their checksums here. */
       readonly rotten: Map<BlockKey, number>;
-      /** Of these, what the peer does not have either. */
+      /** Those of them that the peer lacks too. */
       readonly lost: Set<BlockKey>;
-      /** As they were read. */
+      /** The corrupt blocks, as they were read. */
       bad: readonly ReadBlock[];
       isStarted: boolean;
     }

@@ -1,5 +1,5 @@
 /**
- * Guest writes on their way to this host's copy. They go to the disk in rounds, one at a time. A
+ * Guest writes that are queued for this host's disk. They are committed in rounds, one at a time. A
  * round is the longest run of queued writes of one epoch without two of the same block. So no write
  * of epoch k+1 reaches a disk before epoch k is durable there (P15), and overlapping writes keep
  * their order (P14).
