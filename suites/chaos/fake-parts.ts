@@ -11,11 +11,11 @@ export interface Wrongs {
   readonly killMisses?: boolean;
   /** The kill throws. */
   readonly killThrows?: boolean;
-  /** Nobody takes over. */
+  /** The standby never takes over. */
   readonly noTakeover?: boolean;
   /** An acknowledged write is gone afterwards. */
   readonly losesWrite?: boolean;
-  /** A block differs that nobody marked. */
+  /** A block differs but is not marked. */
   readonly diverges?: boolean;
   /** A block differs that was written a moment ago: both disks name its extent. */
   readonly differsWarm?: boolean;
@@ -26,7 +26,7 @@ export interface Wrongs {
   readonly teardownThrows?: boolean;
   /** A rule of the core throws while the load runs. */
   readonly breaksRule?: boolean;
-  /** Nobody calls a disk while it is broken. */
+  /** No I/O reaches a disk while it is broken. */
   readonly diskIdle?: boolean;
   /** No write is under way at any time. */
   readonly idle?: boolean;
@@ -40,7 +40,7 @@ export interface Wrongs {
   readonly sameDisk?: boolean;
   /** The disk cannot be exchanged. */
   readonly diskStuck?: boolean;
-  /** A flipped bit is found by nobody. */
+  /** A flipped bit goes undetected. */
   readonly flipsUnseen?: boolean;
   /** A host that comes back stays a stranger. */
   readonly neverRejoins?: boolean;
@@ -48,7 +48,7 @@ export interface Wrongs {
   readonly disobeys?: boolean;
   /** A VM that is to move stays, and its host says that it has moved. */
   readonly staysPut?: boolean;
-  /** Operators are answered after so long. Unit: milliseconds. */
+  /** The delay of replies to operator commands, in milliseconds. */
   readonly answersAfterMs?: number;
   /** A host that comes back boots the VM at once. */
   readonly bootsStale?: boolean;

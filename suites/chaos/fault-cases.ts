@@ -36,7 +36,9 @@ export const HARDWARE_FAULTS = [
   "damage-disk",
 ] as const;
 
-/** One for each kind: what a bed is told, and when that does not bite. */
+/**
+ * One case for each kind of fault: the calls that it makes to the bed, and when it has no effect.
+ */
 export const CASES: {
   readonly [Kind in Exclude<
     FaultKind,

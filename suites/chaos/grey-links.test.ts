@@ -1,6 +1,6 @@
 /**
- * Goal: the pair works around links that are half dead, flapping or thin, while the fault lasts.
- * Method: short simulated scenarios whose expectations state the required result.
+ * The pair works around one-way, flapping and thin links while the fault lasts. Each short
+ * simulated scenario states the required result in its expectations.
  */
 import t from "tap";
 import { type Plan, planRun } from "../../chaos/plan/plan.ts";

@@ -1,7 +1,7 @@
 /**
- * Goal: files written by version 0.1.0 still open, replay and re-check.
- * Method: gzipped output of commit c8fc6af for one restart of the active host. The record is from
- * the `sim` bed; the disks and the quorum store are from `local`. Never regenerate them.
+ * Files written by version 0.1.0 still open, replay and re-check. They are the gzipped output of
+ * commit c8fc6af for one restart of the active host. The record is from the `sim` bed; the disks
+ * and the quorum store are from `local`. Never regenerate them.
  */
 import { join } from "node:path";
 import t from "tap";

@@ -50,7 +50,7 @@ const LOCAL = [
   ["resync/blank-disk", "embedded"],
 ] as const;
 
-/** Of runs that a busy machine left without a verdict, with the reason. */
+/** The runs that a busy machine left without a verdict, with the reason. */
 const undecided: string[] = [];
 
 for (const [scenario, proxy] of LOCAL) {

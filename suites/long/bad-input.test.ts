@@ -1,6 +1,7 @@
 /**
- * Goal: a disk or a frame that is not what it should be is named, nothing is lost with it, and nothing wrong is served.
- * Method: a pair of real processes without proxies; between two lives of a host its disk file is damaged, or a stranger who knows the secret sends nonsense.
+ * A damaged disk or an invalid frame is reported, loses no data, and never causes a wrong reply. On
+ * a pair of real processes, a stopped host's disk file is damaged, or a peer with the secret sends
+ * garbage.
  */
 import { createHash } from "node:crypto";
 import { readFileSync, truncateSync, writeFileSync } from "node:fs";
@@ -20,7 +21,7 @@ import {
 
 t.setTimeout(180_000);
 
-/** Of the reference layout, docs/internals/protocol/disk-format.md. */
+/** Offsets in the reference layout (docs/internals/protocol/disk-format.md). */
 const PAGE_SLOTS = [4_096, 12_288] as const;
 const PAGE_BYTES = 8_192;
 
@@ -117,7 +118,7 @@ await t.test("a disk whose superblock is bad is left as it is, and named", async
 });
 
 await t.test(
-  "a disk file that lost its end is mended from the peer before it serves",
+  "a truncated disk file is repaired from the peer before it serves",
   async (t) => {
     const pair = await leftAlone(t);
     // Behind the metadata: every block that was written is zero now, and its checksum says otherwise.
@@ -128,7 +129,7 @@ await t.test(
 );
 
 await t.test(
-  "nonsense from somebody who knows the secret costs a connection and nothing else",
+  "garbage from a peer with the secret costs only that connection",
   async (t) => {
     const cluster = await smallCluster(t);
     const { files, client, start } = cluster;

@@ -1,6 +1,6 @@
 /**
- * Goal: every scenario passes with real processes.
- * Method: the built command, a run each, through the proxy as found and the embedded one in turn.
+ * Every scenario passes on real processes, alternating between the installed proxy and the embedded
+ * one.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

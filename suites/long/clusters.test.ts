@@ -1,6 +1,6 @@
 /**
- * Goal: a session lives through everything that an operator does to a cluster at Level 3, and clusters beside each other leave each other alone.
- * Method: as suites/e2e/cli/cluster.test.ts.
+ * At Level 3, a client session survives every operator command, and clusters on one machine do not
+ * affect each other. The setup is that of suites/e2e/cli/cluster.test.ts.
  */
 import t from "tap";
 import { listeningIn } from "../../harness/bed/local/leftovers.ts";
@@ -54,7 +54,7 @@ await t.test("two clusters stand side by side, and Ctrl-C ends one of them", asy
   one.running.kill("SIGINT");
   t.equal((await one.running).exitCode, 130);
   isGone(t, one.cluster);
-  t.match((await start("status")).stdout, /cluster two/, "the other one goes on");
+  t.match((await start("status")).stdout, /cluster two/, "the other one keeps running");
   two.running.kill("SIGKILL");
   await two.running;
   t.ok(

@@ -1,6 +1,7 @@
 /**
- * Goal: however and whenever a run is ended, within 2 s no process, port or proxy of it is left, and its record can be read.
- * Method: the built command, ended by each signal at each stage that its progress names; what is left is looked for by the run's folder and address range.
+ * However and whenever a run is ended, its processes, ports and proxies are gone within 2 s, and
+ * its record is readable. Each signal is sent at each stage of progress. Leftovers are detected by
+ * the run's folder and address range.
  */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

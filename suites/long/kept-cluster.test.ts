@@ -1,7 +1,4 @@
-/**
- * Goal: commands to a kept cluster do what they say, whatever else is done to it at the time.
- * Method: the command line, as a person uses it.
- */
+/** Commands to a kept cluster work even while other commands run against it. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -24,7 +21,7 @@ await t.test("an audit beside a host that hangs leaves the VM serving", async (t
   await json("heal");
   await until(t, "both are back", BOTH_DUPLEX);
   client.send("SET after heal\r\n");
-  t.ok(await eventually(() => client.received() === "+OK\r\n+OK\r\n", 5_000), "and goes on");
+  t.ok(await eventually(() => client.received() === "+OK\r\n+OK\r\n", 5_000), "and keeps running");
 });
 
 await t.test("of two clusters that start under one name, one is kept and found", async (t) => {

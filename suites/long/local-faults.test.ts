@@ -1,6 +1,6 @@
 /**
- * Goal: what is done to a process or a link of the local bed is what was asked for, and breaks nothing else.
- * Method: schedules found by reading, told to real processes. Times are what the rig's own deadlines are.
+ * A fault in the local bed does what was asked to a real process or link, and breaks nothing else.
+ * The time limits are the harness's own deadlines.
  */
 import { join } from "node:path";
 import t from "tap";
@@ -22,7 +22,7 @@ import {
 t.setTimeout(240_000);
 await findProxy({ env: process.env, onProgress: (line) => t.comment(line) });
 
-await t.test("nobody waits for the answer of a process that stands still", async (t) => {
+await t.test("the harness does not wait for a paused process to reply", async (t) => {
   const rig = await start(t);
   await rig.pause("a");
   const from = performance.now();
@@ -33,7 +33,7 @@ await t.test("nobody waits for the answer of a process that stands still", async
   await rig.quiesce();
 });
 
-await t.test("a host behind a wrapper stands still with it", async (t) => {
+await t.test("a host behind a wrapper is paused with it", async (t) => {
   const options = optionsFor(t);
   const wrapper = ["/bin/sh", "-c", '"$@"; exit $?', "sh"];
   const host = [...wrapper, ...(options.commands?.host ?? [])];
@@ -44,7 +44,7 @@ await t.test("a host behind a wrapper stands still with it", async (t) => {
   await rig.pause("a");
   t.ok(await eventually(() => ofA.every(isStopped), 500), "both stand");
   await rig.resume("a");
-  t.ok(await eventually(() => !ofA.some(isStopped), 500), "both go on");
+  t.ok(await eventually(() => !ofA.some(isStopped), 500), "both resume");
   t.same(await rig.teardown(), []);
   t.ok(await isOver(options.runDir), "no process");
 });

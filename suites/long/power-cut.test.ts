@@ -1,7 +1,7 @@
 /**
- * Goal: whatever a power failure leaves of a volume, the guest boots from it to a state that every released reply still fits.
- * Method: cut the power after some flush, keep a random part of the epoch in progress, sector by sector, boot from what is left, and
- * look for the point in the order of commands at which a model is in the state that was found. Several boots in a row, seeded.
+ * After any power failure, the guest boots to a state that is consistent with every released reply.
+ * Each seeded test cuts the power after some flush, keeps random sectors of the open epoch,
+ * reboots, and looks for a matching state in a model's history, several times in a row.
  */
 import t from "tap";
 import type { BootBlock } from "../../node/core/machine/entry.ts";
@@ -135,7 +135,7 @@ function lastNumber(rig: Rig): number | null {
 }
 
 await t.test(
-  "power failures in a row, each amid a checkpoint that has to be, lose nothing",
+  "repeated power failures, each during a forced checkpoint, lose nothing",
   async (t) => {
     const volumeBlocks = 64;
     const wrong: string[] = [];

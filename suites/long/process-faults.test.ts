@@ -1,7 +1,7 @@
 /**
- * Goal: in the local bed a process dies, lives again, stands still and goes on; a link is slow, a disk exchanged, a command given, each proven from
- * outside; and nothing of it outlives the run.
- * Method: the bed of fake-bed.ts.
+ * The local bed kills, restarts, pauses and resumes processes, delays links, replaces disks and
+ * sends commands. Each effect is verified from outside, and none outlives the run. Uses
+ * fake-bed.ts.
  */
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -30,7 +30,7 @@ await t.test("a process that was killed has another life, in its own place", asy
   t.teardown(() => rig.teardown());
   const cluster = clusterOf(options.runDir);
   const isHeard = (): boolean => rig.hosts().every(({ derived }) => derived === "duplex");
-  t.ok(await rig.waitFor(isHeard, rig.now() + SECOND), "both hosts are heard");
+  t.ok(await rig.waitFor(isHeard, rig.now() + SECOND), "both hosts report events");
   for (const life of [2, 3]) {
     await rig.kill("a", "q1");
     t.same([rig.alive("a"), rig.alive("q1")], [false, false], "both at once");
@@ -41,7 +41,7 @@ await t.test("a process that was killed has another life, in its own place", asy
     t.match(rig.hosts()[0], { alive: true, derived: null, right: null }, "nothing is known of it");
     const isStarted = (): boolean => startsOf(rig).filter((it) => it["life"] === life).length === 2;
     t.ok(await rig.waitFor(isStarted, rig.now() + 5 * SECOND), "it says when it is ready");
-    t.ok(await rig.waitFor(isHeard, rig.now() + SECOND), "and is heard again");
+    t.ok(await rig.waitFor(isHeard, rig.now() + SECOND), "and reports events again");
     await rig.start("a");
   }
   t.equal(startsOf(rig).length, 4, "one that lives is not started again");
@@ -71,12 +71,12 @@ await t.test(
     await dying.kill("a");
     await dying.start("a");
     const hasEnded = (): boolean => dying.exits().length === 2;
-    t.ok(await dying.waitFor(hasEnded, dying.now() + 5 * SECOND), "the rig goes on");
+    t.ok(await dying.waitFor(hasEnded, dying.now() + 5 * SECOND), "the harness keeps running");
     t.match(dying.exits()[1], { process: "a", status: 12, expected: false });
   },
 );
 
-await t.test("a process stands still until it is told to go on", async (t) => {
+await t.test("a process stays paused until it is resumed", async (t) => {
   const options = optionsFor(t);
   const rig = await startLocal(SPEC, options);
   t.teardown(() => rig.teardown());
@@ -128,7 +128,7 @@ await t.test(
     const old = diskOf({ 0: 1, 9: 2 });
     writeFileSync(path, old);
     const saved = await rig.saveDisk("a");
-    t.equal(rig.isPaused("a"), false, "its host stood still for the copy alone");
+    t.equal(rig.isPaused("a"), false, "its host was paused only for the copy");
     writeFileSync(path, diskOf({ 0: 1, 9: 3, 300: 4 }));
     await t.rejects(
       rig.replaceDisk("a", saved),

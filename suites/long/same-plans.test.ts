@@ -1,7 +1,7 @@
 /**
- * Goal: what simulated time shows holds for real processes: the same plans come to the same verdicts, and take as long, but for what the model leaves out
- * (docs/internals/simulator.md, "Agreement with real processes").
- * Method: twenty plans, two of each of ten scenarios, each run by the built command in both beds.
+ * The simulator agrees with real processes: the same plans give the same verdicts and downtimes,
+ * within the model's error (docs/internals/simulator.md, "Agreement with real processes"). Two
+ * plans of each of ten scenarios run in both beds.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, loadavg, tmpdir } from "node:os";
@@ -19,9 +19,12 @@ const SCENARIOS = [
   ...["level2/switch-over", "power/both-at-once", "resync/blank-disk"],
 ];
 const SEEDS = [1, 2];
-/** Interruption in `local` less the one in `sim`, as docs/internals/simulator.md states it. Unit: milliseconds. */
+/** The downtime in `local` minus that in `sim`, in milliseconds (docs/internals/simulator.md). */
 const MODEL_ERROR = { median: 60, each: 300 } as const;
-/** With more than that nothing is timed: a host that waits for a core stands still, which the model has only as a fault. */
+/**
+ * Above this load nothing is timed: a host that waits for a CPU stalls, which the simulator models
+ * only as a fault.
+ */
 const LOAD_MAX = 1.5;
 const FIGURES_MIN = 10;
 
@@ -55,9 +58,9 @@ async function run(name: string, seed: number, bed: BedName) {
 const stepsOf = (name: string, seed: number, bed: BedName) =>
   planRun(loadScenario(name), { seed, bed, workload: "short" }).steps;
 
-/** Of the plans that were timed in both beds. Unit: milliseconds. */
+/** The differences in milliseconds, for the plans that were timed in both beds. */
 const errors: number[] = [];
-/** Of the whole machine, for each core. */
+/** The machine's load per core. */
 let busiest = 0;
 
 await t.test("twenty plans come to the same verdict in both beds", async (t) => {

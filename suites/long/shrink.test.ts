@@ -1,6 +1,6 @@
 /**
- * Goal: a plan that fails is reduced to one that fails for the same reason, from the command line.
- * Method: a copy of the built command with a planted mistake, on a stored plan of 40 faults.
+ * `shrink` reduces a failing plan to one that fails for the same reason. It runs a mutant on a
+ * stored plan of 40 faults.
  */
 import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,7 +12,7 @@ import { MUTATIONS } from "../tools/mutants/mutations.ts";
 import { plant } from "../tools/mutants/plant.ts";
 
 const ROOT = process.cwd();
-/** Drawn once and kept: what a seed draws may change. */
+/** A stored random plan, because the plan for a seed may change. */
 const FORTY = join(ROOT, "suites/chaos/stored/forty-faults.json");
 const cwd = realpathSync(mkdtempSync(join(tmpdir(), "faultline-shrink-")));
 t.teardown(() => rmSync(cwd, { recursive: true, force: true }));

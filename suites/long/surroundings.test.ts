@@ -1,6 +1,6 @@
 /**
- * Goal: what surrounds a run neither bends its verdict nor outlives it: a file system that fills up, and four other runs at the same time.
- * Method: the built command with real processes; the full file system is one of this test's own, in a mount namespace that ends with it.
+ * A run's environment neither changes its verdict nor keeps leftovers. Real processes run on a file
+ * system that fills up, in a private mount namespace, and alongside four other runs.
  */
 import {
   closeSync,

@@ -1,7 +1,8 @@
 /**
- * Goal: whoever does not know the secret changes nothing in a cluster that serves, and costs its clients at most one probe.
- * Method: real processes under load; every address that they listen on is dialled with random bytes and frames, foreign and oversized hellos, pages, slow
- * and silent connections; then the clients' history and the hosts' own words are looked at.
+ * A peer without the secret changes nothing in a serving cluster, and costs its clients at most one
+ * probe write. Under load, every listening address gets random bytes and frames, foreign and
+ * oversized hellos, pages, and slow and silent connections. The history and the hosts' events are
+ * then checked.
  */
 import { randomBytes, randomInt } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -16,10 +17,13 @@ import { operationsOf } from "../../harness/check/operations.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 
 const FRAMES = 10_000;
-/** Of a greater crowd a server lets some go unjudged. */
+/** With more connections at once, a server drops some unread. */
 const FRAMES_AT_ONCE = 12;
 const SILENT = 1_000;
-/** Toxiproxy's API and the VM's own port are not ours to guard, and nobody speaks at the harness's reservation. */
+/**
+ * Toxiproxy's API and the VM's port are not protected by the secret, and the harness's reserved
+ * port serves nothing.
+ */
 const NOT_GUARDED = new Set(["8474", "6379", "7009"]);
 
 t.setTimeout(180_000);

@@ -1,7 +1,7 @@
 /**
- * Goal: each gate bites, and none is green because it looked at nothing.
- * Method: run the gates with the repository's configuration on a small tree that keeps every rule, on the same tree with violations
- * planted into it, and on an empty one. Then hold the repository's own sources to the rules that no tool knows.
+ * Each static check can fail, and none passes because it checked nothing. They run with the
+ * repository's configuration on a clean tree, a tree with violations and an empty tree. The
+ * repository's sources are also tested for rules that no tool covers.
  */
 import t from "tap";
 import {
@@ -46,7 +46,7 @@ await t.test("a tree that keeps every rule passes every gate", async (t) => {
   t.equal(output.match(/^ok /gm)?.length, 6, "six gates ran", { output });
 });
 
-await t.test("what is planted against a rule fails the gate of that rule", async (t) => {
+await t.test("each violation fails the check for its rule", async (t) => {
   const { status, output } = await runIn(planted, [CHECK]);
   t.equal(status, 1, "check ends with 1");
   for (const gate of ["types", "lint", "promises", "format", "imports", "dead-code"]) {

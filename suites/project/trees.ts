@@ -1,6 +1,6 @@
 /**
- * Small source trees that the gates are run on: one that keeps every rule, and what is planted into it to break each of them.
- * They take the repository's own configuration, so a rule that is lost there is missed here.
+ * Small source trees for the static checks: a clean one, and a violation of each rule. They use the
+ * repository's configuration, so removing a rule there fails a test here.
  */
 import { execFile } from "node:child_process";
 import {

@@ -1,6 +1,6 @@
 /**
- * Goal: the first screen says verdict, broken rule, figures and how to repeat, fits the screen, and claims nothing unproven.
- * Method: documents with recognisable numbers rendered for a plain and a coloured screen of 80 columns.
+ * The first screen shows the verdict, the violated invariant, the figures and how to repeat the
+ * run. It fits 80 columns, plain or coloured, and claims nothing unproven.
  */
 import { execFileSync } from "node:child_process";
 import t from "tap";
@@ -120,7 +120,7 @@ await t.test("what was not judged is unknown, not nothing", (t) => {
 });
 
 await t.test(
-  "an interruption that was seen too coarsely is unknown, with what was measured",
+  "a downtime that was measured too coarsely is unknown, with the measurement",
   (t) => {
     const [entry] = PASS.recovery;
     if (entry === undefined) throw new Error("the document has a recovery");
@@ -163,7 +163,7 @@ await t.test("the worst run decides a batch, and spans are nearest-rank percenti
 });
 
 await t.test(
-  "an interruption that is too coarse counts in percentiles as itself plus resolution",
+  "a coarse downtime counts in percentiles as itself plus its resolution",
   (t) => {
     const [entry] = PASS.recovery;
     if (entry === undefined) throw new Error("the document has a recovery");
@@ -175,7 +175,7 @@ await t.test(
   },
 );
 
-/** Runs with these interruptions each; null: it had no end. */
+/** Runs with the given downtimes; null is one that never ended. */
 function interrupted(...runs: readonly (readonly (number | null)[])[]): readonly BatchResult[] {
   const [entry] = PASS.recovery;
   if (entry === undefined) throw new Error("the document has a recovery");
@@ -187,13 +187,13 @@ function interrupted(...runs: readonly (readonly (number | null)[])[]): readonly
   });
 }
 
-await t.test("a site that is served does not halve the interruption of the other one", (t) => {
+await t.test("a served site does not halve the other site's downtime", (t) => {
   const { interruptionMs } = summarizeBatch(interrupted([2, 400], [410, 2], [2, 420]));
   t.match(interruptionMs, { n: 3, p50: 410, max: 420 });
   t.end();
 });
 
-await t.test("a run whose service never came back is the longest interruption", (t) => {
+await t.test("a run whose service never returned has the longest downtime", (t) => {
   const summary = summarizeBatch(interrupted([250], [null], [2, null], [240]));
   t.match(summary.interruptionMs, { n: 4, p50: 250, p95: Number.POSITIVE_INFINITY });
   t.match(summary, { endless: 2, coarse: 0 });
@@ -207,7 +207,7 @@ await t.test("a run whose service never came back is the longest interruption", 
   t.end();
 });
 
-await t.test("a batch counts nothing lost only where somebody looked", (t) => {
+await t.test("a batch reports no loss only if durability was checked", (t) => {
   const failed = { ...PASS, verdict: "fail", checks: [], recovery: [] } as const;
   const none = renderBatch(summarizeBatch([{ verdict: failed, record: "runs/1" }]), PLAIN);
   t.match(none, /lost acknowledged writes: unknown/);

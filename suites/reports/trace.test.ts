@@ -1,7 +1,7 @@
 /**
- * Goal: the event table shows every event of a record once, in the order of the run's clock, in columns that no text can break, and says what
- * it does not show.
- * Method: a forged record with recognisable numbers, rendered for a terminal of 80 columns and for a pipe; wrongs planted into it.
+ * The event table shows every event once, in time order, in columns that no text can break, and
+ * says what it omits. A hand-built record, with errors added, is rendered for an 80-column terminal
+ * and a pipe.
  */
 import t from "tap";
 import { asRunEvent } from "../../harness/record/events.ts";

@@ -1,7 +1,7 @@
 /**
- * Goal: the command keeps its promises to scripts: exit status, pure JSON, plain errors with a hint, the folder as the last line.
- * Method: the built command as a process of its own, in a folder of its own, and tables of command lines in this process; runs in bed `sim`, which needs
- * nothing but Node.
+ * The command's contract with scripts: exit status, pure JSON, plain errors with a hint, and the
+ * run's folder as the last line. The tests use the built command or tables of command lines in this
+ * process, on the `sim` bed.
  */
 import {
   copyFileSync,

@@ -1,6 +1,7 @@
 /**
- * Goal: `check` and `audit` give recorded evidence the verdict that it deserves, say so to scripts and people, and change nothing.
- * Method: the command line in this process; the examples of docs/reference/check.md, a simulated run, disks built byte by byte.
+ * `check` and `audit` give recorded evidence the right verdict, as text and JSON, and change
+ * nothing. The inputs are the examples of docs/reference/check.md, a simulated run and hand-built
+ * disks.
  */
 
 import { execFileSync } from "node:child_process";
@@ -295,7 +296,7 @@ await t.test("disks in any state are read, told apart and left as they are", asy
     const { status, out } = await faultline("audit", left, name);
     t.equal(status, expected, `${name}: ${out}`);
     t.match(out, said, name);
-    t.match(out, /paired, copy in-sync/, `${name}: the whole disk is told`);
+    t.match(out, /paired, copy in-sync/, `${name}: the whole disk is reported`);
     t.same([left, name].map(stateOf), before, `${name}: bytes and times are as before`);
     const { verdict } = parsed((await faultline("audit", name, left, "--json")).out);
     t.equal(verdict, ["pass", "fail", "unknown", "broken"][expected], `${name}, turned round`);

@@ -1,6 +1,7 @@
 /**
- * Goal: a campaign of random plans is one command: it ends with numbers, stops at a failure, can be stopped and gone on with, and names what it never reached.
- * Method: the built command in simulated time; a planted program for the failure is suites/tools/mutants's business.
+ * A campaign of random plans prints its totals, stops at a failure, can be interrupted and resumed,
+ * and lists the coverage points that it missed. Failures of mutants are tested in
+ * suites/tools/mutants.
  */
 import { existsSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -76,7 +77,7 @@ await t.test("a campaign without its marks is unknown when they are required", a
   t.match(stdout, /^UNKNOWN[\s\S]*missed +alone-by-policy/);
 });
 
-await t.test("a stopped campaign goes on where it was", async (t) => {
+await t.test("a stopped campaign resumes where it was", async (t) => {
   const args = ["--seeds", "1..400", "--profile", "calm", "--jobs", "1"];
   const run = sim(...args);
   const file = join(cwd, ".faultline/sim/calm-1-400.json");

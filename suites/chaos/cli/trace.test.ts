@@ -1,6 +1,6 @@
 /**
- * Goal: `trace` prints a run's record whatever state it is in, refuses what is none with a code and a hint, and changes nothing.
- * Method: the command line in this process, on a simulated run, and on that run torn and forged.
+ * `trace` prints a run's record in any state, refuses an invalid one with a code and a hint, and
+ * changes nothing. The input is a simulated run, also truncated and edited.
  */
 import {
   cpSync,
@@ -142,7 +142,7 @@ await t.test("what was cut off or is missing is said, and the rest is traced", (
   t.end();
 });
 
-await t.test("a record that is none is refused with code, place and hint", async (t) => {
+await t.test("an invalid record is refused with code, location and hint", async (t) => {
   const lines = EVENTS.map(encodeEvent);
   const middle = [...lines.slice(0, 4), '{"at":"soon"}', ...lines.slice(4)].join("\n");
   const table: readonly (readonly [string, string, number, RegExp])[] = [
@@ -185,7 +185,7 @@ await t.test("a record that is none is refused with code, place and hint", async
     t.match(refused.err, why, what);
     t.equal(refused.out, "", what);
   }
-  t.equal(here("bad-history").status, 0, "a history that nobody asked for is not read");
+  t.equal(here("bad-history").status, 0, "the history is read only on request");
   t.match(here(forge("whole"), { host: "c" }), {
     status: 4,
     err: /no process "c"\nhint: Name one of/,

@@ -1,7 +1,6 @@
 /**
- * Goal: every fault breaks what it names, proves that it bit, says so when it did not, and is undone as often as one likes, also when only half of
- * it was injected.
- * Method: each fault on a bed in memory that does exactly what it is told to do wrong; then the same faults in simulated runs.
+ * Every fault breaks what it names, and reports whether it took effect. Healing is idempotent, even
+ * after a partial injection. Each fault runs on the in-memory bed, then in the simulator.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -77,7 +76,7 @@ for (const spec of [
   { fault: "restart-host", on: "a" },
   { fault: "rot-disk", on: "a", blocks: 1, place: 0 },
 ] as const) {
-  await t.test(`the end of ${spec.fault} brings back nobody who was killed for good`, async (t) => {
+  await t.test(`healing ${spec.fault} does not restart a host that was killed for good`, async (t) => {
     const rig = fakeRig();
     const before = await strike(spec, rig);
     await rig.start("a");
@@ -94,7 +93,7 @@ await t.test("a process that is dead already is not killed again", async (t) => 
   t.match(second.proof(), { hasBitten: false, why: /b was dead before its kill/ });
   await rig.start("b");
   const third = await strike({ fault: "kill-host", on: "b" }, rig);
-  t.match(third.proof(), { hasBitten: true }, "its next life ends anew");
+  t.match(third.proof(), { hasBitten: true }, "its next incarnation is killed again");
 });
 
 await t.test("a host that hangs may be killed meanwhile, and that is no miss", async (t) => {
@@ -167,7 +166,7 @@ await t.test("healing one of two cuts of a link leaves the other", async (t) => 
   t.same([...rig.cutLinks], []);
 });
 
-await t.test("a host that hangs twice goes on when both are over", async (t) => {
+await t.test("a host that is paused twice resumes when both pauses end", async (t) => {
   const rig = fakeRig();
   for (const fault of ["pause-host", "pause-machine"] as const) {
     const first = await inject({ fault, on: "a" }, rig, NONE);
@@ -181,7 +180,7 @@ await t.test("a host that hangs twice goes on when both are over", async (t) => 
   }
 });
 
-await t.test("out is what the target sends, whoever dialled", async (t) => {
+await t.test("`out` is what the target sends, whichever end dialled", async (t) => {
   const rig = fakeRig();
   const spec = {
     fault: "blackhole-link",
@@ -273,7 +272,7 @@ await t.test("in simulated time a fault of nothing is seen to be none", async (t
   t.match([dead.proof(), again.proof()], [{ hasBitten: true }, { hasBitten: false }]);
   const lan = await inject({ fault: "jam-link", on: "b>s1/lan", ...both }, rig, NONE);
   await rig.until(rig.now() + 100_000);
-  t.match(lan.proof(), { hasBitten: false, why: /nothing was stopped/ }, "nobody uses that link");
+  t.match(lan.proof(), { hasBitten: false, why: /nothing was stopped/ }, "that link carries no traffic");
   await rig.kill("a");
   const [image = null] = images;
   await rig.replaceDisk("a", image);

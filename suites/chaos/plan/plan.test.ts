@@ -1,6 +1,6 @@
 /**
- * Goal: a seed and a scenario give one plan and always the same one; a file with mistakes is refused with their places.
- * Method: the shipped scenarios, and copies of one of them with one line changed.
+ * A scenario and a seed always give the same plan, and an invalid file is refused with the location
+ * of each error. The inputs are the shipped scenarios, and copies of one with a line changed.
  */
 import { readFileSync } from "node:fs";
 import t from "tap";
@@ -68,7 +68,7 @@ await t.test("the short workload takes a third of the reference's time", (t) => 
   t.end();
 });
 
-await t.test("a mistake is reported with line and column", (t) => {
+await t.test("an error is reported with line and column", (t) => {
   const lineOf = (text: string): number => GOOD.slice(0, GOOD.indexOf(text)).split("\n").length;
   const table: readonly (readonly [string, string, string, RegExp])[] = [
     [
@@ -153,7 +153,7 @@ await t.test("a step names what its topology has", (t) => {
   t.end();
 });
 
-await t.test("a seed draws every range of a step, each from a stream of its own", (t) => {
+await t.test("a seed resolves every range of a step, each from its own random stream", (t) => {
   const two = loadScenario("level2/return-and-kill-other");
   const plans = SEEDS.map((seed) => planRun(two, { seed, bed: "local" }));
   const values = plans.map(({ steps }) => [steps[0]?.atMs, forMsOf(steps[0]), steps[1]?.when]);

@@ -1,6 +1,7 @@
 /**
- * Goal: a run ends with the verdict that its evidence deserves, leaves a readable folder and a torn-down bed, whatever went wrong.
- * Method: runs of the shipped scenarios on a bed in memory that does one thing wrong each; a fault's own promises on the same bed.
+ * Whatever goes wrong, a run gives the verdict that its evidence supports, leaves a readable
+ * folder, and tears its bed down. The shipped scenarios run on an in-memory bed that misbehaves in
+ * one way per test.
  */
 
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -82,8 +83,8 @@ await t.test("a pair that takes over and loses nothing passes, with all figures"
   const [recovery] = verdict.recovery;
   t.match(recovery, { fault: "kill-host", target: rig?.resolve("standby"), redundantMs: null });
   // Writes last 1 ms, one every 2 ms: the last ack is at most 2 ms before the kill, the first one at most 4 ms after 200.
-  t.ok((recovery?.interruptionMs ?? 0) >= 200, "the interruption covers the takeover");
-  t.ok((recovery?.interruptionMs ?? 999) <= 206, "the interruption ends with the first write");
+  t.ok((recovery?.interruptionMs ?? 0) >= 200, "the downtime covers the takeover");
+  t.ok((recovery?.interruptionMs ?? 999) <= 206, "the downtime ends with the first write");
   t.same(verdict.divergence, { knownBlocks: 0, silentBlocks: 0, way: "none" });
   t.equal(verdict.lost.acknowledged, 0);
   t.equal(verdict.replay, `again ${folder}`);
@@ -104,7 +105,7 @@ await t.test("a process that ended on a broken rule fails whatever is checked", 
     t.same(
       again.checks.filter(({ verdict }) => verdict === "fail").map(({ name }) => name),
       [checks.includes("invariants") ? "invariants" : "processes"],
-      "and it is told once",
+      "and it is reported once",
     );
   }
 });
@@ -182,7 +183,7 @@ await t.test("a pair that falls apart by itself is not hit, and the run is unkno
   const first = ["quiesce", "disks", "release"];
   t.same(rig?.calls, ["workload", ...first, "finish", "quiesce", "disks", "teardown"]);
   const { verdict: whole } = await run({ fallsApart: true }, { scenario: RETURN });
-  t.equal(whole.verdict, "unknown", "nor does it owe equal disks to a plan that ends duplex");
+  t.equal(whole.verdict, "unknown", "nor are equal disks required, although the plan ends duplex");
   t.match(checkNamed(whole, "divergence"), /^pass/);
   const apart = { scenario: loadScenario("split/without-quorum") };
   const { verdict: split } = await run({ fallsApart: true }, apart);
@@ -238,7 +239,7 @@ await t.test("a bed that does not come up leaves a broken run with its plan", as
   t.end();
 });
 
-await t.test("a rule that a simulated core breaks fails the run, by its name", async (t) => {
+await t.test("a failed assertion in a simulated core fails the run, and is named", async (t) => {
   const { verdict, folder } = await run({ breaksRule: true });
   t.equal(verdict.verdict, "fail");
   t.match(checkNamed(verdict, "invariants"), /^fail: a rule of the core/);
@@ -309,7 +310,7 @@ await t.test("what a person does to the cluster of a failed run is not judged", 
   const { lines: events } = readEvents(join(folder, "events.ndjson"));
   const plan = planRun(KILL, { seed: SEED, bed: "sim" });
   t.same(judge(evidenceOf(plan, lines, events)).checks, verdict.checks, "the record says the same");
-  const never = async (): Promise<void> => void t.fail("nobody is given a cluster that passed");
+  const never = async (): Promise<void> => void t.fail("a cluster that passed is not kept");
   await run({}, { keep: never });
   t.end();
 });

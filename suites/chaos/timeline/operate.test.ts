@@ -1,6 +1,7 @@
 /**
- * Goal: a command that a host's end cut short has bitten, whoever learns of that end first; one that was refused while all hosts lived has not.
- * Method: a bed in memory whose host refuses 10 ms after it took the command, and an exit that the harness sees before or after that.
+ * A command that a host's death interrupts has taken effect, whether the refusal or the exit is
+ * seen first. One that is refused while all hosts are up has not. The in-memory host refuses after
+ * 10 ms, and its exit is reported before or after that.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

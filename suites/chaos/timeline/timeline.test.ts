@@ -1,7 +1,7 @@
 /**
- * Goal: steps come in their order, each when what it waits for has happened, on the hosts that its words mean; a step that waits in vain, a toothless
- * fault and an unmet expectation show in the verdict.
- * Method: scenarios written here, run on a bed in memory that does one thing wrong each.
+ * Steps run in order, each once its condition holds, on the hosts that its target names. A wait
+ * that times out, a fault without effect and an unmet expectation all show in the verdict. The
+ * scenarios run on an in-memory bed that misbehaves in one way per test.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,7 +20,7 @@ t.teardown(() => rmSync(root, { recursive: true, force: true }));
 
 interface Ran extends RunOutcome {
   readonly calls: readonly string[];
-  /** `injected kill-host a` and the like, with milliseconds since the calm phase. */
+  /** Lines such as `injected kill-host a`, with milliseconds since the baseline phase. */
   readonly faults: readonly { readonly what: string; readonly atMs: number }[];
 }
 
@@ -222,7 +222,7 @@ await t.test("a fault that did not bite makes the run unknown, whatever else hol
   }
 });
 
-await t.test("a step that waits in vain is named, and fails what is owed", async (t) => {
+await t.test("a step whose wait times out is named, and fails a required recovery", async (t) => {
   const after = (
     word: string,
   ): string => `  - { atMs: 0, fault: restart-host, on: standby, forMs: 100 }
@@ -236,7 +236,7 @@ await t.test("a step that waits in vain is named, and fails what is owed", async
   );
   t.match(checkNamed(owed, "faults"), /^unknown: 1 of 2 steps ran/);
   const free = await run({ steps: after("resync"), converge: "service", wrongs: vain });
-  t.equal(free.verdict.verdict, "unknown", "a resync that never was is not owed by itself");
+  t.equal(free.verdict.verdict, "unknown", "a resync that never began is not required by itself");
   t.match(checkNamed(free, "convergence"), /^pass/);
 });
 
@@ -291,7 +291,7 @@ await t.test(
   },
 );
 
-await t.test("outside the budget nothing is owed, but with an operator's help", async (t) => {
+await t.test("outside the budget, recovery is required only with an operator's help", async (t) => {
   const steps = "  - { atMs: 0, fault: kill-host, on: standby }";
   const free = await run({ steps, converge: "safety-only", budget: "outside" });
   t.equal(free.verdict.verdict, "pass", JSON.stringify(free.verdict.checks));

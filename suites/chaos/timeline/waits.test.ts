@@ -1,4 +1,7 @@
-/** Goal: a step that waits for what hosts say goes on when all that live say it. Method: a bed in memory whose hosts say what they are told to. */
+/**
+ * A step that waits for a state continues once every live host reports it. The in-memory hosts
+ * report scripted states.
+ */
 import { tmpdir } from "node:os";
 import t from "tap";
 import { planOf } from "../../../chaos/run/suite/options.ts";
@@ -8,7 +11,7 @@ import { createFakeRig } from "../fake-rig.ts";
 
 const { topology } = planOf({ seed: 1, level: 3, mismatch: "stop" });
 
-await t.test("an operator speaks when both hosts have heard that they stand still", (t) => {
+await t.test("a command waits until both hosts report that they are halted", (t) => {
   const says = (host: string, derived: string, alive = true): HostView => {
     return { host, alive, derived, right: "open", runs: host === "a", suspended: false };
   };

@@ -1,6 +1,6 @@
 /**
- * Goal: what a scenario expects beyond the checks is read from the record as it is meant.
- * Method: a few events and figures written here, each judged by itself; the first fault is at 100 µs.
+ * A scenario's expectations are evaluated correctly against its record. Each test writes a few
+ * events and figures, with the first fault at 100 µs.
  */
 import t from "tap";
 import {
@@ -83,7 +83,7 @@ await t.test("a limit that a busy machine may have missed proves nothing", (t) =
   t.match(
     taken(380, 20),
     /^unknown: .*too busy/,
-    "four stages, each as late as an answer in the calm phase",
+    "four stages, each as late as a reply in the baseline phase",
   );
   t.match(taken(381, 20), /^fail/);
   t.match(taken(301, 0), /^fail/, "simulated time waits for no processor");
@@ -91,7 +91,7 @@ await t.test("a limit that a busy machine may have missed proves nothing", (t) =
 });
 
 await t.test(
-  "an interruption that is known to be too long is, however late the client was",
+  "a downtime that is certainly too long fails, however late the client was",
   (t) => {
     const seen = (span: Partial<Recovery>) =>
       judge({

@@ -1,6 +1,6 @@
 /**
- * Goal: figures and gates reflect what clients saw, and an unmeasured value never passes.
- * Method: short simulated runs through the command line, and edited copies of one result.
+ * Figures and gates reflect what clients saw, and an unmeasured value never passes. The tests use
+ * short simulated runs, and edited copies of one result.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

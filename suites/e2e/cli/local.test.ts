@@ -1,6 +1,6 @@
 /**
- * Goal: the main job runs for real from the command line, and Ctrl-C ends it at once with all that was recorded.
- * Method: the built command with real processes behind Toxiproxy, under the short workload; what is left is looked for by the run's address range.
+ * `run` works on real processes behind Toxiproxy, and Ctrl-C ends it at once and keeps the record.
+ * Leftovers are detected by the run's address range.
  */
 import {
   existsSync,

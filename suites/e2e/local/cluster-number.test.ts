@@ -1,7 +1,7 @@
 /**
- * Goal: a run finds addresses that nobody else uses, or says who is in the way; a proxy that somebody else runs is used as it stands, and keeps nothing of
- * runs that died.
- * Method: whatever would be in the way of other runs on this machine happens in a network namespace of its own.
+ * A run finds unused addresses, or names what occupies them. An external proxy is used as it is,
+ * and cleared of dead runs' leftovers. Tests that could disturb other runs use their own network
+ * namespace.
  */
 
 import { existsSync } from "node:fs";

@@ -1,7 +1,7 @@
 /**
- * Goal: the local bed comes up, breaks what it is told to, proves that it bit, names every way in which a process can fail to start, and
- * leaves nothing behind, however it ends.
- * Method: programs that stand in for hosts, quorum service and switch (fixtures/fake-process.js) behind the real Toxiproxy.
+ * The local bed starts, injects faults with evidence that they took effect, names each way that a
+ * process can fail to start, and always cleans up. Fake processes (fixtures/fake-process.js) stand
+ * in for hosts, quorum service and switch, behind the real Toxiproxy.
  */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -46,7 +46,7 @@ await t.test("a bed comes up, tells what its hosts said, and leaves nothing", as
   const cluster = clusterOf(options.runDir);
   t.match(rig.proxy, /^toxiproxy 2\.12\.0$/);
   const isHeard = (): boolean => rig.hosts().every(({ derived }) => derived === "duplex");
-  t.ok(await rig.waitFor(isHeard, rig.now() + SECOND), "both hosts are heard");
+  t.ok(await rig.waitFor(isHeard, rig.now() + SECOND), "both hosts report events");
   t.same(rig.hosts(), [
     { host: "a", alive: true, derived: "duplex", right: "open", runs: true, suspended: false },
     { host: "b", alive: true, derived: "duplex", right: "open", runs: false, suspended: false },
@@ -100,7 +100,7 @@ await t.test("killing ends exactly one process at a known instant", async (t) =>
   const rig = await start(t);
   // Last of what a host says here: its page and its VM are known by then.
   const isHeard = (): boolean => rig.hosts().every(({ derived }) => derived === "duplex");
-  t.ok(await rig.waitFor(isHeard, rig.now() + SECOND), "both hosts are heard");
+  t.ok(await rig.waitFor(isHeard, rig.now() + SECOND), "both hosts report events");
   const before = rig.now();
   const at = await rig.kill(rig.resolve("active"));
   t.ok(at >= before && at <= rig.now(), "the instant lies around the call");
@@ -137,7 +137,7 @@ for (const kind of ["refuse", "blackhole", "jam"] as const) {
     t.same(
       LINKS.map((link) => rig.stopped(link)),
       proven,
-      "mended links stop nothing more",
+      "healed links block nothing more",
     );
   });
 }
@@ -185,7 +185,7 @@ await t.test("a host that ignores SIGTERM ends with its run", async (t) => {
   t.ok(await isOver(options.runDir), "no process is left");
 });
 
-await t.test("output beyond the ready line is reported once and hurts nobody", async (t) => {
+await t.test("output after the ready line is reported once, and is harmless", async (t) => {
   const rig = await start(t, {}, "chatty");
   const strays = () => rig.events().filter(({ what }) => what === "stray-output");
   t.ok(await rig.waitFor(() => strays().length === 2, rig.now() + SECOND), "one a host");
@@ -202,7 +202,7 @@ const LOAD: WorkloadSpec = {
   seed: 1,
 };
 
-await t.test("a workload hears its phases and tells of writes under way", async (t) => {
+await t.test("a workload receives its phases, and reports writes in flight", async (t) => {
   const { rig, runDir } = await startWithWorkload(t, "works");
   const workload = await rig.startWorkload(LOAD);
   const isLoaded = (): boolean => workload.inFlightWrites() === 3;

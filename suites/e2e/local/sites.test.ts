@@ -1,7 +1,7 @@
 /**
- * Goal: two sites of real processes serve their clients as one LAN does: over the trunk where a site's own link to the VM's host is gone, and
- * after a takeover.
- * Method: one run with load at both sites, through the real proxy; history and events are judged by the checkers.
+ * Two sites of real processes serve their clients like one LAN: over the trunk if a site loses its
+ * link to the active host, and after a takeover. One run with load at both sites goes through the
+ * real proxy and the checkers.
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
@@ -36,7 +36,7 @@ function hasTurned(rig: Rig, name: string, via: string, since: Micros): boolean 
 }
 
 await t.test(
-  "a cut link of the runner, a cut trunk and a takeover, with clients at both sites",
+  "clients at both sites survive a cut LAN link, a cut trunk and a takeover",
   async (t) => {
     const runDir = t.testdir();
     const spec = {

@@ -1,6 +1,6 @@
 /**
- * Goal: nobody who does not know the run's secret gets a word in, or keeps those out who do.
- * Method: a server and diallers in this process; strangers speak to it over raw sockets, WebSockets and in crowds.
+ * A peer without the run's secret can neither send a frame nor lock out those that have it. The
+ * server runs in this process, and gets raw sockets, WebSockets and floods of connections.
  */
 import { connect, type Socket } from "node:net";
 import t, { type Test } from "tap";
@@ -108,7 +108,7 @@ function dialled(t: Test, endpoint: Endpoint): Dialled {
   };
 }
 
-/** What a stranger hears until he is dropped. */
+/** The bytes that an unauthenticated peer receives before it is dropped. */
 function strangerHears(endpoint: Endpoint, first: string | Uint8Array | null): Promise<string> {
   const heard = new Promise<string>((resolve) => {
     const socket = new WebSocket(`ws://${endpoint.address}:${endpoint.port}/`);
@@ -140,7 +140,7 @@ function rawHears(endpoint: Endpoint, text: string): Promise<string> {
   return within(heard, "end of the raw connection");
 }
 
-await t.test("who knows the secret is greeted, and its frames come back", async (t) => {
+await t.test("a peer with the secret completes the handshake, and its frames are echoed", async (t) => {
   const { endpoint, greeted, messages } = await listening(t);
   const { link, echoed } = dialled(t, endpoint);
   (await within(link, "a link")).send(new Uint8Array(7));
@@ -166,7 +166,7 @@ const STRANGERS: Readonly<Record<string, readonly [string | Uint8Array, string]>
 };
 
 for (const [name, [first, why]] of Object.entries(STRANGERS)) {
-  await t.test(`${name} is turned away without a word`, async (t) => {
+  await t.test(`${name} is dropped without a reply`, async (t) => {
     const { endpoint, refused, greeted } = await listening(t);
     t.equal(await strangerHears(endpoint, first), "");
     t.strictSame(refused, [why]);
@@ -258,7 +258,7 @@ await t.test("a server that does not know the secret is left", async (t) => {
   t.equal(await within(dialled(t, imposter.endpoint).foreign, "a judgement"), "somebody else");
 });
 
-await t.test("a dial that nobody takes is refused at once, and again every redial", async (t) => {
+await t.test("a dial to a closed port is refused at once, and again on every redial", async (t) => {
   const endpoint = await freeEndpoint();
   const startedAt = performance.now();
   const { refusals, link } = dialled(t, endpoint);

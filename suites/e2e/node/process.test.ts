@@ -1,6 +1,6 @@
 /**
- * Goal: the three roles as built processes keep their contract with whoever starts them, and work together.
- * Method: start them on loopback without proxies, speak to them as the harness and as a client do.
+ * Host, quorum service and switch keep their contract with their parent process, and work together.
+ * They run on loopback without proxies, and the test acts as harness and client.
  */
 
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
@@ -38,7 +38,7 @@ await t.test(
     const startedAt = performance.now();
     const since = (): number => Math.round(performance.now() - startedAt);
     const s1 = await start(files.s1);
-    t.equal(await ask(client, ["PING"]), null, "nobody announces the VM yet");
+    t.equal(await ask(client, ["PING"]), null, "no host announces the VM yet");
     const [q1, a, b] = await Promise.all([start(files.q1), start(files.a), start(files.b)]);
     await announced(a);
     await followed(s1, "a");
@@ -58,7 +58,7 @@ await t.test(
     await s1.ask("quiesce");
     t.ok(s1.events.some((it) => it.what === "outputs" && it.fields["host"] === "b"));
     t.match((await b.ask("status")).fields, { right: "sole", derived: "simplex" });
-    t.equal(await ask(client, ["PING"]), null, "a quiesced switch takes nobody in");
+    t.equal(await ask(client, ["PING"]), null, "a quiesced switch accepts no client");
     for (const it of [b, s1, q1]) {
       await it.ask("stop");
       t.equal(await it.exited, EXIT.asked);
@@ -139,7 +139,7 @@ await t.test("a process ends with its starter, unless it is told not to", async 
   t.equal(await free.exited, EXIT.asked);
 });
 
-await t.test("a log whose disk is full ends nobody", async (t) => {
+await t.test("a full log disk does not end the process", async (t) => {
   const { files, start } = await smallCluster(t);
   const q1 = await start({ ...files.q1, logFile: "/dev/full" });
   await q1.ask("stop");

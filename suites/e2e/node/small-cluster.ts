@@ -260,7 +260,7 @@ export async function within<Value>(
   }
 }
 
-/** The answer; null: the connection was reset or closed without one. */
+/** Returns the reply, or null if the connection was reset or closed first. */
 export function ask(endpoint: Endpoint, words: readonly string[]): Promise<string | null> {
   const answer = new Promise<string | null>((resolve) => {
     const socket = connect({ host: endpoint.address, port: endpoint.port });

@@ -1,6 +1,6 @@
 /**
- * Goal: neither clients that want much nor clients that are gone take the VM from all others.
- * Method: a link between a server and a dialler in this process; and a small cluster of built processes (suites/e2e/node/small-cluster.ts).
+ * Neither greedy nor vanished clients keep the others from the VM. The tests use a link within this
+ * process, and a small cluster of real processes (small-cluster.ts).
  */
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -17,12 +17,16 @@ const HOST: Self = { ...SWITCH, role: "host", name: "a" };
 const FRAME_BYTES_MAX = 66_048;
 /** 75 MiB in all. */
 const FRAMES = 1_200;
-/** Of `tr` in /proc/net/tcp: the only timer of a connection on which nothing is on its way. */
+/**
+ * The value of `tr` in /proc/net/tcp for the keep-alive timer, the only one on an idle connection.
+ */
 const KEEP_ALIVE = "02";
 
 await t.test("what a host says again to a switch in one turn arrives, however much", async (t) => {
-  // 1. Clients have not taken 75 MiB of answers. 2. The host's link to the switch breaks, or the VM fails over. 3. The host says all of it again in one step; more than 64 MiB wait at once, and
-  // the link was given up before a byte had left. 4. It is dialled anew, and so for ever: no client of that switch is served.
+  // 1. Clients have 75 MiB of unread replies. 2. The host's link to the switch breaks, or the VM
+  // fails over. 3. The host retransmits it all in one step.
+  // Bug: with over 64 MiB queued, the link was dropped before a byte had left. Every redial did the
+  // same, so no client of that switch was served.
   const endpoint = await freeEndpoint();
   let arrived = 0;
   let greetings = 0;
@@ -76,7 +80,7 @@ const isFollowed = (site: Started) =>
   site.event((it) => it.what === "announce" && it.fields["state"] === "accepted", "accepted");
 
 await t.test(
-  "a client that vanished without a word is noticed",
+  "a client that vanished without closing is detected",
   { skip: process.platform === "linux" ? false : "reads /proc/net/tcp" },
   async (t) => {
     // A client that loses its power, or its way through a NAT, closes nothing. Its session stayed for ever, and the guest has 256: then every newcomer is reset.

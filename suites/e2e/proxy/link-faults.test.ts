@@ -24,7 +24,7 @@ const by = (latencyMs: number): LinkDelay => ({ latencyMs, jitterMs: 0, rateKBps
 
 for (const [title, source] of SOURCES) {
   await t.test(
-    `${title}: refuse ends live connections and refuses new ones until it is mended`,
+    `${title}: refuse ends live connections and refuses new ones until it is healed`,
     async (t) => {
       const { links, name, open } = await setUp(t, source, 1);
       const live = await open();
@@ -40,7 +40,7 @@ for (const [title, source] of SOURCES) {
   );
 
   await t.test(
-    `${title}: blackhole drops bytes for good and closes when it is mended`,
+    `${title}: blackhole drops bytes for good and closes when it is healed`,
     async (t) => {
       const { links, name, open, echo } = await setUp(t, source, 21);
       const live = await open();
@@ -54,7 +54,7 @@ for (const [title, source] of SOURCES) {
       t.ok(await isSilent(fresh), "the new connection is silent");
       t.equal(live.state(), "open", "it is not closed");
       await links.mend(name);
-      t.ok(await eventually(() => live.state() !== "open"), "mending closes the live connection");
+      t.ok(await eventually(() => live.state() !== "open"), "healing closes the live connection");
       t.ok(await echoes(await open(), "after"), "it carries bytes again");
       t.notMatch(echo.received(), /lost/, "dropped bytes never arrive");
     },
@@ -102,7 +102,7 @@ for (const [title, source] of SOURCES) {
   );
 
   await t.test(
-    `${title}: jam queues bytes and delivers them in order when it is mended`,
+    `${title}: jam queues bytes and delivers them in order when it is healed`,
     async (t) => {
       const { links, name, open, echo } = await setUp(t, source, 61);
       const live = await open();
@@ -129,7 +129,7 @@ for (const [title, source] of SOURCES) {
     t.ok(await eventually(() => echo.received() === "heard"), "forward bytes arrive");
     t.ok(await isSilent(live), "backward bytes wait");
     await links.mend(name);
-    t.ok(await eventually(() => live.received() === "heard"), "and arrive on mending");
+    t.ok(await eventually(() => live.received() === "heard"), "and arrive on healing");
   });
 
   await t.test(`${title}: a jam ends though a connection was closed in it`, async (t) => {
@@ -223,7 +223,7 @@ for (const [title, source] of SOURCES) {
     await links.cut(name, "refuse", "both");
     t.equal((await open()).state(), "ECONNREFUSED", "blackhole gave way to refuse");
     await links.mend(name);
-    t.ok(await echoes(await open(), "after"), "one mend undoes whatever was last");
+    t.ok(await echoes(await open(), "after"), "one heal undoes the latest fault");
     t.equal(echo.received().endsWith("after"), true);
   });
 

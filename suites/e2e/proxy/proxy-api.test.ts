@@ -1,8 +1,7 @@
 /**
- * Goal: the embedded proxy answers and acts like Toxiproxy, as far as the client and this project
- * use it; docs/internals/toxiproxy.md lists the rest.
- * Method: every assertion runs against both servers, through the unmodified toxiproxy-node-client,
- * and by plain HTTP where that hides the answer.
+ * The embedded proxy behaves like Toxiproxy in everything that this project uses;
+ * docs/internals/toxiproxy.md lists the rest. Every assertion runs against both servers, through
+ * the unmodified toxiproxy-node-client, or plain HTTP where the client hides the response.
  */
 
 import { join } from "node:path";
@@ -265,7 +264,7 @@ await both("each toxic does what its name says", async (t, served) => {
   t.ok(await echoes(live, "warm"));
 
   t.equal(await add({ name: "never", type: "timeout", toxicity: 0 }), 200);
-  t.ok(await echoes(live, "dice"), "toxicity 0 acts on nobody");
+  t.ok(await echoes(live, "dice"), "toxicity 0 affects no connection");
   await remove("never");
   const again = await open(listen);
 

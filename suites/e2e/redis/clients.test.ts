@@ -1,6 +1,6 @@
 /**
- * Goal: real Redis clients and tools use the guest as they use Redis, with their defaults.
- * Method: npm ioredis and redis, redis-cli and redis-benchmark over TCP; where the tools are not installed, said so.
+ * Real Redis clients work with the guest in their default settings: npm's ioredis and redis,
+ * redis-cli and redis-benchmark. Missing tools are reported as skips.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { Redis } from "ioredis";

@@ -1,6 +1,6 @@
 /**
- * Goal: what the guest has of Redis it has in Redis' own words, errors included.
- * Method: the same commands over TCP to Redis itself and to the guest, byte for byte; where Redis is not installed, said so.
+ * The guest's replies equal those of real Redis byte for byte, including errors. Skipped if Redis
+ * is not installed.
  */
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -17,7 +17,7 @@ const skip =
     : "redis-server is not installed (Debian: apt-get install redis-server)";
 const PATIENCE_MS = 10_000;
 
-/** Resolves once it takes in connections. */
+/** Resolves once it accepts connections. */
 async function startRedis(t: Test): Promise<number> {
   const port = await freePort();
   const options = ["--port", `${port}`, "--bind", "127.0.0.1", "--save", "", "--dir", t.testdir()];

@@ -1,6 +1,6 @@
 /**
- * Goal: the workload's process keeps its contract with the bed: file, stdin, stdout, exit status, and a complete history.
- * Method: start the built process against a fake guest and speak to it as a bed does.
+ * The workload process keeps its contract with the bed: input file, stdin, stdout, exit status and
+ * a complete history. It runs against a fake guest.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";

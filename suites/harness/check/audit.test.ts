@@ -1,6 +1,7 @@
 /**
- * Goal: the audit finds every block that differs, tells what a side admits from what none does, and gives a clear answer on any bytes.
- * Method: disks built byte by byte from docs/internals/protocol/disk-format.md, then damaged.
+ * The disk audit finds every block that differs, distinguishes marked differences from undetected
+ * ones, and gives a clear result for any input. The disks are built byte by byte from
+ * docs/internals/protocol/disk-format.md, then damaged.
  */
 import { ftruncateSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
@@ -21,7 +22,7 @@ import { drawsFrom } from "./generated-history.ts";
 
 const bytesOf = (disk: Buffer): DiskBytes => ({
   size: disk.length,
-  // A short answer past the end, which readers must pad.
+  // A short read past the end, which readers must pad.
   read: (offset, length) => disk.subarray(offset, offset + length),
 });
 
@@ -41,7 +42,7 @@ await t.test("equal copies do not differ", (t) => {
   t.end();
 });
 
-await t.test("what the dirty map of the sole host names is known, and one-way", (t) => {
+await t.test("a block in the standalone host's dirty map is a known, one-way difference", (t) => {
   const survivor = b({
     written: { 0: 1, 7: 9, 70: 4 },
     right: "sole",
@@ -58,7 +59,7 @@ await t.test("what the dirty map of the sole host names is known, and one-way", 
   t.end();
 });
 
-await t.test("a dirty map counts only while its host is sole", (t) => {
+await t.test("a dirty map counts only while its host is standalone", (t) => {
   const { check, divergence } = audit(
     a({ written: { 7: 2 } }),
     b({ written: { 7: 9 }, dirty: [7] }),
@@ -73,11 +74,11 @@ await t.test("an extent in the intent log of either host is known", (t) => {
   const { divergence } = audit(a({ written: { 70: 2 }, intents: [1] }), b());
   t.same(divergence, { knownBlocks: 1, silentBlocks: 0, way: "one" });
   const other = audit(a({ written: { 70: 2 } }), b({ written: { 70: 3 }, intents: [0] }));
-  t.equal(other.divergence.silentBlocks, 1, "the neighbouring extent names nothing");
+  t.equal(other.divergence.silentBlocks, 1, "the neighbouring extent does not cover it");
   t.end();
 });
 
-await t.test("one silent block among known ones fails", (t) => {
+await t.test("one undetected mismatch among known differences fails", (t) => {
   const survivor = b({ written: { 3: 9, 9: 9 }, right: "sole", copy: "ahead", dirty: [3] });
   const { check, divergence, silent } = audit(a({ written: { 3: 1, 9: 1 } }), survivor);
   t.same(divergence, { knownBlocks: 1, silentBlocks: 1, way: "one" });
@@ -94,7 +95,7 @@ await t.test("the block map shows equal, marked, silent and corrupt blocks", (t)
   t.end();
 });
 
-await t.test("two hosts that went on alone differ two ways", (t) => {
+await t.test("two standalone hosts differ in both directions", (t) => {
   const left = a({ written: { 3: 1 }, right: "sole", copy: "ahead", dirty: [3] });
   const right = b({ written: { 4: 1 }, right: "sole", copy: "ahead", dirty: [4] });
   t.same(audit(left, right).divergence, { knownBlocks: 2, silentBlocks: 0, way: "two" });
@@ -102,12 +103,12 @@ await t.test("two hosts that went on alone differ two ways", (t) => {
     a({ written: { 3: 1 }, intents: [0] }),
     b({ written: { 70: 1 }, intents: [1] }),
   );
-  t.equal(intents.divergence.way, "two", "so do two intent logs that claim different writes");
+  t.equal(intents.divergence.way, "two", "so do two intent logs that cover different writes");
   t.end();
 });
 
 await t.test(
-  "beside a blank disk, a blank copy or one without a right everything is known",
+  "every difference from a blank or quarantined copy is known",
   (t) => {
     const full = a({ written: { 0: 1, 99: 2 }, right: "sole", copy: "ahead" });
     const expected = { knownBlocks: 2, silentBlocks: 0, way: "one" };
@@ -119,7 +120,7 @@ await t.test(
   },
 );
 
-await t.test("a torn page leaves the older one in force, two leave a host in quarantine", (t) => {
+await t.test("one torn page slot falls back to the older; two quarantine the host", (t) => {
   const disk = b({ right: "sole", copy: "ahead", written: { 5: 1 }, dirty: [5] });
   disk.fill(0xff, PAGE_OFFSETS[1] + 512, PAGE_OFFSETS[1] + 1_024);
   t.equal(pageOf(disk)?.right, "sole", "bytes after the JSON text do not matter");
@@ -141,7 +142,7 @@ await t.test("a damaged bitmap sector counts as all bits set", (t) => {
   t.end();
 });
 
-await t.test("a block that does not match its checksum is listed, torn or rotten", (t) => {
+await t.test("a block that fails its checksum is listed as torn or corrupt", (t) => {
   const written = { 3: 1, 70: 2 };
   const disk = b({ written, intents: [0] });
   disk.writeUInt8(0xee, dataOffset(3));
@@ -156,7 +157,7 @@ await t.test("a block that does not match its checksum is listed, torn or rotten
   t.end();
 });
 
-await t.test("a copy in resync takes blocks without intents: any of them may be torn", (t) => {
+await t.test("a resync target writes without intents, so any block may be torn", (t) => {
   const target = b({ written: { 3: 1, 4: 1 }, right: "ceded", copy: "inconsistent" });
   target.writeUInt8(0xee, dataOffset(3));
   const source = a({ written: { 3: 2, 4: 1 }, right: "sole", copy: "ahead", dirty: [3] });
@@ -167,7 +168,7 @@ await t.test("a copy in resync takes blocks without intents: any of them may be 
   t.end();
 });
 
-await t.test("equal bytes under a wrong entry are bad though not different", (t) => {
+await t.test("equal bytes with a wrong checksum entry are corrupt, not different", (t) => {
   const written = { 3: 1, 4: 1 };
   const disk = b({ written });
   disk.copy(disk, sumOffset(3), sumOffset(4), sumOffset(5));
@@ -185,7 +186,7 @@ await t.test("disks that do not belong together are refused", (t) => {
   t.end();
 });
 
-await t.test("any bytes give an answer or BAD_DISK with a hint", (t) => {
+await t.test("arbitrary bytes give a result, or BAD_DISK with a hint", (t) => {
   const draw = drawsFrom(7);
   const good = a({ written: { 0: 1, 200: 2 }, right: "sole", copy: "ahead" });
   const counts = { answer: 0, badDisk: 0 };

@@ -15,7 +15,7 @@ const KILL: RunEvent = {
   atInjectUs: FAULT_AT,
 };
 
-/** Of four probe writes, three succeed at once and the second ends as given. */
+/** Three of four probe writes succeed at once, and the second ends as given. */
 function availabilityWith(type: "ok" | "fail" | "info", afterUs: number): number | null {
   const lines = [0, 1, 2, 3].flatMap((slot): HistoryLine[] => {
     const at = FAULT_AT + 2_000 * (slot + 1);

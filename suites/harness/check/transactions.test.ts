@@ -62,7 +62,7 @@ await t.test("each anomaly fails from the level that forbids it", async (t) => {
   }
 });
 
-await t.test("a cycle names its steps; nothing to judge is unknown", async (t) => {
+await t.test("a cycle names its steps; nothing to check is unknown", async (t) => {
   t.match(
     isolated("x= y+1;y= x+1")?.cycle?.toSorted((a, b) => a.name.localeCompare(b.name)),
     [

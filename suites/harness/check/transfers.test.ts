@@ -23,7 +23,10 @@ const ok = (value: Json) => ({ kind: "ok", at: 1, value }) as const;
 const transfer = (amount: number, end: AnyOperation["end"]): AnyOperation =>
   operation("transfer", { from: 0, to: 1, amount }, end);
 
-/** Of 100 each: 5 moved, 3 may have, and 9 did not. */
+/**
+ * Each account starts with 100. A transfer of 5 succeeded, one of 3 is indeterminate, and one of 9
+ * failed.
+ */
 function verdictFor(final: readonly number[] | null): string {
   const operations = [
     operation("open", [100, 100], ok(null)),

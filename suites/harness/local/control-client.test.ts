@@ -1,6 +1,7 @@
 /**
- * Goal: a process that turned the harness away before its hello, since one of the two was slow, is dialled again; one that is gone is not.
- * Method: a door that drops the first connections and leads the next ones to a server of this process.
+ * The harness redials a process that dropped it before the hello because either side was slow, but
+ * not one that is gone. A test proxy drops the first connections, and forwards the rest to a server
+ * in this process.
  */
 import { connect, createServer } from "node:net";
 import t, { type Test } from "tap";
@@ -30,7 +31,7 @@ async function control(t: Test): Promise<Endpoint> {
   return endpoint;
 }
 
-/** @param closesAfter it stops listening after so many connections were dropped */
+/** @param closesAfter it stops listening after dropping this many connections */
 async function door(
   t: Test,
   to: Endpoint,

@@ -1,6 +1,5 @@
 /**
- * Goal: a disk that rots again at the same place does not mend.
- * Method: one byte of a file is flipped 255 times; it never holds again what it held before.
+ * Corrupting the same byte again never restores it: flipped 255 times, it repeats no earlier value.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * Goal: what was written is read back equal, equal values give equal bytes, and a damaged record is refused by file and line.
- * Method: files in a folder of the test's own.
+ * A record is read back as it was written, equal values give equal bytes, and a damaged record is
+ * refused with its file and line.
  */
 import { readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

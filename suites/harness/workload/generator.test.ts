@@ -1,6 +1,6 @@
 /**
- * Goal: the choices of the reference workload have the intended mix, the same for the same seed, in a bounded number of keys.
- * Method: draw long sequences, answering each operation at once from a small model of the guest.
+ * The reference workload has the intended mix of operations, is reproducible from its seed, and
+ * uses a bounded number of keys. A small model of the guest answers long sequences of operations.
  */
 import t from "tap";
 import type { KeyValueChoice as Choice, Outcome } from "../../../harness/workload/choice.ts";
@@ -46,7 +46,7 @@ await t.test("equal seeds give equal choices, another seed gives others", async 
   t.not(JSON.stringify(one), JSON.stringify(other));
 });
 
-await t.test("a draw added for one purpose does not move another one", async (t) => {
+await t.test("an extra random choice for one purpose does not change another", async (t) => {
   const alone = forkRandom(7, "c0/kinds");
   const disturbed = forkRandom(7, "c0/kinds");
   const other = forkRandom(7, "c1/kinds");

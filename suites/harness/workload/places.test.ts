@@ -1,6 +1,6 @@
 /**
- * Goal: clients of two sites write one history that says where each was, and use the same keys or none in common, as they are told.
- * Method: run the workload against fake guests, one for both sites or one each, and read the history.
+ * Clients at two sites write one history that records each one's site, and use shared or disjoint
+ * keys as configured. They run against fake guests, one for both sites or one each.
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";

@@ -1,6 +1,6 @@
 /**
- * Goal: the codec reads every reply of RESP2, wherever the stream is cut, and refuses what is none.
- * Method: fast-check generates replies and cuts; refusals are listed.
+ * The codec parses every RESP2 reply, wherever the stream is cut, and refuses invalid ones.
+ * fast-check generates the replies and cuts.
  */
 import fc from "fast-check";
 import t from "tap";

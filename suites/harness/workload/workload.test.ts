@@ -1,6 +1,6 @@
 /**
- * Goal: probe and clients record what a guest did, keep to their timetable whatever it does, and keep the rule of histories.
- * Method: run them against a fake guest that falls silent, resets its connections and refuses, and read the history as it grows.
+ * The probe and the clients record what a guest did, keep their schedule whatever it does, and
+ * write a well-formed history. A fake guest stalls, resets connections and refuses commands.
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
@@ -95,7 +95,7 @@ await t.test(
 );
 
 await t.test(
-  "an operation without an answer for 2 s is info, and its late answer is nobody's",
+  "an operation with no reply for 2 s is indeterminate, and its late reply is ignored",
   async (t) => {
     const guest = await guestOf(t);
     const { history, recorder, now } = bench();
@@ -135,7 +135,7 @@ await t.test("an answer to no command fails the check of replies", async (t) => 
   await history.until("the last reply", () => recorder.inFlight() === 0);
   probe.close();
   t.match(checkReplies(history.lines), { verdict: "fail", why: /an answer to no command/ });
-  t.equal(recorder.counts().info, 1, "it is told once");
+  t.equal(recorder.counts().info, 1, "it is reported once");
   t.same(brokenRules(history.lines), []);
 });
 
@@ -301,7 +301,8 @@ await t.test(
       guest.wake();
       const known = recorder.counts().ok;
       await history.until("500 more", () => recorder.counts().ok >= known + 500);
-      // The cleaner may have been about to delete the oldest ones when the guest fell silent: nobody could miss these.
+      // The cleaner may have been about to delete the oldest keys when the guest stalled, so those
+      // may be missing.
       const cleaned = new Set(
         invokesIn(history.lines).flatMap(({ f, key }) => (f === "delete" ? [key] : [])),
       );

@@ -1,6 +1,6 @@
 /**
- * Goal: a machine in a thread of its own is the same machine, and one that hangs or dies stops nothing but itself.
- * Method: the key-value guest, and guests of a few bytes that misbehave, through the client that a host uses.
+ * A machine behaves the same in a worker thread, and one that hangs or dies affects nothing else.
+ * The tests run the kv guest and tiny faulty guests through the host's client.
  */
 import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
@@ -17,7 +17,7 @@ import { blocksOfRuns, runsOfBlocks } from "../../../node/io/machine-messages.ts
 import { within } from "../../e2e/node/small-cluster.ts";
 import { assembleGuest } from "../machine/tiny-guest.ts";
 
-// As built: a thread that compiles TypeScript first takes two seconds.
+// Uses the built worker, because compiling TypeScript in a thread takes two seconds.
 const built: unknown = await import(pathToFileURL("dist/node/io/machine-client.js").href);
 const { createMachineClient } = built as typeof import("../../../node/io/machine-client.ts");
 
@@ -30,7 +30,7 @@ const SECOND = { id: "2".repeat(32), n: 2 };
 interface Driven {
   readonly client: MachineClient;
   /** Resolves with the next of each. */
-  /** A copy that was taken is told here too. */
+  /** Also reports a restored copy. */
   readonly ready: () => Promise<string>;
   readonly result: () => Promise<MachineResult>;
   readonly part: () => Promise<Uint8Array>;
@@ -118,7 +118,7 @@ await t.test(
 );
 
 await t.test(
-  "a machine that is paused ends what it has, and nothing more until it goes on",
+  "a paused machine finishes its batch, and runs nothing more until it resumes",
   async (t) => {
     const { client, ready, result } = drive(t, KV);
     const paused = (): Promise<boolean> =>
@@ -128,17 +128,17 @@ await t.test(
     await ready();
     client.run(BOOT, [boot]);
     t.equal(await paused(), true);
-    t.equal((await result()).exec, 1, "the run under way had ended");
+    t.equal((await result()).exec, 1, "the batch in progress finished");
     client.run(BOOT, [open]);
     const early = result();
     await new Promise((resolve) => setTimeout(resolve, 50));
-    t.notOk(client.isIdle, "it stands still");
+    t.notOk(client.isIdle, "it is paused");
     client.resume();
     t.equal((await early).exec, 2);
     t.equal(await paused(), true, "and may be paused again");
     client.stop();
     client.start(SECOND, [], 0);
-    t.equal(await ready(), SECOND.id, "the next machine does not stand still");
+    t.equal(await ready(), SECOND.id, "the next machine is not paused");
   },
 );
 
@@ -174,7 +174,7 @@ await t.test(
   },
 );
 
-await t.test("a program that is no guest is refused with its name", async (t) => {
+await t.test("a program that is not a guest is refused by name", async (t) => {
   const { fatal } = drive(t, Uint8Array.of(1, 2, 3));
   t.match(await fatal(), { exit: "badFile", message: /guest\.wasm: GUEST_NOT_WASM/ });
 });
@@ -218,13 +218,13 @@ await t.test("a copy leaves its thread in parts, and is the same machine in anot
   t.ok(other.client.isIdle);
   t.ok(
     parts.every(({ length }) => length === 0),
-    "the parts were given away, not copied",
+    "the parts were transferred, not copied",
   );
   other.client.run(BOOT, [set]);
   t.strictSame(await other.result(), expected);
 });
 
-await t.test("a copy that is not whole gives a machine that trapped", async (t) => {
+await t.test("an incomplete copy gives a trapped machine", async (t) => {
   const { client, result } = drive(t, KV);
   client.restore(BOOT, [new Uint8Array(100).fill(1)]);
   t.match(await result(), { exec: 0, trap: { at: 1 } });

@@ -1,4 +1,7 @@
-/** The command line as a child, with a folder of records that nobody keeps: what failed is repeated by its seed. */
+/**
+ * Runs the command as a child, with a temporary folder for records. A failure is reproduced from
+ * its seed.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -39,7 +42,7 @@ export async function runFaultline(args: readonly string[], forMinutes: number):
   }
 }
 
-/** Whoever runs this program wants no more of it. */
+/** The user has interrupted this program. */
 export function isInterrupted(): boolean {
   return process.exitCode === INTERRUPTED_STATUS;
 }

@@ -1,6 +1,6 @@
 /**
- * Goal: every planted mistake still is one edit away from the sources. Whether random plans find it is the question of `npm run mutants`.
- * Method: each mutation is applied to the sources as they stand, and what comes out is parsed and compared.
+ * Every mutant still applies to the sources, parses, and changes the compiled code. `npm run
+ * mutants` tests whether random plans catch it.
  */
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
@@ -10,7 +10,7 @@ import { MUTATIONS } from "./mutations.ts";
 import { mutate, transpile } from "./plant.ts";
 
 const ROOT = process.cwd();
-/** So many are asked for. */
+/** The minimum number of mutants. */
 const COUNT_MIN = 24;
 
 const read = (file: string): string => readFileSync(resolve(ROOT, file), "utf8");

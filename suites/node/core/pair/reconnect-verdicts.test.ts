@@ -90,7 +90,7 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
     view("b", { ...sole("b", g3, g2).page, hold: { kind: "discard", wallMs: null } }),
   ],
   [
-    "two standalone hosts are a split brain",
+    "two hosts that were both told to discard are a split brain",
     { kind: "split-brain", row: "D5" },
     view("a", { ...sole("a", s3, g2).page, hold: { kind: "discard", wallMs: null } }),
     view("b", { ...sole("b", g3, g2).page, hold: { kind: "discard", wallMs: null } }),
