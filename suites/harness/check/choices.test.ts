@@ -14,8 +14,8 @@ const page = (at: number, host: string, right: string, gen: string, n: number): 
 });
 
 await t.test("discarding the copy that an operator chose fails", (t) => {
-  const judged = (keep: string) => {
-    const word = {
+  const checked = (keep: string) => {
+    const command = {
       at: 340_000,
       source: "harness",
       what: "asked",
@@ -23,21 +23,21 @@ await t.test("discarding the copy that an operator chose fails", (t) => {
       on: "a",
       keep,
     } as const;
-    return checkChoices([...splitEvents({ resolvedAt: 350_000 }), word])[0];
+    return checkChoices([...splitEvents({ resolvedAt: 350_000 }), command])[0];
   };
-  t.match(judged("a"), { verdict: "pass" });
-  t.match(judged("b"), { verdict: "fail", why: /host b discarded its copy/ });
+  t.match(checked("a"), { verdict: "pass" });
+  t.match(checked("b"), { verdict: "fail", why: /host b discarded its copy/ });
   t.end();
 });
 
 await t.test("dropping the machine that an operator chose fails", (t) => {
-  const judged = (keep: string) => {
-    const still = (host: string): RunEvent => ({
+  const checked = (keep: string) => {
+    const stateEvent = (host: string): RunEvent => ({
       at: 1_000,
       source: `host ${host}`,
       what: "state",
     });
-    const word = {
+    const command = {
       at: 2_000,
       source: "harness",
       what: "asked",
@@ -45,19 +45,19 @@ await t.test("dropping the machine that an operator chose fails", (t) => {
       on: "a",
       keep,
     } as const;
-    const stopped = ["a", "b"].map((host) => ({ ...still(host), derived: "stopped" }));
-    return checkChoices([...stopped, word, page(3_000, "b", "sole", G6, 6)])[0];
+    const stopped = ["a", "b"].map((host) => ({ ...stateEvent(host), derived: "stopped" }));
+    return checkChoices([...stopped, command, page(3_000, "b", "sole", G6, 6)])[0];
   };
-  t.match(judged("b"), { verdict: "pass" });
-  t.match(judged("a"), { verdict: "fail", why: /host b left a mismatch stop/ });
+  t.match(checked("b"), { verdict: "pass" });
+  t.match(checked("a"), { verdict: "fail", why: /host b left a mismatch stop/ });
   t.end();
 });
 
 await t.test("the chosen machine may learn of the mismatch after the command", (t) => {
-  const still = (at: number, host: string, derived: string): RunEvent => {
+  const stateEvent = (at: number, host: string, derived: string): RunEvent => {
     return { at, source: `host ${host}`, what: "state", derived };
   };
-  const word = {
+  const command = {
     at: 1_000,
     source: "harness",
     what: "asked",
@@ -65,16 +65,16 @@ await t.test("the chosen machine may learn of the mismatch after the command", (
     on: "a",
     keep: "b",
   } as const;
-  const events = [still(1_000, "a", "stopped"), word, still(1_100, "b", "stopped")];
-  const blinks = [still(2_000, "b", "blocked"), still(2_000, "b", "stopped")];
-  const [judged] = checkChoices([...events, ...blinks, page(3_000, "b", "sole", G6, 6)]);
-  t.match(judged, { verdict: "pass" });
+  const events = [stateEvent(1_000, "a", "stopped"), command, stateEvent(1_100, "b", "stopped")];
+  const blinks = [stateEvent(2_000, "b", "blocked"), stateEvent(2_000, "b", "stopped")];
+  const [checked] = checkChoices([...events, ...blinks, page(3_000, "b", "sole", G6, 6)]);
+  t.match(checked, { verdict: "pass" });
   t.end();
 });
 
 await t.test("a host that died before it persisted its halt is not bound by it", (t) => {
-  const judged = (isNoted: boolean) => {
-    const still = { at: 1_000, source: "host b", what: "state", derived: "stopped" } as const;
+  const checked = (isNoted: boolean) => {
+    const stateEvent = { at: 1_000, source: "host b", what: "state", derived: "stopped" } as const;
     const noted = isNoted ? [page(1_500, "b", "open", G6, 5)] : [];
     const exit = {
       at: 2_000,
@@ -83,7 +83,7 @@ await t.test("a host that died before it persisted its halt is not bound by it",
       process: "b",
       signal: "SIGKILL",
     } as const;
-    const word = {
+    const command = {
       at: 9_000,
       source: "harness",
       what: "asked",
@@ -91,9 +91,9 @@ await t.test("a host that died before it persisted its halt is not bound by it",
       on: "a",
       keep: "a",
     } as const;
-    return checkChoices([still, ...noted, exit, page(3_000, "b", "sole", G6, 6), word])[0];
+    return checkChoices([stateEvent, ...noted, exit, page(3_000, "b", "sole", G6, 6), command])[0];
   };
-  t.match(judged(false), { verdict: "pass" });
-  t.match(judged(true), { verdict: "fail" });
+  t.match(checked(false), { verdict: "pass" });
+  t.match(checked(true), { verdict: "fail" });
   t.end();
 });

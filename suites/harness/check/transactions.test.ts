@@ -87,7 +87,7 @@ await t.test("a cycle names its steps; nothing to check is unknown", async (t) =
   t.match(isolated("x= y+1;y= x+1;x=1 y=1", late), { verdict: "unknown", why: "longer than" });
 });
 
-await t.test("a long fork is no write skew, and a long cycle is told briefly", async (t) => {
+await t.test("a long fork is not write skew, and a long cycle is reported briefly", async (t) => {
   t.notMatch(isolated("x+1;y+1;x=1 y=;x= y=1")?.why, /G2-item/);
   const ring = Array.from({ length: 1_000 }, (_, key): Call => {
     const micros = [

@@ -27,7 +27,7 @@ const outputs = (
 });
 
 await t.test("two VMs that serve at once in one generation fail", (t) => {
-  const judged = (last: number) =>
+  const checked = (last: number) =>
     checkOneRunner([
       page(100, "a", "open", G5, 5),
       page(120, "b", "open", G5, 5),
@@ -36,8 +36,8 @@ await t.test("two VMs that serve at once in one generation fail", (t) => {
       outputs("a", "x", [G5, 5], [2_000, last]),
       outputs("b", "y", [G5, 5], [21_000, 90_000]),
     ]).check;
-  t.equal(judged(19_000).verdict, "pass", "a migration: a stopped before b began");
-  t.equal(judged(80_000).verdict, "fail", judged(80_000).why);
+  t.equal(checked(19_000).verdict, "pass", "a migration: a stopped before b began");
+  t.equal(checked(80_000).verdict, "fail", checked(80_000).why);
   t.end();
 });
 
@@ -54,7 +54,7 @@ await t.test("a second VM beside a host that went standalone without a reboot fa
 });
 
 await t.test("a host that keeps serving after it handed the VM over fails", (t) => {
-  const judged = (again: number, last: number) =>
+  const checked = (again: number, last: number) =>
     checkOneRunner([
       page(100, "a", "open", G5, 5),
       page(120, "b", "open", G5, 5),
@@ -64,10 +64,10 @@ await t.test("a host that keeps serving after it handed the VM over fails", (t) 
       outputs("a", "x", [G5, 5], [2_000, last]),
       outputs("b", "x", [G5, 5], [21_000, 50_000]),
     ]).check;
-  t.equal(judged(90_000, 19_000).verdict, "pass", "a accepted no input after the handover");
-  t.equal(judged(90_000, 60_000).verdict, "fail", judged(90_000, 60_000).why);
+  t.equal(checked(90_000, 19_000).verdict, "pass", "a accepted no input after the handover");
+  t.equal(checked(90_000, 60_000).verdict, "fail", checked(90_000, 60_000).why);
   t.equal(
-    judged(60_020, 60_000).verdict,
+    checked(60_020, 60_000).verdict,
     "pass",
     "a took the VM back, and released output from its log",
   );
@@ -77,31 +77,31 @@ await t.test("a host that keeps serving after it handed the VM over fails", (t) 
 await t.test("input accepted during the peer's claim is allowed only in lockstep", (t) => {
   // The A-links drop briefly. `a` gets a grant, cancels its claim and reconnects. `b` then releases
   // the output for input that it accepted in the meantime.
-  const judged = (word: EventStates["lockstep"]) =>
+  const checked = (state: EventStates["lockstep"]) =>
     checkOneRunner([
       page(100, "a", "open", G5, 5),
       page(120, "b", "open", G5, 5),
       runs(1_000, "b", "x"),
-      { at: 1_000, source: "host b", what: "lockstep", state: word, entry: 2, why: "t" },
+      { at: 1_000, source: "host b", what: "lockstep", state, entry: 2, why: "t" },
       { at: 50_000, source: "host a", what: "claim", state: "sent", from: G5, gen: G6 },
       { at: 51_000, source: "quorum q1", what: "granted", gen: G6, n: 6, holder: "a" },
       { at: 52_000, source: "host a", what: "claim", state: "cancelled", from: G5, gen: G6 },
       { at: 60_000, source: "host a", what: "session", state: "open", verdict: "D12" },
       { ...outputs("b", "x", [G5, 5], [2_000, 55_000]), at: 61_000 },
     ]).check;
-  t.equal(judged("on").verdict, "pass", judged("on").why);
-  t.equal(judged("took").verdict, "pass", judged("took").why);
-  t.equal(judged("off").verdict, "fail", "at Level 2, a has no log of that input");
+  t.equal(checked("on").verdict, "pass", checked("on").why);
+  t.equal(checked("took").verdict, "pass", checked("took").why);
+  t.equal(checked("off").verdict, "fail", "at Level 2, a has no log of that input");
   t.end();
 });
 
 await t.test("a side of a split brain that serves after it was discarded fails", (t) => {
-  const judged = (intake: number) => {
+  const checked = (intake: number) => {
     const late = outputs("b", "b", ["b".repeat(32), 6], [300_000, intake]);
     const events = [...splitEvents({ resolvedAt: 350_000 }), late];
     return checkOneRunner(events, { isSplitExpected: true }).check;
   };
-  t.equal(judged(340_000).verdict, "pass");
-  t.equal(judged(450_000).verdict, "fail", judged(450_000).why);
+  t.equal(checked(340_000).verdict, "pass");
+  t.equal(checked(450_000).verdict, "fail", checked(450_000).why);
   t.end();
 });

@@ -33,7 +33,7 @@ await t.test("events of different hosts may be recorded out of time order", (t) 
   const sole: RunEvent = {
     ...{ at: 3_000, source: "host a", what: "page", right: "sole", gen: "6", n: 6, copy: "ahead" },
   };
-  const word = {
+  const command = {
     at: 2_000,
     source: "harness",
     what: "asked",
@@ -46,9 +46,9 @@ await t.test("events of different hosts may be recorded out of time order", (t) 
     state(1_000, "a", "stopped"),
     state(1_001, "b", "stopped"),
   ];
-  t.match(checkChoices([early, stop, also, word, sole])[0], { verdict: "fail" });
+  t.match(checkChoices([early, stop, also, command, sole])[0], { verdict: "fail" });
   t.match(
-    checkChoices([stop, early, also, word, sole])[0],
+    checkChoices([stop, early, also, command, sole])[0],
     { verdict: "fail" },
     "b's earlier event is recorded later",
   );
@@ -74,7 +74,7 @@ await t.test("a stale standalone snapshot may be discarded without a command", (
   const page = (at: number, host: string, right: string, n: number): RunEvent => ({
     ...{ at, source: `host ${host}`, what: "page", right, gen: `${host}${n}`, n, copy: "ahead" },
   });
-  const word = {
+  const command = {
     at: 900,
     source: "harness",
     what: "asked",
@@ -84,12 +84,12 @@ await t.test("a stale standalone snapshot may be discarded without a command", (
   } as const;
   const pages = [page(100, "a", "sole", 4), page(200, "a", "open", 6), page(300, "b", "sole", 7)];
   const back = [page(400, "a", "sole", 4), page(500, "a", "none", 4)];
-  t.match(checkChoices([...pages, ...back, word]), [{ verdict: "pass" }]);
+  t.match(checkChoices([...pages, ...back, command]), [{ verdict: "pass" }]);
   t.end();
 });
 
 await t.test("a host that keeps running a VM that it handed over fails", (t) => {
-  const judged = (last: number, lastOfOther = 8_000) => {
+  const checked = (last: number, lastOfOther = 8_000) => {
     const runs = (at: number, host: string): RunEvent => ({
       ...{ at, source: `host ${host}`, what: "vm", state: "announced", boot: "x", why: "runs" },
     });
@@ -105,8 +105,8 @@ await t.test("a host that keeps running a VM that it handed over fails", (t) => 
     ];
     return checkOneRunner(events).check.verdict;
   };
-  t.equal(judged(1_900), "pass");
-  t.equal(judged(7_000), "fail");
-  t.equal(judged(7_000, 1_900), "pass", "b learned of the handover late, and accepted no input");
+  t.equal(checked(1_900), "pass");
+  t.equal(checked(7_000), "fail");
+  t.equal(checked(7_000, 1_900), "pass", "b learned of the handover late, and accepted no input");
   t.end();
 });

@@ -73,34 +73,34 @@ await t.test("one-grant", (t) => {
   const ungranted: QuorumRecord = { ...blank, gen: GEN, holder: null, from: null };
   const toArmed: QuorumRecord = { ...blank, gen: NEXT, holder: "a", from: GEN };
   const toSole: QuorumRecord = { ...blank, gen: NEXT, holder: "b", from: GEN };
-  const judged = (record: QuorumRecord): string | null =>
+  const checked = (record: QuorumRecord): string | null =>
     oneGrant(pair({ right: "open" }, { right: "sole", gen: NEXT }, { record }));
-  t.match(judged(ungranted), /would still grant the generation of a/);
-  t.match(judged(toArmed), /has granted the same generation to a/);
-  t.equal(judged(toSole), null);
+  t.match(checked(ungranted), /would still grant the generation of a/);
+  t.match(checked(toArmed), /has granted the same generation to a/);
+  t.equal(checked(toSole), null);
   t.end();
 });
 
 const RUN_INPUT: HostEffect = { kind: "machine-run", vmBoot: BOOT, entries: [] };
 
 await t.test("intake-has-right", (t) => {
-  const judged = (forged: Forged): string | null =>
+  const checked = (forged: Forged): string | null =>
     intakeHasRight(pair(forged, {}), "a", RUN_INPUT);
-  t.match(judged({ peek: { leaseUntil: 999.9 } }), /without a lease/);
-  t.match(judged({ right: "ceded" }), /without a lease/);
-  t.match(judged({ right: "sole", copy: "behind" }), /on a copy that is behind/);
-  t.match(judged({ right: "none" }), /with no right/);
-  t.equal(judged({ peek: { leaseUntil: 1_000.1 } }), null);
-  t.equal(judged({ right: "sole", copy: "ahead" }), null);
+  t.match(checked({ peek: { leaseUntil: 999.9 } }), /without a lease/);
+  t.match(checked({ right: "ceded" }), /without a lease/);
+  t.match(checked({ right: "sole", copy: "behind" }), /on a copy that is behind/);
+  t.match(checked({ right: "none" }), /with no right/);
+  t.equal(checked({ peek: { leaseUntil: 1_000.1 } }), null);
+  t.equal(checked({ right: "sole", copy: "ahead" }), null);
   t.end();
 });
 
 await t.test("promise-covers-lease", (t) => {
-  const judged = (leaseUntil: number, promiseUntil: number): string | null =>
+  const checked = (leaseUntil: number, promiseUntil: number): string | null =>
     promiseCoversLease(pair({ peek: { leaseUntil } }, { peek: { promiseUntil } }));
-  t.match(judged(1_100, 1_099), /the lease of a outlives the promise of b by 1\.000 ms/);
-  t.equal(judged(1_100, 1_100), null);
-  t.equal(judged(999, 0), null, "a lease that has ended needs no promise");
+  t.match(checked(1_100, 1_099), /the lease of a outlives the promise of b by 1\.000 ms/);
+  t.equal(checked(1_100, 1_100), null);
+  t.equal(checked(999, 0), null, "a lease that has ended needs no promise");
   t.end();
 });
 
@@ -134,92 +134,96 @@ await t.test("session-truth", (t) => {
 });
 
 await t.test("no-lost-ack", (t) => {
-  const book = ledger();
+  const guestWrites = ledger();
   const boots = (x: number, y: number): string | null =>
-    bootHoldsAcknowledged("b", book, [
+    bootHoldsAcknowledged("b", guestWrites, [
       { volume: 0, lba: X, data: data(x) },
       { volume: 0, lba: Y, data: data(y) },
     ]);
   t.equal(boots(9, 9), null, "nothing was released yet");
-  t.match(book.release(BOOT, { session: 1, position: 1 }), { barrier: 2, cause: 1 });
+  t.match(guestWrites.release(BOOT, { session: 1, position: 1 }), { barrier: 2, cause: 1 });
   t.match(boots(1, 0), /b boots with version 0 of block 0\/8, version 1 was acknowledged/);
   t.match(boots(1, 9), /version -1 of block 0\/8/, "no guest wrote that");
   t.equal(boots(9, 2), null, "torn by a newer write that no client saw");
   t.equal(boots(1, 2), null);
   t.equal(boots(3, 2), null, "a later version supersedes the earlier one");
   const newer = { id: "c".repeat(32), n: 2 };
-  book.begin(newer);
-  t.equal(newestBootRuns(pair({ peek: RUNS }, {}), book), null);
-  book.execute(newer, { ...NOTHING_DONE, outputs: [{ ...OUTPUT, barrier: 0 }] });
-  book.release(newer, { session: 2, position: 0 });
-  t.match(newestBootRuns(pair({ peek: RUNS }, {}), book), /after a newer boot has served clients/);
+  guestWrites.begin(newer);
+  t.equal(newestBootRuns(pair({ peek: RUNS }, {}), guestWrites), null);
+  guestWrites.execute(newer, { ...NOTHING_DONE, outputs: [{ ...OUTPUT, barrier: 0 }] });
+  guestWrites.release(newer, { session: 2, position: 0 });
+  t.match(
+    newestBootRuns(pair({ peek: RUNS }, {}), guestWrites),
+    /after a newer boot has served clients/,
+  );
   t.end();
 });
 
 await t.test("no-lost-ack reads an unwritten block as zeros", (t) => {
-  const book = ledger();
-  book.release(BOOT, { session: 1, position: 1 });
+  const guestWrites = ledger();
+  guestWrites.release(BOOT, { session: 1, position: 1 });
   const withoutY = (): string | null =>
-    bootHoldsAcknowledged("b", book, [{ volume: 0, lba: X, data: data(3) }]);
+    bootHoldsAcknowledged("b", guestWrites, [{ volume: 0, lba: X, data: data(3) }]);
   t.match(withoutY(), /boots with version 0 of block 0\/8, version 1 was acknowledged/);
-  book.execute(BOOT, { ...NOTHING_DONE, writes: [write(4, 4, Y, 0)], flushes: 4 });
+  guestWrites.execute(BOOT, { ...NOTHING_DONE, writes: [write(4, 4, Y, 0)], flushes: 4 });
   t.equal(withoutY(), null, "the last write was zeros");
   const outputs = [{ ...OUTPUT, barrier: 5 }];
-  book.execute(BOOT, { ...NOTHING_DONE, writes: [write(5, 5, Y, 5)], flushes: 5, outputs });
-  book.release(BOOT, OUTPUT);
+  guestWrites.execute(BOOT, { ...NOTHING_DONE, writes: [write(5, 5, Y, 5)], flushes: 5, outputs });
+  guestWrites.release(BOOT, OUTPUT);
   t.match(withoutY(), /boots with version 2 of block 0\/8, version 3 was acknowledged/);
   t.end();
 });
 
 await t.test("peer-current", (t) => {
-  const book = ledger();
+  const guestWrites = ledger();
   const completed = new Map([[X, 1]]);
-  const judged = (low: Forged, high: Forged): string | null =>
-    peerCurrent(pair(low, high).hosts, book, completed, [X]);
+  const checked = (low: Forged, high: Forged): string | null =>
+    peerCurrent(pair(low, high).hosts, guestWrites, completed, [X]);
   const holds = { sums: { [X]: sumOf(1) } };
   const torn = { sums: { [X]: 77 } };
-  t.match(judged(holds, {}), /b holds version 0 of block 0\/7, version 1 is complete/);
-  t.match(judged(holds, torn), /version -1/);
+  t.match(checked(holds, {}), /b holds version 0 of block 0\/7, version 1 is complete/);
+  t.match(checked(holds, torn), /version -1/);
   t.equal(
-    judged(holds, { ...torn, intents: [X] }),
+    checked(holds, { ...torn, intents: [X] }),
     null,
     "torn by a write that its intent bit covers",
   );
-  for (const host of pair({ ...torn, intents: [X] }, holds).hosts) learnTorn(host, book, [X]);
-  t.equal(judged(torn, torn), null, "both disks tore identically in the power failure");
+  for (const host of pair({ ...torn, intents: [X] }, holds).hosts)
+    learnTorn(host, guestWrites, [X]);
+  t.equal(checked(torn, torn), null, "both disks tore identically in the power failure");
   t.match(
-    judged(torn, { sums: { [X]: 78 } }),
+    checked(torn, { sums: { [X]: 78 } }),
     /b holds version -1/,
     "contents that no write or tear produced",
   );
-  book.execute(BOOT, { ...NOTHING_DONE, writes: [write(4, 4, X, 4)] });
+  guestWrites.execute(BOOT, { ...NOTHING_DONE, writes: [write(4, 4, X, 4)] });
   completed.set(X, 3);
   t.match(
-    judged(torn, torn),
+    checked(torn, torn),
     /a holds version 2 .* version 3/,
     "older than a later completed write",
   );
   completed.set(X, 1);
-  t.equal(judged(holds, { sums: { [X]: sumOf(3) } }), null, "overwritten by a later version");
-  t.equal(judged({ ...holds, right: "sole" }, {}), null, "a standalone host needs no peer");
+  t.equal(checked(holds, { sums: { [X]: sumOf(3) } }), null, "overwritten by a later version");
+  t.equal(checked({ ...holds, right: "sole" }, {}), null, "a standalone host needs no peer");
   t.end();
 });
 
 await t.test("no-silent-divergence", (t) => {
-  const judged = (low: Forged, high: Forged): string | null =>
+  const checked = (low: Forged, high: Forged): string | null =>
     noSilentDivergence(pair(low, high).hosts, [X]);
   const sums = { [X]: sumOf(1) };
-  t.match(judged({ sums }, {}), /block 0\/7 differs but is not marked/);
+  t.match(checked({ sums }, {}), /block 0\/7 differs but is not marked/);
   t.match(
-    judged({ sums, dirty: [X] }, {}),
+    checked({ sums, dirty: [X] }, {}),
     /is not marked/,
     "a dirty bit counts while the host is standalone",
   );
-  t.equal(judged({ sums, intents: [X] }, {}), null);
-  t.equal(judged({ sums, right: "sole", dirty: [X] }, {}), null);
+  t.equal(checked({ sums, intents: [X] }, {}), null);
+  t.equal(checked({ sums, right: "sole", dirty: [X] }, {}), null);
   // A power failure tore a first write. Its bytes are on disk but its checksum entry is not, so
   // hosts read zeros.
-  t.equal(judged({ sums, unwritten: [X] }, {}), null);
+  t.equal(checked({ sums, unwritten: [X] }, {}), null);
   t.end();
 });
 
@@ -246,33 +250,33 @@ await t.test("intent-first", (t) => {
 });
 
 await t.test("dirty-before-ack", (t) => {
-  const book = ledger();
-  const first = book.boot(BOOT.id)?.write(1);
-  if (first === undefined) throw new Error("the ledger has no write");
+  const guestWrites = ledger();
+  const first = guestWrites.boot(BOOT.id)?.write(1);
+  if (first === undefined) throw new Error("the guestWrites has no write");
   const holds = { sums: { [X]: sumOf(1) } };
-  const judged = (own: Forged, peer: Forged): string | null =>
-    dirtyBeforeAck(look("a", { right: "sole", ...own }), look("b", peer), book, first);
-  t.match(judged({}, holds), /that its disk lacks/);
-  t.match(judged(holds, {}), /without marking it dirty/);
-  t.equal(judged({ ...holds, dirty: [X] }, {}), null);
-  t.equal(judged(holds, holds), null, "the peer has it");
+  const checked = (own: Forged, peer: Forged): string | null =>
+    dirtyBeforeAck(look("a", { right: "sole", ...own }), look("b", peer), guestWrites, first);
+  t.match(checked({}, holds), /that its disk lacks/);
+  t.match(checked(holds, {}), /without marking it dirty/);
+  t.equal(checked({ ...holds, dirty: [X] }, {}), null);
+  t.equal(checked(holds, holds), null, "the peer has it");
   t.end();
 });
 
 await t.test("epoch-order", (t) => {
-  const book = ledger();
+  const guestWrites = ledger();
   const landed = (sums: Readonly<Record<BlockKey, number>>, keys: readonly BlockKey[]) =>
-    epochOrder(look("b", { sums }), book, new Map(), keys);
+    epochOrder(look("b", { sums }), guestWrites, new Map(), keys);
   t.match(landed({ [Y]: sumOf(2) }, [Y]), /b holds epoch 2 and lacks block 0\/7 of epoch 1/);
   t.match(landed({ [X]: sumOf(3) }, [X]), /holds epoch 3 and lacks block 0\/8 of epoch 2/);
   t.equal(landed({ [X]: sumOf(1) }, [X]), null);
   t.equal(landed({ [X]: sumOf(1), [Y]: sumOf(2) }, [Y]), null);
   const given = (sums: Readonly<Record<BlockKey, number>>) =>
-    epochSubmitted(look("b", { sums }), book, new Map(), [{ key: Y, sum: sumOf(2) }]);
+    epochSubmitted(look("b", { sums }), guestWrites, new Map(), [{ key: Y, sum: sumOf(2) }]);
   const other = { id: "c".repeat(32), n: 2 };
   const writes = [write(1, 1, X, 9), write(2, 2, Y, 2)];
-  book.begin(other);
-  book.execute(other, { ...NOTHING_DONE, writes, flushes: 2 });
+  guestWrites.begin(other);
+  guestWrites.execute(other, { ...NOTHING_DONE, writes, flushes: 2 });
   t.equal(landed({ [X]: sumOf(1), [Y]: sumOf(2) }, [Y]), null, "the bytes that both boots wrote");
   t.equal(landed({ [X]: sumOf(9), [Y]: sumOf(2) }, [Y]), null, "of the other boot");
   t.match(landed({ [Y]: sumOf(2) }, [Y]), /b holds epoch 2 and lacks/, "of neither");

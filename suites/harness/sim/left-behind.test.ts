@@ -9,10 +9,10 @@ await t.test("a replaced host must not release output that its successor lacks",
   const lock = (role: "runner" | "standby", last: number): LockstepPeek => {
     return { role, isOn: true, boot: BOOT, last };
   };
-  const book = createLedger();
-  const watch = new LockstepWatch(book);
-  book.begin(BOOT);
-  book.execute(BOOT, { ...NOTHING_DONE, exec: 5, outputs: [{ ...OUTPUT, cause: 5 }] });
+  const ledger = createLedger();
+  const watch = new LockstepWatch(ledger);
+  ledger.begin(BOOT);
+  ledger.execute(BOOT, { ...NOTHING_DONE, exec: 5, outputs: [{ ...OUTPUT, cause: 5 }] });
   const standby = look("b", { peek: { lockstep: lock("standby", 4) } });
   watch.follow(standby, BOOT, { ...NOTHING_DONE, exec: 4 });
   const a = look("a", { peek: { ...RUNS, lastEntry: 5, lockstep: lock("runner", 5) } });
@@ -21,7 +21,7 @@ await t.test("a replaced host must not release output that its successor lacks",
   t.match(outputRule(before, a, { cause: 5, barrier: 0 }), /its standby has 4/, "a moment before");
   t.equal(watch.takenOver(b, 0), null, "no output of entry 5 was released yet");
   const after = { now: 0, hosts: [a, b], record: () => null };
-  const released = book.release(BOOT, { session: 2, position: 0 });
+  const released = ledger.release(BOOT, { session: 2, position: 0 });
   t.match(watch.replacedHostOutput(after, a, released), /entry 5; b took over with 4/);
   t.equal(watch.replacedHostOutput(after, a, { cause: 4, barrier: 0 }), null);
   t.end();

@@ -20,7 +20,7 @@ const inLockstep = (role: "runner" | "standby", last: number): LockstepPeek => (
 
 await t.test("output-rule", (t) => {
   const output = { cause: 5, barrier: 0 };
-  const judged = (
+  const checked = (
     runner: Partial<LockstepPeek>,
     standby: Partial<LockstepPeek>,
     right: "open" | "sole" = "open",
@@ -32,27 +32,27 @@ await t.test("output-rule", (t) => {
     const [host] = pairNow.hosts;
     return host === undefined ? "no host" : outputRule(pairNow, host, output);
   };
-  t.match(judged({}, {}), /a releases output of entry 5; its standby has 4 entries/);
-  t.equal(judged({}, { last: 5 }), null);
+  t.match(checked({}, {}), /a releases output of entry 5; its standby has 4 entries/);
+  t.equal(checked({}, { last: 5 }), null);
   t.match(
-    judged({ isOn: false }, {}),
+    checked({ isOn: false }, {}),
     /has 4 entries/,
     "until the standby learns that lockstep ended",
   );
-  t.equal(judged({ isOn: false }, {}, "sole"), null, "it cannot take over from a standalone host");
-  t.equal(judged({ isOn: false }, { isOn: false }), null, "Level 2 does not depend on the log");
-  t.equal(judged({}, { boot: { id: "c".repeat(32), n: 2 } }), null, "it follows another boot");
+  t.equal(checked({ isOn: false }, {}, "sole"), null, "it cannot take over from a standalone host");
+  t.equal(checked({ isOn: false }, { isOn: false }), null, "Level 2 does not depend on the log");
+  t.equal(checked({}, { boot: { id: "c".repeat(32), n: 2 } }), null, "it follows another boot");
   t.end();
 });
 
 await t.test("later-holder", (t) => {
-  const judged = (lastEntry: number, released: boolean): string | null => {
-    const book = createLedger();
-    const watch = new LockstepWatch(book);
+  const checked = (lastEntry: number, released: boolean): string | null => {
+    const ledger = createLedger();
+    const watch = new LockstepWatch(ledger);
     const result = { ...NOTHING_DONE, exec: 5, outputs: [{ ...OUTPUT, cause: 5 }] };
-    book.begin(BOOT);
-    book.execute(BOOT, result);
-    if (released) book.release(BOOT, { session: 2, position: 0 });
+    ledger.begin(BOOT);
+    ledger.execute(BOOT, result);
+    if (released) ledger.release(BOOT, { session: 2, position: 0 });
     const standby = look("b", { peek: { lockstep: inLockstep("standby", 4) } });
     t.ok(watch.follow(standby, BOOT, { ...NOTHING_DONE, exec: 4 }), "it is still the standby");
     t.equal(watch.takenOver(standby, 0), null);
@@ -62,26 +62,26 @@ await t.test("later-holder", (t) => {
     return watch.takenOver(runner(true), 0);
   };
   t.match(
-    judged(4, true),
+    checked(4, true),
     /b takes over with 4 entries, but output of entry 5 was already released/,
   );
-  t.equal(judged(5, true), null);
-  t.equal(judged(4, false), null, "no output of entry 5 was released");
+  t.equal(checked(5, true), null);
+  t.equal(checked(4, false), null, "no output of entry 5 was released");
   t.end();
 });
 
 await t.test("equal-state", (t) => {
-  const judged = (code: "machines-differ" | "disk-dead", mayFlip: boolean): readonly string[] => {
+  const checked = (code: "machines-differ" | "disk-dead", mayFlip: boolean): readonly string[] => {
     const found: string[] = [];
     const watch = watchFor((name, detail) => found.push(`${name}: ${detail}`), mayFlip);
     watch.effect("a", { kind: "note", note: { what: "alert", code, detail: "after entry 64" } });
     return found;
   };
-  t.same(judged("machines-differ", false), [
+  t.same(checked("machines-differ", false), [
     "equal-state: a reports that the machines differ: after entry 64",
   ]);
-  t.same(judged("machines-differ", true), [], "memory was flipped on purpose");
-  t.same(judged("disk-dead", false), []);
+  t.same(checked("machines-differ", true), [], "memory was flipped on purpose");
+  t.same(checked("disk-dead", false), []);
   t.end();
 });
 
@@ -128,7 +128,7 @@ await t.test("input-kept", (t) => {
       ...{ i: 4, t: 0 },
     },
   ];
-  const judged = (position: number, last: number, isOn = true) => {
+  const checked = (position: number, last: number, isOn = true) => {
     const watch = new LogWatch();
     watch.execute("a", BOOT.id, log);
     const pairNow = pair(
@@ -141,25 +141,25 @@ await t.test("input-kept", (t) => {
     // Acknowledgements are repeated when a switch starts a new route.
     return free() ?? free();
   };
-  t.match(judged(1, 0), /\(entry 1\); its standby has 0/, "the open");
-  t.match(judged(11, 1), /\(entry 2\); its standby has 1/, "the bytes");
-  t.equal(judged(11, 2), null);
-  t.equal(judged(11, 1, false), null, "at Level 2 the session dies with the host");
+  t.match(checked(1, 0), /\(entry 1\); its standby has 0/, "the open");
+  t.match(checked(11, 1), /\(entry 2\); its standby has 1/, "the bytes");
+  t.equal(checked(11, 2), null);
+  t.equal(checked(11, 1, false), null, "at Level 2 the session dies with the host");
   t.end();
 });
 
 await t.test("closed-log", (t) => {
-  const judged = (isClaiming: boolean) =>
+  const checked = (isClaiming: boolean) =>
     closedLog(look("b", { peek: { isClaiming, lockstep: inLockstep("standby", 4) } }));
-  t.match(judged(true), /b acknowledges entries while it claims/);
-  t.equal(judged(false), null);
+  t.match(checked(true), /b acknowledges entries while it claims/);
+  t.equal(checked(false), null);
   t.end();
 });
 
 await t.test("silent-standby", (t) => {
-  const judged = (role: "runner" | "standby") =>
+  const checked = (role: "runner" | "standby") =>
     silentStandby(look("b", { peek: { lockstep: inLockstep(role, 4) } }));
-  t.match(judged("standby"), /b is the standby but sends to clients/);
-  t.equal(judged("runner"), null);
+  t.match(checked("standby"), /b is the standby but sends to clients/);
+  t.equal(checked("runner"), null);
   t.end();
 });

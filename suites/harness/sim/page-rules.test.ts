@@ -38,24 +38,24 @@ import {
 } from "./forged.ts";
 
 await t.test("applied-true", (t) => {
-  const book = ledger();
-  const judged = (
+  const guestWrites = ledger();
+  const checked = (
     number: number,
     sums: Readonly<Record<BlockKey, number>>,
     more: Forged & { readonly isApplied?: boolean } = {},
   ): string | null => {
     const { isApplied = false, ...forged } = more;
     const host = look("b", { sums, applied: { boot: BOOT.id, number }, ...forged });
-    return appliedTrue(host, book, new Map(), { isApplied, blocks: [X] });
+    return appliedTrue(host, guestWrites, new Map(), { isApplied, blocks: [X] });
   };
   const old = { [X]: sumOf(1), [Y]: sumOf(2) };
-  t.match(judged(3, old), /b records 3 writes as applied but holds an older block 0\/7/);
-  t.equal(judged(2, old), null, "the third write will be resent");
-  t.equal(judged(2, { ...old, [X]: sumOf(3) }), null, "overwritten by a later version");
-  t.match(judged(2, { [X]: sumOf(1) }, { isApplied: true }), /holds an older block 0\/8/);
-  t.equal(judged(2, old, { isApplied: true }), null);
+  t.match(checked(3, old), /b records 3 writes as applied but holds an older block 0\/7/);
+  t.equal(checked(2, old), null, "the third write will be resent");
+  t.equal(checked(2, { ...old, [X]: sumOf(3) }), null, "overwritten by a later version");
+  t.match(checked(2, { [X]: sumOf(1) }, { isApplied: true }), /holds an older block 0\/8/);
+  t.equal(checked(2, old, { isApplied: true }), null);
   t.equal(
-    judged(3, old, { copy: "inconsistent" }),
+    checked(3, old, { copy: "inconsistent" }),
     null,
     "a resync target receives blocks in any order",
   );
@@ -63,32 +63,38 @@ await t.test("applied-true", (t) => {
 });
 
 await t.test("epoch-order, when a block reverts", (t) => {
-  const book = ledger();
-  const judged = (sums: Readonly<Record<BlockKey, number>>, before: number | null): string | null =>
-    epochKept(look("b", { sums }), book, { blocks: [X], before: [before] });
+  const guestWrites = ledger();
+  const checked = (
+    sums: Readonly<Record<BlockKey, number>>,
+    before: number | null,
+  ): string | null =>
+    epochKept(look("b", { sums }), guestWrites, { blocks: [X], before: [before] });
   const later = { id: "c".repeat(32), n: 2 };
   const writes = [write(1, 1, X, 5), write(2, 2, X, 6), write(3, 3, Y, 7)];
-  book.begin(later);
-  book.execute(later, { ...NOTHING_DONE, writes, flushes: 3 });
+  guestWrites.begin(later);
+  guestWrites.execute(later, { ...NOTHING_DONE, writes, flushes: 3 });
   t.match(
-    judged({ [X]: sumOf(5), [Y]: sumOf(7) }, sumOf(6)),
+    checked({ [X]: sumOf(5), [Y]: sumOf(7) }, sumOf(6)),
     /b holds epoch 3 and lacks block 0\/7 of epoch 2/,
   );
-  t.equal(judged({ [X]: sumOf(5), [Y]: sumOf(2) }, sumOf(6)), null, "epoch 3 is not there either");
-  t.equal(judged({ [X]: sumOf(6), [Y]: sumOf(7) }, sumOf(5)), null);
+  t.equal(checked({ [X]: sumOf(5), [Y]: sumOf(2) }, sumOf(6)), null, "epoch 3 is not there either");
+  t.equal(checked({ [X]: sumOf(6), [Y]: sumOf(7) }, sumOf(5)), null);
   t.end();
 });
 
 await t.test("lineage", (t) => {
-  const judged = (low: Forged, high: Forged): string | null => lineage(pair(low, high));
-  t.match(judged({}, { gen: NEXT }), /different generations: open in 3 and open in 4/);
-  t.match(judged({ right: "elected", gen: NEXT }, { right: "ceded" }), /generations: elected in 4/);
-  t.match(judged({ right: "ceded", gen: NEXT }, {}), /different generations/);
-  t.equal(judged({}, {}), null);
-  t.equal(judged({}, { gen: NEXT, right: "sole" }), null);
-  t.equal(judged({ right: "elected" }, { right: "ceded" }), null);
-  t.equal(judged({}, { gen: NEXT, parent: GEN, right: "ceded" }), null, "half-done T6");
-  t.equal(judged({ gen: NEXT, parent: GEN }, { right: "ceded" }), null, "half-done T5");
+  const checked = (low: Forged, high: Forged): string | null => lineage(pair(low, high));
+  t.match(checked({}, { gen: NEXT }), /different generations: open in 3 and open in 4/);
+  t.match(
+    checked({ right: "elected", gen: NEXT }, { right: "ceded" }),
+    /generations: elected in 4/,
+  );
+  t.match(checked({ right: "ceded", gen: NEXT }, {}), /different generations/);
+  t.equal(checked({}, {}), null);
+  t.equal(checked({}, { gen: NEXT, right: "sole" }), null);
+  t.equal(checked({ right: "elected" }, { right: "ceded" }), null);
+  t.equal(checked({}, { gen: NEXT, parent: GEN, right: "ceded" }), null, "half-done T6");
+  t.equal(checked({ gen: NEXT, parent: GEN }, { right: "ceded" }), null, "half-done T5");
   const found: string[] = [];
   const watch = watchFor((name) => found.push(name));
   watch.effect("a", { kind: "mark", mark: "reconnect-D7" });
@@ -108,30 +114,30 @@ await t.test("single-arbiter", (t) => {
 });
 
 await t.test("stale-never-boots", (t) => {
-  const judged = (copy: CopyState, running = true): string | null =>
+  const checked = (copy: CopyState, running = true): string | null =>
     staleNeverBoots(look("a", { copy, peek: { running } }));
-  t.match(judged("inconsistent"), /a runs the VM on a copy that is inconsistent/);
-  t.match(judged("behind"), /on a copy that is behind/);
-  t.equal(judged("ahead"), null);
-  t.equal(judged("behind", false), null);
+  t.match(checked("inconsistent"), /a runs the VM on a copy that is inconsistent/);
+  t.match(checked("behind"), /on a copy that is behind/);
+  t.equal(checked("ahead"), null);
+  t.equal(checked("behind", false), null);
   t.end();
 });
 
 await t.test("maps-joined", (t) => {
-  const judged = (source: Forged): string | null => {
+  const checked = (source: Forged): string | null => {
     const { hosts } = pair({ right: "ceded", copy: "inconsistent" }, { right: "sole", ...source });
     const [target] = hosts;
     return target === undefined ? "no host" : mapsJoined(target, hosts, [X]);
   };
-  t.match(judged({}), /a clears its intent for the extent of block 0\/7/);
-  t.match(judged({ right: "open", dirty: [X] }), /which its source has not marked/);
-  t.equal(judged({ dirty: [X] }), null);
+  t.match(checked({}), /a clears its intent for the extent of block 0\/7/);
+  t.match(checked({ right: "open", dirty: [X] }), /which its source has not marked/);
+  t.equal(checked({ dirty: [X] }), null);
   t.end();
 });
 
 await t.test("cleared-when-equal", (t) => {
-  const book = ledger();
-  const judged = (
+  const guestWrites = ledger();
+  const checked = (
     low: Forged,
     cold: readonly BlockKey[],
     differing: readonly BlockKey[],
@@ -140,19 +146,19 @@ await t.test("cleared-when-equal", (t) => {
     const { hosts } = pair(low, high);
     const [host] = hosts;
     const cleared = { cold, differing: new Set(differing) };
-    return host === undefined ? "no host" : clearedWhenEqual(host, hosts, book, cleared);
+    return host === undefined ? "no host" : clearedWhenEqual(host, hosts, guestWrites, cleared);
   };
   const older = { sums: { [X]: sumOf(1) } };
-  t.match(judged(older, [0], [X]), /a clears its intent for block 0\/7, which differs/);
-  t.equal(judged(older, [64], [X]), null, "of another extent");
-  t.equal(judged(older, [0], []), null);
-  t.equal(judged({ ...older, right: "sole" }, [0], [X]), null, "the dirty map has it");
+  t.match(checked(older, [0], [X]), /a clears its intent for block 0\/7, which differs/);
+  t.equal(checked(older, [64], [X]), null, "of another extent");
+  t.equal(checked(older, [0], []), null);
+  t.equal(checked({ ...older, right: "sole" }, [0], [X]), null, "the dirty map has it");
   const newer = { sums: { [X]: sumOf(3) } };
   const remembered = { ...newer, intents: [X] };
-  t.equal(judged(older, [0], [X], remembered), null, "written since at the other host");
-  t.match(judged(older, [0], [X], newer), /differs/, "but no intent bit covers that write");
+  t.equal(checked(older, [0], [X], remembered), null, "written since at the other host");
+  t.match(checked(older, [0], [X], newer), /differs/, "but no intent bit covers that write");
   t.match(
-    judged(newer, [0], [X], { ...older, intents: [X] }),
+    checked(newer, [0], [X], { ...older, intents: [X] }),
     /differs/,
     "the other host lacks it",
   );
@@ -163,15 +169,15 @@ await t.test("cleared-when-equal", (t) => {
 // the bytes and no checksum entry; b's has nothing. 3. They reconnect. Both read zeros there, so
 // nothing differs and both clear their intents.
 await t.test("cleared-when-equal, after a first write that the power failure tore", (t) => {
-  const judged = (high: Forged): string | null => {
+  const checked = (high: Forged): string | null => {
     const torn = { sums: { [X]: sumOf(9) }, unwritten: [X] };
     const { hosts } = pair(torn, high);
     const [host] = hosts;
     const cleared = { cold: [0], differing: new Set([X]) };
     return host === undefined ? "no host" : clearedWhenEqual(host, hosts, ledger(), cleared);
   };
-  t.equal(judged({}), null, "both read zeros");
-  t.match(judged({ sums: { [X]: sumOf(1) } }), /block 0\/7, which differs/, "b has the write");
+  t.equal(checked({}), null, "both read zeros");
+  t.match(checked({ sums: { [X]: sumOf(1) } }), /block 0\/7, which differs/, "b has the write");
   t.end();
 });
 

@@ -80,7 +80,7 @@ async function end({ rig, workload }: Scene): Promise<void> {
 }
 
 /** Asserts the invariants, linearizability, durability and one-runner. */
-function isSound(t: Test, rig: SimPairRig, what: string): void {
+function assertCorrect(t: Test, rig: SimPairRig, what: string): void {
   const events = rig.events();
   const operations = operationsOf(rig.history);
   const checks = [
@@ -126,7 +126,7 @@ await t.test("a site whose link to the VM's host is cut is served over the trunk
     await pass(rig, 500);
     t.same(pathsTo(rig, "s1", at), ["trunk", "lan"], `${what}: back on its own link`);
     await end(it);
-    isSound(t, rig, what);
+    assertCorrect(t, rig, what);
   }
 });
 
@@ -144,7 +144,7 @@ await t.test("a cut trunk does not affect clients while the direct links work", 
       t.same(pathsTo(rig, site, at), []);
     }
     await end(it);
-    isSound(t, rig, `${kind}, ${direction}`);
+    assertCorrect(t, rig, `${kind}, ${direction}`);
   }
 });
 
@@ -174,7 +174,7 @@ await t.test(
       for (const site of ["s1", "s2"])
         t.ok(acksAt(rig, site, at, rig.now()) >= 30, `${site} is served`);
       await end(it);
-      isSound(t, rig, `seed ${seed}`);
+      assertCorrect(t, rig, `seed ${seed}`);
     }
   },
 );
@@ -195,7 +195,7 @@ await t.test("a switch that comes back serves its site again", async (t) => {
     "the other site's clients are unaffected",
   );
   await end(it);
-  isSound(t, rig, "after a restart of s1");
+  assertCorrect(t, rig, "after a restart of s1");
 });
 
 /** Whether a link crosses between the sites. */
@@ -243,17 +243,23 @@ await t.test(
   },
 );
 
-const arbiterOf = (rig: SimPairRig, host: string): string | undefined =>
+const quorumServiceOf = (rig: SimPairRig, host: string): string | undefined =>
   rig.peek(host)?.page.arbiter?.service;
 
 await t.test("the second quorum service arbitrates when the first is gone", async (t) => {
   for (const seed of [61, 62]) {
     const it = await scene(seed, { quorum: "two" });
     const { rig } = it;
-    t.same([arbiterOf(rig, "a"), arbiterOf(rig, "b")], ["q1", "q1"], "the preferred one");
+    t.same(
+      [quorumServiceOf(rig, "a"), quorumServiceOf(rig, "b")],
+      ["q1", "q1"],
+      "the preferred one",
+    );
     await rig.kill("q1");
     const isArmed = (): boolean =>
-      ["a", "b"].every((host) => arbiterOf(rig, host) === "q2" && rig.peek(host)?.right === "open");
+      ["a", "b"].every(
+        (host) => quorumServiceOf(rig, host) === "q2" && rig.peek(host)?.right === "open",
+      );
     await until(rig, isArmed, "armed with q2");
     await it.workload.phase("fault");
     await rig.kill("a");
@@ -265,7 +271,7 @@ await t.test("the second quorum service arbitrates when the first is gone", asyn
     );
     await pass(rig, 500);
     await end(it);
-    isSound(t, rig, `seed ${seed}`);
+    assertCorrect(t, rig, `seed ${seed}`);
   }
 });
 
@@ -281,7 +287,7 @@ await t.test("a restarted quorum service grants again once both hosts confirm it
   await until(rig, () => isServedBy(rig, "b"), "host b took over");
   await pass(rig, 500);
   await end(it);
-  isSound(t, rig, "confirmed by both");
+  assertCorrect(t, rig, "confirmed by both");
 });
 
 await t.test(
@@ -303,12 +309,12 @@ await t.test(
     await until(rig, () => isServedBy(rig, "a") || isServedBy(rig, "b"), "somebody serves");
     await pass(rig, 500);
     await end(it);
-    isSound(t, rig, "both are back");
+    assertCorrect(t, rig, "both are back");
   },
 );
 
 await t.test("distance applies between sites, not within one", async (t) => {
-  const ways = async (switches: ClusterSpec["switches"]): Promise<Record<string, number>> => {
+  const delays = async (switches: ClusterSpec["switches"]): Promise<Record<string, number>> => {
     const { topology } = await startSim(
       { ...SPEC, switches, seed: 81 },
       { runDir: null, scenario: "t" },
@@ -317,12 +323,12 @@ await t.test("distance applies between sites, not within one", async (t) => {
       topology.links.map((it) => [it.id, distanceOf(it, topology, { linkDelayMs: 5 })]),
     );
   };
-  t.match(await ways("two"), {
+  t.match(await delays("two"), {
     ...{ "a>s1/lan": 0, "b>s2/lan": 0, "a>s2/lan": 5, "b>s1/lan": 5, "s1>s2/trunk": 5 },
     ...{ "a>b/alink0": 5, "b>a/mgmt": 5, "a>q1/quorum": 5, "b>q1/quorum": 5 },
   });
   t.same(
-    [...new Set(Object.values(await ways("one")))],
+    [...new Set(Object.values(await delays("one")))],
     [5],
     "with one switch, every link has the delay",
   );

@@ -11,7 +11,7 @@ import { checkLinearizability } from "../../../harness/check/linearizability/lin
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
-import { rage, type Tempest } from "./tempest.ts";
+import { runTempest, type Tempest } from "./tempest.ts";
 
 const ONCE_FAILED: readonly (readonly [seed: number, found: string])[] = [
   [3_002, "the invariants ignored the policy that permits a split brain"],
@@ -25,11 +25,14 @@ const FRESH = Array.from({ length: 12 }, (_, index) => 100 + index);
 /** Coverage points that a dozen runs must reach, or their faults are too mild to prove anything. */
 const REACHED = ["reconnect-D7", "copied-and-touched", "peer-suspected", "reconnect-D12"];
 
-function judge({ rig, isWhole, wasSplit }: Tempest): readonly CheckResult[] {
+function check({ rig, isRedundant, wasSplit }: Tempest): readonly CheckResult[] {
   const [left, right] = rig.disks();
   if (left === undefined || right === undefined) throw new Error("there are not two disks");
   const events = rig.events();
-  const always = [checkInvariants(events), auditDisks(left, right, { mustBeEqual: isWhole }).check];
+  const always = [
+    checkInvariants(events),
+    auditDisks(left, right, { mustBeEqual: isRedundant }).check,
+  ];
   if (wasSplit) return always;
   return [
     ...always,
@@ -41,20 +44,20 @@ function judge({ rig, isWhole, wasSplit }: Tempest): readonly CheckResult[] {
 
 await t.test("seeds that once failed", async (t) => {
   for (const [seed, found] of ONCE_FAILED) {
-    const tempest = await rage(seed);
-    const failed = judge(tempest).filter(({ verdict }) => verdict === "fail");
+    const tempest = await runTempest(seed);
+    const failed = check(tempest).filter(({ verdict }) => verdict === "fail");
     t.same(failed, [], `seed ${seed}: ${found}`, { log: tempest.log });
-    t.ok(tempest.isWhole, `seed ${seed}: redundant again`, { log: tempest.log });
+    t.ok(tempest.isRedundant, `seed ${seed}: redundant again`, { log: tempest.log });
   }
 });
 
 await t.test("a dozen tempests", async (t) => {
   const marks = new Set<string>();
   for (const seed of FRESH) {
-    const tempest = await rage(seed);
-    const failed = judge(tempest).filter(({ verdict }) => verdict === "fail");
+    const tempest = await runTempest(seed);
+    const failed = check(tempest).filter(({ verdict }) => verdict === "fail");
     t.same(failed, [], `seed ${seed}`, { log: tempest.log });
-    t.ok(tempest.isWhole, `seed ${seed}: redundant again`, { log: tempest.log });
+    t.ok(tempest.isRedundant, `seed ${seed}: redundant again`, { log: tempest.log });
     for (const mark of tempest.rig.marks.keys()) marks.add(mark);
   }
   for (const mark of REACHED) t.ok(marks.has(mark), `they reach ${mark}`);

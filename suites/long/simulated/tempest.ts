@@ -12,7 +12,7 @@ import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 export interface Tempest {
   readonly rig: SimPairRig;
   /** The pair was redundant and serving again in time. */
-  readonly isWhole: boolean;
+  readonly isRedundant: boolean;
   /**
    * The policy allowed a split brain and an operator resolved it, so acknowledged writes may be
    * lost.
@@ -40,7 +40,7 @@ const DIRECTIONS = ["both", "forward", "backward"] as const;
 const WHOLE_WITHIN_US = 90 * SECOND_US;
 const RESOLVES_MAX = 6;
 
-export async function rage(seed: number): Promise<Tempest> {
+export async function runTempest(seed: number): Promise<Tempest> {
   const draws = forkDraws(seed, "tempest");
   const services = draws.below(10);
   const quorum = services < 5 ? "one" : services < 8 ? "two" : "none";
@@ -83,10 +83,10 @@ export async function rage(seed: number): Promise<Tempest> {
   // A black-holed connection closes when it is healed, so the pair may look redundant too early.
   await rig.until(rig.now() + SECOND_US);
   const isArmed = quorum !== "none" || split;
-  const { isWhole, resolves } = await untilWhole(rig, draws, log, { isArmed, split });
+  const { isRedundant, resolves } = await untilWhole(rig, draws, log, { isArmed, split });
   await workload.finish(rig.now() + 5 * SECOND_US);
   await rig.quiesce();
-  return { rig, isWhole, wasSplit: split || resolves > 0, log };
+  return { rig, isRedundant, wasSplit: split || resolves > 0, log };
 }
 
 async function strikeAll(
@@ -117,23 +117,26 @@ async function untilWhole(
   draws: Draws,
   log: string[],
   by: { readonly isArmed: boolean; readonly split: boolean },
-): Promise<{ readonly isWhole: boolean; readonly resolves: number }> {
+): Promise<{ readonly isRedundant: boolean; readonly resolves: number }> {
   const wanted = by.isArmed ? "duplex" : "pre-elected";
-  const isWhole = (): boolean =>
+  const isRedundant = (): boolean =>
     rig.hosts().every(({ alive, derived }) => alive && derived === wanted) &&
     rig.hosts().some(({ runs }) => runs);
   const isSplit = (): boolean =>
     by.split && rig.hosts().every(({ derived }) => derived === "split-brain");
   for (let resolves = 0; resolves < RESOLVES_MAX; resolves += 1) {
-    const isDecided = await rig.waitFor(() => isWhole() || isSplit(), rig.now() + WHOLE_WITHIN_US);
-    if (!isDecided || isWhole()) return { isWhole: isDecided, resolves };
+    const isDecided = await rig.waitFor(
+      () => isRedundant() || isSplit(),
+      rig.now() + WHOLE_WITHIN_US,
+    );
+    if (!isDecided || isRedundant()) return { isRedundant: isDecided, resolves };
     const told = draws.chance(500) ? "a" : "b";
     const keep = draws.chance(500) ? "a" : "b";
     log.push(`${rig.now()} ${told} is told to keep ${keep}`);
     await rig.operator(told, { op: "resolve", keep, damaged: false });
     await rig.until(rig.now() + SECOND_US);
   }
-  return { isWhole: false, resolves: RESOLVES_MAX };
+  return { isRedundant: false, resolves: RESOLVES_MAX };
 }
 
 async function strike(rig: SimPairRig, draws: Draws, families: Families): Promise<string> {
@@ -221,12 +224,12 @@ async function changeDisk(rig: SimPairRig, draws: Draws, host: string): Promise<
   await rig.start(host);
   // Only the peer can recognize the changed disk. Killing it before they reconnect would lose both
   // copies.
-  if (!isBlank) await untilMet(rig, host);
-  return `${isBlank ? "blank disk" : "old image"} of ${host}`;
+  if (!isBlank) await untilConnected(rig, host);
+  return `${isBlank ? "blank disk" : "stale snapshot"} of ${host}`;
 }
 
 /** Heals the links if the hosts do not reconnect by themselves. */
-async function untilMet(rig: SimPairRig, host: string): Promise<void> {
+async function untilConnected(rig: SimPairRig, host: string): Promise<void> {
   const isMet = (): boolean =>
     isDuplex(rig) || rig.hosts().some((view) => view.host === host && view.right === "none");
   if (await rig.waitFor(isMet, rig.now() + 2 * SECOND_US)) return;

@@ -19,13 +19,13 @@ import {
 import { at, HOSTS, type Host, runTo, type World } from "../support/world-state.ts";
 
 /** Corrupts the bytes of a block on `a`. */
-function rotBlock({ hosts: { a } }: World, lba: Lba, byte = 0): void {
+function corruptBlock({ hosts: { a } }: World, lba: Lba, byte = 0): void {
   a.disk.blocks.set(lba, new Uint8Array(BLOCK_SIZE).fill(byte));
   a.disk.rotten.add(lba);
 }
 
 /** Corrupts a block's checksum entry, and leaves its bytes intact. */
-function rotEntry({ hosts }: World, name: Host, lba: Lba): void {
+function corruptEntry({ hosts }: World, name: Host, lba: Lba): void {
   const { disk } = hosts[name];
   disk.table.delete(lba);
   disk.rotten.add(lba);
@@ -44,7 +44,7 @@ function alone(lbaOf = (number: number): Lba => number % 7): World {
 }
 
 /** Like `alone`. Then `a` loses power at 12,000, and its block 131 is corrupted. */
-function rotted(): {
+function withCorruptBlock(): {
   readonly world: World;
   readonly owed: Map<number, readonly [number, number]>;
 } {
@@ -53,7 +53,7 @@ function rotted(): {
   at(world, 12_000, () => {
     for (const [lba, write] of completeOf(world, "a")) owed.set(lba, write);
     die(world, "a");
-    rotBlock(world, 131);
+    corruptBlock(world, 131);
   });
   return { world, owed };
 }
@@ -63,7 +63,7 @@ await t.test("a standalone host fetches a corrupt block from its returning peer"
   // boot.
   // Bug: it fetched blocks only from an in-sync peer, so it withdrew for ever although `b` had that
   // block.
-  const { world, owed } = rotted();
+  const { world, owed } = withCorruptBlock();
   at(world, 13_000, () => {
     for (const host of HOSTS) boot(world, host);
   });
@@ -79,7 +79,7 @@ await t.test("a standalone host fetches a corrupt block from its returning peer"
 await t.test("an operator can boot the only copy although it has a corrupt block", (t) => {
   // `b` is gone for good, and the block bars `a` until an operator decides.
   // Bug: every command was refused, because a standalone host "boots without force".
-  const { world } = rotted();
+  const { world } = withCorruptBlock();
   at(world, 13_000, () => boot(world, "a"));
   runTo(world, 14_000);
   t.match(stand(world, "a"), { right: "sole", running: false });
@@ -98,7 +98,7 @@ await t.test("a forced copy keeps new data in a block that was once corrupt", (t
   const world = alone();
   at(world, 12_000, () => {
     die(world, "a");
-    rotBlock(world, 131);
+    corruptBlock(world, 131);
   });
   at(world, 13_000, () => boot(world, "a"));
   runTo(world, 13_900);
@@ -135,7 +135,7 @@ await t.test("a block that the peer has is repaired, even if another needs a for
   const owed = new Map([...completeOf(world, "a")].filter(([lba]) => lba === 131));
   t.equal(owed.size, 1, "the block was complete on both");
   die(world, "a");
-  for (const lba of [130, 131]) rotBlock(world, lba);
+  for (const lba of [130, 131]) corruptBlock(world, lba);
   at(world, 14_000, () => {
     for (const host of HOSTS) boot(world, host);
   });
@@ -159,7 +159,7 @@ await t.test("without a quorum service, a cold block of the elected host is corr
   const owed = completeOf(world, "a");
   at(world, 10_000, () => {
     die(world, "a");
-    rotBlock(world, 3, 7);
+    corruptBlock(world, 3, 7);
   });
   at(world, 11_000, () => boot(world, "a"));
   at(world, 11_005, () => openAll(world));
@@ -183,7 +183,7 @@ await t.test("without a quorum service, a checksum entry of the elected host is 
   t.ok(owed.has(3), "the block was complete");
   at(world, 10_000, () => {
     for (const host of HOSTS) die(world, host);
-    rotEntry(world, "a", 3);
+    corruptEntry(world, "a", 3);
   });
   at(world, 11_000, () => {
     for (const host of HOSTS) boot(world, host);
@@ -204,7 +204,7 @@ await t.test("a standalone host has a corrupt checksum entry, and its peer retur
   const world = alone();
   at(world, 12_000, () => {
     die(world, "a");
-    rotEntry(world, "a", 131);
+    corruptEntry(world, "a", 131);
   });
   at(world, 13_000, () => {
     for (const host of HOSTS) boot(world, host);
@@ -224,7 +224,7 @@ await t.test("the standby can boot although a checksum entry was corrupt when it
   const world = written();
   at(world, 10_000, () => {
     die(world, "b");
-    rotEntry(world, "b", 3);
+    corruptEntry(world, "b", 3);
   });
   at(world, 11_000, () => boot(world, "b"));
   at(world, 11_005, () => openAll(world));

@@ -18,7 +18,7 @@ import {
 } from "../support/world.ts";
 import { at, type Disk, HOSTS, type Host, runTo, type World } from "../support/world-state.ts";
 
-function rotEntry(world: World, host: Host, lba: number): void {
+function corruptEntry(world: World, host: Host, lba: number): void {
   const { disk } = world.hosts[host];
   disk.table.delete(lba);
   disk.rotten.add(lba);
@@ -30,8 +30,8 @@ await t.test("one entry on each host, after a power failure of both", (t) => {
   const world = written();
   at(world, 10_000, () => {
     for (const host of HOSTS) die(world, host);
-    rotEntry(world, "a", 3);
-    rotEntry(world, "b", 4);
+    corruptEntry(world, "a", 3);
+    corruptEntry(world, "b", 4);
   });
   at(world, 11_000, () => {
     for (const host of HOSTS) boot(world, host);
@@ -55,7 +55,7 @@ await t.test("one entry on the elected host, after the VM moved to its peer", (t
   t.match(stand(world, "b"), { right: "elected", running: true, intake: true });
   at(world, 10_000, () => {
     die(world, "a");
-    rotEntry(world, "a", 3);
+    corruptEntry(world, "a", 3);
   });
   at(world, 10_050, () => boot(world, "a"));
   at(world, 10_055, () => openAll(world));

@@ -186,7 +186,10 @@ const DAMAGES: readonly { readonly title: string; readonly damage: (bytes: Uint8
       title: "torn data",
       damage: (bytes) => bytes.fill(9, FIRST.data + 4_096, FIRST.data + 4_608),
     },
-    { title: "a rotten entry", damage: (bytes) => bytes.fill(9, FIRST.sums + 16, FIRST.sums + 17) },
+    {
+      title: "a corrupt entry",
+      damage: (bytes) => bytes.fill(9, FIRST.sums + 16, FIRST.sums + 17),
+    },
     {
       title: "an entry of another address",
       damage: (bytes) => bytes.copyWithin(FIRST.sums + 16, FIRST.sums + 32, FIRST.sums + 48),

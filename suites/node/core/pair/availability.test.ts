@@ -50,7 +50,7 @@ for (const fate of ["is cut off from its peer", "has died since"] as const) {
   });
 }
 
-for (const newer of ["neither", "the rotten one"] as const) {
+for (const newer of ["neither", "the corrupt one"] as const) {
   await t.test(`a cold block is corrupted and both hosts lose power; ${newer} is newer`, (t) => {
     // 1. The guest is idle, so every intent is cleared. 2. Block 3 of `a` is corrupted and fails
     // its checksum. 3. Both hosts lose power. 4. They reconnect: both have restarted, and an extent
@@ -67,7 +67,7 @@ for (const newer of ["neither", "the rotten one"] as const) {
       a.disk.blocks.set(3, new Uint8Array(BLOCK_SIZE).fill(7));
       a.disk.rotten.add(3);
       const { applied } = b.disk;
-      if (newer === "the rotten one" && applied !== null)
+      if (newer === "the corrupt one" && applied !== null)
         b.disk.applied = { ...applied, number: applied.number - 1 };
     });
     at(world, 11_000, () => {

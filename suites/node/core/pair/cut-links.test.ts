@@ -9,7 +9,7 @@ import { answersOf, ask, cut, FORCE, locked, watchTwice, written } from "../supp
 import { boot, cutService, inputEvery, openAll, stand } from "../support/world.ts";
 import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
-for (const how of ["close", "swallow all bytes", "close (and no switch reaches b)"] as const) {
+for (const how of ["close", "are black-holed", "close (and no switch reaches b)"] as const) {
   await t.test(`all links ${how}, at any moment: the VM stays where it runs`, (t) => {
     let stopped = 0;
     let count = 0;
@@ -23,7 +23,7 @@ for (const how of ["close", "swallow all bytes", "close (and no switch reaches b
           at(world, 1_000, () => world.reached.delete("b"));
         inputEvery(world, 900, 2_500, 20);
         at(world, 1_500 + moment, () => {
-          if (how === "swallow all bytes") world.onSend = () => null;
+          if (how === "are black-holed") world.onSend = () => null;
           else cut(world);
         });
         runTo(world, 2_500);
@@ -62,7 +62,7 @@ for (const [up, down] of [
   );
 }
 
-for (const how of ["close", "swallow all bytes"] as const)
+for (const how of ["close", "are black-holed"] as const)
   await t.test(`lockstep is on, no switch reaches b, all links ${how}`, (t) => {
     let lost = 0;
     let count = 0;
@@ -71,7 +71,7 @@ for (const how of ["close", "swallow all bytes"] as const)
       inputEvery(world, 1_500, 5_000, 20);
       at(world, 1_700, () => world.reached.delete("b"));
       at(world, 3_000 + moment, () => {
-        if (how === "swallow all bytes") world.onSend = () => null;
+        if (how === "are black-holed") world.onSend = () => null;
         else cut(world);
       });
       runTo(world, 2_999);
@@ -80,7 +80,7 @@ for (const how of ["close", "swallow all bytes"] as const)
       count += 1;
       if (!stand(world, "a").intake) lost += 1;
     }
-    t.equal(lost, 0, `of ${count} cuts ${lost} take the VM from a, which alone has clients`);
+    t.equal(lost, 0, `of ${count} cuts ${lost} take the VM from a, the only host with clients`);
     t.end();
   });
 

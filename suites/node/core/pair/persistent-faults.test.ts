@@ -60,7 +60,7 @@ await t.test("the newest metadata page of a standalone host is corrupted", (t) =
 });
 
 /** Stalls that host's disk from 5,000 to 6,300 ms. */
-function standStill(world: World, hosts: readonly Host[]): void {
+function stallDisk(world: World, hosts: readonly Host[]): void {
   world.commitTime = (host) =>
     hosts.includes(host) && world.now > 5_000 && world.now < 6_300 ? 6_300 - world.now : 0.5;
 }
@@ -72,7 +72,7 @@ await t.test("the disk of an elected host stalls for 1.3 s", (t) => {
   // Bug: `a` marked its disk dead until a restart, and no host served again.
   const world = written(createWorld(undefined, NO_SERVICE));
   inputEvery(world, 1_000, 12_000, 50);
-  standStill(world, ["a"]);
+  stallDisk(world, ["a"]);
   runTo(world, 12_000);
   t.ok(isServed(world), "somebody serves");
   t.end();
@@ -83,7 +83,7 @@ await t.test("the disk of a standalone host stalls for 1.3 s", (t) => {
   const world = written();
   inputEvery(world, 1_000, 12_000, 50);
   at(world, 3_000, () => die(world, "b"));
-  standStill(world, ["a"]);
+  stallDisk(world, ["a"]);
   at(world, 7_000, () => boot(world, "b"));
   at(world, 7_002, () => openAll(world));
   runTo(world, 12_000);
@@ -96,7 +96,7 @@ await t.test("the disks of both hosts stall for 1.3 s", (t) => {
   // Bug: each marked its own disk dead and told the other to go standalone, which neither could.
   const world = written();
   inputEvery(world, 1_000, 12_000, 50);
-  standStill(world, HOSTS);
+  stallDisk(world, HOSTS);
   runTo(world, 12_000);
   t.ok(isServed(world), "somebody serves");
   t.end();
@@ -113,7 +113,7 @@ for (const [dead, left] of [
     const world = written();
     inputEvery(world, 1_000, 12_000, 50);
     at(world, 5_000, () => die(world, dead));
-    standStill(world, [left]);
+    stallDisk(world, [left]);
     runTo(world, 12_000);
     t.match(stand(world, left), { right: "sole", intake: true }, `${left} serves`);
     t.end();
@@ -224,7 +224,7 @@ await t.test("frames from a standalone host are lost, and it restarts", (t) => {
 });
 
 /** Corrupts a block of a powered-off host, so that it fails its checksum. */
-function rot(world: World, host: Host, lba: number): void {
+function corrupt(world: World, host: Host, lba: number): void {
   const { disk } = world.hosts[host];
   disk.blocks.set(lba, new Uint8Array(BLOCK_SIZE).fill(9));
   disk.rotten.add(lba);
@@ -236,8 +236,8 @@ await t.test("each host has a different corrupt block, and both lose power", (t)
   const world = written();
   runTo(world, 10_000);
   for (const host of HOSTS) die(world, host);
-  rot(world, "a", 3);
-  rot(world, "b", 4);
+  corrupt(world, "a", 3);
+  corrupt(world, "b", 4);
   at(world, 11_000, () => {
     for (const host of HOSTS) boot(world, host);
     openAll(world);

@@ -84,7 +84,7 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
     view("b", { right: "none", copy: "inconsistent", gen: g2, starts: 4, startId: "y" }),
   ],
   [
-    "a loser named by an operator gives up its copy",
+    "the host that an operator rejected discards its copy",
     { kind: "discard", loser: "b", keeper: "a" },
     sole("a", s3, g2),
     view("b", { ...sole("b", g3, g2).page, hold: { kind: "discard", wallMs: null } }),
@@ -96,7 +96,7 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
     view("b", { ...sole("b", g3, g2).page, hold: { kind: "discard", wallMs: null } }),
   ],
   [
-    "a VM whose disk is dead goes on over the copy that holds its boot",
+    "a VM whose disk is dead is redirected to the copy that holds its boot",
     { kind: "redirect", disk: "b", runner: "a" },
     open("a", { running: true, diskGood: false, vmBoot: boot(4) }),
     view("b", { ...sole("b", s3, g2).page, vmBoot: boot(4) }),
@@ -150,7 +150,7 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
     quarantined("b", "inconsistent", s3),
   ],
   [
-    "a former sole host from an old image waits for an operator",
+    "a stale snapshot of a standalone host waits for an operator",
     { kind: "refuse", row: "D16", survivor: null },
     sole("a", s3, g2),
     quarantined("b", "behind"),
@@ -310,7 +310,7 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
     view("b", { ...open("b").page, starts: 2, startId: "y", lastStartId: "x" }),
   ],
   [
-    "a difference outside them is silent, and the runner's copy stays",
+    "a difference outside them is an undetected mismatch, and the active copy wins",
     { kind: "par", equalise: "b", silent: [{ volume: 0, extents: [0] }] },
     open("a", DIFFERS),
     open("b", { running: true }),

@@ -107,7 +107,7 @@ const ROWS: readonly [title: string, row: string, one: HelloView, two: HelloView
     view("b", { right: "open", copy: "in-sync", gen: g3, parent: g2, history: [g2, g1] }),
   ],
   [
-    "a target beside one that had made it equal since",
+    "a target with a peer that has resynced it since",
     "D4",
     view("a", { right: "ceded", copy: "inconsistent", gen: g1 }),
     view("b", { right: "open", copy: "in-sync", gen: g3, parent: g2, history: [g2, g1] }),

@@ -77,7 +77,7 @@ export function bench(records: readonly QuorumRecord[], options: BenchOptions = 
     },
     persisted: () => {
       const ended = pending;
-      if (ended === null) throw new Error("nothing is on its way to the store");
+      if (ended === null) throw new Error("no persist is in progress");
       pending = null;
       store = ended.records;
       return step({ kind: "persisted", token: ended.token });

@@ -27,7 +27,7 @@ const UNCHANGED: readonly {
   readonly effects: readonly string[];
 }[] = [
   {
-    title: "a beat is answered",
+    title: "a heartbeat is answered",
     record: EMPTY,
     body: { kind: "beat" },
     effects: ["1 a#1 beat-ok"],
@@ -75,13 +75,13 @@ const UNCHANGED: readonly {
     effects: ["1 a#1 grant g2/a/2"],
   },
   {
-    title: "a claim that saw another instance is turned away",
+    title: "a claim that saw another instance is refused",
     record: REGISTERED,
     body: claim("g1", "g2", seen(0, "i0")),
     effects: ["1 a#1 behind g1/-/1 forgot", "note behind"],
   },
   {
-    title: "a claim that saw a higher counter is turned away",
+    title: "a claim that saw a higher counter is refused",
     record: REGISTERED,
     body: claim("g1", "g2", seen(2)),
     effects: ["note behind", "1 a#1 behind g1/-/1 forgot"],
@@ -336,8 +336,8 @@ await t.test("a registration confirms as well, once it is durable", (t) => {
 });
 
 const NO_CONFIRMATION: readonly (readonly [string, QuorumRequest])[] = [
-  ["is alone by a grant that is not on record", said("sole", seen(1), "g2")],
-  ["has a disk that says nothing", said("none", null)],
+  ["is standalone by a grant that is not on record", said("sole", seen(1), "g2")],
+  ["has a disk with no record of the service", said("none", null)],
   ["remembers another store", said("open", seen(1, "i0"))],
 ];
 

@@ -15,7 +15,7 @@ const RUNNING = `
 `;
 
 const SCENARIOS: Readonly<Record<string, string>> = {
-  "a client is refused until somebody announces the VM": `
+  "a client is refused until a host announces the VM": `
     a up
     7 connects
     - 7 reset
@@ -67,7 +67,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     - note b accepted
     - b < positions
   `,
-  "a client that died is told to the host": `${RUNNING}
+  "a client's death is reported to the host": `${RUNNING}
     ---
     7 says hello
     - a < data 7 1 hello
@@ -157,7 +157,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     8 connects
     - 8 reset
   `,
-  "a host that is connected and silent announces nothing, until it is heard again": `${RUNNING}
+  "a connected but silent host is not followed until it sends again": `${RUNNING}
     ---
     ticks 100
     - a < beat
@@ -186,7 +186,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     - a < open 7 0
     - a < data 7 1 hello
   `,
-  "a switch that did not run accuses nobody": `${RUNNING}
+  "a switch that was itself paused suspects no host": `${RUNNING}
     ticks 340
     wait 60
     ---
@@ -217,7 +217,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     - a < open 7 0
     - a < data 7 1 hello
   `,
-  "a client that died while nobody announced is told to the next runner of its boot": `${RUNNING}
+  "a client that died during a failover is reported to the next host of its boot": `${RUNNING}
     a down
     7 says hello
     7 dies

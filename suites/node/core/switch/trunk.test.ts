@@ -18,7 +18,7 @@ const BOTH = `
 
 /** Over the trunk; the clients of the other site are `7'`. */
 const TWO_SITES: Readonly<Record<string, string>> = {
-  "a switch tells what it hears itself and never what it was told": `
+  "a switch relays announcements from its own links, never those from the trunk": `
     trunk up
     s1 a up
     s1 a announces 2a 1c
@@ -147,7 +147,7 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     s1 7 connects
     - s1 7 reset
   `,
-  "a host that stopped its VM is believed by neither, whichever way it said so": `${BOTH}
+  "neither switch follows a host that withdrew its VM, over whichever path": `${BOTH}
     ---
     s1 a withdraws 1c
     - s1 > unheard a

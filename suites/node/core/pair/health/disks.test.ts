@@ -81,21 +81,24 @@ await t.test("the VM comes back when both disks fail and are repaired", async (t
 });
 
 await t.test("the scrub repairs a corrupt block on either host, unless it is off", async (t) => {
-  const rot = (on: string) => [
+  const corrupt = (on: string) => [
     { atMs: 0, fault: "rot-disk", on, place: 0, forMs: 1_500, restart: false },
   ];
   for (const [level, on] of [
     [2, "a"],
     [3, "b"],
   ] as const) {
-    const { problems, named } = await run(rot(on), { level, expect: { ...UNNOTICED, alone: 0 } });
+    const { problems, named } = await run(corrupt(on), {
+      level,
+      expect: { ...UNNOTICED, alone: 0 },
+    });
     t.same(problems, []);
     t.same(
       named("repaired").map(({ source }) => source),
       [`host ${on}`],
     );
   }
-  const off = await run(rot("b"), {
+  const off = await run(corrupt("b"), {
     topology: { policy: { scrubKBps: 0 } },
     expect: { alerts: ["bad-block"] },
   });

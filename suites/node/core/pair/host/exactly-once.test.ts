@@ -53,7 +53,7 @@ await t.test("a host keeps no state for a client that its machine has reset", (t
  * Client 7 has closed, and its reply is lost with the link. On the next link, the retransmission of
  * client 6 comes first, and the machine is slow.
  */
-function saidAgainBehind(bytes: Uint8Array): ReturnType<typeof served> {
+function retransmittedBehind(bytes: Uint8Array): ReturnType<typeof served> {
   const bed = served();
   const { world, lan } = bed;
   lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
@@ -78,7 +78,7 @@ await t.test("a request executes once although its link breaks twice", (t) => {
   // forgets 7. 4. The link breaks again. The switch no longer lists 7, so the host forgets what it
   // received from it.
   // Bug: the retransmission of step 2 was still queued, and the machine opened 7 again.
-  const { world, lan } = saidAgainBehind(new Uint8Array(340_000).fill(0x78));
+  const { world, lan } = retransmittedBehind(new Uint8Array(340_000).fill(0x78));
   runTo(world, 412);
   lan.breakLink("a");
   lan.dial("a");
@@ -98,7 +98,7 @@ await t.test("a request executes once although its client closed right after it"
   // that receipt.
   // Bug: the machine forgot the session, reopened it and executed the request again, after a newer
   // one.
-  const { world, lan } = saidAgainBehind(Buffer.from("SET k 2"));
+  const { world, lan } = retransmittedBehind(Buffer.from("SET k 2"));
   runTo(world, 450);
   t.same(lan.done.a, ["SET k 1", "SET k 2"]);
   t.end();

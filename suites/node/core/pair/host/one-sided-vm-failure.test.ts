@@ -65,12 +65,12 @@ await t.test("a machine hangs in the first batch of every boot, on one host only
   t.end();
 });
 
-for (const why of ["no service is configured", "the service is away"] as const) {
-  for (const how of why === "the service is away"
+for (const why of ["no service is configured", "the quorum service is down"] as const) {
+  for (const how of why === "the quorum service is down"
     ? (["traps"] as const)
     : (["traps", "hangs"] as const)) {
     await t.test(`the guest ${how} only on elected a, and ${why}`, (t) => {
-      const isAway = why === "the service is away";
+      const isAway = why === "the quorum service is down";
       const world = written(createWorld(undefined, isAway ? undefined : NO_SERVICE));
       if (isAway) at(world, 1_500, () => cutService(world));
       inputEvery(world, 1_000, 150_000, 500);

@@ -31,12 +31,12 @@ const CHANGES: Readonly<Record<string, (world: World) => void>> = {
 };
 
 const FAULTS: Readonly<Record<string, (world: World, lan: Lan) => void>> = {
-  "all links between the hosts blink"(world) {
+  "all links between the hosts drop briefly"(world) {
     cut(world);
     at(world, world.now + 4, () => openAll(world));
   },
-  "the lan link of a is dialled anew": (_, lan) => lan.redial("a"),
-  "the lan link of a is dialled anew, and b dies"(world, lan) {
+  "the LAN link of a is redialled": (_, lan) => lan.redial("a"),
+  "the LAN link of a is redialled, and b dies"(world, lan) {
     lan.redial("a");
     at(world, world.now + 4, () => lose(world, lan, "b"));
   },
@@ -80,7 +80,9 @@ function play(
   if (done.replace("GET;", "") !== asked.join("")) return `not each once, in order: ${done}`;
   const answers = lan.done[runner].filter((request) => request !== "GET;").length;
   if (lan.got.get(SIX) !== "+OK".repeat(answers)) return `answered ${lan.got.get(SIX)}`;
-  return lan.got.get(SEVEN) === "+OK" ? null : `who had ended was told ${lan.got.get(SEVEN)}`;
+  return lan.got.get(SEVEN) === "+OK"
+    ? null
+    : `the client that had closed received ${lan.got.get(SEVEN)}`;
 }
 
 for (const [changed, change] of Object.entries(CHANGES)) {

@@ -27,7 +27,7 @@ import {
 } from "../../support/world-state.ts";
 
 /** Stalls that host's disk until `until`. */
-function standStill(world: World, name: Host, from: number, until: number): void {
+function stallDisk(world: World, name: Host, from: number, until: number): void {
   world.commitTime = (host) =>
     host === name && world.now >= from && world.now < until ? until - world.now : 0.5;
 }
@@ -51,7 +51,7 @@ for (const [back, took] of [
     at(world, 2_000, () => cutService(world));
     at(world, 4_000, () => die(world, back));
     at(world, 5_000, () => ask(world, other, FORCE));
-    standStill(world, back, 7_000, 7_000 + took);
+    stallDisk(world, back, 7_000, 7_000 + took);
     at(world, 7_000, () => boot(world, back));
     at(world, 7_005, () => openAll(world));
     runTo(world, 12_000);
@@ -77,7 +77,7 @@ await t.test("the disk of an elected host stalls, and its peer is forced", (t) =
   inputEvery(world, 1_000, 20_000, 50);
   at(world, 2_000, () => cutService(world));
   at(world, 4_000, () => ask(world, "a", { op: "switch-over" }));
-  standStill(world, "a", 5_000, 15_000);
+  stallDisk(world, "a", 5_000, 15_000);
   at(world, 5_500, () => cut(world));
   at(world, 5_600, () => openAll(world));
   at(world, 10_000, () => ask(world, "b", FORCE));
@@ -96,7 +96,7 @@ await t.test("the same without an operator, by policy `continue`", (t) => {
   const twice = watchTwice(world);
   inputEvery(world, 1_000, 20_000, 50);
   at(world, 4_000, () => ask(world, "a", { op: "switch-over" }));
-  standStill(world, "a", 5_000, 8_000);
+  stallDisk(world, "a", 5_000, 8_000);
   at(world, 5_500, () => cut(world));
   at(world, 5_600, () => openAll(world));
   runTo(world, 20_000);
@@ -114,7 +114,7 @@ await t.test("a formerly standalone host returns to a forced peer, and starts sl
   at(world, 2_000, () => cut(world));
   at(world, 3_000, () => die(world, "a"));
   at(world, 5_000, () => ask(world, "b", FORCE));
-  standStill(world, "a", 7_000, 7_300);
+  stallDisk(world, "a", 7_000, 7_300);
   at(world, 7_000, () => boot(world, "a"));
   at(world, 7_005, () => openAll(world));
   runTo(world, 12_000);
@@ -134,7 +134,7 @@ for (const isBack of [false, true]) {
       const twice = watchTwice(world);
       inputEvery(world, 1_000, 30_000, 50);
       at(world, 2_000, () => cutService(world));
-      standStill(world, "a", 6_000, 20_000);
+      stallDisk(world, "a", 6_000, 20_000);
       if (isBack) at(world, 9_000, () => healService(world));
       at(world, 15_000, () => ask(world, "b", FORCE));
       runTo(world, 16_000);

@@ -166,7 +166,7 @@ await t.test("a hung machine is replaced although the former active host has rej
   t.end();
 });
 
-for (const how of ["is moved", "loses its runner"] as const) {
+for (const how of ["is moved", "loses its active host"] as const) {
   await t.test(`guest time keeps running in an idle VM that ${how}`, (t) => {
     // The last entry is from 850, and the machine is copied at 10,000.
     // Bug: `b` took that entry's time for the time of the copy.

@@ -43,11 +43,11 @@ const LOSSES: Readonly<Record<string, (world: World) => void>> = {
   "has a machine that hangs": (world) => {
     world.runTime = (host) => (host === "a" && world.now < 3_500 ? 1e9 : 0.1);
   },
-  "has a machine that traps alone": (world) => {
+  "has a machine that traps only there": (world) => {
     const last = world.hosts.a.guest?.exec ?? 0;
     world.trapsIn = (host, entry) => host === "a" && entry === last + 3;
   },
-  "has a disk that stands still for 6 s": (world) => {
+  "has a disk that stalls for 6 s": (world) => {
     world.commitTime = (host) => (host === "a" && world.now < 2_100 ? 6_000 : 0.5);
   },
 };

@@ -269,7 +269,7 @@ await t.test("the standby stores wrong bytes, and the link breaks during the res
  * From 3,000 the VM writes block 300. `b`'s machine gets one byte of the first such write wrong.
  * `number` is 0 until then.
  */
-function spoilWrite(world: World): { readonly number: number } {
+function corruptWrite(world: World): { readonly number: number } {
   const spoilt = { number: 0 };
   world.lbaOf = (number) => (world.now >= 3_000 ? 300 : number % 7);
   const host = world.hosts.b;
@@ -318,7 +318,7 @@ function killUnproven(
 
 await t.test("the standby's machine writes wrong bytes, ahead of the active machine", (t) => {
   const world = locked();
-  const spoilt = spoilWrite(world);
+  const spoilt = corruptWrite(world);
   world.sumOf = (name, entry) =>
     name === "b" && spoilt.number > 0 && world.now < 4_000 ? -entry : entry;
   world.runTime = (name) => (name === "a" ? 10 : 0.1);
@@ -337,7 +337,7 @@ await t.test("the standby's machine writes wrong bytes, ahead of the active mach
 
 await t.test("the machines differ, and the standby's disk takes 20 ms for its write", (t) => {
   const world = locked();
-  const spoilt = spoilWrite(world);
+  const spoilt = corruptWrite(world);
   world.sumOf = (name, entry) =>
     name === "b" && world.now >= 3_000 && world.now < 4_000 ? -entry : entry;
   const unproven = killUnproven(world, spoilt);

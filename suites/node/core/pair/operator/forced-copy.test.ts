@@ -108,8 +108,8 @@ await t.test("a forced copy is numbered above every known generation", (t) => {
 });
 
 for (const [what, delay, moments] of [
-  ["is greeted, links of 0.3 ms", 0.3, [20.4, 20.6, 20.8]],
-  ["is greeted, links of 10 ms", 10, [32, 36, 40, 44, 48]],
+  ["receives a hello, links of 0.3 ms", 0.3, [20.4, 20.6, 20.8]],
+  ["receives a hello, links of 10 ms", 10, [32, 36, 40, 44, 48]],
   ["has no link yet", 0.3, [1, 5, 19]],
 ] as const) {
   await t.test(`b starts while a serves, and is forced while it ${what}`, (t) => {

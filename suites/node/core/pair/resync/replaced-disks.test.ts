@@ -65,7 +65,8 @@ for (const [victim, other] of [
   ["a", "b"],
   ["b", "a"],
 ] as const) {
-  const title = victim === "a" ? "its VM goes on over the other's" : "the runner goes on alone";
+  const title =
+    victim === "a" ? "its VM is redirected to the other's" : "the active host goes standalone";
   await t.test(`when ${victim}'s disk dies, ${title}`, (t) => {
     // 1. In a new session, each host records the other as armed. 2. One host's disk fails every
     // commit. 3. Input continues.
