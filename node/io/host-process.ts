@@ -1,10 +1,12 @@
 /** The `host` role: wires up the connections and each VM's disk, machine and core. */
 
-import { Reservations } from "../core/admission/reservations.ts";
+import { statfsSync, statSync } from "node:fs";
+import { totalmem } from "node:os";
+import { dirname } from "node:path";
+import { MIB, Reservations } from "../core/admission/reservations.ts";
 import { unreachable } from "../core/invariant.ts";
 import type { HostFile } from "../ports/process-file.ts";
 import { monotonicMs } from "./clock.ts";
-import { measureCapacity } from "./host-capacity.ts";
 import type { HostInput } from "./host-driver.ts";
 import { HostHardware } from "./host-hardware.ts";
 import { type ArrivedFrame, createHostLinks, type HostLinks, type Place } from "./host-links.ts";
@@ -183,4 +185,33 @@ function quiesce({ hosted, links, file }: Quiescing, done: (fields: Fields) => v
     clearInterval(poll);
     done({ quietMs });
   }, QUIESCE_POLL_MS);
+}
+
+const STAT_BLOCK = 512;
+
+/**
+ * Sets what this host can offer its VMs: the configured hardware, but no more than the machine has.
+ * Call it before admitting `vm`.
+ */
+function measureCapacity(file: HostFile, reservations: Reservations, vm: string): void {
+  const { memoryMiB = Infinity, diskMiB = Infinity } = file.hardware ?? {};
+  const memory = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  const files = file.vms
+    .filter((it) => it.vm === vm || reservations.holds(it.vm))
+    .map(({ diskFile = file.diskFile }) => diskFile);
+  reservations.capacity = {
+    memoryMiB: Math.min(memoryMiB, Math.floor(memory / MIB)),
+    diskMiB: Math.min(diskMiB, Math.floor(spaceFor(files, dirname(file.diskFile)) / MIB)),
+  };
+}
+
+/** Disk files are sparse, so their room is what they occupy plus the free space. In bytes. */
+function spaceFor(files: readonly string[], folder: string): number {
+  try {
+    const { bavail, bsize } = statfsSync(folder);
+    return files.reduce((sum, path) => sum + statSync(path).blocks * STAT_BLOCK, bavail * bsize);
+  } catch {
+    // A file system that cannot be examined offers no space.
+    return 0;
+  }
 }

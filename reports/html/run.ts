@@ -1,6 +1,6 @@
 /** The page of one run. */
 
-import type { VerdictDocument } from "../../harness/record/types.ts";
+import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
 import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
 import { hasRecord, type ReportedRun, readDetails } from "../model/details.ts";
 import { type Fact, factText, unknown } from "../model/fact.ts";
@@ -12,7 +12,6 @@ import { type SummaryView, summaryView } from "../model/summary.ts";
 import { mostImportant, type Timeline } from "../model/timeline.ts";
 import { blockMaps } from "./block-maps.ts";
 import { conflictSection } from "./conflicts.ts";
-import { cycleSection } from "./cycle.ts";
 import {
   badge,
   callout,
@@ -180,5 +179,20 @@ function eventLog({ log }: Timeline, limit: number): Content {
     log.length > limit &&
       note(html`Showing ${whole(limit)} of ${whole(log.length)} events; problems and faults have priority.
 <code>faultline trace</code> prints them all.`),
+  );
+}
+
+/** Draws a cycle of transactions, each of which must precede the next. */
+function cycleSection({ name, cycle }: CheckResult): Content {
+  if (cycle === undefined) return null;
+  const steps = cycle.map(
+    ({ name, detail, edge, why }) =>
+      html`<li><p><b>${name}</b> <code>${detail}</code></p><p><b>${edge}</b> ${why}</p></li>`,
+  );
+  return section(
+    `Dependency cycle (${name})`,
+    html`<ol class="cycle">${steps}</ol>`,
+    note(html`Each transaction must come before the next, and the last before the first, so no serial
+order exists. <b>ww</b>: overwritten by. <b>wr</b>: read by. <b>rw</b>: read before the write of.`),
   );
 }

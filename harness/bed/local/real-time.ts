@@ -3,7 +3,6 @@ import { asRunEvent, type FieldsOf } from "../../record/events.ts";
 import type { EventName, Micros, RunEvent } from "../../record/types.ts";
 import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
 import type { LinkTable } from "../proxy/link-table.ts";
-import { createEventLog, type EventLog } from "./event-log.ts";
 import { type RunClock, startRunClock } from "./run-clock.ts";
 
 /** Poll interval for conditions that change without an event. */
@@ -86,4 +85,41 @@ export abstract class RealTime {
   report<Name extends EventName>(what: Name, fields: FieldsOf<Name>): void {
     this.log.add(asRunEvent({ ...fields, at: this.now(), source: "harness", what }));
   }
+}
+
+/** The events of a run, and the waits that depend on them. */
+interface EventLog {
+  readonly events: readonly RunEvent[];
+  add(event: RunEvent): void;
+  /** Re-evaluates all waits after a change that is not an event. */
+  wake(): void;
+  /** Resolves at the next event or wake, at the latest after `withinMs`. */
+  next(withinMs: number): Promise<void>;
+}
+
+function createEventLog(): EventLog {
+  const events: RunEvent[] = [];
+  const waiting = new Set<() => void>();
+  const wake = (): void => {
+    for (const resume of waiting) resume();
+  };
+  return {
+    events,
+    add(event) {
+      events.push(event);
+      wake();
+    },
+    wake,
+    next(withinMs) {
+      return new Promise((resolve) => {
+        const resume = (): void => {
+          clearTimeout(timer);
+          waiting.delete(resume);
+          resolve();
+        };
+        const timer = setTimeout(resume, withinMs);
+        waiting.add(resume);
+      });
+    },
+  };
 }

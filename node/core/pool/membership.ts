@@ -1,8 +1,7 @@
 /** Whether a host may run VMs. It needs a storage lease and a place in the largest partition. */
 import type { HostId } from "../identity.ts";
 import type { Instant } from "../units.ts";
-import type { PoolState } from "./messages.ts";
-import { survivors } from "./partition.ts";
+import type { PoolState, Slot } from "./messages.ts";
 import type { PoolTiming } from "./timing.ts";
 
 export class Membership {
@@ -70,4 +69,37 @@ export class Membership {
     const isExcluded = now - (this.#outsideSince ?? now) >= this.#timing.fenceDelay;
     return isExcluded ? "outside the largest partition" : null;
   }
+}
+
+/**
+ * The survival rule, which every host evaluates on the same heartbeat slots, so that all agree.
+ * Returns the hosts that survive, in order of name. A partition is a group of hosts that reach the storage
+ * and are connected by links that work in both directions. The largest one survives; a tie goes to
+ * the one that runs more VMs, then to the one with the lowest host name.
+ */
+export function survivors({ slots, vms }: Pick<PoolState, "slots" | "vms">): readonly HostId[] {
+  const vmsIn = (hosts: readonly HostId[]): number =>
+    vms.filter(({ owner }) => owner !== null && hosts.includes(owner)).length;
+  const ranked = partitionsOf(slots).sort(
+    (left, right) => right.length - left.length || vmsIn(right) - vmsIn(left),
+  );
+  return ranked[0] ?? [];
+}
+
+function partitionsOf(slots: readonly Slot[]): HostId[][] {
+  const unvisited = new Set(slots.toSorted((left, right) => (left.host < right.host ? -1 : 1)));
+  const partitions: HostId[][] = [];
+  for (const first of unvisited) {
+    unvisited.delete(first);
+    const reached = [first];
+    for (const { host, peers } of reached) {
+      for (const other of unvisited) {
+        if (!peers.includes(other.host) || !other.peers.includes(host)) continue;
+        unvisited.delete(other);
+        reached.push(other);
+      }
+    }
+    partitions.push(reached.map(({ host }) => host).sort());
+  }
+  return partitions;
 }

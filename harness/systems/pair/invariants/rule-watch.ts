@@ -21,7 +21,6 @@ import {
   peerCurrent,
 } from "./copies.ts";
 import { type BlockKey, createDiskImage } from "./disk-image.ts";
-import { adoptEqualCopies, compareCopies } from "./equal-copies.ts";
 import { intakeHasRight, promiseCoversLease } from "./intake.ts";
 import { createLedger, type GuestVersion, type Ledger } from "./ledger.ts";
 import { LockstepWatch, outputRule } from "./lockstep.ts";
@@ -33,11 +32,13 @@ import { type RuleName, SPLIT_RULES } from "./rules.ts";
 import { type StaleViews, sessionTruth } from "./session-truth.ts";
 import { type Finding, type PairView, peerIn, rightIn } from "./view.ts";
 import type { Watch } from "./watch.ts";
-import type { ObservedHost } from "./watched.ts";
 import {
+  adoptEqualCopies,
   blocksOf,
+  compareCopies,
   createPairView,
   noteRepairs,
+  type ObservedHost,
   type Watched,
   wasForced,
   watch,

@@ -2,6 +2,7 @@
 
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
 import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
+import { ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
 import type { Micros } from "../../../record/types.ts";
 import type { DiskSource } from "../../../rig/rig.ts";
 import type { Reach } from "./copies.ts";
@@ -97,4 +98,31 @@ export function noteRepairs(
 export function wasForced({ image }: HostView): boolean {
   const kind = image.page()?.gen?.kind;
   return kind === "forced" || kind === "damaged";
+}
+
+/** Compares `blocks` on both disks, and adds each to `differing` or removes it. */
+export function compareCopies(
+  [low, high]: readonly Watched[],
+  blocks: Iterable<BlockKey>,
+  differing: Set<BlockKey>,
+): void {
+  for (const key of blocks) {
+    // Unwritten blocks read as zeros.
+    const one = low?.image.sum(key) ?? ZERO_BLOCK_SUM;
+    const other = high?.image.sum(key) ?? ZERO_BLOCK_SUM;
+    if (one === other) differing.delete(key);
+    else differing.add(key);
+  }
+}
+
+/**
+ * Trusts a damaged copy again. Call it only while the disks match. The copy's host must have opened
+ * it first, because reverted intents can overwrite newer blocks with older ones.
+ */
+export function adoptEqualCopies(hosts: readonly Watched[]): void {
+  if (hosts.every(({ isUntrusted }) => isUntrusted)) return;
+  for (const host of hosts) {
+    const isOpened = host.host.core() !== null;
+    if (isOpened && host.image.page()?.copy === "in-sync") host.isUntrusted = false;
+  }
 }

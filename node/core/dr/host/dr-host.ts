@@ -6,12 +6,12 @@
 import { sameBoot, type VmBoot } from "../../identity.ts";
 import type { HostConfig, HostEffect, HostEvent } from "../../pair/contract/contract.ts";
 import type { HostCore } from "../../pair/host/host.ts";
+import type { Announcement } from "../../switch/frames.ts";
 import type { DrCommand, DrConfig, WanEvent } from "../contract/messages.ts";
 import { GUEST_VOLUME } from "../copy.ts";
 import type { SitePort } from "../port.ts";
 import { Site } from "../site.ts";
 import { Wan } from "../wan.ts";
-import { Announcer } from "./announcer.ts";
 import { MachineCalls } from "./machine-calls.ts";
 
 type EventOf<Kind> = HostEvent & { readonly kind: Kind };
@@ -180,5 +180,40 @@ class DrHost implements HostCore {
         this.#emit({ kind: "save-blocks", token: this.#saveToken, page, blocks, name });
       },
     };
+  }
+}
+
+type Send = Extract<HostEffect, { readonly kind: "send-switch" }>;
+
+/**
+ * A replica's machine runs with its guest powered off, and must attract no clients. This holds the
+ * host's announcements back until the site is active, and adds the epoch to them.
+ */
+class Announcer {
+  readonly #emit: (effect: HostEffect) => void;
+  /** By switch. */
+  readonly #latest = new Map<string, readonly [Send, Announcement]>();
+  #epoch: number | null = null;
+
+  constructor(emit: (effect: HostEffect) => void) {
+    this.#emit = emit;
+  }
+
+  announce(send: Send, announcement: Announcement): void {
+    this.#latest.set(send.switch, [send, announcement]);
+    const epoch = this.#epoch;
+    if (epoch === null) return;
+    this.#emit({ ...send, frame: { kind: "announce", announcement: { ...announcement, epoch } } });
+  }
+
+  /** @param epoch null while the site is not active */
+  setEpoch(epoch: number | null): void {
+    if (epoch === this.#epoch) return;
+    this.#epoch = epoch;
+    for (const [send, announcement] of this.#latest.values()) {
+      const { vm, vmBoot } = announcement;
+      if (epoch !== null) this.announce(send, announcement);
+      else this.#emit({ ...send, frame: { kind: "withdraw", vm, vmBoot, isLost: false } });
+    }
   }
 }

@@ -3,9 +3,8 @@
 import t from "tap";
 import { blankPage, type Page } from "../../../../node/core/disk/page.ts";
 import type { PoolEffect } from "../../../../node/core/pool/contract.ts";
-import { Membership } from "../../../../node/core/pool/membership.ts";
+import { Membership, survivors } from "../../../../node/core/pool/membership.ts";
 import type { Claim, PoolState, Read, Write } from "../../../../node/core/pool/messages.ts";
-import { survivors } from "../../../../node/core/pool/partition.ts";
 import { RemoteDisk } from "../../../../node/core/pool/remote-disk.ts";
 import { SharedDisk } from "../../../../node/core/pool/shared-disk.ts";
 import { Storage } from "../../../../node/core/pool/storage.ts";

@@ -337,7 +337,7 @@ await t.test("a registration confirms as well, once it is durable", (t) => {
 
 const NO_CONFIRMATION: readonly (readonly [string, QuorumRequest])[] = [
   ["is standalone by a grant that is not on record", said("sole", seen(1), "g2")],
-  ["has a disk with no record of the service", said("none", null)],
+  ["has a quarantined disk", said("none", null)],
   ["remembers another store", said("open", seen(1, "i0"))],
 ];
 
