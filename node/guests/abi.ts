@@ -1,4 +1,4 @@
-/** What the machine offers; docs/internals/guest-abi.md describes it. */
+/** The functions that the machine offers a guest; see docs/internals/guest-abi.md. */
 @external("faultline", "block_read")
 export declare function block_read(volume: i32, lba: i32, target: usize): void;
 @external("faultline", "block_write")

@@ -1,21 +1,22 @@
 /**
- * Changes of lists as a command makes them and as a replay repeats them. A long list is saved in parts, from left to right, while it goes
- * on changing: `partial` names it, and `gap` counts the elements at its right that are not saved yet. A replay that begins with the
- * checkpoint knows of such a list only what is left of the gap, and counts the gap alike. So what is pushed on the right joins the gap,
- * and is saved with it.
+ * List mutations, shared by commands and log replay. A checkpoint saves a long list in parts, from
+ * left to right, while the list keeps changing. `partial` names that list, and `gap` counts its
+ * rightmost elements that are not saved yet. A replay from the checkpoint knows only the elements
+ * left of the gap, and tracks the gap in the same way. Elements pushed on the right therefore join
+ * the gap, and are saved with it.
  */
 import { entryOf } from "./heap";
 import { argumentAt, argumentBytes, header } from "./layout";
 import { dropLeft, dropRight, elementSize, listAt, pushLeft, pushRight } from "./lists";
 
-/** What arguments `first` to `end` - 1 take as elements. */
+/** The size of arguments `first` to `end` - 1 as list elements. */
 export function contentOf(first: u32, end: u32): u32 {
   let bytes: u32 = 0;
   for (let i = first; i < end; i++) bytes += elementSize(argumentBytes(i));
   return bytes;
 }
 
-/** Pushes arguments `first` to `end` - 1, one after the other; the caller has seen that they fit. */
+/** Pushes arguments `first` to `end` - 1 in order. The caller has checked that they fit. */
 export function pushAll(slot: usize, first: u32, end: u32, isRight: bool): void {
   if (isRight && isPartial(slot)) {
     header().gap += end - first;
@@ -27,7 +28,7 @@ export function pushAll(slot: usize, first: u32, end: u32, isRight: bool): void 
   }
 }
 
-/** Removes elements; not more than there are, those in the gap included. */
+/** Removes elements. The count must not exceed the list's length, including the gap. */
 export function dropAll(slot: usize, elements: u32, isRight: bool): void {
   if (isPartial(slot)) {
     const isMissing = header().isGapMissing != 0;

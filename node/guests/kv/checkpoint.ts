@@ -1,11 +1,11 @@
 /**
- * Checkpoints keep the log from filling its area. A checkpoint is a pass over all objects that appends each of them to the log once more,
- * unless the log holds it whole since the pass began. When the pass is over, a boot needs nothing older than its beginning: that place is
- * written into an anchor, and after the flush of the anchor the blocks before it are free.
- *
- * The work is spread: for each byte that clients log, the pass appends PACE bytes. Anchors take turns in two blocks, so a torn one leaves
- * the other. Nothing of a pass is between the records of a transaction, since those count only together. A boot goes on with the pass
- * that it finds begun: to begin another one would take room that was not seen to.
+ * Checkpoints keep the log from filling up. A checkpoint, or pass, appends every object to the log
+ * again, unless the log has held it in full since the pass began. A boot then needs nothing from
+ * before the pass. Its start is written to an anchor block, and once that is flushed the older
+ * blocks are free. The work is incremental: a pass appends PACE bytes for each byte that clients
+ * log. Two anchors alternate, so a torn one leaves the other. A pass never writes between the
+ * records of a transaction. A boot resumes an unfinished pass, because no room was reserved for a
+ * new one.
  */
 import { block_write, flush } from "../abi";
 import { shrinkGap } from "./changes";
@@ -34,37 +34,42 @@ import {
 /** States of a pass. */
 const IDLE: u32 = 0;
 const ON: u32 = 1;
-/** All is appended; the anchor is missing. */
+/** Every object is appended, but the anchor is not written yet. */
 const DONE: u32 = 2;
 
 export const ANCHOR_MAGIC: u32 = 0x414b4c46; // "FLKA"
-/** Words of an anchor before its sum. */
+/** The 32-bit words of an anchor before its checksum. */
 export const ANCHOR_WORDS: u32 = 8;
 /** Blocks of the two anchors: this and the next one. */
 export const ANCHOR_LBA: u32 = 1;
 
-/** Bytes that a pass appends for each byte of clients. */
+/** Bytes that a pass appends for each byte that clients log. */
 const PACE: u32 = 2;
-/** Clients' bytes after which the pass goes on although the entry is not over. */
+/** After this many client bytes, the pass advances without waiting for the end of the entry. */
 const DEBT_MAX: u32 = 8192;
-/** What it costs to pass over an object that need not be appended. Unit: bytes. */
+/** The cost, in bytes of budget, of skipping an object that need not be appended. */
 const PASSED: i32 = 16;
-/** A pass begins when so much of the log is used, and three times what lives; a quarter of the log is enough. */
+/**
+ * A pass begins once the log holds this much and three times the live data, or is a quarter full.
+ */
 const BEGIN_BYTES: u32 = 0x80000;
 /** A longer list is saved in parts. */
 const WHOLE_BYTES: u32 = 4096;
-/** Elements of one part, unless a single one is longer. */
+/** The element bytes in one part, unless a single element is longer. */
 const PART_BYTES: u32 = 2048;
-/** Rows of a list that one record holds: those of a whole list fit. */
+/** The most rows of a list in one record. Enough for any list that is saved whole. */
 const ROWS_MAX: u32 = 16;
-/** Texts that one record of a pass holds. */
+/** The most strings in one record of a pass. */
 const TEXTS_MAX: u32 = 14;
 /** Arguments of the records of a pass. */
 const FIRST: u32 = FREE_ARGUMENT;
 
-/** Whether a change whose records take so much may be made. Completes checkpoints at once if need be. */
+/**
+ * Whether a change with records of this size fits in the log. Completes checkpoints at once if
+ * needed.
+ */
 export function mayLog(bytes: u32): bool {
-  // Seen to before the transaction began.
+  // The room was checked before the transaction began.
   if (header().isGroup) return true;
   if (!isLoggable(bytes)) return false;
   if (hasRoom(bytes)) return true;
@@ -80,7 +85,7 @@ export function payDebt(): void {
   if (header().debt >= DEBT_MAX) goOn();
 }
 
-/** Appends what the pass owes; begins one when it is time. */
+/** Advances the pass by the bytes that are due, and begins one when it is time. */
 export function goOn(): void {
   if (header().isGroup) return;
   const debt = header().debt;
@@ -90,7 +95,10 @@ export function goOn(): void {
   if (header().pass == ON) save(debt * PACE);
 }
 
-/** To be called after a flush. Not amid a transaction: what was seen to have room would jump to where there is less. */
+/**
+ * Call after a flush, but not within a transaction: the log could wrap to where less room is free
+ * than was checked.
+ */
 export function endPassWhenDone(): void {
   if (header().pass == DONE && !header().isGroup) writeAnchor();
 }
@@ -157,7 +165,7 @@ function isUnsaved(entry: Entry): bool {
   return (entry.kind == TEXT || entry.kind == LIST) && entry.colour != <u8>header().colour;
 }
 
-/** Texts that never expire, from the cursor on, in one record. */
+/** Saves strings without an expiry, from the cursor on, in one record. */
 function saveTexts(): i32 {
   let at = <usize>header().cursor;
   const top = <usize>header().heapTop;
@@ -188,7 +196,7 @@ function saveMortal(entry: Entry): i32 {
   return put(SET_MORTAL, FIRST, 3);
 }
 
-/** A short list whole; of a longer one the beginning, without elements. */
+/** Saves a short list whole, and of a longer one only the header. */
 function saveList(entry: usize): i32 {
   entryAt(entry).colour = <u8>header().colour;
   const list = listOf(entry);
@@ -238,7 +246,7 @@ function savePart(): i32 {
   return size;
 }
 
-/** Everything through the pass's last record is durable when the anchor is, since a flush lies between. */
+/** A flush precedes the anchor, so the whole pass is durable whenever the anchor is. */
 function writeAnchor(): void {
   header().anchors++;
   memory.fill(BLOCK, 0, BLOCK_BYTES);
@@ -257,12 +265,18 @@ function writeAnchor(): void {
   header().wantsJump = wantsJump() ? 1 : 0;
 }
 
-/** Of the anchor in the scratch block. It begins with the superblock's, so that no anchor of an earlier use of the volume fits. */
+/**
+ * The checksum of the anchor in the scratch block. It is seeded with the superblock's, so that no
+ * anchor from an earlier use of the volume matches.
+ */
 export function anchorSum(): u32 {
   return finish(mixBytes(header().superSum, BLOCK, ANCHOR_WORDS * 4), ANCHOR_WORDS * 4);
 }
 
-/** When the free blocks at the beginning hold all that comes until the next pass is over. */
+/**
+ * Whether to wrap the log: the free blocks at its start can hold everything until the next pass
+ * ends.
+ */
 function wantsJump(): bool {
   if (header().tailLba < header().keepLba) return false;
   const free = (header().keepLba - header().logStart) * BLOCK_BYTES;

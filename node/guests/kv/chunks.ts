@@ -1,4 +1,4 @@
-/** Bytes of unknown length in chunks of a pool that all sessions share. */
+/** Byte buffers of unknown length, as chains of chunks from a pool that all sessions share. */
 import { header } from "./layout";
 
 const CHUNK_BYTES: u32 = 1024;
@@ -18,7 +18,7 @@ export function initPool(from: usize, end: usize): void {
   header().poolFree = <u32>(end - from) / CHUNK_BYTES;
 }
 
-/** Keeps bytes behind those kept before; false, and nothing kept, when the pool has no room. */
+/** Appends bytes. If the pool has no room, returns false and appends nothing. */
 export function addBytes(chain: Chain, from: usize, bytes: u32): bool {
   let used: u32 = chain.bytes == 0 ? CHUNK_ROOM : ((chain.bytes - 1) % CHUNK_ROOM) + 1;
   const room = CHUNK_ROOM - used;

@@ -1,8 +1,11 @@
-/** Guest time: the machine's time of the entry in work, which goes on over boots from the last one that stands in the log. */
+/**
+ * Guest time: the machine's time of the current entry. After a boot it continues from the last time
+ * in the log.
+ */
 import { now, wall } from "../abi";
 import { header } from "./layout";
 
-/** The same for all of an entry. Unit: microseconds. */
+/** In microseconds, and constant within an entry. */
 export function guestTime(): i64 {
   if (header().isTimeRead) return header().time;
   header().isTimeRead = 1;
@@ -10,7 +13,10 @@ export function guestTime(): i64 {
   return header().time;
 }
 
-/** Guest time less wall time: what makes a deadline of a point in time. The same for all of an entry. */
+/**
+ * Guest time minus wall time, which converts an absolute time to a deadline. Constant within an
+ * entry.
+ */
 export function sinceUnix(): i64 {
   return guestTime() - wall();
 }

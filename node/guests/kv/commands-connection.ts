@@ -1,4 +1,4 @@
-/** Commands about the connection, and what a client tells of itself. */
+/** Connection commands, and the metadata that a client sets about itself. */
 import { guestTime } from "./clock";
 import { notAnInteger, shownBytes, syntaxError, tooLong, unknownSub, wrongCount, wrongCountOfSub } from "./errors";
 import { argumentAt, argumentBytes, header, SESSIONS_MAX } from "./layout";
@@ -35,7 +35,7 @@ import {
 import { addBytes, addNumber, addText, beginMeasuring, putMeasured } from "./told";
 import { isInteger, isWord, readInteger } from "./text";
 
-/** The version whose commands these are a part of. */
+/** The Redis version that these commands are a subset of. */
 export const REDIS_VERSION: string = "7.0.15";
 
 export function ping(): void {
@@ -210,7 +210,10 @@ function setTold(session: Session, text: usize, argument: u32, limit: u32): bool
   return true;
 }
 
-/** As in Redis, a text that CLIENT LIST can show. False: an error was replied. */
+/**
+ * As in Redis, allows only text that CLIENT LIST can show. Replies with an error and returns false
+ * otherwise.
+ */
 function isTextAllowed(argument: u32, limit: u32): bool {
   const bytes = argumentBytes(argument);
   for (let i: u32 = 0; i < bytes; i++) {
@@ -286,7 +289,7 @@ function tellSessions(hasIds: bool): void {
   }
 }
 
-/** A client's address is the switch's to know; how long it was idle nobody counts. */
+/** Only the switch knows a client's address, and idle time is not tracked. */
 function tellSession(session: Session, command: string): void {
   addText("id=");
   addNumber(session.id);

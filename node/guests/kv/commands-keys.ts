@@ -1,4 +1,6 @@
-/** Commands on keys, whatever they hold. What a command changes is logged before the last byte of its reply is put. */
+/**
+ * Commands on keys of any type. A change is logged before the last byte of its reply is buffered.
+ */
 import { mayLog } from "./checkpoint";
 import { guestTime, sinceUnix } from "./clock";
 import { expiryOutOfRange, notAnInteger, outOfMemory, shownBytes, syntaxError } from "./errors";
@@ -13,14 +15,17 @@ import { isInteger, isWord, readInteger } from "./text";
 
 const TTL_MAX: i64 = i64.MAX_VALUE >> 2;
 const SECOND: i64 = 1_000_000;
-/** Keys that one SCAN looks at, unless it says otherwise. */
+/** The default number of keys that one SCAN visits. */
 const SCAN_COUNT: i64 = 10;
-/** Most places of the index that one SCAN looks at, however few keys they hold. */
+/** The most index slots that one SCAN visits, however few keys they hold. */
 const SCAN_PLACES: u32 = 0x8000;
 const ANY_KIND: u8 = 0;
 const NO_KIND: u8 = 255;
 
-/** The record names only keys that existed: it is the effect that is logged. It is smaller than what they took in a checkpoint. */
+/**
+ * Logs only the keys that existed. The record is smaller than those keys were in a checkpoint, so
+ * it always fits.
+ */
 export function removeKeys(): void {
   const count = header().argumentCount;
   let removed: u32 = 0;
@@ -52,7 +57,7 @@ export function typeOf(): void {
   else replyText(entryAt(entryOf(slot)).kind == LIST ? "+list" : "+string");
 }
 
-/** EXPIRE and PEXPIRE with their options; `isPoint`: EXPIREAT and PEXPIREAT. */
+/** EXPIRE and PEXPIRE with their options, or with `isPoint` EXPIREAT and PEXPIREAT. */
 export function expireKey(unit: i64, isPoint: bool): void {
   const count = header().argumentCount;
   let isAbsent = false;
@@ -132,7 +137,10 @@ function setExpiryOf(slot: usize, expireAt: i64): void {
   replyInteger(1);
 }
 
-/** TTL and PTTL, rounded up to a millisecond; `isPoint`: EXPIRETIME and PEXPIRETIME. Then, as in Redis, to the nearest unit. */
+/**
+ * TTL and PTTL, or with `isPoint` EXPIRETIME and PEXPIRETIME. Rounds up to a millisecond and then,
+ * as Redis does, to the nearest unit.
+ */
 export function tellExpiry(unit: i64, isPoint: bool): void {
   const slot = lookup(argumentAt(1), argumentBytes(1));
   if (slot == 0) {
@@ -170,7 +178,7 @@ export function flushAll(): void {
   replyOk();
 }
 
-/** Twice over all keys: first for their number. */
+/** Scans all keys twice: first to count them, then to reply. */
 export function keys(): void {
   sweepDue();
   const pattern = argumentAt(1);
@@ -190,8 +198,8 @@ export function keys(): void {
 }
 
 /**
- * The cursor is a place of the index: the keys that belong there, wherever they had to go, are looked at together. So a key that is there
- * all the time is met, whatever is set and deleted meanwhile.
+ * The cursor is an index slot. All keys that hash to it are visited together, wherever probing put
+ * them. So a key that exists throughout the scan is returned, whatever else is set or deleted.
  */
 export function scan(): void {
   const count = header().argumentCount;
@@ -241,7 +249,7 @@ function kindNamed(at: usize, bytes: u32): u8 {
   return isWord(at, bytes, "LIST") ? LIST : NO_KIND;
 }
 
-/** Twice over the places: first for the number of keys, and for the place to stop at. */
+/** Scans the slots twice. The first scan counts the keys and finds where to stop. */
 function scanFrom(first: u32, wanted: i64, kind: u8, pattern: usize, patternBytes: u32): void {
   const all = slots();
   const last = min(all, first + SCAN_PLACES);

@@ -1,4 +1,4 @@
-/** Commands on lists. What a command changes is logged before the last byte of its reply is put. */
+/** Commands on lists. A change is logged before the last byte of its reply is buffered. */
 import { contentOf, dropAll, pushAll } from "./changes";
 import { mayLog } from "./checkpoint";
 import { isKeyAllowed, isValueAllowed, notAnInteger, outOfMemory, wrongKind } from "./errors";
@@ -11,7 +11,7 @@ import { CREATES, DROP_LEFT, DROP_RIGHT, log, PUSH_LEFT, PUSH_RIGHT, recordBytes
 import { replyArray, replyBulk, replyInteger, replyNull, replyNullArray, replyText } from "./reply";
 import { isInteger, readInteger } from "./text";
 
-/** At most what a new list takes in a checkpoint beyond its record here. */
+/** The most that a new list adds to a checkpoint, beyond the size of its record. */
 const LIST_EXTRA: u32 = 128;
 
 export function push(isRight: bool): void {
@@ -117,7 +117,10 @@ export function pop(isRight: bool): void {
   log(isRight ? DROP_RIGHT : DROP_LEFT, 1, 2);
 }
 
-/** Elements from `first` on, to the right. The place is kept here: a flush in the middle of a reply may search another list. */
+/**
+ * Replies with the elements from `first` rightwards. The position is kept locally, because a flush
+ * during the reply may search another list.
+ */
 function replyRight(slot: usize, first: u32, count: u32): void {
   seek(listAt(slot), first);
   let node = header().foundNode;
@@ -133,7 +136,7 @@ function replyRight(slot: usize, first: u32, count: u32): void {
   }
 }
 
-/** Elements from the last one on, to the left. */
+/** Replies with the elements from the last one leftwards. */
 function replyLeft(slot: usize, count: u32): void {
   let node = listAt(slot).last;
   let end = endByte(nodeAt(node));

@@ -1,4 +1,4 @@
-/** What the server tells of itself: INFO, CONFIG and COMMAND; and the time. */
+/** Server commands: INFO, CONFIG, COMMAND and TIME. */
 import { wall } from "../abi";
 import { guestTime } from "./clock";
 import { REDIS_VERSION } from "./commands-connection";
@@ -92,7 +92,7 @@ function sectionName(section: u32): string {
   }
 }
 
-/** All of them, unless the command names some. */
+/** Every section is wanted, unless the command names some. */
 function isAsked(section: string): bool {
   const count = header().argumentCount;
   if (count == 1) return true;
@@ -105,7 +105,7 @@ function isAsked(section: string): bool {
   return false;
 }
 
-/** In any case. */
+/** Compares case-insensitively. */
 function isName(at: usize, bytes: u32, name: string): bool {
   if (bytes != <u32>name.length) return false;
   for (let i: u32 = 0; i < bytes; i++) {
@@ -224,7 +224,7 @@ function replyParameter(parameter: u32): void {
   }
 }
 
-/** Nothing can be set: what there is to set belongs to the machine. */
+/** Read-only, because all settings belong to the machine. */
 export function config(): void {
   const count = header().argumentCount;
   if (isWord(argumentAt(1), argumentBytes(1), "GET")) {
@@ -304,7 +304,7 @@ function replyInfo(count: u32): void {
   }
 }
 
-/** Of commands that do not exist it says nothing. */
+/** Unknown commands are omitted. */
 function replyDocs(count: u32): void {
   let known: u32 = 0;
   for (let i: u32 = 2; i < count; i++) {

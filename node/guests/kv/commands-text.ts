@@ -1,4 +1,4 @@
-/** Commands on texts. What a command changes is logged before the last byte of its reply is put. */
+/** Commands on strings. A change is logged before the last byte of its reply is buffered. */
 import { mayLog } from "./checkpoint";
 import { guestTime, sinceUnix } from "./clock";
 import { expiryOutOfRange, isKeyAllowed, isValueAllowed, notAnInteger, outOfMemory, syntaxError, tooLong, wrongCount, wrongKind } from "./errors";
@@ -17,9 +17,9 @@ const IF_PRESENT: u32 = 2;
 /** IFEQ. The condition is this plus the number of the argument that holds the expected value. */
 const IF_EQUAL: u32 = 3;
 
-/** Longest time to live. Unit: microseconds. */
+/** The longest TTL, in microseconds. */
 const TTL_MAX: i64 = i64.MAX_VALUE >> 2;
-/** At most what a key takes in a checkpoint beyond its record here. */
+/** The most that a key adds to a checkpoint, beyond the size of its record. */
 export const KEY_EXTRA: u32 = 96;
 
 export function get(): void {
@@ -81,13 +81,16 @@ export function set(): void {
   setWhen(condition, wantsOld, keepsExpiry, expireAt);
 }
 
-/** Microseconds; 0: no such option. */
+/** An expiry option's unit in microseconds; 0 for an unknown option. */
 function unitOf(at: usize, bytes: u32): i64 {
   if (isWord(at, bytes, "EX") || isWord(at, bytes, "EXAT")) return 1_000_000;
   return isWord(at, bytes, "PX") || isWord(at, bytes, "PXAT") ? 1000 : 0;
 }
 
-/** Guest time that an argument of SET means, after its option; 0: none, and an error was replied. */
+/**
+ * Converts the argument of SET's expiry option to guest time. Replies with an error and returns 0
+ * if it is invalid.
+ */
 function expiryIn(argument: u32, unit: i64): i64 {
   const at = argumentAt(argument);
   const bytes = argumentBytes(argument);
@@ -102,7 +105,7 @@ function expiryIn(argument: u32, unit: i64): i64 {
   }
   // EXAT and PXAT, not EX and PX.
   const isPoint = argumentBytes(argument - 1) == 4;
-  // A key whose time is over is set, and expires at once.
+  // A key with an expiry in the past is set, and expires at once.
   return max(guestTime(), (isPoint ? sinceUnix() : guestTime()) + value * unit);
 }
 
@@ -132,7 +135,7 @@ function holds(condition: u32, slot: usize): bool {
   return entryAt(entry).valueBytes == bytes && memory.compare(valueOf(entry), argumentAt(expected), bytes) == 0;
 }
 
-/** Whether the key in argument 1 can take the value in argument 2. False: an error was replied. */
+/** Whether the key in argument 1 can be set to argument 2. Replies with an error if not. */
 function canSet(slot: usize): bool {
   const added: u32 = slot == 0 ? KEY_EXTRA : 0;
   if (mayLog(recordBytes(1, 2) + 16 + added) && fitsText(slot, argumentBytes(1), argumentBytes(2))) return true;
@@ -152,7 +155,10 @@ function change(slot: usize, expireAt: i64): void {
   log(SET_MORTAL, 0, 3);
 }
 
-/** Either all keys are set or none. What they replace is not counted as free: until the last one is set it is there. */
+/**
+ * Sets all keys or none. The old values do not count as free space, since they may exist until the
+ * last key is set.
+ */
 export function setMany(): void {
   const count = header().argumentCount;
   if ((count & 1) == 0) {
@@ -179,7 +185,7 @@ export function setMany(): void {
   replyOk();
 }
 
-/** By an amount that the command names. */
+/** Adds the amount that the command names. */
 export function addBy(isMinus: bool): void {
   if (!isInteger(argumentAt(2), argumentBytes(2))) {
     notAnInteger();

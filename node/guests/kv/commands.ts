@@ -1,4 +1,4 @@
-/** Runs the command that the parser found, or keeps it for a transaction. */
+/** Runs the parsed command, or queues it for a transaction. */
 import { authenticate, client, disconnect, echo, hello, ping, quit, resetSession, select } from "./commands-connection";
 import {
   countKeys,
@@ -28,7 +28,7 @@ import { endMulti, queueCommand, queueOf, Session } from "./sessions";
 import * as Table from "./table";
 import { isWord } from "./text";
 
-/** At most what the records of a queued command take beyond twice its own bytes, with what they add to a checkpoint. */
+/** The most that a queued command's records and checkpoint growth can exceed twice its own size. */
 const QUEUED_EXTRA: u32 = 192;
 
 const SECOND: i64 = 1_000_000;
@@ -64,7 +64,7 @@ function isHttp(name: usize, bytes: u32): bool {
   return isWord(name, bytes, "POST") || isWord(name, bytes, "HOST:");
 }
 
-/** Neither name nor number of arguments fits: a transaction that it was meant for will not be carried out. */
+/** The name or arity is wrong. This also aborts an open transaction. */
 function refuse(id: i32, session: Session): void {
   session.isAborted = session.isMulti;
   if (id < 0) {
@@ -256,7 +256,10 @@ function discard(session: Session): void {
   replyOk();
 }
 
-/** What has expired goes first: nothing expires within one entry, so the records are those of the commands alone. */
+/**
+ * Removes expired keys first. Nothing expires within an entry, so the transaction logs only its own
+ * commands.
+ */
 function exec(session: Session): void {
   if (!session.isMulti) {
     replyText("-ERR EXEC without MULTI");

@@ -1,4 +1,4 @@
-/** Errors in the words of Redis; those of this guest's own limits follow its style. */
+/** Redis's error messages. Errors for this guest's own limits follow their style. */
 import { argumentAt, argumentBytes, header, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./layout";
 import { putByte, putInteger, putSafe, putText, replyText } from "./reply";
 import { small } from "./text";
@@ -30,7 +30,7 @@ export function tooLong(what: string, limit: u32): void {
   replyText(" bytes");
 }
 
-/** False: the key is too long, and an error was replied. */
+/** Replies with an error and returns false if the key is too long. */
 export function isKeyAllowed(bytes: u32): bool {
   if (bytes <= KEY_BYTES_MAX) return true;
   tooLong("key", KEY_BYTES_MAX);
@@ -60,7 +60,7 @@ function putWrongCount(): void {
   replyText("' command");
 }
 
-/** Of a command's subcommand. */
+/** The arity error for a subcommand. */
 export function wrongCountOfSub(): void {
   putText("-ERR wrong number of arguments for '");
   putSmall(0);

@@ -1,6 +1,7 @@
 /**
- * Keys that expire, in guest time. What has expired is gone for every command at once. That it is gone is logged like any other change, before a reply can show it:
- * else a boot, whose time begins a little earlier, would bring it back.
+ * Key expiry, in guest time. An expired key is invisible to every command at once. Its removal is
+ * logged before any reply can show it. Otherwise a boot, whose clock restarts slightly earlier,
+ * would bring it back.
  */
 import { set_timer } from "../abi";
 import { mayLog } from "./checkpoint";
@@ -10,11 +11,11 @@ import { find, removeAt, slots } from "./keys";
 import { header, setArgument } from "./layout";
 import { DELETE, FREE_ARGUMENT, log, logTime } from "./log";
 
-/** Between two looks at all keys. Unit: microseconds. */
+/** The interval between scans of all keys, in microseconds. */
 const SWEEP_EVERY: i64 = 100_000;
 /** Most keys that one tick removes; the others follow with the next one. */
 const SWEEP_MAX: u32 = 1024;
-/** What remains of a time to live is logged at least so often. Unit: microseconds. */
+/** While keys have a TTL, the time is logged at least this often, in microseconds. */
 const TIME_EVERY: i64 = 1_000_000;
 const TIME_BYTES: u32 = 64;
 const NEVER: i64 = -1;
@@ -42,7 +43,7 @@ export function onTick(): void {
   if (header().mortals > 0 && header().loggedTime + TIME_EVERY <= time && mayLog(TIME_BYTES)) logTime();
 }
 
-/** Sets the machine's timer to when there is something to do. */
+/** Sets the machine's timer for the next work that is due. */
 export function arm(): void {
   let at: i64 = 0;
   if (header().mortals == 0 && header().timerAt == 0) return;
@@ -62,7 +63,7 @@ function sweep(most: u32): void {
   const end = slots();
   for (let index: u32 = 0; index < end; index++) {
     const slot = slotAddress(index);
-    // Again, when the removal moved another key here.
+    // Check the slot again, since the removal may have moved another key into it.
     while (entryOf(slot) != 0) {
       const expireAt = entryAt(entryOf(slot)).expireAt;
       if (expireAt == 0) break;

@@ -1,4 +1,4 @@
-/** Patterns of KEYS and SCAN, with the meaning that they have in Redis: `*`, `?`, `[a-c]`, `[^a]`, and `\` before what is meant as such. */
+/** Redis's glob patterns for KEYS and SCAN: `*`, `?`, `[a-c]`, `[^a]`, and `\` to escape. */
 const STAR: u32 = 0x2a;
 const QUESTION: u32 = 0x3f;
 const OPEN: u32 = 0x5b;

@@ -1,5 +1,7 @@
-/** The 32-bit mixing of MurmurHash3, a word at a time. Each step maps states one to one, so records that differ in one word never
- * get one sum, and equal records after different sums never do either. */
+/**
+ * MurmurHash3's 32-bit mixing, one word at a time. Each step is a bijection, so records that differ
+ * in one word never share a checksum, nor do equal records that follow different checksums.
+ */
 
 @inline
 export function mixWord(state: u32, word: u32): u32 {

@@ -1,9 +1,9 @@
 /**
- * Objects in one stretch of memory. New ones go on top, dead ones stay until the top meets the end; then the live ones slide down and
- * lose the room they kept to grow. No address of an object is good after `reserve`.
- *
- * What may live is decided on a charge that depends on keys and values alone, not on how they came about: else a replay, which builds
- * them in another order, might refuse what the run before had done. The charge is never less than what the objects need after sliding.
+ * A compacting heap. New objects are allocated at the top. When the top reaches the end, the live
+ * objects slide down and lose their spare capacity, so `reserve` invalidates every address.
+ * Admission uses a charge that depends only on keys and values, not on their history. Otherwise a
+ * replay, which builds them in another order, might refuse what the original run accepted. The
+ * charge is never less than the objects' compacted size.
  */
 import { header } from "./layout";
 import { fail } from "./text";
@@ -15,13 +15,13 @@ const NODE: u8 = 3;
 
 export const ENTRY_HEAD: u32 = 24;
 export const NODE_HEAD: u32 = 20;
-/** Elements of one node, unless it holds a single one. Unit: bytes. */
+/** The element bytes in one node, unless it holds a single element. */
 export const NODE_ROOM: u32 = 1024;
-/** A node's head, and what the end of an object loses to the next multiple of 8. */
+/** A node's header, plus padding to a multiple of 8. */
 const NODE_CHARGE: u32 = NODE_HEAD + 7;
-/** Longest object, and room for one more beside all that is live: one that grows is there twice for a moment. */
+/** The largest object. This much stays free, because a growing object briefly exists twice. */
 const SPARE_BYTES: u32 = 40960;
-/** Share of the heap that live objects may not take, so that sliding always frees something worth it: 1/32. */
+/** 1/32 of the heap stays free of live objects, so that compaction always frees a useful amount. */
 const SPARE_SHIFT: u32 = 5;
 /** What a key may take in a checkpoint beyond its charge. */
 const SAVED_EXTRA: u32 = 64;
@@ -36,7 +36,7 @@ export class Entry {
   keyBytes: u16;
   hash: u32;
   valueBytes: u32;
-  /** Guest time; 0: never. Unit: microseconds. */
+  /** In microseconds of guest time; 0 for never. */
   expireAt: i64;
 }
 
@@ -51,14 +51,17 @@ export class List {
 
 export const LIST_BYTES: u32 = 16;
 
-/** Some elements of a list; the bytes from `start` to `end` behind the head are taken. */
+/** Part of a list. Its elements occupy the bytes from `start` to `end` after the header. */
 @unmanaged
 export class Node {
   bytes: u32;
   kind: u8;
   spare: u8;
   count: u16;
-  /** Neighbours. At an end of the list, the entry's address + 1: objects stand at multiples of 8. */
+  /**
+   * The neighbouring nodes. At an end of the list this is the entry's address + 1, which is
+   * unambiguous because objects are 8-byte aligned.
+   */
   before: u32;
   after: u32;
   start: u16;
@@ -128,20 +131,20 @@ export function chargeOf(entry: Entry): u32 {
   return entry.kind == LIST ? own + nodesCharge(listOf(changetype<usize>(entry)).content) : own;
 }
 
-/** Whether so much more may live; `added` and `freed` are charges. */
+/** Whether the live data may grow by this much. `added` and `freed` are charges. */
 export function fits(added: u32, freed: u32, newKeys: u32): bool {
   const live = <u64>header().liveBytes + added - freed;
   if (live > header().liveMax) return false;
   return header().isReplaying != 0 || savedBytes(<u32>live, header().keys + newKeys) <= header().savedMax;
 }
 
-/** At most what a checkpoint of so much takes in the log. */
+/** The most log space that a checkpoint of this much data takes. */
 @inline
 export function savedBytes(live: u32, keys: u32): u32 {
   return live + (live >> 5) + keys * SAVED_EXTRA;
 }
 
-/** An object of `wanted` bytes, or of `least` where there is no room; both are sizes. Its head is the caller's to fill. */
+/** Allocates `wanted` bytes, or `least` if room is short. The caller fills in the header. */
 export function reserve(least: u32, wanted: u32): usize {
   if (header().heapTop + wanted > header().heapEnd) {
     compact();
@@ -173,8 +176,8 @@ export function emptyHeap(): void {
 }
 
 /**
- * The slot of an object that is being replaced may point at a dead one here: no live object ever stood there, so the search for a live
- * object's slot cannot meet it.
+ * The slot of an object being replaced may point to a dead object. No live object was ever at that
+ * address, so the search for a live object's slot cannot match it.
  */
 function compact(): void {
   const top = <usize>header().heapTop;

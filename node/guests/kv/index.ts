@@ -1,6 +1,6 @@
 /**
- * A key-value store that speaks the protocol of Redis and keeps a write-ahead log on volume 0; docs/reference/guest-kv.md shows its commands and
- * its disk. Here are the exports of the guest ABI.
+ * A key-value store with the Redis protocol and a write-ahead log on volume 0; see
+ * docs/reference/guest-kv.md. This file exports the guest ABI.
  */
 import { reset } from "../abi";
 import { payDebt } from "./checkpoint";
@@ -111,7 +111,7 @@ export function session_data(id: u32, bytes: u32): void {
   }
 }
 
-/** Returns where what follows begins. */
+/** Returns the address after the command. */
 function takeCommand(session: Session, from: usize, end: usize): usize {
   const found = parse(from, end);
   if (found == COMPLETE) {
@@ -136,7 +136,7 @@ function takeCommand(session: Session, from: usize, end: usize): usize {
   return end;
 }
 
-/** Goes on with a command that is too long; returns where what follows begins. */
+/** Keeps skipping a command that is too long, and returns the address after it. */
 function passOver(session: Session, from: usize, end: usize): usize {
   const found = skip(session, from, end);
   if (found == MORE) return end;
@@ -186,7 +186,7 @@ function keep(session: Session, from: usize, end: usize): void {
   disconnect(session);
 }
 
-/** As Redis does: what follows in the stream cannot be read any more. */
+/** Closes the session as Redis does, because the rest of the stream cannot be parsed. */
 function refuse(session: Session, found: i32): void {
   putText("-ERR Protocol error: ");
   if (found == BAD_COUNT) {

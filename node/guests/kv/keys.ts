@@ -55,14 +55,17 @@ export function hasFreeSlots(count: u32): bool {
   return header().keys + count <= slots() - (slots() >> 3);
 }
 
-/** Whether a text may stand at a key. `slot` is that of the key, 0 when there is none. */
+/** Whether there is room to store a string at a key. `slot` is the key's, or 0 for a new key. */
 export function fitsText(slot: usize, keyBytes: u32, valueBytes: u32): bool {
   const bytes = entrySize(keyBytes, valueBytes);
   if (slot == 0) return hasFreeSlots(1) && fits(bytes, 0, 1);
   return fits(bytes, chargeOf(entryAt(entryOf(slot))), 0);
 }
 
-/** After `fitsText`. `slot` is that of the key, 0 when there is none; `expireAt` 0: never. Neither key nor value lies in the heap. */
+/**
+ * Call after `fitsText`. `slot` is the key's, or 0 for a new key. An `expireAt` of 0 means never.
+ * Neither key nor value may be in the heap.
+ */
 export function setText(slot: usize, key: usize, keyBytes: u32, value: usize, valueBytes: u32, expireAt: i64): void {
   const bytes = entrySize(keyBytes, valueBytes);
   if (slot == 0) {
@@ -86,7 +89,9 @@ export function setText(slot: usize, key: usize, keyBytes: u32, value: usize, va
   memory.copy(valueOf(changetype<usize>(entry)), value, valueBytes);
 }
 
-/** Makes a text longer; after `fitsText` of the new length. The bytes do not lie in the heap. */
+/**
+ * Appends to a string. Call after `fitsText` for the new length. The bytes must not be in the heap.
+ */
 export function appendText(slot: usize, from: usize, bytes: u32): void {
   let entry = entryAt(entryOf(slot));
   const keyBytes = entry.keyBytes;
@@ -94,9 +99,9 @@ export function appendText(slot: usize, from: usize, bytes: u32): void {
   const size = entrySize(keyBytes, used + bytes);
   header().liveBytes += size - entrySize(keyBytes, used);
   if (entry.bytes < size) {
-    // Half as much again, so that a text grows by few copies.
+    // Grow by half, so that repeated appends cause few copies.
     const at = reserve(size, entrySize(keyBytes, used + bytes + ((used + bytes) >> 1)));
-    // Only now, since the reservation may have moved it.
+    // Read the address only now, since the allocation may have moved it.
     const old = entryOf(slot);
     memory.copy(at + 4, old + 4, ENTRY_HEAD - 4 + keyBytes + used);
     bury(old);
@@ -107,7 +112,9 @@ export function appendText(slot: usize, from: usize, bytes: u32): void {
   memory.copy(valueOf(changetype<usize>(entry)) + used, from, bytes);
 }
 
-/** An empty list at a key that does not exist; the caller has seen that it fits. Returns its slot. */
+/**
+ * Creates an empty list at a new key, and returns its slot. The caller has checked that it fits.
+ */
 export function makeList(key: usize, keyBytes: u32): usize {
   const hash = hashOf(key, keyBytes);
   const at = newEntry(entrySize(keyBytes, LIST_BYTES), hash, key, keyBytes, LIST);
@@ -147,7 +154,7 @@ export function setExpiry(entry: Entry, expireAt: i64): void {
   if (header().mortals == 1 || expireAt < header().nextExpiry) header().nextExpiry = expireAt;
 }
 
-/** What the header knows of an entry that goes. */
+/** Removes an entry from the header's totals. */
 function forget(entry: Entry): void {
   setExpiry(entry, 0);
   if (header().partial == changetype<u32>(entry)) forgetPartial();
@@ -184,7 +191,10 @@ function insert(hash: u32, entry: usize): usize {
   return slot;
 }
 
-/** The key does not lie in the heap. Value, colour and expiry are the caller's to set before the next reservation. */
+/**
+ * The key must not be in the heap. The caller sets value, colour and expiry before the next
+ * allocation.
+ */
 function newEntry(bytes: u32, hash: u32, key: usize, keyBytes: u32, kind: u8): usize {
   const at = reserve(bytes, bytes);
   const entry = entryAt(at);

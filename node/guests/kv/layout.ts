@@ -1,19 +1,19 @@
 /**
- * Where everything stands in linear memory. All state is here and none in globals, which are outside linear memory: a machine whose
- * memory is copied into a fresh instance goes on as if nothing had happened. Areas of fixed size come first; those that follow the
- * size of the memory come last, and the header says where they begin.
+ * The layout of linear memory. All state is here, because globals are outside linear memory and
+ * would be lost when it is copied to a fresh instance. Fixed-size areas come first. Those that
+ * scale with the memory come last, at addresses stored in the header.
  */
 export const LAYOUT_VERSION: u32 = 2;
 export const MAGIC: u32 = 0x564b4c46; // "FLKV"
 
 export const BLOCK_BYTES: u32 = 4096;
-/** Longest command as it stands on the wire, headers included. */
+/** The longest command on the wire, including headers. */
 export const COMMAND_BYTES_MAX: u32 = 0x10000;
 export const ARGUMENTS_MAX: u32 = 8192;
 export const KEY_BYTES_MAX: u32 = 512;
 export const VALUE_BYTES_MAX: u32 = 32768;
 
-/** Below stand the constants that the compiler places. */
+/** The compiler places its constants below this address. */
 export const HEADER: usize = 0x10000;
 /** Packed names and arities of the commands. */
 export const COMMANDS: usize = HEADER + 0x400;
@@ -29,17 +29,18 @@ export const TAIL: usize = SESSIONS + <usize>SESSIONS_MAX * SESSION_BYTES;
 export const BLOCK: usize = TAIL + 0x1000;
 /** Scratch within one call: address and length of each argument of a command. */
 export const ARGUMENTS: usize = BLOCK + 0x1000;
-/** Arguments behind those of a command, for records that it does not spell itself. */
+/** Extra argument slots after a command's own, for log records that differ from the command. */
 export const SPARE: u32 = ARGUMENTS_MAX;
 const SPARES: u32 = 32;
 /**
- * Scratch within one call: the unfinished command of a session is put right before the input, so that both are one piece; a command of
- * a transaction is put at its beginning. At boot both areas together hold the part of the log that is being read.
+ * Scratch within one call. A session's partial command is copied right before the input, so that
+ * they are contiguous. A transaction's queued command is copied to the start. At boot, this and the
+ * input area hold the part of the log being read.
  */
 export const PENDING: usize = ARGUMENTS + <usize>(ARGUMENTS_MAX + SPARES) * 8;
 export const INPUT: usize = PENDING + COMMAND_BYTES_MAX + 0xf00;
 export const INPUT_BYTES: u32 = 0x10000;
-/** Replies that wait for the flush of what they promise. */
+/** Replies that wait for the flush of the changes that they acknowledge. */
 export const OUTPUT: usize = INPUT + INPUT_BYTES;
 export const OUTPUT_BYTES: u32 = 0x40000;
 export const DYNAMIC: usize = OUTPUT + OUTPUT_BYTES;
@@ -63,19 +64,19 @@ export class Header {
   heapEnd: u32;
   /** Where the next object goes. */
   heapTop: u32;
-  /** What live objects are charged; a function of the keys and values alone. Unit: bytes. */
+  /** The charge for live objects in bytes. It depends only on the keys and values. */
   liveBytes: u32;
-  /** Most that live objects may be charged, for memory's sake. Unit: bytes. */
+  /** The highest charge that memory allows, in bytes. */
   liveMax: u32;
-  /** Most that a checkpoint may take in the log. Unit: bytes. */
+  /** The most log space that a checkpoint may take, in bytes. */
   savedMax: u32;
 
-  /** Chunks of unfinished commands: given back ones as a list, never used ones from `poolFresh` on. */
+  /** The chunk pool: a free list, and unused chunks from `poolFresh` on. */
   poolList: u32;
   poolFresh: u32;
   poolFree: u32;
 
-  /** Sequence number and sum of the last record of the log. */
+  /** The sequence number and checksum of the log's last record. */
   sequence: u32;
   chain: u32;
   tailLba: u32;
@@ -84,19 +85,19 @@ export class Header {
   logEnd: u32;
   /** Block of the oldest record that a boot needs. */
   keepLba: u32;
-  /** While the tail stands before it: block behind the last one that was used at the end of the area. */
+  /** After the log has wrapped: the block after the last one used at the end of the area. */
   turnLba: u32;
-  /** Sum of the superblock. */
+  /** The superblock's checksum. */
   superSum: u32;
   /** Volume 0 was blank at boot, and its superblock is not written yet. */
   needsFormat: u32;
-  /** The record that marks this boot stands in the log. */
+  /** This boot's first record is in the log. */
   isLogOpen: u32;
   /** Records were appended since the last flush. */
   isLogDirty: u32;
-  /** Records are those of a transaction: they count only together with the record that ends it. */
+  /** A transaction is being logged. Its records count only with its commit record. */
   isGroup: u32;
-  /** Number of the record before the transaction in work. */
+  /** The sequence number of the record before the current transaction. */
   groupFirst: u32;
   /** The next record goes to the beginning of the log's area. */
   wantsJump: u32;
@@ -107,22 +108,22 @@ export class Header {
   pass: u32;
   /** Number of its first record. */
   passFirst: u32;
-  /** Sum of the record before it. */
+  /** The checksum of the record before it. */
   passChain: u32;
   passLba: u32;
   passUsed: u32;
   /** Number of its last record, once it is DONE. */
   passLast: u32;
-  /** Objects of this colour stand in the log since the checkpoint began; 0 or 1. */
+  /** Objects of this colour (0 or 1) have been logged since the checkpoint began. */
   colour: u32;
   /** Next object to look at. */
   cursor: u32;
-  /** Bytes that the checkpoint owes for what clients logged. */
+  /** Bytes that the checkpoint must append to keep pace with the clients. */
   debt: u32;
   anchors: u32;
-  /** First record of the checkpoint that a replay began with; 0: with none. */
+  /** The first record of the checkpoint that the replay started from; 0 if there was none. */
   replayPass: u32;
-  /** Where the record that is replayed stands, from the beginning of the log's area. */
+  /** The offset in the log's area of the record being replayed. */
   replayAt: u32;
   /** Blocks of the log that a replay holds. */
   windowFirst: u32;
@@ -131,13 +132,13 @@ export class Header {
   partial: u32;
   /** Its elements at the right that are not saved, or restored, yet. */
   gap: u32;
-  /** It is being restored: nobody knows the elements of the gap. */
+  /** The list is being restored, so the elements of the gap are unknown. */
   isGapMissing: u32;
 
-  /** Guest time of the entry in work, once it was asked for. Unit: microseconds. */
+  /** The current entry's guest time in microseconds, computed on first use. */
   time: i64;
   isTimeRead: u32;
-  /** Guest time less the machine's, the same for all of a boot. */
+  /** Guest time minus machine time, which is constant within a boot. */
   timeShift: i64;
   /** Guest time of the last record that holds one. */
   loggedTime: i64;
@@ -154,24 +155,24 @@ export class Header {
   replySession: u32;
   /** Protocol of that session: 2 or 3. */
   replyProtocol: u32;
-  /** A text is only measured, or put. */
+  /** A string is being measured rather than written (told.ts). */
   isMeasuring: u32;
   textBytes: u32;
 
-  /** Where the command in work stands. */
+  /** The address of the current command. */
   commandAt: u32;
   /** Results of the parser: number of arguments, bytes they took on the wire, bytes that are needed before it can go on. */
   argumentCount: u32;
   parsedBytes: u32;
   wantedBytes: u32;
-  /** What a protocol error is about: a byte that was not expected. */
+  /** The unexpected byte of a protocol error. */
   oddByte: u32;
   /** A command that is too long: arguments that are left, where they begin, and what is too long. */
   skipArguments: u32;
   skipFrom: u32;
   skipReason: u32;
 
-  /** Where the reader of a transaction's commands stands. */
+  /** The read position in a transaction's queued commands. */
   queueChunk: u32;
   queueOffset: u32;
 

@@ -84,12 +84,12 @@ function roomOf(node: Node): u32 {
   return node.bytes - NODE_HEAD;
 }
 
-/** Whether a list may grow by so many bytes of elements. */
+/** Whether a list may grow by this many bytes of elements. */
 export function fitsMore(content: u32, added: u32): bool {
   return fits(nodesCharge(content + added), nodesCharge(content), 0);
 }
 
-/** After `fitsMore`. The element does not lie in the heap. */
+/** Call after `fitsMore`. The element must not be in the heap. */
 export function pushRight(slot: usize, from: usize, bytes: u32): void {
   const size = elementSize(bytes);
   let node = nodeAt(listAt(slot).last);
@@ -104,7 +104,7 @@ export function pushRight(slot: usize, from: usize, bytes: u32): void {
   count(listAt(slot), size);
 }
 
-/** After `fitsMore`. The element does not lie in the heap. */
+/** Call after `fitsMore`. The element must not be in the heap. */
 export function pushLeft(slot: usize, from: usize, bytes: u32): void {
   const size = elementSize(bytes);
   let node = nodeAt(listAt(slot).first);
@@ -125,7 +125,9 @@ function count(list: List, size: u32): void {
   list.content += size;
 }
 
-/** Removes elements from the left; not more than there are. An empty list is the caller's to remove. */
+/**
+ * Removes elements from the left, at most as many as there are. The caller removes an empty list.
+ */
 export function dropLeft(slot: usize, elements: u32): void {
   const list = listAt(slot);
   const before = nodesCharge(list.content);
@@ -196,7 +198,7 @@ export function seek(list: List, index: u32): void {
   header().foundAt = <u32>at;
 }
 
-/** Nodes of a list whose entry goes. */
+/** Marks the nodes of a deleted list as dead. */
 export function buryNodes(entry: Entry): void {
   let node = listOf(changetype<usize>(entry)).first;
   while (node != 0 && !isEnd(node)) {
@@ -243,7 +245,10 @@ function newNode(slot: usize, size: u32, isRight: bool): Node {
   return node;
 }
 
-/** Room for one more element on a side of the node that stands at that end: within the node, else in a larger one. */
+/**
+ * Makes room for one more element at an end of the list: within the end node, or else in a larger
+ * one.
+ */
 function makeRoom(slot: usize, size: u32, isRight: bool): Node {
   const node = endNode(slot, isRight);
   const used: u32 = <u32>node.end - node.start;
@@ -253,7 +258,7 @@ function makeRoom(slot: usize, size: u32, isRight: bool): Node {
   }
   const wanted = min((used + size) << 1, NODE_ROOM);
   const at = reserve(sizeOf(NODE_HEAD + used + size), sizeOf(NODE_HEAD + wanted));
-  // Only now, since the reservation may have moved it.
+  // Read the address only now, since the allocation may have moved it.
   const old = endNode(slot, isRight);
   const grown = makeNode(at);
   grown.count = old.count;

@@ -1,13 +1,12 @@
 /**
- * The write-ahead log on volume 0. A record is {length of the body, sum, sequence number} and a body {operation, arguments}; all are
- * whole words. The tail block is rewritten in place as it fills: what it held before stays the same byte by byte, so a torn write
- * cannot hurt an older record.
- *
- * Each sum starts from the sum before it, and the first record of a boot holds random bytes. Otherwise: 1. records n and n + 1
- * are written, the power fails, n + 1 alone survives. 2. The next boot writes n again, perhaps with equal content. 3. The power
- * fails again, and the boot after takes the old n + 1 for a successor.
- *
- * The log's area is a ring; checkpoint.ts moves on the block from which it must be kept.
+ * The write-ahead log on volume 0. A record is {body length, checksum, sequence number} and a body
+ * {operation, arguments}, all in whole 32-bit words. The tail block is rewritten in place as it
+ * fills. Its earlier bytes never change, so a torn write cannot damage an older record. Each
+ * checksum is seeded with the previous one, and a boot's first record holds random bytes. That
+ * prevents this failure: 1. Records n and n + 1 are written, the power fails, and only n + 1
+ * survives. 2. The next boot writes n again, perhaps with the same contents. 3. The power fails
+ * again, and the next boot accepts the old n + 1. The log's area is a ring, and checkpoint.ts
+ * advances its start.
  */
 import { block_write, flush } from "../abi";
 import { guestTime } from "./clock";
@@ -40,36 +39,42 @@ export const DROP_RIGHT: u32 = 6;
 export const DROP_LEFT: u32 = 7;
 export const APPEND: u32 = 8;
 export const EXPIRE: u32 = 9;
-/** A text with an expiry. */
+/** A string with an expiry. */
 export const SET_MORTAL: u32 = 10;
 export const CLEAR: u32 = 11;
 /** Guest time from here on. */
 export const TIME: u32 = 12;
 /** The same, and a checkpoint begins. */
 export const PASS: u32 = 17;
-/** The next record stands at the beginning of the log's area. */
+/** The log wraps: the next record is at the start of its area. */
 export const JUMP: u32 = 13;
 /** Ends a transaction. */
 export const COMMIT: u32 = 14;
 /** A checkpoint's list, or the beginning of one. */
 export const LIST_SAVED: u32 = 15;
-/** What follows of it. */
+/** The next part of that list. */
 export const LIST_MORE: u32 = 16;
 
-/** Flags beside the operation. */
+/** Flags that are combined with the operation. */
 export const IN_GROUP: u32 = 0x100;
 /** The key did not exist before. */
 export const CREATES: u32 = 0x200;
 
 export const RECORD_HEAD: u32 = 12;
-/** Words of the superblock before its sum. */
+/** The 32-bit words of the superblock before its checksum. */
 export const SUPERBLOCK_WORDS: u32 = 6;
-/** Arguments of records that come before the one which is put, so none is another's. */
+/**
+ * Argument slots for the records that are inserted before the current one, so that they overwrite
+ * none of its own.
+ */
 const SALT: u32 = SPARE;
 const CLOCK: u32 = SPARE + 1;
-/** Those from here on are for whoever puts. */
+/** Slots from here on are free for callers. */
 export const FREE_ARGUMENT: u32 = SPARE + 2;
-/** What goes with records and is not counted with them: those of boot, time, jump and transaction, and blocks begun. */
+/**
+ * Overhead that is not counted with a change: boot, time, wrap and commit records, and partly used
+ * blocks.
+ */
 const SLACK: u32 = 4 * BLOCK_BYTES;
 /** The records around a checkpoint. */
 const PASS_EXTRA: u32 = 128;
@@ -98,15 +103,18 @@ export function usedBlocks(): u32 {
 }
 
 /**
- * Whether a change whose records take so much can be logged, with room left for a checkpoint of all that lives. A jump leaves blocks
- * unused, so what is free is counted from the tail on, not from what is used.
+ * Whether a change with records of this size can be logged, and still leave room for a full
+ * checkpoint. Wrapping leaves blocks unused, so free space is counted from the tail.
  */
 export function hasRoom(bytes: u32): bool {
   const needed = <u64>bytes + bytes + savedBytes(header().liveBytes, header().keys) + SLACK;
   return needed <= freeBytes();
 }
 
-/** Whether a checkpoint that is made in one go fits. Changes leave more than that, or one that ends a block would be the last one ever. */
+/**
+ * Whether a checkpoint fits if it is written at once. Changes must leave more room than this, or
+ * one that ends a block could be the last that ever fits.
+ */
 export function hasRoomForPass(): bool {
   return savedBytes(header().liveBytes, header().keys) + PASS_EXTRA <= freeBytes();
 }
@@ -119,7 +127,7 @@ function freeBytes(): u64 {
   return <u64>blocks * BLOCK_BYTES;
 }
 
-/** False: no checkpoint could make room for it. */
+/** False if no checkpoint could make room for it. */
 @inline
 export function isLoggable(bytes: u32): bool {
   return bytes <= logBytes() >> SHARE_SHIFT;
@@ -131,7 +139,10 @@ export function log(operation: u32, first: u32, count: u32): void {
   header().debt += put(operation, first, count);
 }
 
-/** Guest time, unless it stands there already: whatever sets or ends a time to live comes after it. */
+/**
+ * Logs the guest time unless it is already logged. It must precede any record that sets or ends a
+ * TTL.
+ */
 export function logTime(): void {
   if (guestTime() != header().loggedTime) header().debt += putTime(TIME);
 }
@@ -143,7 +154,10 @@ export function putTime(operation: u32): u32 {
 }
 
 /** From here on records are those of one transaction. */
-/** What it takes was seen to be free behind the tail: no jump before it is over. The next checkpoint decides anew. */
+/**
+ * The room was checked after the tail, so do not wrap until the transaction ends. The next
+ * checkpoint decides again.
+ */
 export function beginGroup(): void {
   header().isGroup = 1;
   header().wantsJump = 0;
@@ -161,7 +175,7 @@ export function put(operation: u32, first: u32, count: u32): u32 {
   return append(operation, first, count);
 }
 
-/** After it the next record stands at the tail. */
+/** Writes any records that must come first, so that the next record goes to the tail. */
 export function prepareLog(): void {
   if (header().wantsJump) jump();
   if (!header().isLogOpen) openLog();
@@ -175,7 +189,7 @@ export function commitLog(): void {
   flush();
 }
 
-/** Sum of a record so far: its length and sequence number, after the record before it. */
+/** The start of a record's checksum: the previous record's, then the length and sequence number. */
 @inline
 export function sumOfHead(body: u32): u32 {
   return mixWord(mixWord(header().chain, body), header().sequence + 1);
@@ -191,7 +205,10 @@ function openLog(): void {
   append(BOOT, SALT, 1);
 }
 
-/** Its sum is where the chain begins; the salt keeps records of an earlier use of the volume out of it. */
+/**
+ * Its checksum starts the chain. The salt keeps records from an earlier use of the volume from
+ * matching.
+ */
 function writeSuperblock(): void {
   memory.fill(BLOCK, 0, BLOCK_BYTES);
   store<u32>(BLOCK, MAGIC);
@@ -209,7 +226,7 @@ export function superblockSum(): u32 {
   return finish(mixBytes(0, BLOCK, SUPERBLOCK_WORDS * 4), SUPERBLOCK_WORDS * 4);
 }
 
-/** What lies between is free, and stays so until the tail comes by again: a small log keeps to few blocks. */
+/** Wraps the log early. The skipped blocks stay free, so a small log touches few blocks. */
 function jump(): void {
   header().wantsJump = 0;
   append(JUMP, 0, 0);
@@ -244,7 +261,7 @@ function append(operation: u32, first: u32, count: u32): u32 {
   return bytes;
 }
 
-/** The tail goes on at the beginning of the area. */
+/** Moves the tail to the start of the area. */
 function turn(): void {
   header().turnLba = header().tailLba;
   header().tailLba = header().logStart;

@@ -1,28 +1,32 @@
 /**
- * Reads one command, an array of RESP or a line of words, out of contiguous bytes. It keeps nothing between calls: a command that
- * is not complete is read again from its beginning when enough has arrived, and the parser says how much that is.
+ * Parses one command, a RESP array or an inline command, from contiguous bytes. It keeps no state
+ * between calls. For an incomplete command it reports how many bytes it needs, and starts over once
+ * they have arrived.
  */
 import { isBlank, wordEnd } from "./inline";
 import { ARGUMENTS_MAX, COMMAND_BYTES_MAX, header, setArgument, VALUE_BYTES_MAX } from "./layout";
 
-/** Results. After COMPLETE the header holds the number of arguments, which may be 0, and the length; after MORE what is wanted. */
+/**
+ * The results. After COMPLETE, the header holds the argument count (possibly 0) and the length.
+ * After MORE, it holds the bytes needed.
+ */
 export const COMPLETE: i32 = 0;
 export const MORE: i32 = 1;
-/** The command is longer than may be; the header holds how many of its arguments are still to come, and where they begin. */
+/** The command is too long. The header holds how many arguments remain, and where they begin. */
 export const TOO_LONG: i32 = 2;
-/** What cannot be read on from. */
+/** Protocol errors, after which the stream cannot be parsed. */
 export const BAD_COUNT: i32 = 3;
 export const BAD_LENGTH: i32 = 4;
 export const NO_DOLLAR: i32 = 5;
 export const LONG_LINE: i32 = 6;
 export const BAD_QUOTES: i32 = 7;
 
-/** What is too long. */
+/** Which part is too long. */
 export const LONG_VALUE: u32 = 0;
 export const LONG_COMMAND: u32 = 1;
 export const MANY_ARGUMENTS: u32 = 2;
 
-/** As in Redis: beyond these it is no command any more. */
+/** As in Redis, exceeding these is a protocol error. */
 const ANY_ARGUMENTS_MAX: i32 = 0x100000;
 export const ANY_VALUE_BYTES_MAX: i32 = 0x20000000;
 

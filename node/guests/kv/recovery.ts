@@ -1,7 +1,7 @@
 /**
- * What a boot makes of volume 0. A blank one is formatted, but only with the first change, so that a machine that is merely looked
- * at writes nothing. Otherwise the log is replayed from the last checkpoint up to the first record that does not follow: torn, lost or
- * never written.
+ * Recovery of volume 0 at boot. A blank volume is formatted only at the first change, so a machine
+ * that only serves reads writes nothing. Otherwise the log is replayed from the last checkpoint up
+ * to the first record that is torn, lost or unwritten.
  */
 import { block_count, block_read, flush, random } from "../abi";
 import { ANCHOR_LBA, ANCHOR_MAGIC, ANCHOR_WORDS, anchorSum } from "./checkpoint";
@@ -56,7 +56,8 @@ export function recover(): void {
   const isShort = header().replayPass != 0 && <i32>(header().sequence - through) < 0;
   if (isShort || header().isGapMissing) fail("the log is damaged");
   header().cursor = header().heapBase;
-  // What was read may not be durable yet. Unflushed, a reply could show a record that the next power failure takes back.
+  // The data just read may not be durable yet. Without a flush, a reply could show a record that
+  // the next power failure loses.
   if (header().sequence > 0) flush();
 }
 
@@ -92,7 +93,10 @@ function readSuperblock(): void {
   useLog(start, start + blocks);
 }
 
-/** Begins at the last checkpoint that has an anchor; returns the number of the record through which it must be there. */
+/**
+ * Starts at the last checkpoint that has an anchor. Returns the sequence number up to which the log
+ * must be intact.
+ */
 function readAnchors(): u32 {
   let through: u32 = 0;
   for (let lba = ANCHOR_LBA; lba < LOG_LBA; lba++) {
@@ -118,7 +122,10 @@ function position(): u32 {
   return (header().tailLba - header().logStart) * BLOCK_BYTES + header().tailUsed;
 }
 
-/** Records of a transaction are only looked at until the one that ends it is found; then they are read again, and applied. */
+/**
+ * A transaction's records are only verified until its commit record is found. They are then read
+ * again and applied.
+ */
 function replay(): void {
   const size = logBytes();
   let at = position();
@@ -157,7 +164,7 @@ function replay(): void {
   continueAt(at);
 }
 
-/** The records were seen to follow one another. */
+/** The records have already been verified. */
 function applyGroup(at: u32, records: u32): void {
   while (records > 0) {
     const record = windowAt(at, RECORD_HEAD);
@@ -210,7 +217,10 @@ function windowAt(at: u32, bytes: u32): usize {
   return WINDOW + <usize>offset * BLOCK_BYTES + (at % BLOCK_BYTES);
 }
 
-/** New records overwrite from here. What stands behind in this block is dropped: nothing after the end is ever read as a record. */
+/**
+ * New records are written from here. The rest of this block is dropped, so that nothing after the
+ * end is ever read as a record.
+ */
 function continueAt(at: u32): void {
   header().tailLba = header().logStart + at / BLOCK_BYTES;
   header().tailUsed = at % BLOCK_BYTES;

@@ -1,7 +1,8 @@
 /**
- * Applies records of the log at boot. A key that a replay knows is as it was when the record was written, but one list that is being
- * restored in parts. A key of which the checkpoint has not come yet is not known; a record about it changes nothing, since its text or
- * list follows whole. So a replay never holds more than the run before did, and what fitted then fits now.
+ * Applies log records at boot. Every key that the replay knows is as it was when the record was
+ * written, except one list that is being restored in parts. A record for a key that the checkpoint
+ * has not reached yet is ignored, since its full value follows. So a replay never holds more than
+ * the original run did, and always fits.
  */
 import { beginPartial, contentOf, dropAll, isPartial, pushAll, shrinkGap } from "./changes";
 import { resumePass } from "./checkpoint";
@@ -110,7 +111,7 @@ function remove(argument: u32): void {
 function push(count: u32, isRight: bool, isNew: bool): void {
   const slot = isNew ? newList(0) : known(0);
   if (slot == 0) return;
-  // Of a list that is being restored nothing is known to the right of the gap.
+  // While a list is being restored, its elements from the gap rightwards are unknown.
   if (!isRight || !isPartial(slot) || !header().isGapMissing) needs(fitsMore(listAt(slot).content, contentOf(1, count)));
   pushAll(slot, 1, count, isRight);
 }
@@ -135,7 +136,10 @@ function expire(): void {
   if (slot != 0) setExpiry(entryAt(entryOf(slot)), load<i64>(argumentAt(1)));
 }
 
-/** A later pass than the one the replay began with: all its objects are known, and it goes on after the boot. */
+/**
+ * A later pass than the one that the replay started from. All its objects are known, and it resumes
+ * after the boot.
+ */
 function beginPass(): void {
   header().loggedTime = load<i64>(argumentAt(0));
   if (header().sequence + 1 != header().replayPass) resumePass();

@@ -1,6 +1,7 @@
 /**
- * Replies wait here until what they promise is durable. What is sent carries the number of the last flush as its barrier; so every
- * send comes after the flush of all records made before it. When the buffer is full, that flush comes early.
+ * Buffers replies until the changes that they acknowledge are durable. The host holds each send
+ * until the last flush before it completes, so the guest flushes its records and then sends. A full
+ * buffer forces an early flush.
  */
 import { close, send } from "../abi";
 import { endPassWhenDone, goOn } from "./checkpoint";
@@ -21,7 +22,7 @@ const LF: u8 = 0x0a;
 const OK: u32 = 0x0d4b4f2b; // "+OK\r"
 const OK_BYTES: u32 = 5;
 
-/** What is put from here on goes to this session, in its protocol. */
+/** Directs the following output to this session, in its protocol version. */
 export function beginReply(session: Session): void {
   header().replySession = session.id;
   header().replyProtocol = session.protocol;
@@ -46,7 +47,7 @@ export function putInteger(value: i64): void {
   putBytes(at, integerBytes(at));
 }
 
-/** Bytes of a client in a one-line reply: what would end the line becomes a space. */
+/** Writes client bytes into a one-line reply, with line ends replaced by spaces. */
 export function putSafe(source: usize, bytes: u32): void {
   for (let i: u32 = 0; i < bytes; i++) {
     const byte: u32 = load<u8>(source + i);
@@ -70,7 +71,7 @@ export function replyInteger(value: i64): void {
   putHead(0x3a, value);
 }
 
-/** At once: it is what most replies are made of. */
+/** A fast path, because most replies consist of these. */
 export function replyBulk(source: usize, bytes: u32): void {
   const at = roomFor(bytes + HEADS);
   store<u8>(at, 0x24);
@@ -94,33 +95,33 @@ export function replyNumber(value: i64): void {
   putText("\r\n");
 }
 
-/** What is not there. */
+/** The reply for a missing value. */
 export function replyNull(): void {
   putText(isNew() ? "_\r\n" : "$-1\r\n");
 }
 
-/** A list that is not there. */
+/** The reply for a missing list. */
 export function replyNullArray(): void {
   putText(isNew() ? "_\r\n" : "*-1\r\n");
 }
 
-/** So many replies follow. */
+/** The header of an array of replies. */
 export function replyArray(count: u32): void {
   putHead(0x2a, count);
 }
 
-/** So many pairs of replies follow. */
+/** The header of a map of replies. */
 export function replyMap(pairs: u32): void {
   if (isNew()) putHead(0x25, pairs);
   else putHead(0x2a, pairs << 1);
 }
 
-/** So many replies follow, in no order. */
+/** The header of an unordered set of replies. */
 export function replySet(count: u32): void {
   putHead(isNew() ? 0x7e : 0x2a, count);
 }
 
-/** So many bytes of readable text follow, and a line's end. */
+/** The header of a readable text of this many bytes. A line end must follow the text. */
 export function beginTextReply(bytes: u32): void {
   if (isNew()) {
     putHead(0x3d, bytes + 4);
@@ -130,12 +131,12 @@ export function beginTextReply(bytes: u32): void {
   }
 }
 
-/** Room for so many bytes without an early flush. At most half of the buffer. */
+/** Ensures room for this many bytes without an early flush. At most half of the buffer. */
 export function makeRoom(bytes: u32): void {
   roomFor(bytes);
 }
 
-/** After all replies put before. */
+/** Closes the session after its earlier replies. */
 export function putClose(session: u32): void {
   header().replySession = session;
   header().outputHead = 0;
@@ -144,7 +145,7 @@ export function putClose(session: u32): void {
   header().outputHead = 0;
 }
 
-/** Makes durable what was changed, then lets the replies go. */
+/** Flushes the changes, then sends the replies. */
 export function commit(): void {
   goOn();
   commitLog();

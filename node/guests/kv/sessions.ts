@@ -1,13 +1,16 @@
-/** Client sessions: what has come of an unfinished command, what an open transaction holds, and what a client told of itself. */
+/**
+ * Client sessions: the bytes of a partial command, an open transaction's queue, and the client's
+ * metadata.
+ */
 import { addBytes, beginReading, Chain, dropBytes, readBytes } from "./chunks";
 import { DIGITS, header, INPUT, SESSION_BYTES, SESSIONS, SESSIONS_MAX } from "./layout";
 
 const FREE: u32 = 0;
 export const OPEN: u32 = 1;
-/** The guest has closed it and reads nothing more of it. */
+/** The guest has closed the session, and reads no more from it. */
 export const CLOSING: u32 = 2;
 
-/** Texts that a client tells of itself. */
+/** The strings that a client sets about itself. */
 export const NAME: usize = 88;
 export const NAME_BYTES_MAX: u32 = 55;
 export const LIBRARY: usize = NAME + 1 + NAME_BYTES_MAX;
@@ -25,9 +28,9 @@ export class Session {
   /** Bytes, pending ones included, that the parser wants before it tries again. */
   wantedBytes: u32;
 
-  /** Arguments of a command that is too long, still to be passed over; 0: none. */
+  /** The arguments of an overlong command that remain to be skipped. */
   skipArguments: u32;
-  /** Bytes of the argument in work that are left; 0: its header is being read. */
+  /** The bytes left in the current argument; 0 while its header is being read. */
   skipBytes: u32;
   /** State of that header: 0 nothing read, 1 in its digits, 2 the LF is missing. */
   skipState: u32;
@@ -50,7 +53,7 @@ export class Session {
   openedAt: i64;
 }
 
-/** Consecutive numbers find their places at once. */
+/** Consecutive session numbers map to distinct slots, without probing. */
 @inline
 export function sessionIn(place: u32): Session {
   return changetype<Session>(SESSIONS + <usize>(place % SESSIONS_MAX) * SESSION_BYTES);
@@ -106,7 +109,10 @@ export function joinPending(session: Session): usize {
   return from;
 }
 
-/** Keeps a command of a transaction, its length before it; false when the pool has no room, and then the transaction is of no use. */
+/**
+ * Queues a transaction's command, prefixed by its length. Returns false if the pool has no room,
+ * which aborts the transaction.
+ */
 export function queueCommand(session: Session, from: usize, bytes: u32): bool {
   store<u32>(DIGITS, bytes);
   const chain = queueOf(session);

@@ -1,6 +1,6 @@
 /**
- * Passes over a command that is too long to be kept, so that the client gets an error and its session goes on. Nothing of it is
- * stored: the state is how many arguments are left, and where in the one at hand the stream stands.
+ * Skips a command that is too long to store, so that the client gets an error and its session
+ * continues. The only state is the number of arguments left and the position in the current one.
  */
 import { header } from "./layout";
 import { ANY_VALUE_BYTES_MAX, BAD_LENGTH, COMPLETE, MORE, NO_DOLLAR } from "./parser";
@@ -10,7 +10,10 @@ const START: u32 = 0;
 const DIGITS_READ: u32 = 1;
 const LF_MISSING: u32 = 2;
 
-/** COMPLETE: the command is over, and what follows begins at the header's `skipFrom`. Else MORE, or what breaks the protocol. */
+/**
+ * Returns COMPLETE if the command has ended, with the next at the header's `skipFrom`. Otherwise
+ * returns MORE or a protocol error.
+ */
 export function skip(session: Session, from: usize, end: usize): i32 {
   while (from < end) {
     if (session.skipBytes == 0) {

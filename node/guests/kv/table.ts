@@ -1,8 +1,8 @@
-/** All commands in one table: what each takes, and what COMMAND tells of it. */
+/** The table of all commands, with their arity and the details that COMMAND reports. */
 import { COMMANDS } from "./layout";
 import { capital } from "./text";
 
-/** The order is that of the search: what clients use most comes first. */
+/** In lookup order, with the most used commands first. */
 export const GET: i32 = 0;
 export const SET: i32 = 1;
 export const RPUSH: i32 = 2;
@@ -55,7 +55,9 @@ export const RESET: i32 = 48;
 export const COMMAND_COUNT: i32 = 49;
 
 const NAME_BYTES_MAX: u32 = 12;
-/** Where a name of more than 8 letters goes on in its packed row, behind the arity. */
+/**
+ * The offset in a packed row, after the arity, at which a name of more than 8 letters continues.
+ */
 const NAME_REST: usize = 12;
 const CAPITALS: u64 = 0xdfdfdfdfdfdfdfdf;
 const MORE_CAPITALS: u32 = 0xdfdfdfdf;
@@ -72,7 +74,10 @@ export const GROUP: u32 = 6;
 /** The rest of the row. */
 export const SUMMARY: u32 = 7;
 
-/** As Redis has it: name, arity (negative: at least so many, the name counts), flags, keys, group, summary. */
+/**
+ * As in Redis: name, arity (including the name; negative means at least), flags, keys, group and
+ * summary.
+ */
 export function rowOf(id: i32): string {
   switch (id) {
     case GET:
@@ -217,7 +222,10 @@ export function initCommands(): void {
   }
 }
 
-/** Number of the command; -1: there is none of that name. Letters differ from their capitals in one bit, and from nothing else. */
+/**
+ * The command's number, or -1 for an unknown name. Upper and lower case differ in one bit, which is
+ * ignored.
+ */
 export function idOf(at: usize, bytes: u32): i32 {
   if (bytes > NAME_BYTES_MAX || bytes == 0) return -1;
   const name = load<u64>(at) & CAPITALS & (u64.MAX_VALUE >> ((8 - min<u32>(bytes, 8)) << 3));

@@ -1,4 +1,7 @@
-/** Numbers as text, texts as bytes. A string literal stands in constant memory, two bytes for each character; nothing is allocated. */
+/**
+ * Converts between numbers, strings and bytes without allocating. String literals are constants
+ * with two bytes per character.
+ */
 import { consoleLine } from "../abi";
 import { DIGITS, DIGITS_BYTES } from "./layout";
 

@@ -1,9 +1,15 @@
-/** Long texts whose length must come first: told twice alike, once to be measured and once to be put. */
+/**
+ * Long texts whose length must be sent first. Each is generated twice: once to measure it, and once
+ * to write it.
+ */
 import { header } from "./layout";
 import { beginTextReply, makeRoom, putBytes, putInteger, putText } from "./reply";
 import { integerBytes, writeInteger } from "./text";
 
-/** Longest text, that of all sessions. An early flush in the middle of it could change what it tells. */
+/**
+ * The longest text, which is the list of all sessions. An early flush in the middle could change
+ * its contents.
+ */
 const TOLD_BYTES_MAX: u32 = 0x20000;
 
 export function beginMeasuring(): void {
@@ -12,7 +18,7 @@ export function beginMeasuring(): void {
   header().textBytes = 0;
 }
 
-/** From here on the same text is put. */
+/** Ends the measuring. The same text must now be generated again. */
 export function putMeasured(): void {
   header().isMeasuring = 0;
   beginTextReply(header().textBytes);
