@@ -1,4 +1,6 @@
-/** Serves requests to a running cluster: one from `faultline up`, or one kept after a failed run. */
+/**
+ * Serves requests to a running cluster: one from `faultline up`, or one kept after a failed run.
+ */
 
 import { randomBytes } from "node:crypto";
 import { removeClusterFile, writeClusterFile } from "../../harness/cluster/cluster-file.ts";

@@ -27,7 +27,9 @@ export function onSystem(scenario: Scenario, choice: SystemChoice, isBuiltIn: bo
   throw new HarnessError("BAD_SCENARIO", [...refusals].join("; "), { hint });
 }
 
-/** @throws HarnessError BAD_SCENARIO if the scenario names another guest, or this one cannot run it */
+/**
+ * @throws HarnessError BAD_SCENARIO if the scenario names another guest, or this one cannot run it
+ */
 export function onGuest(
   scenario: Scenario,
   guest: string | undefined,
@@ -48,8 +50,8 @@ export function onGuest(
 }
 
 /**
- * The built-in scenarios' downtime limits leave no time for an application's recovery. And where the
- * active host loses its disk or LAN, a native program is rebooted on the peer, not moved live.
+ * The built-in scenarios' downtime limits leave no time for an application's recovery. And where
+ * the active host loses its disk or LAN, a native program is rebooted on the peer, not moved live.
  */
 function ofNative({ expect, steps }: Scenario): Scenario["expect"] {
   const { interruptionMaxMs: _limit, ...untimed } = expect;

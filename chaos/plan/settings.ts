@@ -1,6 +1,7 @@
 /**
  * The settings of a run. An entry gives `run` and `sim` the flag with its help and validation, puts
- * it in the replay command, and sets the plan's load field or gate. Imports stay light for `--help`.
+ * it in the replay command, and sets the plan's load field or gate. Imports stay light for
+ * `--help`.
  */
 import * as v from "valibot";
 import { BEDS } from "../../harness/record/beds.ts";

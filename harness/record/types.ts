@@ -268,7 +268,9 @@ export interface VerdictDocument {
   readonly proxy: string;
   readonly commit: string;
   readonly checks: readonly CheckResult[];
-  /** Checks that had nothing to judge, and so neither passed nor failed. Absent if there are none. */
+  /**
+   * Checks that had nothing to judge, and so neither passed nor failed. Absent if there are none.
+   */
   readonly notJudged?: readonly Pick<CheckResult, "name" | "why">[];
   readonly recovery: readonly Recovery[];
   readonly operations: { readonly ok: number; readonly fail: number; readonly info: number };

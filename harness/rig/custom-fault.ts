@@ -16,7 +16,9 @@ export interface CustomFault<Name extends string = string> {
   readonly summary: string;
   /** A default for each field. A list gives the allowed values, the default first. */
   readonly fields?: Readonly<Record<string, string | number | readonly string[]>>;
-  /** The check `liveness` demands service from whatever the fault does not impair. Default `target`. */
+  /**
+   * The check `liveness` demands service from whatever the fault does not impair. Default `target`.
+   */
   readonly impairs?: (typeof IMPAIRMENTS)[number];
   inject(context: FaultScope): CustomInjection | Promise<CustomInjection>;
 }

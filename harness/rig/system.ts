@@ -40,7 +40,9 @@ export interface System {
    * when the fault phase ends and as `divergence-at-end` after the final reads.
    */
   audit?(name: string): Promise<void>;
-  /** As `kill`, but unflushed writes are lost too. Absent where `kill` does that, or nothing can. */
+  /**
+   * As `kill`, but unflushed writes are lost too. Absent where `kill` does that, or nothing can.
+   */
   readonly cutPower?: (...processes: readonly string[]) => Promise<Micros>;
   /** Present where nodes keep data in the machine's own page cache, which no fault can drop. */
   readonly withoutDevices?: MissingDevices;

@@ -23,7 +23,9 @@ import type { WorkloadDefinition } from "./contract.ts";
 import { VALUE_BYTES } from "./generator.ts";
 import { Scripts } from "./scripts.ts";
 
-/** `probe`, `short` and `bulky` differ from `reference` in their settings (chaos/plan/workloads.ts). */
+/**
+ * `probe`, `short` and `bulky` differ from `reference` in their settings (chaos/plan/workloads.ts).
+ */
 export const WORKLOADS: readonly WorkloadDefinition[] = [
   reference,
   { ...reference, name: "probe", summary: "only the probe, which writes a new key on a timetable" },

@@ -129,7 +129,9 @@ export class MirroredVolume implements NbdDevice {
   }
 }
 
-/** Visits the `count` bytes of a range that start at `from` in block `lba` and `at` in the range. */
+/**
+ * Visits the `count` bytes of a range that start at `from` in block `lba` and `at` in the range.
+ */
 function eachBlock(
   offset: number,
   length: number,

@@ -45,7 +45,9 @@ export interface NativeFile {
   readonly isUnprivileged: boolean;
   /** Where it listens on this host. */
   readonly listen: Endpoint;
-  /** It is ready once it replies to these bytes (hexadecimal), or if empty, accepts a connection. */
+  /**
+   * It is ready once it replies to these bytes (hexadecimal), or if empty, accepts a connection.
+   */
   readonly ping: string;
   /** A regular expression that the reply, read as Latin-1, must match. */
   readonly ready: { readonly source: string; readonly flags: string } | null;

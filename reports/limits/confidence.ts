@@ -1,4 +1,6 @@
-/** Confidence bounds of a percentile, whatever the distribution, for samples that come in bursts. */
+/**
+ * Confidence bounds of a percentile, whatever the distribution, for samples that come in bursts.
+ */
 import { median, sampleVariance } from "simple-statistics";
 
 /** A measured value with its sampling interval. */

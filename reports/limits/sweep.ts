@@ -1,4 +1,6 @@
-/** A distance sweep as stored in `sweep.json`: raw samples, so that any objective can be checked. */
+/**
+ * A distance sweep as stored in `sweep.json`: raw samples, so that any objective can be checked.
+ */
 import * as v from "valibot";
 
 const amount = v.pipe(v.number(), v.finite(), v.minValue(0));

@@ -1,4 +1,7 @@
-/** The clients of the bed in memory: a write of a new key begins at every even millisecond and ends at the next one. */
+/**
+ * The clients of the bed in memory: a write of a new key begins at every even millisecond and ends
+ * at the next one.
+ */
 import { join } from "node:path";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { Micros } from "../../harness/record/types.ts";

@@ -1,4 +1,6 @@
-/** A host that loses only its quorum link, one A-link's speed or the pool's storage keeps serving. */
+/**
+ * A host that loses only its quorum link, one A-link's speed or the pool's storage keeps serving.
+ */
 import t from "tap";
 import { type Plan, planRun } from "../../chaos/plan/plan.ts";
 import { parseScenario } from "../../chaos/plan/scenario.ts";

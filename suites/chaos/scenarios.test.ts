@@ -96,9 +96,11 @@ const ONCE_FAILED: Readonly<Record<string, readonly Omit<PlanOptions, "bed">[]>>
   "level2/disk-error-active": [{ seed: 2 }],
   // Hellos of the host that receives nothing kept cancelling the standby's claim.
   "level2/one-way-active": [17, 24].map((seed) => ({ seed, workload: "short" })),
-  // A host that took over before the first write since it had joined counted every flush of the copied machine as open.
+  // A host that took over before the first write since it had joined counted every flush of the
+  // copied machine as open.
   "level3/kill-while-joining": [{ seed: 3 }],
-  // The rule on epochs took the newest write with a block's content for the one that is there; in a split brain both sides wrote the same bytes.
+  // The rule on epochs took the newest write with a block's content for the one that is there; in a
+  // split brain both sides wrote the same bytes.
   "split/without-quorum": [{ seed: 1_276 }, { seed: 1_429 }],
   // An answer that came from the other side counted for the host that the session was begun with.
   "split/resolved": [{ seed: 5, level: 3, workload: "short" }],

@@ -1,4 +1,6 @@
-/** Shared setup of the failover suites. They use only the public API, so you can copy this folder. */
+/**
+ * Shared setup of the failover suites. They use only the public API, so you can copy this folder.
+ */
 import {
   assertGates,
   type Cluster,

@@ -117,59 +117,54 @@ await t.test("a disk whose superblock is bad is left as it is, and named", async
   t.equal(sum(), before, "not a byte was written");
 });
 
-await t.test(
-  "a truncated disk file is repaired from the peer before it serves",
-  async (t) => {
-    const pair = await leftAlone(t);
-    // Behind the metadata: every block that was written is zero now, and its checksum says otherwise.
-    truncateSync(pair.files.b.diskFile, 286_720);
-    const b = await isMadeWhole(t, pair);
-    t.ok(b.events.length > 0);
-  },
-);
+await t.test("a truncated disk file is repaired from the peer before it serves", async (t) => {
+  const pair = await leftAlone(t);
+  // Behind the metadata: every block that was written is zero now, and its checksum says
+  // otherwise.
+  truncateSync(pair.files.b.diskFile, 286_720);
+  const b = await isMadeWhole(t, pair);
+  t.ok(b.events.length > 0);
+});
 
-await t.test(
-  "garbage from a peer with the secret costs only that connection",
-  async (t) => {
-    const cluster = await smallCluster(t);
-    const { files, client, start } = cluster;
-    await start(files.s1);
-    const [, a, b] = await Promise.all([start(files.q1), start(files.a), start(files.b)]);
-    await Promise.all([derived(a, "duplex"), derived(b, "duplex")]);
-    t.equal(await askUntilServed(client, ["SET", "k", "v"]), "+OK\r\n");
-    const listener = files.b.paths.find(({ id }) => id === "alink1")?.listen;
-    if (listener === null || listener === undefined) throw new Error("b listens on alink1");
-    const nonsense = [
-      Buffer.from("no frame at all"),
-      Buffer.alloc(70_000, 7),
-      Buffer.concat([Buffer.from([1, 2, 3, 4, 0x7f]), Buffer.from("{}")]),
-    ];
-    for (const bytes of nonsense) {
-      const closed = new Promise<void>((resolve) => {
-        const socket = new WebSocket(`ws://${listener.address}:${listener.port}/`);
-        t.teardown(() => socket.terminate());
-        socket.on("error", () => undefined);
-        socket.on("close", () => resolve());
-        socket.once("open", () =>
-          socket.send(
-            encodeHello({
-              cluster: CLUSTER,
-              role: "host",
-              name: "a",
-              path: "alink1",
-              secret: SECRET,
-            }),
-          ),
-        );
-        socket.once("message", () => socket.send(bytes));
-      });
-      await within(closed, `the end of a connection with ${bytes.length} bytes of nonsense`);
-    }
-    t.equal(await ask(client, ["GET", "k"]), "$1\r\nv\r\n", "served all the time");
-    await within(untilDuplex(a, b), "duplex again");
-    for (const host of [a, b]) t.equal(host.child.exitCode, null, "nobody ended");
-  },
-);
+await t.test("garbage from a peer with the secret costs only that connection", async (t) => {
+  const cluster = await smallCluster(t);
+  const { files, client, start } = cluster;
+  await start(files.s1);
+  const [, a, b] = await Promise.all([start(files.q1), start(files.a), start(files.b)]);
+  await Promise.all([derived(a, "duplex"), derived(b, "duplex")]);
+  t.equal(await askUntilServed(client, ["SET", "k", "v"]), "+OK\r\n");
+  const listener = files.b.paths.find(({ id }) => id === "alink1")?.listen;
+  if (listener === null || listener === undefined) throw new Error("b listens on alink1");
+  const nonsense = [
+    Buffer.from("no frame at all"),
+    Buffer.alloc(70_000, 7),
+    Buffer.concat([Buffer.from([1, 2, 3, 4, 0x7f]), Buffer.from("{}")]),
+  ];
+  for (const bytes of nonsense) {
+    const closed = new Promise<void>((resolve) => {
+      const socket = new WebSocket(`ws://${listener.address}:${listener.port}/`);
+      t.teardown(() => socket.terminate());
+      socket.on("error", () => undefined);
+      socket.on("close", () => resolve());
+      socket.once("open", () =>
+        socket.send(
+          encodeHello({
+            cluster: CLUSTER,
+            role: "host",
+            name: "a",
+            path: "alink1",
+            secret: SECRET,
+          }),
+        ),
+      );
+      socket.once("message", () => socket.send(bytes));
+    });
+    await within(closed, `the end of a connection with ${bytes.length} bytes of nonsense`);
+  }
+  t.equal(await ask(client, ["GET", "k"]), "$1\r\nv\r\n", "served all the time");
+  await within(untilDuplex(a, b), "duplex again");
+  for (const host of [a, b]) t.equal(host.child.exitCode, null, "nobody ended");
+});
 
 async function untilDuplex(...hosts: readonly Started[]): Promise<void> {
   for (;;) {

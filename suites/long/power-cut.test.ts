@@ -16,7 +16,10 @@ import {
 } from "../node/machine/lives.ts";
 import { command, type Rig, startRig, volumeAfter } from "../node/machine/rig.ts";
 
-/** What the next boot may show: a state not older than what was acknowledged. Returns a sentence when it does not. */
+/**
+ * What the next boot may show: a state not older than what was acknowledged. Returns a sentence
+ * when it does not.
+ */
 interface Found {
   readonly why: string | null;
   /** Which of the states it is. */
@@ -49,7 +52,10 @@ interface Life {
   readonly forget: number;
 }
 
-/** One life of several boots; returns a sentence when a boot found what no prefix of the commands explains. */
+/**
+ * One life of several boots; returns a sentence when a boot found what no prefix of the commands
+ * explains.
+ */
 function liveThrough({ seed, volumeBlocks, entries, forget }: Life): string | null {
   const chance = chanceFrom(seed);
   let blocks: readonly BootBlock[] = [];
@@ -75,7 +81,10 @@ const failures = (count: number, life: Omit<Life, "seed">): readonly string[] =>
     (why) => why !== null,
   );
 
-/** Logs that are never cut, cut about every 60 KiB and kept in place, and cut rarely but brought back to their beginning. */
+/**
+ * Logs that are never cut, cut about every 60 KiB and kept in place, and cut rarely but brought
+ * back to their beginning.
+ */
 const LIVES = [
   { volumeBlocks: 256, entries: 8, count: 100 },
   { volumeBlocks: 64, entries: 160, count: 80 },
@@ -116,7 +125,10 @@ await t.test(
   },
 );
 
-/** Numbers from `from` on, each to the next of 20 keys, all in one entry, so that checkpoints are completed in the middle of it. */
+/**
+ * Numbers from `from` on, each to the next of 20 keys, all in one entry, so that checkpoints are
+ * completed in the middle of it.
+ */
 const KEYS = 20;
 const numbered = (n: number): string => `${n}`.padEnd(2000, "v");
 const burst = (from: number, count: number): string =>
@@ -235,7 +247,8 @@ await t.test(
     first.ask(1, command("SET", "z", "1"));
     const start = volumeAfter([], first.writes);
 
-    // The size makes the record of `a` end with its block, so that of `b` stands in a block of its own.
+    // The size makes the record of `a` end with its block, so that of `b` stands in a block of its
+    // own.
     const filling = command("SET", "a", "x".repeat(3980));
     const second = boot(2, start);
     second.ask(1, filling + command("SET", "b", "stale"));

@@ -90,7 +90,8 @@ await t.test("five runs at once do not meet", async (t) => {
   const clusters: number[] = [];
   for (const run of runs) {
     const { exitCode, stdout, stderr } = await run;
-    // Five clusters on a small machine may leave a figure unproven: `unknown`. None may fail or break.
+    // Five clusters on a small machine may leave a figure unproven: `unknown`. None may fail or
+    // break.
     t.ok(exitCode === 0 || exitCode === 2, `${stdout.slice(0, 1_500)}\n${stderr.slice(-500)}`);
     clusters.push(Number(/cluster (\d+): starting/.exec(stderr)?.[1]));
   }

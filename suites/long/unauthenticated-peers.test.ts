@@ -67,7 +67,10 @@ sec-websocket-key: ${"A".repeat(22)}==
 
 `.replaceAll("\n", "\r\n");
 
-/** By hand, for a WebSocket costs this process more than the server. True: the connection was open, and the other side ended it for the frame. */
+/**
+ * By hand, for a WebSocket costs this process more than the server. True: the connection was open,
+ * and the other side ended it for the frame.
+ */
 async function sendFrame(address: string, frame: Buffer | string): Promise<boolean> {
   const payload = Buffer.from(frame);
   // A whole message, text or binary; its length in two bytes; masked with nothing.

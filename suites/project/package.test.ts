@@ -1,6 +1,8 @@
 /**
- * Goal: the packed package works in somebody's own project: a scenario by command, and a suite on the public API with plain tap.
- * Method: `npm pack`, installed beside tap into an empty project; the suite is the one that docs/guides/suites.md shows. Needs the npm registry.
+ * Goal: the packed package works in somebody's own project: a scenario by command, and a suite on
+ * the public API with plain tap.
+ * Method: `npm pack`, installed beside tap into an empty project; the suite is the one that
+ * docs/guides/suites.md shows. Needs the npm registry.
  */
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

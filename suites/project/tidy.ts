@@ -1,4 +1,7 @@
-/** House rules over the text of the sources. Each function returns what breaks its rule, as `path:line what`. */
+/**
+ * House rules over the text of the sources. Each function returns what breaks its rule, as
+ * `path:line what`.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -21,7 +24,9 @@ const CORE_BANS: readonly { readonly pattern: RegExp; readonly instead: string }
   { pattern: /\b(setTimeout|setInterval)\b/, instead: "keep a deadline, compare it on a tick" },
 ];
 
-/** All files below a folder whose name matches, in order of path; built and installed ones left out. */
+/**
+ * All files below a folder whose name matches, in order of path; built and installed ones left out.
+ */
 export function sourcesBelow(folder: string, name: RegExp): readonly Source[] {
   return readdirSync(folder, { withFileTypes: true })
     .filter((entry) => !NOT_OURS.has(entry.name) && entry.name !== "package-lock.json")

@@ -120,7 +120,10 @@ export const IMPORTS_PLANTED: Readonly<Record<string, { path: string; source: st
   },
 };
 
-/** Makes a tree in a folder of its own. Dependencies that only the whole repository uses are left out of its package.json. */
+/**
+ * Makes a tree in a folder of its own. Dependencies that only the whole repository uses are left
+ * out of its package.json.
+ */
 export function plantTree(...parts: readonly Sources[]): string {
   const root = mkdtempSync(join(tmpdir(), "faultline-gates-"));
   for (const path of CONFIGURATION) cpSync(path, join(root, path), { recursive: true });

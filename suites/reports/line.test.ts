@@ -119,17 +119,14 @@ await t.test("what was not judged is unknown, not nothing", (t) => {
   t.end();
 });
 
-await t.test(
-  "a downtime that was measured too coarsely is unknown, with the measurement",
-  (t) => {
-    const [entry] = PASS.recovery;
-    if (entry === undefined) throw new Error("the document has a recovery");
-    const recovery = [{ ...entry, interruptionMs: null, resolutionMs: 40 }];
-    const text = renderVerdict({ ...PASS, recovery }, PLAIN);
-    t.match(text.replace(/\s+/g, " "), /unknown \(measured 249\.5 ms ± 40\.0 ms/);
-    t.end();
-  },
-);
+await t.test("a downtime that was measured too coarsely is unknown, with the measurement", (t) => {
+  const [entry] = PASS.recovery;
+  if (entry === undefined) throw new Error("the document has a recovery");
+  const recovery = [{ ...entry, interruptionMs: null, resolutionMs: 40 }];
+  const text = renderVerdict({ ...PASS, recovery }, PLAIN);
+  t.match(text.replace(/\s+/g, " "), /unknown \(measured 249\.5 ms ± 40\.0 ms/);
+  t.end();
+});
 
 await t.test("a broken run says code, message and hint", (t) => {
   const broken = { code: "PORT_TAKEN", message: "port 7001 is taken", hint: "End it." };
@@ -162,18 +159,15 @@ await t.test("the worst run decides a batch, and spans are nearest-rank percenti
   t.end();
 });
 
-await t.test(
-  "a coarse downtime counts in percentiles as itself plus its resolution",
-  (t) => {
-    const [entry] = PASS.recovery;
-    if (entry === undefined) throw new Error("the document has a recovery");
-    const recovery = [{ ...entry, interruptionMs: null, measuredMs: 200, resolutionMs: 40 }];
-    const summary = summarizeBatch([{ verdict: { ...PASS, recovery }, record: "runs/1" }]);
-    t.match(summary.interruptionMs, { n: 1, max: 240 });
-    t.equal(summary.coarse, 1);
-    t.end();
-  },
-);
+await t.test("a coarse downtime counts in percentiles as itself plus its resolution", (t) => {
+  const [entry] = PASS.recovery;
+  if (entry === undefined) throw new Error("the document has a recovery");
+  const recovery = [{ ...entry, interruptionMs: null, measuredMs: 200, resolutionMs: 40 }];
+  const summary = summarizeBatch([{ verdict: { ...PASS, recovery }, record: "runs/1" }]);
+  t.match(summary.interruptionMs, { n: 1, max: 240 });
+  t.equal(summary.coarse, 1);
+  t.end();
+});
 
 /** Runs with the given downtimes; null is one that never ended. */
 function interrupted(...runs: readonly (readonly (number | null)[])[]): readonly BatchResult[] {

@@ -1,4 +1,7 @@
-/** A record of a pair whose host b is killed at 1000 ms, whose A-link is cut at 2000 ms, and in which a rule breaks: every column has something to show. */
+/**
+ * A record of a pair whose host b is killed at 1000 ms, whose A-link is cut at 2000 ms, and in
+ * which a rule breaks: every column has something to show.
+ */
 import { asRunEvent } from "../../harness/record/events.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
 import type { Recorded } from "../../reports/trace/recorded.ts";
@@ -76,7 +79,10 @@ const ok = (at: number, op: number): HistoryLine => {
   return { type: "ok", at, op, process: op, value: null };
 };
 
-/** The probe is served every 10 ms, then from 990 to 1180 ms not at all; the last operation has no end. */
+/**
+ * The probe is served every 10 ms, then from 990 to 1180 ms not at all; the last operation has no
+ * end.
+ */
 export const HISTORY: readonly HistoryLine[] = [
   { type: "header", schema: 1, scenario: "level2/kill-active", seed: 7 },
   { type: "phase", at: 950_000, phase: "calm" },

@@ -18,7 +18,9 @@ Examples:
   faultline fault break-disk --on standby --how full --for 5s
   faultline fault delay-link --on between-sites --latency 5 --jitter 1`;
 
-/** Completes the command with the flags that the faults define. Other commands need not load them. */
+/**
+ * Completes the command with the flags that the faults define. Other commands need not load them.
+ */
 export async function addFaultFlags(program: Command): Promise<void> {
   const { faultOptions } = await import("./fault-flags.ts");
   const command = program.commands.find((it) => it.name() === "fault");

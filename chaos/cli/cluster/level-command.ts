@@ -1,4 +1,6 @@
-/** `faultline level`. Between Levels 2 and 3 the VM keeps running; to or from Level 1 it restarts. */
+/**
+ * `faultline level`. Between Levels 2 and 3 the VM keeps running; to or from Level 1 it restarts.
+ */
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import type { Level } from "../../plan/system.ts";

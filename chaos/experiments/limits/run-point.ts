@@ -115,15 +115,18 @@ export function planOfPoint(
 }
 
 /**
- * A server's client needs a connection for each write in flight, and a write takes up to three round
- * trips. Ten writes a round trip stay within its pool. A WebAssembly guest pipelines any number.
+ * A server's client needs a connection for each write in flight, and a write takes up to three
+ * round trips. Ten writes a round trip stay within its pool. A WebAssembly guest pipelines any
+ * number.
  */
 function shortestPeriodMs(spec: ClusterSpec): number {
   const isPipelined = hasCapability(spec, "vm") && guestOf(spec).wasm !== undefined;
   return isPipelined ? 0 : Math.ceil((2 * spec.linkDelayMs) / 10);
 }
 
-/** Downtime is that of the surviving site's clients. Only a VM needs a probe at the lost site too. */
+/**
+ * Downtime is that of the surviving site's clients. Only a VM needs a probe at the lost site too.
+ */
 function probedSites(spec: ClusterSpec): SiteName[] {
   const system = systemOf(spec);
   if (spec.switches !== "two" || system.hasDirectClients === true || system.hasTakeover === false)

@@ -1,4 +1,6 @@
-/** Lets simulated runs share a worker, and gives a real run the whole of it, in order of arrival. */
+/**
+ * Lets simulated runs share a worker, and gives a real run the whole of it, in order of arrival.
+ */
 export class Turns {
   #lastAlone: Promise<unknown> = Promise.resolve();
   readonly #sharing = new Set<Promise<unknown>>();

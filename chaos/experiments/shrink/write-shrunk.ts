@@ -74,7 +74,8 @@ export async function writeShrunk(
     workload: plan.workload.name,
     bootDelayMs: topology.bootDelayMs,
   });
-  // A scenario that omits no field gives the same plan. That saves a real run, and one after Ctrl-C.
+  // A scenario that omits no field gives the same plan. That saves a real run, and one after
+  // Ctrl-C.
   const isSame =
     place.signal.aborted || record !== null ? unsaid.length === 0 : (await fails(again)) !== null;
   const files = {

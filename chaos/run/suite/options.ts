@@ -43,7 +43,9 @@ export interface ClusterOptions<Fault extends string = string>
     readonly sites?: readonly ("a" | "b")[];
     readonly keys?: "shared" | "disjoint";
   };
-  /** What `load()` starts: a built-in workload, the path of a file, or a URL. Default `reference`. */
+  /**
+   * What `load()` starts: a built-in workload, the path of a file, or a URL. Default `reference`.
+   */
   readonly workload?: string;
   /** Its rate, value size, timeout and options, as in a scenario. */
   readonly load?: LoadOptions;

@@ -111,8 +111,9 @@ function summarize(found: {
 }
 
 /**
- * Names the commonest error; empty if no read-back failed. A few reads are retried until the deadline
- * and the rest are then abandoned, so the system's errors come first however many those are.
+ * Names the commonest error; empty if no read-back failed. A few reads are retried until the
+ * deadline and the rest are then abandoned, so the system's errors come first however many those
+ * are.
  */
 function describeFailures(unanswered: readonly AcknowledgedWrite[]): string {
   const errors = unanswered.flatMap(({ outcome }) =>

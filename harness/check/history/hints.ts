@@ -17,7 +17,9 @@ export function isObservation({ f, end }: Operation): boolean {
   return end.kind === "ok" && (f === "read" || f === "list" || f === "cas");
 }
 
-/** Reads `--initial`. A shell strips quotes, so among strings alone it is a string, as is a word. */
+/**
+ * Reads `--initial`. A shell strips quotes, so among strings alone it is a string, as is a word.
+ */
 export function initialOf(text: string, operations: readonly Operation[]): string | undefined {
   const hasOnlyStrings = operations.every((operation) =>
     [operation.value, seenValue(operation)].every((id) => id === null || isStringId(id)),

@@ -1,4 +1,6 @@
-/** The check `file-system`: e2fsck finds nothing wrong on either copy of a native guest's volume. */
+/**
+ * The check `file-system`: e2fsck finds nothing wrong on either copy of a native guest's volume.
+ */
 import type { FieldsOf } from "../../record/events.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 

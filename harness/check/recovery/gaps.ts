@@ -29,8 +29,8 @@ export function windowOf(after: Micros, next: Micros, noise: Micros, until: Micr
 }
 
 /**
- * A gap counts in full for every fault whose window it overlaps, since a later fault may prolong it.
- * Of the next fault's outage, only the part before that fault counts.
+ * A gap counts in full for every fault whose window it overlaps, since a later fault may prolong
+ * it. Of the next fault's outage, only the part before that fault counts.
  */
 export function gapsIn(gaps: readonly Gap[], window: FaultWindow): readonly Gap[] {
   const { after, next, before, until } = window;

@@ -22,7 +22,9 @@ export interface LatencyRecord {
   readonly until: Micros;
 }
 
-/** Returns the latency around a fault. `during` lasts until it is healed and a new write succeeds. */
+/**
+ * Returns the latency around a fault. `during` lasts until it is healed and a new write succeeds.
+ */
 export function latencyMeter(
   record: LatencyRecord,
 ): (fault: { readonly at: Micros; readonly healedAt: Micros }) => FaultLatency {

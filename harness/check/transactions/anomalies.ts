@@ -26,8 +26,8 @@ export interface Anomaly {
 }
 
 /**
- * What each level permits; the first is the default. Without predicate reads, repeatable read equals
- * serializable. Only strict serializability is checked against real time.
+ * What each level permits; the first is the default. Without predicate reads, repeatable read
+ * equals serializable. Only strict serializability is checked against real time.
  */
 export const PERMITTED = {
   serializable: [],

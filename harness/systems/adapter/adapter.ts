@@ -67,7 +67,10 @@ export interface Adapter extends Extensions {
    * random plans scale with it. Default: twice the longest of `timeouts`, and at least 2,000.
    */
   failoverMs?(options: AdapterOptions): number;
-  /** The option, in milliseconds, that `limits --failure-timeout` sets. Default: the flag is refused. */
+  /**
+   * The option, in milliseconds, that `limits --failure-timeout` sets. Default: the flag is
+   * refused.
+   */
   readonly timeoutOption?: string;
   /** Called once per cluster, before any node starts. */
   open(cluster: AdapterCluster): Driver | Promise<Driver>;

@@ -1,7 +1,7 @@
 /**
  * Keeps traffic between nodes on their proxies. Systems such as etcd advertise one address per node
- * to all peers, but a partition needs one proxy per pair. A relay on the advertised address looks up
- * which node owns each incoming connection and forwards it to that node's proxy. The lookup is
+ * to all peers, but a partition needs one proxy per pair. A relay on the advertised address looks
+ * up which node owns each incoming connection and forwards it to that node's proxy. The lookup is
  * immediate for a node that connects from its own address; otherwise it asks the kernel.
  */
 import { once } from "node:events";

@@ -8,10 +8,10 @@ import { standStill } from "../../bed/process/stand-still.ts";
 import type { Supervisor } from "../../bed/process/supervisor.ts";
 
 /**
- * Kills all processes of the node `$0` at EOF, that is, once the harness or the node's first process
- * is gone. They cannot be left to exit by themselves: a backend may wait for ever for a lock that a
- * dead one holds. Orphans are found by descriptor 9, which they inherit. The working directory
- * becomes empty with the first process, so a reused pid is safe.
+ * Kills all processes of the node `$0` at EOF, that is, once the harness or the node's first
+ * process is gone. They cannot be left to exit by themselves: a backend may wait for ever for a
+ * lock that a dead one holds. Orphans are found by descriptor 9, which they inherit. The working
+ * directory becomes empty with the first process, so a reused pid is safe.
  */
 const SWEEP_AT_EOF = `cd "/proc/$0"
 pipe=$(readlink /proc/$$/fd/0)
@@ -34,7 +34,9 @@ const WITH_SWEEPER = `exec 9<&0
 (cd /; env -i PATH="/usr/bin:/bin:$PATH" setsid sh -c "$0" "$$" <&9 9<&- >/dev/null 2>&1 &)
 exec "$@" </dev/null`;
 
-/** The watcher of `standStill` kills the first process, maybe before the sweeper has its children. */
+/**
+ * The watcher of `standStill` kills the first process, maybe before the sweeper has its children.
+ */
 const KILL_AT_EOF = 'while read -r word; do :; done; kill -s KILL "$@"';
 
 /** A process and its descendants. Each is visited before its children are listed. */

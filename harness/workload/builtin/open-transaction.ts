@@ -1,6 +1,7 @@
 /**
  * One client keeps a write transaction open across the first fault. Each of its operations commits
- * transaction n and begins n + 1, which inserts the row n + 1. Other writers get their turn between.
+ * transaction n and begins n + 1, which inserts the row n + 1. Other writers get their turn
+ * between.
  */
 import { openTransactionChecker } from "../../check/transactions/open-transaction.ts";
 import type { SystemClient, WorkloadDefinition } from "../contract.ts";

@@ -17,7 +17,9 @@ import type { SitePort } from "./port.ts";
 const BATCH_EVERY_MS = 20;
 /** DR4: 2 MiB are buffered. Beyond that only addresses are kept, and the data is read again. */
 export const BUFFER_BLOCKS = 512;
-/** Batches in flight beyond those that fill the round trip. On a thin link, batches grow instead. */
+/**
+ * Batches in flight beyond those that fill the round trip. On a thin link, batches grow instead.
+ */
 const SPARE_BATCHES = 4;
 const READ_BLOCKS = 64;
 /** Small frames keep arriving on a thin link, so it is not mistaken for a dead one. */

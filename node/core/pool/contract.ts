@@ -1,6 +1,6 @@
 /**
- * The interface between the pool's two cores, host and storage, and their drivers. A driver performs
- * the effects of a step in order and awaits none; completions come back as events.
+ * The interface between the pool's two cores, host and storage, and their drivers. A driver
+ * performs the effects of a step in order and awaits none; completions come back as events.
  */
 import type { DiskContents, DiskOp, ReadBlock } from "../disk/ops.ts";
 import type { HostId, SwitchId, VmBoot, VmId } from "../identity.ts";

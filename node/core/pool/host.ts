@@ -144,7 +144,9 @@ export class PoolHost implements PoolCore {
     this.#become("fenced", why);
   }
 
-  /** HA8: suspends the VMs while no member reaches the storage. Stopping them would gain nothing. */
+  /**
+   * HA8: suspends the VMs while no member reaches the storage. Stopping them would gain nothing.
+   */
   #waitsForStorage(): boolean {
     const { now } = this.#context;
     const members = this.#outage?.members ?? this.#membership.members;

@@ -20,7 +20,10 @@ const TIME_EVERY: i64 = 1_000_000;
 const TIME_BYTES: u32 = 64;
 const NEVER: i64 = -1;
 
-/** Address of the key's slot; 0 when there is no such key, or it has expired. Other slots may have moved. */
+/**
+ * Address of the key's slot; 0 when there is no such key, or it has expired. Other slots may have
+ * moved.
+ */
 export function lookup(key: usize, keyBytes: u32): usize {
   const slot = find(key, keyBytes);
   if (slot == 0) return 0;

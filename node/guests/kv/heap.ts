@@ -119,8 +119,9 @@ export function entrySize(keyBytes: u32, valueBytes: u32): u32 {
 }
 
 /**
- * What the nodes of a list are charged. Two neighbours that are not at an end hold more than NODE_ROOM together: the second one was made
- * because an element that it still holds did not fit the first. So a list has at most 2 * content / NODE_ROOM + 3 nodes.
+ * What the nodes of a list are charged. Two neighbours that are not at an end hold more than
+ * NODE_ROOM together: the second one was made because an element that it still holds did not fit
+ * the first. So a list has at most 2 * content / NODE_ROOM + 3 nodes.
  */
 export function nodesCharge(content: u32): u32 {
   return content == 0 ? 0 : content + ((content << 1) / NODE_ROOM + 3) * NODE_CHARGE;

@@ -165,7 +165,9 @@ function forgetPartial(): void {
   header().isGapMissing = 0;
 }
 
-/** Moves later slots of the chain back, so that probing needs no marks for slots that were deleted. */
+/**
+ * Moves later slots of the chain back, so that probing needs no marks for slots that were deleted.
+ */
 function closeGap(gap: u32): void {
   const mask = header().indexMask;
   for (let index = gap + 1; ; index++) {

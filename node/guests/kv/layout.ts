@@ -45,7 +45,10 @@ export const OUTPUT: usize = INPUT + INPUT_BYTES;
 export const OUTPUT_BYTES: u32 = 0x40000;
 export const DYNAMIC: usize = OUTPUT + OUTPUT_BYTES;
 
-/** Share of memory for unfinished commands and open transactions: 1/16; for the index: 1/16, a slot of 8 bytes for each 128 bytes of memory. */
+/**
+ * Share of memory for unfinished commands and open transactions: 1/16; for the index: 1/16, a slot
+ * of 8 bytes for each 128 bytes of memory.
+ */
 export const SHARE_SHIFT: u32 = 4;
 
 @unmanaged
@@ -161,13 +164,18 @@ export class Header {
 
   /** The address of the current command. */
   commandAt: u32;
-  /** Results of the parser: number of arguments, bytes they took on the wire, bytes that are needed before it can go on. */
+  /**
+   * Results of the parser: number of arguments, bytes they took on the wire, bytes that are needed
+   * before it can go on.
+   */
   argumentCount: u32;
   parsedBytes: u32;
   wantedBytes: u32;
   /** The unexpected byte of a protocol error. */
   oddByte: u32;
-  /** A command that is too long: arguments that are left, where they begin, and what is too long. */
+  /**
+   * A command that is too long: arguments that are left, where they begin, and what is too long.
+   */
   skipArguments: u32;
   skipFrom: u32;
   skipReason: u32;

@@ -1,6 +1,7 @@
 /**
- * Lists: chains of nodes, each a row of elements. An element is its length, its bytes, and its length again, so that it can be read from
- * either side: a length up to 254 is one byte; a longer one is 255 and two bytes before, two bytes and 255 behind.
+ * Lists: chains of nodes, each a row of elements. An element is its length, its bytes, and its
+ * length again, so that it can be read from either side: a length up to 254 is one byte; a longer
+ * one is 255 and two bytes before, two bytes and 255 behind.
  */
 import {
   bury,
@@ -227,7 +228,10 @@ export function elementsIn(row: usize, bytes: u32): u32 {
   return elements;
 }
 
-/** A node at an end of the list with room for an element. The first one is small, since most lists are. */
+/**
+ * A node at an end of the list with room for an element. The first one is small, since most lists
+ * are.
+ */
 function newNode(slot: usize, size: u32, isRight: bool): Node {
   const isFirst = listAt(slot).first == 0;
   const wanted = max(size, isFirst ? min(size << 1, NODE_ROOM) : NODE_ROOM);
@@ -275,7 +279,10 @@ function endNode(slot: usize, isRight: bool): Node {
   return nodeAt(isRight ? listAt(slot).last : listAt(slot).first);
 }
 
-/** Puts the elements of a node to the left of `target`, so that it grows to the right, or the other way round. */
+/**
+ * Puts the elements of a node to the left of `target`, so that it grows to the right, or the other
+ * way round.
+ */
 function place(target: Node, node: Node, used: u32, isRight: bool): void {
   const from = firstByte(node);
   target.start = isRight ? 0 : <u16>(roomOf(target) - used);

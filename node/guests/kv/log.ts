@@ -133,7 +133,10 @@ export function isLoggable(bytes: u32): bool {
   return bytes <= logBytes() >> SHARE_SHIFT;
 }
 
-/** Appends arguments `first` and on as one record of a client's change. Durable only after the next `commitLog`. */
+/**
+ * Appends arguments `first` and on as one record of a client's change. Durable only after the next
+ * `commitLog`.
+ */
 export function log(operation: u32, first: u32, count: u32): void {
   if (header().mortals > 0) logTime();
   header().debt += put(operation, first, count);

@@ -72,7 +72,10 @@ function planFormat(): void {
   useLog(LOG_LBA, <u32>block_count(0));
 }
 
-/** A checkpoint may take a quarter of the log, and so may the records of one change: then there is always room for both. */
+/**
+ * A checkpoint may take a quarter of the log, and so may the records of one change: then there is
+ * always room for both.
+ */
 function useLog(start: u32, end: u32): void {
   header().logStart = start;
   header().logEnd = end;
@@ -197,7 +200,10 @@ function recordAt(at: u32): usize {
   return load<u32>(record, 4) == sum ? record : 0;
 }
 
-/** Address of bytes of the log, at most a record's, after they were read. The window holds blocks in the order of the ring. */
+/**
+ * Address of bytes of the log, at most a record's, after they were read. The window holds blocks in
+ * the order of the ring.
+ */
 function windowAt(at: u32, bytes: u32): usize {
   const total = header().logEnd - header().logStart;
   const block = at / BLOCK_BYTES;

@@ -181,7 +181,10 @@ function newList(key: u32): usize {
   return makeList(argumentAt(key), keyBytes);
 }
 
-/** The same changes in the same order as when they were logged: only a smaller memory can refuse them. */
+/**
+ * The same changes in the same order as when they were logged: only a smaller memory can refuse
+ * them.
+ */
 function needs(isThere: bool): void {
   if (!isThere) fail("memory is too small for the log");
 }

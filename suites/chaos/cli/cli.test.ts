@@ -33,7 +33,10 @@ interface Ended {
   readonly err: string;
 }
 
-/** Test tools hook themselves into every Node by NODE_OPTIONS; the command is to be as people start it. */
+/**
+ * Test tools hook themselves into every Node by NODE_OPTIONS; the command is to be as people start
+ * it.
+ */
 async function faultline(
   args: readonly string[],
   env: Record<string, string> = {},

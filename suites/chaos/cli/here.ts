@@ -1,4 +1,7 @@
-/** The command line in this process: a start of the command costs more than most of what it does. Its own process has its own tests (cli.test.ts). */
+/**
+ * The command line in this process: a start of the command costs more than most of what it does.
+ * Its own process has its own tests (cli.test.ts).
+ */
 import { runProgram } from "../../../chaos/cli/program.ts";
 import type { Shell } from "../../../chaos/cli/shared/shell.ts";
 

@@ -1,4 +1,6 @@
-/** SQLite in the simulator: the fate of an open transaction at each level, and the bank workload. */
+/**
+ * SQLite in the simulator: the fate of an open transaction at each level, and the bank workload.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

@@ -18,7 +18,9 @@ function alertsOf(cluster: Cluster): readonly unknown[] {
   return cluster.events().flatMap((event) => (event.what === "alert" ? [event["code"]] : []));
 }
 
-/** Without a quorum service, a host that ceded cannot replace the quarantined survivor by itself. */
+/**
+ * Without a quorum service, a host that ceded cannot replace the quarantined survivor by itself.
+ */
 async function forceIfTold(cluster: Cluster): Promise<void> {
   await cluster.run(500);
   const hosts = cluster.hosts();

@@ -76,14 +76,17 @@ for (const spec of [
   { fault: "restart-host", on: "a" },
   { fault: "rot-disk", on: "a", blocks: 1, place: 0 },
 ] as const) {
-  await t.test(`healing ${spec.fault} does not restart a host that was killed for good`, async (t) => {
-    const rig = fakeRig();
-    const before = await strike(spec, rig);
-    await rig.start("a");
-    await strike({ fault: "kill-host", on: "a" }, rig);
-    await before.heal();
-    t.notOk(rig.alive("a"));
-  });
+  await t.test(
+    `healing ${spec.fault} does not restart a host that was killed for good`,
+    async (t) => {
+      const rig = fakeRig();
+      const before = await strike(spec, rig);
+      await rig.start("a");
+      await strike({ fault: "kill-host", on: "a" }, rig);
+      await before.heal();
+      t.notOk(rig.alive("a"));
+    },
+  );
 }
 
 await t.test("a process that is dead already is not killed again", async (t) => {
@@ -272,7 +275,11 @@ await t.test("in simulated time a fault of nothing is seen to be none", async (t
   t.match([dead.proof(), again.proof()], [{ hasBitten: true }, { hasBitten: false }]);
   const lan = await inject({ fault: "jam-link", on: "b>s1/lan", ...both }, rig, NONE);
   await rig.until(rig.now() + 100_000);
-  t.match(lan.proof(), { hasBitten: false, why: /nothing was stopped/ }, "that link carries no traffic");
+  t.match(
+    lan.proof(),
+    { hasBitten: false, why: /nothing was stopped/ },
+    "that link carries no traffic",
+  );
   await rig.kill("a");
   const [image = null] = images;
   await rig.replaceDisk("a", image);

@@ -1,4 +1,6 @@
-/** Every declared setting has a flag, and survives from the command line into the replay command. */
+/**
+ * Every declared setting has a flag, and survives from the command line into the replay command.
+ */
 import { Command } from "@commander-js/extra-typings";
 import t from "tap";
 import { settingOptions } from "../../../chaos/cli/shared/setting-options.ts";

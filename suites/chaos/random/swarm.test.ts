@@ -1,6 +1,8 @@
 /**
- * Goal: a seed of a profile is a plan that can be written down, read and run, always the same one; what it draws for one step moves no other; and it
- * passes. Method: plans of many seeds compared as data; the first ones run in simulated time, in this process.
+ * Goal: a seed of a profile is a plan that can be written down, read and run, always the same one;
+ * what it draws for one step moves no other; and it passes.
+ * Method: plans of many seeds compared as data; the first ones run in simulated time, in this
+ * process.
  */
 
 import t from "tap";
@@ -82,7 +84,8 @@ await t.test("plans vary the load, the timeout and the line", (t) => {
 });
 
 await t.test("a pair without a quorum service keeps its disks", (t) => {
-  // It is never so whole that a copy may go: each such step waited for that in vain, and a run of a dozen of them had overwritten most of what it was to read back.
+  // It is never so whole that a copy may go: each such step waited for that in vain, and a run of a
+  // dozen of them had overwritten most of what it was to read back.
   const plans = SEEDS.map((seed) => plan("disk", seed));
   const bare = plans.filter(({ topology }) => topology.quorum === "none");
   t.ok(bare.length > 30, `${bare.length} plans have none`);
@@ -96,7 +99,8 @@ await t.test("a pair without a quorum service keeps its disks", (t) => {
 });
 
 await t.test("what a seed comes to does not depend on how fast this machine is", async (t) => {
-  // A campaign that was suspended for minutes found the checker's time spent: the seed was `unknown`, and passed when it was repeated.
+  // A campaign that was suspended for minutes found the checker's time spent: the seed was
+  // `unknown`, and passed when it was repeated.
   const drawn = planSwarm("everything", { seed: 6_695, bed: "sim" });
   // The real one is the prototype's.
   t.teardown(() => Reflect.deleteProperty(performance, "now"));

@@ -82,7 +82,8 @@ await t.test("a pair that takes over and loses nothing passes, with all figures"
   t.equal(isInterrupted, false);
   const [recovery] = verdict.recovery;
   t.match(recovery, { fault: "kill-host", target: rig?.resolve("standby"), redundantMs: null });
-  // Writes last 1 ms, one every 2 ms: the last ack is at most 2 ms before the kill, the first one at most 4 ms after 200.
+  // Writes last 1 ms, one every 2 ms: the last ack is at most 2 ms before the kill, the first one
+  // at most 4 ms after 200.
   t.ok((recovery?.interruptionMs ?? 0) >= 200, "the downtime covers the takeover");
   t.ok((recovery?.interruptionMs ?? 999) <= 206, "the downtime ends with the first write");
   t.same(verdict.divergence, { knownBlocks: 0, silentBlocks: 0, way: "none" });

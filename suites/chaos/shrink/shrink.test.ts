@@ -1,5 +1,6 @@
 /**
- * Goal: a plan that fails is reduced to one of which nothing can be left out, by runs alone, none of them made twice; and a scenario says the same.
+ * Goal: a plan that fails is reduced to one of which nothing can be left out, by runs alone, none
+ * of them made twice; and a scenario says the same.
  * Method: no bed: a function says which plans fail, and counts how often it is asked.
  */
 import fc from "fast-check";

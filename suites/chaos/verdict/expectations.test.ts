@@ -90,27 +90,24 @@ await t.test("a limit that a busy machine may have missed proves nothing", (t) =
   t.end();
 });
 
-await t.test(
-  "a downtime that is certainly too long fails, however late the client was",
-  (t) => {
-    const seen = (span: Partial<Recovery>) =>
-      judge({
-        expect: { interruptionMaxMs: { sim: 60, local: 300 } },
-        recovery: [interrupted(5), { ...interrupted(5), interruptionMs: null, ...span }],
-      });
-    const coarse = (measuredMs: number) => seen({ measuredMs, resolutionMs: 26 });
-    t.match(coarse(5_000), /^fail: downtime 4974\.0 ms to 5026\.0 ms, limit 300 ms/);
-    t.match(coarse(367), /^fail/);
-    t.match(coarse(366), /^unknown: .*too busy/);
-    t.match(coarse(290), /^unknown/, "it may be above or below");
-    t.match(coarse(274), /^pass/);
-    const unseen = { measuredMs: null, resolutionMs: null };
-    t.match(seen(unseen), /^unknown: .* or more/, "a service that did not come back kept no limit");
-    t.match(seen({ ...unseen, silentMs: 2_000 }), /^fail: .* 2000\.0 ms or more/);
-    t.match(seen({ silentMs: 200 }), /^unknown/);
-    t.end();
-  },
-);
+await t.test("a downtime that is certainly too long fails, however late the client was", (t) => {
+  const seen = (span: Partial<Recovery>) =>
+    judge({
+      expect: { interruptionMaxMs: { sim: 60, local: 300 } },
+      recovery: [interrupted(5), { ...interrupted(5), interruptionMs: null, ...span }],
+    });
+  const coarse = (measuredMs: number) => seen({ measuredMs, resolutionMs: 26 });
+  t.match(coarse(5_000), /^fail: downtime 4974\.0 ms to 5026\.0 ms, limit 300 ms/);
+  t.match(coarse(367), /^fail/);
+  t.match(coarse(366), /^unknown: .*too busy/);
+  t.match(coarse(290), /^unknown/, "it may be above or below");
+  t.match(coarse(274), /^pass/);
+  const unseen = { measuredMs: null, resolutionMs: null };
+  t.match(seen(unseen), /^unknown: .* or more/, "a service that did not come back kept no limit");
+  t.match(seen({ ...unseen, silentMs: 2_000 }), /^fail: .* 2000\.0 ms or more/);
+  t.match(seen({ silentMs: 200 }), /^unknown/);
+  t.end();
+});
 
 function interrupted(interruptionMs: number): Recovery {
   const stages = { detectMs: null, arbitrateMs: null, startMs: null, serveMs: null };

@@ -1,4 +1,7 @@
-/** The commands of a cluster that is kept, each in a process of its own, in a folder that goes with the test file. */
+/**
+ * The commands of a cluster that is kept, each in a process of its own, in a folder that goes with
+ * the test file.
+ */
 import { existsSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
 /**
  * Goal: what the pages on each use tell a reader to type works as they say.
- * Method: the commands are taken from the pages and run in their order, in an empty folder that holds the files which the pages show.
+ * Method: the commands are taken from the pages and run in their order, in an empty folder that
+ * holds the files which the pages show.
  */
 import {
   existsSync,
@@ -22,7 +23,10 @@ const cwd = realpathSync(mkdtempSync(join(tmpdir(), "faultline-documented-")));
 t.teardown(() => rmSync(cwd, { recursive: true, force: true }));
 t.setTimeout(600_000);
 
-/** Each line of the fenced blocks of this language, or of none, that calls the program, its comment cut off. */
+/**
+ * Each line of the fenced blocks of this language, or of none, that calls the program, its comment
+ * cut off.
+ */
 function commandsIn(page: string, of = ""): readonly string[] {
   const text = readFileSync(`docs/${page}`, "utf8");
   const fenced = [...text.matchAll(/^```(\w*)\n([\s\S]*?)^```$/gm)];
@@ -73,7 +77,10 @@ await t.test("how far apart", async (t) => {
     await works(t, command);
 });
 
-/** A cluster that is up and has been written to, as the page does it with redis-cli. @returns its command, which ends with it */
+/**
+ * A cluster that is up and has been written to, as the page does it with redis-cli.
+ * @returns its command, which ends with it
+ */
 async function keep(t: Test, up: string) {
   const running = shell(up);
   t.teardown(async () => {
@@ -93,7 +100,10 @@ async function keep(t: Test, up: string) {
   return { ended: running };
 }
 
-/** Each block of the page that starts a cluster, in their order. `says`: what `status` comes to. `audited`: it says so before the disks are compared. */
+/**
+ * Each block of the page that starts a cluster, in their order. `says`: what `status` comes to.
+ * `audited`: it says so before the disks are compared.
+ */
 const SESSIONS = [
   { up: "up --data", says: /duplex/, audited: null },
   { up: "up --level 3", says: /duplex[\s\S]*duplex/, audited: null },

@@ -1,4 +1,7 @@
-/** The local bed with programs that stand in for hosts, quorum service and switch (fixtures/fake-process.js), behind the real Toxiproxy. */
+/**
+ * The local bed with programs that stand in for hosts, quorum service and switch
+ * (fixtures/fake-process.js), behind the real Toxiproxy.
+ */
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -140,14 +140,17 @@ function rawHears(endpoint: Endpoint, text: string): Promise<string> {
   return within(heard, "end of the raw connection");
 }
 
-await t.test("a peer with the secret completes the handshake, and its frames are echoed", async (t) => {
-  const { endpoint, greeted, messages } = await listening(t);
-  const { link, echoed } = dialled(t, endpoint);
-  (await within(link, "a link")).send(new Uint8Array(7));
-  t.equal(await within(echoed, "an echo"), 7);
-  t.strictSame(greeted, ["a"]);
-  t.strictSame(messages, [7]);
-});
+await t.test(
+  "a peer with the secret completes the handshake, and its frames are echoed",
+  async (t) => {
+    const { endpoint, greeted, messages } = await listening(t);
+    const { link, echoed } = dialled(t, endpoint);
+    (await within(link, "a link")).send(new Uint8Array(7));
+    t.equal(await within(echoed, "an echo"), 7);
+    t.strictSame(greeted, ["a"]);
+    t.strictSame(messages, [7]);
+  },
+);
 
 const hello = (changes: object): string => {
   const { cluster, role, name, secret } = HOST;

@@ -86,7 +86,8 @@ await t.test(
       ...file,
       vms: [{ ...vm, level: 3, guest }],
     });
-    // Before the hosts: the VM moves to b when that one reaches the switch for some time and a does not.
+    // Before the hosts: the VM moves to b when that one reaches the switch for some time and a does
+    // not.
     const s1 = await start(files.s1);
     const [a] = await Promise.all([
       start(of(files.a, vm.guest)),

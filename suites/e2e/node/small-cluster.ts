@@ -1,4 +1,7 @@
-/** A pair, a quorum service and a switch as built processes on loopback, without proxies: enough to see the adapters work together. */
+/**
+ * A pair, a quorum service and a switch as built processes on loopback, without proxies: enough to
+ * see the adapters work together.
+ */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";

@@ -83,7 +83,8 @@ await t.test(
   "a client that vanished without closing is detected",
   { skip: process.platform === "linux" ? false : "reads /proc/net/tcp" },
   async (t) => {
-    // A client that loses its power, or its way through a NAT, closes nothing. Its session stayed for ever, and the guest has 256: then every newcomer is reset.
+    // A client that loses its power, or its way through a NAT, closes nothing. Its session stayed
+    // for ever, and the guest has 256: then every newcomer is reset.
     const { files, client, start } = await smallCluster(t);
     const s1 = await start(files.s1);
     const [, a] = await Promise.all([start(files.q1), start(files.a), start(files.b)]);

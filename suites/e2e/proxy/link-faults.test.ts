@@ -5,7 +5,10 @@ import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import { type Client, eventually } from "../local/echo.ts";
 import { echoes, LOOK_MS, SOURCES, setUp } from "./proxied-link.ts";
 
-/** True when some round trip takes less than that: a busy machine makes any of them slow, and a delay every one. */
+/**
+ * True when some round trip takes less than that: a busy machine makes any of them slow, and a
+ * delay every one.
+ */
 async function isFaster(client: Client, spanMs: number): Promise<boolean> {
   for (let nth = 0; nth < 100; nth += 1) {
     const start = performance.now();

@@ -1,6 +1,7 @@
 /**
- * The key-value guest behind a real TCP socket, without hosts: what switch and host do for it, in the smallest form. Bytes that one turn of
- * the loop brought are one entry; outputs leave at once, since writes are durable here as soon as they are made.
+ * The key-value guest behind a real TCP socket, without hosts: what switch and host do for it, in
+ * the smallest form. Bytes that one turn of the loop brought are one entry; outputs leave at once,
+ * since writes are durable here as soon as they are made.
  */
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
@@ -24,7 +25,10 @@ export interface Bridge {
   readonly port: number;
   /** Sockets that are open. */
   clients(): number;
-  /** The machine loses its memory and boots from its volume; its clients are reset, as after a failover. */
+  /**
+   * The machine loses its memory and boots from its volume; its clients are reset, as after a
+   * failover.
+   */
   reboot(): void;
   /** Why the guest ended; null while it lives. */
   trap(): string | null;

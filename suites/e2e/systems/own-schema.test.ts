@@ -1,4 +1,6 @@
-/** The PostgreSQL client and the SQL workloads, on a database that holds an application's tables. */
+/**
+ * The PostgreSQL client and the SQL workloads, on a database that holds an application's tables.
+ */
 import pg from "pg";
 import t from "tap";
 import { postgres } from "../../../harness/systems/external/protocols/postgres.ts";

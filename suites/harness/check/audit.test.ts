@@ -107,18 +107,15 @@ await t.test("two standalone hosts differ in both directions", (t) => {
   t.end();
 });
 
-await t.test(
-  "every difference from a blank or quarantined copy is known",
-  (t) => {
-    const full = a({ written: { 0: 1, 99: 2 }, right: "sole", copy: "ahead" });
-    const expected = { knownBlocks: 2, silentBlocks: 0, way: "one" };
-    t.same(audit(full, Buffer.alloc(100_000)).divergence, expected);
-    t.same(audit(Buffer.alloc(0), full).divergence, expected);
-    t.same(audit(full, b({ right: "none", copy: "blank" })).divergence, expected);
-    t.equal(audit(Buffer.alloc(0), Buffer.alloc(0)).check.verdict, "unknown");
-    t.end();
-  },
-);
+await t.test("every difference from a blank or quarantined copy is known", (t) => {
+  const full = a({ written: { 0: 1, 99: 2 }, right: "sole", copy: "ahead" });
+  const expected = { knownBlocks: 2, silentBlocks: 0, way: "one" };
+  t.same(audit(full, Buffer.alloc(100_000)).divergence, expected);
+  t.same(audit(Buffer.alloc(0), full).divergence, expected);
+  t.same(audit(full, b({ right: "none", copy: "blank" })).divergence, expected);
+  t.equal(audit(Buffer.alloc(0), Buffer.alloc(0)).check.verdict, "unknown");
+  t.end();
+});
 
 await t.test("one torn page slot falls back to the older; two quarantine the host", (t) => {
   const disk = b({ right: "sole", copy: "ahead", written: { 5: 1 }, dirty: [5] });
@@ -268,7 +265,10 @@ await t.test("only the written blocks of a sparse disk are compared", (t) => {
   t.end();
 });
 
-/** The same disk with its tables moved behind the builder's, so that they have room for 16,384 blocks. */
+/**
+ * The same disk with its tables moved behind the builder's, so that they have room for 16,384
+ * blocks.
+ */
 function writeSparse(path: string, disk: Buffer): void {
   const layout = { intents: 2_097_152, dirty: 2_101_248, sums: 2_109_440, data: 4_194_304 };
   const volume = { volume: 0, blocks: 16_384, ...layout };

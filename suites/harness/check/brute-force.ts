@@ -1,6 +1,6 @@
 /**
- * Linearizability by definition: tries every subset of the unfinished operations and every order. Shares no code with the checker.
- * For a handful of operations on one key.
+ * Linearizability by definition: tries every subset of the unfinished operations and every order.
+ * Shares no code with the checker. For a handful of operations on one key.
  */
 import type { HistoryLine } from "../../../harness/record/types.ts";
 

@@ -17,7 +17,10 @@ export function storedPath(name: string): string {
   return join(process.cwd(), "suites/harness/check/histories", name);
 }
 
-/** @throws Error when the folder lacks good or bad ones: a checker that rejects nothing must not look tested */
+/**
+ * @throws Error when the folder lacks good or bad ones: a checker that rejects nothing must not
+ * look tested
+ */
 export function storedIn(folder: string): readonly Stored[] {
   const found = readdirSync(storedPath(folder))
     .sort()

@@ -117,7 +117,9 @@ await t.test("only strict serializability checks real time, and the others say s
 
 type State = Readonly<Record<string, readonly number[]>>;
 
-/** The state after a transaction that ran on `snapshot`, or null if it cannot commit on `latest`. */
+/**
+ * The state after a transaction that ran on `snapshot`, or null if it cannot commit on `latest`.
+ */
 function commit(micros: readonly Micro[], snapshot: State, latest: State): State | null {
   const own: Record<string, readonly number[]> = {};
   for (const [f, key, value] of micros) {

@@ -1,4 +1,7 @@
-/** A guest that speaks RESP from a Map: it can fall silent, drop its connections, refuse new ones, and answer with an error. */
+/**
+ * A guest that speaks RESP from a Map: it can fall silent, drop its connections, refuse new ones,
+ * and answer with an error.
+ */
 import { createServer, type Server, type Socket } from "node:net";
 import { createReplyDecoder, type Reply } from "../../../harness/workload/resp.ts";
 

@@ -49,7 +49,10 @@ export function endsIn(lines: readonly HistoryLine[]): readonly End[] {
   return lines.filter((line) => line.type === "ok" || line.type === "fail" || line.type === "info");
 }
 
-/** What breaks the rule of histories: one operation under way for each process, none after an `info`, times that never go back. */
+/**
+ * What breaks the rule of histories: one operation under way for each process, none after an
+ * `info`, times that never go back.
+ */
 export function brokenRules(lines: readonly HistoryLine[]): readonly string[] {
   const underWay = new Map<number, number>();
   const retired = new Set<number>();

@@ -218,7 +218,10 @@ export interface Cut {
   readonly keeps: () => boolean;
 }
 
-/** What is on the disk after a power failure: epochs through `through` whole, any sectors of the next one, nothing else. */
+/**
+ * What is on the disk after a power failure: epochs through `through` whole, any sectors of the
+ * next one, nothing else.
+ */
 export function survivors(
   before: readonly BootBlock[],
   writes: readonly GuestWrite[],

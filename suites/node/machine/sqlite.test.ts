@@ -112,7 +112,9 @@ await t.test("too many connections get an error, and the others go on", async (t
   t.equal(sql(rig, 10, "INSERT INTO t (v) VALUES (1)"), OK);
 });
 
-/** Commits rows and cuts the power, several times. Returns the acknowledged commits that it lost. */
+/**
+ * Commits rows and cuts the power, several times. Returns the acknowledged commits that it lost.
+ */
 function lostInPowerFailures(t: Test, seed: number, setting: string): number {
   const chance = chanceFrom(seed);
   let volume: readonly BootBlock[] = [];

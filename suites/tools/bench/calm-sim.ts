@@ -1,6 +1,7 @@
 /**
- * A simulated pair under the reference workload to which nothing happens: `calm-sim.js <seed> <seconds> <level>` prints a line for everything that must not
- * happen then. Exit status 3 when the pair does not come up.
+ * A simulated pair under the reference workload to which nothing happens: `calm-sim.js <seed>
+ * <seconds> <level>` prints a line for everything that must not happen then. Exit status 3 when the
+ * pair does not come up.
  */
 
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";

@@ -1,4 +1,7 @@
-/** What judging a history costs: the built command on a file, as a user runs it, the start of Node and the reading included. */
+/**
+ * What judging a history costs: the built command on a file, as a user runs it, the start of Node
+ * and the reading included.
+ */
 import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +17,10 @@ export interface CheckerRow {
   readonly missed: readonly string[];
 }
 
-/** Ten clients on a hundred keys, and the same clients on one key with operations whose ends nobody knows. */
+/**
+ * Ten clients on a hundred keys, and the same clients on one key with operations whose ends nobody
+ * knows.
+ */
 const MANY_KEYS: HistoryPlan = {
   seed: 1,
   keys: 100,

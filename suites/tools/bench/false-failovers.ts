@@ -1,6 +1,6 @@
 /**
- * Nothing is broken, and nothing may be suspected, claimed or booted: minutes of real time beside two busy loops with nothing being spawned, and hours
- * of simulated time.
+ * Nothing is broken, and nothing may be suspected, claimed or booted: minutes of real time beside
+ * two busy loops with nothing being spawned, and hours of simulated time.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -18,12 +18,14 @@ import { fact, type Row } from "./row.ts";
 const BUSY_LOOPS = 2;
 const SAMPLE_EVERY_US = 5_000_000;
 const FINISH_WITHIN_US = 30_000_000;
-/** Simulated time of one seed: short enough that the history of a run stays small. Unit: seconds. */
+/**
+ * Simulated time of one seed: short enough that the history of a run stays small. Unit: seconds.
+ */
 export const SIM_SPELL_S = 600;
 
 /**
- * `failover`: a claim, a right to be alone, a boot, a VM that moved. `doubt`: a suspicion, a suspension, a lost session or lockstep that ended, and came to
- * nothing. Null: neither.
+ * `failover`: a claim, a right to be alone, a boot, a VM that moved. `doubt`: a suspicion, a
+ * suspension, a lost session or lockstep that ended, and came to nothing. Null: neither.
  */
 export function alarmOf({ what, ...fields }: RunEvent): "failover" | "doubt" | null {
   // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- no other event is an alarm

@@ -1,6 +1,7 @@
 /**
- * What the guest notices of a full resync: the same cluster under the reference workload, undisturbed and while its standby gets a blank disk filled,
- * in turns, so that the machine's other load meets both.
+ * What the guest notices of a full resync: the same cluster under the reference workload,
+ * undisturbed and while its standby gets a blank disk filled, in turns, so that the machine's other
+ * load meets both.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

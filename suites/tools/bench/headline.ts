@@ -1,6 +1,6 @@
 /**
- * The README's table: crashes and hangs of the active host, in turns and under one load. Each system
- * takes all its faults in one cluster. Needs what the group `native` needs.
+ * The README's table: crashes and hangs of the active host, in turns and under one load. Each
+ * system takes all its faults in one cluster. Needs what the group `native` needs.
  */
 import {
   type Cluster,

@@ -1,6 +1,7 @@
 /**
- * SIGKILL after SIGKILL in one cluster that lives on under the reference workload: the active host, the standby, and again; each returns and the pair
- * is whole before the next one dies. The clients delete what they have read back in the calm between two kills, so the guest's keys are bounded.
+ * SIGKILL after SIGKILL in one cluster that lives on under the reference workload: the active host,
+ * the standby, and again; each returns and the pair is whole before the next one dies. The clients
+ * delete what they have read back in the calm between two kills, so the guest's keys are bounded.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { cpus, tmpdir } from "node:os";
@@ -31,7 +32,10 @@ type Role = (typeof ROLES)[number];
 
 /** A kill's window: from the kill to the return of the killed host. Unit: microseconds. */
 const DEAD_US = 1_200_000;
-/** From duplex to the next kill: what is old is deleted, and the next gap has a calm to be compared with. Unit: microseconds. */
+/**
+ * From duplex to the next kill: what is old is deleted, and the next gap has a calm to be compared
+ * with. Unit: microseconds.
+ */
 const CALM_US = 1_500_000;
 const FINISH_WITHIN_US = 30_000_000;
 /** Above it interruptions tell of the machine. */

@@ -30,7 +30,10 @@ export function residentMib(pid: number | null): number | null {
   }
 }
 
-/** Samples in the order of time. Flat: the median of the last quarter is at most a tenth above that of the first. */
+/**
+ * Samples in the order of time. Flat: the median of the last quarter is at most a tenth above that
+ * of the first.
+ */
 export function memoryRow(what: string, samples: readonly number[], per: string): Row {
   const quarter = Math.max(1, Math.floor(samples.length / 4));
   const first = percentile(samples.slice(0, quarter), 0.5);

@@ -33,7 +33,10 @@ export interface FigureOptions {
 /** Below it the 99th of a hundred is the largest. */
 const P99_FROM = 100;
 
-/** A row of measured values: n, p50, p95, p99 where there are enough, and the largest. No value at all misses every bound, and so does one that is no number. */
+/**
+ * A row of measured values: n, p50, p95, p99 where there are enough, and the largest. No value at
+ * all misses every bound, and so does one that is no number.
+ */
 export function figure(what: string, values: readonly number[], options: FigureOptions): Row {
   const known = values.filter((value) => !Number.isNaN(value));
   const row = figureOf(what, summarize(known), options);

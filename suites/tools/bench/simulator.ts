@@ -1,4 +1,6 @@
-/** How fast random plans are simulated with every rule and checker on, and what that time goes to. */
+/**
+ * How fast random plans are simulated with every rule and checker on, and what that time goes to.
+ */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,6 @@
-/** The measurements of the `speed` group. Each drives one build through that build's own harness. */
+/**
+ * The measurements of the `speed` group. Each drives one build through that build's own harness.
+ */
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";

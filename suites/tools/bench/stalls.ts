@@ -1,4 +1,6 @@
-/** What clients notice when one component of a Level 2 pair fails, and when the first alert comes. */
+/**
+ * What clients notice when one component of a Level 2 pair fails, and when the first alert comes.
+ */
 import { join } from "node:path";
 import { type Cluster, startCluster } from "../../../chaos/index.ts";
 import type { HandFault } from "../../../chaos/plan/steps.ts";

@@ -23,7 +23,9 @@ const OPENERS: Readonly<Record<Level, readonly string[]>> = {
     ...["level3/migrate", "level3/hang-standby"],
   ],
 };
-/** The scenarios add what random plans lack: checks of a split brain, and well-timed late frames. */
+/**
+ * The scenarios add what random plans lack: checks of a split brain, and well-timed late frames.
+ */
 const TURNS = [
   ...["swarm/everything", "swarm/disk", "swarm/network", "swarm/everything", "swarm/site"],
   ...["swarm/power", "split/without-quorum", "split/resolved", "level2/late-frames"],

@@ -1,6 +1,6 @@
 /**
- * Makes the compose file of a run from the user's. Nothing in it names a volume, network, container,
- * port or image tag of the user's project, and each node's network belongs to a holder.
+ * Makes the compose file of a run from the user's. Nothing in it names a volume, network,
+ * container, port or image tag of the user's project, and each node's network belongs to a holder.
  */
 import { join } from "node:path";
 import {

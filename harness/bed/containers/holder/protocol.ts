@@ -23,7 +23,9 @@ export interface HolderCalls {
   save(): Promise<string>;
   /** Blocks IPv6 except on loopback. Rejects only if that fails and the holder has an address. */
   blockIPv6(): Promise<void>;
-  /** Sends datagrams that a cut must stop to a holder: to these addresses, and to link-local ones. */
+  /**
+   * Sends datagrams that a cut must stop to a holder: to these addresses, and to link-local ones.
+   */
   knock(holder: string, addresses: readonly string[]): Promise<void>;
   /** The holders whose datagrams have arrived since the last call. */
   takeKnocks(): readonly string[];

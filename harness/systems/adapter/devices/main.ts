@@ -1,6 +1,7 @@
 /**
- * Serves and mounts one node's disk, until EOF on stdin. It is a process of its own because adapters
- * use the node's folder with blocking calls, which the harness could not serve at the same time.
+ * Serves and mounts one node's disk, until EOF on stdin. It is a process of its own because
+ * adapters use the node's folder with blocking calls, which the harness could not serve at the same
+ * time.
  */
 import { openSync, rmSync } from "node:fs";
 import { createInterface } from "node:readline";

@@ -1,4 +1,6 @@
-/** The clients of Redis and Sentinel. Their settings are `user`, `password` and the URL's `path`. */
+/**
+ * The clients of Redis and Sentinel. Their settings are `user`, `password` and the URL's `path`.
+ */
 import type { Redis } from "ioredis";
 import type { Address } from "../../../rig/connection.ts";
 import {
@@ -113,7 +115,8 @@ function monitorOf(client: Redis, name: string | undefined): Monitor {
   return {
     ...clientOf(client),
     // It is ready when it reaches a replica, and knows enough Sentinels to agree on a failover.
-    // Only the replica's own role says that it is in sync: a Sentinel learns that ten seconds later.
+    // Only the replica's own role says that it is in sync: a Sentinel learns that ten seconds
+    // later.
     async role() {
       const all = await ask("MASTERS");
       const [primary, other] = all.filter((it) => (name ?? it.get("name")) === it.get("name"));

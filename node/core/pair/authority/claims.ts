@@ -40,7 +40,9 @@ export function withHigherNumber(
   return { ...gen, n: Math.max(gen.n, ...known.map((it) => (it?.n ?? 0) + 1)) };
 }
 
-/** This copy may be corrupt. As the source of a resync it would overwrite the peer's good blocks. */
+/**
+ * This copy may be corrupt. As the source of a resync it would overwrite the peer's good blocks.
+ */
 export function needsPeerCopy({ corrupt: { torn }, mismatch }: HostState): boolean {
   return torn.count > 0 && !torn.isBestCopy && mismatch.choice !== "own";
 }

@@ -57,8 +57,8 @@ export function armIfDue(host: HostState): void {
 
 /**
  * Without a quorum service, the election moves by arming briefly and disarming again. That is
- * needed when the peer has the better copy, runs the VM or is favoured (P32), when this host leaves,
- * and when a switch requires a higher generation.
+ * needed when the peer has the better copy, runs the VM or is favoured (P32), when this host
+ * leaves, and when a switch requires a higher generation.
  */
 function isMovingElection(host: HostState, session: OpenSession): boolean {
   if (resyncSourceOf(session) !== null || session.isLeaveSent) return true;

@@ -52,7 +52,9 @@ export function start(host: HostState, event: HostEvent & { kind: "start" }): vo
   persistStart(host, found, page, ops);
 }
 
-/** A copy that lost checksum entries cannot tell which blocks it lacks, so it needs a full resync. */
+/**
+ * A copy that lost checksum entries cannot tell which blocks it lacks, so it needs a full resync.
+ */
 function quarantine(host: HostState, page: Page): Page {
   const { peer } = host.config;
   const next =

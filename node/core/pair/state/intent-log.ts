@@ -15,7 +15,9 @@ interface Intent {
   lastAt: Instant;
 }
 
-/** Marks an intent whose write numbers are unknown, such as one found at start. It never expires. */
+/**
+ * Marks an intent whose write numbers are unknown, such as one found at start. It never expires.
+ */
 const UNKNOWN_WRITE = Number.MAX_SAFE_INTEGER;
 /** Extents set ahead of a sequential writer: 2 MiB for the price of one flush. */
 const AHEAD = 8;

@@ -15,7 +15,9 @@ interface ExtentRun {
 
 /** 512 checksums, which the source compares within a millisecond. */
 const EXTENTS_PER_SUMS = 8;
-/** Approximate size of a full `sums` frame. Acknowledgements of writes queue behind these frames. */
+/**
+ * Approximate size of a full `sums` frame. Acknowledgements of writes queue behind these frames.
+ */
 const SUMS_BYTES = 6_000;
 const SUMS_WINDOW_MAX = 1024 * 1024;
 /** Acknowledge at this many blocks, to keep the source's window open. */

@@ -1,4 +1,6 @@
-/** Two hosts can claim one VM while their views differ. Only the holder of the token may boot it. */
+/**
+ * Two hosts can claim one VM while their views differ. Only the holder of the token may boot it.
+ */
 import t from "tap";
 import { type PoolConfig, type PoolEffect, STORAGE } from "../../../../node/core/pool/contract.ts";
 import { PoolHost } from "../../../../node/core/pool/host.ts";

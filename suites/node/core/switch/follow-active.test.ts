@@ -68,8 +68,8 @@ await t.test("the copy that an operator kept is followed, even if the other side
 await t.test(
   "an operator keeps a, which dies before b has discarded its copy, and then keeps b",
   (t) => {
-    // 1. In a split brain `a` is kept, and numbers its generation above `b`'s, so the switch follows
-    // it. 2. `a` dies before `b`'s blocks are saved. 3. The operator keeps `b` after all.
+    // 1. In a split brain `a` is kept, and numbers its generation above `b`'s, so the switch
+    // follows it. 2. `a` dies before `b`'s blocks are saved. 3. The operator keeps `b` after all.
     // Bug: `b` had not stored the new number from `a`'s hello, because the generation was the same.
     // It stayed below, and no client reached the only serving host.
     const world = written();

@@ -191,8 +191,8 @@ await t.test(
     // 1. As above, `b`'s copy lacks an acknowledged write, and `b` is told to leave lockstep. 2. An
     // operator requests Level 3 at once. 3. `a` has writes pending, so it cannot compare the copies
     // yet.
-    // Bug: it started the join and forgot the comparison, so any later boot from `b`'s copy lost the
-    // write.
+    // Bug: it started the join and forgot the comparison, so any later boot from `b`'s copy lost
+    // the write.
     for (const span of [0.1, 1, 3]) {
       const world = locked();
       runTo(world, 1_500);

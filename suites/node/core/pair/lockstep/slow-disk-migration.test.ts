@@ -1,4 +1,6 @@
-/** A migration waits for the writes in flight, even if both machines have executed the whole log. */
+/**
+ * A migration waits for the writes in flight, even if both machines have executed the whole log.
+ */
 import t from "tap";
 import { ask, isDuplex } from "../../support/courses.ts";
 import { SEVEN, served } from "../../support/lan-bed.ts";

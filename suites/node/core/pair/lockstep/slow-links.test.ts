@@ -165,8 +165,8 @@ await t.test(
   "input that only a had is not acknowledged if b can still take over without it",
   (t) => {
     // 1. There is no quorum service. In lockstep, all links are cut. 2. `a` has a read and a write
-    // that `b`'s log lacks, and has written `sole` to one page slot. 3. `a` loses power, that slot is
-    // corrupted, and `b` takes over from memory.
+    // that `b`'s log lacks, and has written `sole` to one page slot. 3. `a` loses power, that slot
+    // is corrupted, and `b` takes over from memory.
     // Bug: after the first slot, `a` had acknowledged the input and replied to the read. The switch
     // had freed the bytes that `b` needed.
     const world = started(createWorld(undefined, NO_SERVICE));

@@ -1,6 +1,6 @@
 /**
- * Regression tests for a drain that races with faults and other commands. Scripted on two host cores
- * (support/world.ts); times are virtual milliseconds.
+ * Regression tests for a drain that races with faults and other commands. Scripted on two host
+ * cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
 import { answersOf, ask, written } from "../../support/courses.ts";

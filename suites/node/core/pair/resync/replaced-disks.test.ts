@@ -22,9 +22,9 @@ import { at, blankDisk, runTo, WAYS } from "../../support/world-state.ts";
 await t.test(
   "a disk once found to be a stale snapshot is trusted only after a full resync",
   (t) => {
-    // 1. A snapshot of `b`'s disk is taken before the first inputs. 2. `b` restarts, and `a` records
-    // the new start. 3. `b` is restored to the snapshot, which its hello reveals (D4). 4. `b`
-    // restarts again.
+    // 1. A snapshot of `b`'s disk is taken before the first inputs. 2. `b` restarts, and `a`
+    // records the new start. 3. `b` is restored to the snapshot, which its hello reveals (D4).
+    // 4. `b` restarts again.
     // Bug: `a` had stored the snapshot's hello as `b`'s latest state, so the next hello looked
     // consistent.
     const world = written();
