@@ -17,6 +17,7 @@
  * Each line on stdin names a signal for all processes, and EOF ends them. Fd 4 reports `mounted`,
  * and `exit <status>` when the program or an earlier step ends.
  */
+import { withSyncRelay } from "./sync-relay.ts";
 
 /** Covering /dev/shm also makes the program's POSIX shared memory end with it. */
 const ROOT = "/dev/shm";
@@ -24,6 +25,8 @@ const DISK = `${ROOT}/device/disk`;
 const VOLUME = `${ROOT}/volume`;
 /** The program's working directory, on the device. Only the sandbox can see it. */
 export const DATA_DIR = `${VOLUME}/data`;
+/** An empty file beside `DATA_DIR`, which exists once the install has ended. */
+export const INSTALLED = "installed";
 const NOBODY = 65_534;
 
 export interface SandboxProgram {
@@ -93,21 +96,24 @@ function programScript(plan: SandboxPlan, owner: number): string {
   const ids = plan.isRoot ? [`--reuid=${owner}`, `--regid=${owner}`, "--clear-groups"] : [];
   const drop = ["setpriv", ...ids, "--inh-caps=-all", "--ambient-caps=-all", "--"];
   const as = plan.keepsPrivileges === true ? "" : line(drop);
-  // fuse2fs ignores syncfs, but an fsync of any file flushes its whole device.
-  const sync = `sync -f ${VOLUME}; sync ${VOLUME}/installing`;
+  // fuse2fs flushes its whole device, but only for the fsync of a file that is open for writing.
+  const sync = (file: string): string =>
+    `sync -f ${VOLUME}; dd if=/dev/null of=${file} conv=fsync status=none`;
+  const installed = `${VOLUME}/${INSTALLED}`;
+  const command = plan.isRoot ? plan.command : withSyncRelay(installed, plan.command);
   return `${plan.isRoot ? MOUNT_LOOP : ""}
     echo mounted >&4
     exec 4>&-
-    if [ ! -e ${VOLUME}/installed ]; then
+    if [ ! -e ${installed} ]; then
       rm -rf ${DATA_DIR}
       mkdir -m 700 ${DATA_DIR}
       chown ${owner}:${owner} ${DATA_DIR}
       : >${VOLUME}/installing
       ${plan.install === undefined ? "" : `(cd ${DATA_DIR}; exec ${as} ${line(plan.install)})`}
-      ${sync}
-      mv ${VOLUME}/installing ${VOLUME}/installed
-      sync ${VOLUME} ${VOLUME}/installed
+      ${sync(`${VOLUME}/installing`)}
+      mv ${VOLUME}/installing ${installed}
+      ${sync(installed)}
     fi
     cd ${DATA_DIR}
-    exec ${as} ${line(plan.command)}`;
+    exec ${as} ${line(command)}`;
 }

@@ -2,6 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { accessSync, constants, existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
+import { HAS_SYNC_RELAY } from "../../../node/block/sync-relay.ts";
 import { HarnessError } from "../../support/errors.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
@@ -21,7 +22,7 @@ const TOOLS = {
     mount: "mount",
   },
   loop: { losetup: "mount", findmnt: "util-linux" },
-  fuse2fs: { fuse2fs: "fuse2fs" },
+  fuse2fs: { fuse2fs: "fuse2fs", perl: "perl-base" },
 } as const;
 
 export function mounterHere(): Mounter {
@@ -48,6 +49,7 @@ export function requireMountTools(env: Env, purpose = "a native guest"): void {
   };
   if (process.platform !== "linux") throw missing("Linux", "Use --guest sqlite, or a Linux VM.");
   const mounter = mounterHere();
+  if (mounter === "fuse2fs" && !HAS_SYNC_RELAY) throw missing("x64 or arm64", "Run as root.");
   const path = withSystemFolders(env["PATH"]);
   const absent = Object.entries({ ...TOOLS.both, ...TOOLS[mounter] }).filter(
     ([tool]) => !path.split(delimiter).some((folder) => existsSync(join(folder, tool))),

@@ -17,7 +17,8 @@ import {
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { DATA_DIR } from "../../../../node/block/sandbox-script.ts";
+import { DATA_DIR, INSTALLED } from "../../../../node/block/sandbox-script.ts";
+import { withSyncRelay } from "../../../../node/block/sync-relay.ts";
 import { type Child, lastLines, spawnChild, waitForEnd } from "../../../bed/process/child.ts";
 import { within } from "../../../bed/process/deadline.ts";
 import { readLines } from "../../../bed/process/lines.ts";
@@ -88,15 +89,19 @@ export class NodeDisk {
   async commandOf(build: () => readonly string[]): Promise<readonly string[]> {
     if (this.#needsRemount) await this.cut();
     const holder = await this.#holder;
+    const isLoop = mounterHere() === "loop";
+    const installed = join(this.#mountPoint, INSTALLED);
     const command = await this.whileWorking(async () => {
       const words = build();
       // Files that the adapter has moved or removed must not return after a power loss.
-      const folder = openSync(this.#options.dir, "r");
-      fsyncSync(folder);
-      closeSync(folder);
-      return words;
+      const synced = isLoop
+        ? openSync(this.#options.dir, "r")
+        : openSync(`/proc/${holder}/root${installed}`, "r+");
+      fsyncSync(synced);
+      closeSync(synced);
+      return isLoop ? words : withSyncRelay(installed, words);
     });
-    const user = mounterHere() === "loop" ? [] : ["--user", "--preserve-credentials"];
+    const user = isLoop ? [] : ["--user", "--preserve-credentials"];
     return ["nsenter", `--target=${holder}`, ...user, "--mount", "--ipc", "--", ...command];
   }
 

@@ -1,0 +1,62 @@
+/**
+ * Makes every sync call effective on fuse2fs, which flushes only for a file that is open for
+ * writing. It reports success and does nothing for a folder, a read-only descriptor, `syncfs` and
+ * `sync`, so a correct program would lose acknowledged writes.
+ *
+ * A seccomp filter holds each sync call while a relay process syncs a writable file of the volume,
+ * which flushes all of it. Unlike a preloaded library, that also covers static programs. The relay
+ * is in Perl because Node cannot make these system calls. It shares the descriptor table until the
+ * program's exec, which hands it the filter's listener, and it ends with the filter's last process.
+ */
+
+/** clone, prctl, seccomp, ppoll, ioctl, fsync, fdatasync, syncfs and sync. */
+const SYSTEM_CALLS: Partial<Record<NodeJS.Architecture, string>> = {
+  x64: "56, 157, 317, 271, 16, 74, 75, 306, 162",
+  arm64: "220, 167, 277, 73, 29, 82, 83, 267, 81",
+};
+
+export const HAS_SYNC_RELAY = process.arch in SYSTEM_CALLS;
+
+const RELAY = `
+  my ($clone, $prctl, $seccomp, $ppoll, $ioctl, @syncs) = (${SYSTEM_CALLS[process.arch]});
+  my ($fsync, undef, $syncfs, $sync) = @syncs;
+  my ($CLONE_FILES, $NO_NEW_PRIVS, $SET_FILTER, $LISTENER, $KILLABLE) = (0x400, 38, 1, 8, 32);
+  my ($ALLOW, $NOTIFY, $RECEIVE, $SEND) = (0x7fff0000, 0x7fc00000, 0xc0502100, 0xc0182101);
+  open(my $file, "+<", shift) && pipe(my $from, my $to) or die "sync relay: $!\\n";
+  my $child = syscall($clone, $CLONE_FILES, 0, 0, 0, 0);
+  $child >= 0 or die "sync relay: $!\\n";
+  if ($child) {
+    my @tests = map { (0x15, 4 - $_, 0, $syncs[$_]) } 0 .. 3;
+    my $filter = pack("(SCCL)*", 0x20, 0, 0, 0, @tests, 6, 0, 0, $ALLOW, 6, 0, 0, $NOTIFY);
+    my $program = pack("S x6 P", 7, $filter);
+    syscall($prctl, $NO_NEW_PRIVS, 1, 0, 0, 0);
+    my $listener = syscall($seccomp, $SET_FILTER, $LISTENER | $KILLABLE, $program);
+    $listener = syscall($seccomp, $SET_FILTER, $LISTENER, $program) if $listener < 0;
+    $listener >= 0 or die "sync relay: seccomp: $!\\n";
+    syswrite($to, pack("l", $listener));
+    exec { $ARGV[0] } @ARGV;
+    print STDERR "$ARGV[0]: $!\\n";
+    exit 127;
+  }
+  $0 = "faultline sync relay";
+  $SIG{$_} = "IGNORE" for qw(HUP INT QUIT TERM);
+  sysread($from, my $bytes, 4) or exit;
+  my ($listener, $volume) = (unpack("l", $bytes), (stat $file)[0]);
+  for (;;) {
+    my ($poll, $notice) = (pack("lss", $listener, 1, 0), "\\0" x 80);
+    syscall($ppoll, $poll, 1, 0, 0, 0) > 0 or next;
+    (unpack("lss", $poll))[2] & ~9 and exit;
+    syscall($ioctl, $listener, $RECEIVE, $notice) == 0 or next;
+    my ($id, $pid, $call, $fd) = unpack("a8 L x4 l x12 l", $notice);
+    my $link = "/proc/$pid/fd/$fd";
+    my $isHonoured = $call != $syncfs && (lstat $link)[2] & 0200;
+    my $isNeeded = $call == $sync || !$isHonoured && ((stat $link)[0] // $volume) == $volume;
+    my $error = $isNeeded && syscall($fsync, fileno $file) < 0 ? 0 + $! : 0;
+    my $reply = pack("a8 q l L", $id, 0, -$error, $error ? 0 : 1);
+    syscall($ioctl, $listener, $SEND, $reply);
+  }`;
+
+/** @param file any writable file on the volume */
+export function withSyncRelay(file: string, command: readonly string[]): readonly string[] {
+  return ["perl", "-e", RELAY, "--", file, ...command];
+}
