@@ -85,7 +85,7 @@ interface Ends {
 export const MACHINE = { guest: "g", abi: 1, memoryPages: 1, engine: "e", processor: "p" };
 
 export type Policies = Pick<HostConfig, "release" | "mismatch"> &
-  Partial<Pick<HostConfig, "bootDelay" | "peerLoss" | "preferred" | "services">>;
+  Partial<Pick<HostConfig, "bootDelay" | "peerLoss" | "policy" | "preferred" | "services">>;
 
 export interface World {
   readonly timing: Timing;
@@ -217,7 +217,11 @@ function worldHost(name: Host, timing: Timing): WorldHost {
 }
 
 export function coreOf(host: Host, timing: Timing, policies: Policies = POLICIES): HostCore {
-  return createHost({
+  return createHost(configOf(host, timing, policies));
+}
+
+export function configOf(host: Host, timing: Timing, policies: Policies = POLICIES): HostConfig {
+  return {
     cluster: "c",
     vm: "vm1",
     host,
@@ -239,7 +243,7 @@ export function coreOf(host: Host, timing: Timing, policies: Policies = POLICIES
     level: 2,
     machine: MACHINE,
     timing,
-  });
+  };
 }
 
 /** Scattered, since the xor of two ids must not meet that of two others. */

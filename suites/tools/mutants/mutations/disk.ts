@@ -64,4 +64,37 @@ export const DISK_MUTATIONS: readonly Mutation[] = [
       suite: "suites/node/core/pair/health/slow-disks.test.ts",
     },
   },
+  {
+    name: "a torn block is repaired from a stale peer block",
+    rule: "P34",
+    edits: [
+      {
+        file: "node/core/pair/resync/torn.ts",
+        find: "block?.sum !== corrupt.expectedSum(volume, lba)",
+        replace: "block === null",
+      },
+    ],
+    beyondPlans: {
+      why: "A standalone host must tear a block just as its stale peer returns",
+      suite: "suites/node/core/pair/resync/torn-blocks.test.ts",
+    },
+  },
+  {
+    name: "a truncated standalone disk is sealed",
+    rule: "P34",
+    edits: [{ file: "node/core/pair/host/start.ts", find: "isErased || ", replace: "" }],
+    beyondPlans: {
+      why: "Random plans do not destroy the only current copy",
+      suite: "suites/node/core/pair/resync/torn-blocks.test.ts",
+    },
+  },
+  {
+    name: "the only current disk stays out while it is slow",
+    rule: "P23",
+    edits: [{ file: "node/core/pair/health/disk-return.ts", find: " || isNeeded", replace: "" }],
+    beyondPlans: {
+      why: "The disk of a standalone host must fail, and then return slow",
+      suite: "suites/node/core/pair/health/disk-return.test.ts",
+    },
+  },
 ];

@@ -36,4 +36,13 @@ export const IO_MUTATIONS: readonly Mutation[] = [
       suite: "suites/e2e/node/quorum-restart.test.ts",
     },
   },
+  {
+    name: "the NBD server ignores FUA",
+    rule: "P1",
+    edits: [{ file: "node/block/nbd-server.ts", find: "? reply : flush", replace: "? reply : reply" }],
+    beyondPlans: {
+      why: "The simulator runs no native guest",
+      suite: "suites/node/block/nbd-server.test.ts",
+    },
+  },
 ];

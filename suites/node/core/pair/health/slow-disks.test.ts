@@ -1,47 +1,71 @@
 /** P35: a slow disk is given up only for a faster one. Host a is active. */
 import t from "tap";
+import { DEFAULT_POLICY } from "../../../../../node/core/pair/contract/policy.ts";
+import { die, written } from "../../support/courses.ts";
+import { inputEvery, stand } from "../../support/world.ts";
+import { at, createWorld, type Host, runTo, type World } from "../../support/world-state.ts";
 import { run } from "./run.ts";
 
-const slow = (on: string, slowMs: number, more: object = {}) => ({
-  atMs: 0,
-  fault: "break-disk",
-  on,
-  how: "slow",
-  slowMs,
-  forMs: 3_000,
-  ...more,
-});
+/** Commit times, by the time since the fault began. */
+type Disks = Record<Host, (sinceMs: number) => number>;
 
-/** The hosts that gave up their disk or their peer. */
-async function dropped(steps: object[], level = 2) {
-  const { problems, named } = await run(steps, { level });
-  const alerts = named("alert").filter((it) => it["code"] === "replication-slow");
-  return [...problems, ...[...alerts, ...named("reattached")].map(({ source }) => source)];
+const FROM = 2_000;
+const always = (ms: number) => () => ms;
+
+function slowed(disks: Disks, forMs: number): World {
+  const policies = { release: "received", mismatch: "keep-active" } as const;
+  const world = written(createWorld(undefined, { ...policies, policy: DEFAULT_POLICY }));
+  at(world, FROM, () => {
+    world.commitTime = (host) => disks[host](world.now - FROM);
+  });
+  inputEvery(world, FROM + 1, FROM + forMs, 50);
+  runTo(world, FROM + forMs);
+  return world;
+}
+
+/** The first host that gave up its disk or its peer. */
+function firstToDrop(disks: Disks, forMs = 4_000): Host | undefined {
+  return slowed(disks, forMs).notes.find(
+    ({ note }) => note.what === "alert" && ["disk-dead", "replication-slow"].includes(note.code),
+  )?.host;
 }
 
 await t.test("the standby takes over after both disks were equally slow", async (t) => {
-  const steps = [slow("b", 150), slow("a", 150), { atMs: 2_000, fault: "kill-host", on: "a" }];
-  const { problems } = await run(steps, { converge: "service", expect: { boots: 1 } });
-  t.same(problems, []);
+  const world = slowed({ a: always(150), b: always(150) }, 2_000);
+  die(world, "a");
+  runTo(world, 8_000);
+  t.match(stand(world, "b"), { running: true, intake: true });
 });
 
 await t.test("both disks stay in service while neither is much faster", async (t) => {
-  t.same(await dropped([slow("a", 200), slow("b", 150)]), [], "the active host's is slower");
-  t.same(await dropped([slow("b", 150), slow("a", 150, { atMs: 500 })], 3), [], "one starts later");
-  const stall = { how: "stall", forMs: 1_600 };
-  t.same(await dropped([slow("a", 1, stall), slow("b", 1, stall)]), [], "both stall");
+  const cases: Record<string, Disks> = {
+    "the active host's is slower": { a: always(200), b: always(150) },
+    "the standby's is slower": { a: always(150), b: always(200) },
+    "one starts later": { a: (ms) => (ms < 500 ? 1 : 150), b: always(150) },
+    "one recovers a little earlier": {
+      a: (ms) => (ms < 2_000 ? 150 : 1),
+      b: (ms) => (ms < 2_400 ? 150 : 1),
+    },
+    "both stall": { a: (ms) => (ms < 1_000 ? 2_500 : 1), b: (ms) => (ms < 1_000 ? 2_500 : 1) },
+    "acknowledgements lag by a flush": { a: always(1_200), b: always(1_800) },
+  };
+  for (const [name, disks] of Object.entries(cases))
+    t.equal(firstToDrop(disks, 8_000), undefined, name);
 });
 
-await t.test("the much slower of two slow disks is given up", async (t) => {
-  t.same(await dropped([slow("a", 120), slow("b", 500)]), ["host b"]);
-  t.same(await dropped([slow("a", 500), slow("b", 120)]), ["host a"]);
-});
-
-await t.test("a slow disk is given up once the other has recovered", async (t) => {
-  t.same(await dropped([slow("a", 150, { forMs: 1_200 }), slow("b", 150)]), ["host b"]);
+await t.test("a disk that is much slower than the other is given up", async (t) => {
+  t.equal(firstToDrop({ a: always(1), b: always(150) }), "b");
+  t.equal(firstToDrop({ a: always(120), b: always(500) }), "b");
+  t.equal(firstToDrop({ a: always(500), b: always(120) }), "a");
+  t.equal(firstToDrop({ a: (ms) => (ms < 1_500 ? 150 : 1), b: always(150) }), "b", "a recovered");
 });
 
 await t.test("an unreadable disk is given up although the other is slow", async (t) => {
-  const steps = [slow("a", 150), slow("b", 1, { how: "read-error" })];
-  t.same(await dropped(steps), ["host b"]);
+  const broken = { atMs: 0, fault: "break-disk", forMs: 2_000 };
+  const { problems, named } = await run([
+    { ...broken, on: "a", how: "slow", slowMs: 150 },
+    { ...broken, on: "b", how: "read-error" },
+  ]);
+  t.same(problems, []);
+  t.match(named("reattached"), { length: 1, 0: { source: "host b" } });
 });
