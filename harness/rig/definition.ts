@@ -220,6 +220,8 @@ export interface Impairment {
   readonly fault: string;
   /** Process names and link ids. Empty for an operator command or a harmless fault. */
   readonly parts: readonly string[];
+  /** A disk that is slow but usable, which its host must keep if no other copy can serve. */
+  readonly isTolerable: boolean;
   readonly from: Micros;
   readonly to: Micros;
   readonly isPowerLoss: boolean;

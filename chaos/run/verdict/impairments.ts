@@ -12,6 +12,9 @@ import { scopeOfCommand } from "../../faults/vm-target.ts";
 import { nameOfStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
 
+/** With slower flushes, a boot or a write can outlast the limits of `liveness`. */
+const TOLERABLE_FLUSH_MS = 200;
+
 export function impairmentsOf({ plan, injected, events, vm }: Evidence): readonly Impairment[] {
   const topology = systemOf(plan.topology).topology(plan.topology);
   const places: Places = {
@@ -31,7 +34,9 @@ export function impairmentsOf({ plan, injected, events, vm }: Evidence): readonl
     const { damage, isPowerLoss = false, unnoticedMs = 0 } = definition ?? {};
     const healed = healedAt({ fault, target, at }, events);
     const to = damage === undefined ? healed : redundantAfter(healed, events);
-    return { fault, parts, from: at, to, isPowerLoss, unnoticedMs };
+    const isTolerable =
+      "slowMs" in step && step.how === "slow" && Number(step.slowMs) <= TOLERABLE_FLUSH_MS;
+    return { fault, parts, isTolerable, from: at, to, isPowerLoss, unnoticedMs };
   });
 }
 

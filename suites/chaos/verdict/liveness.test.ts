@@ -57,6 +57,14 @@ function check(
   return { ...result, byDesign: outagesByDesign(periods, operations).map(({ why }) => why) };
 }
 
+await t.test("a standalone host must serve on a slow disk, unless it is very slow", async (t) => {
+  const slow = (slowMs: number) => ({ fault: "break-disk", on: "a", how: "slow", slowMs });
+  const more: RunEvent[] = [{ ...ARMED, at: 1, source: "host a", right: "sole", copy: "ahead" }];
+  t.match(check([slow(150)], { more }), { verdict: "fail", byDesign: { length: 0 } });
+  t.match(check([slow(150)], { more, resumedAt: 3 * SECOND }), { verdict: "pass" });
+  t.match(check([slow(2_000)], { more }), { byDesign: { length: 1 } });
+});
+
 await t.test("an outage that only the repair ends fails", async (t) => {
   const result = check([DEAF]);
   t.match(result, { verdict: "fail", why: /6000 ms from 1000 ms .* host b was able/ });

@@ -166,7 +166,10 @@ function obstacleOf(host: string, peer: string, cluster: Cluster): string | null
 }
 
 function defectOf(host: string, cluster: Cluster): string | null {
-  const fault = faultOn(host, cluster);
+  const isStandalone = cluster.pages.get(host)?.["right"] === "sole";
+  const fault = cluster.faults.find(
+    ({ parts, isTolerable }) => parts.includes(host) && !(isTolerable && isStandalone),
+  );
   const state = cluster.states.get(host);
   const copy = cluster.pages.get(host)?.["copy"];
   if (cluster.down.has(host) || fault?.isPowerLoss === true) return DOWN;
