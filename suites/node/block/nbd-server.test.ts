@@ -98,10 +98,17 @@ await t.test("an unknown request, or one beyond the end, is refused", async (t) 
   t.same(calls, ["write"]);
 });
 
-await t.test("a disconnect, a wrong magic or an oversized request ends the connection", async (t) => {
-  for (const bytes of [request(DISCONNECT), Buffer.alloc(28), request(READ, { length: 2 ** 26 })]) {
-    const { send, replies, socket } = connect();
-    send(bytes);
-    t.same([socket.writableEnded, replies], [true, []]);
-  }
-});
+await t.test(
+  "a disconnect, a wrong magic or an oversized request ends the connection",
+  async (t) => {
+    for (const bytes of [
+      request(DISCONNECT),
+      Buffer.alloc(28),
+      request(READ, { length: 2 ** 26 }),
+    ]) {
+      const { send, replies, socket } = connect();
+      send(bytes);
+      t.same([socket.writableEnded, replies], [true, []]);
+    }
+  },
+);

@@ -39,7 +39,9 @@ export const IO_MUTATIONS: readonly Mutation[] = [
   {
     name: "the NBD server ignores FUA",
     rule: "P1",
-    edits: [{ file: "node/block/nbd-server.ts", find: "? reply : flush", replace: "? reply : reply" }],
+    edits: [
+      { file: "node/block/nbd-server.ts", find: "? reply : flush", replace: "? reply : reply" },
+    ],
     beyondPlans: {
       why: "The simulator runs no native guest",
       suite: "suites/node/block/nbd-server.test.ts",

@@ -47,10 +47,9 @@ await t.test("both disks stay in service while neither is much faster", async (t
       b: (ms) => (ms < 2_400 ? 150 : 1),
     },
     "both stall": { a: (ms) => (ms < 1_000 ? 2_500 : 1), b: (ms) => (ms < 1_000 ? 2_500 : 1) },
-    "acknowledgements lag by a flush": { a: always(1_200), b: always(1_800) },
   };
-  for (const [name, disks] of Object.entries(cases))
-    t.equal(firstToDrop(disks, 8_000), undefined, name);
+  for (const [name, disks] of Object.entries(cases)) t.equal(firstToDrop(disks), undefined, name);
+  t.equal(firstToDrop({ a: always(1_200), b: always(1_800) }, 8_000), undefined, "P30 waits too");
 });
 
 await t.test("a disk that is much slower than the other is given up", async (t) => {
