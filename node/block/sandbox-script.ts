@@ -62,7 +62,7 @@ export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]
     exec 3<&-
     ${waitFor(`[ -s ${ROOT}/nbdfuse.pid ]`)}
     ${plan.isBlank ? FORMAT : ""}
-    ${plan.isRoot ? "" : MOUNT_FUSE2FS}
+    ${plan.isRoot ? "" : mountFuse2fs(owner)}
     exec unshare --mount sh -ec ${quote(programScript(plan, owner))}) </dev/null
     echo "exit $?" >&4`;
   const init = `sh -c ${quote(script)} &
@@ -78,10 +78,19 @@ const FORMAT = `mkfs.ext4 -q -F -b 4096 -m 0 -E nodiscard,lazy_itable_init=1,laz
 /**
  * fuse2fs does not write the journal, so the file system needs a repair after every crash. With
  * several threads, an unlink can overtake the close before it and leave a `.fuse_hidden` file.
+ * Only `owner` exists in the user namespace, and the files of any other user are read-only there. The
+ * kernel learns the owner of the mount's root from its first `stat`.
  */
-const MOUNT_FUSE2FS = `e2fsck -fy ${DISK} >/dev/null 2>&1 || [ $? -lt 4 ]
+function mountFuse2fs(owner: number): string {
+  const chown = ["/", INSTALLED].flatMap((file) =>
+    ["uid", "gid"].map((field) => `set_inode_field ${file} ${field} ${owner}`),
+  );
+  return `e2fsck -fy ${DISK} >/dev/null 2>&1 || [ $? -lt 4 ]
+    printf '%s\\n' ${line(chown)} | debugfs -w -f - ${DISK} >/dev/null 2>&1
     fuse2fs -f -s -o fakeroot ${DISK} ${VOLUME} 4>&- &
-    ${waitFor(`[ -d ${VOLUME}/lost+found ]`)}`;
+    ${waitFor(`[ -d ${VOLUME}/lost+found ]`)}
+    stat ${VOLUME} >/dev/null`;
+}
 
 /**
  * `mount` queries the file of every loop device in /sys/block, which blocks while another sandbox is
@@ -91,6 +100,15 @@ const MOUNT_LOOP = `mount -t tmpfs tmpfs /sys/block
     mount -t ext4 -o loop,noatime,noinit_itable ${DISK} ${VOLUME}
     umount /sys/block
     losetup --direct-io=on "$(findmnt -no SOURCE ${VOLUME})"`;
+
+/**
+ * A program may exit after a short write, without naming ENOSPC. This names it if the volume has no
+ * inode left, or less than 1 MiB or 2 % of its space.
+ */
+const REPORT_FULL = `set -- $(stat -f -c "%a %b %d" ${VOLUME})
+    if [ $1 -lt 256 ] || [ $(($1 * 50)) -lt $2 ] || [ $3 -eq 0 ]; then
+      echo "$(($1 * 4)) KiB free: No space left on device"
+    fi`;
 
 function programScript(plan: SandboxPlan, owner: number): string {
   const ids = plan.isRoot ? [`--reuid=${owner}`, `--regid=${owner}`, "--clear-groups"] : [];
@@ -104,6 +122,7 @@ function programScript(plan: SandboxPlan, owner: number): string {
   return `${plan.isRoot ? MOUNT_LOOP : ""}
     echo mounted >&4
     exec 4>&-
+    trap ${quote(REPORT_FULL)} EXIT
     if [ ! -e ${installed} ]; then
       rm -rf ${DATA_DIR}
       mkdir -m 700 ${DATA_DIR}
@@ -115,5 +134,5 @@ function programScript(plan: SandboxPlan, owner: number): string {
       ${sync(installed)}
     fi
     cd ${DATA_DIR}
-    exec ${as} ${line(command)}`;
+    ${as} ${line(command)}`;
 }

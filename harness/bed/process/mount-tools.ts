@@ -22,7 +22,7 @@ const TOOLS = {
     mount: "mount",
   },
   loop: { losetup: "mount", findmnt: "util-linux" },
-  fuse2fs: { fuse2fs: "fuse2fs", perl: "perl-base" },
+  fuse2fs: { fuse2fs: "fuse2fs", debugfs: "e2fsprogs", perl: "perl-base" },
 } as const;
 
 export function mounterHere(): Mounter {

@@ -8,7 +8,7 @@ export interface CommitCost {
   readonly mirroredBytesPerCommit: number | null;
 }
 
-const READS: readonly string[] = ["read", "list"];
+export const READS: readonly string[] = ["read", "list"];
 
 /**
  * Divides the flushes and bytes of the `guest-io` periods before the first fault by the writes that

@@ -8,6 +8,10 @@ import { withSystemFolders } from "../../../harness/bed/process/mount-tools.ts";
 import { commitCost } from "../../../harness/check/native/commit-cost.ts";
 import { fsckCopy } from "../../../harness/check/native/e2fsck.ts";
 import { checkFileSystem } from "../../../harness/check/native/file-system.ts";
+import {
+  checkGuestExits,
+  recoveryOnFullVolume,
+} from "../../../harness/check/native/guest-exits.ts";
 import { stagesOf } from "../../../harness/check/recovery/stages.ts";
 import { asRunEvent } from "../../../harness/record/events.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
@@ -96,6 +100,30 @@ await t.test("file-system needs one clean copy, and no damaged one", async (t) =
   t.equal(verdict("clean", "errors"), "fail");
   t.equal(verdict("clean", "failed"), "unknown");
   t.equal(verdict("skipped", "skipped"), "unknown");
+});
+
+await t.test("a full volume and the guest's exits are named instead of a fault", async (t) => {
+  const full = event(2_000, "alert", { code: "volume-full", detail: "the volume is full" });
+  const trap = (ms: number, why = "redis ended (exit status 1)") =>
+    event(ms, "vm", { state: "trapped", why });
+  const writes = (kind: string) =>
+    [{ f: "write", invokedAt: 5_000_000, end: { kind } }] as Parameters<typeof checkGuestExits>[1];
+  t.match(checkGuestExits([full, trap(2_001), trap(3_000)], writes("ok")).checks, [
+    { name: "volume", verdict: "fail", why: /is full, since 2.0 s; the guest exited 2 times/ },
+  ]);
+  t.match(recoveryOnFullVolume([full], writes("fail")), { name: "recovery", verdict: "unknown" });
+  t.equal(recoveryOnFullVolume([full], writes("ok")), undefined);
+  t.match(checkGuestExits([full], writes("fail")).checks, [{ name: "volume", verdict: "fail" }]);
+  t.same(checkGuestExits([full], writes("ok")), {
+    checks: [],
+    warnings: ["the volume is full, since 2.0 s"],
+  });
+  t.same(checkGuestExits([trap(1_000)], writes("fail")), {
+    checks: [],
+    warnings: ["the guest exited once, at 1.0 s: redis ended (exit status 1)"],
+  });
+  const killed = checkGuestExits([trap(1_000, "crashed by a fault")], writes("fail"));
+  t.same(killed, { checks: [], warnings: [] });
 });
 
 await t.test("e2fsck tells a damaged file system from a clean one", needsMount(), async (t) => {

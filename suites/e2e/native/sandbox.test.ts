@@ -87,6 +87,32 @@ await t.test("a power cut keeps flushed data only, and leaves nothing", needsMou
   t.same(sandboxLoops(), before);
 });
 
+await t.test(
+  "a program that exits on a full volume is told from another",
+  needsMount(),
+  async (t) => {
+    const [full, other] = [run([], "fallocate -l 1G big 2>&- || exit 3"), run([], "exit 3")];
+    await Promise.all([full.ended, other.ended]);
+    t.match(full.lines.slice(-2), [/No space left on device/, "exit status 3"]);
+    t.notMatch(other.lines.join(), /No space/);
+  },
+);
+
+await t.test("without root, every kind of sync call is durable", needsMount(), async (t) => {
+  // The sandbox then takes the route of an ordinary user.
+  t.capture(process as Required<typeof process>, "getuid", () => 1_000);
+  const survivors = async (sync: string): Promise<string | undefined> => {
+    const medium: BootBlock[] = [];
+    await cutAfter(run(medium, `echo kept >b; ${sync}; echo done; sleep 600`), "done");
+    const second = run(medium, 'echo "found $(cat b 2>&-)"');
+    await second.ended;
+    return second.lines.at(-2);
+  };
+  for (const sync of ["sync b", "sync -d b", "sync .", "sync -f ."])
+    t.equal(await survivors(sync), "found kept", sync);
+  t.equal(await survivors("sync /dev/shm"), "found ", "the sync of another file system is not");
+});
+
 await t.test("an interrupted install starts again in an empty folder", needsMount(), async (t) => {
   const medium: BootBlock[] = [];
   await cutAfter(run(medium, "true", "touch half; sync half .; echo waits; sleep 600"), "waits");

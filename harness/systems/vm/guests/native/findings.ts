@@ -1,6 +1,7 @@
 /** What a verdict says about a native guest. */
 
 import { commitCost } from "../../../../check/native/commit-cost.ts";
+import { checkGuestExits } from "../../../../check/native/guest-exits.ts";
 import { allOperationsOf } from "../../../../check/operations.ts";
 import { eventsNamed } from "../../../../record/events.ts";
 import type { SystemFindings, SystemRecord } from "../../../../rig/definition.ts";
@@ -12,10 +13,11 @@ const FUSE2FS_NOTE =
 export function nativeFindings({ events, lines }: SystemRecord): SystemFindings | undefined {
   const guest = eventsNamed(events, "guest").at(0);
   if (guest === undefined) return undefined;
+  const operations = allOperationsOf(lines);
   return {
-    checks: [],
+    ...checkGuestExits(events, operations),
     version: [guest.name, guest.version].filter((it) => typeof it === "string").join(" "),
-    figures: { ...commitCost(events, allOperationsOf(lines)) },
+    figures: { ...commitCost(events, operations) },
     notes: guest.mount === "loop" ? [] : [FUSE2FS_NOTE],
   };
 }

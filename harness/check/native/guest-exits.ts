@@ -1,0 +1,63 @@
+/** Finds a native guest's full volume and its own exits, so that no fault is blamed for them. */
+import { eventsNamed } from "../../record/events.ts";
+import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
+import type { AnyOperation } from "../operations.ts";
+import { READS } from "./commit-cost.ts";
+
+type Call = Pick<AnyOperation, "f" | "invokedAt" | "end">;
+
+export interface GuestTrouble {
+  readonly checks: readonly CheckResult[];
+  readonly warnings: readonly string[];
+}
+
+/** The reason of a trap when the program exited, and was not killed by a fault. */
+const OWN_EXIT = /^\S+ (ended|did not start) \(exit status/;
+/** The service was not restored if most writes of this last period failed. */
+const LAST_WRITES: Micros = 1_000_000;
+
+const seconds = (at: Micros): string => `${(at / 1_000_000).toFixed(1)} s`;
+
+/**
+ * The check `volume` fails if the volume filled up and the guest then exited or kept failing writes.
+ * Either finding alone is a warning.
+ */
+export function checkGuestExits(
+  events: readonly RunEvent[],
+  operations: readonly Call[],
+): GuestTrouble {
+  const full = eventsNamed(events, "alert").find(({ code }) => code === "volume-full");
+  const exits = eventsNamed(events, "vm").filter(
+    ({ state, why }) => state === "trapped" && OWN_EXIT.test(String(why)),
+  );
+  const [first] = exits;
+  const times = exits.length === 1 ? "once, at" : `${exits.length} times, first at`;
+  const findings = [
+    ...(full === undefined ? [] : [`${full.detail}, since ${seconds(full.at)}`]),
+    ...(first === undefined
+      ? []
+      : [`the guest exited ${times} ${seconds(first.at)}: ${first.why}`]),
+  ];
+  const hasStopped =
+    full !== undefined && (exits.some(({ at }) => at >= full.at) || areLastFailing(operations));
+  if (!hasStopped) return { checks: [], warnings: findings };
+  const why = `${findings.join("; ")}. Raise topology.volumeBlocks, or write less`;
+  return { checks: [{ name: "volume", verdict: "fail", why }], warnings: [] };
+}
+
+/** Replaces the check `recovery` if a full volume stopped the service. */
+export function recoveryOnFullVolume(
+  events: readonly RunEvent[],
+  operations: readonly Call[],
+): CheckResult | undefined {
+  if (checkGuestExits(events, operations).checks.length === 0) return undefined;
+  const why = "the volume was full, so the downtime cannot be attributed to a fault";
+  return { name: "recovery", verdict: "unknown", why };
+}
+
+function areLastFailing(operations: readonly Call[]): boolean {
+  const writes = operations.filter(({ f }) => !READS.includes(f));
+  const end = writes.reduce((last, { invokedAt }) => Math.max(last, invokedAt), 0);
+  const last = writes.filter(({ invokedAt }) => invokedAt > end - LAST_WRITES);
+  return 2 * last.filter((it) => it.end.kind !== "ok").length > last.length;
+}
